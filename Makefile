@@ -27,8 +27,8 @@ endef
 .PHONY: all programs deb demo test soak test-package lint bench bench-quick sim fuzz asan clean compatibility
 all: $(BUILD)/build.ninja
 	@# The JVM's binding was left out, and a JDK has come since.
-	@if [ -e $(BUILD)/src/libmesos/jvm/left-out ] && [ -e $(JNI) ]; then \
-		rm $(BUILD)/src/libmesos/jvm/left-out && meson setup --reconfigure $(BUILD); fi
+	@if [ -e $(BUILD)/src/tools/libmesos/jvm/left-out ] && [ -e $(JNI) ]; then \
+		rm $(BUILD)/src/tools/libmesos/jvm/left-out && meson setup --reconfigure $(BUILD); fi
 	ninja -C $(BUILD)
 
 # What runs, without tests and benchmarks.

@@ -79,7 +79,7 @@ def measure(options, version):
                        "--agent_resources=cpus:10;mem:102400")
         programs.wait_until(lambda: programs.metrics(master.port)["master/slaves_active"] == 1, 20, "the agent")
         classes = java.Programs(str(world.path / "classes"))
-        scheduler = JavaScheduler(world, classes, version, address, options.build / "src" / "libmesos" / "libmesos.so")
+        scheduler = JavaScheduler(world, classes, version, address, options.build / "src" / "tools" / "libmesos" / "libmesos.so")
         first = scheduler.run(options.warm_up)
         pairs = [(scheduler.run(options.tasks), run_in_c(world, address, options.tasks)) for _ in range(options.rounds)]
         scheduler.process.stdin.close()
@@ -100,7 +100,7 @@ def main():
     options = parser.parse_args()
     if options.quick:
         options.tasks, options.rounds, options.warm_up = 20000, 3, 40000
-    programs.require(options.build, "bin/mesos-master", "bin/mesos-swarm", "bench/task_bench", "src/libmesos/libmesos.so")
+    programs.require(options.build, "bin/mesos-master", "bin/mesos-swarm", "bench/task_bench", "src/tools/libmesos/libmesos.so")
     print(f"{'Mesos jar':>10}{'Java, µs of CPU per task':>26}{'C':>8}{'ratio':>8}{'while warming up, µs':>23}")
     rows = []
     for version in VERSIONS:

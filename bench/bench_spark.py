@@ -46,7 +46,7 @@ class Spark:
         self.world, self.options = world, options
         self.environment = {**os.environ, "SPARK_HOME": str(HOME), "SPARK_LOCAL_IP": "127.0.0.1", "PYSPARK_PYTHON": sys.executable,
                             "SPARK_LOCAL_DIRS": str(world.path), "SPARK_LOG_DIR": str(world.path),
-                            "MESOS_NATIVE_JAVA_LIBRARY": str(options.build / "src" / "libmesos" / "libmesos.so")}
+                            "MESOS_NATIVE_JAVA_LIBRARY": str(options.build / "src" / "tools" / "libmesos" / "libmesos.so")}
 
     def start(self, *words):
         with open(self.world.path / "spark.log", "ab") as log:
@@ -115,7 +115,7 @@ def main():
     options = parser.parse_args()
     if options.quick:
         options.megabytes, options.samples, options.rounds = 20, 1_000_000, 1
-    programs.require(options.build, "bin/mesos-master", "bin/mesos-agent", "src/libmesos/libmesos.so")
+    programs.require(options.build, "bin/mesos-master", "bin/mesos-agent", "src/tools/libmesos/libmesos.so")
     if not HOME.is_dir():
         raise RuntimeError("pyspark is missing; make test fetches it")
     figures = {}

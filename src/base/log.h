@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Log lines. Programs and shells log; library code returns errors instead. The cores log through
-// here too: this file knows neither clock nor file, a sink that src/env/ installs does. Without a
-// sink, lines are dropped.
+// here too: this file knows neither clock nor file, a sink that src/io/env/ installs does. Without
+// a sink, lines are dropped.
 
 #pragma once
 

@@ -3,7 +3,7 @@
 // Layers of an image, copied over each other: for places where overlayfs does not work. Each
 // removes what it hides of those before, and adds its own files, with their owners, modes, times,
 // attributes, and names in common. What is hidden is told as overlayfs has it, or, in a store that
-// itself lies on one, by files as archives have them (src/container/image/layer.h).
+// itself lies on one, by files as archives have them (src/io/container/image/layer.h).
 
 #include <dirent.h>
 #include <errno.h>

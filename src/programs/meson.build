@@ -133,9 +133,3 @@ programs += {
 programs += {
   'mesos-resolve': {'sources': files('mesos_resolve.c'), 'dependencies': [client_dep, election_dep, env_dep]},
 }
-programs += {
-  'mesos-sim': {'sources': files('mesos_sim.c', 'sim_jobs.c'), 'dependencies': [sim_dep], 'install': false},
-}
-programs += {
-  'mesos-swarm': {'sources': files('mesos_swarm.c'), 'dependencies': [swarm_dep]},
-}

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// mesos-default-executor runs task groups (src/executor).
+// mesos-default-executor runs task groups (src/tools/executor).
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -18,9 +18,13 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
 import purity  # noqa: E402
 
-# A folder may include only folders that stand before it here, and itself.
-ORDER = ["proto", "base", "wire", "model", "auth", "allocator", "master", "agent", "marathon", "env", "net", "libprocess", "store",
-         "election", "check", "container", "api", "agentd", "masterd", "dashboard", "client", "marathond", "executor", "cli", "mpirun", "libmesos", "sim", "swarm", "programs"]
+# A room may include only rooms that stand before it here, and itself.
+ORDER = ["base", "wire", "core/model", "core/auth", "core/allocator", "core/master", "core/agent", "core/marathon",
+         "io/env", "io/net", "io/libprocess", "io/store", "io/election", "io/check", "io/container",
+         "daemons/api", "daemons/agentd", "daemons/masterd", "daemons/dashboard", "tools/client", "daemons/marathond",
+         "tools/executor", "tools/cli", "tools/mpirun", "tools/libmesos", "programs"]
+# By the name that includes have for it.
+RANKS = {"proto": -1} | {os.path.basename(room): rank for rank, room in enumerate(ORDER)}
 
 # Longer than the habit allows, each for its reason.
 LINES_MAX = 900
@@ -53,9 +57,9 @@ def check_arrows():
     """Folders include only folders above them."""
     found = []
     for path in find_sources(("src",)):
-        folder = path.split("/")[1]
-        if folder not in ORDER:
-            found.append("%s: the folder %s has no place in the order" % (path, folder))
+        folder = next((room for room in ORDER if path.startswith("src/%s/" % room)), None)
+        if folder is None:
+            found.append("%s: its folder has no place in the order" % path)
             continue
         for number, line in enumerate(read(path).splitlines(), 1):
             match = re.match(r'\s*#\s*include\s+"([^"]+)"', line)
@@ -67,19 +71,19 @@ def check_arrows():
             top = target.split("/")[0]
             if target.startswith("."):
                 found.append("%s:%d: relative include of %s" % (path, number, target))
-            elif "/" in target and top not in ORDER:
+            elif "/" in target and top not in RANKS:
                 found.append("%s:%d: include of %s, which is in no folder of the order" % (path, number, target))
-            elif "/" in target and ORDER.index(top) > ORDER.index(folder):
+            elif "/" in target and RANKS[top] > ORDER.index(folder):
                 found.append("%s:%d: %s may not include %s" % (path, number, folder, target))
     return found
 
 
 def check_gate():
-    """Requests reach their handlers through the gate (src/api/gate.h) only, and each daemon's server hands all to its router."""
-    doors = {r"->handler?\(": ("src/net/conn.c", "src/api/router.c", "src/api/v1_common.c"),
-             r"http_guard\(": ("src/net/request.c", "src/api/router.c", "src/api/gate.c"),
+    """Requests reach their handlers through the gate (src/daemons/api/gate.h) only, and each daemon's server hands all to its router."""
+    doors = {r"->handler?\(": ("src/io/net/conn.c", "src/daemons/api/router.c", "src/daemons/api/v1_common.c"),
+             r"http_guard\(": ("src/io/net/request.c", "src/daemons/api/router.c", "src/daemons/api/gate.c"),
              # The domain socket hands on two paths, and refuses the others. What mesos-mpirun serves is no API.
-             r"http_server_new\((?![^;]*api_router_dispatch)": ("src/net/server.c", "src/agentd/domain_socket.c", "src/mpirun/serve.c")}
+             r"http_server_new\((?![^;]*api_router_dispatch)": ("src/io/net/server.c", "src/daemons/agentd/domain_socket.c", "src/tools/mpirun/serve.c")}
     return ["%s: %s leads past the gate" % (path, match.group(0)) for path in find_sources(("src",), (".c",))
             for door, files in doors.items() if path not in files for match in re.finditer(door, read(path))]
 
@@ -115,9 +119,8 @@ def check_heads():
             found.append("%s: no SPDX line at its head" % path)
         if len(lines) > LINES_MAX and path not in LONG_FILES:
             found.append("%s: %d lines" % (path, len(lines)))
-    for folder in sorted(os.listdir(os.path.join(ROOT, "src"))):
-        is_used = any(n.endswith(".c") for n in os.listdir(os.path.join(ROOT, "src", folder)))
-        if is_used and not os.path.exists(os.path.join(ROOT, "src", folder, "README.md")):
+    for folder in ORDER:
+        if not os.path.exists(os.path.join(ROOT, "src", folder, "README.md")):
             found.append("src/%s has no README.md" % folder)
     return found
 

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Cores make no system call, read no clock, draw no random number from outside.
 
-The objects of the cores, and of the parts of base and wire below them, may import only one another's
+The objects of src/core, and of the parts of base and wire below them, may import only one another's
 symbols, protobuf-c's, PCRE2's, the generated messages', and the functions of libc, libm and zlib named here, all of which
 depend on their arguments alone. `nm` tells.
 """
@@ -10,9 +10,10 @@ import glob
 import os
 import subprocess
 
-CORES = ["model", "auth", "allocator", "master", "agent", "marathon"]
+ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+CORES = sorted(glob.glob("core/*/", root_dir=os.path.join(ROOT, "src")))
 # Below the cores. Of base, fd.c makes system calls, text_file.c and flags.c read files through it.
-BELOW = ["base", "wire"]
+BELOW = ["base/", "wire/"]
 IMPURE_OBJECTS = {"base/fd.c.o", "base/text_file.c.o", "base/flags.c.o"}
 
 # These may do one thing more each: get memory, and report a failed CHECK.
@@ -57,10 +58,10 @@ def find_impurities(build):
     objects = {}
     for folder in BELOW + CORES:
         for path in sorted(glob.glob(os.path.join(build, "src", folder, "lib*.a.p", "*.o"))):
-            name = folder + "/" + os.path.basename(path)
+            name = folder + os.path.basename(path)
             if name not in IMPURE_OBJECTS:
                 objects[path] = name
-    missing = [core for core in CORES if not any(name.startswith(core + "/") for name in objects.values())]
+    missing = [core for core in CORES if not any(name.startswith(core) for name in objects.values())]
     found = ["no object of %s was found in %s" % (core, build) for core in missing]
     messages = sorted(glob.glob(os.path.join(build, "proto", "**", "*.o"), recursive=True))
     paths = list(objects)

@@ -1,9 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
-# Fixed seeds, so that each build is tried on the same clusters; `make sim SEEDS=100000` runs any number.
-if get_option('plant') == 'none'
-  sanitized = get_option('b_sanitize') != 'none'
-  test('sim-seeds', program_targets['mesos-sim'], suite: 'unit', timeout: 600,
-    args: ['--first=1', sanitized ? '--seeds=20' : '--seeds=200'])
-  test('sim-replay', program_targets['mesos-sim'], suite: 'unit', timeout: 600,
-    args: ['--first=2001', sanitized ? '--seeds=2' : '--seeds=10', '--replay'])
-endif
+# The real election and the real store in ZooKeeper, over the simulator's env.h, zk.h and zookeeper.h.
+sim_driven_lib = static_library('meseta-sim-driven', files('../../src/io/election/election.c',
+    '../../src/io/store/store.c', '../../src/io/store/zk_url.c', '../../src/io/store/zookeeper.c'),
+  include_directories: inc, c_args: '-DSTEPS_ARE_NOT_COUNTED', dependencies: [wire_dep])
+sim_inc = [inc, include_directories('..')]
+sim_lib = static_library('meseta-sim', files('agent_disk.c', 'agent_host.c', 'agent_look.c', 'checks.c', 'container.c', 'detector.c', 'disk.c',
+  'executor.c', 'extremes.c', 'faults.c', 'framework.c', 'framework_act.c', 'framework_operate.c', 'jobs.c',
+  'ledger_books.c', 'ledger_operations.c', 'ledger_offers.c', 'ledger_tasks.c', 'master_host.c',
+  'master_look.c', 'master_store.c', 'net.c', 'operator.c', 'process.c', 'registry.c', 'service_books.c', 'service_host.c', 'service_link.c', 'service_users.c', 'sim.c', 'zoo_client.c', 'zoo_server.c', 'zoo_tree.c',
+  'zoo_wire.c'),
+  include_directories: sim_inc, dependencies: [master_dep, agent_dep, marathon_dep], c_args: '-DSTEPS_ARE_NOT_COUNTED')
+sim_dep = declare_dependency(link_with: [sim_lib, sim_driven_lib], include_directories: sim_inc,
+  dependencies: [master_dep, agent_dep, marathon_dep])
+programs += {'mesos-sim': {'sources': files('main.c'), 'dependencies': [sim_dep], 'install': false}}

@@ -14,7 +14,7 @@ from harness import BUILD, PATIENCE
 
 HERE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "jvm")
 JARS = os.path.join(HERE, "jars")
-LIBRARY = os.path.join(BUILD, "src", "libmesos", "libmesos.so")
+LIBRARY = os.path.join(BUILD, "src", "tools", "libmesos", "libmesos.so")
 PROTOBUF = {"0.28.2": "2.5.0", "1.4.3": "3.3.0", "1.8.0": "3.5.0", "1.11.0": "3.5.0"}
 NEWEST = "1.11.0"
 

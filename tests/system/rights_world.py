@@ -18,7 +18,7 @@ SECRET = "n"  # of those who may everything but one thing
 
 def read_kinds():
     """{kind: (key of its objects, whether rules tell them apart)}, as the product has them."""
-    with open(os.path.join(ROOT, "src", "auth", "acls.c"), encoding="utf-8") as file:
+    with open(os.path.join(ROOT, "src", "core", "auth", "acls.c"), encoding="utf-8") as file:
         found = re.findall(r'KIND\(\w+,\s*"(\w+)",\s*"(\w+)",\s*OBJECT_(\w+)\)', file.read())
     return {name: (key, form != "ANY") for name, key, form in found}
 

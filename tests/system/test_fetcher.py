@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""mesos-fetcher against real HTTP and HTTPS servers, driven through src/container by container_driver."""
+"""mesos-fetcher against real HTTP and HTTPS servers, driven through src/io/container by container_driver."""
 
 import gzip
 import http.server

@@ -249,7 +249,7 @@ def test_zookeeper_moves_to_another_address(world, ensemble):
 
 def test_a_framework_ends_while_its_master_is_looked_up(world):
     """mesos_scheduler_free waits for no name server."""
-    program = os.path.join(harness.BUILD, "src", "libmesos", "example-framework")
+    program = os.path.join(harness.BUILD, "src", "tools", "libmesos", "example-framework")
     if not os.path.exists(program):
         pytest.skip("needs libmesos' examples")
     world.names.silent = True

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The unit tests of src/container, which launch real containers, once more inside user-mode Linux:
+"""The unit tests of src/io/container, which launch real containers, once more inside user-mode Linux:
 there cgroup version 2 has its controllers, and version 1 can be mounted with several controllers together,
 whatever this machine has mounted. And tasks that an agent of root has to end, since their executors may not."""
 

@@ -13,7 +13,7 @@ import pytest
 
 from harness import BUILD, PATIENCE, ROOT, make_task, scalar, wait_for
 
-EXAMPLES = os.path.join(ROOT, "src", "libmesos", "examples")
+EXAMPLES = os.path.join(ROOT, "src", "tools", "libmesos", "examples")
 
 pytestmark = pytest.mark.skipif(shutil.which("cc") is None or shutil.which("pkg-config") is None,
                                 reason="needs cc and pkg-config")
@@ -82,7 +82,7 @@ def test_the_library_shows_its_api_alone(installed):
     shown = {line.split()[2].partition("@")[0] for line in names.splitlines() if line.split()[1] != "A"}
     declared = set()
     for header in ("message.h", "scheduler.h", "executor.h"):
-        with open(os.path.join(ROOT, "src", "libmesos", "mesos", header), encoding="utf-8") as file:
+        with open(os.path.join(ROOT, "src", "tools", "libmesos", "mesos", header), encoding="utf-8") as file:
             declared |= set(re.findall(r"^MESOS_API [^;]*?\**(mesos_\w+)\(", file.read(), re.M))
     of_the_jvm = {name for name in shown if name.startswith(("Java_org_apache_mesos_", "JNI_On"))}
     assert shown - of_the_jvm == declared

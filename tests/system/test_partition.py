@@ -279,7 +279,7 @@ def test_frameworks_on_pymesos_and_on_the_c_library_go_through_failovers(world):
          "--checkpoint", "--command=while ! test -e %s; do sleep 0.1; done" % done],
         stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     library = cluster.popen(
-        [os.path.join(BUILD, "src", "libmesos", "example-framework"), world.zk.url(),
+        [os.path.join(BUILD, "src", "tools", "libmesos", "example-framework"), world.zk.url(),
          "while ! test -e %s; do sleep 0.1; done" % done, "2"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     names = {"mesos-execute instance", "Tutorial", "example"}
     # The task whose directory is not there fails after a while, and is launched again.

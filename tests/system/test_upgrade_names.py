@@ -211,7 +211,7 @@ def test_functions_of_the_library():
     def functions(path):
         return set(re.findall(r" T (\w+)", subprocess.run(["nm", "-D", "--defined-only", path], check=True, capture_output=True,
                                                           encoding="ascii").stdout))
-    old, new = functions(released.LIBRARY), functions(os.path.join(harness.BUILD, "src", "libmesos", "libmesos.so.1"))
+    old, new = functions(released.LIBRARY), functions(os.path.join(harness.BUILD, "src", "tools", "libmesos", "libmesos.so.1"))
     assert len(old) > 20 and old - new == set()
 
 
@@ -229,7 +229,8 @@ def test_headers_of_the_library():
         return found
 
     for header in os.listdir(os.path.join(released.SOURCE, "src", "libmesos", "mesos")):
-        old, new = (declarations(os.path.join(root, "src", "libmesos"), header) for root in (released.SOURCE, ROOT))
+        old, new = (declarations(folder, header) for folder in (os.path.join(released.SOURCE, "src", "libmesos"),
+                                                                os.path.join(ROOT, "src", "tools", "libmesos")))
         assert len(old) > 10 and old - new == set(), header
 
 
@@ -238,7 +239,7 @@ def test_a_program_that_was_linked_then(cluster):
         pytest.skip("the library wants the sanitizer in the program too")
     cluster.start_agent(cluster.start_master())
     program = shutil.copy(os.path.join(released.BUILD, "src", "libmesos", "example-framework"), cluster.path("framework"))
-    library = os.path.join(harness.BUILD, "src", "libmesos")
+    library = os.path.join(harness.BUILD, "src", "tools", "libmesos")
     done = subprocess.run([program, cluster.masters[0].address, "true", "2"], stdin=subprocess.DEVNULL, timeout=60, check=False,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, encoding="utf-8",
                           env={**os.environ, "LD_LIBRARY_PATH": library})

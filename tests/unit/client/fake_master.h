@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A master that follows a script, on src/net's server: how the scheduler client meets faults.
+// A master that follows a script, on src/io/net's server: how the scheduler client meets faults.
 
 #pragma once
 

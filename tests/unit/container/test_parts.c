@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The parts of src/container that need no container: mount tables, isolation names, URIs, orders,
-// the books of the fetcher's cache.
+// The parts of src/io/container that need no container: mount tables, isolation names, URIs,
+// orders, the books of the fetcher's cache.
 
 #include <setjmp.h>
 #include <stdarg.h>

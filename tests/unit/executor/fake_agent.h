@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// An agent on src/net's server that does what the test says: it keeps what it is asked until the
+// An agent on src/io/net's server that does what the test says: it keeps what it is asked until the
 // test takes it, and answers when the test answers. Functions that wait run the loop, for
 // FAKE_PATIENCE_NS at most.
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Sandboxes of instances, by the dashboard's own pages: the service hands on what it is asked (src/marathond/sandbox.c).
+// Sandboxes of instances, by the dashboard's own pages: the service hands on what it is asked (src/daemons/marathond/sandbox.c).
 import { html } from '../lib.js';
 import { href } from '../router.js';
 import { t } from '../words.js';

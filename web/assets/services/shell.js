@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A shell in an instance's container: a line is typed and sent, and what the terminal shows follows. The service hands both
-// on (src/marathond/shell.c). It ends with the page. Programs that draw on the whole screen need `mesos task exec -it`.
+// on (src/daemons/marathond/shell.c). It ends with the page. Programs that draw on the whole screen need `mesos task exec -it`.
 import { html, useEffect, useLayoutEffect, useRef, useState } from '../lib.js';
 import { ApiError } from '../data.js';
 import { t } from '../words.js';

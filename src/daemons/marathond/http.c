@@ -1,0 +1,604 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Marathon's paths. What is about apps goes to the core (src/core/marathon/rest.c); the rest is
+// here.
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "dashboard/assets.h"
+#include "marathond/internal.h"
+#include "net/transport.h"
+#include "wire/json_tree.h"
+
+#define JSON_TYPE "application/json"
+#define TEXT_TYPE "text/plain; charset=utf-8"
+#define ABDICATE_NS (500 * NS_PER_MS) // for the answer to leave
+
+// ---- answers ----
+
+enum { HEADERS_MAX = 16 };
+
+// Who asks in a browser, from a page of another site, if it may read here; NULL: it may not.
+static const char *allowed_origin(const struct marathon_server *server, struct http_request *r)
+{
+    const char *allowed = server->flags->access_control_allow_origin;
+    const char *origin = http_get_header(r, "Origin");
+    if (allowed == NULL || origin == NULL || strcmp(allowed, "*") == 0)
+        return allowed != NULL && origin != NULL ? "*" : NULL;
+    char *list = arena_strdup(http_arena(r), allowed);
+    for (char *rest = NULL, *one = strtok_r(list, ", ", &rest); one != NULL;
+         one = strtok_r(NULL, ", ", &rest))
+        if (strcmp(one, origin) == 0)
+            return origin;
+    return NULL;
+}
+
+static size_t put_origin(const struct marathon_server *server, struct http_request *r,
+                         struct http_header *headers)
+{
+    const char *origin = allowed_origin(server, r);
+    const char *asked = http_get_header(r, "Access-Control-Request-Headers");
+    size_t count = 0;
+    if (server->flags->access_control_allow_origin != NULL)
+        headers[count++] = (struct http_header){"Vary", "Origin"};
+    if (origin == NULL)
+        return count;
+    headers[count++] = (struct http_header){"Access-Control-Allow-Origin", origin};
+    headers[count++] = (struct http_header){"Access-Control-Allow-Methods", "GET, HEAD, OPTIONS"};
+    headers[count++] = (struct http_header){"Access-Control-Max-Age", "86400"};
+    if (asked != NULL)
+        headers[count++] = (struct http_header){"Access-Control-Allow-Headers", asked};
+    return count;
+}
+
+static size_t put_headers(struct marathon_server *server, struct http_request *r,
+                          struct http_header headers[HEADERS_MAX])
+{
+    char address[HOST_SIZE + 8];
+    size_t count = 0;
+    headers[count++] = (struct http_header){"Cache-Control", "no-cache, no-store, must-revalidate"};
+    headers[count++] = (struct http_header){"Pragma", "no-cache"};
+    headers[count++] = (struct http_header){"Expires", "0"};
+    headers[count++] = (struct http_header){"X-Frame-Options", "DENY"};
+    headers[count++] = (struct http_header){"X-XSS-Protection", "1; mode=block"};
+    count += put_origin(server, r, headers + count);
+    if (server_leader(server, address, sizeof(address)))
+        headers[count++] =
+            (struct http_header){"X-Marathon-Leader", arena_printf(http_arena(r), "%s://%s",
+                                                                   server_scheme(server), address)};
+    return count;
+}
+
+static void respond(struct marathon_server *server, struct http_request *r, int status,
+                    const char *type, struct buf *body)
+{
+    struct http_header headers[HEADERS_MAX];
+    size_t count = put_headers(server, r, headers);
+    http_respond_buf(r, status, body->size > 0 ? type : NULL, body, headers, count);
+}
+
+void http_respond_error(struct marathon_server *server, struct http_request *r, int status,
+                        const char *message)
+{
+    struct marathon_answer answer = {0};
+    marathon_answer_error(&answer, status, "%s", message);
+    respond(server, r, status, JSON_TYPE, &answer.body);
+    marathon_answer_free(&answer);
+}
+
+static void respond_answer(struct marathon_server *server, struct http_request *r,
+                           struct marathon_answer *answer)
+{
+    struct http_header headers[HEADERS_MAX];
+    size_t count = put_headers(server, r, headers);
+    if (answer->deployment[0] != '\0')
+        headers[count++] = (struct http_header){"Marathon-Deployment-Id", answer->deployment};
+    if (answer->location != NULL)
+        headers[count++] = (struct http_header){"Location", answer->location};
+    if (answer->allow != NULL)
+        headers[count++] = (struct http_header){"Allow", answer->allow};
+    CHECK(count <= HEADERS_MAX);
+    http_respond_buf(r, answer->status,
+                     answer->body.size == 0 ? NULL
+                     : answer->is_text      ? TEXT_TYPE
+                                            : JSON_TYPE,
+                     &answer->body, headers, count);
+}
+
+void http_send_answer(struct marathon_server *server, struct held_answer *held)
+{
+    respond_answer(server, held->request, &held->answer);
+    marathon_answer_free(&held->answer);
+    mem_free(held);
+}
+
+void http_drop_answer(struct held_answer *held)
+{
+    http_respond_text(held->request, 503,
+                      "This service is ending; whether the change was kept is "
+                      "not known\n");
+    marathon_answer_free(&held->answer);
+    mem_free(held);
+}
+
+void http_put_off_answer(struct marathon_server *server, struct held_answer *held)
+{
+    http_respond_error(server, held->request, 503,
+                       "The service cannot write its state, and its log says why. This change is "
+                       "made when it can, unless it is started anew before");
+    marathon_answer_free(&held->answer);
+    mem_free(held);
+}
+
+// ---- the core's ----
+
+// Behind the process' name, by which the router finds paths, too.
+static const char *own_path(const struct http_request *r)
+{
+    const char *path = http_path(r);
+    return text_starts_with(path, "/marathon/") ? path + strlen("/marathon") : path;
+}
+
+// False: it has been answered, or is with the leader.
+static bool is_ready(struct marathon_server *server, struct http_request *r)
+{
+    if (!server->leads)
+        forward_request(server, r);
+    else if (!server->recovered || server->failed)
+        http_respond_error(server, r, 503, "The service is starting: its state is being read");
+    return server->leads && server->recovered && !server->failed;
+}
+
+void http_refuse_more(struct marathon_server *server, struct http_request *r)
+{
+    http_server_close_unread(server->http);
+    http_server_close_unread(server->https);
+    http_respond_error(server, r, 503,
+                       "Too many answers wait to be read (--max_answers_size): ask again");
+}
+
+// Who does not read his answers must not take all memory. False: it has been answered.
+static bool has_room(struct marathon_server *server, struct http_request *r)
+{
+    if (transport_queued_by_all() <= server->flags->max_answers_size)
+        return true;
+    http_refuse_more(server, r);
+    return false;
+}
+
+static bool wants_text(const struct http_request *r)
+{
+    const char *accept = http_get_header(r, "Accept");
+    return accept != NULL && strstr(accept, "text/plain") != NULL &&
+           strstr(accept, "json") == NULL && strstr(accept, "*/*") == NULL;
+}
+
+void http_serve(void *ctx, struct http_request *r)
+{
+    struct marathon_server *server = ctx;
+    const char *query = strchr(http_raw_target(r), '?');
+    char peer[TRANSPORT_NAME_SIZE];
+    bool is_looking = api_is_get(r) || strcmp(http_method(r), "HEAD") == 0;
+    if (strcmp(http_method(r), "OPTIONS") == 0 && allowed_origin(server, r) != NULL) {
+        AUTO_BUF struct buf nothing = BUF_INIT;
+        respond(server, r, 200, JSON_TYPE, &nothing);
+        return;
+    }
+    if (!is_ready(server, r) || (is_looking && !has_room(server, r)))
+        return;
+    if (!is_looking && !server_can_write(server)) {
+        http_respond_error(server, r, 503,
+                           "The service cannot write its state, and its log says why. Nothing was "
+                           "changed");
+        return;
+    }
+    http_peer(r, peer);
+    if (strrchr(peer, ':') != NULL)
+        *strrchr(peer, ':') = '\0';
+    struct marathon_request request = {
+        .method = http_method(r),
+        .path = own_path(r),
+        .query = query != NULL ? query + 1 : NULL,
+        .client = peer,
+        .wants_text = wants_text(r),
+    };
+    request.body = http_body(r, &request.size);
+    struct held_answer *held = mem_zalloc(sizeof(*held));
+    held->request = r;
+    marathon_request(server->core, &request, &held->answer, env_now(server->env));
+    if (is_looking)
+        http_send_answer(server, held);
+    else
+        server_answer_later(server, held);
+}
+
+// ---- small ones ----
+
+static void ping(void *ctx, struct http_request *r)
+{
+    const char *accept = http_get_header(r, "Accept");
+    bool is_json = accept != NULL && strstr(accept, "json") != NULL &&
+                   strstr(accept, "*") == NULL && strstr(accept, "text") == NULL;
+    AUTO_BUF struct buf body = BUF_INIT;
+    buf_puts(&body, is_json ? "\"pong\"" : "pong");
+    respond(ctx, r, 200, is_json ? JSON_TYPE : TEXT_TYPE, &body);
+}
+
+static void put_text(struct json_writer *w, const char *key, const char *value)
+{
+    json_key(w, key);
+    if (value != NULL)
+        json_string(w, value);
+    else
+        json_null(w);
+}
+
+static void put_config(const struct marathon_flags *flags, const char *hostname,
+                       struct json_writer *w)
+{
+    AUTO_FREE char *master = mem_strdup(flags->master);
+    flags_hide_password(master);
+    json_object_open(w);
+    put_text(w, "master", master);
+    JSON_KEY_I64(w, "failover_timeout", flags->failover_timeout);
+    put_text(w, "framework_name", flags->framework_name);
+    JSON_KEY_BOOL(w, "ha", flags->zk != NULL);
+    JSON_KEY_BOOL(w, "checkpoint", flags->checkpoint && !flags->disable_checkpoint);
+    JSON_KEY_I64(w, "local_port_min", flags->local_port_min);
+    JSON_KEY_I64(w, "local_port_max", flags->local_port_max);
+    put_text(w, "executor", "//cmd");
+    put_text(w, "hostname", hostname);
+    put_text(w, "webui_url", flags->webui_url);
+    put_text(w, "mesos_role", flags->mesos_role);
+    put_text(w, "mesos_user", flags->mesos_user);
+    JSON_KEY_I64(w, "task_launch_timeout", flags->task_launch_timeout);
+    JSON_KEY_I64(w, "reconciliation_interval", flags->reconciliation_interval);
+    JSON_KEY_I64(w, "decline_offer_duration", flags->decline_offer_duration);
+    put_text(w, "default_network_name", flags->default_network_name);
+    put_text(w, "env_vars_prefix", flags->env_vars_prefix);
+    JSON_KEY(w, "features");
+    json_array_open(w);
+    json_array_close(w);
+    json_object_close(w);
+}
+
+static void put_port(struct json_writer *w, const char *key, const struct http_server *server)
+{
+    json_key(w, key);
+    if (server != NULL)
+        json_i64(w, http_server_port(server));
+    else
+        json_null(w);
+}
+
+static void info(void *ctx, struct http_request *r)
+{
+    struct marathon_server *server = ctx;
+    const struct marathon_flags *flags = server->flags;
+    AUTO_BUF struct buf body = BUF_INIT;
+    AUTO_FREE char *zk = mem_strdup(flags->zk);
+    struct json_writer w;
+    char leader[HOST_SIZE + 8];
+    if (!server->leads) {
+        forward_request(server, r);
+        return;
+    }
+    if (zk != NULL)
+        flags_hide_password(zk);
+    const char *id = marathon_framework_id(server->core);
+    json_begin(&w, &body);
+    json_object_open(&w);
+    put_text(&w, "name", "marathon");
+    put_text(&w, "version", MARATHON_VERSION);
+    put_text(&w, "buildref", "meseta-" MESETA_VERSION);
+    JSON_KEY_BOOL(&w, "elected", server->leads);
+    put_text(&w, "leader", server_leader(server, leader, sizeof(leader)) ? leader : NULL);
+    put_text(&w, "frameworkId", id[0] != '\0' ? id : NULL);
+    JSON_KEY(&w, "marathon_config");
+    put_config(flags, server->hostname, &w);
+    JSON_KEY(&w, "zookeeper_config");
+    json_object_open(&w);
+    put_text(&w, "zk", zk);
+    JSON_KEY_I64(&w, "zk_timeout", flags->zk_timeout);
+    JSON_KEY_I64(&w, "zk_session_timeout", flags->zk_session_timeout);
+    JSON_KEY_I64(&w, "zk_max_versions", flags->zk_max_versions);
+    json_object_close(&w);
+    JSON_KEY(&w, "http_config");
+    json_object_open(&w);
+    put_port(&w, "http_port", server->http);
+    put_port(&w, "https_port", server->https);
+    json_object_close(&w);
+    json_object_close(&w);
+    respond(server, r, 200, JSON_TYPE, &body);
+}
+
+static void on_abdicate(struct timer *timer, struct instant now)
+{
+    (void)now;
+    struct marathon_server *server = CONTAINER_OF(timer, struct marathon_server, abdicate);
+    log_info("Leadership was given up, as asked for; ending");
+    server_give_up(server);
+}
+
+static void leader(void *ctx, struct http_request *r)
+{
+    struct marathon_server *server = ctx;
+    char address[HOST_SIZE + 8];
+    AUTO_BUF struct buf body = BUF_INIT;
+    struct json_writer w;
+    bool is_delete = strcmp(http_method(r), "DELETE") == 0;
+    if (!api_is_get(r) && !is_delete) {
+        http_respond_error(server, r, 405, "Method Not Allowed");
+        return;
+    }
+    if (!server_leader(server, address, sizeof(address))) {
+        http_respond_error(server, r, 404, "There is no leader");
+        return;
+    }
+    if (is_delete && !server->leads) {
+        forward_request(server, r);
+        return;
+    }
+    json_begin(&w, &body);
+    json_object_open(&w);
+    if (is_delete) {
+        JSON_KEY_STRING(&w, "message", "Leadership abdicated");
+        server->abdicate.run = on_abdicate;
+        env_timer_set(server->env, &server->abdicate, ABDICATE_NS);
+    } else {
+        JSON_KEY_STRING(&w, "leader", address);
+    }
+    json_object_close(&w);
+    respond(server, r, 200, JSON_TYPE, &body);
+}
+
+static void plugins(void *ctx, struct http_request *r)
+{
+    AUTO_BUF struct buf body = BUF_INIT;
+    buf_puts(&body, "{\"plugins\":[]}");
+    respond(ctx, r, 200, JSON_TYPE, &body);
+}
+
+// The page (web/services.html), and its parts.
+static void front(void *ctx, struct http_request *r)
+{
+    (void)ctx;
+    asset_respond(r, "/services.html");
+}
+
+static void asset(void *ctx, struct http_request *r)
+{
+    (void)ctx;
+    asset_respond(r, own_path(r));
+}
+
+// Where Marathon had its page.
+static void old_front(void *ctx, struct http_request *r)
+{
+    static const struct http_header header = {"Location", "/"};
+    (void)ctx;
+    http_respond(r, 302, NULL, NULL, 0, &header, 1);
+}
+
+// ---- the log ----
+
+// Marathon's names of levels; those that it had below "info" are one.
+static const char *const level_names[] = {[LOG_LEVEL_DEBUG] = "debug",
+                                          [LOG_LEVEL_INFO] = "info",
+                                          [LOG_LEVEL_WARNING] = "warn",
+                                          [LOG_LEVEL_ERROR] = "error"};
+
+static void on_logging_over(struct timer *timer, struct instant now)
+{
+    (void)now;
+    struct marathon_server *server = CONTAINER_OF(timer, struct marathon_server, logging);
+    log_set_level(server->log_level);
+}
+
+// False: the answer says what is wrong.
+static bool set_logging(struct marathon_server *server, struct http_request *r)
+{
+    size_t size;
+    const char *body = http_body(r, &size);
+    struct json_tree *given;
+    struct error err;
+    if (json_tree_read(http_arena(r), body, size, &given, &err) != 0) {
+        http_respond_error(server, r, 400, err.text);
+        return false;
+    }
+    const char *name = json_tree_text(given, "level");
+    int64_t seconds = json_tree_integer(given, "durationSeconds");
+    size_t level = 0;
+    while (level < ARRAY_COUNT(level_names) && !text_is_equal_nocase(level_names[level], name))
+        level++;
+    if (level == ARRAY_COUNT(level_names) || seconds < 0) {
+        http_respond_error(server, r, 422,
+                           "'level' must be debug, info, warn or error, and 'durationSeconds' not "
+                           "negative");
+        return false;
+    }
+    if (!timer_is_set(&server->logging))
+        server->log_level = log_get_level(); // to which it goes back
+    env_timer_cancel(server->env, &server->logging);
+    server->logging.run = on_logging_over;
+    if (seconds > 0)
+        env_timer_set(server->env, &server->logging, time_from_s(seconds));
+    log_set_level((enum log_level)level);
+    return true;
+}
+
+static void logging(void *ctx, struct http_request *r)
+{
+    struct marathon_server *server = ctx;
+    AUTO_BUF struct buf body = BUF_INIT;
+    struct json_writer w;
+    if (!api_is_get(r) && strcmp(http_method(r), "POST") != 0) {
+        http_respond_error(server, r, 405, "Method Not Allowed");
+        return;
+    }
+    if (!api_is_get(r) && !set_logging(server, r))
+        return;
+    json_begin(&w, &body);
+    json_object_open(&w);
+    JSON_KEY_STRING(&w, "ROOT", level_names[log_get_level()]);
+    json_object_close(&w);
+    respond(server, r, 200, JSON_TYPE, &body);
+}
+
+// ---- metrics ----
+
+struct number {
+    const char *name;
+    bool is_counter;
+    uint64_t value;
+};
+
+enum { NUMBER_COUNT = 8 };
+
+static void find_numbers(const struct marathon_server *server, struct number numbers[NUMBER_COUNT])
+{
+    struct marathon_counts counts = marathon_count(server->core);
+    int64_t uptime = (env_now(server->env).mono - server->started.mono) / NS_PER_S;
+    const struct number found[NUMBER_COUNT] = {
+        {"marathon.apps.active.gauge", false, counts.apps},
+        {"marathon.groups.active.gauge", false, counts.groups},
+        {"marathon.deployments.active.gauge", false, counts.deployments},
+        {"marathon.instances.running.gauge", false, counts.running},
+        {"marathon.instances.staged.gauge", false, counts.instances - counts.running},
+        {"marathon.uptime.gauge.seconds", false, (uint64_t)uptime},
+        {"marathon.tasks.launched.counter", true, counts.launched},
+        {"marathon.tasks.ended.counter", true, counts.ended},
+    };
+    memcpy(numbers, found, sizeof(found));
+}
+
+static void put_numbers(const struct number *numbers, bool counters, struct json_writer *w)
+{
+    json_key(w, counters ? "counters" : "gauges");
+    json_object_open(w);
+    for (size_t i = 0; i < NUMBER_COUNT; i++) {
+        if (numbers[i].is_counter != counters)
+            continue;
+        json_key(w, numbers[i].name);
+        json_object_open(w);
+        json_key_u64(w, counters ? "count" : "value", numbers[i].value);
+        json_object_close(w);
+    }
+    json_object_close(w);
+}
+
+static void metrics(void *ctx, struct http_request *r)
+{
+    struct marathon_server *server = ctx;
+    struct number numbers[NUMBER_COUNT];
+    AUTO_BUF struct buf body = BUF_INIT;
+    struct json_writer w;
+    find_numbers(server, numbers);
+    json_begin(&w, &body);
+    json_object_open(&w);
+    JSON_KEY_STRING(&w, "version", "5.0.0");
+    put_numbers(numbers, true, &w);
+    put_numbers(numbers, false, &w);
+    static const char *const others[] = {"histograms", "meters", "timers"};
+    for (size_t i = 0; i < ARRAY_COUNT(others); i++) {
+        json_key(&w, others[i]);
+        json_object_open(&w);
+        json_object_close(&w);
+    }
+    json_object_close(&w);
+    respond(server, r, 200, JSON_TYPE, &body);
+}
+
+static void prometheus(void *ctx, struct http_request *r)
+{
+    struct marathon_server *server = ctx;
+    struct number numbers[NUMBER_COUNT];
+    AUTO_BUF struct buf body = BUF_INIT;
+    find_numbers(server, numbers);
+    for (size_t i = 0; i < NUMBER_COUNT; i++) {
+        char *name = arena_strdup(http_arena(r), numbers[i].name);
+        for (char *at = name; *at != '\0'; at++)
+            *at = *at == '.' ? '_' : *at;
+        buf_printf(&body, "# TYPE %s %s\n%s %llu\n", name,
+                   numbers[i].is_counter ? "counter" : "gauge", name,
+                   (unsigned long long)numbers[i].value);
+    }
+    respond(server, r, 200, "text/plain; version=0.0.4; charset=utf-8", &body);
+}
+
+// ---- about itself ----
+
+static void config(void *ctx, struct http_request *r)
+{
+    struct marathon_server *server = ctx;
+    const struct flag_table *tables;
+    size_t count = marathon_flags_tables(&tables);
+    AUTO_BUF struct buf body = BUF_INIT, value = BUF_INIT;
+    struct json_writer w;
+    json_begin(&w, &body);
+    json_object_open(&w);
+    for (size_t t = 0; t < count; t++) {
+        for (size_t i = 0; i < tables[t].count; i++) {
+            buf_clear(&value);
+            if (!flag_put_value(&tables[t].rows[i], server->flags, &value))
+                continue;
+            json_key(&w, tables[t].rows[i].name);
+            json_string_n(&w, value.size > 0 ? value.data : "", value.size);
+        }
+    }
+    json_object_close(&w);
+    respond(server, r, 200, JSON_TYPE, &body);
+}
+
+static void help(void *ctx, struct http_request *r)
+{
+    AUTO_BUF struct buf body = BUF_INIT;
+    for (const struct api_route *route = marathon_routes; route->path != NULL; route++)
+        buf_printf(&body, "%-24s %s\n", route->path, route->help);
+    respond(ctx, r, 200, TEXT_TYPE, &body);
+}
+
+const struct api_route marathon_routes[] = {
+    {"/", ACTION_ANY_PRINCIPAL, "GET,HEAD", front, "The page."},
+    {"/assets", ACTION_ANY_PRINCIPAL, "GET,HEAD", asset, "Parts of the page."},
+    {"/agent", ACTION_ANY_PRINCIPAL, "GET,HEAD", sandbox_look,
+     "Not in Marathon. Sandboxes of this service's tasks, for the page: /agent/AGENT/files/browse, "
+     "/read and /download, through the master; /agent?task=ID tells a task's agent."},
+    {"/shell", ACTION_ANY_PRINCIPAL, "POST", shell_serve,
+     "Not in Marathon. A shell in a task's container, for the page: /shell?task=ID answers with "
+     "what "
+     "it shows, and what is POSTed to /shell/SHELL_ID is typed into it."},
+    {"/ui", ACTION_ANY_PRINCIPAL, "GET,HEAD", old_front, "Leads to the page."},
+    {"/config", ACTION_ANY_PRINCIPAL, "GET,HEAD", config, "The value of each flag."},
+    {"/help", ACTION_ANY_PRINCIPAL, "GET,HEAD", help, "This list."},
+    {"/ping", ACTION_ANY_PRINCIPAL, NULL, ping, "pong."},
+    {"/metrics", ACTION_ANY_PRINCIPAL, "GET,HEAD", metrics, "Metrics as JSON."},
+    {"/metrics/prometheus", ACTION_ANY_PRINCIPAL, "GET,HEAD", prometheus, "The same as text."},
+    {"/logging", ACTION_ANY_PRINCIPAL, NULL, logging, "The least that is logged; POST sets it."},
+    {"/v2/apps", ACTION_ANY_PRINCIPAL, NULL, http_serve, "Apps, their tasks and versions."},
+    {"/v2/pods", ACTION_ANY_PRINCIPAL, NULL, http_serve, "Pods, their states and versions."},
+    {"/v2/pods::status", ACTION_ANY_PRINCIPAL, NULL, http_serve, "How all pods are."},
+    {"/v2/groups", ACTION_ANY_PRINCIPAL, NULL, http_serve, "Groups of apps and pods."},
+    {"/v2/tasks", ACTION_ANY_PRINCIPAL, NULL, http_serve, "All tasks."},
+    {"/v2/queue", ACTION_ANY_PRINCIPAL, NULL, http_serve, "What waits for resources, and why."},
+    {"/v2/deployments", ACTION_ANY_PRINCIPAL, NULL, http_serve, "Changes that are under way."},
+    {"/v2/events", ACTION_ANY_PRINCIPAL, NULL, events_subscribe, "Server-sent events."},
+    {"/v2/info", ACTION_ANY_PRINCIPAL, "GET,HEAD", info, "This service and its settings."},
+    {"/v2/leader", ACTION_ANY_PRINCIPAL, NULL, leader, "Who leads; DELETE ends that."},
+    {"/v2/plugins", ACTION_ANY_PRINCIPAL, "GET,HEAD", plugins, "There are none."},
+    {"/v1/jobs", ACTION_ANY_PRINCIPAL, NULL, http_serve, "Jobs, their schedules and runs."},
+    {"/v0/scheduled-jobs", ACTION_ANY_PRINCIPAL, NULL, http_serve, "Jobs together with schedules."},
+    {"/v1/scheduled-jobs", ACTION_ANY_PRINCIPAL, NULL, http_serve, "The same."},
+    {"/v1/queue", ACTION_ANY_PRINCIPAL, "GET,HEAD", http_serve, "Runs that wait for resources."},
+    {"/v1/scheduler", ACTION_ANY_PRINCIPAL, NULL, http_serve, "Jobs, by the API of Chronos."},
+    {"/scheduler", ACTION_ANY_PRINCIPAL, NULL, http_serve, "The same, as it was called before."},
+    {"/leader", ACTION_ANY_PRINCIPAL, "GET,HEAD", leader, "Who leads."},
+    {"/v2/eventSubscriptions", ACTION_ANY_PRINCIPAL, NULL, callbacks_serve,
+     "URLs that events are POSTed to."},
+    {0},
+};

@@ -1,0 +1,157 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// mesos-marathon in the simulated world: the real services core (src/core/marathon) in up to three
+// processes that elect a leader, as one more framework of the cluster. Users change apps at random
+// and know what they were told; books of its calls say what it may do. Whatever is drawn for it
+// comes from a stream of numbers of its own, so that the rest of a world is drawn as without it.
+
+#pragma once
+
+#include "marathon/marathon.h"
+#include "sim/sim.h"
+#include "wire/json_tree.h"
+
+enum { SERVICE_HOSTS_MAX = 3, SERVICE_APPS = 6, FRACTIONS = 3 };
+
+// What an app is to be, as far as users change it.
+struct app_wish {
+    bool is_there;
+    unsigned command; // its number
+    uint32_t instances;
+    unsigned least, over; // index of upgradeStrategy's shares among the fractions
+    int64_t changed_at;   // tasks from before are to be replaced (monotonic)
+    bool is_torn;         // a deployment was broken off: tasks may be of any former definition
+};
+
+struct wishes {
+    struct list link; // in the history
+    uint64_t number;
+    struct app_wish of[SERVICE_APPS];
+};
+
+// An instance, as a process of the service must believe it to be.
+struct belief {
+    size_t app;
+    char *task_id;
+    bool is_there; // its task was launched, and has not ended or gone away
+    bool is_ready; // ... runs and serves, as far as was told
+    bool is_killed;
+    bool was_away; // and came back: the service may have given it up, or not
+};
+
+// How many instances there may be while an app is being changed.
+struct app_bounds {
+    size_t ceiling;
+    bool is_scaled; // since it was settled: then instances may end for no upgrade
+};
+
+struct service_host {
+    struct services *all;
+    size_t index;
+    struct env *env; // NULL while it is down
+    struct election *election;
+    struct store *store;   // NULL: the disk
+    struct marathon *core; // NULL while it is down
+    bool leads, recovered, failed;
+    bool is_forgotten; // the master has removed the framework: a new one is to be made
+    struct env_hook turn;
+    struct timer step;    // the core's, on env
+    struct timer start;   // of the process, or its end
+    struct list effects;  // struct service_effect: since the core's last write
+    struct list batches;  // struct service_batch: what waits for writes
+    struct list probes;   // struct service_probe
+    struct wishes wishes; // what its core was told last
+    struct map beliefs;   // id of an instance -> struct belief
+    struct app_bounds bounds[SERVICE_APPS];
+    // ---- its connection with the master: service_link.c ----
+    struct detector detector;
+    struct end *stream, *calls;
+    char stream_id[40];
+    bool is_subscribed, wants_link;
+    unsigned unanswered;
+    struct timer retry; // on env
+};
+
+struct services {
+    struct sim *sim;
+    struct prng prng;
+    size_t host_count;
+    struct service_host hosts[SERVICE_HOSTS_MAX];
+    struct disk disk;
+    uint64_t next_token, next_stream;
+    double failover_timeout; // seconds
+    int64_t haste_ns;        // between two changes of users, at least
+    const char *role;
+    char framework_id[128]; // the last one that a process was subscribed as; "": none
+    bool is_draining, is_gone;
+    struct timer act, trouble;
+    // ---- what users know: service_users.c ----
+    struct list history;    // struct wishes: from the newest that counts on, the oldest first
+    uint64_t last_number;   // of wishes
+    uint64_t owner;         // process that has read the state last
+    uint64_t read_number;   // which wishes that had
+    uint64_t taker;         // process that took the state in ZooKeeper over last; 0: none
+    unsigned last_command;  // number of one
+    struct map deployments; // id -> struct course
+    struct map versions;    // "app/time" -> struct app_wish
+    struct map tasks;       // id -> struct launched_task, of the whole run
+};
+
+extern const double service_fractions[FRACTIONS];
+
+// ---- service_host.c ----
+void services_begin(struct sim *sim);
+void services_free(struct sim *sim); // harmless where there are none
+void services_calm(struct sim *sim); // nothing fails any more
+// Ends all that it has, and then for good.
+void services_drain(struct sim *sim);
+void services_leave(struct sim *sim);
+// From time to time while something is waited for.
+void services_tidy(struct sim *sim);
+void services_forget(struct sim *sim); // ZooKeeper has lost its data
+// To be told of each transaction of ZooKeeper.
+void services_zoo_changes(struct sim *sim, const struct zoo_txn *txn, uint64_t process);
+bool services_are(const struct sim *sim, const char *framework_id);
+uint64_t service_draw(struct services *s, uint64_t bound);
+bool service_chance(struct services *s, double probability);
+int64_t service_spread(struct services *s, int64_t least, int64_t most); // as draw_spread
+void service_host_touch(struct service_host *host);
+void service_host_give_up(struct service_host *host, const char *why);
+// The process that leads and can hear; NULL: none. More than one may believe so.
+struct service_host *service_leading(const struct services *s);
+// The answer to a user goes out once what was written is durable: users_told is called then.
+void service_answer_later(struct service_host *host, uint64_t number);
+
+// ---- service_link.c ----
+void service_link_begin(struct service_host *host); // from now on it is tried until it works
+void service_link_end(struct service_host *host, bool is_crash);
+void service_link_send(struct service_host *host, Mesos__V1__Scheduler__Call__Type type,
+                       struct buf *call);
+
+// ---- service_users.c ----
+void users_init(struct services *s);
+void users_free(struct services *s);
+void users_act(struct timer *timer, struct instant now);
+void users_told(struct service_host *host, uint64_t number);
+// A process has read the state: all that counts must be in it.
+void users_look_at_read(struct service_host *host);
+void users_forget(struct services *s);
+bool users_are_done(const struct services *s);  // nothing is torn, or is to be ended
+size_t service_app_of(const char *instance_id); // SERVICE_APPS: none
+const char *service_app_id(size_t app);
+bool service_app_has_check(size_t app);
+// A GET that has to work; in the scratch arena.
+const struct json_tree *service_get(struct service_host *host, const char *path, const char *query);
+
+// ---- service_books.c: what the service does, as its calls say it ----
+void service_books_begin(struct service_host *host); // of a new process that has read its state
+void service_books_free(struct service_host *host);
+void service_books_clear(struct service_host *host); // the framework's tasks are gone
+void service_books_call(struct service_host *host, const Mesos__V1__Scheduler__Call *call);
+void service_books_sent(struct services *s, const Mesos__V1__Scheduler__Call *call);
+void service_books_update(struct service_host *host, const Mesos__V1__TaskStatus *status);
+void service_books_change(struct service_host *host, const struct wishes *before);
+void service_books_free_tasks(struct services *s);
+// What runs on the agents is as users want it, or what lacks. NULL: all is well.
+const char *services_lack(struct sim *sim);
+const char *services_lack_drain(struct sim *sim);
