@@ -7,9 +7,6 @@ project('meseta', 'c',
 
 add_project_arguments('-D_GNU_SOURCE', '-Wno-pedantic', '-Wshadow', '-Wstrict-prototypes', '-Wmissing-prototypes',
   '-Wvla', '-Wwrite-strings', '-Wundef', '-fno-strict-aliasing', '-DPROTOBUF_C__NO_DEPRECATED', language: 'c')
-if get_option('plant') != 'none'
-  add_project_arguments('-DPLANT=PLANT_' + get_option('plant').underscorify().to_upper(), language: 'c')
-endif
 if get_option('steps')
   add_project_arguments('-include', meson.current_source_dir() / 'tests' / 'sim' / 'steps.h', language: 'c')
 endif

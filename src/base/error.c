@@ -7,7 +7,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/plant.h"
 #include "base/utf8.h"
 
 #ifdef __clang_analyzer__
@@ -28,7 +27,7 @@ static size_t put_args(char *out, size_t size, const char *format, va_list args)
     int n = vsnprintf(out, size, format, args);
     if (n >= 0 && (size_t)n < size)
         return (size_t)n;
-    size_t whole = PLANTED(CUT_CHARACTERS) ? strlen(out) : utf8_whole_size(out, strlen(out));
+    size_t whole = utf8_whole_size(out, strlen(out));
     out[whole] = '\0';
     return whole;
 }

@@ -9,7 +9,6 @@
 #include "base/check.h"
 #include "base/copy.h"
 #include "base/mem.h"
-#include "base/plant.h"
 #include "base/utf8.h"
 #include "wire/plan.h"
 #include "wire/wire.h"
@@ -134,7 +133,7 @@ static inline uint8_t *put_text(struct back *b, uint8_t *at, const struct field_
     size_t size = text != NULL ? strlen(text) : 0;
     at = need(b, at, size + HEAD_SIZE_MAX) - size;
     copy_short(at, text, size);
-    if (__builtin_expect(!utf8_is_valid(text, size), 0) && !PLANTED(CUT_CHARACTERS))
+    if (__builtin_expect(!utf8_is_valid(text, size), 0))
         utf8_repair(at, size);
     return put_head(at, f, size);
 }
@@ -154,7 +153,7 @@ static inline uint8_t *put_nested(struct back *b, uint8_t *at, struct field_plan
         size_t size = text != NULL ? strlen(text) : 0;
         at = need(b, at, size + 2 * HEAD_SIZE_MAX) - size;
         copy_short(at, text, size);
-        if (__builtin_expect(!utf8_is_valid(text, size), 0) && !PLANTED(CUT_CHARACTERS))
+        if (__builtin_expect(!utf8_is_valid(text, size), 0))
             utf8_repair(at, size);
         at = put_varint(at, size);
         *--at = WIRE_ID_TAG;

@@ -125,6 +125,14 @@ def check_heads():
     return found
 
 
+def check_plants():
+    """Each fault that tests/sim/plant can put into the code still fits there."""
+    outputs = {path: run(["patch", "-p1", "--fuzz=0", "--dry-run", "--force", "--input", path])
+               for path in sorted(glob.glob("tests/sim/plants/*.patch", root_dir=ROOT))}
+    found = ["%s no longer applies:\n%s" % pair for pair in outputs.items() if pair[1] is not None]
+    return found if outputs else ["tests/sim/plants/ has no patches"]
+
+
 def find_compiler(name):
     return "ccache " + name if shutil.which("ccache") else name
 
@@ -195,6 +203,7 @@ CHECKS = {
     "purity": check_purity,
     "format": check_format,
     "heads": check_heads,
+    "plants": check_plants,
     "scripts": check_scripts,
     "gcc": check_gcc,
     "clang": check_clang,

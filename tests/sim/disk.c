@@ -16,8 +16,6 @@ struct disk_value {
 
 struct batch {
     struct list link;
-    struct disk *disk;
-    struct timer early; // a planted fault: the answer before the fact
     int64_t due;
     uint64_t token;
     size_t count;
@@ -41,7 +39,6 @@ static void put(struct disk *disk, const char *key, struct disk_value *value)
 
 static void free_batch(struct batch *batch)
 {
-    timer_cancel(&batch->disk->sim->timers, &batch->early);
     list_remove(&batch->link);
     for (size_t i = 0; i < batch->count; i++) {
         mem_free(batch->keys[i]);
@@ -80,26 +77,14 @@ static void on_durable(struct timer *timer, struct instant now)
     TRACE(disk->sim, "%s: batch %llu is durable", disk->ops->name, (unsigned long long)token);
     free_batch(batch);
     arm(disk);
-    if (!PLANTED(ACKNOWLEDGE_BEFORE_DURABLE))
-        disk->ops->applied(disk->sim, token);
-}
-
-static void answer_early(struct timer *timer, struct instant now)
-{
-    (void)now;
-    struct batch *batch = CONTAINER_OF(timer, struct batch, early);
-    batch->disk->ops->applied(batch->disk->sim, batch->token);
+    disk->ops->applied(disk->sim, token);
 }
 
 void disk_apply(struct disk *disk, const struct master_item *items, size_t count, uint64_t token)
 {
     struct sim *sim = disk->sim;
     struct batch *batch = mem_zalloc(sizeof(*batch));
-    batch->disk = disk;
     batch->token = token;
-    batch->early.run = answer_early;
-    if (PLANTED(ACKNOWLEDGE_BEFORE_DURABLE))
-        after(sim, &batch->early, 0);
     batch->count = count;
     batch->keys = mem_calloc(count, sizeof(*batch->keys));
     batch->values = mem_calloc(count, sizeof(*batch->values));

@@ -12,7 +12,6 @@
 #include "base/flags.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/plant.h"
 #include "sim/jobs.h"
 #include "sim/run.h"
 
@@ -153,10 +152,6 @@ int main(int argc, char **argv)
     }
     if (options.log)
         log_set_sink(print_log, NULL);
-#if PLANT == PLANT_ANY
-    const char *plant = getenv("PLANT");
-    plant_chosen = plant != NULL ? atoi(plant) : PLANT_NONE;
-#endif
     setvbuf(stdout, NULL, _IOFBF, 1 << 16);
     struct sim_result result = {0};
     double start = seconds();

@@ -20,7 +20,6 @@
 #include "base/list.h"
 #include "base/map.h"
 #include "base/mem.h"
-#include "base/plant.h"
 #include "base/prng.h"
 #include "base/timer.h"
 #include "base/uuid.h"

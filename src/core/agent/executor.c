@@ -9,7 +9,6 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/plant.h"
 #include "base/text.h"
 #include "model/task_state.h"
 #include "model/validate.h"
@@ -105,11 +104,8 @@ void agent_executor_arm_shutdown(struct agent_executor *executor, struct instant
     // One that cannot be told has the time that it would have had to subscribe.
     if (!executor->was_told_to_end && grace > agent->options.executor_registration_timeout_ns)
         grace = agent->options.executor_registration_timeout_ns;
-    int64_t due = time_add(now.mono, grace);
-    if (PLANTED(OVERFLOW_GRACE))
-        due = (int64_t)((uint64_t)now.mono + (uint64_t)grace);
     executor->timer.run = on_shutdown_timeout;
-    timer_set(&agent->timers, &executor->timer, due);
+    timer_set(&agent->timers, &executor->timer, time_add(now.mono, grace));
 }
 
 // ---- calls ----

@@ -11,7 +11,6 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/plant.h"
 #include "model/task_state.h"
 
 #define RETRY_MIN_NS (10 * NS_PER_S)
@@ -107,8 +106,7 @@ static void stream_send(struct stream *stream, struct instant now)
     stream->last_sent = now.mono;
     stream->first_sent = stream->first_sent != 0 ? stream->first_sent : now.mono;
 
-    if (!PLANTED(DROP_RETRY_TIMER))
-        timer_set(&agent->timers, &stream->timer, time_add(now.mono, stream->delay_ns));
+    timer_set(&agent->timers, &stream->timer, time_add(now.mono, stream->delay_ns));
     stream->delay_ns = stream->delay_ns * 2 < RETRY_MAX_NS ? stream->delay_ns * 2 : RETRY_MAX_NS;
 }
 
@@ -269,8 +267,7 @@ bool agent_stream_acknowledge(struct agent *agent, const char *framework_id, con
 {
     struct stream *stream = stream_find(agent, framework_id, task_id);
     if (stream == NULL || stream->count == 0 || uuid_size != UUID_SIZE ||
-        (memcmp(stream->pending[0]->message->uuid.data, uuid, UUID_SIZE) != 0 &&
-         !PLANTED(REUSE_UPDATE_POSITION))) {
+        memcmp(stream->pending[0]->message->uuid.data, uuid, UUID_SIZE) != 0) {
         log_warning("Ignoring unexpected acknowledgement for task '%s' of framework %s", task_id,
                     framework_id);
         return false;

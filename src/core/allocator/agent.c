@@ -7,7 +7,6 @@
 #include "allocator/state.h"
 #include "base/check.h"
 #include "base/mem.h"
-#include "base/plant.h"
 #include "base/text.h"
 
 struct alloc_agent *agent_find(const struct allocator *a, const char *id)
@@ -290,8 +289,6 @@ void agent_release(struct allocator *a, struct alloc_bond *bond, const struct re
         return;
     }
     if (!is_whole)
-        add_available(agent, amount);
-    if (PLANTED(OFFER_TWICE))
         add_available(agent, amount);
     agent_note_free(a, agent);
     grow_to(a, agent);

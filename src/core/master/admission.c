@@ -8,7 +8,6 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "base/plant.h"
 #include "master/internal.h"
 
 enum admission_kind { ADMIT_NEW, ADMIT_AGAIN, UPDATE_KNOWN, MARK_UNREACHABLE };
@@ -140,7 +139,7 @@ static int make_agent_items(struct master *m, const char *id, const Mesos__V1__A
     named.id = master_make_agent_id(m->scratch, id);
     ret_items[0] = master_item_put(m, agent_key(m, id), &named.base);
     ret_items[1] = (struct master_item){.key = unreachable_key(m, id)};
-    if (PLANTED(ADMIT_ANY_SIZE) || master_check_batch(ret_items, AGENT_ITEMS, NULL) == 0)
+    if (master_check_batch(ret_items, AGENT_ITEMS, NULL) == 0)
         return 0;
     return error_set(err, -E2BIG,
                      "its attributes and resources take %zu bytes, more than the registry has room "

@@ -8,7 +8,6 @@
 
 #include <string.h>
 
-#include "base/plant.h"
 #include "master/internal.h"
 
 // ---- books ----
@@ -605,8 +604,6 @@ static void update_agent(struct agent *a, Meseta__Link__ToMaster__UpdateAgent *m
 
 static void obstacle(struct agent *a, const Meseta__Link__ToMaster__Obstacle *message)
 {
-    if (PLANTED(IGNORE_OBSTACLE))
-        return;
     master_before_agent(a);
     mem_free(a->obstacle);
     a->obstacle = message->text != NULL ? mem_strdup(message->text) : NULL;

@@ -3,7 +3,6 @@
 // LAUNCH_GROUP: tasks that one executor is to run together. They are checked as one, and booked and
 // sent as one.
 
-#include "base/plant.h"
 #include "master/internal.h"
 
 enum { GROUP_SIZE_MAX = 64 * 1024 * 1024 };
@@ -99,7 +98,7 @@ void master_launch_group(struct framework *f, struct agent *a,
     Meseta__Link__ToAgent *message = master_make_to_agent(m->scratch, TO_AGENT(RUN_TASK_GROUP));
     message->run_task_group = WIRE_NEW(m->scratch, Meseta__Link__ToAgent__RunTaskGroup,
                                        meseta__link__to_agent__run_task_group);
-    for (size_t i = 0; i < group->n_tasks && !PLANTED(COPY_EXECUTOR); i++)
+    for (size_t i = 0; i < group->n_tasks; i++)
         group->tasks[i]->executor = NULL; // the agent puts it back
     message->run_task_group->framework_info = f->info;
     message->run_task_group->executor_info = executor;

@@ -7,7 +7,6 @@
 // A framework may have hundreds of thousands of tasks. Few answers are made in a turn, and the next
 // ones when those were read.
 
-#include "base/plant.h"
 #include "master/internal.h"
 
 static void send_known(struct framework *f, const struct task *t)
@@ -117,7 +116,7 @@ struct reconciliation *master_reconciliation_free(struct reconciliation *r)
 static bool has_room(const struct framework *f)
 {
     const struct master *m = f->master;
-    return m->ops->count_waiting == NULL || PLANTED(ANSWER_UNREAD) ||
+    return m->ops->count_waiting == NULL ||
            m->ops->count_waiting(m->ctx, f->subscriber) < WAITING_SIZE_MAX;
 }
 
@@ -157,7 +156,7 @@ static void go_on(struct framework *f)
     struct master *m = f->master;
     struct reconciliation *r = f->reconciliation;
     bool is_waiting = f->subscriber == NULL || !has_room(f);
-    size_t left = is_waiting ? 0 : PLANTED(RECONCILE_AT_ONCE) ? SIZE_MAX : ANSWERS_AT_ONCE;
+    size_t left = is_waiting ? 0 : ANSWERS_AT_ONCE;
     if (r->asked > ASKED_MAX + left)
         left = r->asked - ASKED_MAX;
     while (left > 0 && !list_is_empty(&r->questions))

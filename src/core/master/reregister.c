@@ -7,7 +7,6 @@
 
 #include <string.h>
 
-#include "base/plant.h"
 #include "master/internal.h"
 
 // Amounts between master and agent carry their allocation; one that lacks it belongs to the
@@ -35,9 +34,6 @@ static bool forget_record(struct framework *f, const char *task_id)
 {
     struct task *t = map_remove(&f->unreachable, task_id);
     bool found = t != NULL;
-    if (PLANTED(WALK_COMPLETED))
-        LIST_FOREACH (&f->completed_tasks, struct task, by_place, done)
-            found |= strcmp(done->id, task_id) == 0 && done->state == STATE(LOST);
     if (t != NULL)
         master_task_free(t);
     while ((t = map_get(&f->completed_by_id, task_id)) != NULL) {
@@ -97,8 +93,6 @@ static void add_tasks(struct agent *a, struct framework *f,
 {
     for (size_t i = 0; i < on_agent->n_tasks; i++) {
         Mesos__V1__Task *task = on_agent->tasks[i];
-        if (PLANTED(FORGET_TASK) && i + 1 == on_agent->n_tasks)
-            continue;
         struct task *known = map_get(&f->tasks, task->task_id->value);
         if (known != NULL) {
             if (known->agent != a) {

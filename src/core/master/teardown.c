@@ -7,7 +7,6 @@
 //   removed ──> completed, with tasks ──they are off the books──> completed ──others follow──>
 //   freed
 
-#include "base/plant.h"
 #include "master/internal.h"
 
 // About 3 ms of work.
@@ -18,8 +17,7 @@ enum { REMOVED_IDS_MAX = 100 * 1000 };
 
 bool master_framework_is_removed(const struct master *m, const char *id)
 {
-    return map_has(&m->completed_ids, id) ||
-           (map_has(&m->removed_ids, id) && !PLANTED(FORGET_REMOVED));
+    return map_has(&m->completed_ids, id) || map_has(&m->removed_ids, id);
 }
 
 static size_t kill_tasks(struct framework *f, const struct map *tasks, size_t most)
@@ -97,7 +95,7 @@ static bool are_too_many(const struct master *m)
 
 static void go_on(struct master *m)
 {
-    size_t left = PLANTED(TEAR_DOWN_AT_ONCE) ? SIZE_MAX : RECORDS_AT_ONCE;
+    size_t left = RECORDS_AT_ONCE;
     bool is_done = true;
     while (is_done && !list_is_empty(&m->clearing)) {
         struct framework *f = LIST_ENTRY(m->clearing.next, struct framework, clearing);

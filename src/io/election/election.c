@@ -30,7 +30,6 @@
 #include "base/log.h"
 #include "base/map.h"
 #include "base/mem.h"
-#include "base/plant.h"
 #include "base/text.h"
 #include "store/zk.h"
 #include "wire/wire.h"
@@ -221,8 +220,6 @@ static void on_lease_over(struct timer *timer, struct instant now)
 {
     (void)now;
     struct election *e = CONTAINER_OF(timer, struct election, lease);
-    if (PLANTED(LEAD_WITHOUT_ANSWERS))
-        return;
     log_warning("ZooKeeper has not said for as long as our session lasts that it lives: another "
                 "one may lead by now");
     tell(e, NULL, NULL, false);
@@ -540,9 +537,8 @@ static void list(struct election *e)
 
 static void note_leader(struct election *e, const char *value, int size, const struct Stat *stat)
 {
-    if (text_is_equal(e->asked_name, e->lowest_name) &&
-        (PLANTED(KNOW_LEADER_BY_NAME) || (stat->czxid == e->lowest_stat.czxid &&
-                                          stat->ephemeralOwner == e->lowest_stat.ephemeralOwner)))
+    if (text_is_equal(e->asked_name, e->lowest_name) && stat->czxid == e->lowest_stat.czxid &&
+        stat->ephemeralOwner == e->lowest_stat.ephemeralOwner)
         return;
     struct arena *arena = arena_new(1024, 0);
     ProtobufCMessage *message;

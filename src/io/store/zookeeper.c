@@ -30,7 +30,6 @@
 #include "base/log.h"
 #include "base/map.h"
 #include "base/mem.h"
-#include "base/plant.h"
 #include "base/prng.h"
 #include "base/text.h"
 #include "base/uuid.h"
@@ -545,8 +544,7 @@ static void collect_piece(struct place *p, struct map *last)
         for (size_t i = 0; i < batch->count; i++)
             batch_size += OP_SIZE + 3 * strlen(batch->items[i].key) + batch->items[i].size;
         // A piece without changes is only left where none follow.
-        bool may_end = PLANTED(LOSE_BATCH_BEHIND_EMPTY) ? p->batch_next > p->batch_first : ops > 0;
-        if (may_end && (ops + batch->count > PIECE_OPS_MAX || size + batch_size > PIECE_SIZE_MAX))
+        if (ops > 0 && (ops + batch->count > PIECE_OPS_MAX || size + batch_size > PIECE_SIZE_MAX))
             break;
         ops += batch->count;
         size += batch_size;
@@ -569,8 +567,8 @@ static size_t fill_ops(struct place *p, const struct map *last, zoo_op_t *ops)
     struct arena *arena = p->piece_arena;
     size_t count = 0;
     struct Stat *stat = arena_zalloc(arena, sizeof(*stat));
-    zoo_set_op_init(&ops[count++], p->epoch_path, p->owner, (int)strlen(p->owner),
-                    PLANTED(FORGET_EPOCH_CHECK) ? -1 : p->version, stat);
+    zoo_set_op_init(&ops[count++], p->epoch_path, p->owner, (int)strlen(p->owner), p->version,
+                    stat);
     MAP_FOREACH (last, entry) {
         const struct store_item *item = entry->value;
         const char *path = entry_path(p, arena, item->key);
@@ -630,7 +628,7 @@ static void write_piece(struct place *p)
     collect_piece(p, &last);
     if (p->state == WRITING && last.count == 0) {
         // Nothing but barriers, up to the end.
-        CHECK(p->batch_next == p->batch_count || PLANTED(LOSE_BATCH_BEHIND_EMPTY));
+        CHECK(p->batch_next == p->batch_count);
         p->batch_first = p->batch_next;
         finish(p, 0, NULL);
     } else if (p->state == WRITING) {
