@@ -15,9 +15,12 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/timer.h"
+#include "container/isolation.h"
 
 #define ROW(member, type, text, opts, help)                                                        \
     FLAG_ROW(struct agent_flags, member, #member, NULL, type, text, opts, help)
+
+static char isolation_help[4096]; // filled in by agent_flags_tables
 
 static const struct flag rows[] = {
     ROW(master, FLAG_TEXT, NULL, FLAG_REQUIRED | FLAG_URL,
@@ -38,12 +41,7 @@ static const struct flag rows[] = {
     ROW(launcher, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
         "How containers are started: linux (cgroups and namespaces) or posix. Without it: linux "
         "for root."),
-    ROW(isolation, FLAG_TEXT, "posix/cpu,posix/mem", 0,
-        "What holds containers to their resources, separated by commas: posix/cpu, posix/mem, "
-        "cgroups/cpu, cgroups/mem. network/ports watches the ports that they listen on. "
-        "filesystem/linux mounts the volumes of containers, in a "
-        "namespace of mounts of their own. With linux/nnp no program that they execute gets more "
-        "rights than they have, not even sudo."),
+    ROW(isolation, FLAG_TEXT, "posix/cpu,posix/mem", 0, isolation_help),
     ROW(cgroups_hierarchy, FLAG_TEXT, "/sys/fs/cgroup", 0, "Where cgroups are mounted."),
     ROW(cgroups_root, FLAG_TEXT, "mesos", 0, "The cgroup beneath which containers get theirs."),
     ROW(cgroups_enable_cfs, FLAG_BOOL, "false", 0,
@@ -370,6 +368,12 @@ static const struct flag_table tables[] = DAEMON_FLAG_TABLES(rows, missing_rows)
 
 size_t agent_flags_tables(const struct flag_table **ret_tables)
 {
+    AUTO_BUF struct buf help = BUF_INIT;
+    buf_puts(&help, "The isolators that measure and confine containers, separated by commas:\n");
+    isolation_put_help(&help);
+    buf_puts(&help, "Many need root. If one lacks what it needs, the agent says so and exits.");
+    CHECK(help.size < sizeof(isolation_help));
+    memcpy(isolation_help, help.data, help.size + 1);
     *ret_tables = tables;
     return ARRAY_COUNT(tables);
 }

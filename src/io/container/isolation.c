@@ -9,8 +9,10 @@
 #include "base/mem.h"
 #include "container/isolators/isolator.h"
 
-#define POINTER(name) &isolator_##name,
+#define POINTER(name, help) &isolator_##name,
+#define HELP(name, help) help,
 static const struct isolator *const table[] = {ISOLATORS(POINTER)};
+static const char *const helps[] = {ISOLATORS(HELP)};
 _Static_assert(ARRAY_COUNT(table) <= ISOLATION_MAX, "more isolators than ISOLATION_MAX");
 
 // Other names of Mesos, which stand for one or two of the table.
@@ -36,6 +38,18 @@ static const struct {
     {"appc/runtime", "images of Docker and OCI are there with --image_providers=docker"},
     {"network/port_mapping", "use networks of CNI"},
 };
+
+void isolation_put_help(struct buf *out)
+{
+    for (size_t i = 0; i < ARRAY_COUNT(table); i++)
+        buf_printf(out, "%s: %s.\n", table[i]->name, helps[i]);
+    buf_puts(out, "cgroups/all: Every cgroups/ isolator that this machine supports.\n");
+    for (size_t i = 0; i < ARRAY_COUNT(others); i++) {
+        const char *const *meant = others[i].meant;
+        buf_printf(out, "%s: The same as %s%s%s.\n", others[i].name, meant[0],
+                   meant[1] != NULL ? "," : "", meant[1] != NULL ? meant[1] : "");
+    }
+}
 
 static int refuse(const char *name, struct error *err)
 {

@@ -7,6 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/buf.h"
 #include "base/error.h"
 
 enum { ISOLATION_MAX = 32 }; // isolators
@@ -23,6 +24,8 @@ struct isolation {
 
 // A list with commas. Unknown names, names that this agent has not got, and doubles are refused.
 int isolation_parse(const char *text, struct isolation *ret_isolation, struct error *err);
+// Appends a line for each name that the flag takes: "name: What it does."
+void isolation_put_help(struct buf *out);
 // Whether the flag named it, by that name or an older one.
 bool isolation_names(const struct isolation *isolation, const char *name);
 

@@ -14,6 +14,8 @@
 
 #include "agentd/flags.h"
 #include "base/mem.h"
+#include "container/isolation.h"
+#include "container/isolators/isolator.h"
 
 #define PARSE(f, err, ...)                                                                         \
     parse((f), (err), (const char *const[]){"mesos-agent", __VA_ARGS__, NULL})
@@ -166,6 +168,35 @@ static void test_values_are_checked(void **state)
     }
 }
 
+static void expect_explained(const char *help, const char *name)
+{
+    struct isolation isolation;
+    assert_int_equal(isolation_parse(name, &isolation, NULL), 0);
+    AUTO_FREE char *start = mem_printf("\n      %s: ", name);
+    const char *line = strstr(help, start);
+    assert_non_null(line);
+    line += strlen(start);
+    size_t size = strcspn(line, "\n");
+    if (size < 10 || line[size - 1] != '.')
+        fail_msg("%s needs a sentence that fits on one line", name);
+}
+
+static void test_help_explains_every_isolator(void **state)
+{
+    (void)state;
+    const struct flag_table *tables;
+    size_t count = agent_flags_tables(&tables);
+    AUTO_BUF struct buf help = BUF_INIT;
+    flags_put_help(tables, count, "mesos-agent", &help);
+#define EXPECT(id, text) expect_explained(help.data, isolator_##id.name);
+    ISOLATORS(EXPECT)
+    const char *const others[] = {"cgroups/all",        "cgroups",           "process",
+                                  "posix/disk",         "filesystem/shared", "volume/host_path",
+                                  "volume/sandbox_path"};
+    for (size_t i = 0; i < ARRAY_COUNT(others); i++)
+        expect_explained(help.data, others[i]);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -176,6 +207,7 @@ int main(void)
         cmocka_unit_test(test_flags_that_cannot_matter),
         cmocka_unit_test(test_containerizers),
         cmocka_unit_test(test_values_are_checked),
+        cmocka_unit_test(test_help_explains_every_isolator),
     };
     return cmocka_run_group_tests_name("agent_flags", tests, NULL, NULL);
 }

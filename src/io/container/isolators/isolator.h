@@ -7,40 +7,40 @@
 
 #include "container/container.h"
 
-// In the order in which containers meet them. --isolation chooses by the names that their files
-// tell.
+// All isolators, in the order in which their steps run, each with its line for --help. The name by
+// which --isolation selects one is in its struct.
 #define ISOLATORS(ROW)                                                                             \
-    ROW(namespaces_pid)                                                                            \
-    ROW(namespaces_ipc)                                                                            \
-    ROW(cgroups_cpu)                                                                               \
-    ROW(cgroups_mem)                                                                               \
-    ROW(cgroups_pids)                                                                              \
-    ROW(cgroups_cpuset)                                                                            \
-    ROW(cgroups_blkio)                                                                             \
-    ROW(cgroups_hugetlb)                                                                           \
-    ROW(cgroups_net_cls)                                                                           \
-    ROW(cgroups_net_prio)                                                                          \
-    ROW(cgroups_perf_event)                                                                        \
-    ROW(cgroups_devices)                                                                           \
-    ROW(posix_cpu)                                                                                 \
-    ROW(posix_mem)                                                                                 \
-    ROW(network_cni)                                                                               \
-    ROW(network_ports)                                                                             \
-    ROW(linux_capabilities)                                                                        \
-    ROW(linux_seccomp)                                                                             \
-    ROW(linux_devices)                                                                             \
-    ROW(linux_nnp)                                                                                 \
-    ROW(docker_runtime)                                                                            \
-    ROW(docker_volume)                                                                             \
-    ROW(filesystem_linux)                                                                          \
-    ROW(gpu_nvidia)                                                                                \
-    ROW(filesystem_posix)                                                                          \
-    ROW(environment_secret)                                                                        \
-    ROW(volume_image)                                                                              \
-    ROW(volume_secret)                                                                             \
-    ROW(posix_rlimits)                                                                             \
-    ROW(disk_du)                                                                                   \
-    ROW(disk_xfs)
+    ROW(namespaces_pid, "A container sees only its own processes")                                 \
+    ROW(namespaces_ipc, "A container has shared memory of its own")                                \
+    ROW(cgroups_cpu, "Shares cpus by weight, and enforces cpu limits")                             \
+    ROW(cgroups_mem, "Limits memory")                                                              \
+    ROW(cgroups_pids, "Makes a pids cgroup, for limits that you set")                              \
+    ROW(cgroups_cpuset, "Makes a cpuset cgroup, for limits that you set")                          \
+    ROW(cgroups_blkio, "Measures disk reads and writes")                                           \
+    ROW(cgroups_hugetlb, "Makes a hugetlb cgroup, for limits that you set")                        \
+    ROW(cgroups_net_cls, "Marks outgoing packets with a class (cgroups v1)")                       \
+    ROW(cgroups_net_prio, "Makes a net_prio cgroup, for priorities you set (cgroups v1)")          \
+    ROW(cgroups_perf_event, "Counts the events of --perf_events")                                  \
+    ROW(cgroups_devices, "Allows only the usual devices and --allowed_devices")                    \
+    ROW(posix_cpu, "Measures cpu use, and limits nothing")                                         \
+    ROW(posix_mem, "Measures memory use, and limits nothing")                                      \
+    ROW(network_cni, "Joins containers to CNI networks (always on)")                               \
+    ROW(network_ports, "Finds containers that listen on ports they do not hold")                   \
+    ROW(linux_capabilities, "Sets the Linux capabilities of a container (always on)")              \
+    ROW(linux_seccomp, "Allows only the system calls of a seccomp profile")                        \
+    ROW(linux_devices, "Shows --allowed_devices in containers with an image")                      \
+    ROW(linux_nnp, "No program can gain privileges, not even sudo")                                \
+    ROW(docker_runtime, "Applies an image's entry point and environment (always on)")              \
+    ROW(docker_volume, "Mounts volumes of Docker's volume drivers")                                \
+    ROW(filesystem_linux, "Mounts host volumes, in a mount namespace")                             \
+    ROW(gpu_nvidia, "Gives containers whole NVIDIA GPUs, by the resource 'gpus'")                  \
+    ROW(filesystem_posix, "Links persistent volumes into the sandbox (always on)")                 \
+    ROW(environment_secret, "Passes secrets as environment variables (always on)")                 \
+    ROW(volume_image, "Mounts another image as a volume (always on)")                              \
+    ROW(volume_secret, "Passes secrets as files")                                                  \
+    ROW(posix_rlimits, "Sets the rlimits that a container asks for (always on)")                   \
+    ROW(disk_du, "Measures disk use with du, and can enforce a quota")                             \
+    ROW(disk_xfs, "Measures and limits disk use with XFS project quotas")
 
 enum {
     ISOLATOR_NEEDS_ROOT = 1,
@@ -90,7 +90,7 @@ struct isolator {
     void (*forget)(struct container *container);
 };
 
-#define ISOLATOR_DECLARE(name) extern const struct isolator isolator_##name;
+#define ISOLATOR_DECLARE(name, help) extern const struct isolator isolator_##name;
 ISOLATORS(ISOLATOR_DECLARE)
 
 // A step of all isolators that the container has, until one fails: ISOLATE(container, check, err).
