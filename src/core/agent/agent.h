@@ -87,7 +87,7 @@ struct agent_options {
     int64_t registration_backoff_factor_ns;
     int64_t gc_delay_ns;
     double gc_disk_headroom;
-    size_t max_completed_executors; // per framework
+    uint64_t max_completed_executors; // per framework
     // Environment of executors before what the agent adds: "NAME=value", NULL-terminated.
     char *const *environment;
     // With checkpointing frameworks: what MESOS_RECOVERY_TIMEOUT and MESOS_SUBSCRIPTION_BACKOFF_MAX

@@ -391,16 +391,18 @@ static char *find_launcher_dir(void)
 static int set_paths(struct agent_daemon *d, struct error *err)
 {
     const struct agent_flags *f = d->flags;
-    int r = path_make_directories(f->work_dir, 0755, err);
+    int r = path_make_directories(f->container.work_dir, 0755, err);
     if (r < 0)
-        return error_wrap(err, r, "Failed to create the work directory '%s'", f->work_dir);
-    AUTO_FREE char *work_dir = absolute_path(f->work_dir);
+        return error_wrap(err, r, "Failed to create the work directory '%s'",
+                          f->container.work_dir);
+    AUTO_FREE char *work_dir = absolute_path(f->container.work_dir);
     d->work_dir = arena_strdup(d->arena, work_dir);
-    AUTO_FREE char *launcher_dir =
-        f->launcher_dir != NULL ? absolute_path(f->launcher_dir) : find_launcher_dir();
+    AUTO_FREE char *launcher_dir = f->container.launcher_dir != NULL
+                                       ? absolute_path(f->container.launcher_dir)
+                                       : find_launcher_dir();
     d->launcher_dir = arena_strdup(d->arena, launcher_dir);
-    if (f->runtime_dir != NULL)
-        d->runtime_dir = f->runtime_dir;
+    if (f->container.runtime_dir != NULL)
+        d->runtime_dir = f->container.runtime_dir;
     else if (geteuid() == 0)
         d->runtime_dir = "/var/run/mesos";
     else
@@ -416,7 +418,7 @@ static const char *fetcher_cache_directory(const struct agent_daemon *d)
     AUTO_BUF struct buf name = BUF_INIT;
     text_percent_encode(&name, d->work_dir);
     size_t cut = name.size > NAME_SIZE_MAX ? name.size - NAME_SIZE_MAX : 0;
-    return arena_printf(d->arena, "%s/%s", d->flags->fetcher_cache_dir, name.data + cut);
+    return arena_printf(d->arena, "%s/%s", d->flags->container.fetcher_cache_dir, name.data + cut);
 }
 
 static void on_image_pulled(void *ctx, int64_t took_ns)
@@ -427,7 +429,7 @@ static void on_image_pulled(void *ctx, int64_t took_ns)
 // For helpers, which have working directories of their own. It need not be there yet.
 static const char *find_image_store(const struct agent_daemon *d)
 {
-    const char *path = d->flags->docker_store_dir;
+    const char *path = d->flags->container.docker_store_dir;
     char *here = path[0] != '/' ? getcwd(NULL, 0) : NULL;
     const char *absolute = here != NULL ? arena_printf(d->arena, "%s/%s", here, path) : path;
     free(here);
@@ -437,74 +439,16 @@ static const char *find_image_store(const struct agent_daemon *d)
 static int start_containerizer(struct agent_daemon *d, struct error *err)
 {
     const struct agent_flags *f = d->flags;
-    struct containerizer_options options = {
-        .launcher = f->launcher,
-        .isolation = f->isolation,
-        .cgroups_hierarchy = f->cgroups_hierarchy,
-        .cgroups_root = f->cgroups_root,
-        .cgroups_enable_cfs = f->cgroups_enable_cfs,
-        .cgroups_limit_swap = f->cgroups_limit_swap,
-        .revocable_cpu_low_priority = f->revocable_cpu_low_priority,
-        .cgroups_destroy_timeout_ns = f->cgroups_destroy_timeout,
-        .launcher_dir = d->launcher_dir,
-        .work_dir = d->work_dir,
-        .runtime_dir = d->runtime_dir,
-        .switch_user = f->switch_user,
-        .fetcher_cache_dir = fetcher_cache_directory(d),
-        .fetcher_cache_size = f->fetcher_cache_size,
-        .fetcher_stall_timeout_ns = f->fetcher_stall_timeout,
-        .frameworks_home = f->frameworks_home,
-        .secret_resolver = f->secret_resolver,
-        .has_images = f->image_providers != NULL,
-        .docker_registry = f->docker_registry,
-        .docker_store_dir = find_image_store(d),
-        .docker_config = f->docker_config,
-        .ignores_image_runtime = f->docker_ignore_runtime,
-        .image_backend = f->image_provisioner_backend,
-        .sandbox_directory = f->sandbox_directory,
-        .lacks_mesos = !agent_flags_names_containerizer(f, "mesos"),
-        .has_docker = agent_flags_names_containerizer(f, "docker"),
-        .docker = f->docker,
-        .docker_socket = f->docker_socket,
-        .docker_remove_delay_ns = f->docker_remove_delay,
-        .docker_stop_timeout_ns = f->docker_stop_timeout,
-        .docker_kill_orphans = f->docker_kill_orphans,
-        .default_container_dns = f->default_container_dns,
-        .network_cni_config_dir = f->network_cni_config_dir,
-        .network_cni_plugins_dir = f->network_cni_plugins_dir,
-        .network_cni_timeout_ns = f->network_cni_timeout,
-        .network_cni_root_dir_persist = f->network_cni_root_dir_persist,
-        .network_cni_metrics = f->network_cni_metrics,
-        .check_agent_port_range_only = f->check_agent_port_range_only,
-        .container_ports_isolated_range = f->container_ports_isolated_range,
-        .enforce_container_ports = f->enforce_container_ports,
-        .container_ports_watch_interval_ns = f->container_ports_watch_interval,
-        .container_disk_watch_interval_ns = f->container_disk_watch_interval,
-        .enforce_container_disk_quota = f->enforce_container_disk_quota,
-        .default_container_shm_size = f->default_container_shm_size,
-        .disallow_sharing_agent_ipc_namespace = f->disallow_sharing_agent_ipc_namespace,
-        .disallow_sharing_agent_pid_namespace = f->disallow_sharing_agent_pid_namespace,
-        .cgroups_net_cls_primary_handle = f->cgroups_net_cls_primary_handle,
-        .cgroups_net_cls_secondary_handles = f->cgroups_net_cls_secondary_handles,
-        .allowed_devices = f->allowed_devices,
-        .effective_capabilities = f->effective_capabilities,
-        .bounding_capabilities = f->bounding_capabilities,
-        .host_path_volume_force_creation = f->host_path_volume_force_creation,
-        .default_container_info = f->default_container_info,
-        .nvidia_gpu_devices = f->nvidia_gpu_devices,
-        .docker_volume_checkpoint_dir = f->docker_volume_checkpoint_dir,
-        .docker_volume_chown = f->docker_volume_chown,
-        .perf_events = f->perf_events,
-        .perf_interval_ns = f->perf_interval,
-        .perf_duration_ns = f->perf_duration,
-        .volume_gid_range = f->volume_gid_range,
-        .xfs_project_range = f->xfs_project_range,
-        .xfs_kill_containers = f->xfs_kill_containers,
-        .xfs_quota_headroom = f->xfs_quota_headroom,
-        .seccomp_config_dir = f->seccomp_config_dir,
-        .seccomp_profile_name = f->seccomp_profile_name,
-        .recovers = true,
-    };
+    struct containerizer_options options = f->container;
+    options.launcher_dir = d->launcher_dir;
+    options.work_dir = d->work_dir;
+    options.runtime_dir = d->runtime_dir;
+    options.fetcher_cache_dir = fetcher_cache_directory(d);
+    options.docker_store_dir = find_image_store(d);
+    options.has_images = f->image_providers != NULL;
+    options.lacks_mesos = !agent_flags_names_containerizer(f, "mesos");
+    options.has_docker = agent_flags_names_containerizer(f, "docker");
+    options.recovers = true;
     static const struct containerizer_callbacks callbacks = {
         .on_launched = on_launched,
         .on_terminated = on_terminated,
@@ -579,29 +523,20 @@ static int start_core(struct agent_daemon *d, struct error *err)
         return r;
     const char *ip = agent_setup_ip(f);
     d->is_address_known = ip != NULL;
-    struct agent_options options = {
-        .work_dir = d->work_dir,
-        .launcher_dir = d->launcher_dir,
-        .switch_user = f->switch_user,
-        .limits_cpus = containerizer_isolates(d->containerizer, "cgroups/cpu"),
-        .limits_mem = containerizer_isolates(d->containerizer, "cgroups/mem"),
-        .enables_cfs = f->cgroups_enable_cfs,
-        .executor_registration_timeout_ns = f->executor_registration_timeout,
-        .executor_shutdown_grace_period_ns = f->executor_shutdown_grace_period,
-        .registration_backoff_factor_ns = f->registration_backoff_factor,
-        .gc_delay_ns = f->gc_delay,
-        .gc_disk_headroom = f->gc_disk_headroom,
-        .max_completed_executors = f->max_completed_executors_per_framework,
-        .environment = environment,
-        .recovery_timeout_ns = f->recovery_timeout,
-        .executor_reregistration_timeout_ns = f->executor_reregistration_timeout,
-        .info = info,
-        .ip = ip != NULL ? ip : "127.0.0.1",
-        .seed = env_random_u64(),
-        .boot_id = agent_recovery_boot_id(d),
-        .acls = api_router_acls(d->router),
-        .is_audited = api_router_is_audited(d->router),
-    };
+    struct agent_options options = f->core;
+    options.work_dir = d->work_dir;
+    options.launcher_dir = d->launcher_dir;
+    options.switch_user = f->container.switch_user;
+    options.enables_cfs = f->container.cgroups_enable_cfs;
+    options.limits_cpus = containerizer_isolates(d->containerizer, "cgroups/cpu");
+    options.limits_mem = containerizer_isolates(d->containerizer, "cgroups/mem");
+    options.environment = environment;
+    options.info = info;
+    options.ip = ip != NULL ? ip : "127.0.0.1";
+    options.seed = env_random_u64();
+    options.boot_id = agent_recovery_boot_id(d);
+    options.acls = api_router_acls(d->router);
+    options.is_audited = api_router_is_audited(d->router);
     d->agent = agent_new(&options, &ops, d, env_now(d->env), err);
     return d->agent != NULL ? 0 : -EINVAL;
 }

@@ -17,8 +17,15 @@
 #include "base/timer.h"
 #include "container/isolation.h"
 
-#define ROW(member, type, text, opts, help)                                                        \
-    FLAG_ROW(struct agent_flags, member, #member, NULL, type, text, opts, help)
+#define NAMED(member, name, ...) FLAG_ROW(struct agent_flags, member, name, NULL, __VA_ARGS__)
+// A flag has the name of its member: in struct agent_flags, or in the options of the containerizer
+// or of the core. There the member of a duration ends in _ns.
+#define ROW(name, ...) NAMED(name, #name, __VA_ARGS__)
+#define CONTAINER(name, ...) NAMED(container.name, #name, __VA_ARGS__)
+#define CONTAINER_TIME(name, text, help)                                                           \
+    NAMED(container.name##_ns, #name, FLAG_DURATION, text, 0, help)
+#define CORE(name, ...) NAMED(core.name, #name, __VA_ARGS__)
+#define CORE_TIME(name, text, help) NAMED(core.name##_ns, #name, FLAG_DURATION, text, 0, help)
 
 static char isolation_help[4096]; // filled in by agent_flags_tables
 
@@ -28,95 +35,108 @@ static const struct flag rows[] = {
         "the leader. Or where masters elect their leader: "
         "zk://[user:password@]host1:port1,host2:port2,.../path. May be file:///path of a file with "
         "the same in it."),
-    FLAG_ROW(struct agent_flags, daemon.port, "port", NULL, FLAG_INT, "5051", 0,
-             "The port to listen on."),
-    ROW(work_dir, FLAG_TEXT, NULL, FLAG_REQUIRED,
-        "Where sandboxes lie. It must survive restarts; /tmp is no good place."),
-    ROW(runtime_dir, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
-        "Where the state of running containers lies, until the machine restarts. "
-        "Without it: /var/run/mesos for root, else a folder in work_dir."),
-    ROW(launcher_dir, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
+    NAMED(daemon.port, "port", FLAG_INT, "5051", 0, "The port to listen on."),
+    CONTAINER(work_dir, FLAG_TEXT, NULL, FLAG_REQUIRED,
+              "Where sandboxes lie. It must survive restarts; /tmp is no good place."),
+    CONTAINER(runtime_dir, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
+              "Where the state of running containers lies, until the machine restarts. "
+              "Without it: /var/run/mesos for root, else a folder in work_dir."),
+    CONTAINER(
+        launcher_dir, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
         "Where mesos-executor, mesos-containerizer and the other helpers lie. Without it: beside "
         "this program, or in ../libexec/mesos from there."),
-    ROW(launcher, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
+    CONTAINER(
+        launcher, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
         "How containers are started: linux (cgroups and namespaces) or posix. Without it: linux "
         "for root."),
-    ROW(isolation, FLAG_TEXT, "posix/cpu,posix/mem", 0, isolation_help),
-    ROW(cgroups_hierarchy, FLAG_TEXT, "/sys/fs/cgroup", 0, "Where cgroups are mounted."),
-    ROW(cgroups_root, FLAG_TEXT, "mesos", 0, "The cgroup beneath which containers get theirs."),
-    ROW(cgroups_enable_cfs, FLAG_BOOL, "false", 0,
-        "Hold containers to their cpus also while others are idle."),
-    ROW(revocable_cpu_low_priority, FLAG_BOOL, "true", 0,
+    CONTAINER(isolation, FLAG_TEXT, "posix/cpu,posix/mem", 0, isolation_help),
+    CONTAINER(cgroups_hierarchy, FLAG_TEXT, "/sys/fs/cgroup", 0, "Where cgroups are mounted."),
+    CONTAINER(cgroups_root, FLAG_TEXT, "mesos", 0,
+              "The cgroup beneath which containers get theirs."),
+    CONTAINER(cgroups_enable_cfs, FLAG_BOOL, "false", 0,
+              "Hold containers to their cpus also while others are idle."),
+    CONTAINER(
+        revocable_cpu_low_priority, FLAG_BOOL, "true", 0,
         "Give containers with revocable cpus a hundredth of the weight that others have when cpus "
         "are scarce (with cgroups/cpu)."),
-    ROW(cgroups_limit_swap, FLAG_BOOL, "false", 0, "Limit memory and swap together."),
-    ROW(cgroups_destroy_timeout, FLAG_DURATION, "60secs", 0,
-        "How long the removal of a container's cgroup may take."),
-    ROW(container_disk_watch_interval, FLAG_DURATION, "15secs", 0,
+    CONTAINER(cgroups_limit_swap, FLAG_BOOL, "false", 0, "Limit memory and swap together."),
+    CONTAINER_TIME(cgroups_destroy_timeout, "60secs",
+                   "How long the removal of a container's cgroup may take."),
+    CONTAINER_TIME(
+        container_disk_watch_interval, "15secs",
         "How often it is looked at what containers have on disk (with disk/du or disk/xfs)."),
-    ROW(enforce_container_disk_quota, FLAG_BOOL, "false", 0,
+    CONTAINER(
+        enforce_container_disk_quota, FLAG_BOOL, "false", 0,
         "End containers that have more on disk than they asked for (with disk/du), or keep them "
         "from writing more (with disk/xfs)."),
-    ROW(default_container_shm_size, FLAG_BYTES, NULL, 0,
+    CONTAINER(
+        default_container_shm_size, FLAG_BYTES, NULL, 0,
         "How large the /dev/shm of a container is that has its own (with namespaces/ipc) and does "
         "not say."),
-    ROW(disallow_sharing_agent_ipc_namespace, FLAG_BOOL, "false", 0,
+    CONTAINER(
+        disallow_sharing_agent_ipc_namespace, FLAG_BOOL, "false", 0,
         "Refuse containers that ask for the agent's own shared memory (with namespaces/ipc)."),
-    ROW(disallow_sharing_agent_pid_namespace, FLAG_BOOL, "false", 0,
-        "Refuse containers that ask to see all processes (with namespaces/pid)."),
-    ROW(cgroups_net_cls_primary_handle, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
-        "The upper half of the class that marks what a container sends, like 0xAAAA (with "
-        "cgroups/net_cls). Not given: there are no classes."),
-    ROW(cgroups_net_cls_secondary_handles, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
-        "The range of its lower half, of which each container gets one: 0xAAAA,0xBBBB."),
-    ROW(allowed_devices, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
-        "Devices that containers may use beside those that every program needs (with "
-        "cgroups/devices and linux/devices): {\"allowed_devices\":[{\"device\":{\"path\":"
-        "\"/dev/fuse\"},\"access\":{\"read\":true,\"write\":true}}]}."),
-    FLAG_ROW(struct agent_flags, effective_capabilities, "effective_capabilities",
+    CONTAINER(disallow_sharing_agent_pid_namespace, FLAG_BOOL, "false", 0,
+              "Refuse containers that ask to see all processes (with namespaces/pid)."),
+    CONTAINER(cgroups_net_cls_primary_handle, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
+              "The upper half of the class that marks what a container sends, like 0xAAAA (with "
+              "cgroups/net_cls). Not given: there are no classes."),
+    CONTAINER(cgroups_net_cls_secondary_handles, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
+              "The range of its lower half, of which each container gets one: 0xAAAA,0xBBBB."),
+    CONTAINER(allowed_devices, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
+              "Devices that containers may use beside those that every program needs (with "
+              "cgroups/devices and linux/devices): {\"allowed_devices\":[{\"device\":{\"path\":"
+              "\"/dev/fuse\"},\"access\":{\"read\":true,\"write\":true}}]}."),
+    FLAG_ROW(struct agent_flags, container.effective_capabilities, "effective_capabilities",
              "allowed_capabilities", FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
              "The capabilities of containers that do not name theirs (with linux/capabilities): "
              "{\"capabilities\":[\"NET_RAW\"]}."),
-    ROW(bounding_capabilities, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
-        "The most that any container can have, in the same form."),
-    ROW(host_path_volume_force_creation, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
+    CONTAINER(bounding_capabilities, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
+              "The most that any container can have, in the same form."),
+    CONTAINER(
+        host_path_volume_force_creation, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
         "Directories of this machine, with colons between them, beneath which volumes of type "
         "HOST_PATH are made where they are missing."),
-    ROW(default_container_info, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
-        "The ContainerInfo of tasks and executors that come without one, as JSON: say "
-        "{\"type\":\"MESOS\",\"volumes\":[{\"host_path\":\"tmp\",\"container_path\":\"/tmp\","
-        "\"mode\":\"RW\"}]} for a /tmp of their own (with filesystem/linux)."),
-    ROW(nvidia_gpu_devices, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
-        "Which GPUs containers may have, by their numbers: 0,1 (with gpu/nvidia). Not "
-        "given: all."),
-    ROW(docker_volume_checkpoint_dir, FLAG_TEXT, "/var/run/mesos/isolators/docker/volume",
-        FLAG_NOT_EMPTY,
-        "Where it is written down which volumes of Docker's drivers are mounted (with "
-        "docker/volume). The default stands for the same folder in runtime_dir."),
-    ROW(docker_volume_chown, FLAG_BOOL, "false", 0,
-        "Whether such a volume becomes the container's user's, without what is in it."),
-    ROW(perf_events, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
+    CONTAINER(default_container_info, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
+              "The ContainerInfo of tasks and executors that come without one, as JSON: say "
+              "{\"type\":\"MESOS\",\"volumes\":[{\"host_path\":\"tmp\",\"container_path\":\"/tmp\","
+              "\"mode\":\"RW\"}]} for a /tmp of their own (with filesystem/linux)."),
+    CONTAINER(nvidia_gpu_devices, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
+              "Which GPUs containers may have, by their numbers: 0,1 (with gpu/nvidia). Not "
+              "given: all."),
+    CONTAINER(docker_volume_checkpoint_dir, FLAG_TEXT, "/var/run/mesos/isolators/docker/volume",
+              FLAG_NOT_EMPTY,
+              "Where it is written down which volumes of Docker's drivers are mounted (with "
+              "docker/volume). The default stands for the same folder in runtime_dir."),
+    CONTAINER(docker_volume_chown, FLAG_BOOL, "false", 0,
+              "Whether such a volume becomes the container's user's, without what is in it."),
+    CONTAINER(
+        perf_events, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
         "What perf(1) counts for each container, in its words, with commas: cycles,task-clock "
         "(with cgroups/perf_event). Not given: nothing."),
-    ROW(perf_interval, FLAG_DURATION, "60secs", 0, "How often."),
-    ROW(perf_duration, FLAG_DURATION, "10secs", 0, "For how long each time."),
-    ROW(volume_gid_range, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
+    CONTAINER_TIME(perf_interval, "60secs", "How often."),
+    CONTAINER_TIME(perf_duration, "10secs", "For how long each time."),
+    CONTAINER(
+        volume_gid_range, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
         "Groups through which tasks of different users share persistent volumes and places of a "
         "pod: [10000-20000]. No user may be in them. Not given: such a volume is its first "
         "user's."),
-    ROW(xfs_project_range, FLAG_TEXT, "[5000-10000]", 0,
+    CONTAINER(
+        xfs_project_range, FLAG_TEXT, "[5000-10000]", 0,
         "Numbers of XFS projects that sandboxes and volumes get (with disk/xfs). Nothing else on "
         "the disk may use them."),
-    ROW(xfs_kill_containers, FLAG_BOOL, "false", 0,
+    CONTAINER(
+        xfs_kill_containers, FLAG_BOOL, "false", 0,
         "End containers that have more on disk than they asked for, rather than keep them from "
         "writing more (with disk/xfs and --enforce_container_disk_quota)."),
-    ROW(xfs_quota_headroom, FLAG_BYTES, "10MB", 0,
-        "How much such a container may write beyond its quota until it is ended."),
-    ROW(seccomp_config_dir, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
-        "Where profiles of system calls lie, in Docker's form (with linux/seccomp)."),
-    ROW(seccomp_profile_name, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
-        "The file in there for containers that name no other. Not given: they have none."),
-    ROW(switch_user, FLAG_BOOL, "true", 0,
+    CONTAINER(xfs_quota_headroom, FLAG_BYTES, "10MB", 0,
+              "How much such a container may write beyond its quota until it is ended."),
+    CONTAINER(seccomp_config_dir, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
+              "Where profiles of system calls lie, in Docker's form (with linux/seccomp)."),
+    CONTAINER(seccomp_profile_name, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
+              "The file in there for containers that name no other. Not given: they have none."),
+    CONTAINER(
+        switch_user, FLAG_BOOL, "true", 0,
         "Run tasks as the user that their framework or command names, rather than as the agent's "
         "own. Needs root."),
     ROW(resources, FLAG_TEXT, NULL, 0,
@@ -126,27 +146,29 @@ static const struct flag rows[] = {
         "The role for which resources are reserved that name none."),
     ROW(attributes, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
         "\"rack:2;u:1\": what frameworks may choose by."),
-    ROW(gc_delay, FLAG_DURATION, "1weeks", 0,
-        "How long a sandbox stays after its executor ended; shorter as the disk fills."),
-    ROW(gc_disk_headroom, FLAG_DOUBLE, "0.1", 0,
-        "The part of the disk that is kept free: the age allowed to sandboxes is "
-        "gc_delay * max(0, 1 - gc_disk_headroom - usage)."),
+    CORE_TIME(gc_delay, "1weeks",
+              "How long a sandbox stays after its executor ended; shorter as the disk fills."),
+    CORE(gc_disk_headroom, FLAG_DOUBLE, "0.1", 0,
+         "The part of the disk that is kept free: the age allowed to sandboxes is "
+         "gc_delay * max(0, 1 - gc_disk_headroom - usage)."),
     ROW(disk_watch_interval, FLAG_DURATION, "1mins", 0, "How often the disk's usage is looked at."),
-    ROW(registration_backoff_factor, FLAG_DURATION, "1secs", 0,
-        "The unit of the back-off between tries to register."),
-    ROW(executor_registration_timeout, FLAG_DURATION, "1mins", 0,
-        "How long an executor may take from its launch to its SUBSCRIBE."),
-    ROW(executor_reregistration_timeout, FLAG_DURATION, "10secs", 0,
+    CORE_TIME(registration_backoff_factor, "1secs",
+              "The unit of the back-off between tries to register."),
+    CORE_TIME(executor_registration_timeout, "1mins",
+              "How long an executor may take from its launch to its SUBSCRIBE."),
+    CORE_TIME(
+        executor_reregistration_timeout, "10secs",
         "How long executors of checkpointing frameworks may take to come back to an agent that was "
         "started anew; who takes longer is ended. They try at least five times in it."),
-    ROW(executor_shutdown_grace_period, FLAG_DURATION, "5secs", 0,
-        "How long an executor may take to end after SHUTDOWN."),
+    CORE_TIME(executor_shutdown_grace_period, "5secs",
+              "How long an executor may take to end after SHUTDOWN."),
     ROW(http_heartbeat_interval, FLAG_DURATION, "30secs", 0,
         "How often an open stream of a container's output is shown to be alive."),
     ROW(executor_environment_variables, FLAG_TEXT, NULL, FLAG_SECRET,
         "A JSON object of variables for executors, and so for tasks: {\"LANG\":\"C.UTF-8\"}. They "
         "inherit nothing of the agent's own environment; PATH and HOME are set in any case."),
-    ROW(recovery_timeout, FLAG_DURATION, "15mins", 0,
+    CORE_TIME(
+        recovery_timeout, "15mins",
         "How long executors of checkpointing frameworks wait for their agent to come back: what "
         "they are told in MESOS_RECOVERY_TIMEOUT."),
     ROW(recover, FLAG_TEXT, "reconnect", 0,
@@ -158,16 +180,16 @@ static const struct flag rows[] = {
     ROW(reconfiguration_policy, FLAG_TEXT, "equal", 0,
         "What may have changed since the former agent, so that its id and tasks are taken over: "
         "equal (nothing) or additive (more resources and attributes, and a first domain)."),
-    ROW(max_completed_executors_per_framework, FLAG_SIZE, "150", 0,
-        "How many ended executors of a framework are remembered."),
+    NAMED(core.max_completed_executors, "max_completed_executors_per_framework", FLAG_SIZE, "150",
+          0, "How many ended executors of a framework are remembered."),
     ROW(max_event_stream_size, FLAG_BYTES, "64MB", 0,
         "How many bytes may wait on the stream of events of one executor, or of somebody who reads "
         "a container's output, while the reader stands still. When it is more and nothing was read "
         "for ten seconds, or sixteen times as much, the stream is closed."),
-    ROW(fetcher_cache_dir, FLAG_TEXT, "/tmp/mesos/fetch", 0,
-        "Where fetched files are cached, in one directory per agent."),
-    ROW(fetcher_cache_size, FLAG_BYTES, "2GB", 0, "How large that cache may get."),
-    ROW(fetcher_stall_timeout, FLAG_DURATION, "1mins", 0, "How long a download may stand still."),
+    CONTAINER(fetcher_cache_dir, FLAG_TEXT, "/tmp/mesos/fetch", 0,
+              "Where fetched files are cached, in one directory per agent."),
+    CONTAINER(fetcher_cache_size, FLAG_BYTES, "2GB", 0, "How large that cache may get."),
+    CONTAINER_TIME(fetcher_stall_timeout, "1mins", "How long a download may stand still."),
     ROW(resource_estimator, FLAG_TEXT, NULL, 0,
         "What tells how much may be offered a second time, as revocable resources: "
         "org_apache_mesos_FixedResourceEstimator. How much, --modules says. Not given: nothing."),
@@ -183,17 +205,14 @@ static const struct flag rows[] = {
         "\"name\":..,\"parameters\":[{\"key\":\"resources\",\"value\":\"cpus:2\"}]}]}]}; the keys "
         "are resources, load_threshold_5min and load_threshold_15min. No other module can be "
         "loaded."),
-    FLAG_ROW(struct agent_flags, daemon.credentials, "http_credentials", NULL, FLAG_TEXT, NULL,
-             FLAG_OWN_FILE | FLAG_NOT_EMPTY,
-             "A file with the principals that may log in here and their secrets, in the forms that "
-             "--credentials of mesos-master takes. A path, or file:// and a path."),
-    FLAG_ROW(struct agent_flags, daemon.authenticate_http_readwrite, "authenticate_http_readwrite",
-             NULL, FLAG_BOOL, "false", 0,
-             "Whether a principal and its secret are needed to change anything, and for the "
-             "operator API (HTTP Basic)."),
-    FLAG_ROW(struct agent_flags, daemon.acls, "acls", NULL, FLAG_TEXT, NULL,
-             FLAG_OWN_FILE | FLAG_NOT_EMPTY,
-             "Who may do what at this agent, as --acls of mesos-master has it."),
+    NAMED(daemon.credentials, "http_credentials", FLAG_TEXT, NULL, FLAG_OWN_FILE | FLAG_NOT_EMPTY,
+          "A file with the principals that may log in here and their secrets, in the forms that "
+          "--credentials of mesos-master takes. A path, or file:// and a path."),
+    NAMED(daemon.authenticate_http_readwrite, "authenticate_http_readwrite", FLAG_BOOL, "false", 0,
+          "Whether a principal and its secret are needed to change anything, and for the "
+          "operator API (HTTP Basic)."),
+    NAMED(daemon.acls, "acls", FLAG_TEXT, NULL, FLAG_OWN_FILE | FLAG_NOT_EMPTY,
+          "Who may do what at this agent, as --acls of mesos-master has it."),
     ROW(authenticate_http_executors, FLAG_BOOL, "false", 0,
         "Whether executors must show the token that they got from the agent."),
     FLAG_ROW(
@@ -204,7 +223,8 @@ static const struct flag rows[] = {
     ROW(credential, FLAG_TEXT, NULL, FLAG_OWN_FILE | FLAG_NOT_EMPTY,
         "A file with the principal and the secret by which this agent logs in at the master: "
         "{\"principal\":..,\"secret\":..}, or both in one line. A path, or file:// and a path."),
-    ROW(secret_resolver, FLAG_TEXT, NULL, FLAG_OWN_FILE | FLAG_NOT_EMPTY,
+    CONTAINER(
+        secret_resolver, FLAG_TEXT, NULL, FLAG_OWN_FILE | FLAG_NOT_EMPTY,
         "The absolute path of a program that looks up secrets of type REFERENCE, one at a time "
         "(docs/security.md). Not given: tasks with such a secret fail."),
     ROW(http_executor_domain_sockets, FLAG_BOOL, "false", 0,
@@ -213,20 +233,24 @@ static const struct flag rows[] = {
     ROW(domain_socket_location, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
         "Where that socket lies, or systemd:NAME for one that systemd passes. Not given: in "
         "runtime_dir, as agent.sock."),
-    ROW(frameworks_home, FLAG_TEXT, "", 0, "Put before relative paths of URIs to fetch."),
+    CONTAINER(frameworks_home, FLAG_TEXT, "", 0, "Put before relative paths of URIs to fetch."),
     ROW(image_providers, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
         "With 'docker' containers may have images, of Docker's and OCI's form. Needs root."),
-    ROW(docker_registry, FLAG_TEXT, "https://registry-1.docker.io", FLAG_NOT_EMPTY,
+    CONTAINER(
+        docker_registry, FLAG_TEXT, "https://registry-1.docker.io", FLAG_NOT_EMPTY,
         "The registry of images whose name has none; or a folder in which they lie, as 'docker "
         "save' writes them: NAME.tar."),
-    ROW(docker_config, FLAG_TEXT, NULL, FLAG_SECRET | FLAG_NOT_EMPTY | FLAG_OWN_FILE,
+    CONTAINER(
+        docker_config, FLAG_TEXT, NULL, FLAG_SECRET | FLAG_NOT_EMPTY | FLAG_OWN_FILE,
         "Docker's configuration with logins for registries: JSON, or a file with it, which is read "
         "for each pull."),
-    ROW(docker_store_dir, FLAG_TEXT, "/tmp/mesos/store/docker", FLAG_NOT_EMPTY,
+    CONTAINER(
+        docker_store_dir, FLAG_TEXT, "/tmp/mesos/store/docker", FLAG_NOT_EMPTY,
         "Where images are kept. It should survive restarts of the machine; agents may share it."),
-    ROW(docker_ignore_runtime, FLAG_BOOL, "false", 0,
-        "Leave entry point, environment and working directory of images out."),
-    ROW(image_provisioner_backend, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
+    NAMED(container.ignores_image_runtime, "docker_ignore_runtime", FLAG_BOOL, "false", 0,
+          "Leave entry point, environment and working directory of images out."),
+    NAMED(
+        container.image_backend, "image_provisioner_backend", FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
         "How the layers of an image become a root: overlay mounts them, copy copies them for each "
         "container. Not given, or any other: overlay, and copy where that does not work."),
     ROW(image_gc_config, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
@@ -234,50 +258,56 @@ static const struct flag rows[] = {
         "{\"image_disk_headroom\":0.1,\"image_disk_watch_interval\":{\"nanoseconds\":"
         "3600000000000},\"excluded_images\":[]} looks every hour, and keeps a tenth free. Not "
         "given: images stay."),
-    ROW(sandbox_directory, FLAG_TEXT, "/mnt/mesos/sandbox", FLAG_NOT_EMPTY,
-        "Where a container with an image sees its sandbox."),
+    CONTAINER(sandbox_directory, FLAG_TEXT, "/mnt/mesos/sandbox", FLAG_NOT_EMPTY,
+              "Where a container with an image sees its sandbox."),
     ROW(containerizers, FLAG_TEXT, "mesos", FLAG_NOT_EMPTY,
         "Who runs containers: mesos (this agent) and docker (the Docker engine, for containers of "
         "type DOCKER), as in 'docker,mesos'."),
-    ROW(docker, FLAG_TEXT, "docker", FLAG_NOT_EMPTY,
-        "The program by which the Docker engine is called; podman will do as well."),
-    ROW(docker_socket, FLAG_TEXT, "/var/run/docker.sock", FLAG_NOT_EMPTY,
-        "The engine's socket: a path, or a URL as docker -H takes it."),
-    ROW(docker_remove_delay, FLAG_DURATION, "6hrs", 0,
-        "How long containers of the engine are kept after their end, to look at them."),
-    ROW(docker_kill_orphans, FLAG_BOOL, "true", 0,
+    CONTAINER(docker, FLAG_TEXT, "docker", FLAG_NOT_EMPTY,
+              "The program by which the Docker engine is called; podman will do as well."),
+    CONTAINER(docker_socket, FLAG_TEXT, "/var/run/docker.sock", FLAG_NOT_EMPTY,
+              "The engine's socket: a path, or a URL as docker -H takes it."),
+    CONTAINER_TIME(docker_remove_delay, "6hrs",
+                   "How long containers of the engine are kept after their end, to look at them."),
+    CONTAINER(
+        docker_kill_orphans, FLAG_BOOL, "true", 0,
         "Whether an agent that starts removes those of its former containers that it does not know "
         "any more."),
-    ROW(docker_stop_timeout, FLAG_DURATION, "0ns", 0,
-        "How long containers of the engine may take to end, if that is longer than "
-        "--executor_shutdown_grace_period."),
+    CONTAINER_TIME(docker_stop_timeout, "0ns",
+                   "How long containers of the engine may take to end, if that is longer than "
+                   "--executor_shutdown_grace_period."),
     ROW(docker_mesos_image, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
         "Refused: executors run beside their agent, so start that on the host."),
-    ROW(network_cni_config_dir, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
+    CONTAINER(
+        network_cni_config_dir, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
         "A folder with configurations of networks, a file for each, as plugins by the Container "
         "Network Interface have them. It is read for each container that joins one."),
-    ROW(network_cni_plugins_dir, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
-        "The folders with the plugins, separated by colons."),
-    ROW(network_cni_timeout, FLAG_DURATION, "30secs", 0,
+    CONTAINER(network_cni_plugins_dir, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
+              "The folders with the plugins, separated by colons."),
+    CONTAINER_TIME(
+        network_cni_timeout, "30secs",
         "How long a plugin may take to join a container to a network, or to take it out."),
-    ROW(network_cni_root_dir_persist, FLAG_BOOL, "false", 0,
+    CONTAINER(
+        network_cni_root_dir_persist, FLAG_BOOL, "false", 0,
         "Keep what is known of the containers' networks in work_dir rather than in runtime_dir, so "
         "that their addresses are given back also after a restart of the machine."),
-    ROW(network_cni_metrics, FLAG_BOOL, "true", 0,
-        "Tell what containers send and receive in networks of their own."),
-    ROW(default_container_dns, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
+    CONTAINER(network_cni_metrics, FLAG_BOOL, "true", 0,
+              "Tell what containers send and receive in networks of their own."),
+    CONTAINER(
+        default_container_dns, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
         "Name servers for containers whose network or task names none, as JSON: "
         "{\"mesos\":[{\"network_mode\":\"CNI\",\"network_name\":\"n1\",\"dns\":{\"nameservers\":["
         "\"10.0.0.2\"]}}],\"docker\":[{\"network_mode\":\"BRIDGE\",\"dns\":{\"nameservers\":["
         "\"10.0.0.1\"]}}]}. Without network_name it is for all others."),
-    ROW(container_ports_watch_interval, FLAG_DURATION, "30secs", 0,
-        "With --isolation=network/ports: how often containers are looked at."),
-    ROW(enforce_container_ports, FLAG_BOOL, "false", 0,
+    CONTAINER_TIME(container_ports_watch_interval, "30secs",
+                   "With --isolation=network/ports: how often containers are looked at."),
+    CONTAINER(
+        enforce_container_ports, FLAG_BOOL, "false", 0,
         "End a container that listens on ports which it does not have. Without it the log tells."),
-    ROW(check_agent_port_range_only, FLAG_BOOL, "false", 0,
-        "Look only at ports that this agent offers."),
-    ROW(container_ports_isolated_range, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
-        "Look only at these ports, such as [31000-32000]."),
+    CONTAINER(check_agent_port_range_only, FLAG_BOOL, "false", 0,
+              "Look only at ports that this agent offers."),
+    CONTAINER(container_ports_isolated_range, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
+              "Look only at these ports, such as [31000-32000]."),
 };
 
 // What Mesos has and we have not.
@@ -405,7 +435,7 @@ static int check_containerizers(const struct agent_flags *f, struct error *err)
         return error_set(err, -EINVAL,
                          "Flag 'containerizers' must be 'mesos', 'docker' or 'docker,mesos'");
     }
-    if (f->docker_stop_timeout < 0 || f->docker_remove_delay < 0) {
+    if (f->container.docker_stop_timeout_ns < 0 || f->container.docker_remove_delay_ns < 0) {
         return error_set(err, -EINVAL,
                          "Flags 'docker_stop_timeout' and 'docker_remove_delay' must not be "
                          "negative");
@@ -422,45 +452,45 @@ static int check_values(const struct agent_flags *f, struct error *err)
 {
     if (f->max_event_stream_size < 1024)
         return error_set(err, -EINVAL, "Flag 'max_event_stream_size' must be at least 1KB");
-    if (!(f->gc_disk_headroom >= 0.0 && f->gc_disk_headroom <= 1.0)) {
+    if (!(f->core.gc_disk_headroom >= 0.0 && f->core.gc_disk_headroom <= 1.0)) {
         return error_set(err, -EINVAL,
                          "Invalid value '%g' for --gc_disk_headroom. Must be between 0.0 and 1.0.",
-                         f->gc_disk_headroom);
+                         f->core.gc_disk_headroom);
     }
     const struct {
         const char *name;
         int64_t value;
     } positive[] = {
         {"disk_watch_interval", f->disk_watch_interval},
-        {"perf_interval", f->perf_interval},
-        {"container_disk_watch_interval", f->container_disk_watch_interval},
-        {"registration_backoff_factor", f->registration_backoff_factor},
-        {"executor_registration_timeout", f->executor_registration_timeout},
-        {"network_cni_timeout", f->network_cni_timeout},
-        {"container_ports_watch_interval", f->container_ports_watch_interval},
+        {"perf_interval", f->container.perf_interval_ns},
+        {"container_disk_watch_interval", f->container.container_disk_watch_interval_ns},
+        {"registration_backoff_factor", f->core.registration_backoff_factor_ns},
+        {"executor_registration_timeout", f->core.executor_registration_timeout_ns},
+        {"network_cni_timeout", f->container.network_cni_timeout_ns},
+        {"container_ports_watch_interval", f->container.container_ports_watch_interval_ns},
     };
     for (size_t i = 0; i < ARRAY_COUNT(positive); i++)
         if (positive[i].value <= 0)
             return error_set(err, -EINVAL, "Flag '%s' must be greater than 0", positive[i].name);
     if (f->http_heartbeat_interval < NS_PER_MS)
         return error_set(err, -EINVAL, "Flag 'http_heartbeat_interval' must be at least 1ms");
-    if (f->gc_delay < 0 || f->executor_shutdown_grace_period < 0) {
+    if (f->core.gc_delay_ns < 0 || f->core.executor_shutdown_grace_period_ns < 0) {
         return error_set(err, -EINVAL,
                          "Flags 'gc_delay' and 'executor_shutdown_grace_period' "
                          "must not be negative");
     }
-    if (f->secret_resolver != NULL &&
-        (f->secret_resolver[0] != '/' || access(f->secret_resolver, X_OK) < 0)) {
+    if (f->container.secret_resolver != NULL && (f->container.secret_resolver[0] != '/' ||
+                                                 access(f->container.secret_resolver, X_OK) < 0)) {
         return error_set(err, -EINVAL,
                          "Flag 'secret_resolver': '%s' is not the absolute path of a program. "
                          "Modules of Mesos cannot be loaded",
-                         f->secret_resolver);
+                         f->container.secret_resolver);
     }
     if (f->image_providers != NULL && strcmp(f->image_providers, "docker") != 0)
         return error_set(err, -EINVAL, "Flag 'image_providers' may only be 'docker'");
     if (f->image_gc_config != NULL && agent_images_check_config(f->image_gc_config, err) < 0)
         return error_wrap(err, -EINVAL, "Flag 'image_gc_config' cannot be used");
-    if (f->sandbox_directory[0] != '/')
+    if (f->container.sandbox_directory[0] != '/')
         return error_set(err, -EINVAL, "Flag 'sandbox_directory' must be an absolute path");
     int r = check_containerizers(f, err);
     if (r < 0)

@@ -73,7 +73,7 @@ static void on_disk(struct agent_daemon *d, const struct agent_disk *disk)
     struct agent_images *images = d->images;
     const Meseta__ImageGcConfig *config = images->config;
     if (disk->error != 0) {
-        log_error("Failed to get disk usage of '%s': %s", d->flags->docker_store_dir,
+        log_error("Failed to get disk usage of '%s': %s", d->flags->container.docker_store_dir,
                   strerror(disk->error));
         wait_on(images);
         return;
@@ -83,8 +83,8 @@ static void on_disk(struct agent_daemon *d, const struct agent_disk *disk)
         wait_on(images);
         return;
     }
-    log_info("Removing unused images: the disk of '%s' is %.0f%% full", d->flags->docker_store_dir,
-             100 * used);
+    log_info("Removing unused images: the disk of '%s' is %.0f%% full",
+             d->flags->container.docker_store_dir, 100 * used);
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     const char **kept = arena_calloc(arena, config->n_excluded_images + 1, sizeof(*kept));
     size_t count = 0;
@@ -98,8 +98,8 @@ static void on_due(struct timer *timer, struct instant now)
 {
     struct agent_images *images = CONTAINER_OF(timer, struct agent_images, timer);
     (void)now;
-    agent_disk_look(images->daemon, ENV_POOL_PLACES, images->daemon->flags->docker_store_dir,
-                    on_disk);
+    agent_disk_look(images->daemon, ENV_POOL_PLACES,
+                    images->daemon->flags->container.docker_store_dir, on_disk);
 }
 
 // ---- pulls ----

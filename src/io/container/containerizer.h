@@ -18,7 +18,8 @@
 
 struct containerizer;
 
-// Texts must stay as long as the containerizer does.
+// The agent parses its flags straight into this struct (src/daemons/agentd/flags.c), so a member
+// must have the type of its flag. Strings must live as long as the containerizer.
 struct containerizer_options {
     const char *launcher;          // "linux" or "posix"; NULL: linux when root
     const char *isolation;         // "posix/cpu,posix/mem", "cgroups/cpu,cgroups/mem", ...

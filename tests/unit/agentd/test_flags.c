@@ -36,10 +36,10 @@ static void test_defaults(void **state)
     struct error err;
     assert_int_equal(PARSE(&f, &err, "--master=h:1", "--work_dir=/w"), 0);
     assert_int_equal(f.daemon.port, 5051);
-    assert_string_equal(f.isolation, "posix/cpu,posix/mem");
-    assert_true(f.switch_user);
-    assert_int_equal(f.gc_delay, INT64_C(7) * 24 * 3600 * 1000000000);
-    assert_int_equal(f.max_completed_executors_per_framework, 150);
+    assert_string_equal(f.container.isolation, "posix/cpu,posix/mem");
+    assert_true(f.container.switch_user);
+    assert_int_equal(f.core.gc_delay_ns, INT64_C(7) * 24 * 3600 * 1000000000);
+    assert_int_equal(f.core.max_completed_executors, 150);
     agent_flags_free(&f);
 }
 
