@@ -1,16 +1,38 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `check` of an app: something that its executor asks again and again, and whose answers are shown
-// with the task. Nothing follows from them, unlike from those of health checks.
+// The checks that a task's executor runs. Definitions have them in three forms: an app's `check`,
+// some of an app's `healthChecks`, and the `healthCheck` of a pod's container. All forms accept the
+// kinds in model/check_kind.h. The result of a `check` is only shown with the task; it has no
+// effect.
 
 #pragma once
 
 #include "marathon/internal.h"
 #include "marathon/shape.h"
+#include "model/check_kind.h"
 
-extern const struct field task_check_fields[];
+// ---- an app's `check` ----
+field_read_fn task_check_read;
 void task_check_verify(struct problems *p, struct json_tree *app, const struct place *at);
-// NULL: its app has none.
+// Returns NULL if the app has none.
 Mesos__V1__CheckInfo *task_check_make(const struct instance *i, struct arena *arena);
 void task_check_take(struct instance *i, const Mesos__V1__TaskStatus *status);
-void task_check_show(const struct instance *i, struct json_writer *w); // a member, if there is any
+
+// ---- an app's `healthChecks` ----
+field_read_fn app_health_read_protocol;
+// Returns NULL for HTTP, HTTPS and TCP: the service runs those checks itself (health.c).
+const struct check_kind *app_health_kind(const struct json_tree *check);
+bool app_health_is_command(const struct json_tree *check);
+void app_health_verify(struct problems *p, const struct json_tree *app, size_t port_count,
+                       const struct place *at);
+// Returns NULL if the executor has none to run.
+Mesos__V1__HealthCheck *app_health_make(const struct instance *i, struct arena *arena);
+
+// ---- the `healthCheck` of a pod's container ----
+field_read_fn pod_health_read;
+void pod_health_verify(struct problems *p, const struct json_tree *container,
+                       const struct place *at);
+const char *pod_health_endpoint(const struct json_tree *container); // "": none is checked
+// Returns NULL if the container has none.
+Mesos__V1__HealthCheck *pod_health_make(const struct instance *i, const struct json_tree *container,
+                                        struct arena *arena);

@@ -180,8 +180,7 @@ static void fit_checks(struct problems *p, struct json_tree *app)
         return;
     JSON_TREE_FOREACH (checks, check)
         if (check->type == JSON_TREE_OBJECT && !json_tree_has(check, "port") &&
-            !json_tree_has(check, "portIndex") &&
-            strcmp(json_tree_text(check, "protocol"), "COMMAND") != 0)
+            !json_tree_has(check, "portIndex") && !app_health_is_command(check))
             json_tree_set(check, "portIndex", json_tree_new_integer(p->arena, 0));
 }
 
@@ -291,12 +290,12 @@ static void check_limits(struct problems *p, const struct json_tree *app, const 
                                limit->key, json_tree_text(app, limit->key));
 }
 
-static bool has_network(const struct json_tree *networks, const char *name)
+const struct json_tree *definition_find_named(const struct json_tree *list, const char *name)
 {
-    bool is_found = false;
-    JSON_TREE_FOREACH (networks, one)
-        is_found = is_found || strcmp(json_tree_text(one, "name"), name) == 0;
-    return is_found;
+    JSON_TREE_FOREACH (list, one)
+        if (strcmp(json_tree_text(one, "name"), name) == 0)
+            return one;
+    return json_tree_get(list, "");
 }
 
 // To which of its networks a port belongs; with a port of the host there can be one only.
@@ -306,7 +305,7 @@ void definition_check_port(struct problems *p, const struct json_tree *networks,
     const struct json_tree *names = json_tree_get(mapping, "networkNames");
     struct place list = {.parent = at, .name = "networkNames"}, item = {.parent = &list};
     JSON_TREE_FOREACH (names, name) {
-        if (!has_network(networks, name->text))
+        if (definition_find_named(networks, name->text)->type == JSON_TREE_NULL)
             problem_add(p, &item, "'networks' does not have '%s'", name->text);
         item.index++;
     }
@@ -374,7 +373,7 @@ static void check_port_list(struct problems *p, const struct json_tree *ports, b
 
 static void check_ports(struct problems *p, struct json_tree *app, const struct place *at)
 {
-    enum { PORT_COUNT_MAX = 1000, CHECK_COUNT_MAX = 100 };
+    enum { PORT_COUNT_MAX = 1000 };
     const char *member;
     struct json_tree *ports = definition_ports(app, &member);
     bool is_host = definition_mode(app) == NETWORK_HOST;
@@ -386,32 +385,7 @@ static void check_ports(struct problems *p, struct json_tree *app, const struct 
         problem_add(p, &place, "must not have more than %d ports", PORT_COUNT_MAX);
     else if (ports != NULL)
         check_port_list(p, ports, is_host, &place);
-    struct place checks = {.parent = at, .name = "healthChecks"}, item = {.parent = &checks};
-    const struct json_tree *list = json_tree_get(app, "healthChecks");
-    size_t by_executor = 0;
-    JSON_TREE_FOREACH (list, check) {
-        const char *protocol = json_tree_text(check, "protocol");
-        by_executor += strncmp(protocol, "MESOS_", 6) == 0 || strcmp(protocol, "COMMAND") == 0;
-    }
-    if (by_executor > 1)
-        problem_add(p, &checks,
-                    "there may be one of MESOS_HTTP, MESOS_HTTPS, MESOS_TCP and COMMAND; of HTTP, "
-                    "HTTPS and TCP there may be several");
-    if (list->count > CHECK_COUNT_MAX)
-        problem_add(p, &checks, "must not have more than %d checks", CHECK_COUNT_MAX);
-    JSON_TREE_FOREACH (list, check) {
-        bool is_command = strcmp(json_tree_text(check, "protocol"), "COMMAND") == 0;
-        if (is_command != json_tree_has(check, "command"))
-            problem_add_member(p, &item, "command",
-                               "belongs to the protocol COMMAND, which needs it");
-        if (!is_command && !json_tree_has(check, "port") &&
-            json_tree_number(check, "portIndex") >= (double)count)
-            problem_add_member(p, &item, "portIndex",
-                               "Health check port indices must address an "
-                               "element of the ports array or container port "
-                               "mappings.");
-        item.index++;
-    }
+    app_health_verify(p, app, count, at);
 }
 
 static void check_readiness(struct problems *p, struct json_tree *app, const struct place *at)
@@ -424,11 +398,7 @@ static void check_readiness(struct problems *p, struct json_tree *app, const str
         problem_add(p, &checks, "there may be one only");
     JSON_TREE_FOREACH (list, check) {
         const char *name = json_tree_text(check, "portName");
-        bool is_there = false;
-        if (ports != NULL)
-            JSON_TREE_FOREACH (ports, port)
-                is_there = is_there || strcmp(json_tree_text(port, "name"), name) == 0;
-        if (!is_there)
+        if (ports == NULL || definition_find_named(ports, name)->type == JSON_TREE_NULL)
             problem_add_member(p, &item, "portName", "no port is called '%s'", name);
         if (json_tree_number(check, "timeoutSeconds") >= json_tree_number(check, "intervalSeconds"))
             problem_add_member(p, &item, "timeoutSeconds", "must be less than intervalSeconds");

@@ -52,3 +52,9 @@ enum network_mode definition_mode(const struct json_tree *app); // of a whole on
 // The list of ports, with the name of the member that has the service port ("port" or
 // "servicePort").
 struct json_tree *definition_ports(struct json_tree *app, const char **ret_member);
+
+// Returns the first object in `list` with that `name`, or a JSON null.
+const struct json_tree *definition_find_named(const struct json_tree *list, const char *name);
+
+// Lends a constant string to a message. Messages lack `const`, but these are only read.
+#define TEXT(text) ((char *)(uintptr_t)(text))

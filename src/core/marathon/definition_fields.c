@@ -14,8 +14,6 @@
 static const char *const container_types[] = {"DOCKER", "MESOS", NULL};
 static const char *const protocols[] = {"tcp", "udp", "udp,tcp", "tcp,udp", NULL};
 static const char *const network_modes[] = {"container", "container/bridge", "host", NULL};
-static const char *const check_protocols[] = {"HTTP",       "HTTPS",       "TCP",       "COMMAND",
-                                              "MESOS_HTTP", "MESOS_HTTPS", "MESOS_TCP", NULL};
 static const char *const readiness_protocols[] = {"HTTP", NULL};
 static const char *const ip_protocols[] = {"IPv4", "IPv6", NULL};
 static const char *const ipc_modes[] = {"PRIVATE", "SHARE_PARENT", NULL};
@@ -134,7 +132,6 @@ struct json_tree *read_limits(struct problems *p, const struct json_tree *given,
 
 // ---- the tables ----
 
-#define WORD(name, text, list) ROW(name, FIELD_TEXT, .fallback = (text), .words = (list))
 #define NEVER(name, reason) ROW(name, FIELD_NOT_YET, .why = (reason))
 
 const struct field parameter_fields[] = {
@@ -221,26 +218,26 @@ static const struct field check_fields[] = {
     WHOLE("delaySeconds", "15", SECONDS_MAX),
     WHOLE("gracePeriodSeconds", "300", SECONDS_MAX),
     SWITCH("ignoreHttp1xx", "false"),
-    ROW("intervalSeconds", FIELD_INTEGER, .fallback = "60", .least = 1, .most = SECONDS_MAX),
+    PERIOD("intervalSeconds", "60"),
     WORD("ipProtocol", "IPv4", ip_protocols),
     WHOLE("maxConsecutiveFailures", "3", SECONDS_MAX),
     ROW("path", FIELD_TEXT),
     WHOLE("port", NULL, PORT_MAX),
     WHOLE("portIndex", NULL, PORT_MAX),
-    WORD("protocol", "HTTP", check_protocols),
-    ROW("timeoutSeconds", FIELD_INTEGER, .fallback = "20", .least = 1, .most = SECONDS_MAX),
+    ROW("protocol", FIELD_OTHER, .fallback = "HTTP", .read = app_health_read_protocol),
+    PERIOD("timeoutSeconds", "20"),
     {0},
 };
 
 static const struct field readiness_fields[] = {
     ROW("httpStatusCodesForReady", FIELD_OTHER, .fallback = "[]", .read = read_statuses),
-    ROW("intervalSeconds", FIELD_INTEGER, .fallback = "30", .least = 1, .most = SECONDS_MAX),
+    PERIOD("intervalSeconds", "30"),
     ROW("name", FIELD_TEXT, .fallback = "readinessCheck"),
     ROW("path", FIELD_TEXT, .fallback = "/"),
     ROW("portName", FIELD_OTHER, .fallback = "http-api", .read = read_port_name),
     SWITCH("preserveLastResponse", "false"),
     WORD("protocol", "HTTP", readiness_protocols),
-    ROW("timeoutSeconds", FIELD_INTEGER, .fallback = "10", .least = 1, .most = SECONDS_MAX),
+    PERIOD("timeoutSeconds", "10"),
     {0},
 };
 
@@ -268,7 +265,7 @@ static const struct field autoscale_fields[] = {
     ROW("perInstance", FIELD_NUMBER, .fallback = "1.0", .least = 1e-6, .most = 1e15),
     WHOLE("minInstances", "1", INSTANCES_MAX),
     ROW("maxInstances", FIELD_INTEGER, .is_required = true, .most = INSTANCES_MAX),
-    ROW("intervalSeconds", FIELD_INTEGER, .fallback = "15", .least = 1, .most = SECONDS_MAX),
+    PERIOD("intervalSeconds", "15"),
     WHOLE("idleSeconds", "300", SECONDS_MAX),
     WHOLE("yieldSeconds", "30", SECONDS_MAX),
     {0},
@@ -282,7 +279,7 @@ const struct field definition_fields[] = {
     ROW("autoscale", FIELD_OBJECT, .fields = autoscale_fields),
     ROW("backoffFactor", FIELD_NUMBER, .fallback = "1.15", .least = 1, .most = 1000),
     WHOLE("backoffSeconds", "1", SECONDS_MAX),
-    ROW("check", FIELD_OBJECT, .fields = task_check_fields),
+    ROW("check", FIELD_OTHER, .read = task_check_read),
     ROW("cmd", FIELD_TEXT),
     ROW("constraints", FIELD_OTHER, .read = definition_read_constraints),
     ROW("container", FIELD_OBJECT, .fields = container_fields),

@@ -10,6 +10,9 @@
 #define ROW(field_name, field_kind, ...) {.name = (field_name), .kind = (field_kind), ##__VA_ARGS__}
 #define SWITCH(name, text) ROW(name, FIELD_BOOL, .fallback = (text))
 #define WHOLE(name, text, biggest) ROW(name, FIELD_INTEGER, .fallback = (text), .most = (biggest))
+#define PERIOD(name, text)                                                                         \
+    ROW(name, FIELD_INTEGER, .fallback = (text), .least = 1, .most = SECONDS_MAX)
+#define WORD(name, text, list) ROW(name, FIELD_TEXT, .fallback = (text), .words = (list))
 
 enum { PORT_MAX = 65535, INSTANCES_MAX = 200000, SECONDS_MAX = 1000000000 };
 

@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Health checks. HTTP, HTTPS and TCP are questions of the service itself, and an app may have
-// several; MESOS_HTTP, MESOS_HTTPS, MESOS_TCP and COMMAND are the business of the task's executor,
-// which makes one. An instance is healthy when all say so.
+// Tracks the health of instances. The service itself runs HTTP, HTTPS and TCP checks; an app may
+// have several. The task's executor runs at most one check of the other protocols (check.h). An
+// instance is healthy when all its checks pass.
 //
-// A task is asked what the definition says that it was launched with. Nothing of the answers is
-// stored: after a restart they are learned anew.
+// A task has the checks of the definition that it was launched with. Results are not stored: after
+// a restart the checks run again.
 
 #include <stdio.h>
 #include <string.h>
 
 #include "base/mem.h"
-#include "base/text.h"
+#include "marathon/check.h"
 #include "marathon/internal.h"
 
 // Between an instance's id and the rest of a question's id: its incarnation, and the check.
@@ -41,20 +41,6 @@ struct health_plan {
 
 // ---- what is to be asked ----
 
-static bool is_ours(const struct json_tree *check)
-{
-    const char *protocol = json_tree_text(check, "protocol");
-    return !text_starts_with(protocol, "MESOS_") && strcmp(protocol, "COMMAND") != 0;
-}
-
-const struct json_tree *health_of_executor(const struct json_tree *definition)
-{
-    JSON_TREE_FOREACH (json_tree_get(definition, "healthChecks"), one)
-        if (!is_ours(one))
-            return one;
-    return NULL;
-}
-
 static int32_t container_port_of(const struct json_tree *definition, size_t index)
 {
     const struct json_tree *mappings =
@@ -79,7 +65,7 @@ static void read_check(struct health_plan *plan, const struct json_tree *definit
     json_begin(&w, &shown);
     json_tree_put(&w, from);
     *check = (struct health_check){
-        .is_ours = is_ours(from),
+        .is_ours = app_health_kind(from) == NULL,
         .protocol = strcmp(protocol, "TCP") == 0     ? MARATHON_TCP
                     : strcmp(protocol, "HTTPS") == 0 ? MARATHON_HTTPS
                                                      : MARATHON_HTTP,

@@ -405,8 +405,6 @@ void instance_probe(struct marathon *m, struct instance *i);
 void show_readiness(const struct app *app, struct json_writer *w); // a list
 
 // ---- health.c ----
-// The check that the task's executor makes; NULL: none.
-const struct json_tree *health_of_executor(const struct json_tree *definition);
 // The checks of a definition, which are shared by the tasks that have it. NULL: none.
 struct health_plan *health_plan_new(const struct json_tree *definition, int64_t version);
 struct health_plan *health_plan_drop(struct health_plan *plan); // NULL is fine; returns NULL
@@ -511,7 +509,6 @@ Mesos__V1__CommandInfo__URI **task_uris(const struct json_tree *fetch, size_t *r
 // `config` is the {"secret": ...} of a login, or nothing; `definition` has the secrets.
 Mesos__V1__Image *task_image(const struct json_tree *definition, const char *name,
                              const struct json_tree *config, bool is_pulled, struct arena *arena);
-Mesos__V1__HealthCheck *task_check(const struct json_tree *from, struct arena *arena); // its times
 Mesos__V1__KillPolicy *task_kill_policy(int64_t grace_ns, struct arena *arena);
 // Of so many of its ports.
 Mesos__V1__DiscoveryInfo *task_discovery(const struct instance *i, size_t first, size_t count,

@@ -9,12 +9,14 @@
 
 #include "marathon/definition.h"
 #include "marathon/internal.h"
+#include "marathon/shape.h"
 
 // ---- pod_definition.c ----
 // As definition_read does it for apps.
 struct json_tree *pod_read(struct problems *p, const struct definition_rules *rules,
                            const struct json_tree *given, const struct definition_order *order,
                            const struct place *at);
+field_read_fn pod_read_command; // {"shell": "..."} or {"argv": ["...", ...]}
 // What pod_read made, as users see it. It can be given again.
 struct json_tree *pod_show(struct arena *arena, const struct json_tree *definition);
 

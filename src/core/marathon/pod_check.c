@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "marathon/check.h"
 #include "marathon/pod.h"
 #include "marathon/secret.h"
 #include "marathon/volume.h"
@@ -15,14 +16,6 @@ enum {
     // and a number, with dots between them.
     NAMES_SIZE_MAX = 196,
 };
-
-static const struct json_tree *find_named(const struct json_tree *list, const char *name)
-{
-    for (const struct json_tree *one = list->first; one != NULL; one = one->next)
-        if (strcmp(json_tree_text(one, "name"), name) == 0)
-            return one;
-    return NULL;
-}
 
 // ---- networks ----
 
@@ -99,28 +92,6 @@ static void check_command(struct problems *p, const struct json_tree *container,
         problem_add_member(p, at, "exec", "'overrideEntrypoint' cannot be false with 'shell'");
 }
 
-static void check_health(struct problems *p, const struct json_tree *container,
-                         const struct place *at)
-{
-    static const char *const kinds[] = {"http", "tcp", "exec"};
-    const struct json_tree *check = json_tree_get(container, "healthCheck");
-    struct place place = {.parent = at, .name = "healthCheck"};
-    size_t count = 0;
-    if (check->type == JSON_TREE_NULL)
-        return;
-    for (size_t i = 0; i < 3; i++) {
-        const struct json_tree *one = json_tree_get(check, kinds[i]);
-        struct place kind = {.parent = &place, .name = kinds[i]};
-        count += one->type != JSON_TREE_NULL;
-        if (one->type != JSON_TREE_NULL && i < 2 &&
-            find_named(json_tree_get(container, "endpoints"), json_tree_text(one, "endpoint")) ==
-                NULL)
-            problem_add_member(p, &kind, "endpoint", "is none of the container's endpoints");
-    }
-    if (count != 1)
-        problem_add(p, &place, "needs one of http, tcp and exec");
-}
-
 static void check_limits(struct problems *p, const struct json_tree *pod,
                          const struct json_tree *container, const struct place *at)
 {
@@ -161,7 +132,7 @@ static void check_containers(struct problems *p, const struct definition_rules *
         const char *name = json_tree_text(one, "name");
         struct place mounts = {.parent = &item, .name = "volumeMounts"},
                      mount = {.parent = &mounts};
-        if (find_named(containers, name) != one)
+        if (definition_find_named(containers, name) != one)
             problem_add_member(p, &item, "name", "container names are unique in a pod");
         if (id_size + strlen(name) > NAMES_SIZE_MAX)
             problem_add_member(p, &item, "name",
@@ -173,11 +144,12 @@ static void check_containers(struct problems *p, const struct definition_rules *
         secret_check_environment(p, pod, json_tree_get(one, "environment"), &variables);
         secret_check(p, pod, json_tree_get(json_tree_get(one, "image"), "pullConfig"), &config);
         check_command(p, one, &item);
-        check_health(p, one, &item);
+        pod_health_verify(p, one, &item);
         check_resources(p, rules, one, &item);
         check_limits(p, pod, one, &item);
         JSON_TREE_FOREACH (json_tree_get(one, "volumeMounts"), volume) {
-            if (find_named(volumes, json_tree_text(volume, "name")) == NULL)
+            if (definition_find_named(volumes, json_tree_text(volume, "name"))->type ==
+                JSON_TREE_NULL)
                 problem_add_member(p, &mount, "name", "is none of the pod's volumes");
             if (json_tree_text(volume, "mountPath")[0] == '\0')
                 problem_add_member(p, &mount, "mountPath", "must not be empty");
@@ -212,7 +184,7 @@ static void check_volumes(struct problems *p, const struct json_tree *pod, const
     struct place list = {.parent = at, .name = "volumes"}, item = {.parent = &list};
     bool is_persistent = false;
     JSON_TREE_FOREACH (volumes, one) {
-        if (find_named(volumes, json_tree_text(one, "name")) != one)
+        if (definition_find_named(volumes, json_tree_text(one, "name")) != one)
             problem_add_member(p, &item, "name", "volume names are unique in a pod");
         if (json_tree_has(one, "host") && json_tree_text(one, "host")[0] == '\0')
             problem_add_member(p, &item, "host", "must not be empty");

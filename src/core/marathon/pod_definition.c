@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "marathon/check.h"
 #include "marathon/constraint.h"
 #include "marathon/definition_fields.h"
 #include "marathon/id.h"
@@ -40,9 +41,8 @@ static struct json_tree *read_name(struct problems *p, const struct json_tree *g
     return json_tree_new(p->arena, JSON_TREE_TEXT, given->text);
 }
 
-// {"shell": "..."} or {"argv": ["...", ...]}.
-static struct json_tree *read_command(struct problems *p, const struct json_tree *given,
-                                      const struct place *at)
+struct json_tree *pod_read_command(struct problems *p, const struct json_tree *given,
+                                   const struct place *at)
 {
     static const struct field fields[] = {
         ROW("shell", FIELD_TEXT),
@@ -98,12 +98,11 @@ static struct json_tree *read_constraints(struct problems *p, const struct json_
 // ---- the tables ----
 
 static const char *const image_kinds[] = {"DOCKER", NULL};
-static const char *const schemes[] = {"HTTP", "HTTPS", NULL};
 static const char *const scalings[] = {"fixed", NULL};
 static const char *const selections[] = {"YOUNGEST_FIRST", "OLDEST_FIRST", NULL};
 
 static const struct field exec_fields[] = {
-    ROW("command", FIELD_OTHER, .is_required = true, .read = read_command),
+    ROW("command", FIELD_OTHER, .is_required = true, .read = pod_read_command),
     ROW("overrideEntrypoint", FIELD_BOOL),
     {0},
 };
@@ -135,35 +134,6 @@ static const struct field image_fields[] = {
     {0},
 };
 
-static const struct field http_fields[] = {
-    ROW("endpoint", FIELD_TEXT, .is_required = true),
-    ROW("path", FIELD_TEXT),
-    ROW("scheme", FIELD_TEXT, .fallback = "HTTP", .words = schemes),
-    {0},
-};
-
-static const struct field tcp_fields[] = {
-    ROW("endpoint", FIELD_TEXT, .is_required = true),
-    {0},
-};
-
-static const struct field check_exec_fields[] = {
-    ROW("command", FIELD_OTHER, .is_required = true, .read = read_command),
-    {0},
-};
-
-static const struct field check_fields[] = {
-    ROW("http", FIELD_OBJECT, .fields = http_fields),
-    ROW("tcp", FIELD_OBJECT, .fields = tcp_fields),
-    ROW("exec", FIELD_OBJECT, .fields = check_exec_fields),
-    WHOLE("gracePeriodSeconds", "300", SECONDS_MAX),
-    ROW("intervalSeconds", FIELD_INTEGER, .fallback = "60", .least = 1, .most = SECONDS_MAX),
-    WHOLE("maxConsecutiveFailures", "3", SECONDS_MAX),
-    ROW("timeoutSeconds", FIELD_INTEGER, .fallback = "20", .least = 1, .most = SECONDS_MAX),
-    WHOLE("delaySeconds", "15", SECONDS_MAX),
-    {0},
-};
-
 static const struct field mount_fields[] = {
     ROW("name", FIELD_TEXT, .is_required = true),
     ROW("mountPath", FIELD_TEXT, .is_required = true),
@@ -185,7 +155,7 @@ static const struct field container_fields[] = {
     ROW("image", FIELD_OBJECT, .fields = image_fields),
     ROW("environment", FIELD_MAP, .fields = secret_reference_fields),
     ROW("user", FIELD_TEXT),
-    ROW("healthCheck", FIELD_OBJECT, .fields = check_fields),
+    ROW("healthCheck", FIELD_OTHER, .read = pod_health_read),
     ROW("volumeMounts", FIELD_OBJECTS, .fields = mount_fields),
     ROW("artifacts", FIELD_OBJECTS, .fields = fetch_fields),
     ROW("labels", FIELD_MAP),

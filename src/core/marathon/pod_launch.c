@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "marathon/check.h"
 #include "marathon/isolation.h"
 #include "marathon/pod.h"
 #include "marathon/secret.h"
@@ -14,8 +15,6 @@
 #include "model/value.h"
 
 #define CONTAINER(NAME) MESOS__V1__CONTAINER_INFO__##NAME
-// Messages have no constant texts, but nobody changes these.
-#define TEXT(text) ((char *)(uintptr_t)(text))
 
 static char *text_of(const struct json_tree *object, const char *key)
 {
@@ -79,20 +78,11 @@ static Mesos__V1__CommandInfo *make_command(const struct json_tree *pod,
     return command;
 }
 
-static const struct json_tree *find_volume(const struct json_tree *pod, const char *name)
-{
-    const struct json_tree *volumes = json_tree_get(pod, "volumes");
-    for (const struct json_tree *one = volumes->first; one != NULL; one = one->next)
-        if (strcmp(json_tree_text(one, "name"), name) == 0)
-            return one;
-    return volumes; // which has no `host`
-}
-
 static Mesos__V1__Volume *make_volume(const struct json_tree *pod, const struct json_tree *mount,
                                       struct arena *arena)
 {
     const char *name = json_tree_text(mount, "name");
-    const struct json_tree *from = find_volume(pod, name);
+    const struct json_tree *from = definition_find_named(json_tree_get(pod, "volumes"), name);
     const char *host = json_tree_text(from, "host"), *secret = json_tree_text(from, "secret");
     Mesos__V1__Volume *volume = WIRE_NEW(arena, Mesos__V1__Volume, mesos__v1__volume);
     volume->container_path = text_of(mount, "mountPath");
@@ -149,43 +139,6 @@ static Mesos__V1__ContainerInfo *make_container(const struct json_tree *pod,
     return info;
 }
 
-static uint32_t find_port(const struct instance *i, const char *endpoint)
-{
-    for (size_t at = 0; at < i->app->spec.port_count; at++)
-        if (strcmp(i->app->spec.ports[at].name, endpoint) == 0)
-            return (uint32_t)task_inner_port(i, at);
-    return 0;
-}
-
-static Mesos__V1__HealthCheck *make_check(const struct instance *i,
-                                          const struct json_tree *container, struct arena *arena)
-{
-    const struct json_tree *from = json_tree_get(container, "healthCheck");
-    const struct json_tree *http = json_tree_get(from, "http"), *tcp = json_tree_get(from, "tcp");
-    if (from->type == JSON_TREE_NULL)
-        return NULL;
-    Mesos__V1__HealthCheck *check = task_check(from, arena);
-    if (http->type != JSON_TREE_NULL) {
-        const char *path = json_tree_text(http, "path");
-        check->type = MESOS__V1__HEALTH_CHECK__TYPE__HTTP;
-        check->http = WIRE_NEW(arena, Mesos__V1__HealthCheck__HTTPCheckInfo,
-                               mesos__v1__health_check__httpcheck_info);
-        check->http->port = find_port(i, json_tree_text(http, "endpoint"));
-        check->http->scheme =
-            TEXT(strcmp(json_tree_text(http, "scheme"), "HTTPS") == 0 ? "https" : "http");
-        check->http->path = TEXT(path[0] != '\0' ? path : "/");
-    } else if (tcp->type != JSON_TREE_NULL) {
-        check->type = MESOS__V1__HEALTH_CHECK__TYPE__TCP;
-        check->tcp = WIRE_NEW(arena, Mesos__V1__HealthCheck__TCPCheckInfo,
-                              mesos__v1__health_check__tcpcheck_info);
-        check->tcp->port = find_port(i, json_tree_text(tcp, "endpoint"));
-    } else {
-        check->type = MESOS__V1__HEALTH_CHECK__TYPE__COMMAND;
-        check->command = task_command(json_tree_get(json_tree_get(from, "exec"), "command"), arena);
-    }
-    return check;
-}
-
 // `first` of the pod's ports is the container's.
 static Mesos__V1__TaskInfo *make_task(struct pool *pool, const struct instance *i,
                                       const struct pod_task *task,
@@ -208,7 +161,7 @@ static Mesos__V1__TaskInfo *make_task(struct pool *pool, const struct instance *
     info->command->environment = task_pod_environment(pool->marathon, i, container,
                                                       info->task_id->value, executor_id, arena);
     info->container = make_container(pod, container, arena);
-    info->health_check = make_check(i, container, arena);
+    info->health_check = pod_health_make(i, container, arena);
     info->labels = task_labels(json_tree_get(container, "labels"), 0, arena);
     info->discovery = task_discovery(i, first, json_tree_get(container, "endpoints")->count, arena);
     if (lifecycle->count > 0)

@@ -4,10 +4,8 @@
 
 #include <string.h>
 
+#include "marathon/definition.h"
 #include "wire/wire.h"
-
-// Messages have no constant texts, but nobody changes these.
-#define TEXT(text) ((char *)(uintptr_t)(text))
 
 const struct field secret_fields[] = {
     {.name = "source", .kind = FIELD_TEXT, .is_required = true},

@@ -139,8 +139,8 @@ static bool says_nothing(const struct json_tree *given)
     }
 }
 
-static struct json_tree *read_field(struct problems *p, const struct field *f,
-                                    const struct json_tree *given, const struct place *at)
+struct json_tree *shape_value(struct problems *p, const struct field *f,
+                              const struct json_tree *given, const struct place *at)
 {
     switch (f->kind) {
     case FIELD_TEXT:
@@ -214,7 +214,7 @@ struct json_tree *shape_object(struct problems *p, const struct json_tree *given
         const struct json_tree *one = json_tree_get(given, f->name);
         struct json_tree *value = NULL;
         if (one->type != JSON_TREE_NULL)
-            value = read_field(p, f, one, &member);
+            value = shape_value(p, f, one, &member);
         else if (f->fallback != NULL)
             value = make_fallback(p, f, &member);
         else if (f->is_required) {

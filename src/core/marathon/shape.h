@@ -22,6 +22,10 @@ enum field_kind {
     FIELD_NOT_YET, // refused, unless it says nothing
 };
 
+// Returns NULL for a value that is to be left out, or is invalid; the latter is reported in `p`.
+typedef struct json_tree *field_read_fn(struct problems *p, const struct json_tree *given,
+                                        const struct place *at);
+
 struct field {
     const char *name;
     enum field_kind kind;
@@ -33,11 +37,12 @@ struct field {
     const char *const *words;   // that a text may be; NULL: any
     const struct field *fields; // with {0} at the end
     const char *why;            // FIELD_NOT_YET: what stands behind its name; NULL: just that
-    // NULL is returned for a value that is left out, or wrong; then it has told so.
-    struct json_tree *(*read)(struct problems *p, const struct json_tree *given,
-                              const struct place *at);
+    field_read_fn *read;
 };
 
 // The parts of `given` that are kept are shared with what is returned.
 struct json_tree *shape_object(struct problems *p, const struct json_tree *given,
                                const struct field *fields, const struct place *at);
+// The same for one value. Returns NULL if it is invalid.
+struct json_tree *shape_value(struct problems *p, const struct field *f,
+                              const struct json_tree *given, const struct place *at);

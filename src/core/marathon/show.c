@@ -74,7 +74,10 @@ void show_task(const struct instance *i, bool with_service_ports, struct json_wr
     JSON_KEY_STRING(w, "role", i->app->spec.role);
     JSON_KEY(w, "healthCheckResults");
     show_health(i, w);
-    task_check_show(i, w);
+    if (i->check_result != NULL) {
+        JSON_KEY(w, "checkResult");
+        json_raw(w, i->check_result, strlen(i->check_result));
+    }
     JSON_KEY(w, "localVolumes");
     reservation_show(i, w);
     JSON_KEY(w, "servicePorts");

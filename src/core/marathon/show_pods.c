@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "marathon/check.h"
 #include "marathon/pod.h"
 #include "marathon/reservation.h"
 #include "model/task_state.h"
@@ -35,15 +36,6 @@ void show_pod(const struct app *pod, struct json_writer *w)
 
 // ---- a container ----
 
-static const struct json_tree *find_container(const struct instance *i, const char *name)
-{
-    const struct json_tree *list = json_tree_get(i->app->definition, "containers");
-    for (const struct json_tree *one = list->first; one != NULL; one = one->next)
-        if (strcmp(json_tree_text(one, "name"), name) == 0)
-            return one;
-    return json_tree_get(list, ""); // another version had it: nothing
-}
-
 static void put_health(const struct pod_task *task, struct json_writer *w)
 {
     JSON_KEY(w, "conditions");
@@ -62,13 +54,6 @@ static void put_health(const struct pod_task *task, struct json_writer *w)
     json_array_close(w);
 }
 
-static const char *checked_endpoint(const struct json_tree *container)
-{
-    const struct json_tree *check = json_tree_get(container, "healthCheck");
-    const char *http = json_tree_text(json_tree_get(check, "http"), "endpoint");
-    return http[0] != '\0' ? http : json_tree_text(json_tree_get(check, "tcp"), "endpoint");
-}
-
 static void put_endpoints(const struct instance *i, const struct pod_task *task,
                           const struct json_tree *container, struct json_writer *w)
 {
@@ -84,7 +69,7 @@ static void put_endpoints(const struct instance *i, const struct pod_task *task,
         for (size_t at = 0; at < spec->port_count && at < i->port_count; at++)
             if (i->ports[at] > 0 && strcmp(spec->ports[at].name, name) == 0)
                 JSON_KEY_I64(w, "allocatedHostPort", i->ports[at]);
-        if (task->health != HEALTH_UNKNOWN && strcmp(checked_endpoint(container), name) == 0)
+        if (task->health != HEALTH_UNKNOWN && strcmp(pod_health_endpoint(container), name) == 0)
             JSON_KEY_BOOL(w, "healthy", task->health == HEALTH_GOOD);
         json_object_close(w);
     }
@@ -94,8 +79,9 @@ static void put_endpoints(const struct instance *i, const struct pod_task *task,
 static void put_container(const struct instance *i, const struct pod_task *task,
                           struct json_writer *w)
 {
-    // Of an instance of another version not all is known.
-    const struct json_tree *container = find_container(i, task->name);
+    // The current definition may lack a container of an outdated instance.
+    const struct json_tree *container =
+        definition_find_named(json_tree_get(i->app->definition, "containers"), task->name);
     AUTO_BUF struct buf id = BUF_INIT;
     pod_put_task_id(i, task, &id);
     json_object_open(w);

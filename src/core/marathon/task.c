@@ -13,8 +13,6 @@
 #include "marathon/volume.h"
 
 #define CONTAINER(NAME) MESOS__V1__CONTAINER_INFO__##NAME
-// Messages have no constant texts, but nobody changes these.
-#define TEXT(text) ((char *)(uintptr_t)(text))
 
 static char *text_of(const struct json_tree *object, const char *key)
 {
@@ -287,71 +285,6 @@ static Mesos__V1__ContainerInfo *make_container(const struct instance *i, const 
     return container;
 }
 
-// ---- the check ----
-
-static void set_check_target(const struct instance *i, const struct json_tree *from,
-                             Mesos__V1__HealthCheck *check, struct arena *arena)
-{
-    const char *protocol = json_tree_text(from, "protocol");
-    const char *path = json_tree_text(from, "path");
-    size_t index = (size_t)json_tree_integer(from, "portIndex");
-    uint32_t port = (uint32_t)json_tree_integer(from, "port");
-    Mesos__V1__NetworkInfo__Protocol ip = strcmp(json_tree_text(from, "ipProtocol"), "IPv6") == 0
-                                              ? MESOS__V1__NETWORK_INFO__PROTOCOL__IPv6
-                                              : MESOS__V1__NETWORK_INFO__PROTOCOL__IPv4;
-    if (port == 0 && index < i->app->spec.port_count)
-        port = (uint32_t)task_inner_port(i, index);
-    if (strcmp(protocol, "COMMAND") == 0) {
-        check->type = MESOS__V1__HEALTH_CHECK__TYPE__COMMAND;
-        check->command = WIRE_NEW(arena, Mesos__V1__CommandInfo, mesos__v1__command_info);
-        check->command->has_shell = check->command->shell = true;
-        check->command->value = text_of(json_tree_get(from, "command"), "value");
-    } else if (strstr(protocol, "TCP") != NULL) {
-        check->type = MESOS__V1__HEALTH_CHECK__TYPE__TCP;
-        check->tcp = WIRE_NEW(arena, Mesos__V1__HealthCheck__TCPCheckInfo,
-                              mesos__v1__health_check__tcpcheck_info);
-        check->tcp->port = port;
-        check->tcp->has_protocol = true;
-        check->tcp->protocol = ip;
-    } else {
-        check->type = MESOS__V1__HEALTH_CHECK__TYPE__HTTP;
-        check->http = WIRE_NEW(arena, Mesos__V1__HealthCheck__HTTPCheckInfo,
-                               mesos__v1__health_check__httpcheck_info);
-        check->http->port = port;
-        check->http->has_protocol = true;
-        check->http->protocol = ip;
-        check->http->scheme = TEXT(strstr(protocol, "HTTPS") != NULL ? "https" : "http");
-        check->http->path = TEXT(path[0] != '\0' ? path : "/");
-    }
-}
-
-Mesos__V1__HealthCheck *task_check(const struct json_tree *from, struct arena *arena)
-{
-    Mesos__V1__HealthCheck *check =
-        WIRE_NEW(arena, Mesos__V1__HealthCheck, mesos__v1__health_check);
-    int64_t failures = json_tree_integer(from, "maxConsecutiveFailures");
-    check->has_type = check->has_delay_seconds = check->has_interval_seconds = true;
-    check->has_timeout_seconds = check->has_grace_period_seconds = true;
-    check->has_consecutive_failures = true;
-    check->delay_seconds = json_tree_number(from, "delaySeconds");
-    check->interval_seconds = json_tree_number(from, "intervalSeconds");
-    check->timeout_seconds = json_tree_number(from, "timeoutSeconds");
-    check->grace_period_seconds = json_tree_number(from, "gracePeriodSeconds");
-    check->consecutive_failures =
-        failures > 0 ? (uint32_t)failures : UINT32_MAX; // 0: never ends it
-    return check;
-}
-
-static Mesos__V1__HealthCheck *make_check(const struct instance *i, struct arena *arena)
-{
-    const struct json_tree *from = health_of_executor(i->app->definition);
-    if (from == NULL)
-        return NULL;
-    Mesos__V1__HealthCheck *check = task_check(from, arena);
-    set_check_target(i, from, check, arena);
-    return check;
-}
-
 // ---- the whole ----
 
 Mesos__V1__KillPolicy *task_kill_policy(int64_t grace_ns, struct arena *arena)
@@ -377,7 +310,7 @@ Mesos__V1__TaskInfo *task_make(const struct marathon *m, const struct instance *
     task->command = make_command(definition, arena);
     task->command->environment = task_environment(m, i, task->task_id->value, arena);
     task->container = make_container(i, task->task_id->value, arena);
-    task->health_check = make_check(i, arena);
+    task->health_check = app_health_make(i, arena);
     task->check = task_check_make(i, arena);
     isolation_add_limits(task, json_tree_get(definition, "resourceLimits"), arena);
     task->labels = task_labels(json_tree_get(definition, "labels"), 0, arena);

@@ -7,12 +7,11 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "marathon/constraint.h"
+#include "marathon/definition.h"
 #include "marathon/definition_fields.h"
 #include "marathon/secret.h"
 #include "wire/wire.h"
 
-// Messages have no constant texts, but nobody changes these.
-#define TEXT(text) ((char *)(uintptr_t)(text))
 #define SOURCE(NAME) MESOS__V1__VOLUME__SOURCE__TYPE__##NAME
 
 enum { SIZE_MAX_MB = 1000000000, VOLUMES_MAX = 100 };

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "master/internal.h"
+#include "model/check_kind.h"
 
 static size_t operation_tasks(const Mesos__V1__Offer__Operation *operation,
                               Mesos__V1__TaskInfo ***ret_tasks)
@@ -90,16 +91,8 @@ static void complete_task(struct framework *f, Mesos__V1__TaskInfo *task, const 
         if (task->executor->framework_id == NULL)
             task->executor->framework_id = master_make_framework_id(arena, f->id);
     }
-    Mesos__V1__HealthCheck *check = task->health_check;
-    if (check == NULL || check->has_type)
-        return;
-    if (check->command != NULL && check->http == NULL) {
-        check->has_type = true;
-        check->type = MESOS__V1__HEALTH_CHECK__TYPE__COMMAND;
-    } else if (check->http != NULL && check->command == NULL) {
-        check->has_type = true;
-        check->type = MESOS__V1__HEALTH_CHECK__TYPE__HTTP;
-    }
+    if (task->health_check != NULL)
+        health_check_infer_type(task->health_check);
 }
 
 static void copy_limits(struct arena *arena, const Mesos__V1__TaskInfo *info, Mesos__V1__Task *task)

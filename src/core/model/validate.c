@@ -12,6 +12,7 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "base/uuid.h"
+#include "model/check_kind.h"
 #include "model/framework.h"
 #include "wire/wire.h"
 
@@ -383,19 +384,13 @@ static int validate_check_status(const Mesos__V1__CheckStatusInfo *status, struc
 {
     if (!status->has_type)
         return error_set(err, -EINVAL, "CheckStatusInfo must specify 'type'");
-    const char *name = NULL;
-    if (status->type == MESOS__V1__CHECK_INFO__TYPE__COMMAND && status->command == NULL)
-        name = "command";
-    else if (status->type == MESOS__V1__CHECK_INFO__TYPE__HTTP && status->http == NULL)
-        name = "http";
-    else if (status->type == MESOS__V1__CHECK_INFO__TYPE__TCP && status->tcp == NULL)
-        name = "tcp";
-    else if (status->type == MESOS__V1__CHECK_INFO__TYPE__UNKNOWN)
+    const struct check_kind *kind = check_kind_find((int)status->type);
+    if (kind == NULL)
         return error_set(err, -EINVAL, "'UNKNOWN' is not a valid check's status type");
-    if (name == NULL)
-        return 0;
-    const char *type = *name == 'c' ? "COMMAND" : *name == 'h' ? "HTTP" : "TCP";
-    return error_set(err, -EINVAL, "Expecting '%s' to be set for %s check's status", name, type);
+    if (!check_status_has(status, kind))
+        return error_set(err, -EINVAL, "Expecting '%s' to be set for %s check's status",
+                         kind->member, kind->name);
+    return 0;
 }
 
 // What only a master may say of a task, and what says nothing.

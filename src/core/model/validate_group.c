@@ -8,6 +8,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "model/check_kind.h"
 #include "model/resource_entry.h"
 #include "model/validate.h"
 #include "model/validate_parts.h"
@@ -26,6 +27,18 @@ static bool is_docker(const Mesos__V1__ContainerInfo *container)
     return container != NULL && container->type == MESOS__V1__CONTAINER_INFO__TYPE__DOCKER;
 }
 
+static int refuse_network_check(struct error *err)
+{
+    AUTO_BUF struct buf names = BUF_INIT;
+    CHECK_KIND_FOREACH (kind)
+        if (kind->is_network)
+            buf_printf(&names, "%s%s", names.size > 0 ? " and " : "", kind->name);
+    return error_set(err, -EINVAL,
+                     "%s health checks are not supported for nested containers not joining "
+                     "parent's network",
+                     names.data);
+}
+
 int validate_group_task(const Mesos__V1__TaskInfo *task, struct error *err)
 {
     AUTO_RESOURCES struct resources *resources = NULL;
@@ -36,13 +49,8 @@ int validate_group_task(const Mesos__V1__TaskInfo *task, struct error *err)
         return error_set(err, -EINVAL, "'TaskInfo.executor' must be set");
     const Mesos__V1__HealthCheck *check = task->health_check;
     if (task->container != NULL && task->container->n_network_infos > 0 && check != NULL &&
-        check->has_type &&
-        (check->type == MESOS__V1__HEALTH_CHECK__TYPE__HTTP ||
-         check->type == MESOS__V1__HEALTH_CHECK__TYPE__TCP)) {
-        return error_set(err, -EINVAL,
-                         "HTTP and TCP health checks are not supported for nested containers not "
-                         "joining parent's network");
-    }
+        check_kind_find((int)check->type)->is_network)
+        return refuse_network_check(err);
     if (is_docker(task->container))
         return error_set(err, -EINVAL, "Docker ContainerInfo is not supported on the task");
     if (task->n_limits > 0 && validate_shares_cgroups(task->container)) {

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "model/check_kind.h"
 #include "model/resource_entry.h"
 #include "model/secrets.h"
 #include "model/validate.h"
@@ -146,15 +147,10 @@ int validate_container(const Mesos__V1__ContainerInfo *container, struct error *
 
 // ---- checks ----
 
-#define CHECK_TYPE(NAME) MESOS__V1__CHECK_INFO__TYPE__##NAME
-#define HEALTH_TYPE(NAME) MESOS__V1__HEALTH_CHECK__TYPE__##NAME
-
 // `kind` is "health check" or "check", `subject` the same at the start of a sentence.
 static int validate_check_command(const Mesos__V1__CommandInfo *command, const char *kind,
                                   const char *subject, struct error *err)
 {
-    if (command == NULL)
-        return error_set(err, -EINVAL, "Expecting 'command' to be set for COMMAND %s", kind);
     if (command->value == NULL) {
         return error_set(err, -EINVAL, "Command %s must contain %s", kind,
                          command->shell ? "'shell command'" : "'executable path'");
@@ -171,10 +167,26 @@ static int validate_check_command(const Mesos__V1__CommandInfo *command, const c
     return r < 0 ? error_set(err, r, "%s's `CommandInfo` is invalid: %s", subject, why.text) : 0;
 }
 
-static int validate_check_path(const char *path, const char *kind, struct error *err)
+// `check` is a CheckInfo or a HealthCheck; `noun` and `subject` say which, as above.
+static int validate_check_target(const ProtobufCMessage *check, int type, const char *noun,
+                                 const char *subject, struct error *err)
 {
-    if (path != NULL && path[0] != '/')
-        return error_set(err, -EINVAL, "The path '%s' of HTTP %s must start with '/'", path, kind);
+    const struct check_kind *kind = check_kind_find(type);
+    struct check_target target;
+    if (kind == NULL)
+        return error_set(err, -EINVAL, "'UNKNOWN' is not a valid %s type", noun);
+    if (!check_target_read(check, kind, &target))
+        return error_set(err, -EINVAL, "Expecting '%s' to be set for %s %s", kind->member,
+                         kind->name, noun);
+    if (!kind->is_network)
+        return validate_check_command(target.command, noun, subject, err);
+    if (target.scheme != NULL && strcmp(target.scheme, "http") != 0 &&
+        strcmp(target.scheme, "https") != 0)
+        return error_set(err, -EINVAL, "Unsupported %s %s scheme: '%s'", kind->name, noun,
+                         target.scheme);
+    if (target.path != NULL && target.path[0] != '/')
+        return error_set(err, -EINVAL, "The path '%s' of %s %s must start with '/'", target.path,
+                         kind->name, noun);
     return 0;
 }
 
@@ -192,34 +204,12 @@ static int validate_check_times(const struct check_time *times, size_t count, st
     return 0;
 }
 
-static int validate_health_http(const Mesos__V1__HealthCheck__HTTPCheckInfo *http,
-                                struct error *err)
-{
-    if (http == NULL)
-        return error_set(err, -EINVAL, "Expecting 'http' to be set for HTTP health check");
-    if (http->scheme != NULL && strcmp(http->scheme, "http") != 0 &&
-        strcmp(http->scheme, "https") != 0) {
-        return error_set(err, -EINVAL, "Unsupported HTTP health check scheme: '%s'", http->scheme);
-    }
-    return validate_check_path(http->path, "health check", err);
-}
-
 int validate_health_check(const Mesos__V1__HealthCheck *check, struct error *err)
 {
     if (!check->has_type)
         return error_set(err, -EINVAL, "HealthCheck must specify 'type'");
-    int r = 0;
-    if (check->type == HEALTH_TYPE(COMMAND)) {
-        r = validate_check_command(check->command, "health check", "Health check", err);
-    } else if (check->type == HEALTH_TYPE(HTTP)) {
-        r = validate_health_http(check->http, err);
-    } else if (check->type == HEALTH_TYPE(TCP)) {
-        r = check->tcp != NULL
-                ? 0
-                : error_set(err, -EINVAL, "Expecting 'tcp' to be set for TCP health check");
-    } else {
-        r = error_set(err, -EINVAL, "'UNKNOWN' is not a valid health check type");
-    }
+    int r =
+        validate_check_target(&check->base, (int)check->type, "health check", "Health check", err);
     const struct check_time times[] = {
         {"delay_seconds", check->has_delay_seconds, check->delay_seconds},
         {"grace_period_seconds", check->has_grace_period_seconds, check->grace_period_seconds},
@@ -233,20 +223,7 @@ int validate_check(const Mesos__V1__CheckInfo *check, struct error *err)
 {
     if (!check->has_type)
         return error_set(err, -EINVAL, "CheckInfo must specify 'type'");
-    int r = 0;
-    if (check->type == CHECK_TYPE(COMMAND)) {
-        r = validate_check_command(check->command != NULL ? check->command->command : NULL, "check",
-                                   "Check", err);
-    } else if (check->type == CHECK_TYPE(HTTP)) {
-        r = check->http != NULL
-                ? validate_check_path(check->http->path, "check", err)
-                : error_set(err, -EINVAL, "Expecting 'http' to be set for HTTP check");
-    } else if (check->type == CHECK_TYPE(TCP)) {
-        r = check->tcp != NULL ? 0
-                               : error_set(err, -EINVAL, "Expecting 'tcp' to be set for TCP check");
-    } else {
-        r = error_set(err, -EINVAL, "'UNKNOWN' is not a valid check type");
-    }
+    int r = validate_check_target(&check->base, (int)check->type, "check", "Check", err);
     const struct check_time times[] = {
         {"delay_seconds", check->has_delay_seconds, check->delay_seconds},
         {"interval_seconds", check->has_interval_seconds, check->interval_seconds},

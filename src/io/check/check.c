@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What results mean. A check tells when its status changes. A health check takes exit status 0,
-// HTTP 200 to 399, and a connection for health; it tells of each failure, and of the first success
-// and of those after failures. Failures within the grace period do not count until the first
-// success.
+// Interprets the results of probes. A check reports each change of its status. A health check
+// reports each failure, the first success, and each success after a failure. Until the first
+// success, failures within the grace period do not count.
 
 #include <stdio.h>
 #include <string.h>
@@ -32,18 +31,32 @@ static int64_t to_delay_ns(double seconds)
 
 // ---- making ----
 
-static struct checker *make(const struct check_place *place, int type, const char *kind)
+// `check` is a CheckInfo or a HealthCheck; `noun` says which, for the log.
+static struct checker *make(const struct check_place *place, const ProtobufCMessage *check,
+                            int type, const char *noun)
 {
+    const struct check_kind *kind = check_kind_find(type);
+    struct check_target target;
+    CHECK(kind != NULL && check_target_read(check, kind, &target));
     struct checker *checker = mem_zalloc(sizeof(*checker));
     checker->magic = CHECKER_MAGIC;
     checker->arena = arena_new(0, 0);
     checker->place = *place;
     checker->place.task_id = arena_strdup(checker->arena, place->task_id);
     checker->place.launcher_dir = arena_strdup(checker->arena, place->launcher_dir);
-    // The types of checks and health checks have the same numbers.
-    checker->type = (Mesos__V1__CheckInfo__Type)type;
-    const char *name = wire_enum_name(&mesos__v1__check_info__type__descriptor, type);
-    checker->name = arena_printf(checker->arena, "%s %s", name, kind);
+    checker->kind = kind;
+    checker->name = arena_printf(checker->arena, "%s %s", kind->name, noun);
+    if (!kind->is_network) {
+        checker->command = WIRE_COPY(checker->arena, Mesos__V1__CommandInfo, target.command);
+        return checker;
+    }
+    void *address = &checker->address;
+    CHECK((target.is_ipv6 ? uv_ip6_addr("::1", (int)target.port, address)
+                          : uv_ip4_addr("127.0.0.1", (int)target.port, address)) == 0);
+    checker->url =
+        arena_printf(checker->arena, "%s://%s:%u%s", target.scheme != NULL ? target.scheme : "http",
+                     target.is_ipv6 ? "[::1]" : "127.0.0.1", (unsigned)target.port,
+                     target.path != NULL ? target.path : "");
     return checker;
 }
 
@@ -56,82 +69,23 @@ static void set_times(struct checker *checker, double delay, double interval, do
         timeout_ns > 0 && timeout_ns < INT64_MAX / 4 ? timeout_ns : INT64_MAX; // 0: none
 }
 
-static void set_url(struct checker *checker, const char *scheme, bool is_ipv6, uint32_t port,
-                    const char *path)
-{
-    checker->url =
-        arena_printf(checker->arena, "%s://%s:%u%s", scheme != NULL ? scheme : "http",
-                     is_ipv6 ? "[::1]" : "127.0.0.1", (unsigned)port, path != NULL ? path : "");
-}
-
-static void set_address(struct checker *checker, bool is_ipv6, uint32_t port)
-{
-    if (is_ipv6)
-        CHECK(uv_ip6_addr("::1", (int)port, (struct sockaddr_in6 *)&checker->address) == 0);
-    else
-        CHECK(uv_ip4_addr("127.0.0.1", (int)port, (struct sockaddr_in *)&checker->address) == 0);
-}
-
 // ---- checks ----
-
-Mesos__V1__CheckStatusInfo *check_status_empty(const Mesos__V1__CheckInfo *check,
-                                               struct arena *arena)
-{
-    Mesos__V1__CheckStatusInfo *status =
-        WIRE_NEW(arena, Mesos__V1__CheckStatusInfo, mesos__v1__check_status_info);
-    status->has_type = true;
-    status->type = check->type;
-    switch (check->type) {
-    case MESOS__V1__CHECK_INFO__TYPE__COMMAND:
-        status->command = WIRE_NEW(arena, Mesos__V1__CheckStatusInfo__Command,
-                                   mesos__v1__check_status_info__command);
-        break;
-    case MESOS__V1__CHECK_INFO__TYPE__HTTP:
-        status->http =
-            WIRE_NEW(arena, Mesos__V1__CheckStatusInfo__Http, mesos__v1__check_status_info__http);
-        break;
-    default:
-        status->tcp =
-            WIRE_NEW(arena, Mesos__V1__CheckStatusInfo__Tcp, mesos__v1__check_status_info__tcp);
-        break;
-    }
-    return status;
-}
 
 void check_status_put(const Mesos__V1__CheckStatusInfo *status, struct buf *out)
 {
-    if (status->command != NULL) {
-        buf_puts(out, "COMMAND");
-        if (status->command->has_exit_code)
-            buf_printf(out, " exit code %d", status->command->exit_code);
-    } else if (status->http != NULL) {
-        buf_puts(out, "HTTP");
-        if (status->http->has_status_code)
-            buf_printf(out, " status code %u", (unsigned)status->http->status_code);
-    } else if (status->tcp != NULL) {
-        buf_puts(out, "TCP");
-        if (status->tcp->has_succeeded)
-            buf_puts(out, status->tcp->succeeded ? " connection success" : " connection failure");
+    CHECK_KIND_FOREACH (kind) {
+        int64_t result;
+        if (!check_status_has(status, kind))
+            continue;
+        buf_puts(out, kind->name);
+        if (!check_status_read(status, kind, &result))
+            return;
+        if (kind->is_boolean)
+            buf_printf(out, " %s %s", kind->result_text, result ? "success" : "failure");
+        else
+            buf_printf(out, " %s %lld", kind->result_text, (long long)result);
+        return;
     }
-}
-
-static void tell_status(struct checker *checker, bool is_known, int value)
-{
-    AUTO_ARENA struct arena *arena = arena_new(512, 0);
-    Mesos__V1__CheckInfo check = MESOS__V1__CHECK_INFO__INIT;
-    check.type = checker->type;
-    Mesos__V1__CheckStatusInfo *status = check_status_empty(&check, arena);
-    if (is_known && status->command != NULL) {
-        status->command->has_exit_code = true;
-        status->command->exit_code = value;
-    } else if (is_known && status->http != NULL) {
-        status->http->has_status_code = true;
-        status->http->status_code = (uint32_t)value;
-    } else if (is_known) {
-        status->tcp->has_succeeded = true;
-        status->tcp->succeeded = value != 0;
-    }
-    checker->on_status(checker->ctx, status);
 }
 
 static void on_check_result(struct checker *checker, const struct probe_result *result)
@@ -145,23 +99,16 @@ static void on_check_result(struct checker *checker, const struct probe_result *
         return;
     checker->was_known = is_known;
     checker->last_value = result->value;
-    tell_status(checker, is_known, result->value);
+    AUTO_ARENA struct arena *arena = arena_new(512, 0);
+    checker->on_status(checker->ctx,
+                       check_status_new(checker->kind, is_known ? &result->value : NULL, arena));
 }
 
 struct checker *checker_new(const struct check_place *place, const Mesos__V1__CheckInfo *check,
                             checker_status_fn *on_status, void *ctx)
 {
-    struct checker *checker = make(place, (int)check->type, "check");
+    struct checker *checker = make(place, &check->base, (int)check->type, "check");
     set_times(checker, check->delay_seconds, check->interval_seconds, check->timeout_seconds);
-    if (check->type == MESOS__V1__CHECK_INFO__TYPE__COMMAND) {
-        checker->command =
-            WIRE_COPY(checker->arena, Mesos__V1__CommandInfo, check->command->command);
-    } else if (check->type == MESOS__V1__CHECK_INFO__TYPE__HTTP) {
-        set_url(checker, NULL, false, check->http->port, check->http->path);
-        set_address(checker, false, check->http->port);
-    } else {
-        set_address(checker, false, check->tcp->port);
-    }
     checker->on_result = on_check_result;
     checker->on_status = on_status;
     checker->ctx = ctx;
@@ -170,24 +117,6 @@ struct checker *checker_new(const struct check_place *place, const Mesos__V1__Ch
 }
 
 // ---- health checks ----
-
-// False with a text.
-static bool is_well(const struct checker *checker, const struct probe_result *result,
-                    char text[CHECK_TEXT_SIZE])
-{
-    text[0] = '\0';
-    if (result->outcome != PROBE_SUCCEEDED) {
-        snprintf(text, CHECK_TEXT_SIZE, "%s", result->text);
-    } else if (checker->type == MESOS__V1__CHECK_INFO__TYPE__COMMAND && result->value != 0) {
-        snprintf(text, CHECK_TEXT_SIZE, "Command exited with status %d", result->value);
-    } else if (checker->type == MESOS__V1__CHECK_INFO__TYPE__HTTP &&
-               (result->value < 200 || result->value >= 400)) {
-        snprintf(text, CHECK_TEXT_SIZE, "Unexpected HTTP response code: %d", result->value);
-    } else if (checker->type == MESOS__V1__CHECK_INFO__TYPE__TCP && result->value == 0) {
-        snprintf(text, CHECK_TEXT_SIZE, "TCP connection failed");
-    }
-    return text[0] == '\0';
-}
 
 static void on_failure(struct checker *checker, const char *text)
 {
@@ -206,9 +135,14 @@ static void on_failure(struct checker *checker, const char *text)
 
 static void on_health_result(struct checker *checker, const struct probe_result *result)
 {
-    char text[CHECK_TEXT_SIZE];
-    if (!is_well(checker, result, text)) {
-        on_failure(checker, text);
+    const struct check_kind *kind = checker->kind;
+    if (result->outcome != PROBE_SUCCEEDED) {
+        on_failure(checker, result->text);
+        return;
+    }
+    if (result->value < kind->healthy_min || result->value > kind->healthy_max) {
+        AUTO_FREE char *text = mem_printf("%s %d", kind->unhealthy_text, result->value);
+        on_failure(checker, kind->is_boolean ? kind->unhealthy_text : text);
         return;
     }
     bool is_new = !checker->was_healthy || checker->failures > 0;
@@ -222,18 +156,8 @@ struct checker *checker_new_health(const struct check_place *place,
                                    const Mesos__V1__HealthCheck *check,
                                    checker_health_fn *on_health, void *ctx)
 {
-    struct checker *checker = make(place, (int)check->type, "health check");
+    struct checker *checker = make(place, &check->base, (int)check->type, "health check");
     set_times(checker, check->delay_seconds, check->interval_seconds, check->timeout_seconds);
-    const Mesos__V1__NetworkInfo__Protocol ipv6 = MESOS__V1__NETWORK_INFO__PROTOCOL__IPv6;
-    if (check->type == MESOS__V1__HEALTH_CHECK__TYPE__COMMAND) {
-        checker->command = WIRE_COPY(checker->arena, Mesos__V1__CommandInfo, check->command);
-    } else if (check->type == MESOS__V1__HEALTH_CHECK__TYPE__HTTP) {
-        set_url(checker, check->http->scheme, check->http->protocol == ipv6, check->http->port,
-                check->http->path);
-        set_address(checker, check->http->protocol == ipv6, check->http->port);
-    } else {
-        set_address(checker, check->tcp->protocol == ipv6, check->tcp->port);
-    }
     checker->grace_ns = to_ns(check->grace_period_seconds);
     checker->failures_max = check->consecutive_failures;
     checker->on_result = on_health_result;

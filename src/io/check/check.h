@@ -66,9 +66,5 @@ pid_t checker_pid(const struct checker *checker);
 // none: -EAGAIN, when nothing is known and the look does not count, or else a failure.
 void checker_command_ended(struct checker *checker, int code, int status, const char *text);
 
-// A check's status of which nothing is known yet: type and an empty body, as each update of such a
-// task must have it. All in `arena`.
-Mesos__V1__CheckStatusInfo *check_status_empty(const Mesos__V1__CheckInfo *check,
-                                               struct arena *arena);
 // "HTTP status code 200".
 void check_status_put(const Mesos__V1__CheckStatusInfo *status, struct buf *out);

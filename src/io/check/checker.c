@@ -13,31 +13,13 @@
 #include "base/text.h"
 #include "check/internal.h"
 
-static void stop_probe(struct checker *checker)
-{
-    switch (checker->type) {
-    case MESOS__V1__CHECK_INFO__TYPE__COMMAND:
-        probe_command_stop(checker);
-        break;
-    case MESOS__V1__CHECK_INFO__TYPE__HTTP:
-        probe_http_stop(checker);
-        break;
-    default:
-        probe_tcp_stop(checker);
-        break;
-    }
-}
-
 static int start_probe(struct checker *checker, struct error *err)
 {
-    if (checker->type == MESOS__V1__CHECK_INFO__TYPE__COMMAND)
-        return probe_command_start(checker, err);
     int own_fd;
-    int r = network_enter(checker->place.network_pid, &own_fd, err);
+    int r = network_enter(checker->kind->is_network ? checker->place.network_pid : 0, &own_fd, err);
     if (r != 0)
         return r;
-    r = checker->type == MESOS__V1__CHECK_INFO__TYPE__HTTP ? probe_http_start(checker, err)
-                                                           : probe_tcp_start(checker, err);
+    r = probes[checker->kind->type].start(checker, err);
     network_leave(own_fd);
     return r;
 }
@@ -62,13 +44,12 @@ void checker_finish(struct checker *checker, const struct probe_result *result)
 
 static void give_up(struct checker *checker)
 {
-    stop_probe(checker);
+    probes[checker->kind->type].stop(checker);
     struct probe_result result = {.outcome = PROBE_FAILED};
     AUTO_BUF struct buf timeout = BUF_INIT;
     text_put_duration(&timeout, checker->timeout_ns);
     snprintf(result.text, sizeof(result.text), "%s timed out after %s",
-             checker->type == MESOS__V1__CHECK_INFO__TYPE__COMMAND ? "Command" : "It",
-             timeout.data);
+             checker->kind->is_network ? "It" : "Command", timeout.data);
     checker_finish(checker, &result);
 }
 
@@ -111,7 +92,7 @@ void checker_pause(struct checker *checker)
         return;
     env_timer_cancel(checker->place.env, &checker->timer);
     if (checker->state == CHECKER_PROBING)
-        stop_probe(checker);
+        probes[checker->kind->type].stop(checker);
     checker->state = CHECKER_PAUSED;
 }
 

@@ -17,6 +17,7 @@
 #include "base/arena.h"
 #include "base/timer.h"
 #include "check/check.h"
+#include "model/check_kind.h"
 
 enum { CHECKER_MAGIC = 0x43484b52, CHECK_TEXT_SIZE = 1024 };
 
@@ -35,11 +36,10 @@ struct probe_result {
     char text[CHECK_TEXT_SIZE];
 };
 
-// A connection under way; it outlives a checker that does not want it any more.
-struct tcp_probe {
-    uv_tcp_t handle;
-    uv_connect_t request;
-    struct checker *checker; // NULL: nobody asks
+// How one kind of check is made.
+struct probe {
+    int (*start)(struct checker *checker, struct error *err); // 0, or -errno with a text
+    void (*stop)(struct checker *checker);                    // called only while it runs
 };
 
 struct checker {
@@ -49,7 +49,7 @@ struct checker {
     struct check_place place;
     const char *name; // "HTTP health check"
     // What is looked at.
-    Mesos__V1__CheckInfo__Type type;
+    const struct check_kind *kind;
     const Mesos__V1__CommandInfo *command;
     const char *url;
     struct sockaddr_storage address;           // of HTTP and TCP
@@ -71,9 +71,8 @@ struct checker {
     struct timer timer; // WAITING: the next look; PROBING: the end of patience
     struct env_child *child;
     pid_t pid;
-    int output_fd; // of an HTTP probe
-    struct tcp_probe *tcp;
-    struct http_probe *http;   // without mesos-http-check
+    int output_fd;             // of an HTTP probe
+    void *connection;          // the state of a probe that connects from this process
     bool is_command_elsewhere; // command_ops.start was called
 };
 
@@ -87,14 +86,13 @@ void checker_finish(struct checker *checker, const struct probe_result *result);
 int network_enter(pid_t pid, int *ret_own_fd, struct error *err);
 void network_leave(int own_fd);
 
-// ---- probes: start one, or -errno with a text; stop it, when it is under way ----
+// ---- probes ----
+extern const struct probe probes[CHECK_KINDS_MAX]; // indexed by check_kind.type
 int probe_command_start(struct checker *checker, struct error *err);
 void probe_command_stop(struct checker *checker);
 int probe_http_start(struct checker *checker, struct error *err);
 void probe_http_stop(struct checker *checker);
 int probe_http_here_start(struct checker *checker, struct error *err);
 void probe_http_here_stop(struct checker *checker);
-int probe_tcp_start(struct checker *checker, struct error *err);
-void probe_tcp_stop(struct checker *checker);
 // Kills the child with its process group; nobody hears of it any more.
 void probe_child_stop(struct checker *checker);

@@ -7,8 +7,8 @@ check_lib = static_library('meseta-check', files(
     'probe_command.c',
     'probe_http.c',
     'probe_http_here.c',
-    'probe_tcp.c',
+    'probes.c',
     'task_checks.c',
-  ), include_directories: inc, dependencies: [env_dep, wire_dep, proto_dep, dependency('openssl')])
+  ), include_directories: inc, dependencies: [env_dep, model_dep, dependency('openssl')])
 check_dep = declare_dependency(link_with: check_lib, include_directories: inc,
-  dependencies: [env_dep, wire_dep, proto_dep, dependency('openssl')])
+  dependencies: [env_dep, model_dep, dependency('openssl')])

@@ -48,7 +48,7 @@ static void finish(struct http_probe *probe, int code)
     struct checker *checker = probe->checker;
     if (checker == NULL)
         return; // it is being closed
-    CHECK(checker->magic == CHECKER_MAGIC && checker->http == probe);
+    CHECK(checker->magic == CHECKER_MAGIC && checker->connection == probe);
     struct probe_result result = {.outcome = PROBE_FAILED};
     if (code < 0) {
         snprintf(result.text, sizeof(result.text), "%s", uv_strerror(code));
@@ -181,13 +181,13 @@ int probe_http_here_start(struct checker *checker, struct error *err)
         return error_set(err, r, "Failed to begin a connection: %s", uv_strerror(r));
     }
     probe->checker = checker;
-    checker->http = probe;
+    checker->connection = probe;
     return 0;
 }
 
 void probe_http_here_stop(struct checker *checker)
 {
-    struct http_probe *probe = TAKE_PTR(checker->http);
+    struct http_probe *probe = TAKE_PTR(checker->connection);
     if (probe != NULL) {
         probe->checker = NULL;
         uv_close((uv_handle_t *)&probe->handle, on_closed);

@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "check/check.h"
 #include "check/command.h"
+#include "model/check_kind.h"
 #include "wire/wire.h"
 
 struct task_checks {
@@ -66,7 +67,8 @@ void task_checks_complete(struct task_checks *checks, Mesos__V1__TaskStatus *sta
 {
     if (checks->task->check != NULL) {
         AUTO_ARENA struct arena *arena = arena_new(256, 0);
-        status->check_status = check_status_empty(checks->task->check, arena);
+        status->check_status =
+            check_status_new(check_kind_find((int)checks->task->check->type), NULL, arena);
         keep(checks, status);
         status->check_status = checks->last->check_status;
     } else {

@@ -21,6 +21,7 @@
 #include "base/text.h"
 #include "check/check.h"
 #include "check/command.h"
+#include "check/internal.h"
 #include "wire/wire.h"
 
 struct world {
@@ -350,10 +351,49 @@ static void test_find_program(void **state)
     mem_free(file);
 }
 
+static void expect_round_trip(const struct check_target *target, ProtobufCMessage *check,
+                              struct arena *arena)
+{
+    struct check_target found;
+    assert_false(check_target_read(check, target->kind, &found));
+    check_target_write(target, check, arena);
+    assert_true(check_target_read(wire_copy(arena, check), target->kind, &found));
+    assert_int_equal(found.port, target->kind->is_network ? target->port : 0);
+    assert_int_equal(found.command != NULL, !target->kind->is_network);
+    assert_int_equal(found.path != NULL, target->kind->has_url);
+}
+
+// Each type of the protocol has a row and a probe, and the row's names are those of the messages.
+static void test_kinds(void **state)
+{
+    struct world *w = *state;
+    const ProtobufCEnumDescriptor *types = &mesos__v1__health_check__type__descriptor;
+    Mesos__V1__CommandInfo command = MESOS__V1__COMMAND_INFO__INIT;
+    assert_null(check_kind_find(0));
+    for (unsigned i = 1; i < types->n_values; i++) {
+        const struct check_kind *kind = check_kind_find(types->values[i].value);
+        assert_non_null(kind);
+        assert_string_equal(kind->name, types->values[i].name);
+        assert_string_equal(kind->name,
+                            wire_enum_name(&mesos__v1__check_info__type__descriptor, kind->type));
+        assert_true(probes[kind->type].start != NULL && probes[kind->type].stop != NULL);
+        struct check_target target = {.kind = kind, .command = &command, .port = 80, .path = "/"};
+        Mesos__V1__CheckInfo check = MESOS__V1__CHECK_INFO__INIT;
+        Mesos__V1__HealthCheck health = MESOS__V1__HEALTH_CHECK__INIT;
+        expect_round_trip(&target, &check.base, w->arena);
+        expect_round_trip(&target, &health.base, w->arena);
+        int64_t result = 0;
+        assert_false(check_status_read(check_status_new(kind, NULL, w->arena), kind, &result));
+        assert_true(check_status_read(check_status_new(kind, &(int){1}, w->arena), kind, &result));
+        assert_int_equal(result, 1);
+    }
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
+        TEST(test_kinds),
         TEST(test_changes),
         TEST(test_unknown_from_the_start),
         TEST(test_timeout),
