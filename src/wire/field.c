@@ -171,28 +171,14 @@ void wire_path_text(const struct wire_path *path, const ProtobufCFieldDescriptor
         out[at - 1] = '\0';
 }
 
-size_t wire_build_budget(size_t input_size)
-{
-    return BUDGET_BASE + input_size * BUDGET_PER_BYTE;
-}
-
 void wire_build_init(struct wire_build *b, struct arena *arena, size_t input_size,
                      struct error *err)
 {
     b->arena = arena;
-    b->budget = wire_build_budget(input_size);
+    b->budget = BUDGET_BASE + input_size * BUDGET_PER_BYTE;
     b->err = err;
-    b->pinned = NULL;
-    b->is_own = false;
-    b->repaired = 0;
     b->missing[0] = '\0';
     b->missing_size = 0;
-}
-
-void *wire_build_too_much(struct wire_build *b)
-{
-    error_set(b->err, -EFBIG, "the message would take too much memory");
-    return NULL;
 }
 
 ProtobufCMessage *wire_build_message(struct wire_build *b, const ProtobufCMessageDescriptor *d)
@@ -220,11 +206,11 @@ static int note_missing(struct wire_build *b, const struct wire_path *path,
     return 0;
 }
 
-int wire_build_require(struct wire_build *b, const ProtobufCMessageDescriptor *d,
-                       const struct field_set *seen, const struct wire_path *path)
+int wire_build_require(struct wire_build *b, const ProtobufCMessageDescriptor *d, uint64_t seen,
+                       const struct wire_path *path)
 {
     for (unsigned i = 0; i < d->n_fields; i++) {
-        if (d->fields[i].label == PROTOBUF_C_LABEL_REQUIRED && !field_set_has(seen, i)) {
+        if (d->fields[i].label == PROTOBUF_C_LABEL_REQUIRED && (seen >> i & 1) == 0) {
             int r = note_missing(b, path, &d->fields[i]);
             if (r < 0)
                 return r;
@@ -259,9 +245,8 @@ int wire_build_complete_entry(struct wire_build *b, ProtobufCMessage *entry,
         if (value == NULL)
             return -EFBIG;
         *(ProtobufCMessage **)field_at(entry, f) = value;
-        struct wire_path below = {path, f, 0};
-        struct field_set none = {{0}};
-        int r = wire_build_require(b, f->descriptor, &none, &below);
+        struct wire_path below = {.parent = path, .field = f};
+        int r = wire_build_require(b, f->descriptor, 0, &below);
         if (r < 0)
             return r;
     }

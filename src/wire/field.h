@@ -15,6 +15,7 @@
 
 #pragma once
 
+#include <errno.h>
 #include <protobuf-c/protobuf-c.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -22,8 +23,8 @@
 #include "base/arena.h"
 #include "base/error.h"
 
-// Most fields that a message may have here (our bitmaps of seen fields).
-enum { WIRE_FIELDS_MAX = 128 };
+// The most fields that a message type may have: a set of fields is a uint64_t, bit N for index N.
+enum { WIRE_FIELDS_MAX = 64 };
 
 static inline void *field_at(const ProtobufCMessage *m, const ProtobufCFieldDescriptor *f)
 {
@@ -69,26 +70,6 @@ bool field_is_map(const ProtobufCFieldDescriptor *f);
 const ProtobufCFieldDescriptor *field_by_name(const ProtobufCMessageDescriptor *d, unsigned hint,
                                               const char *name, size_t size);
 
-// A set of field indexes of one message.
-struct field_set {
-    uint64_t bits[WIRE_FIELDS_MAX / 64];
-};
-
-static inline void field_set_add(struct field_set *s, unsigned i)
-{
-    s->bits[i / 64] |= UINT64_C(1) << i % 64;
-}
-
-static inline void field_set_remove(struct field_set *s, unsigned i)
-{
-    s->bits[i / 64] &= ~(UINT64_C(1) << i % 64);
-}
-
-static inline bool field_set_has(const struct field_set *s, unsigned i)
-{
-    return (s->bits[i / 64] >> i % 64 & 1) != 0;
-}
-
 // ---- what a decoder carries along ----
 
 // Where a decoder stands: the chain of fields from the outermost message, on the stack.
@@ -96,6 +77,7 @@ struct wire_path {
     const struct wire_path *parent;        // NULL: the outermost message
     const ProtobufCFieldDescriptor *field; // through which this message is reached
     size_t index;                          // in a repeated field
+    bool is_merged;                        // this is a later part of a message that came before
 };
 
 // "subscribe.framework_info.user", "tasks[2].name"; `leaf` may be NULL.
@@ -107,38 +89,40 @@ struct wire_build {
     struct arena *arena;
     size_t budget;
     struct error *err;
-    const ProtobufCMessageDescriptor *pinned; // messages of this type keep their bytes; or NULL
-    bool is_own;                              // wire_decode_own
-    size_t repaired;                          // texts, then
-    char missing[ERROR_TEXT_SIZE];            // paths of missing required fields, joined by ", "
+    char missing[ERROR_TEXT_SIZE]; // paths of missing required fields, joined by ", "
     size_t missing_size;
 };
-
-// Of bytes that memory may be taken for such input.
-size_t wire_build_budget(size_t input_size);
 
 void wire_build_init(struct wire_build *b, struct arena *arena, size_t input_size,
                      struct error *err);
 
-// Sets the error of a budget that is used up; returns NULL.
-void *wire_build_too_much(struct wire_build *b);
+static inline size_t wire_build_cost(size_t size)
+{
+    return (size | 15) + 1;
+}
 
-// NULL when the budget is used up; the error is then set (-EFBIG).
+// Charges an allocation to the budget. If that is used up, sets -EFBIG and returns false.
+static inline bool wire_build_charge(struct wire_build *b, size_t size)
+{
+    if (!__builtin_sub_overflow(b->budget, wire_build_cost(size), &b->budget))
+        return true;
+    b->budget = 0;
+    error_set(b->err, -EFBIG, "the message would take too much memory");
+    return false;
+}
+
+// Returns NULL if the budget is used up.
 static inline void *wire_build_alloc(struct wire_build *b, size_t size)
 {
-    size_t cost = (size | 15) + 1;
-    if (cost > b->budget)
-        return wire_build_too_much(b);
-    b->budget -= cost;
-    return arena_alloc(b->arena, size);
+    return wire_build_charge(b, size) ? arena_alloc(b->arena, size) : NULL;
 }
 
 ProtobufCMessage *wire_build_message(struct wire_build *b, const ProtobufCMessageDescriptor *d);
 
 // Notes the required fields of `m` that are not in `seen`. Returns -EBADMSG when there are more
 // than can be named, so that hopeless input ends early.
-int wire_build_require(struct wire_build *b, const ProtobufCMessageDescriptor *d,
-                       const struct field_set *seen, const struct wire_path *path);
+int wire_build_require(struct wire_build *b, const ProtobufCMessageDescriptor *d, uint64_t seen,
+                       const struct wire_path *path);
 
 // At the end: 0, or -EBADMSG and "Missing required fields: ...".
 int wire_build_finish(struct wire_build *b);

@@ -11,7 +11,7 @@
 
 _Thread_local struct wire_plans *wire_plans WIRE_TLS;
 
-unsigned wire_type_of(ProtobufCType type)
+static unsigned wire_type_of(ProtobufCType type)
 {
     switch (type) {
     case PROTOBUF_C_TYPE_SFIXED32:
@@ -69,47 +69,6 @@ static bool is_id(const ProtobufCFieldDescriptor *f)
            d->sizeof_message == sizeof(struct wire_id);
 }
 
-static enum field_read read_each_of(const ProtobufCFieldDescriptor *f)
-{
-    switch (f->type) {
-    case PROTOBUF_C_TYPE_STRING:
-        return READ_TEXT;
-    case PROTOBUF_C_TYPE_BYTES:
-        return READ_BYTES;
-    case PROTOBUF_C_TYPE_MESSAGE:
-        return is_id(f) ? READ_ID : READ_MESSAGE;
-    case PROTOBUF_C_TYPE_BOOL:
-        return READ_BOOL;
-    case PROTOBUF_C_TYPE_INT32:
-    case PROTOBUF_C_TYPE_UINT32:
-        return READ_VARINT32;
-    case PROTOBUF_C_TYPE_INT64:
-    case PROTOBUF_C_TYPE_UINT64:
-        return READ_VARINT64;
-    case PROTOBUF_C_TYPE_FIXED32:
-    case PROTOBUF_C_TYPE_SFIXED32:
-    case PROTOBUF_C_TYPE_FLOAT:
-        return READ_FIXED32;
-    case PROTOBUF_C_TYPE_FIXED64:
-    case PROTOBUF_C_TYPE_SFIXED64:
-    case PROTOBUF_C_TYPE_DOUBLE:
-        return READ_FIXED64;
-    case PROTOBUF_C_TYPE_ENUM: {
-        const ProtobufCEnumDescriptor *d = f->descriptor;
-        return d->n_value_ranges == 1 ? READ_ENUM : READ_ENUM_IN_ROWS;
-    }
-    default:
-        return READ_NOT;
-    }
-}
-
-static enum field_read read_of(const ProtobufCFieldDescriptor *f)
-{
-    if (f->label == PROTOBUF_C_LABEL_NONE || field_is_oneof(f))
-        return READ_NOT;
-    return f->label == PROTOBUF_C_LABEL_REPEATED ? READ_RUN : read_each_of(f);
-}
-
 static void plan_field(struct field_plan *p, const ProtobufCFieldDescriptor *f)
 {
     p->field = f;
@@ -119,13 +78,11 @@ static void plan_field(struct field_plan *p, const ProtobufCFieldDescriptor *f)
     p->label = (uint8_t)f->label;
     p->is_oneof = field_is_oneof(f);
     plan_probe(p, f);
-    p->read = (uint8_t)read_of(f);
-    p->read_each = (uint8_t)read_each_of(f);
-    p->not_required_bit = UINT64_MAX;
-    if (p->read_each == READ_ENUM) {
+    p->quantifier_value = p->is_oneof ? (int)f->id : p->probe == PROBE_FLAG;
+    if (f->type == PROTOBUF_C_TYPE_ENUM) {
         const ProtobufCEnumDescriptor *d = f->descriptor;
         p->enum_first = d->value_ranges[0].start_value;
-        p->enum_count = d->n_values;
+        p->enum_count = d->value_ranges[1].orig_index; // a sentinel follows the last range
     }
     p->is_map = field_is_map(f);
     p->is_id = is_id(f);
@@ -167,17 +124,16 @@ static struct wire_plan *plan_new(const ProtobufCMessageDescriptor *d)
     plan->message_size = d->sizeof_message;
     plan->field_count = d->n_fields;
     for (unsigned i = 0; i < d->n_fields; i++) {
-        plan_field(&plan->fields[i], &d->fields[i]);
-        plan->has_maps = plan->has_maps || plan->fields[i].is_map;
-        if (d->fields[i].label == PROTOBUF_C_LABEL_REQUIRED) {
-            field_set_add(&plan->required, i);
-            if (i < 64)
-                plan->fields[i].not_required_bit = ~(UINT64_C(1) << i);
-        }
-        uint32_t tag = d->fields[i].id << 3 | plan->fields[i].wire_type;
+        struct field_plan *f = &plan->fields[i];
+        plan_field(f, &d->fields[i]);
+        f->bit = UINT64_C(1) << i;
+        f->ends_row = i + 1 >= PLAN_ROW && ends_row(plan, i);
+        plan->required |= f->label == PROTOBUF_C_LABEL_REQUIRED ? f->bit : 0;
+        plan->repeated |= f->label == PROTOBUF_C_LABEL_REPEATED ? f->bit : 0;
+        plan->maps |= f->is_map ? f->bit : 0;
+        uint32_t tag = f->field->id << 3 | f->wire_type;
         if (tag < PLAN_DIRECT_TAGS)
-            plan->by_tag[tag] = &plan->fields[i];
-        plan->fields[i].ends_row = i + 1 >= PLAN_ROW && ends_row(plan, i);
+            plan->by_tag[tag] = f;
     }
     return plan;
 }
@@ -203,14 +159,4 @@ int wire_plan_find(const struct wire_plan *plan, uint32_t id)
     const ProtobufCFieldDescriptor *f =
         protobuf_c_message_descriptor_get_field(plan->descriptor, id);
     return f != NULL ? (int)(f - plan->descriptor->fields) : -1;
-}
-
-bool wire_enum_has(const ProtobufCEnumDescriptor *d, int value)
-{
-    // Nearly all have their values in one row.
-    if (d->n_value_ranges == 1) {
-        int first = d->value_ranges[0].start_value;
-        return value >= first && (unsigned)(value - first) < d->n_values;
-    }
-    return protobuf_c_enum_descriptor_get_value(d, value) != NULL;
 }

@@ -30,24 +30,6 @@ enum field_probe {
     PROBE_FLAG,
 };
 
-// How wire_quick.c reads a field that comes in its own wire type.
-enum field_read {
-    READ_ID, // a message that is laid out as struct wire_id
-    READ_MESSAGE,
-    READ_TEXT,
-    READ_POINTED_LAST = READ_TEXT, // so far, values are pointers
-    READ_BYTES,
-    READ_ENUM, // whose values stand in one row
-    READ_ENUM_IN_ROWS,
-    READ_BOOL,
-    READ_VARINT32,
-    READ_VARINT64,
-    READ_FIXED32,
-    READ_FIXED64,
-    READ_RUN, // a repeated field
-    READ_NOT, // members of oneofs, and what else is rare
-};
-
 struct field_plan {
     const ProtobufCFieldDescriptor *field;
     struct wire_plan *child; // of a message; NULL until it is needed
@@ -56,8 +38,6 @@ struct field_plan {
     uint32_t probe_offset;
     uint64_t probe_mask; // of the 8 bytes at probe_offset: nothing is set when they have none of it
     uint8_t probe;       // enum field_probe
-    uint8_t read;        // enum field_read
-    uint8_t read_each;   // enum field_read of one value of a repeated field
     uint8_t type;        // ProtobufCType
     uint8_t label;       // ProtobufCLabel
     bool is_oneof;
@@ -70,10 +50,11 @@ struct field_plan {
     uint8_t tag_size;
     uint8_t tag[TAG_SIZE_MAX]; // as it is written
     uint8_t json_key_size;
-    const char *json_key;      // `,"name":`, never freed
-    const void *json_default;  // what JSON shows when it is unset; NULL: nothing
-    uint64_t not_required_bit; // all bits but its own in field_set.bits[0], if it is there
-    int32_t enum_first;        // of READ_ENUM
+    const char *json_key;     // `,"name":`, never freed
+    const void *json_default; // what JSON shows when it is unset; NULL: nothing
+    uint64_t bit;             // its bit in a set of the message's fields
+    int quantifier_value; // marks it as set: 1 for has_x, its number in a oneof; 0: it has no mark
+    int32_t enum_first;   // an enum's first range of consecutive values
     uint32_t enum_count;
 };
 
@@ -90,8 +71,7 @@ struct wire_plan {
     ProtobufCMessageInit message_init; // the descriptor's
     size_t message_size;               // the same
     uint32_t field_count;
-    bool has_maps;
-    struct field_set required;
+    uint64_t required, repeated, maps;           // sets of fields
     struct field_plan *by_tag[PLAN_DIRECT_TAGS]; // the number and a value's own wire type
     struct field_plan fields[];
 };
@@ -161,8 +141,3 @@ static inline bool wire_plan_row_is_unset(const struct field_plan *f, const Prot
     const void *const *row = (const void *const *)(const void *)((const char *)m + f->offset);
     return row[0] == NULL && row[-1] == NULL && row[-2] == NULL && row[-3] == NULL;
 }
-
-// Whether the enum has that value.
-bool wire_enum_has(const ProtobufCEnumDescriptor *descriptor, int value);
-
-unsigned wire_type_of(ProtobufCType type);

@@ -7,6 +7,8 @@
 
 struct wire_varint wire_take_long_varint(const uint8_t *at, const uint8_t *end)
 {
+    if (end - at >= 2 && at[0] >= 0x80 && at[1] < 0x80) // the size of most larger messages
+        return (struct wire_varint){at + 2, (at[0] & 0x7fu) | (unsigned)at[1] << 7};
     uint64_t value = 0;
     for (unsigned shift = 0; shift < 70 && at < end; shift += 7) {
         uint8_t byte = *at++;

@@ -1,106 +1,325 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Protobuf bytes to messages, in one pass, straight into the arena. Nearly all messages are read by
-// wire_quick.c; those that it will not read are read here, whatever they are, and all errors are
-// made here. When the first value of a repeated field turns up, the rest of that message's bytes is
-// counted (not descended into), so each array is allocated once, at its size. Recursion is bounded
-// by WIRE_DEPTH_MAX, memory by the budget of wire_build, time by the input's size.
+// Decodes protobuf bytes to messages, straight into the arena. At the first value of a repeated
+// field, the rest of that message is scanned (not its nested messages), so each array is allocated
+// once, at its final size. WIRE_DEPTH_MAX bounds recursion, the budget of wire_build bounds memory,
+// and time is linear in the input.
 //
-// As in protobuf's own decoder: fields that are unknown or come in a wire type of another kind are
-// skipped; scalars and text that come twice: the last counts; messages that come twice are merged;
-// packed and unpacked are both taken.
+// The rules are those of protobuf's own decoder. Unknown fields and fields with the wrong wire type
+// are skipped. If a scalar or string comes twice, the last one counts. If a message comes twice,
+// the two are merged. Lists may be packed or not.
+//
+// Decoding is the largest part of the master's work for a task. So the common path is inlined into
+// the loop of read_fields(), and rare cases are kept out of it.
 
 #include <errno.h>
 #include <string.h>
 
 #include "base/check.h"
+#include "base/copy.h"
 #include "base/utf8.h"
-#include "wire/field.h"
-#include "wire/quick.h"
+#include "wire/plan.h"
 #include "wire/raw.h"
+#include "wire/wire.h"
 
-struct input {
-    const uint8_t *at;
-    const uint8_t *end;
+#define HOT static inline __attribute__((always_inline))
+#define APART static __attribute__((noinline))
+
+struct decoder {
+    struct wire_build build;
+    const ProtobufCMessageDescriptor *pinned; // messages of this type keep their bytes; or NULL
+    bool repairs_text;                        // wire_decode_own
+    size_t repaired;                          // number of strings repaired so far
+    unsigned depth;                           // of the message being read
 };
 
-static int malformed(struct wire_build *b, const char *what)
+// One field of the input.
+struct item {
+    struct field_plan *f; // NULL: skip it
+    const uint8_t *next;  // the byte after it; NULL: it is malformed, and the error is set
+    uint64_t number;      // its value, or the size of the data that ends at `next`
+    bool is_packed;
+};
+
+// ---- errors ----
+
+static int malformed(struct decoder *d, const char *what)
 {
-    error_set(b->err, -EBADMSG, "malformed protobuf: %s", what);
-    return -EBADMSG; // as a constant: gcc sees that items are only read when they were taken
+    return error_set(d->build.err, -EBADMSG, "malformed protobuf: %s", what);
 }
 
-static int take_item(struct wire_build *b, struct input *in, struct wire_field *item)
+APART int bad_field(struct decoder *d, const struct wire_path *path, const struct field_plan *f,
+                    const char *what)
 {
-    const char *fault = wire_take_field(&in->at, in->end, item);
-    return fault != NULL ? malformed(b, fault) : 0;
+    char name[ERROR_TEXT_SIZE];
+    wire_path_text(path, f->field, name, sizeof(name));
+    return error_set(d->build.err, -EBADMSG, "field '%s' %s", name, what);
 }
 
-// Whether the item is a packed list of the repeated field's scalars.
-static bool is_packed(const struct field_plan *f, const struct wire_field *item)
-{
-    return item->type != f->wire_type;
-}
+// ---- fields of the input ----
 
-static size_t count_packed(const struct field_plan *f, const struct wire_field *item)
+// Takes a value that has no tag. Returns the byte after it, or NULL if it is cut off.
+HOT const uint8_t *take_value(unsigned wire_type, const uint8_t *at, const uint8_t *end,
+                              uint64_t *ret_number)
 {
-    switch (f->wire_type) {
-    case PROTOBUF_C_WIRE_TYPE_32BIT:
-        return item->size / 4;
-    case PROTOBUF_C_WIRE_TYPE_64BIT:
-        return item->size / 8;
-    default: {
-        size_t count = 0;
-        for (size_t i = 0; i < item->size; i++)
-            count += item->data[i] < 0x80;
-        return count;
+    if (__builtin_expect(wire_type == PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED, 1)) {
+        at = wire_take_varint(at, end, ret_number);
+        return at != NULL && *ret_number <= (uint64_t)(end - at) ? at + *ret_number : NULL;
     }
+    if (wire_type == PROTOBUF_C_WIRE_TYPE_VARINT)
+        return wire_take_varint(at, end, ret_number);
+    *ret_number = 0;
+    if (wire_type == PROTOBUF_C_WIRE_TYPE_64BIT) // protobuf is little-endian, as the machine is
+        return end - at >= 8 ? (memcpy(ret_number, at, 8), at + 8) : NULL;
+    return end - at >= 4 ? (memcpy(ret_number, at, 4), at + 4) : NULL;
+}
+
+// Takes a field that the plan's table of tags doesn't cover: one that is malformed, unknown or
+// packed, or has a high number or the wrong wire type.
+APART struct item take_rare_item(struct decoder *d, struct wire_plan *plan, const uint8_t *at,
+                                 const uint8_t *end)
+{
+    struct wire_field field;
+    const char *fault = wire_take_field(&at, end, &field);
+    if (fault != NULL) {
+        malformed(d, fault);
+        return (struct item){0};
     }
+    bool has_size = field.type == PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED;
+    struct item item = {.next = at, .number = has_size ? field.size : field.number};
+    int i = wire_plan_find(plan, field.id);
+    if (i < 0)
+        return item;
+    struct field_plan *f = &plan->fields[i];
+    item.is_packed =
+        has_size && f->wire_type != field.type && f->label == PROTOBUF_C_LABEL_REPEATED;
+    item.f = item.is_packed || f->wire_type == field.type ? f : NULL;
+    return item;
 }
 
-// The field that an item is for, or -1 when it is to be skipped: it is unknown, or in a wire type
-// of another kind.
-static int find_field(const struct wire_plan *plan, const struct wire_field *item)
+HOT struct item take_item(struct decoder *d, struct wire_plan *plan, const uint8_t *at,
+                          const uint8_t *end)
 {
-    int i = wire_plan_find(plan, item->id);
-    if (i < 0 || plan->fields[i].wire_type == item->type)
-        return i;
-    bool packs = plan->fields[i].label == PROTOBUF_C_LABEL_REPEATED &&
-                 item->type == PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED;
-    return packs ? i : -1;
+    const uint8_t *next = at + 1;
+    unsigned tag = *at;
+    if (__builtin_expect(tag >= 0x80, 0)) // if its second byte is 1, a tag equals its first byte
+        tag = next < end && *next++ == 1 ? tag : 0;
+    struct field_plan *f = plan->by_tag[tag];
+    if (__builtin_expect(f != NULL, 1)) {
+        uint64_t number;
+        next = take_value(f->wire_type, next, end, &number);
+        if (__builtin_expect(next != NULL, 1))
+            return (struct item){f, next, number, false};
+    }
+    struct item rare = take_rare_item(d, plan, at, end);
+    return (struct item){rare.f, rare.next, rare.number, rare.is_packed}; // keeps it in registers
 }
 
-// Counts the repeated values in what is left of the message, and makes room for them.
-static int make_room(struct wire_build *b, const struct wire_plan *plan, ProtobufCMessage *m,
-                     struct input in)
+// ---- numbers, strings, bytes ----
+
+HOT bool is_unknown_enum(const struct field_plan *f, uint64_t number)
 {
-    size_t counts[WIRE_FIELDS_MAX]; // of those in `found`
-    uint8_t found[WIRE_FIELDS_MAX];
-    size_t found_count = 0;
-    struct field_set seen = {{0}};
-    while (in.at < in.end) {
-        struct wire_field item = {0};
-        int r = take_item(b, &in, &item);
-        if (r < 0)
-            return r;
-        int i = find_field(plan, &item);
-        if (i < 0 || plan->fields[i].label != PROTOBUF_C_LABEL_REPEATED)
-            continue;
-        if (!field_set_has(&seen, (unsigned)i)) {
-            field_set_add(&seen, (unsigned)i);
-            found[found_count++] = (uint8_t)i;
-            counts[i] = 0;
+    return f->type == PROTOBUF_C_TYPE_ENUM &&
+           (uint32_t)number - (uint32_t)f->enum_first >= f->enum_count &&
+           protobuf_c_enum_descriptor_get_value(f->field->descriptor, (int)number) == NULL;
+}
+
+HOT void store_number(const struct field_plan *f, void *slot, uint64_t number)
+{
+    if (f->type == PROTOBUF_C_TYPE_BOOL)
+        number = number != 0;
+    else if (f->type == PROTOBUF_C_TYPE_SINT32)
+        number = (uint32_t)number >> 1 ^ (0 - (number & 1));
+    else if (f->type == PROTOBUF_C_TYPE_SINT64)
+        number = number >> 1 ^ (0 - (number & 1));
+    if (f->value_size == 4)
+        *(uint32_t *)slot = (uint32_t)number;
+    else
+        *(uint64_t *)slot = number;
+}
+
+// Returns 0 if all bytes of the word are from 1 to 127.
+#define WORD_OF(byte) (UINT64_C(0x0101010101010101) * (byte))
+HOT uint64_t odd_in_word(uint64_t word)
+{
+    return ((word - WORD_OF(1)) | word) & WORD_OF(0x80);
+}
+
+// Copies a string and appends a NUL. Returns whether it is ASCII without NUL, as nearly all are.
+// It copies in blocks; the last block may overlap the one before it.
+HOT bool copy_plain(char *to, const uint8_t *from, size_t size)
+{
+    to[size] = '\0';
+    if (size >= 16) {
+        copy_block16 odd = {0};
+        for (size_t i = 0; i < size - 16; i += 16) {
+            copy_block16 block = COPY_BLOCK(copy_block16, to + i, from + i);
+            odd |= block | (block == 0);
         }
-        const struct field_plan *f = &plan->fields[i];
-        counts[i] += is_packed(f, &item) ? count_packed(f, &item) : 1;
+        copy_block16 block = COPY_BLOCK(copy_block16, to + size - 16, from + size - 16);
+        odd |= block | (block == 0);
+        uint64_t words[2];
+        memcpy(words, &odd, sizeof(words));
+        return ((words[0] | words[1]) & WORD_OF(0x80)) == 0;
     }
-    for (size_t k = 0; k < found_count; k++) {
-        const struct field_plan *f = &plan->fields[found[k]];
-        size_t count = counts[found[k]];
-        if (count == 0)
+    if (size >= 8) {
+        uint64_t first = COPY_BLOCK(uint64_t, to, from);
+        uint64_t last = COPY_BLOCK(uint64_t, to + size - 8, from + size - 8);
+        return (odd_in_word(first) | odd_in_word(last)) == 0;
+    }
+    if (size >= 4) {
+        uint64_t first = COPY_BLOCK(uint32_t, to, from);
+        uint64_t last = COPY_BLOCK(uint32_t, to + size - 4, from + size - 4);
+        return odd_in_word(first | last << 32) == 0;
+    }
+    uint8_t odd = 0;
+    for (size_t i = 0; i < size; i++) {
+        to[i] = (char)from[i];
+        odd |= from[i] | (from[i] - 1);
+    }
+    return odd < 0x80;
+}
+
+// Checks a string that is not plain ASCII.
+APART int check_text(struct decoder *d, const struct wire_path *path, const struct field_plan *f,
+                     char *text, size_t size)
+{
+    if (memchr(text, '\0', size) != NULL)
+        return bad_field(d, path, f, "holds a NUL character");
+    if (utf8_is_valid(text, size))
+        return 0;
+    if (!d->repairs_text)
+        return bad_field(d, path, f, "is not valid UTF-8");
+    utf8_repair(text, size);
+    d->repaired++;
+    return 0;
+}
+
+// ---- nested messages ----
+
+// A shortcut for ids, which most nested messages are: one allocation holds the message and its
+// string. Returns false if the bytes hold anything but one short ASCII string.
+HOT bool store_id(struct decoder *d, const struct field_plan *f, void **slot, const uint8_t *data,
+                  size_t size)
+{
+    const ProtobufCMessageDescriptor *descriptor = f->field->descriptor;
+    if (size < 2 || data[0] != WIRE_ID_TAG || data[1] != size - 2 || data[1] >= 0x80 ||
+        descriptor == d->pinned || d->build.budget < wire_build_cost(sizeof(struct wire_id)))
+        return false;
+    struct wire_id *id =
+        arena_alloc_aligned(d->build.arena, sizeof(*id) + size - 1, ARENA_SMALL_ALIGNMENT);
+    *id = (struct wire_id){{.descriptor = descriptor}, (char *)(id + 1)};
+    if (!copy_plain(id->text, data + 2, size - 2))
+        return false;
+    d->build.budget -= wire_build_cost(sizeof(*id));
+    *slot = id;
+    return true;
+}
+
+static int read_fields(struct decoder *d, struct wire_plan *plan, ProtobufCMessage *m,
+                       const uint8_t *at, const uint8_t *end, const struct wire_path *path);
+
+// A message of the pinned type keeps its bytes, unless it came in parts or had a string repaired.
+APART int read_pinned(struct decoder *d, struct wire_plan *plan, ProtobufCMessage *m,
+                      const uint8_t *data, size_t size, const struct wire_path *path)
+{
+    size_t repaired = d->repaired;
+    int r = read_fields(d, plan, m, data, data + size, path);
+    wire_unpin(m);
+    if (r < 0 || path->is_merged || d->repaired > repaired)
+        return r;
+    if (!wire_build_charge(&d->build, size))
+        return -EFBIG;
+    ProtobufCMessageUnknownField *pin =
+        arena_alloc_aligned(d->build.arena, sizeof(*pin) + size, ARENA_SMALL_ALIGNMENT);
+    wire_pin_with(m, pin, memcpy(pin + 1, data, size), size, 0);
+    return 0;
+}
+
+// Reads into the message that `*slot` points to, or into a new one if that is NULL.
+HOT int store_message(struct decoder *d, const struct wire_path *path, struct field_plan *f,
+                      void **slot, size_t index, const uint8_t *data, size_t size)
+{
+    if (d->depth == WIRE_DEPTH_MAX)
+        return malformed(d, "nested too deeply");
+    ProtobufCMessage *m = *slot;
+    if (f->is_id && m == NULL && store_id(d, f, slot, data, size))
+        return 0;
+    struct wire_plan *plan = wire_plan_child(f);
+    struct wire_path below = {path, f->field, index, m != NULL};
+    if (m == NULL) {
+        if (!wire_build_charge(&d->build, plan->message_size))
+            return -EFBIG;
+        *slot = m = arena_alloc_aligned(d->build.arena, plan->message_size, ARENA_SMALL_ALIGNMENT);
+        plan->message_init(m);
+    }
+    d->depth++;
+    int r = plan->descriptor == d->pinned ? read_pinned(d, plan, m, data, size, &below)
+                                          : read_fields(d, plan, m, data, data + size, &below);
+    d->depth--;
+    return r;
+}
+
+// ---- fields of the message ----
+
+HOT int store_value(struct decoder *d, const struct wire_path *path, struct item item, void *slot,
+                    size_t index)
+{
+    struct field_plan *f = item.f;
+    size_t size = (size_t)item.number;
+    if (f->type == PROTOBUF_C_TYPE_MESSAGE)
+        return store_message(d, path, f, slot, index, item.next - size, size);
+    if (f->wire_type != PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED) {
+        store_number(f, slot, item.number);
+        return 0;
+    }
+    // This isn't charged to the budget: the copy is no larger than the field in the input.
+    char *copy = arena_alloc_aligned(d->build.arena, size + 1, 1);
+    if (f->type == PROTOBUF_C_TYPE_STRING) {
+        *(char **)slot = copy;
+        return copy_plain(copy, item.next - size, size) ? 0 : check_text(d, path, f, copy, size);
+    }
+    copy_short(copy, item.next - size, size);
+    copy[size] = '\0';
+    *(ProtobufCBinaryData *)slot = (ProtobufCBinaryData){size, (uint8_t *)copy};
+    return 0;
+}
+
+static size_t count_packed(struct item item)
+{
+    if (item.f->wire_type != PROTOBUF_C_WIRE_TYPE_VARINT)
+        return item.number / item.f->value_size;
+    size_t count = 0;
+    for (const uint8_t *at = item.next - item.number; at < item.next; at++)
+        count += *at < 0x80;
+    return count;
+}
+
+// Counts the values of all repeated fields from `at` on, and allocates their arrays.
+APART int make_room(struct decoder *d, struct wire_plan *plan, ProtobufCMessage *m,
+                    const uint8_t *at, const uint8_t *end)
+{
+    size_t counts[WIRE_FIELDS_MAX]; // valid for the fields in `found`
+    uint64_t found = 0;
+    while (at < end) {
+        struct item item = take_item(d, plan, at, end);
+        at = item.next;
+        if (at == NULL)
+            return -EBADMSG;
+        if (item.f == NULL || item.f->label != PROTOBUF_C_LABEL_REPEATED)
             continue;
-        size_t before = *field_count(m, f->field);
-        void *values = wire_build_alloc(b, (before + count) * f->value_size);
+        unsigned i = (unsigned)__builtin_ctzll(item.f->bit);
+        size_t before = (found & item.f->bit) != 0 ? counts[i] : 0;
+        counts[i] = before + (item.is_packed ? count_packed(item) : 1);
+        found |= item.f->bit;
+    }
+    for (; found != 0; found &= found - 1) {
+        unsigned i = (unsigned)__builtin_ctzll(found);
+        const struct field_plan *f = &plan->fields[i];
+        if (counts[i] == 0)
+            continue;
+        size_t before = *field_count(m, f->field); // values from an earlier part of the message
+        void *values = wire_build_alloc(&d->build, (before + counts[i]) * f->value_size);
         if (values == NULL)
             return -EFBIG;
         if (before > 0)
@@ -110,322 +329,134 @@ static int make_room(struct wire_build *b, const struct wire_plan *plan, Protobu
     return 0;
 }
 
-static int bad_field(struct wire_build *b, const struct wire_path *path,
-                     const ProtobufCFieldDescriptor *f, const char *what)
+APART int store_packed(struct decoder *d, ProtobufCMessage *m, const struct field_plan *f,
+                       const uint8_t *at, const uint8_t *end)
 {
-    char name[ERROR_TEXT_SIZE];
-    wire_path_text(path, f, name, sizeof(name));
-    return error_set(b->err, -EBADMSG, "field '%s' %s", name, what);
-}
-
-// Stores a number into `slot`. 0 done, 1 when it is an enum's unknown value.
-static int store_number(const ProtobufCFieldDescriptor *f, void *slot, uint64_t number)
-{
-    switch (f->type) {
-    case PROTOBUF_C_TYPE_ENUM:
-        if (!wire_enum_has(f->descriptor, (int)number))
-            return 1;
-        *(int32_t *)slot = (int32_t)number;
-        break;
-    case PROTOBUF_C_TYPE_INT32:
-    case PROTOBUF_C_TYPE_SFIXED32:
-    case PROTOBUF_C_TYPE_UINT32:
-    case PROTOBUF_C_TYPE_FIXED32:
-    case PROTOBUF_C_TYPE_FLOAT:
-        *(uint32_t *)slot = (uint32_t)number;
-        break;
-    case PROTOBUF_C_TYPE_SINT32:
-        *(uint32_t *)slot = (uint32_t)number >> 1 ^ (0 - ((uint32_t)number & 1));
-        break;
-    case PROTOBUF_C_TYPE_BOOL:
-        *(protobuf_c_boolean *)slot = number != 0;
-        break;
-    case PROTOBUF_C_TYPE_SINT64:
-        *(uint64_t *)slot = number >> 1 ^ (0 - (number & 1));
-        break;
-    default:
-        *(uint64_t *)slot = number;
-    }
-    return 0;
-}
-
-static int store_text(struct wire_build *b, const struct wire_path *path,
-                      const ProtobufCFieldDescriptor *f, void *slot, const uint8_t *data,
-                      size_t size)
-{
-    if (memchr(data, '\0', size) != NULL)
-        return bad_field(b, path, f, "holds a NUL character");
-    bool is_valid = utf8_is_valid(data, size);
-    if (!is_valid && !b->is_own)
-        return bad_field(b, path, f, "is not valid UTF-8");
-    // The budget need not be asked: a text takes what came and a byte for the tag and the length.
-    char *copy = arena_alloc_aligned(b->arena, size + 1, 1);
-    memcpy(copy, data, size);
-    copy[size] = '\0';
-    if (!is_valid) {
-        utf8_repair(copy, size);
-        b->repaired++;
-    }
-    *(char **)slot = copy;
-    return 0;
-}
-
-static void store_bytes(struct wire_build *b, void *slot, const uint8_t *data, size_t size)
-{
-    uint8_t *copy = arena_alloc_aligned(b->arena, size + 1, 1);
-    if (size > 0)
-        memcpy(copy, data, size);
-    copy[size] = '\0';
-    *(ProtobufCBinaryData *)slot = (ProtobufCBinaryData){size, copy};
-}
-
-static int decode_into(struct wire_build *b, struct wire_plan *plan, ProtobufCMessage *m,
-                       struct input in, bool merging, const struct wire_path *path, unsigned depth);
-
-// A message that came in parts, or had a text repaired, has no bytes of its own.
-static int keep_bytes(struct wire_build *b, ProtobufCMessage *m, bool is_other, const uint8_t *data,
-                      size_t size)
-{
-    if (is_other) {
-        wire_unpin(m);
-        return 0;
-    }
-    uint8_t *copy = wire_build_alloc(b, size);
-    if (copy == NULL)
-        return -EFBIG;
-    if (size > 0)
-        memcpy(copy, data, size);
-    wire_pin(m, b->arena, copy, size, 0);
-    return 0;
-}
-
-static int store_message(struct wire_build *b, const struct wire_path *path, struct field_plan *f,
-                         void *slot, size_t index, bool merging, const struct wire_field *item,
-                         unsigned depth)
-{
-    if (depth == WIRE_DEPTH_MAX)
-        return malformed(b, "nested too deeply");
-    struct wire_path below = {path, f->field, index};
-    ProtobufCMessage *m = *(ProtobufCMessage **)slot;
-    if (!merging) {
-        m = wire_build_message(b, f->field->descriptor);
-        if (m == NULL)
-            return -EFBIG;
-        *(ProtobufCMessage **)slot = m;
-    }
-    struct input in = {item->data, item->data + item->size};
-    size_t repaired = b->repaired;
-    int r = decode_into(b, wire_plan_child(f), m, in, merging, &below, depth + 1);
-    if (r == 0 && m->descriptor == b->pinned)
-        r = keep_bytes(b, m, merging || b->repaired > repaired, item->data, item->size);
-    return r == 0 && f->is_map ? wire_build_complete_entry(b, m, &below) : r;
-}
-
-// 0 stored, 1 left out (an enum's unknown value), negative: error.
-static int store_item(struct wire_build *b, const struct wire_path *path, struct field_plan *f,
-                      void *slot, size_t index, bool merging, const struct wire_field *item,
-                      unsigned depth)
-{
-    switch (f->type) {
-    case PROTOBUF_C_TYPE_STRING:
-        return store_text(b, path, f->field, slot, item->data, item->size);
-    case PROTOBUF_C_TYPE_BYTES:
-        store_bytes(b, slot, item->data, item->size);
-        return 0;
-    case PROTOBUF_C_TYPE_MESSAGE:
-        return store_message(b, path, f, slot, index, merging, item, depth);
-    default:
-        return store_number(f->field, slot, item->number);
-    }
-}
-
-static int store_packed(struct wire_build *b, ProtobufCMessage *m, const struct field_plan *f,
-                        const struct wire_field *item)
-{
-    struct input in = {item->data, item->data + item->size};
     size_t *count = field_count(m, f->field);
     char *values = *(char **)field_at(m, f->field);
-    while (in.at < in.end) {
-        uint64_t number = 0;
-        if (f->wire_type == PROTOBUF_C_WIRE_TYPE_VARINT) {
-            in.at = wire_take_varint(in.at, in.end, &number);
-        } else if (f->value_size <= in.end - in.at) {
-            memcpy(&number, in.at, f->value_size);
-            in.at += f->value_size;
-        } else {
-            in.at = NULL;
+    while (at < end) {
+        uint64_t number;
+        at = take_value(f->wire_type, at, end, &number);
+        if (at == NULL)
+            return malformed(d, "cut off or bad packed value");
+        if (!is_unknown_enum(f, number))
+            store_number(f, values + (*count)++ * f->value_size, number);
+    }
+    return 0;
+}
+
+HOT int store_repeated(struct decoder *d, const struct wire_path *path, struct item item,
+                       ProtobufCMessage *m)
+{
+    const struct field_plan *f = item.f;
+    if (item.is_packed)
+        return store_packed(d, m, f, item.next - item.number, item.next);
+    if (is_unknown_enum(f, item.number))
+        return 0;
+    size_t *count = (size_t *)(void *)((char *)m + f->quantifier_offset);
+    void **slot = (void *)(*(char **)(void *)((char *)m + f->offset) + *count * f->value_size);
+    if (f->type == PROTOBUF_C_TYPE_MESSAGE)
+        *slot = NULL;
+    int r = store_value(d, path, item, slot, *count);
+    if (r == 0 && f->is_map)
+        r = wire_build_complete_entry(&d->build, *slot,
+                                      &(struct wire_path){path, f->field, *count, false});
+    ++*count;
+    return r;
+}
+
+HOT int store_single(struct decoder *d, const struct wire_path *path, struct item item,
+                     ProtobufCMessage *m)
+{
+    const struct field_plan *f = item.f;
+    void **slot = (void *)((char *)m + f->offset);
+    if (is_unknown_enum(f, item.number))
+        return f->label == PROTOBUF_C_LABEL_REQUIRED ? bad_field(d, path, f, "has an unknown value")
+                                                     : 0;
+    if (f->quantifier_value != 0) {
+        int *quantifier = field_case(m, f->field);
+        if (f->type == PROTOBUF_C_TYPE_MESSAGE && *quantifier != f->quantifier_value)
+            *slot = NULL; // the oneof held another member
+        *quantifier = f->quantifier_value;
+    }
+    return store_value(d, path, item, slot, 0);
+}
+
+static int read_fields(struct decoder *d, struct wire_plan *plan, ProtobufCMessage *m,
+                       const uint8_t *at, const uint8_t *end, const struct wire_path *path)
+{
+    uint64_t seen = 0;
+    while (at < end) {
+        struct item item = take_item(d, plan, at, end);
+        if (item.next == NULL)
+            return -EBADMSG;
+        if (item.f != NULL) {
+            int r;
+            if (item.f->label != PROTOBUF_C_LABEL_REPEATED) {
+                r = store_single(d, path, item, m);
+            } else {
+                r = (seen & plan->repeated) != 0 ? 0 : make_room(d, plan, m, at, end);
+                r = r < 0 ? r : store_repeated(d, path, item, m);
+            }
+            if (r < 0)
+                return r;
+            seen |= item.f->bit;
         }
-        if (in.at == NULL)
-            return malformed(b, "cut off or bad packed value");
-        if (store_number(f->field, values + *count * f->value_size, number) == 0)
-            ++*count;
+        at = item.next;
     }
-    return 0;
-}
-
-static int store_repeated(struct wire_build *b, ProtobufCMessage *m, const struct wire_path *path,
-                          struct field_plan *f, const struct wire_field *item, unsigned depth)
-{
-    if (is_packed(f, item))
-        return store_packed(b, m, f, item);
-    size_t *count = field_count(m, f->field);
-    char *slot = *(char **)field_at(m, f->field) + *count * f->value_size;
-    int r = store_item(b, path, f, slot, *count, false, item, depth);
-    if (r == 0)
-        ++*count;
-    return r < 0 ? r : 0;
-}
-
-static int store_single(struct wire_build *b, ProtobufCMessage *m, const struct wire_path *path,
-                        struct field_plan *f, const struct wire_field *item, unsigned depth)
-{
-    bool merging =
-        f->type == PROTOBUF_C_TYPE_MESSAGE &&
-        (f->is_oneof ? field_is_set(m, f->field) : *(void **)field_at(m, f->field) != NULL);
-    int r = store_item(b, path, f, (char *)m + f->offset, 0, merging, item, depth);
-    if (r < 0)
-        return r;
-    if (r == 1) {
-        return f->label == PROTOBUF_C_LABEL_REQUIRED
-                   ? bad_field(b, path, f->field, "has an unknown value")
-                   : 1;
-    }
-    if (f->probe == PROBE_FLAG)
-        *(protobuf_c_boolean *)(void *)((char *)m + f->quantifier_offset) = 1;
-    else if (f->is_oneof)
-        field_mark_set(m, f->field);
-    return 0;
-}
-
-static void make_maps_unique(const struct wire_plan *plan, ProtobufCMessage *m)
-{
-    for (unsigned i = 0; i < plan->field_count; i++) {
-        const ProtobufCFieldDescriptor *f = plan->fields[i].field;
-        if (plan->fields[i].is_map)
-            wire_build_unique_entries(*(ProtobufCMessage ***)field_at(m, f), field_count(m, f));
-    }
-}
-
-// A message that is being read.
-struct reading {
-    struct wire_plan *plan;
-    ProtobufCMessage *m;
-    const struct wire_path *path;
-    struct input in;          // from the next field on
-    struct field_set missing; // required fields that did not come yet
-    unsigned depth;
-    bool has_room; // for its repeated fields
-};
-
-static int read_field(struct wire_build *b, struct reading *d)
-{
-    struct input before = d->in;
-    struct wire_field item = {0};
-    int r = take_item(b, &d->in, &item);
-    if (r < 0)
-        return r;
-    int i = find_field(d->plan, &item);
-    if (i < 0)
+    if (((plan->required & ~seen) | (plan->maps & seen)) == 0)
         return 0;
-    struct field_plan *f = &d->plan->fields[i];
-    if (f->label != PROTOBUF_C_LABEL_REPEATED) {
-        r = store_single(b, d->m, d->path, f, &item, d->depth);
-        if (r == 0)
-            field_set_remove(&d->missing, (unsigned)i);
-        return r < 0 ? r : 0;
+    for (uint64_t maps = seen & plan->maps; maps != 0; maps &= maps - 1) {
+        const ProtobufCFieldDescriptor *f = plan->fields[__builtin_ctzll(maps)].field;
+        wire_build_unique_entries(*(ProtobufCMessage ***)field_at(m, f), field_count(m, f));
     }
-    r = d->has_room ? 0 : make_room(b, d->plan, d->m, before);
-    d->has_room = true;
-    return r == 0 ? store_repeated(b, d->m, d->path, f, &item, d->depth) : r;
-}
-
-// `merging`: the message came before, and its required fields were looked for then.
-static int decode_into(struct wire_build *b, struct wire_plan *plan, ProtobufCMessage *m,
-                       struct input in, bool merging, const struct wire_path *path, unsigned depth)
-{
-    struct reading d = {
-        .plan = plan, .m = m, .path = path, .in = in, .missing = plan->required, .depth = depth};
-    while (d.in.at < d.in.end) {
-        int r = read_field(b, &d);
-        if (r < 0)
-            return r;
-    }
-    if (d.has_room && plan->has_maps)
-        make_maps_unique(plan, m);
-    if (merging || (d.missing.bits[0] | d.missing.bits[1]) == 0)
+    // The required fields of a merged message were checked with its first part.
+    if (path != NULL && path->is_merged)
         return 0;
-    struct field_set seen = {{~d.missing.bits[0], ~d.missing.bits[1]}};
-    return wire_build_require(b, plan->descriptor, &seen, path);
+    return wire_build_require(&d->build, plan->descriptor, seen, path);
 }
 
-static int build(struct wire_build *b, const ProtobufCMessageDescriptor *descriptor,
-                 const void *data, size_t size, ProtobufCMessage **ret_message)
+// ---- entry points ----
+
+static int decode(const ProtobufCMessageDescriptor *descriptor, struct arena *arena,
+                  const uint8_t *data, size_t size, const ProtobufCMessageDescriptor *pinned,
+                  bool is_own, ProtobufCMessage **ret_message, struct error *err)
 {
-    ProtobufCMessage *m = wire_build_message(b, descriptor);
+    if (size > WIRE_SIZE_MAX)
+        return error_set(err, -EFBIG, "message of %zu bytes is over the limit of %d", size,
+                         (int)WIRE_SIZE_MAX);
+    struct decoder d; // no initializer: that would clear a kilobyte of error text
+    wire_build_init(&d.build, arena, is_own ? WIRE_SIZE_MAX : size, err);
+    d.pinned = pinned;
+    d.repairs_text = is_own;
+    d.repaired = 0;
+    d.depth = 1;
+    ProtobufCMessage *m = wire_build_message(&d.build, descriptor);
     CHECK(m != NULL);
-    struct input in = {data, (const uint8_t *)data + size};
-    int r = decode_into(b, wire_plan_get(descriptor), m, in, false, NULL, 1);
+    int r = read_fields(&d, wire_plan_get(descriptor), m, data, data + size, NULL);
     if (r == 0)
-        r = wire_build_finish(b);
+        r = wire_build_finish(&d.build);
     if (r == 0)
         *ret_message = m;
     return r;
 }
 
-int wire_decode_slowly(const ProtobufCMessageDescriptor *descriptor, struct arena *arena,
-                       const void *data, size_t size, const ProtobufCMessageDescriptor *pinned,
-                       ProtobufCMessage **ret_message, struct error *err)
+int wire_decode(const ProtobufCMessageDescriptor *descriptor, struct arena *arena, const void *data,
+                size_t size, ProtobufCMessage **ret_message, struct error *err)
 {
-    struct wire_build b;
-    wire_build_init(&b, arena, size, err);
-    b.pinned = pinned;
-    return build(&b, descriptor, data, size, ret_message);
-}
-
-static int check_size(size_t size, struct error *err)
-{
-    if (size <= WIRE_SIZE_MAX)
-        return 0;
-    return error_set(err, -EFBIG, "message of %zu bytes is over the limit of %d", size,
-                     (int)WIRE_SIZE_MAX);
-}
-
-int wire_decode_own(const ProtobufCMessageDescriptor *descriptor, struct arena *arena,
-                    const void *data, size_t size, const ProtobufCMessageDescriptor *pinned,
-                    ProtobufCMessage **ret_message, struct error *err)
-{
-    int r = check_size(size, err);
-    if (r < 0)
-        return r;
-    ProtobufCMessage *m = wire_read_quick(descriptor, arena, data, size, pinned);
-    if (m != NULL) {
-        *ret_message = m;
-        return 0;
-    }
-    struct wire_build b;
-    wire_build_init(&b, arena, WIRE_SIZE_MAX, err);
-    b.pinned = pinned;
-    b.is_own = true;
-    return build(&b, descriptor, data, size, ret_message);
+    return decode(descriptor, arena, data, size, NULL, false, ret_message, err);
 }
 
 int wire_decode_pinned(const ProtobufCMessageDescriptor *descriptor, struct arena *arena,
                        const void *data, size_t size, const ProtobufCMessageDescriptor *pinned,
                        ProtobufCMessage **ret_message, struct error *err)
 {
-    int r = check_size(size, err);
-    if (r < 0)
-        return r;
-    ProtobufCMessage *m = wire_read_quick(descriptor, arena, data, size, pinned);
-    if (m != NULL) {
-        *ret_message = m;
-        return 0;
-    }
-    return wire_decode_slowly(descriptor, arena, data, size, pinned, ret_message, err);
+    return decode(descriptor, arena, data, size, pinned, false, ret_message, err);
 }
 
-int wire_decode(const ProtobufCMessageDescriptor *descriptor, struct arena *arena, const void *data,
-                size_t size, ProtobufCMessage **ret_message, struct error *err)
+int wire_decode_own(const ProtobufCMessageDescriptor *descriptor, struct arena *arena,
+                    const void *data, size_t size, const ProtobufCMessageDescriptor *pinned,
+                    ProtobufCMessage **ret_message, struct error *err)
 {
-    return wire_decode_pinned(descriptor, arena, data, size, NULL, ret_message, err);
+    return decode(descriptor, arena, data, size, pinned, true, ret_message, err);
 }

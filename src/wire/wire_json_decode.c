@@ -329,7 +329,7 @@ static int store_object(struct json_decoder *j, const struct place *p, void *slo
     if (m == NULL)
         return -EFBIG;
     *(ProtobufCMessage **)slot = m;
-    struct wire_path below = {p->path, p->field, index};
+    struct wire_path below = {p->path, p->field, index, false};
     int r = decode_object(j, m, &below, p->depth + 1);
     return r < 0 ? r : 1;
 }
@@ -405,7 +405,7 @@ static int read_map_entry(struct json_decoder *j, const struct place *p, size_t 
     ProtobufCMessage *entry = wire_build_message(&j->build, p->field->descriptor);
     if (entry == NULL)
         return -EFBIG;
-    struct wire_path path = {p->path, p->field, index};
+    struct wire_path path = {p->path, p->field, index, false};
     for (unsigned i = 0; i < 2; i++) {
         const ProtobufCFieldDescriptor *f = &entry->descriptor->fields[i];
         struct place inner = {f, &path, p->depth + 1};
@@ -519,22 +519,22 @@ static const ProtobufCFieldDescriptor *find_field(const ProtobufCMessageDescript
 
 static int read_member(struct json_decoder *j, ProtobufCMessage *m,
                        const ProtobufCFieldDescriptor *f, const struct wire_path *path,
-                       unsigned depth, struct field_set *seen)
+                       unsigned depth, uint64_t *seen)
 {
-    unsigned index = (unsigned)(f - m->descriptor->fields);
+    uint64_t bit = UINT64_C(1) << (f - m->descriptor->fields);
     struct place place = {f, path, depth};
-    if (field_set_has(seen, index)) {
+    if ((*seen & bit) != 0) {
         field_clear(m, f);
-        field_set_remove(seen, index);
+        *seen &= ~bit;
     }
     if (f->label == PROTOBUF_C_LABEL_REPEATED) {
-        field_set_add(seen, index);
+        *seen |= bit;
         return read_repeated_field(j, m, &place);
     }
     int r = read_value(j, &place, field_at(m, f), 0);
     if (r != 1)
         return r;
-    field_set_add(seen, index);
+    *seen |= bit;
     field_mark_set(m, f);
     return 0;
 }
@@ -544,14 +544,14 @@ static int decode_object(struct json_decoder *j, ProtobufCMessage *m, const stru
                          unsigned depth)
 {
     const ProtobufCMessageDescriptor *d = m->descriptor;
-    struct field_set seen = {{0}};
+    uint64_t seen = 0;
     unsigned hint = 0;
     int r = enter(j, depth);
     if (r < 0)
         return r;
     if (json_scan_peek(&j->scan) == '}') {
         j->scan.at++;
-        return wire_build_require(&j->build, d, &seen, path);
+        return wire_build_require(&j->build, d, seen, path);
     }
     do {
         struct json_slice key;
@@ -566,7 +566,7 @@ static int decode_object(struct json_decoder *j, ProtobufCMessage *m, const stru
             r = read_member(j, m, f, path, depth, &seen);
         }
     } while (r == 0 && read_next(j, '}', &r));
-    return r < 0 ? r : wire_build_require(&j->build, d, &seen, path);
+    return r < 0 ? r : wire_build_require(&j->build, d, seen, path);
 }
 
 // ---- entry ----

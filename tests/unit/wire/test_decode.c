@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Protobuf is read in two ways, of which the quick one leaves to the other what is odd. Together
-// they take, refuse, say and make what the other one would alone, whatever is done to the bytes.
+// The protobuf decoder on input that is cut off, damaged, or only unusual.
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -15,7 +14,6 @@
 #include "base/mem.h"
 #include "proto/link.pb-c.h"
 #include "proto/scheduler.pb-c.h"
-#include "wire/quick.h"
 #include "wire/wire.h"
 
 #define CALL &mesos__v1__scheduler__call__descriptor
@@ -28,32 +26,26 @@
 
 #define BYTES(literal) (literal), sizeof(literal) - 1
 
-// Both ways on the same bytes. Returns what they return.
-static int read_both_ways(const ProtobufCMessageDescriptor *kind, const void *data, size_t size)
+// Decodes the bytes, and returns the result. A decoded message must survive being encoded and
+// decoded again, with its pinned bytes and without them.
+static int read_checked(const ProtobufCMessageDescriptor *kind, const void *data, size_t size)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    ProtobufCMessage *one, *other;
-    struct error err = {0}, other_err = {0};
-    int r = wire_decode_pinned(kind, arena, data, size, TASK, &one, &err);
-    assert_int_equal(wire_decode_slowly(kind, arena, data, size, TASK, &other, &other_err), r);
-    assert_string_equal(err.text, other_err.text);
+    ProtobufCMessage *m, *again;
+    struct error err = {0};
+    int r = wire_decode_pinned(kind, arena, data, size, TASK, &m, &err);
+    assert_int_equal(err.code, r);
     if (r != 0)
         return r;
-    assert_true(wire_is_equal(one, other));
-    AUTO_BUF struct buf bytes = BUF_INIT;
-    AUTO_BUF struct buf other_bytes = BUF_INIT;
-    wire_encode(one, &bytes);
-    wire_encode(other, &other_bytes);
-    assert_int_equal(bytes.size, other_bytes.size);
-    assert_memory_equal(bytes.size > 0 ? bytes.data : "", bytes.size > 0 ? other_bytes.data : "",
-                        bytes.size);
+    const ProtobufCMessage *forms[] = {m, wire_copy(arena, m)};
+    for (size_t i = 0; i < ARRAY_COUNT(forms); i++) {
+        const void *bytes;
+        size_t packed = wire_pack(forms[i], &bytes);
+        assert_int_equal(wire_decode(kind, arena, packed > 0 ? bytes : "", packed, &again, NULL),
+                         0);
+        assert_true(wire_is_equal(m, again));
+    }
     return 0;
-}
-
-static bool is_read_quickly(const ProtobufCMessageDescriptor *kind, const void *data, size_t size)
-{
-    AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    return wire_read_quick(kind, arena, data, size, TASK) != NULL;
 }
 
 // A call with much of what there is: nested ids, lists, ranges, sets, a map, bytes, numbers of each
@@ -91,20 +83,18 @@ static void make_accept(struct arena *arena, struct buf *out)
     wire_encode(m, out);
 }
 
-// What comes as encoders write it is read the quick way, and cut off anywhere it is not.
 static void test_cut_off(void **state)
 {
     (void)state;
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     AUTO_BUF struct buf bytes = BUF_INIT;
     make_accept(arena, &bytes);
-    assert_true(is_read_quickly(CALL, bytes.data, bytes.size));
-    assert_int_equal(read_both_ways(CALL, bytes.data, bytes.size), 0);
+    assert_int_equal(read_checked(CALL, bytes.data, bytes.size), 0);
     size_t taken = 0;
     for (size_t size = 0; size < bytes.size; size++) {
         // In a block of its own, so that the address sanitizer sees what is read beyond the end.
         AUTO_FREE char *cut = mem_dup(bytes.data, size);
-        taken += read_both_ways(CALL, cut, size) == 0;
+        taken += read_checked(CALL, cut, size) == 0;
     }
     // Nothing; the framework's id; the type.
     assert_int_equal(taken, 3);
@@ -117,23 +107,20 @@ static void test_changed_bytes(void **state)
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     AUTO_BUF struct buf bytes = BUF_INIT;
     make_accept(arena, &bytes);
-    unsigned taken = 0, refused = 0, quickly = 0;
+    unsigned taken = 0, refused = 0;
     for (size_t i = 0; i < bytes.size; i++) {
         char was = bytes.data[i];
         for (size_t k = 0; k <= ARRAY_COUNT(patterns); k++) {
             bytes.data[i] = k < ARRAY_COUNT(patterns) ? (char)(was ^ patterns[k]) : 0;
-            if (read_both_ways(CALL, bytes.data, bytes.size) == 0) {
+            if (read_checked(CALL, bytes.data, bytes.size) == 0)
                 taken++;
-                quickly += is_read_quickly(CALL, bytes.data, bytes.size);
-            } else {
-                assert_false(is_read_quickly(CALL, bytes.data, bytes.size));
+            else
                 refused++;
-            }
         }
         bytes.data[i] = was;
     }
-    // All three happen often, or this would show little.
-    assert_true(taken > 1000 && refused > 1000 && quickly > 1000 && quickly < taken);
+    // Both happen often, or this would show little.
+    assert_true(taken > 1000 && refused > 1000);
 }
 
 // Two messages one behind the other are one that comes in parts: lists go on, messages are merged.
@@ -146,8 +133,13 @@ static void test_in_parts(void **state)
     size_t size = bytes.size;
     buf_reserve(&bytes, size);
     buf_append(&bytes, bytes.data, size);
-    assert_false(is_read_quickly(CALL, bytes.data, bytes.size));
-    assert_int_equal(read_both_ways(CALL, bytes.data, bytes.size), 0);
+    assert_int_equal(read_checked(CALL, bytes.data, bytes.size), 0);
+    ProtobufCMessage *m;
+    assert_int_equal(wire_decode(CALL, arena, bytes.data, bytes.size, &m, NULL), 0);
+    const Mesos__V1__Scheduler__Call__Accept *merged = ((Mesos__V1__Scheduler__Call *)m)->accept;
+    assert_int_equal(merged->n_offer_ids, 4);
+    assert_int_equal(merged->n_operations, 4);
+    assert_true(wire_is_equal(&merged->operations[0]->base, &merged->operations[2]->base));
 }
 
 static void test_odd(void **state)
@@ -157,10 +149,11 @@ static void test_odd(void **state)
         const ProtobufCMessageDescriptor *kind;
         const char *bytes;
         size_t size;
-        bool is_quick;
+        const char *result; // as JSON, or the error
     } rows[] = {
-        {CALL, BYTES(""), true},
-        {CALL, BYTES("\x0a\x03\x0a\x01x\x10\x04"), true},
+        {CALL, BYTES(""), "{}"},
+        {CALL, BYTES("\x0a\x03\x0a\x01x\x10\x04"),
+         "{\"framework_id\":{\"value\":\"x\"},\"type\":\"DECLINE\"}"},
         // Unknown fields of each kind, at the end, in between, in a list's middle; a group.
         {CALL,
          BYTES("\xf8\x3f\x01\xf9\x3f"
@@ -169,77 +162,94 @@ static void test_odd(void **state)
                "abc"
                "\xfd\x3f"
                "1234"),
-         true},
-        {CALL, BYTES("\x0a\x06\x0a\x01x\x48\x80\x01\x10\x04"), true},
-        {CALL, BYTES("\x22\x0c\x0a\x03\x0a\x01x\x78\x01\x0a\x03\x0a\x01y"), false},
-        {CALL, BYTES("\xfb\x3f\xfc\x3f"), false},
+         "{}"},
+        {CALL, BYTES("\x0a\x06\x0a\x01x\x48\x80\x01\x10\x04"),
+         "{\"framework_id\":{\"value\":\"x\"},\"type\":\"DECLINE\"}"},
+        {CALL, BYTES("\x22\x0c\x0a\x03\x0a\x01x\x78\x01\x0a\x03\x0a\x01y"),
+         "{\"accept\":{\"offer_ids\":[{\"value\":\"x\"},{\"value\":\"y\"}]}}"},
+        {CALL, BYTES("\xfb\x3f\xfc\x3f"), "malformed protobuf: unsupported wire type"},
         {CALL,
          BYTES("\xfa\x3f\x04"
                "abc"),
-         false},
-        {CALL, BYTES("\xf8\x3f\xff"), false},
-        {CALL, BYTES("\x80\x80\x80\x80\x80\x01\x00"), false},
+         "malformed protobuf: cut off or bad value"},
+        {CALL, BYTES("\xf8\x3f\xff"), "malformed protobuf: cut off or bad value"},
+        {CALL, BYTES("\x80\x80\x80\x80\x80\x01\x00"), "malformed protobuf: bad field tag"},
         // An id with more, less, or something else in it than its text.
-        {CALL, BYTES("\x0a\x05\x0a\x01x\x10\x01"), true},
-        {CALL, BYTES("\x0a\x06\x0a\x01x\x0a\x01y"), true},
-        {CALL, BYTES("\x0a\x02\x0a\x01x"), false},
-        {CALL, BYTES("\x0a\x03\x0a\x02x"), false},
-        {CALL, BYTES("\x0a\x01\x0a"), false},
-        {CALL, BYTES("\x0a\x00"), false},
-        {CALL, BYTES("\x0a\x03\x0a\x01\x80"), false},
-        {CALL, BYTES("\x0a\x04\x0a\x02\xc3\xa4"), true},
-        {CALL, BYTES("\x0a\x03\x0a\x01\0"), false},
+        {CALL, BYTES("\x0a\x05\x0a\x01x\x10\x01"), "{\"framework_id\":{\"value\":\"x\"}}"},
+        {CALL, BYTES("\x0a\x06\x0a\x01x\x0a\x01y"), "{\"framework_id\":{\"value\":\"y\"}}"},
+        {CALL, BYTES("\x0a\x02\x0a\x01x"), "malformed protobuf: cut off or bad value"},
+        {CALL, BYTES("\x0a\x03\x0a\x02x"), "malformed protobuf: cut off or bad value"},
+        {CALL, BYTES("\x0a\x01\x0a"), "malformed protobuf: cut off or bad value"},
+        {CALL, BYTES("\x0a\x00"), "Missing required fields: framework_id.value"},
+        {CALL, BYTES("\x0a\x03\x0a\x01\x80"), "field 'framework_id.value' is not valid UTF-8"},
+        {CALL, BYTES("\x0a\x04\x0a\x02\xc3\xa4"), "{\"framework_id\":{\"value\":\"\\u00e4\"}}"},
+        {CALL, BYTES("\x0a\x03\x0a\x01\0"), "field 'framework_id.value' holds a NUL character"},
         // A message that comes twice; a number that comes twice; one of another wire type.
-        {CALL, BYTES("\x0a\x03\x0a\x01x\x0a\x03\x0a\x01y"), false},
-        {CALL, BYTES("\x10\x04\x10\x05"), true},
-        {CALL, BYTES("\x12\x01x\x10\x04"), false},
-        {CALL, BYTES("\x08\x01"), false},
+        {CALL, BYTES("\x0a\x03\x0a\x01x\x0a\x03\x0a\x01y"), "{\"framework_id\":{\"value\":\"y\"}}"},
+        {CALL, BYTES("\x10\x04\x10\x05"), "{\"type\":\"REVIVE\"}"},
+        {CALL, BYTES("\x12\x01x\x10\x04"), "{\"type\":\"DECLINE\"}"},
+        {CALL, BYTES("\x08\x01"), "{}"},
         // Enums: unknown where it may be left out, and where it may not.
-        {CALL, BYTES("\x10\x63"), false},
-        {RESOURCE, BYTES("\x0a\x01n\x10\x63"), false},
-        {RESOURCE, BYTES("\x0a\x01n\x10\x00"), true},
+        {CALL, BYTES("\x10\x63"), "{}"},
+        {RESOURCE, BYTES("\x0a\x01n\x10\x63"), "field 'type' has an unknown value"},
+        {RESOURCE, BYTES("\x0a\x01n\x10\x00"), "{\"name\":\"n\",\"type\":\"SCALAR\"}"},
         // Numbers in lists: one behind the other, in two places, packed, cut off.
-        {HTTP_CHECK, BYTES("\x08\x50\x20\xc8\x01"), true},
-        {HTTP_CHECK, BYTES("\x08\x50\x20\xc8\x01\x20\x01\x20\xff\xff\xff\xff\x0f"), true},
-        {HTTP_CHECK, BYTES("\x20\xc8\x01\x08\x50\x20\x01"), false},
-        {HTTP_CHECK, BYTES("\x08\x50\x22\x02\xc8\x01"), false},
-        {HTTP_CHECK, BYTES("\x08\x50\x20\xc8\x01\x20\xff"), false},
+        {HTTP_CHECK, BYTES("\x08\x50\x20\xc8\x01"),
+         "{\"port\":80,\"statuses\":[200],\"protocol\":\"IPv4\"}"},
+        {HTTP_CHECK, BYTES("\x08\x50\x20\xc8\x01\x20\x01\x20\xff\xff\xff\xff\x0f"),
+         "{\"port\":80,\"statuses\":[200,1,4294967295],\"protocol\":\"IPv4\"}"},
+        {HTTP_CHECK, BYTES("\x20\xc8\x01\x08\x50\x20\x01"),
+         "{\"port\":80,\"statuses\":[200,1],\"protocol\":\"IPv4\"}"},
+        {HTTP_CHECK, BYTES("\x08\x50\x22\x02\xc8\x01"),
+         "{\"port\":80,\"statuses\":[200],\"protocol\":\"IPv4\"}"},
+        {HTTP_CHECK, BYTES("\x08\x50\x20\xc8\x01\x20\xff"),
+         "malformed protobuf: cut off or bad value"},
         {FRAMEWORK_ON_AGENT,
          BYTES("\x0a\x06\x0a\x01u\x12\x01n"
                "\x21"
                "12345678"
                "\x21"
                "abcdefgh"),
-         true},
+         "{\"info\":{\"user\":\"u\",\"name\":\"n\",\"failover_timeout\":0.0,\"checkpoint\":false},"
+         "\"executor_instances\":[4050765991979987505,7523094288207667809]}"},
         {FRAMEWORK_ON_AGENT,
          BYTES("\x0a\x06\x0a\x01u\x12\x01n"
                "\x21"
                "12345678"
                "\x21"
                "abcdefg"),
-         false},
+         "malformed protobuf: cut off or bad value"},
         // Members of a oneof.
-        {SELECTOR, BYTES("\x08\x03"), false},
-        {SELECTOR, BYTES("\x12\x01x"), false},
+        {SELECTOR, BYTES("\x08\x03"), "{\"pseudoattribute_type\":\"ZONE\"}"},
+        {SELECTOR, BYTES("\x12\x01x"), "{\"attribute_name\":\"x\"}"},
         // A map's entry without its key or its value, and keys that come twice.
-        {TASK, BYTES("\x0a\x01n\x12\x02\x0a\x00\x1a\x02\x0a\x00\x7a\x00"), false},
+        {TASK, BYTES("\x0a\x01n\x12\x02\x0a\x00\x1a\x02\x0a\x00\x7a\x00"),
+         "Missing required fields: limits[0].value.value"},
         {TASK,
          BYTES("\x0a\x01n\x12\x02\x0a\x00\x1a\x02\x0a\x00"
                "\x7a\x0e\x0a\x01k\x12\x09\x09\0\0\0\0\0\0\xf0\x3f"
                "\x7a\x0e\x0a\x01k\x12\x09\x09\0\0\0\0\0\0\0\x40"),
-         true},
+         "{\"name\":\"n\",\"task_id\":{\"value\":\"\"},\"agent_id\":{\"value\":\"\"},\"limits\":{"
+         "\"k\":{\"value\":2.0}}}"},
         // Required fields: the last one comes last, or not at all.
-        {STATUS, BYTES("\x10\x01\x0a\x02\x0a\x00"), true},
-        {STATUS, BYTES("\x0a\x02\x0a\x00"), false},
+        {STATUS, BYTES("\x10\x01\x0a\x02\x0a\x00"),
+         "{\"task_id\":{\"value\":\"\"},\"state\":\"TASK_RUNNING\"}"},
+        {STATUS, BYTES("\x0a\x02\x0a\x00"), "Missing required fields: state"},
     };
     for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
-        read_both_ways(rows[i].kind, rows[i].bytes, rows[i].size);
-        if (is_read_quickly(rows[i].kind, rows[i].bytes, rows[i].size) != rows[i].is_quick)
-            fail_msg("row %zu is %sread quickly", i, rows[i].is_quick ? "not " : "");
+        AUTO_ARENA struct arena *arena = arena_new(0, 0);
+        AUTO_BUF struct buf json = BUF_INIT;
+        ProtobufCMessage *m;
+        struct error err;
+        read_checked(rows[i].kind, rows[i].bytes, rows[i].size);
+        int r = wire_decode(rows[i].kind, arena, rows[i].bytes, rows[i].size, &m, &err);
+        if (r == 0)
+            wire_json_encode(m, &json);
+        assert_string_equal(r == 0 ? json.data : err.text, rows[i].result);
     }
 }
 
-// Two bytes can mean a message of two hundred: both ways have the same bound.
+// Two bytes can mean a message of two hundred, so memory has a budget.
 static void test_memory(void **state)
 {
     (void)state;
@@ -253,12 +263,10 @@ static void test_memory(void **state)
     AUTO_BUF struct buf bytes = BUF_INIT;
     buf_append(&bytes, head, sizeof(head));
     buf_append(&bytes, body.data, body.size);
-    assert_false(is_read_quickly(CALL, bytes.data, bytes.size));
-    assert_int_equal(read_both_ways(CALL, bytes.data, bytes.size), -EFBIG);
     ProtobufCMessage *m;
     size_t before = arena_size(arena);
     assert_int_equal(wire_decode(CALL, arena, bytes.data, bytes.size, &m, NULL), -EFBIG);
-    assert_true(arena_size(arena) - before < 2 * wire_build_budget(bytes.size));
+    assert_true(arena_size(arena) - before < 256 * 1024 + 32 * bytes.size);
 }
 
 int main(void)
@@ -268,5 +276,5 @@ int main(void)
         cmocka_unit_test(test_in_parts), cmocka_unit_test(test_odd),
         cmocka_unit_test(test_memory),
     };
-    return cmocka_run_group_tests_name("quick", tests, NULL, NULL);
+    return cmocka_run_group_tests_name("decode", tests, NULL, NULL);
 }
