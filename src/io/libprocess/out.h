@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Connections from a daemon to drivers. A driver hears nothing on the connections that it makes
-// itself: what is for it goes to the address at which it listens.
+// Connections from a daemon to drivers. A driver reads nothing from the connections that it opens
+// itself, so messages for it go to the address at which it listens.
 //
-// Nothing here waits. Who cannot be reached within some seconds, or does not read, is given up, and
-// what a driver answers is not looked at: it only says that the message came.
+// Nothing here blocks. A driver is given up if it can't be reached within some seconds, or doesn't
+// read. Its responses are ignored: they only say that a message arrived.
 
 #pragma once
 
@@ -22,21 +22,22 @@ struct libprocess_out *libprocess_out_free(struct libprocess_out *out); // close
 
 struct libprocess_callbacks {
     void (*on_connect)(void *ctx);
-    // It could not be connected, it broke, or (`is_slow`) the driver does not read. The peer is
-    // gone.
+    // Connecting failed, the connection broke, or (`is_slow`) the driver doesn't read. The peer is
+    // already freed.
     void (*on_broken)(void *ctx, const char *why, bool is_slow);
 };
-// Callbacks come from the loop, never from inside a call. So many bytes may wait for a driver that
-// stands still.
+// Callbacks come from the loop, never from inside a call. `queue_size_max` bytes may be queued
+// for a driver that doesn't read.
 struct libprocess_peer *libprocess_connect(struct libprocess_out *out, const char *ip,
                                            uint16_t port, size_t queue_size_max,
                                            const struct libprocess_callbacks *callbacks, void *ctx);
-// Messages made by libprocess_put, also before the connection stands.
+// Queues messages made by libprocess_put(). The connection need not be established yet.
 void libprocess_send(struct libprocess_peer *peer, const struct buf *messages);
 size_t libprocess_queued(const struct libprocess_peer *peer); // bytes that wait
-// No more callbacks. What was sent still leaves, for some seconds. NULL is fine; returns NULL.
+// Ends the callbacks. Queued messages get some seconds more to leave. NULL is fine; returns NULL.
 struct libprocess_peer *libprocess_finish(struct libprocess_peer *peer);
 
-// Messages for a driver to which there is no connection, and which may not be there any more.
+// Sends messages on a connection of their own, to a driver that may be gone. In a burst they are
+// queued, since such connections are limited.
 void libprocess_send_once(struct libprocess_out *out, const char *ip, uint16_t port,
                           const struct buf *messages);
