@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// mesos: the operator's command line. One table of commands (cli_commands.c) says what there is:
-// words, flags, help, examples; the parser, `mesos help`, shell completion and docs/cli.md come
-// from it. It talks to masters and agents through their public HTTP APIs alone, one call after
-// another, and lives as long as one command: what it keeps lies in one arena.
+// mesos: the operator's command line. Tables of commands (cli_commands.h) give the words, flags,
+// help and examples. The parser, `mesos help`, shell completion and docs/cli.md are derived from
+// them. The program uses only the public HTTP APIs of masters and agents, one request at a time. It
+// runs a single command, and allocates from one arena.
 //
 // A function that fails returns one of errno's codes with a text; the code becomes the exit status
 // (cli_exit_status), the text a line on standard error.
@@ -50,7 +50,7 @@ int cli_wrap(struct error *err, int code, const char *format, ...)
 #define cli_wrap(err, code, ...) ERROR_RETURNED(cli_wrap(err, code_, __VA_ARGS__), code)
 #endif
 
-// ---- the table of commands (cli_commands.c) ----
+// ---- the tables of commands (cli_commands.c) ----
 
 // What a word or a flag's value is: completion offers what there is of it.
 // CLI_TEXTS: a flag that may be given several times (cli->many).
@@ -91,8 +91,7 @@ enum { CLI_WORDS_MAX = 3, CLI_FLAGS_MAX = 10, CLI_EXAMPLES_MAX = 6 };
 
 struct cli;
 struct cli_command {
-    const char *group; // "agent"; NULL: the command is one word
-    const char *name;
+    const char *name;    // "agent list", or one word: "state"; NULL ends a table
     const char *summary; // a line
     const char *help;    // sentences
     struct cli_word words[CLI_WORDS_MAX];
@@ -106,20 +105,24 @@ struct cli_command {
     int (*run)(struct cli *cli, struct error *err);
 };
 
-extern const struct cli_command cli_commands[];
-extern const size_t cli_command_count;
 extern const struct cli_flag cli_global_flags[]; // of every command; a NULL name ends them
 
 struct cli_group {
-    const char *name, *summary;
+    const char *name; // NULL in the last group, which holds the commands of one word
+    const struct cli_command *commands;
+    const char *summary;
 };
 extern const struct cli_group cli_groups[];
-extern const size_t cli_group_count;
 
-// NULL: there is none. `group` is NULL for commands of one word.
-const struct cli_command *cli_command_find(const char *group, const char *name);
-bool cli_group_exists(const char *name);
-bool cli_flag_is_of(const struct cli_flag *flag, const struct cli_command *command);
+// These return NULL if there is no such group, command or flag.
+const struct cli_group *cli_group_find(const char *name); // NULL finds the last group
+const struct cli_command *cli_command_find(const struct cli_group *group, const char *word);
+const struct cli_command *cli_command_at(size_t index); // counts through all groups
+// Counts through the command's own flags, then the global ones that it takes. `command` may be
+// NULL.
+const struct cli_flag *cli_flag_at(const struct cli_command *command, size_t index);
+
+const char *cli_command_word(const struct cli_command *command); // "list" for "agent list"
 
 // ---- one run ----
 
@@ -392,68 +395,3 @@ int cli_io_run(struct cli *cli, const struct cli_io_options *options, enum cli_i
                int *ret_signal, struct error *err);
 // Of the terminal at standard input; false: there is none.
 bool cli_io_window_size(uint32_t *ret_rows, uint32_t *ret_columns);
-
-// ---- the commands ----
-
-#define CLI_RUN(name) int name(struct cli *cli, struct error *err)
-CLI_RUN(cli_agent_list);
-CLI_RUN(cli_agent_info);
-CLI_RUN(cli_agent_drain);
-CLI_RUN(cli_agent_deactivate);
-CLI_RUN(cli_agent_reactivate);
-CLI_RUN(cli_agent_gone);
-CLI_RUN(cli_framework_list);
-CLI_RUN(cli_framework_info);
-CLI_RUN(cli_framework_teardown);
-CLI_RUN(cli_framework_why);
-CLI_RUN(cli_task_list);
-CLI_RUN(cli_task_info);
-CLI_RUN(cli_task_logs);
-CLI_RUN(cli_task_files);
-CLI_RUN(cli_task_attach);
-CLI_RUN(cli_task_exec);
-CLI_RUN(cli_task_kill);
-CLI_RUN(cli_role_list);
-CLI_RUN(cli_quota_list);
-CLI_RUN(cli_quota_set);
-CLI_RUN(cli_quota_remove);
-CLI_RUN(cli_weight_list);
-CLI_RUN(cli_weight_set);
-CLI_RUN(cli_maintenance_status);
-CLI_RUN(cli_maintenance_schedule);
-CLI_RUN(cli_maintenance_start);
-CLI_RUN(cli_maintenance_stop);
-CLI_RUN(cli_offer_list);
-CLI_RUN(cli_state);
-CLI_RUN(cli_events);
-CLI_RUN(cli_flags);
-CLI_RUN(cli_auth_can_i);
-CLI_RUN(cli_app_list);
-CLI_RUN(cli_app_info);
-CLI_RUN(cli_app_deploy);
-CLI_RUN(cli_app_scale);
-CLI_RUN(cli_app_restart);
-CLI_RUN(cli_app_rollback);
-CLI_RUN(cli_app_delete);
-CLI_RUN(cli_app_continue);
-CLI_RUN(cli_job_list);
-CLI_RUN(cli_job_info);
-CLI_RUN(cli_job_add);
-CLI_RUN(cli_job_run);
-CLI_RUN(cli_job_runs);
-CLI_RUN(cli_job_logs);
-CLI_RUN(cli_job_stop);
-CLI_RUN(cli_job_remove);
-CLI_RUN(cli_package_list);
-CLI_RUN(cli_package_describe);
-CLI_RUN(cli_package_install);
-CLI_RUN(cli_package_update);
-CLI_RUN(cli_package_scale);
-CLI_RUN(cli_package_uninstall);
-CLI_RUN(cli_image_list);
-CLI_RUN(cli_image_pull);
-CLI_RUN(cli_image_prune);
-CLI_RUN(cli_log_level);
-CLI_RUN(cli_config_run);
-CLI_RUN(cli_completion);
-CLI_RUN(cli_help);

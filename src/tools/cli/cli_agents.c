@@ -9,7 +9,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/timer.h"
-#include "cli/cli.h"
+#include "cli/cli_commands.h"
 #include "cli/cli_parts.h"
 #include "model/attributes.h"
 #include "model/task_state.h"
@@ -78,7 +78,7 @@ static void count_task(void *ctx, enum cli_task_list list, const Mesos__V1__Task
         cli_count_add(&counting->counts, counting->arena, task->agent_id->value);
 }
 
-int cli_agent_list(struct cli *cli, struct error *err)
+static int run_agent_list(struct cli *cli, struct error *err)
 {
     static const struct cli_column columns[] = {
         {"ID", CLI_COLUMN_ID},        {"HOST", CLI_COLUMN_TEXT},    {"STATE", CLI_COLUMN_STATE},
@@ -161,7 +161,7 @@ static void put_agent(struct cli *cli, const agent_message *agent)
               cli_text_resources(arena, agent->offered_resources, agent->n_offered_resources));
 }
 
-int cli_agent_info(struct cli *cli, struct error *err)
+static int run_agent_info(struct cli *cli, struct error *err)
 {
     agent_message *agent;
     int r = cli_find_agent(cli, cli->words[0], &agent, err);
@@ -202,7 +202,7 @@ static int done(struct cli *cli, const char *id, const char *verb, const char *t
     return 0;
 }
 
-int cli_agent_drain(struct cli *cli, struct error *err)
+static int run_agent_drain(struct cli *cli, struct error *err)
 {
     Mesos__V1__AgentID id = MESOS__V1__AGENT_ID__INIT;
     Google__Protobuf__Duration grace = GOOGLE__PROTOBUF__DURATION__INIT;
@@ -243,7 +243,7 @@ static int call_about_agent(struct cli *cli, Mesos__V1__Master__Call *call,
     return r != 0 ? r : done(cli, id->value, verb, text);
 }
 
-int cli_agent_deactivate(struct cli *cli, struct error *err)
+static int run_agent_deactivate(struct cli *cli, struct error *err)
 {
     Mesos__V1__AgentID id = MESOS__V1__AGENT_ID__INIT;
     Mesos__V1__Master__Call__DeactivateAgent body = MESOS__V1__MASTER__CALL__DEACTIVATE_AGENT__INIT;
@@ -254,7 +254,7 @@ int cli_agent_deactivate(struct cli *cli, struct error *err)
     return call_about_agent(cli, &call, &id, "deactivate", "is deactivated", err);
 }
 
-int cli_agent_reactivate(struct cli *cli, struct error *err)
+static int run_agent_reactivate(struct cli *cli, struct error *err)
 {
     Mesos__V1__AgentID id = MESOS__V1__AGENT_ID__INIT;
     Mesos__V1__Master__Call__ReactivateAgent body = MESOS__V1__MASTER__CALL__REACTIVATE_AGENT__INIT;
@@ -265,7 +265,7 @@ int cli_agent_reactivate(struct cli *cli, struct error *err)
     return call_about_agent(cli, &call, &id, "reactivate", "is active again", err);
 }
 
-int cli_agent_gone(struct cli *cli, struct error *err)
+static int run_agent_gone(struct cli *cli, struct error *err)
 {
     Mesos__V1__AgentID id = MESOS__V1__AGENT_ID__INIT;
     Mesos__V1__Master__Call__MarkAgentGone body = MESOS__V1__MASTER__CALL__MARK_AGENT_GONE__INIT;
@@ -286,3 +286,68 @@ int cli_agent_gone(struct cli *cli, struct error *err)
     r = cli_master_call(cli, &call, NULL, err);
     return r != 0 ? r : done(cli, id.value, "gone", "is gone for good");
 }
+
+// ---- the commands ----
+
+const struct cli_command cli_agent_commands[] = {
+    {.name = "agent list",
+     .summary = "List the agents.",
+     .help = "Shows what each agent has and what is allocated of it, and whether it is active.",
+     .examples = {{"agent list", "all agents"},
+                  {"agent list -q", "their ids"},
+                  {"agent list -o json", "everything the master knows, one agent a line"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = run_agent_list},
+    {.name = "agent info",
+     .summary = "Show one agent, and the tasks on it.",
+     .help = "AGENT is an id, the beginning of one, its last part (S3), or a hostname.",
+     .words = {ONE("AGENT", CLI_AGENT)},
+     .examples = {{"agent info S3", "by the last part of its id"},
+                  {"agent info node7.example.org -o json", "by its hostname, for a script"}},
+     .has_output = true,
+     .run = run_agent_info},
+    {.name = "agent drain",
+     .summary = "Kill an agent's tasks and keep new ones away.",
+     .help = "No offers are made of the agent any more, and its tasks are killed. It stays so "
+             "until `mesos agent reactivate`. `mesos agent info` tells when it is drained.",
+     .words = {ONE("AGENT", CLI_AGENT)},
+     .flags = {{'g', "grace", "DURATION", "The longest that a task gets to end by itself.", NULL,
+                0},
+               {0, "mark-gone", NULL,
+                "Afterwards mark the agent as gone for good, as `agent gone` does.", NULL, 0}},
+     .examples = {{"agent drain S3", "each task gets the grace period that it asked for"},
+                  {"agent drain S3 --grace=2mins", "but no task more than two minutes"},
+                  {"agent drain S3 --mark-gone", "the machine will not come back"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = run_agent_drain},
+    {.name = "agent deactivate",
+     .summary = "Make no offers of an agent; its tasks go on.",
+     .help = "It stays so, also over a failover, until `mesos agent reactivate`.",
+     .words = {ONE("AGENT", CLI_AGENT)},
+     .examples = {{"agent deactivate S3", "no new tasks there"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = run_agent_deactivate},
+    {.name = "agent reactivate",
+     .summary = "Undo drain or deactivate.",
+     .help = "The agent's resources are offered again.",
+     .words = {ONE("AGENT", CLI_AGENT)},
+     .examples = {{"agent reactivate S3", "back into service"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = run_agent_reactivate},
+    {.name = "agent gone",
+     .summary = "Say that an agent will never come back.",
+     .help = "Its tasks are TASK_GONE_BY_OPERATOR at once, its id is never admitted again, and "
+             "an agent process that still has it is told to shut down. This cannot be undone. An "
+             "agent that is unreachable is named by its whole id.",
+     .words = {ONE("AGENT", CLI_AGENT)},
+     .flags = {YES},
+     .examples = {{"agent gone S3", "asks first"}, {"agent gone S3 --yes", "in a script"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = run_agent_gone},
+    {0},
+};

@@ -10,6 +10,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/cli_commands.h"
 #include "cli/cli_parts.h"
 
 enum { LOOK_EVERY = 10, FAILURES_MAX = 100 }; // rounds

@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/text_file.h"
+#include "cli/cli_commands.h"
 #include "cli/cli_parts.h"
 
 enum { DEFINITION_SIZE_MAX = 16 * 1024 * 1024, PORT_DEFAULT = 8080 };
@@ -192,7 +193,7 @@ static void add_pods(struct cli *cli, struct cli_table *table, const struct json
     }
 }
 
-int cli_app_list(struct cli *cli, struct error *err)
+static int run_app_list(struct cli *cli, struct error *err)
 {
     static const struct cli_column columns[] = {
         {"APP", CLI_COLUMN_TEXT},      {"STATE", CLI_COLUMN_STATE}, {"RUNNING", CLI_COLUMN_NUMBER},
@@ -268,7 +269,7 @@ static const char *short_command(struct cli *cli, const char *cmd)
                : arena_printf(cli->arena, "%s ... (%zu lines; -o json has them)", first, lines);
 }
 
-int cli_app_info(struct cli *cli, struct error *err)
+static int run_app_info(struct cli *cli, struct error *err)
 {
     static const struct cli_column columns[] = {{"TASK", CLI_COLUMN_TEXT},
                                                 {"STATE", CLI_COLUMN_STATE},
@@ -360,7 +361,7 @@ int cli_app_read_file(struct cli *cli, size_t size_max, char **ret_text,
     return 0;
 }
 
-int cli_app_deploy(struct cli *cli, struct error *err)
+static int run_app_deploy(struct cli *cli, struct error *err)
 {
     AUTO_FREE char *text = NULL;
     struct json_tree *json;
@@ -393,7 +394,7 @@ int cli_app_deploy(struct cli *cli, struct error *err)
     return change(cli, "PUT", target, text, "The app is as the file says", err);
 }
 
-int cli_app_scale(struct cli *cli, struct error *err)
+static int run_app_scale(struct cli *cli, struct error *err)
 {
     uint64_t instances;
     if (text_parse_u64(cli->words[1], &instances, NULL) < 0)
@@ -407,7 +408,7 @@ int cli_app_scale(struct cli *cli, struct error *err)
     return change(cli, "PUT", path_of(cli, cli->words[0], query_of(cli)), body, "Scaled", err);
 }
 
-int cli_app_restart(struct cli *cli, struct error *err)
+static int run_app_restart(struct cli *cli, struct error *err)
 {
     struct json_tree *pod;
     int r = cli_pod_find(cli, cli->words[0], &pod, err);
@@ -421,7 +422,7 @@ int cli_app_restart(struct cli *cli, struct error *err)
     return change(cli, "POST", path_of(cli, cli->words[0], rest), NULL, "Restarted", err);
 }
 
-int cli_app_rollback(struct cli *cli, struct error *err)
+static int run_app_rollback(struct cli *cli, struct error *err)
 {
     struct json_tree *json, *pod;
     const char *version = cli->word_count > 1 ? cli->words[1] : NULL;
@@ -446,7 +447,7 @@ int cli_app_rollback(struct cli *cli, struct error *err)
                   err);
 }
 
-int cli_app_delete(struct cli *cli, struct error *err)
+static int run_app_delete(struct cli *cli, struct error *err)
 {
     int r = cli_confirm(
         cli, arena_printf(cli->arena, "Delete %s and end all its instances?", cli->words[0]), err);
@@ -457,3 +458,77 @@ int cli_app_delete(struct cli *cli, struct error *err)
         return r != 0 ? r : cli_pod_delete(cli, pod, err);
     return change(cli, "DELETE", path_of(cli, cli->words[0], ""), NULL, "Deleted", err);
 }
+
+// ---- the commands ----
+
+#define UNTIL_DONE {'w', "wait", NULL, "Return when the change is done.", NULL, 0}
+#define APP_CHANGE_FLAGS {AT_SERVICE, FORCE, UNTIL_DONE}
+
+const struct cli_command cli_app_commands[] = {
+    {.name = "app list",
+     .summary = "List the apps and pods.",
+     .help = "RUNNING is how many instances run, WANTED how many there shall be.",
+     .flags = {AT_SERVICE},
+     .examples = {{"app list", "all apps"}, {"app list -o json", "as the service shows them"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = run_app_list},
+    {.name = "app info",
+     .summary = "Show one app, its instances, and why some wait.",
+     .help = "With the last failure, if there was one.",
+     .words = {ONE("APP", CLI_TEXT)},
+     .flags = {AT_SERVICE},
+     .examples = {{"app info shop/web", "how it is"}},
+     .has_output = true,
+     .run = run_app_info},
+    {.name = "app deploy",
+     .summary = "Start or change apps as a file says.",
+     .help =
+         "The file holds an app or a pod as JSON, a list of apps, or a group with its apps; a dash "
+         "stands for standard input. Fields that it leaves out get their defaults.",
+     .words = {ONE("FILE", CLI_FILE)},
+     .flags = {AT_SERVICE,
+               FORCE,
+               {0, "no-restart", NULL, "Refuse what running instances cannot take on.", NULL, 0},
+               UNTIL_DONE},
+     .examples = {{"app deploy web.json --wait", "returns when all instances run"},
+                  {"app deploy web.json --no-restart", "other labels, for example"}},
+     .run = run_app_deploy},
+    {.name = "app continue",
+     .summary = "Let a change go on that waits after one of its steps.",
+     .help = "The steps stand in the app's upgrade strategy. What a change waits for, 'mesos app "
+             "info' says.",
+     .words = {ONE("APP", CLI_TEXT)},
+     .flags = {AT_SERVICE, UNTIL_DONE},
+     .examples = {{"app continue shop/web", "the next part gets the new definition"}},
+     .run = cli_app_continue},
+    {.name = "app scale",
+     .summary = "Change how many instances there shall be.",
+     .help = "Zero stops the app, and keeps its definition.",
+     .words = {ONE("APP", CLI_TEXT), ONE("INSTANCES", CLI_TEXT)},
+     .flags = APP_CHANGE_FLAGS,
+     .examples = {{"app scale shop/web 5", "five instances"}},
+     .run = run_app_scale},
+    {.name = "app restart",
+     .summary = "Replace all instances by new ones.",
+     .help = "As the app's upgrade strategy allows, so that it goes on meanwhile.",
+     .words = {ONE("APP", CLI_TEXT)},
+     .flags = APP_CHANGE_FLAGS,
+     .examples = {{"app restart shop/web", "one after another, or all at once"}},
+     .run = run_app_restart},
+    {.name = "app rollback",
+     .summary = "Go back to a former definition.",
+     .help = "VERSION is a time; not given: the one before today's.",
+     .words = {ONE("APP", CLI_TEXT), OPTIONAL("VERSION", CLI_TEXT)},
+     .flags = APP_CHANGE_FLAGS,
+     .examples = {{"app rollback shop/web --wait", "what ran before runs again"}},
+     .run = run_app_rollback},
+    {.name = "app delete",
+     .summary = "End an app and forget its definition.",
+     .help = "Its instances get their grace period.",
+     .words = {ONE("APP", CLI_TEXT)},
+     .flags = {AT_SERVICE, UNTIL_DONE, YES},
+     .examples = {{"app delete shop/web", "asks first"}, {"app delete shop/web -y", "in a script"}},
+     .run = run_app_delete},
+    {0},
+};

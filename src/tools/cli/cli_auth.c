@@ -9,7 +9,7 @@
 #include "auth/acls.h"
 #include "base/mem.h"
 #include "base/text_file.h"
-#include "cli/cli.h"
+#include "cli/cli_commands.h"
 #include "wire/json.h"
 
 enum { FILE_SIZE_MAX = 16 << 20 };
@@ -28,7 +28,7 @@ static void put_json(bool is_allowed, const struct acls_reason *reason)
     puts(out.data);
 }
 
-int cli_auth_can_i(struct cli *cli, struct error *err)
+static int run_auth_can_i(struct cli *cli, struct error *err)
 {
     const char *principal = strcmp(cli->words[0], "-") != 0 ? cli->words[0] : NULL;
     enum action action = acls_find_kind(cli->words[1]);
@@ -57,3 +57,22 @@ int cli_auth_can_i(struct cli *cli, struct error *err)
     acls_free(acls);
     return is_allowed ? 0 : CLI_DENIED;
 }
+
+// ---- the commands ----
+
+const struct cli_command cli_auth_commands[] = {
+    {.name = "auth can-i",
+     .summary = "Tell whether somebody may do something, and which rule decides.",
+     .help = "PRINCIPAL is who asks; a dash stands for who has not logged in. KIND is a kind of "
+             "rules, as run_tasks; OBJECT what it is about: a user, a role, a principal or a path. "
+             "The rules are read from a file on this machine; no master is asked. Exit status 6: "
+             "no.",
+     .words = {ONE("PRINCIPAL", CLI_TEXT), ONE("KIND", CLI_TEXT), OPTIONAL("OBJECT", CLI_TEXT)},
+     .flags = {{0, "acls", "FILE", "Unless given: /etc/mesos-master/acls.", NULL, CLI_FILE}},
+     .examples = {{"auth can-i marathon run_tasks root", "before the master has these rules"},
+                  {"auth can-i - view_flags --acls=new.json", "somebody without a password"}},
+     .has_output = true,
+     .needs_no_master = true,
+     .run = run_auth_can_i},
+    {0},
+};

@@ -8,7 +8,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/timer.h"
-#include "cli/cli.h"
+#include "cli/cli_commands.h"
 #include "wire/content.h"
 
 #define LEVEL_DURATION_NS (INT64_C(600) * NS_PER_S)

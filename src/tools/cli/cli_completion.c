@@ -1,18 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Completion for bash, zsh and fish, made from the table. Ids are asked of the master when they are
-// wanted: `mesos agent list -q`. The scripts hold one line a command; what is common stands in
-// front.
+// Generates completion scripts for bash, zsh and fish from the tables of commands. The scripts get
+// ids from the master when they need them, as in `mesos agent list -q`.
 
 #include <errno.h>
 #include <string.h>
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/cli.h"
+#include "cli/cli_commands.h"
 
-// How a shell gets the words of a kind: "=agent" asks the master, others are the words themselves.
-static void put_source(enum cli_kind kind, const char *choices, struct buf *out)
+// The values to offer: the choices themselves, or a kind like "=agent" that the shell asks for.
+static const char *source_of(enum cli_kind kind, const char *choices)
 {
     static const char *const sources[] = {
         [CLI_TEXT] = "",        [CLI_TEXTS] = "",
@@ -20,90 +19,38 @@ static void put_source(enum cli_kind kind, const char *choices, struct buf *out)
         [CLI_TASK] = "=task",   [CLI_ROLE] = "=role",
         [CLI_FILE] = "=file",   [CLI_CHOICE] = "",
     };
-    buf_puts(out, choices != NULL ? choices : sources[kind]);
+    return choices != NULL ? choices : sources[kind];
 }
 
-static void put_flags(const struct cli_command *command, struct buf *out)
+static void put_words(const struct cli_group *group, struct buf *out)
 {
-    const struct cli_flag *lists[] = {command->flags, cli_global_flags};
-    for (size_t l = 0; l < ARRAY_COUNT(lists); l++) {
-        for (size_t i = 0; i < CLI_FLAGS_MAX && lists[l][i].name != NULL; i++) {
-            const struct cli_flag *flag = &lists[l][i];
-            if (l == 0 || cli_flag_is_of(flag, command)) {
-                buf_printf(out, "%s--%s%s", out->size > 0 ? " " : "", flag->name,
-                           flag->value != NULL ? "=" : "");
-            }
-        }
-    }
+    for (const struct cli_command *one = group->commands; one->name != NULL; one++)
+        buf_printf(out, "%s%s", one != group->commands ? " " : "", cli_command_word(one));
 }
 
-static void put_key(const struct cli_command *command, struct buf *out)
-{
-    buf_printf(out, "%s%s%s", command->group != NULL ? command->group : "",
-               command->group != NULL ? " " : "", command->name);
-}
+// ---- bash, and zsh through its bash emulation ----
 
-// The names after `group`, or the first words.
-static void put_names(const char *group, struct buf *out)
-{
-    size_t count = 0;
-    for (size_t i = 0; group == NULL && i < cli_group_count; i++)
-        buf_printf(out, "%s%s", count++ > 0 ? " " : "", cli_groups[i].name);
-    for (size_t i = 0; i < cli_command_count; i++)
-        if (text_is_equal(cli_commands[i].group, group))
-            buf_printf(out, "%s%s", count++ > 0 ? " " : "", cli_commands[i].name);
-}
-
-// ---- bash, and zsh by its bash layer ----
-
-// One arm of a case over "command:flag" for each flag whose values are known.
+// Writes a `case` branch for each flag ("command:flag") and word ("command:0") with known values.
 static void put_bash_values(const struct cli_command *command, struct buf *out)
 {
-    const struct cli_flag *lists[] = {command->flags, cli_global_flags};
-    for (size_t l = 0; l < ARRAY_COUNT(lists); l++) {
-        for (size_t i = 0; i < CLI_FLAGS_MAX && lists[l][i].name != NULL; i++) {
-            const struct cli_flag *flag = &lists[l][i];
-            AUTO_BUF struct buf source = BUF_INIT;
-            put_source(flag->kind, flag->choices, &source);
-            if (flag->value == NULL || source.size == 0 ||
-                (l == 1 && !cli_flag_is_of(flag, command))) {
-                continue;
-            }
-            buf_puts(out, "    \"");
-            put_key(command, out);
-            buf_printf(out, ":--%s\"%s", flag->name, "");
-            if (flag->letter != 0) {
-                buf_puts(out, " | \"");
-                put_key(command, out);
-                buf_printf(out, ":-%c\"", flag->letter);
-            }
-            buf_printf(out, ") echo \"%s\" ;;\n", source.data);
-        }
+    const struct cli_flag *flag;
+    for (size_t i = 0; (flag = cli_flag_at(command, i)) != NULL; i++) {
+        const char *source = source_of(flag->kind, flag->choices);
+        if (flag->value == NULL || source[0] == '\0')
+            continue;
+        buf_printf(out, "    \"%s:--%s\"", command->name, flag->name);
+        if (flag->letter != 0)
+            buf_printf(out, " | \"%s:-%c\"", command->name, flag->letter);
+        buf_printf(out, ") echo \"%s\" ;;\n", source);
     }
-}
-
-static void put_bash_words(const struct cli_command *command, struct buf *out)
-{
     for (size_t i = 0; i < CLI_WORDS_MAX && command->words[i].name != NULL; i++) {
         const struct cli_word *word = &command->words[i];
-        AUTO_BUF struct buf source = BUF_INIT;
-        put_source(word->kind, word->choices, &source);
-        if (source.size == 0)
-            continue;
-        buf_puts(out, "    \"");
-        put_key(command, out);
-        buf_printf(out, ":%zu\"%s) echo \"%s\" ;;\n", i, word->is_many ? "*" : "", source.data);
+        const char *source = source_of(word->kind, word->choices);
+        if (source[0] != '\0')
+            buf_printf(out, "    \"%s:%zu\"%s) echo \"%s\" ;;\n", command->name, i,
+                       word->is_many ? "*" : "", source);
     }
 }
-
-static const char bash_head[] = "# Completion of mesos for bash. Made by `mesos completion bash`.\n"
-                                "_mesos_values() {\n"
-                                "    case $1 in\n";
-
-static const char bash_middle[] = "    esac\n"
-                                  "}\n"
-                                  "_mesos_flags() {\n"
-                                  "    case $1 in\n";
 
 static const char bash_tail[] =
     "    esac\n"
@@ -160,31 +107,34 @@ static const char bash_tail[] =
     "    fi\n"
     "}\n";
 
-static void put_bash_functions(struct buf *out)
+static void put_bash(struct buf *out)
 {
-    buf_puts(out, bash_head);
-    for (size_t i = 0; i < cli_command_count; i++) {
-        put_bash_values(&cli_commands[i], out);
-        put_bash_words(&cli_commands[i], out);
-    }
-    buf_puts(out, bash_middle);
-    for (size_t i = 0; i < cli_command_count; i++) {
-        AUTO_BUF struct buf flags = BUF_INIT;
-        put_flags(&cli_commands[i], &flags);
-        buf_puts(out, "    \"");
-        put_key(&cli_commands[i], out);
-        buf_printf(out, "\") echo \"%s\" ;;\n", flags.data);
+    const struct cli_command *command;
+    const struct cli_flag *flag;
+    const struct cli_group *group;
+    buf_puts(out, "# Completion of mesos for bash. Made by `mesos completion bash`.\n"
+                  "_mesos_values() {\n    case $1 in\n");
+    for (size_t i = 0; (command = cli_command_at(i)) != NULL; i++)
+        put_bash_values(command, out);
+    buf_puts(out, "    esac\n}\n_mesos_flags() {\n    case $1 in\n");
+    for (size_t i = 0; (command = cli_command_at(i)) != NULL; i++) {
+        buf_printf(out, "    \"%s\") echo \"", command->name);
+        for (size_t f = 0; (flag = cli_flag_at(command, f)) != NULL; f++)
+            buf_printf(out, "%s--%s%s", f > 0 ? " " : "", flag->name,
+                       flag->value != NULL ? "=" : "");
+        buf_puts(out, "\" ;;\n");
     }
     buf_puts(out, "    esac\n}\n_mesos_names() {\n    case $1 in\n");
-    for (size_t i = 0; i < cli_group_count; i++) {
-        buf_printf(out, "    %s) echo \"", cli_groups[i].name);
-        put_names(cli_groups[i].name, out);
+    for (group = cli_groups; group->name != NULL; group++) {
+        buf_printf(out, "    %s) echo \"", group->name);
+        put_words(group, out);
         buf_puts(out, "\" ;;\n");
     }
     buf_puts(out, "    \"\") echo \"");
-    put_names(NULL, out);
-    buf_puts(out, "\" ;;\n");
-    buf_puts(out, bash_tail);
+    for (group = cli_groups; group->name != NULL; group++)
+        buf_printf(out, "%s ", group->name);
+    put_words(group, out);
+    buf_printf(out, "\" ;;\n%scomplete -F _mesos mesos\n", bash_tail);
 }
 
 // ---- fish ----
@@ -200,65 +150,46 @@ static void put_fish_quoted(const char *text, struct buf *out)
     buf_putc(out, '\'');
 }
 
-// What to offer as an argument of -a.
-static void put_fish_source(enum cli_kind kind, const char *choices, struct buf *out)
+// Ends a line with the values to offer.
+static void put_fish_source(const char *source, struct buf *out)
 {
-    AUTO_BUF struct buf source = BUF_INIT;
-    put_source(kind, choices, &source);
-    if (source.size > 0 && source.data[0] == '=')
-        buf_printf(out, " -a '(mesos %s list -q 2>/dev/null)'", source.data + 1);
-    else if (source.size > 0)
-        buf_printf(out, " -a '%s'", source.data);
+    if (source[0] == '=')
+        buf_printf(out, " -a '(mesos %s list -q 2>/dev/null)'", source + 1);
+    else if (source[0] != '\0')
+        buf_printf(out, " -a '%s'", source);
+    buf_putc(out, '\n');
 }
 
-static void put_fish_condition(const struct cli_command *command, struct buf *out)
+static void put_fish_command(const struct cli_group *group, const struct cli_command *command,
+                             struct buf *out)
 {
-    buf_puts(out, "complete -c mesos -n '");
-    if (command->group != NULL)
-        buf_printf(out, "__fish_seen_subcommand_from %s; and ", command->group);
-    buf_printf(out, "__fish_seen_subcommand_from %s'", command->name);
-}
-
-static void put_fish_flags(const struct cli_command *command, struct buf *out)
-{
-    const struct cli_flag *lists[] = {command->flags, cli_global_flags};
-    for (size_t l = 0; l < ARRAY_COUNT(lists); l++) {
-        for (size_t i = 0; i < CLI_FLAGS_MAX && lists[l][i].name != NULL; i++) {
-            const struct cli_flag *flag = &lists[l][i];
-            if (l == 1 && !cli_flag_is_of(flag, command))
-                continue;
-            put_fish_condition(command, out);
-            if (flag->letter != 0)
-                buf_printf(out, " -s %c", flag->letter);
-            buf_printf(out, " -l %s%s -d ", flag->name, flag->value != NULL ? " -x" : "");
-            put_fish_quoted(flag->help, out);
-            put_fish_source(flag->kind, flag->choices, out);
-            buf_putc(out, '\n');
-        }
-    }
-}
-
-static void put_fish_command(const struct cli_command *command, struct buf *out)
-{
-    if (command->group == NULL) {
+    const struct cli_flag *flag;
+    AUTO_BUF struct buf start = BUF_INIT; // of the lines that apply after the command was typed
+    buf_puts(&start, "complete -c mesos -n '");
+    if (group->name == NULL) {
         buf_puts(out, "complete -c mesos -n __fish_use_subcommand");
     } else {
-        AUTO_BUF struct buf names = BUF_INIT;
-        put_names(command->group, &names);
-        buf_printf(out,
-                   "complete -c mesos -n '__fish_seen_subcommand_from %s; and not "
-                   "__fish_seen_subcommand_from %s'",
-                   command->group, names.data);
+        buf_printf(&start, "__fish_seen_subcommand_from %s; and ", group->name);
+        buf_printf(out, "%snot __fish_seen_subcommand_from ", start.data);
+        put_words(group, out);
+        buf_putc(out, '\'');
     }
-    buf_printf(out, " -a %s -d ", command->name);
+    buf_printf(&start, "__fish_seen_subcommand_from %s'", cli_command_word(command));
+    buf_printf(out, " -a %s -d ", cli_command_word(command));
     put_fish_quoted(command->summary, out);
     buf_putc(out, '\n');
-    put_fish_flags(command, out);
+    for (size_t i = 0; (flag = cli_flag_at(command, i)) != NULL; i++) {
+        buf_puts(out, start.data);
+        if (flag->letter != 0)
+            buf_printf(out, " -s %c", flag->letter);
+        buf_printf(out, " -l %s%s -d ", flag->name, flag->value != NULL ? " -x" : "");
+        put_fish_quoted(flag->help, out);
+        put_fish_source(source_of(flag->kind, flag->choices), out);
+    }
     const struct cli_word *word = &command->words[0];
     if (word->name != NULL && (word->kind != CLI_TEXT || word->choices != NULL)) {
-        put_fish_condition(command, out);
-        put_fish_source(word->kind, word->choices, out);
-        buf_putc(out, '\n');
+        buf_puts(out, start.data);
+        put_fish_source(source_of(word->kind, word->choices), out);
     }
 }
 
@@ -266,34 +197,30 @@ static void put_fish(struct buf *out)
 {
     buf_puts(out, "# Completion of mesos for fish. Made by `mesos completion fish`.\n"
                   "complete -c mesos -f\n");
-    for (size_t i = 0; i < cli_group_count; i++) {
-        buf_printf(out, "complete -c mesos -n __fish_use_subcommand -a %s -d ", cli_groups[i].name);
-        put_fish_quoted(cli_groups[i].summary, out);
+    for (const struct cli_group *group = cli_groups;; group++) {
+        for (const struct cli_command *one = group->commands; one->name != NULL; one++)
+            put_fish_command(group, one, out);
+        if (group->name == NULL)
+            return;
+        buf_printf(out, "complete -c mesos -n __fish_use_subcommand -a %s -d ", group->name);
+        put_fish_quoted(group->summary, out);
         buf_putc(out, '\n');
     }
-    for (size_t i = 0; i < cli_command_count; i++)
-        put_fish_command(&cli_commands[i], out);
 }
 
 int cli_put_completion(const char *shell, struct buf *out, struct error *err)
 {
-    if (strcmp(shell, "bash") == 0) {
-        put_bash_functions(out);
-        buf_puts(out, "complete -F _mesos mesos\n");
-        return 0;
-    }
-    if (strcmp(shell, "zsh") == 0) {
-        buf_puts(out, "#compdef mesos\n# Made by `mesos completion zsh`; runs what bash has.\n"
-                      "autoload -U +X bashcompinit && bashcompinit\n");
-        put_bash_functions(out);
-        buf_puts(out, "complete -F _mesos mesos\n");
-        return 0;
-    }
     if (strcmp(shell, "fish") == 0) {
         put_fish(out);
         return 0;
     }
-    return error_set(err, CLI_ERROR_USAGE, "There is no completion for '%s'", shell);
+    if (strcmp(shell, "zsh") == 0)
+        buf_puts(out, "#compdef mesos\n# Made by `mesos completion zsh`; runs what bash has.\n"
+                      "autoload -U +X bashcompinit && bashcompinit\n");
+    else if (strcmp(shell, "bash") != 0)
+        return error_set(err, CLI_ERROR_USAGE, "There is no completion for '%s'", shell);
+    put_bash(out);
+    return 0;
 }
 
 int cli_completion(struct cli *cli, struct error *err)

@@ -14,7 +14,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/text_file.h"
-#include "cli/cli.h"
+#include "cli/cli_commands.h"
 
 enum { AGENT_TIMEOUT_S = 5, FILE_MODE = 0600, FOLDER_MODE = 0700, TIMEOUT_S_MAX = 3600 };
 

@@ -7,7 +7,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/cli.h"
+#include "cli/cli_commands.h"
 #include "cli/cli_parts.h"
 #include "wire/json_tree.h"
 
@@ -70,7 +70,7 @@ static void add_framework(struct cli *cli, struct cli_table *table,
     cli_table_add(table, cli_text_since(arena, cli_seconds(framework->registered_time)));
 }
 
-int cli_framework_list(struct cli *cli, struct error *err)
+static int run_framework_list(struct cli *cli, struct error *err)
 {
     static const struct cli_column columns[] = {
         {"ID", CLI_COLUMN_ID},       {"NAME", CLI_COLUMN_TEXT},     {"ROLES", CLI_COLUMN_TEXT},
@@ -145,7 +145,7 @@ static void put_framework(struct cli *cli, const framework_message *framework, b
     cli_fieldf(cli, "Offers", "%zu", framework->n_offers);
 }
 
-int cli_framework_info(struct cli *cli, struct error *err)
+static int run_framework_info(struct cli *cli, struct error *err)
 {
     framework_message *framework;
     bool is_completed;
@@ -162,7 +162,7 @@ int cli_framework_info(struct cli *cli, struct error *err)
 
 // ---- teardown ----
 
-int cli_framework_teardown(struct cli *cli, struct error *err)
+static int run_framework_teardown(struct cli *cli, struct error *err)
 {
     framework_message *framework;
     bool is_completed;
@@ -259,7 +259,7 @@ static void put_why_offers(struct cli *cli, const struct json_tree *offers)
     cli_table_print(table);
 }
 
-int cli_framework_why(struct cli *cli, struct error *err)
+static int run_framework_why(struct cli *cli, struct error *err)
 {
     framework_message *framework;
     bool is_completed;
@@ -339,7 +339,7 @@ static void put_offers(struct cli_list *list, const framework_message *framework
     }
 }
 
-int cli_offer_list(struct cli *cli, struct error *err)
+static int run_offer_list(struct cli *cli, struct error *err)
 {
     static const struct cli_column columns[] = {{"ID", CLI_COLUMN_ID},
                                                 {"FRAMEWORK", CLI_COLUMN_ID},
@@ -357,3 +357,56 @@ int cli_offer_list(struct cli *cli, struct error *err)
     cli_list_close(&list, "There are no offers.");
     return 0;
 }
+
+// ---- the commands ----
+
+const struct cli_command cli_framework_commands[] = {
+    {.name = "framework list",
+     .summary = "List the frameworks.",
+     .help = "With --all also those that have ended, as long as the master remembers them.",
+     .flags = {{'a', "all", NULL, "Those that have ended, too.", NULL, 0}},
+     .examples = {{"framework list", "who is registered"},
+                  {"framework list --all -o json", "who was, for a script"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = run_framework_list},
+    {.name = "framework info",
+     .summary = "Show one framework, and its tasks.",
+     .help = "FRAMEWORK is an id, the beginning of one, its last part (0002), or a name.",
+     .words = {ONE("FRAMEWORK", CLI_FRAMEWORK)},
+     .examples = {{"framework info marathon", "by its name"},
+                  {"framework info 0002 -o json", "by the last part of its id, for a script"}},
+     .has_output = true,
+     .run = run_framework_info},
+    {.name = "framework teardown",
+     .summary = "End a framework and kill all of its tasks.",
+     .help = "The framework is told that it was removed, and cannot register again with its id.",
+     .words = {ONE("FRAMEWORK", CLI_FRAMEWORK)},
+     .flags = {YES},
+     .examples = {{"framework teardown 0002", "asks first"},
+                  {"framework teardown 0002 --yes", "in a script"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = run_framework_teardown},
+    {.name = "framework why",
+     .summary = "Explain why a framework gets the offers it gets, and no others.",
+     .help = "For each of its roles: where it stands in the order of shares, and for each group "
+             "of agents what keeps them from being offered to it. Then its latest offers.",
+     .words = {ONE("FRAMEWORK", CLI_FRAMEWORK)},
+     .examples = {{"framework why marathon", "in words"},
+                  {"framework why marathon -o json", "all figures"}},
+     .has_output = true,
+     .run = run_framework_why},
+    {0},
+};
+
+const struct cli_command cli_offer_commands[] = {
+    {.name = "offer list",
+     .summary = "List the offers that are out.",
+     .help = "Inverse offers ask for something back: they are marked.",
+     .examples = {{"offer list", "who holds what"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = run_offer_list},
+    {0},
+};

@@ -8,7 +8,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/cli.h"
+#include "cli/cli_commands.h"
 
 enum { WIDTH_DEFAULT = 100, WIDTH_MAX = 100, NAME_WIDTH = 26, COMMAND_WIDTH = 22 };
 
@@ -52,15 +52,9 @@ static size_t page_width(unsigned width)
     return width == 0 ? WIDTH_DEFAULT : width < WIDTH_MAX ? width : WIDTH_MAX;
 }
 
-static void put_name(const struct cli_command *command, struct buf *out)
-{
-    buf_printf(out, "mesos %s%s%s", command->group != NULL ? command->group : "",
-               command->group != NULL ? " " : "", command->name);
-}
-
 void cli_put_usage(const struct cli_command *command, struct buf *out)
 {
-    put_name(command, out);
+    buf_printf(out, "mesos %s", command->name);
     if (command->flags[0].name != NULL)
         buf_puts(out, " [FLAG...]");
     for (size_t i = 0; i < CLI_WORDS_MAX && command->words[i].name != NULL; i++) {
@@ -114,11 +108,9 @@ void cli_put_help(const struct cli_command *command, unsigned width, struct buf 
     put_wrapped(command->summary, 0, columns, out);
     put_wrapped(command->help, 0, columns, out);
     buf_puts(out, "\nFlags:\n");
-    for (size_t i = 0; i < CLI_FLAGS_MAX && command->flags[i].name != NULL; i++)
-        put_flag(&command->flags[i], columns, out);
-    for (const struct cli_flag *flag = cli_global_flags; flag->name != NULL; flag++)
-        if (cli_flag_is_of(flag, command))
-            put_flag(flag, columns, out);
+    const struct cli_flag *flag;
+    for (size_t i = 0; (flag = cli_flag_at(command, i)) != NULL; i++)
+        put_flag(flag, columns, out);
     if (command->run == cli_config_run)
         put_config_keys(columns, out);
     buf_puts(out, "\nExamples:\n");
@@ -128,13 +120,14 @@ void cli_put_help(const struct cli_command *command, unsigned width, struct buf 
     }
 }
 
-static void put_command_line(const struct cli_command *command, size_t width, struct buf *out)
+static void put_group(const struct cli_group *group, size_t width, struct buf *out)
 {
-    AUTO_BUF struct buf name = BUF_INIT;
-    buf_printf(&name, "%s%s%s", command->group != NULL ? command->group : "",
-               command->group != NULL ? " " : "", command->name);
-    buf_printf(out, "  %-*s", COMMAND_WIDTH, name.data);
-    put_wrapped(command->summary, COMMAND_WIDTH + 2, width, out);
+    put_wrapped(group->summary, 0, width, out);
+    for (const struct cli_command *one = group->commands; one->name != NULL; one++) {
+        buf_printf(out, "  %-*s", COMMAND_WIDTH, one->name);
+        put_wrapped(one->summary, COMMAND_WIDTH + 2, width, out);
+    }
+    buf_puts(out, "\n");
 }
 
 void cli_put_overview(const char *group, unsigned width, struct buf *out)
@@ -142,22 +135,9 @@ void cli_put_overview(const char *group, unsigned width, struct buf *out)
     size_t columns = page_width(width);
     buf_printf(out, "Usage: mesos %s COMMAND [FLAG...] [WORD...]\n\n",
                group != NULL ? group : "[GROUP]");
-    for (size_t i = 0; i < cli_group_count; i++) {
-        if (group != NULL && strcmp(cli_groups[i].name, group) != 0)
-            continue;
-        put_wrapped(cli_groups[i].summary, 0, columns, out);
-        for (size_t j = 0; j < cli_command_count; j++)
-            if (text_is_equal(cli_commands[j].group, cli_groups[i].name))
-                put_command_line(&cli_commands[j], columns, out);
-        buf_puts(out, "\n");
-    }
-    if (group == NULL) {
-        buf_puts(out, "The cluster, the daemons, this program:\n");
-        for (size_t j = 0; j < cli_command_count; j++)
-            if (cli_commands[j].group == NULL)
-                put_command_line(&cli_commands[j], columns, out);
-        buf_puts(out, "\n");
-    }
+    for (size_t i = 0; group == NULL && cli_groups[i].name != NULL; i++)
+        put_group(&cli_groups[i], columns, out);
+    put_group(cli_group_find(group), columns, out);
     put_wrapped("Each command explains itself, with examples: `mesos COMMAND --help`. An id may be "
                 "cut short where it stays unambiguous.",
                 0, columns, out);
@@ -168,14 +148,13 @@ int cli_help(struct cli *cli, struct error *err)
     AUTO_BUF struct buf out = BUF_INIT;
     const char *first = cli->words[0];
     const char *second = first != NULL ? cli->words[1] : NULL;
-    bool is_group = first != NULL && cli_group_exists(first);
+    bool is_group = first != NULL && cli_group_find(first) != NULL;
+    const char *word = is_group ? second : first;
     const struct cli_command *command =
-        first == NULL ? NULL
-        : is_group    ? second != NULL ? cli_command_find(first, second) : NULL
-                      : cli_command_find(NULL, first);
+        word != NULL ? cli_command_find(cli_group_find(is_group ? first : NULL), word) : NULL;
     if (command != NULL && cli->words[is_group ? 2 : 1] == NULL) {
         cli_put_help(command, cli->width, &out);
-    } else if (first == NULL || (is_group && second == NULL)) {
+    } else if (word == NULL) {
         cli_put_overview(first, cli->width, &out);
     } else {
         return error_set(err, CLI_ERROR_USAGE, "There is no command `mesos %s%s%s`", first,
@@ -202,9 +181,8 @@ static void put_page_flags(const struct cli_command *command, struct buf *out)
 
 static void put_page_command(const struct cli_command *command, struct buf *out)
 {
-    buf_puts(out, "\n### ");
-    put_name(command, out);
-    buf_printf(out, "\n\n%s %s\n\n    ", command->summary, command->help);
+    buf_printf(out, "\n### mesos %s\n\n%s %s\n\n    ", command->name, command->summary,
+               command->help);
     cli_put_usage(command, out);
     buf_puts(out, "\n");
     put_page_flags(command, out);
@@ -235,6 +213,6 @@ void cli_put_page(struct buf *out)
     for (size_t i = 0; i < ARRAY_COUNT(exits); i++)
         buf_printf(out, "| %d | %s |\n", exits[i].status, exits[i].meaning);
     buf_puts(out, "\n## Commands\n");
-    for (size_t i = 0; i < cli_command_count; i++)
-        put_page_command(&cli_commands[i], out);
+    for (size_t i = 0; cli_command_at(i) != NULL; i++)
+        put_page_command(cli_command_at(i), out);
 }

@@ -10,7 +10,7 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/cli.h"
+#include "cli/cli_commands.h"
 #include "wire/json_tree.h"
 
 #define STORE_DEFAULT "/tmp/mesos/store/docker"
@@ -75,7 +75,7 @@ static int get_images(struct cli *cli, const struct address *agent, struct cli_a
     return r;
 }
 
-int cli_image_list(struct cli *cli, struct error *err)
+static int run_image_list(struct cli *cli, struct error *err)
 {
     static const struct cli_column columns[] = {{"IMAGE", CLI_COLUMN_TEXT},
                                                 {"LAYERS", CLI_COLUMN_NUMBER},
@@ -146,7 +146,7 @@ static int pull_one(struct cli *cli, const struct address *agent, const char *na
     return r;
 }
 
-int cli_image_pull(struct cli *cli, struct error *err)
+static int run_image_pull(struct cli *cli, struct error *err)
 {
     struct address agent;
     if (!cli_has_flag(cli, "agent"))
@@ -157,7 +157,7 @@ int cli_image_pull(struct cli *cli, struct error *err)
     return r;
 }
 
-int cli_image_prune(struct cli *cli, struct error *err)
+static int run_image_prune(struct cli *cli, struct error *err)
 {
     struct address agent;
     if (!cli_has_flag(cli, "agent"))
@@ -184,3 +184,46 @@ int cli_image_prune(struct cli *cli, struct error *err)
         cli_say(cli, "Removed the images that no container has");
     return r;
 }
+
+// ---- the commands ----
+
+#define IMAGE_FLAGS                                                                                \
+    {                                                                                              \
+        {'a', "agent", "AGENT", "Those of this agent.", NULL, CLI_AGENT},                          \
+        {                                                                                          \
+            0, "store", "DIR",                                                                     \
+                "Unless --agent is given: a store on this machine; /tmp/mesos/store/docker.",      \
+                NULL, CLI_FILE                                                                     \
+        }                                                                                          \
+    }
+
+const struct cli_command cli_image_commands[] = {
+    {.name = "image list",
+     .summary = "List images, and how many containers have each.",
+     .help = "SIZE is that of the layers as they were pulled; images share layers.",
+     .flags = IMAGE_FLAGS,
+     .examples = {{"image list --agent=S3", "an agent's"},
+                  {"image list --store=/var/lib/mesos/images", "without an agent"}},
+     .has_output = true,
+     .needs_no_master = true,
+     .run = run_image_list},
+    {.name = "image pull",
+     .summary = "Pull images ahead of their tasks.",
+     .help =
+         "Also when the name is there, which may have come to mean a newer image. What is there "
+         "of it already is not pulled again.",
+     .words = {MANY("IMAGE", CLI_TEXT, false)},
+     .flags = IMAGE_FLAGS,
+     .examples = {{"image pull --agent=S3 nginx:1.27", "so that the first task starts at once"}},
+     .needs_no_master = true,
+     .run = run_image_pull},
+    {.name = "image prune",
+     .summary = "Remove the images that no container has.",
+     .help = "But for those that are named.",
+     .words = {MANY("IMAGE", CLI_TEXT, true)},
+     .flags = IMAGE_FLAGS,
+     .examples = {{"image prune --agent=S3 debian:12", "all but one"}},
+     .needs_no_master = true,
+     .run = run_image_prune},
+    {0},
+};

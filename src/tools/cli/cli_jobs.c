@@ -7,7 +7,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/cli.h"
+#include "cli/cli_commands.h"
 #include "cli/cli_parts.h"
 #include "wire/json_tree.h"
 
@@ -62,7 +62,7 @@ static const char *schedule_of(struct cli *cli, const struct json_tree *job)
     return text.size > 0 ? arena_strdup(cli->arena, text.data) : "";
 }
 
-int cli_job_list(struct cli *cli, struct error *err)
+static int run_job_list(struct cli *cli, struct error *err)
 {
     static const struct cli_column columns[] = {{"JOB", CLI_COLUMN_TEXT},
                                                 {"RUNNING", CLI_COLUMN_NUMBER},
@@ -129,7 +129,7 @@ static void put_runs(struct cli *cli, const struct json_tree *job)
     cli_table_print_or(table, "It has not run yet");
 }
 
-int cli_job_info(struct cli *cli, struct error *err)
+static int run_job_info(struct cli *cli, struct error *err)
 {
     struct json_tree *job;
     int r = get_job(cli, &job, err);
@@ -154,7 +154,7 @@ int cli_job_info(struct cli *cli, struct error *err)
     return 0;
 }
 
-int cli_job_runs(struct cli *cli, struct error *err)
+static int run_job_runs(struct cli *cli, struct error *err)
 {
     static const char *const lists[] = {"successfulFinishedRuns", "failedFinishedRuns"};
     struct json_tree *job;
@@ -183,7 +183,7 @@ int cli_job_runs(struct cli *cli, struct error *err)
 
 // ---- changing ----
 
-int cli_job_add(struct cli *cli, struct error *err)
+static int run_job_add(struct cli *cli, struct error *err)
 {
     AUTO_FREE char *text = NULL;
     struct json_tree *json, *jobs;
@@ -241,7 +241,7 @@ static int wait_for_run(struct cli *cli, const char *id, struct error *err)
     return cli_app_look_on(cli, look_at_run, (void *)(uintptr_t)target, err);
 }
 
-int cli_job_run(struct cli *cli, struct error *err)
+static int run_job_run(struct cli *cli, struct error *err)
 {
     struct json_tree *run;
     int r = cli_app_ask(cli, "POST", path_of(cli, "/runs"), NULL, &run, err);
@@ -254,7 +254,7 @@ int cli_job_run(struct cli *cli, struct error *err)
     return cli_has_flag(cli, "wait") ? wait_for_run(cli, id, err) : 0;
 }
 
-int cli_job_stop(struct cli *cli, struct error *err)
+static int run_job_stop(struct cli *cli, struct error *err)
 {
     struct json_tree *runs;
     size_t count = 0;
@@ -277,7 +277,7 @@ int cli_job_stop(struct cli *cli, struct error *err)
     return 0;
 }
 
-int cli_job_remove(struct cli *cli, struct error *err)
+static int run_job_remove(struct cli *cli, struct error *err)
 {
     int r = cli_confirm(cli, arena_printf(cli->arena, "Remove %s and end its runs?", cli->words[0]),
                         err);
@@ -313,7 +313,7 @@ static const char *find_task(const struct cli *cli, const struct json_tree *job)
     return task;
 }
 
-int cli_job_logs(struct cli *cli, struct error *err)
+static int run_job_logs(struct cli *cli, struct error *err)
 {
     struct json_tree *job;
     int r = get_job(cli, &job, err);
@@ -325,3 +325,81 @@ int cli_job_logs(struct cli *cli, struct error *err)
     cli->words[0] = arena_strdup(cli->arena, task);
     return cli_task_logs(cli, err);
 }
+
+// ---- the commands ----
+
+const struct cli_command cli_job_commands[] = {
+    {.name = "job list",
+     .summary = "List the jobs.",
+     .help = "NEXT is when a job is due, LAST how its last run ended.",
+     .flags = {AT_SERVICE},
+     .examples = {{"job list", "all jobs"}, {"job list -o json", "as the service shows them"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = run_job_list},
+    {.name = "job info",
+     .summary = "Show one job, its schedule and how its runs ended.",
+     .help = "Times are in UTC.",
+     .words = {ONE("JOB", CLI_TEXT)},
+     .flags = {AT_SERVICE},
+     .examples = {{"job info prod.report", "how it is"}},
+     .has_output = true,
+     .run = run_job_info},
+    {.name = "job add",
+     .summary = "Add or change a job as a file says.",
+     .help =
+         "The file holds a job as JSON, in Metronome's form or in that of Chronos; a dash stands "
+         "for standard input. Fields that it leaves out get their defaults.",
+     .words = {ONE("FILE", CLI_FILE)},
+     .flags = {AT_SERVICE},
+     .examples = {{"job add report.json", "it runs when it is due"}},
+     .run = run_job_add},
+    {.name = "job run",
+     .summary = "Start a run of a job now.",
+     .help =
+         "Prints the run's id. With --wait returns when it has ended, with an error if it failed.",
+     .words = {ONE("JOB", CLI_TEXT)},
+     .flags = {AT_SERVICE, {'w', "wait", NULL, "Return when the run has ended.", NULL, 0}},
+     .examples = {{"job run prod.report --wait", "runs it once"}},
+     .run = run_job_run},
+    {.name = "job runs",
+     .summary = "List the runs of a job, those that go on first.",
+     .help = "Ended ones with the reason; the last fifty of each kind are kept.",
+     .words = {ONE("JOB", CLI_TEXT)},
+     .flags = {AT_SERVICE},
+     .examples = {{"job runs prod.report", "also those that have ended, with the reason"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = run_job_runs},
+    {.name = "job logs",
+     .summary = "Print what a run of a job has written.",
+     .help =
+         "Of the newest run, unless one is named. With --follow goes on as the file grows, until "
+         "its task has ended.",
+     .words = {ONE("JOB", CLI_TEXT), OPTIONAL("RUN", CLI_TEXT)},
+     .flags = {AT_SERVICE,
+               {'f', "follow", NULL, "Go on while the file grows.", NULL, 0},
+               {'n', "lines", "NUMBER", "Begin with this many of its last lines.", NULL, 0},
+               {'e', "stderr", NULL, "Its standard error.", NULL, 0},
+               {0, "file", "PATH", "A file of its sandbox.", NULL, 0},
+               OF_FRAMEWORK},
+     .examples = {{"job logs prod.report", "standard output of the newest run"},
+                  {"job logs -e prod.report", "its standard error"}},
+     .run = run_job_logs},
+    {.name = "job stop",
+     .summary = "End runs of a job.",
+     .help = "All that go on, unless one is named. The job stays, with its schedule.",
+     .words = {ONE("JOB", CLI_TEXT), OPTIONAL("RUN", CLI_TEXT)},
+     .flags = {AT_SERVICE},
+     .examples = {{"job stop prod.report", "whatever runs of it"}},
+     .run = run_job_stop},
+    {.name = "job remove",
+     .summary = "End a job's runs and forget it.",
+     .help = "Its history goes as well. A job that others follow stays.",
+     .words = {ONE("JOB", CLI_TEXT)},
+     .flags = {AT_SERVICE, YES},
+     .examples = {{"job remove prod.report", "asks first"},
+                  {"job remove prod.report -y", "in a script"}},
+     .run = run_job_remove},
+    {0},
+};

@@ -16,7 +16,7 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/cli.h"
+#include "cli/cli_commands.h"
 #include "cli/package.h"
 
 #define MASTER_DEFAULT "localhost:5050"
@@ -68,27 +68,20 @@ struct parse {
     char **at; // the next word
     bool flags_ended;
     bool wants_help;
-    const char *output; // as given
-    const char *group;
+    const char *output;            // as given
+    const struct cli_group *group; // the nameless one, until a word names another
     struct error *err;
 };
 
 static const struct cli_flag *find_flag(const struct parse *p, const char *name, size_t size,
                                         char letter)
 {
-    const struct cli_command *command = p->cli->command;
-    const struct cli_flag *lists[] = {command != NULL ? command->flags : NULL, cli_global_flags};
-    for (size_t l = 0; l < ARRAY_COUNT(lists); l++) {
-        for (size_t i = 0; lists[l] != NULL && i < CLI_FLAGS_MAX && lists[l][i].name != NULL; i++) {
-            const struct cli_flag *flag = &lists[l][i];
-            bool is_it = letter != 0
-                             ? flag->letter == letter
-                             : strlen(flag->name) == size && strncmp(flag->name, name, size) == 0;
-            if (is_it && (l == 0 || command == NULL || cli_flag_is_of(flag, command)))
-                return flag;
-        }
-    }
-    return NULL;
+    const struct cli_flag *flag;
+    for (size_t i = 0; (flag = cli_flag_at(p->cli->command, i)) != NULL; i++)
+        if (letter != 0 ? flag->letter == letter
+                        : strlen(flag->name) == size && strncmp(flag->name, name, size) == 0)
+            break;
+    return flag;
 }
 
 static int check_choice(const struct parse *p, const char *what, const char *choices,
@@ -136,12 +129,8 @@ static int set_flag(struct parse *p, const struct cli_flag *flag, const char *va
 
 static const char *command_name(const struct parse *p)
 {
-    const struct cli_command *command = p->cli->command;
-    if (command == NULL)
-        return p->group != NULL ? arena_printf(p->cli->arena, "mesos %s", p->group) : "mesos";
-    return command->group != NULL
-               ? arena_printf(p->cli->arena, "mesos %s %s", command->group, command->name)
-               : arena_printf(p->cli->arena, "mesos %s", command->name);
+    const char *name = p->cli->command != NULL ? p->cli->command->name : p->group->name;
+    return name != NULL ? arena_printf(p->cli->arena, "mesos %s", name) : "mesos";
 }
 
 // "; is 'list' meant?" of the name that is most like the word, or nothing.
@@ -158,13 +147,10 @@ static void add_name(const struct parse *p, struct json_tree *names, const char 
 
 static int unknown_flag(const struct parse *p, const char *word)
 {
-    const struct cli_command *command = p->cli->command;
-    const struct cli_flag *lists[] = {command != NULL ? command->flags : NULL, cli_global_flags};
+    const struct cli_flag *flag;
     struct json_tree *names = json_tree_new(p->cli->arena, JSON_TREE_OBJECT, NULL);
-    for (size_t l = 0; l < ARRAY_COUNT(lists); l++)
-        for (size_t i = 0; lists[l] != NULL && i < CLI_FLAGS_MAX && lists[l][i].name != NULL; i++)
-            if (l == 0 || command == NULL || cli_flag_is_of(&lists[l][i], command))
-                add_name(p, names, arena_printf(p->cli->arena, "--%s", lists[l][i].name));
+    for (size_t i = 0; (flag = cli_flag_at(p->cli->command, i)) != NULL; i++)
+        add_name(p, names, arena_printf(p->cli->arena, "--%s", flag->name));
     return error_set(p->err, CLI_ERROR_USAGE, "`%s` has no flag '%s'%s", command_name(p), word,
                      text_starts_with(word, "--") ? guess(p, names, word) : "");
 }
@@ -218,21 +204,19 @@ static int take_short(struct parse *p, char *word)
 static int unknown_command(const struct parse *p, const char *word)
 {
     struct json_tree *names = json_tree_new(p->cli->arena, JSON_TREE_OBJECT, NULL);
-    for (size_t i = 0; p->group == NULL && i < cli_group_count; i++)
+    for (size_t i = 0; p->group->name == NULL && cli_groups[i].name != NULL; i++)
         add_name(p, names, cli_groups[i].name);
-    for (size_t i = 0; i < cli_command_count; i++)
-        if (text_is_equal(cli_commands[i].group, p->group))
-            add_name(p, names, cli_commands[i].name);
-    return error_set(p->err, CLI_ERROR_USAGE, "There is no command `mesos %s%s%s`%s",
-                     p->group != NULL ? p->group : "", p->group != NULL ? " " : "", word,
-                     guess(p, names, word));
+    for (const struct cli_command *one = p->group->commands; one->name != NULL; one++)
+        add_name(p, names, cli_command_word(one));
+    return error_set(p->err, CLI_ERROR_USAGE, "There is no command `%s %s`%s", command_name(p),
+                     word, guess(p, names, word));
 }
 
 // The command's own name; flags of the program may stand before and within it.
 static int take_name(struct parse *p, const char *word)
 {
-    if (p->group == NULL && cli_group_exists(word)) {
-        p->group = word;
+    if (p->group->name == NULL && cli_group_find(word) != NULL) {
+        p->group = cli_group_find(word);
         return 0;
     }
     p->cli->command = cli_command_find(p->group, word);
@@ -283,7 +267,7 @@ static int check_words(const struct parse *p)
 
 int cli_parse(struct cli *cli, int argc, char **argv, bool *ret_help, struct error *err)
 {
-    struct parse p = {.cli = cli, .at = argv + 1, .err = err};
+    struct parse p = {.cli = cli, .at = argv + 1, .group = cli_group_find(NULL), .err = err};
     int r = 0;
     cli->words = arena_calloc(cli->arena, (size_t)argc + 1, sizeof(cli->words[0]));
     cli->many = arena_calloc(cli->arena, (size_t)argc + 1, sizeof(cli->many[0]));
@@ -296,19 +280,11 @@ int cli_parse(struct cli *cli, int argc, char **argv, bool *ret_help, struct err
         else
             r = word[1] == '-' ? take_long(&p, word) : take_short(&p, word);
     }
-    *ret_help = p.wants_help;
-    if (r != 0)
+    *ret_help = p.wants_help || (r == 0 && cli->command == NULL);
+    if (cli->command == NULL)
+        cli->words[0] = (char *)(uintptr_t)p.group->name;
+    if (r != 0 || *ret_help)
         return r;
-    if (p.wants_help || (cli->command == NULL && p.group != NULL)) {
-        *ret_help = true;
-        if (cli->command == NULL && p.group != NULL)
-            cli->words[0] = (char *)(uintptr_t)p.group;
-        return 0;
-    }
-    if (cli->command == NULL) {
-        *ret_help = true;
-        return 0;
-    }
     if (p.output != NULL)
         cli->output = strcmp(p.output, "json") == 0 ? CLI_JSON : CLI_TABLE;
     else if (cli->config.is_json && cli->command->has_output)
@@ -377,12 +353,10 @@ static int run(struct cli *cli, int argc, char **argv)
     int config_code = cli_config_read(cli->arena, &cli->config, &config_err);
     int r = cli_parse(cli, argc, argv, &wants_help, &err);
     if (r < 0) {
-        complain(cli, r, &err);
-        fprintf(stderr, "See `mesos%s%s%s%s --help`\n",
-                cli->command != NULL && cli->command->group != NULL ? " " : "",
-                cli->command != NULL && cli->command->group != NULL ? cli->command->group : "",
-                cli->command != NULL ? " " : "", cli->command != NULL ? cli->command->name : "");
-        return cli->command != NULL && cli->command->run == cli_task_exec ? CLI_NOT_RUN : CLI_USAGE;
+        int status = complain(cli, CLI_ERROR_USAGE, &err);
+        fprintf(stderr, "See `mesos%s%s --help`\n", cli->command != NULL ? " " : "",
+                cli->command != NULL ? cli->command->name : "");
+        return status;
     }
     if (wants_help) {
         // Nobody asked for it who only forgot to name a command.

@@ -11,7 +11,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/timer.h"
-#include "cli/cli.h"
+#include "cli/cli_commands.h"
 
 typedef Mesos__V1__Maintenance__Schedule schedule_message;
 typedef Mesos__V1__Maintenance__Window window_message;
@@ -175,7 +175,7 @@ static const ProtobufCMessage *pick_schedule(const schedule_message *schedule, c
     return &schedule->base;
 }
 
-int cli_maintenance_status(struct cli *cli, struct error *err)
+static int run_maintenance_status(struct cli *cli, struct error *err)
 {
     return show(cli, pick_status, err);
 }
@@ -349,7 +349,7 @@ static window_message *make_window(struct arena *arena, const struct machines *m
     return window;
 }
 
-int cli_maintenance_schedule(struct cli *cli, struct error *err)
+static int run_maintenance_schedule(struct cli *cli, struct error *err)
 {
     const char *start = cli_flag_value(cli, "start");
     const char *duration = cli_flag_value(cli, "duration");
@@ -390,7 +390,7 @@ int cli_maintenance_schedule(struct cli *cli, struct error *err)
 
 // ---- start, stop ----
 
-int cli_maintenance_start(struct cli *cli, struct error *err)
+static int run_maintenance_start(struct cli *cli, struct error *err)
 {
     schedule_message *schedule = NULL;
     struct machines machines;
@@ -421,7 +421,7 @@ int cli_maintenance_start(struct cli *cli, struct error *err)
     return r;
 }
 
-int cli_maintenance_stop(struct cli *cli, struct error *err)
+static int run_maintenance_stop(struct cli *cli, struct error *err)
 {
     schedule_message *schedule = NULL;
     struct machines machines;
@@ -442,3 +442,54 @@ int cli_maintenance_stop(struct cli *cli, struct error *err)
         tell(cli, &machines, "stop", "may come back");
     return r;
 }
+
+// ---- the commands ----
+
+const struct cli_command cli_maintenance_commands[] = {
+    {.name = "maintenance status",
+     .summary = "Show which machines are scheduled, draining, or down.",
+     .help = "And what frameworks answered to the inverse offers of them.",
+     .examples = {{"maintenance status", "all machines with a schedule"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = run_maintenance_status},
+    {.name = "maintenance schedule",
+     .summary = "Announce when machines will be away, or show it.",
+     .help = "Without MACHINE shows the schedule. With some, adds a window of theirs, or moves "
+             "them into it; --remove takes them out of the schedule. Frameworks are asked, by "
+             "inverse offers, to move their tasks. A MACHINE is an agent (id, part of one, or "
+             "hostname), or HOSTNAME/IP where no agent runs.",
+     .words = {MANY("MACHINE", CLI_AGENT, true)},
+     .flags = {{'s', "start", "TIME",
+                "When it begins: now, a duration from now (2hrs), or 2026-12-01T08:00:00 (local "
+                "time); now unless given.",
+                NULL, 0},
+               {'d', "duration", "DURATION", "How long it lasts; without end unless given.", NULL,
+                0},
+               {0, "remove", NULL, "Take the machines out of the schedule.", NULL, 0}},
+     .examples = {{"maintenance schedule", "what is scheduled"},
+                  {"maintenance schedule S3 S4 --start=2hrs --duration=1hrs", "two machines"},
+                  {"maintenance schedule --remove S3", "one of them after all not"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = run_maintenance_schedule},
+    {.name = "maintenance start",
+     .summary = "Take machines down.",
+     .help = "They must be scheduled. Their agents are shut down with all tasks, and are not "
+             "admitted again before `maintenance stop`.",
+     .words = {MANY("MACHINE", CLI_AGENT, false)},
+     .flags = {YES},
+     .examples = {{"maintenance start S3", "asks first"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = run_maintenance_start},
+    {.name = "maintenance stop",
+     .summary = "Bring machines back.",
+     .help = "They leave the schedule, and their agents may register again.",
+     .words = {MANY("MACHINE", CLI_AGENT, false)},
+     .examples = {{"maintenance stop node7.example.org/10.0.0.7", "a machine whose agent is away"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = run_maintenance_stop},
+    {0},
+};

@@ -8,6 +8,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/cli_commands.h"
 #include "cli/cli_packages.h"
 #include "cli/cli_parts.h"
 

@@ -11,6 +11,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/cli_commands.h"
 #include "cli/cli_packages.h"
 #include "cli/cli_parts.h"
 
@@ -205,7 +206,7 @@ static int put_list(struct cli *cli, const struct json_tree *names,
     return 0;
 }
 
-int cli_package_list(struct cli *cli, struct error *err)
+static int run_package_list(struct cli *cli, struct error *err)
 {
     struct json_tree *names, *installed;
     struct error trouble;
@@ -261,7 +262,7 @@ static const char *meaning_of(struct cli *cli, const struct json_tree *option)
     return cli_clean(cli->arena, text.data);
 }
 
-int cli_package_describe(struct cli *cli, struct error *err)
+static int run_package_describe(struct cli *cli, struct error *err)
 {
     static const struct cli_column columns[] = {
         {"OPTION", CLI_COLUMN_TEXT}, {"DEFAULT", CLI_COLUMN_TEXT}, {"MEANING", CLI_COLUMN_TEXT}};
@@ -347,3 +348,79 @@ int cli_package_put_notes(struct cli *cli, const struct package *package,
     }
     return 0;
 }
+
+// ---- the commands ----
+
+#define CATALOGUE                                                                                  \
+    {                                                                                              \
+        0,     "catalogue",                                                                        \
+        "DIR", "Folder of systems. Not given: the one that came with this program.",               \
+        NULL,  CLI_FILE}
+#define SET                                                                                        \
+    {0, "set", "OPTION=VALUE", "Set an option; may be given several times.", NULL, CLI_TEXTS}
+#define DRY_RUN {0, "dry-run", NULL, "Show the group and the steps, and change nothing.", NULL, 0}
+#define NO_WAIT {0, "no-wait", NULL, "Do not wait until its apps run.", NULL, 0}
+
+const struct cli_command cli_package_commands[] = {
+    {.name = "package list",
+     .summary = "List the systems that there are, and where they are installed.",
+     .help = "A system that is installed several times has a row for each of its groups.",
+     .flags = {AT_SERVICE, CATALOGUE},
+     .examples = {{"package list", "what could be installed, and what is"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = run_package_list},
+    {.name = "package describe",
+     .summary = "Tell what a system is, and its options.",
+     .help = "Without a value, an option is not set.",
+     .words = {ONE("PACKAGE", CLI_TEXT)},
+     .flags = {CATALOGUE},
+     .examples = {{"package describe zookeeper", "before it is installed"}},
+     .has_output = true,
+     .needs_no_master = true,
+     .run = run_package_describe},
+    {.name = "package install",
+     .summary = "Install a system: start its apps.",
+     .help = "Waits until they run, then says how to use it. ^C ends the waiting alone; the same "
+             "command waits again. What `uninstall` has left of the same group, with its data, "
+             "is taken up again.",
+     .words = {ONE("PACKAGE", CLI_TEXT)},
+     .flags = {AT_SERVICE, CATALOGUE, SET, DRY_RUN, NO_WAIT},
+     .examples = {{"package install zookeeper", "with its defaults"},
+                  {"package install zookeeper --set servers=3 --set id=/kafka/zookeeper",
+                   "three members, in a group of another name"},
+                  {"package install spark --dry-run", "only look"}},
+     .has_output = true,
+     .run = cli_package_install},
+    {.name = "package update",
+     .summary = "Change the options of an installed system, or bring it up to date.",
+     .help =
+         "Options that were given before stay. PACKAGE is its name, or its group. Apps that the "
+         "change does not touch run on.",
+     .words = {ONE("PACKAGE", CLI_TEXT)},
+     .flags = {AT_SERVICE, CATALOGUE, SET, FORCE, DRY_RUN, NO_WAIT},
+     .examples = {{"package update spark --set mem=2048", "one option"},
+                  {"package update /kafka/zookeeper", "as the catalogue has it now"}},
+     .has_output = true,
+     .run = cli_package_update},
+    {.name = "package scale",
+     .summary = "Change how many nodes an installed system has.",
+     .help = "Of Hadoop these are the NodeManagers, of Kubernetes its nodes. Those that are too "
+             "many finish first what they do, as long as the system lets them. PACKAGE is its "
+             "name, or its group.",
+     .words = {ONE("PACKAGE", CLI_TEXT), ONE("NUMBER", CLI_TEXT)},
+     .flags = {AT_SERVICE, CATALOGUE, FORCE, NO_WAIT},
+     .examples = {{"package scale hadoop 5", "five nodes"},
+                  {"package scale /test/kubernetes 1 --no-wait", "one of several installations"}},
+     .run = cli_package_scale},
+    {.name = "package uninstall",
+     .summary = "End a system and remove its apps.",
+     .help = "Apps with persistent volumes stay, without instances, so that no data are lost; "
+             "--with-data removes them, too. PACKAGE is its name, or its group.",
+     .words = {ONE("PACKAGE", CLI_TEXT)},
+     .flags = {AT_SERVICE, {0, "with-data", NULL, "Destroy its volumes, too.", NULL, 0}, YES},
+     .examples = {{"package uninstall spark", "asks first"},
+                  {"package uninstall zookeeper --with-data --yes", "for good, in a script"}},
+     .run = cli_package_uninstall},
+    {0},
+};

@@ -7,7 +7,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/cli.h"
+#include "cli/cli_commands.h"
 #include "cli/cli_parts.h"
 #include "model/resources.h"
 
@@ -58,7 +58,7 @@ static const char *limits_of(struct arena *arena, const quota_message *config)
     return arena_strdup(arena, out.data);
 }
 
-int cli_quota_list(struct cli *cli, struct error *err)
+static int run_quota_list(struct cli *cli, struct error *err)
 {
     static const struct cli_column columns[] = {
         {"ROLE", CLI_COLUMN_TEXT}, {"GUARANTEE", CLI_COLUMN_TEXT}, {"LIMIT", CLI_COLUMN_TEXT}};
@@ -97,21 +97,20 @@ int cli_read_amounts(const char *flag, const char *text, struct arena *arena,
     return 0;
 }
 
-static int update_quota(struct cli *cli, quota_message *config, struct error *err)
+static int update_quota(struct cli *cli, quota_message *config, bool is_forced, struct error *err)
 {
     Mesos__V1__Master__Call__UpdateQuota body = MESOS__V1__MASTER__CALL__UPDATE_QUOTA__INIT;
     Mesos__V1__Master__Call call = MESOS__V1__MASTER__CALL__INIT;
     body.quota_configs = &config;
     body.n_quota_configs = 1;
-    body.has_force = cli->command->run == cli_quota_set && cli_has_flag(cli, "force");
-    body.force = body.has_force;
+    body.has_force = body.force = is_forced;
     call.has_type = true;
     call.type = MESOS__V1__MASTER__CALL__TYPE__UPDATE_QUOTA;
     call.update_quota = &body;
     return cli_master_call(cli, &call, NULL, err);
 }
 
-int cli_quota_set(struct cli *cli, struct error *err)
+static int run_quota_set(struct cli *cli, struct error *err)
 {
     const char *guarantee = cli_flag_value(cli, "guarantee");
     const char *limit = cli_flag_value(cli, "limit");
@@ -148,11 +147,11 @@ int cli_quota_set(struct cli *cli, struct error *err)
             config.limits[config.n_limits]->value = amounts[config.n_limits]->scalar;
         }
     }
-    int r = update_quota(cli, &config, err);
+    int r = update_quota(cli, &config, cli_has_flag(cli, "force"), err);
     return r != 0 ? r : done(cli, config.role, "quota-set", "Set the quota");
 }
 
-int cli_quota_remove(struct cli *cli, struct error *err)
+static int run_quota_remove(struct cli *cli, struct error *err)
 {
     Mesos__V1__Quota__QuotaStatus *status = NULL;
     quota_message config = MESOS__V1__QUOTA__QUOTA_CONFIG__INIT;
@@ -165,13 +164,13 @@ int cli_quota_remove(struct cli *cli, struct error *err)
         i++;
     if (i == status->n_configs)
         return error_set(err, CLI_ERROR_NOT_FOUND, "The role '%s' has no quota", config.role);
-    r = update_quota(cli, &config, err);
+    r = update_quota(cli, &config, false, err);
     return r != 0 ? r : done(cli, config.role, "quota-remove", "Removed the quota");
 }
 
 // ---- weights ----
 
-int cli_weight_list(struct cli *cli, struct error *err)
+static int run_weight_list(struct cli *cli, struct error *err)
 {
     static const struct cli_column columns[] = {{"ROLE", CLI_COLUMN_TEXT},
                                                 {"WEIGHT", CLI_COLUMN_NUMBER}};
@@ -193,7 +192,7 @@ int cli_weight_list(struct cli *cli, struct error *err)
     return 0;
 }
 
-int cli_weight_set(struct cli *cli, struct error *err)
+static int run_weight_set(struct cli *cli, struct error *err)
 {
     Mesos__V1__WeightInfo weight = MESOS__V1__WEIGHT_INFO__INIT;
     Mesos__V1__WeightInfo *weights = &weight;
@@ -239,7 +238,7 @@ static void add_role(struct cli *cli, struct cli_table *table, const Mesos__V1__
     cli_table_add(table, limits_of(arena, quota));
 }
 
-int cli_role_list(struct cli *cli, struct error *err)
+static int run_role_list(struct cli *cli, struct error *err)
 {
     static const struct cli_column columns[] = {
         {"ROLE", CLI_COLUMN_TEXT},         {"WEIGHT", CLI_COLUMN_NUMBER},
@@ -264,3 +263,69 @@ int cli_role_list(struct cli *cli, struct error *err)
     cli_list_close(&list, "There are no roles.");
     return 0;
 }
+
+// ---- the commands ----
+
+const struct cli_command cli_role_commands[] = {
+    {.name = "role list",
+     .summary = "List the roles: weights, frameworks, what they use, quotas.",
+     .help = "Roles that a framework is subscribed in, that use something, or that have a weight "
+             "or a quota.",
+     .examples = {{"role list", "all of them"}, {"role list -o json", "for a script"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = run_role_list},
+    {0},
+};
+
+const struct cli_command cli_quota_commands[] = {
+    {.name = "quota list",
+     .summary = "List the quotas.",
+     .help = "Guarantees are kept free for a role; limits are the most that it gets.",
+     .examples = {{"quota list", "all of them"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = run_quota_list},
+    {.name = "quota set",
+     .summary = "Set a role's quota.",
+     .help = "Takes the place of the quota that the role had. A guarantee that the cluster cannot "
+             "hold is refused unless --force is given.",
+     .words = {ONE("ROLE", CLI_ROLE)},
+     .flags = {{'g', "guarantee", "RESOURCES", "What is kept for the role.", NULL, 0},
+               {'l', "limit", "RESOURCES", "The most that it gets.", NULL, 0},
+               {0, "force", NULL, "Do not check whether the cluster can hold it.", NULL, 0}},
+     .examples = {{"quota set prod --guarantee='cpus:20;mem:65536'", "20 cpus, 64 GB"},
+                  {"quota set dev --limit='cpus:8'", "no more than 8 cpus"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = run_quota_set},
+    {.name = "quota remove",
+     .summary = "Remove a role's quota.",
+     .help = "Neither guarantee nor limit is left.",
+     .words = {ONE("ROLE", CLI_ROLE)},
+     .examples = {{"quota remove dev", "as if there had never been one"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = run_quota_remove},
+    {0},
+};
+
+const struct cli_command cli_weight_commands[] = {
+    {.name = "weight list",
+     .summary = "List the weights that were set.",
+     .help = "Every other role weighs 1.",
+     .examples = {{"weight list", "all of them"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = run_weight_list},
+    {.name = "weight set",
+     .summary = "Set a role's weight.",
+     .help = "A role of weight 2 gets twice the share of one of weight 1, when both want more than "
+             "there is.",
+     .words = {ONE("ROLE", CLI_ROLE), ONE("WEIGHT", CLI_TEXT)},
+     .examples = {{"weight set prod 3", "three times the share"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = run_weight_set},
+    {0},
+};

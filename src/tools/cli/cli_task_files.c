@@ -9,7 +9,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/cli.h"
+#include "cli/cli_commands.h"
 #include "cli/cli_parts.h"
 #include "model/task_state.h"
 #include "wire/json_tree.h"

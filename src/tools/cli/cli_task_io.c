@@ -11,7 +11,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/uuid.h"
-#include "cli/cli.h"
+#include "cli/cli_commands.h"
 #include "cli/cli_parts.h"
 #include "env/env.h"
 

@@ -7,7 +7,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/cli.h"
+#include "cli/cli_commands.h"
 #include "cli/cli_parts.h"
 #include "model/task_state.h"
 
@@ -165,7 +165,7 @@ static int print_table(struct listing *l, struct error *err)
     return r;
 }
 
-int cli_task_list(struct cli *cli, struct error *err)
+static int run_task_list(struct cli *cli, struct error *err)
 {
     struct listing l = {
         .cli = cli,
@@ -263,7 +263,7 @@ static void put_labels(struct cli *cli, const Mesos__V1__Task *task)
     cli_field(cli, "Labels", out.data);
 }
 
-int cli_task_info(struct cli *cli, struct error *err)
+static int run_task_info(struct cli *cli, struct error *err)
 {
     Mesos__V1__Task *task;
     int r = cli_find_task(cli, cli->words[0], cli_flag_value(cli, "framework"), &task, err);
@@ -295,7 +295,7 @@ int cli_task_info(struct cli *cli, struct error *err)
 
 // ---- kill ----
 
-int cli_task_kill(struct cli *cli, struct error *err)
+static int run_task_kill(struct cli *cli, struct error *err)
 {
     const Mesos__V1__Task *task;
     const Mesos__V1__ContainerID *container;
@@ -325,3 +325,111 @@ int cli_task_kill(struct cli *cli, struct error *err)
         cli_say(cli, "The container of task %s is killed", id);
     return r;
 }
+
+// ---- the commands ----
+
+#define FRAMEWORK_FLAG                                                                             \
+    {'f', "framework", "ID", "Only tasks of this framework.", NULL, CLI_FRAMEWORK}
+
+const struct cli_command cli_task_commands[] = {
+    {.name = "task list",
+     .summary = "List tasks.",
+     .help = "Without flags, those that have not ended. The master remembers a number of ended "
+             "tasks of each framework.",
+     .flags = {{'a', "all", NULL, "Those that have ended, too.", NULL, 0},
+               {'s', "state", "STATE", "Only tasks in this state, ended or not.",
+                "staging starting running killing finished failed killed error lost dropped "
+                "unreachable gone gone_by_operator unknown",
+                CLI_CHOICE},
+               FRAMEWORK_FLAG,
+               {0, "agent", "AGENT", "Only tasks on this agent.", NULL, CLI_AGENT}},
+     .examples = {{"task list", "what runs"},
+                  {"task list --state=failed --framework=marathon", "what went wrong there"},
+                  {"task list --agent=S3 -q", "ids of the tasks on an agent"},
+                  {"task list --all -o json", "everything, one task a line"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = run_task_list},
+    {.name = "task info",
+     .summary = "Show one task: its states, where it runs, what it uses.",
+     .help = "TASK is an id, the beginning of one, or a name.",
+     .words = {ONE("TASK", CLI_TASK)},
+     .flags = {OF_FRAMEWORK},
+     .examples = {{"task info web.5", "by the beginning of its id"},
+                  {"task info web.5 -o json", "the master's message"}},
+     .has_output = true,
+     .run = run_task_info},
+    {.name = "task logs",
+     .summary = "Print what a task has written.",
+     .help = "Its standard output, or another file of its sandbox. With --follow goes on as the "
+             "file grows, until the task has ended. Where the agent cannot be reached, the "
+             "master passes its files on.",
+     .words = {ONE("TASK", CLI_TASK)},
+     .flags = {{'f', "follow", NULL, "Go on while the file grows.", NULL, 0},
+               {'n', "lines", "NUMBER", "Begin with this many of its last lines.", NULL, 0},
+               {'e', "stderr", NULL, "Its standard error.", NULL, 0},
+               {0, "file", "PATH", "A file of its sandbox.", NULL, 0},
+               OF_FRAMEWORK},
+     .examples = {{"task logs web.5", "all of its standard output"},
+                  {"task logs -f -n 20 web.5", "the last 20 lines, and what comes"},
+                  {"task logs --stderr web.5", "its standard error"},
+                  {"task logs --file=log/access.log web.5", "a file that it wrote"}},
+     .run = cli_task_logs},
+    {.name = "task files",
+     .summary = "List the files of a task's sandbox, or fetch one.",
+     .help = "PATH is a directory within the sandbox; --get writes a file's bytes, as they are, to "
+             "standard output.",
+     .words = {ONE("TASK", CLI_TASK), OPTIONAL("PATH", CLI_TEXT)},
+     .flags = {{'g', "get", NULL, "Write the file PATH to standard output.", NULL, 0},
+               OF_FRAMEWORK},
+     .examples = {{"task files web.5", "what lies in its sandbox"},
+                  {"task files web.5 log", "in a directory of it"},
+                  {"task files web.5 core.gz --get > core.gz", "fetch a file"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = cli_task_files},
+    {.name = "task exec",
+     .summary = "Run a command inside a running task's container.",
+     .help = "The command sees the task's files, environment and limits; it is no shell line: give "
+             "`sh -c '...'` for one. Flags stand before TASK. The exit status is the command's, "
+             "128 + N when signal N ended it, and 125 when it could not be run. The command ends "
+             "when this program does. The agent must be reachable from here.",
+     .words = {ONE("TASK", CLI_TASK), MANY("COMMAND", CLI_TEXT, false)},
+     .flags = {{'i', "interactive", NULL, "Pass standard input on.", NULL, 0},
+               {'t', "tty", NULL, "Give the command a terminal.", NULL, 0},
+               OF_FRAMEWORK},
+     .examples = {{"task exec web.5 ps aux", "one command"},
+                  {"task exec -it web.5 bash", "a shell"},
+                  {"task exec -i web.5 sh -c 'cat > in.sql' < dump.sql", "bring a file in"}},
+     .passes_rest = true,
+     .run = cli_task_exec},
+    {.name = "task attach",
+     .summary = "Attach to the terminal or the session of a running task.",
+     .help = "Shows what the task writes from now on and passes standard input on. Only tasks that "
+             "were launched with a terminal (tty_info) can be attached to; of others `task logs` "
+             "shows the output. ctrl-p ctrl-q detaches and leaves the task running. --container "
+             "names a container inside the task's, such as another one's `task exec`.",
+     .words = {ONE("TASK", CLI_TASK)},
+     .flags = {{0, "no-stdin", NULL, "Only look.", NULL, 0},
+               {0, "container", "ID", "A container nested in the task's.", NULL, 0},
+               OF_FRAMEWORK},
+     .examples = {{"task attach repl", "until ctrl-p ctrl-q"},
+                  {"task attach --no-stdin repl", "only look"}},
+     .run = cli_task_attach},
+    {.name = "task kill",
+     .summary = "Kill a task's container.",
+     .help =
+         "Mesos lets only a task's own framework kill it gracefully. What an operator can do is "
+         "kill its container at its agent: no grace period, and the framework is told that the "
+         "task failed, so it may well launch it again. Of a pod's task that is its nested "
+         "container. Of any other task it is the executor's container, and all tasks of that "
+         "executor end with it. Use `framework teardown` to end a framework for good, `agent "
+         "drain` to move tasks away.",
+     .words = {ONE("TASK", CLI_TASK)},
+     .flags = {OF_FRAMEWORK, YES},
+     .examples = {{"task kill web.5", "asks first"}, {"task kill web.5 --yes", "in a script"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = run_task_kill},
+    {0},
+};

@@ -71,7 +71,7 @@ static void lines_are_read(void **state)
     struct parsed p;
     parse(&p, "task logs -fn 20 web.5 --framework=F -m h:1");
     assert_int_equal(p.result, 0);
-    assert_ptr_equal(p.cli.command->run, cli_task_logs);
+    assert_string_equal(p.cli.command->name, "task logs");
     assert_string_equal(p.cli.words[0], "web.5");
     assert_int_equal(p.cli.word_count, 1);
     assert_string_equal(cli_flag_value(&p.cli, "lines"), "20");
@@ -82,7 +82,7 @@ static void lines_are_read(void **state)
     end(&p);
     parse(&p, "--master zk://a/b agent -o json list -q");
     assert_int_equal(p.result, 0);
-    assert_ptr_equal(p.cli.command->run, cli_agent_list);
+    assert_string_equal(p.cli.command->name, "agent list");
     assert_int_equal(p.cli.output, CLI_JSON);
     assert_true(p.cli.ids_only);
     end(&p);
@@ -169,11 +169,12 @@ static size_t flag_count(const struct cli_command *command)
 static void names_and_letters_are_unique(void **state)
 {
     (void)state;
-    for (size_t i = 0; i < cli_command_count; i++) {
-        const struct cli_command *command = &cli_commands[i];
-        assert_ptr_equal(cli_command_find(command->group, command->name), command);
-        assert_true(command->group == NULL || cli_group_exists(command->group));
-        assert_false(command->group == NULL && cli_group_exists(command->name));
+    for (size_t i = 0; cli_command_at(i) != NULL; i++) {
+        const struct cli_command *command = cli_command_at(i);
+        struct parsed p; // the name leads to this row, and to no other row or group
+        parse(&p, command->name);
+        assert_ptr_equal(p.cli.command, command);
+        end(&p);
         size_t count = flag_count(command);
         assert_true(count < CLI_FLAGS_MAX);
         for (size_t f = 0; f < count; f++) {
@@ -193,8 +194,8 @@ static void names_and_letters_are_unique(void **state)
 static void examples_are_good_lines(void **state)
 {
     (void)state;
-    for (size_t i = 0; i < cli_command_count; i++) {
-        const struct cli_command *command = &cli_commands[i];
+    for (size_t i = 0; cli_command_at(i) != NULL; i++) {
+        const struct cli_command *command = cli_command_at(i);
         assert_non_null(command->examples[0].command);
         for (size_t e = 0; e < CLI_EXAMPLES_MAX && command->examples[e].command != NULL; e++) {
             struct parsed p;
@@ -211,20 +212,20 @@ static void help_names_all(void **state)
 {
     (void)state;
     static const unsigned widths[] = {0, 40, 80, 160};
-    for (size_t i = 0; i < cli_command_count; i++) {
+    for (size_t i = 0; cli_command_at(i) != NULL; i++) {
         for (size_t w = 0; w < ARRAY_COUNT(widths); w++) {
             AUTO_BUF struct buf out = BUF_INIT;
-            cli_put_help(&cli_commands[i], widths[w], &out);
+            cli_put_help(cli_command_at(i), widths[w], &out);
             assert_non_null(strstr(out.data, "Usage: mesos "));
             assert_non_null(strstr(out.data, "Examples:\n"));
-            for (size_t f = 0; f < flag_count(&cli_commands[i]); f++)
-                assert_non_null(strstr(out.data, cli_commands[i].flags[f].name));
+            for (size_t f = 0; f < flag_count(cli_command_at(i)); f++)
+                assert_non_null(strstr(out.data, cli_command_at(i)->flags[f].name));
         }
     }
     AUTO_BUF struct buf out = BUF_INIT;
     cli_put_overview(NULL, 0, &out);
-    for (size_t i = 0; i < cli_command_count; i++)
-        assert_non_null(strstr(out.data, cli_commands[i].summary));
+    for (size_t i = 0; cli_command_at(i) != NULL; i++)
+        assert_non_null(strstr(out.data, cli_command_at(i)->summary));
 }
 
 static void completion_names_all(void **state)
@@ -234,10 +235,10 @@ static void completion_names_all(void **state)
     for (size_t s = 0; s < ARRAY_COUNT(shells); s++) {
         AUTO_BUF struct buf out = BUF_INIT;
         assert_int_equal(cli_put_completion(shells[s], &out, NULL), 0);
-        for (size_t i = 0; i < cli_command_count; i++) {
-            assert_non_null(strstr(out.data, cli_commands[i].name));
-            for (size_t f = 0; f < flag_count(&cli_commands[i]); f++)
-                assert_non_null(strstr(out.data, cli_commands[i].flags[f].name));
+        for (size_t i = 0; cli_command_at(i) != NULL; i++) {
+            assert_non_null(strstr(out.data, cli_command_word(cli_command_at(i))));
+            for (size_t f = 0; f < flag_count(cli_command_at(i)); f++)
+                assert_non_null(strstr(out.data, cli_command_at(i)->flags[f].name));
         }
     }
     struct error err;
