@@ -610,6 +610,8 @@ int agent_daemon_new(struct env *env, const struct agent_flags *flags,
     d->disk_timer.run = on_disk_due;
     int r = set_paths(d, err);
     if (r == 0)
+        r = agent_predecessor_check(d, err);
+    if (r == 0)
         r = start_containerizer(d, err);
     if (r == 0)
         r = start_server(d, err);

@@ -180,6 +180,10 @@ void agent_held_receive(struct agent_daemon *daemon, const Meseta__Link__ToAgent
 void agent_held_go_on(struct agent_daemon *daemon);
 void agent_held_drop(struct agent_daemon *daemon); // the connection is gone
 
+// ---- predecessor.c ----
+// -EBUSY: tasks of an Apache Mesos agent still run in this agent's directories. Changes nothing.
+int agent_predecessor_check(const struct agent_daemon *daemon, struct error *err);
+
 // ---- recovery.c ----
 // Before the loop runs, when core and containerizer are there and nothing else has entered them.
 int agent_recovery_run(struct agent_daemon *daemon, struct error *err);

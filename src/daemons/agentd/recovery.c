@@ -132,20 +132,6 @@ static void load(struct agent_daemon *d, struct loaded *ret_loaded)
     store_flush(d->store);
 }
 
-// An agent of Apache Mesos keeps its checkpoints as files below meta/slaves. Only a warning, since
-// nothing of it is touched, and a package that takes the place of Mesos' is to start.
-static void warn_of_mesos(const char *meta, const char *database)
-{
-    AUTO_FREE char *slaves = mem_printf("%s/slaves", meta);
-    if (access(database, F_OK) != 0 && access(slaves, F_OK) == 0) {
-        log_warning("%s holds the state of an agent of Apache Mesos, which is not taken over: this "
-                    "is a new agent, without that one's id, reservations and persistent volumes. "
-                    "Tasks of that one that still run are not known here. Better give --work_dir "
-                    "an empty directory",
-                    slaves);
-    }
-}
-
 // The same for one that opens, but is broken further inside.
 static int open_and_load(struct agent_daemon *d, struct loaded *ret_loaded, struct error *err)
 {
@@ -154,7 +140,6 @@ static int open_and_load(struct agent_daemon *d, struct loaded *ret_loaded, stru
     if (r < 0)
         return error_wrap(err, r, "Failed to create the directory of the checkpoints");
     AUTO_FREE char *path = store_path(d);
-    warn_of_mesos(meta, path);
     if ((r = open_store(d, path, err)) < 0)
         return r;
     load(d, ret_loaded);
