@@ -36,8 +36,8 @@ static void send_shutdown(struct agent *agent, void *stream)
     agent->ops.close_stream(agent->ctx, stream);
 }
 
-static struct agent_executor *find_executor(const struct agent *agent, const char *framework_id,
-                                            const char *executor_id)
+struct agent_executor *agent_find_executor(const struct agent *agent, const char *framework_id,
+                                           const char *executor_id)
 {
     struct agent_framework *framework = map_get(&agent->frameworks, framework_id);
     return framework == NULL ? NULL : map_get(&framework->executors, executor_id);
@@ -158,7 +158,7 @@ void agent_subscribe(struct agent *agent, const Mesos__V1__Executor__Call *call,
                      struct instant now)
 {
     struct agent_executor *executor =
-        find_executor(agent, call->framework_id->value, call->executor_id->value);
+        agent_find_executor(agent, call->framework_id->value, call->executor_id->value);
     CHECK(executor != NULL);
     if (agent->state == AGENT_TERMINATING || executor->framework->is_terminating ||
         executor->state >= EXECUTOR_TERMINATING) {
@@ -219,7 +219,7 @@ void agent_subscribe(struct agent *agent, const Mesos__V1__Executor__Call *call,
 void agent_stream_closed(struct agent *agent, const char *framework_id, const char *executor_id,
                          void *stream)
 {
-    struct agent_executor *executor = find_executor(agent, framework_id, executor_id);
+    struct agent_executor *executor = agent_find_executor(agent, framework_id, executor_id);
     if (executor != NULL && executor->stream == stream) {
         executor->stream = NULL;
         timer_cancel(&agent->timers, &executor->heartbeat);
@@ -252,7 +252,7 @@ void agent_call(struct agent *agent, const Mesos__V1__Executor__Call *call, stru
     if (call->type == MESOS__V1__EXECUTOR__CALL__TYPE__HEARTBEAT)
         return;
     struct agent_executor *executor =
-        find_executor(agent, call->framework_id->value, call->executor_id->value);
+        agent_find_executor(agent, call->framework_id->value, call->executor_id->value);
     CHECK(executor != NULL);
     if (call->type == MESOS__V1__EXECUTOR__CALL__TYPE__UPDATE) {
         agent_status_from_executor(executor, call->update->status, now);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the agent core knows, for those who print it (src/daemons/api) and for its own files. Nobody
-// outside src/core/agent writes these fields or keeps these pointers over a turn.
+// The state of the agent core, for its own files and for the shell (src/daemons/agentd). The shell
+// only reads it, except for an executor's `caller`, and keeps no pointer into it beyond a turn.
 
 #pragma once
 
@@ -101,7 +101,16 @@ struct agent_executor {
     Mesos__V1__TaskState pending_state;
     Mesos__V1__TaskStatus__Reason pending_reason;
     char *pending_message;
+    // For the shell, which checks who calls in this executor's name (agentd/caller.c).
+    struct {
+        bool uses_token;
+        char address[64]; // of its last SUBSCRIBE
+    } caller;
 };
+
+// NULL: there is no such executor, or it has completed.
+struct agent_executor *agent_find_executor(const struct agent *agent, const char *framework_id,
+                                           const char *executor_id);
 
 struct agent_framework {
     uint32_t magic;

@@ -2,8 +2,6 @@
 //
 // POST /api/v1/executor: SUBSCRIBE opens a stream of events; the other calls are answered with 202.
 
-#include <string.h>
-
 #include "agentd/stream.h"
 #include "base/check.h"
 #include "base/log.h"
@@ -160,20 +158,6 @@ static void subscribe(struct agent_daemon *d, struct http_request *r,
     agent_subscribe(d->agent, call, &e->base, env_now(d->env));
 }
 
-// Where executors have to show their tokens: whether the call is the one's that showed it.
-static bool is_own_call(const struct agent_daemon *d, const struct http_request *r,
-                        const Mesos__V1__Executor__Call *call)
-{
-    const struct token_claims *claims = api_principal(r)->executor;
-    const struct agent_executor *e =
-        claims != NULL ? map_get(&d->agent->containers, claims->container_id) : NULL;
-    return !d->flags->authenticate_http_executors ||
-           (e != NULL && strcmp(claims->framework_id, call->framework_id->value) == 0 &&
-            strcmp(claims->executor_id, call->executor_id->value) == 0 &&
-            strcmp(e->id, claims->executor_id) == 0 &&
-            strcmp(e->framework->id, claims->framework_id) == 0);
-}
-
 bool executor_api_check(struct agent_daemon *d, struct http_request *r,
                         const Mesos__V1__Executor__Call *call)
 {
@@ -183,12 +167,7 @@ bool executor_api_check(struct agent_daemon *d, struct http_request *r,
         http_respond_text(r, status, "%s", err.text);
         return false;
     }
-    if (!is_own_call(d, r, call)) {
-        http_respond_text(r, 403, "The token is another executor's than '%s' of framework %s",
-                          call->executor_id->value, call->framework_id->value);
-        return false;
-    }
-    return true;
+    return executor_caller_check(d, r, call);
 }
 
 static void handle_executor(void *ctx, struct http_request *r)

@@ -38,5 +38,8 @@ void executor_stream_end(struct executor_stream *s);
 // Whether an executor may make that call, and now. False: it has been answered.
 bool executor_api_check(struct agent_daemon *daemon, struct http_request *r,
                         const Mesos__V1__Executor__Call *call);
+// The part of that check which asks who is calling (caller.c).
+bool executor_caller_check(struct agent_daemon *daemon, struct http_request *r,
+                           const Mesos__V1__Executor__Call *call);
 // Answers with 202, as an effect.
 void executor_api_answer(struct agent_daemon *daemon, struct http_request *r);

@@ -14,6 +14,8 @@
 #include "base/mem.h"
 #include "base/text.h"
 
+#define TOKEN_VARIABLE "MESOS_EXECUTOR_AUTHENTICATION_TOKEN="
+
 enum { KEY_SIZE = 32, KEY_SIZE_MAX = 64 * 1024 };
 
 static void sign(const struct token_key *key, const void *data, size_t size,
@@ -34,7 +36,7 @@ int agent_tokens_begin(struct agent_daemon *d, struct error *err)
 {
     const struct agent_flags *f = d->flags;
     if (f->jwt_secret_key == NULL && !f->authenticate_http_executors &&
-        !f->daemon.authenticate_http_readwrite)
+        !f->daemon.authenticate_http_readwrite && !f->daemon.authenticate_http_readonly)
         return 0;
     const char *path = f->jwt_secret_key;
     int r = 0;
@@ -61,7 +63,7 @@ int agent_tokens_begin(struct agent_daemon *d, struct error *err)
 
 void agent_tokens_add(const struct agent_daemon *d, struct container_spec *spec)
 {
-    const struct agent_executor *e = map_get(&d->agent->containers, spec->id);
+    struct agent_executor *e = map_get(&d->agent->containers, spec->id);
     if (d->tokens.data == NULL || e == NULL)
         return;
     struct token_claims claims = {e->framework->id, e->id, e->container_id};
@@ -70,8 +72,13 @@ void agent_tokens_add(const struct agent_daemon *d, struct container_spec *spec)
     while (spec->environment != NULL && spec->environment[count] != NULL)
         count++;
     char **environment = arena_calloc(spec->arena, count + 2, sizeof(*environment));
-    if (count > 0)
-        memcpy(environment, spec->environment, count * sizeof(*environment));
-    environment[count] = arena_printf(spec->arena, "MESOS_EXECUTOR_AUTHENTICATION_TOKEN=%s", token);
+    size_t kept = 0;
+    for (size_t i = 0; i < count; i++)
+        if (!text_starts_with(spec->environment[i], TOKEN_VARIABLE))
+            environment[kept++] = spec->environment[i];
+    environment[kept] = arena_printf(spec->arena, TOKEN_VARIABLE "%s", token);
     spec->environment = environment;
+    // The built-in executors always send it.
+    e->caller.uses_token =
+        e->is_generated || e->info->type == MESOS__V1__EXECUTOR_INFO__TYPE__DEFAULT;
 }
