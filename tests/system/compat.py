@@ -63,13 +63,13 @@ class Record:
 def missing_metric(name):
     """Why a metric was not there."""
     reasons = [
-        ("master/task_lost/", "there from the first such task on"),
-        ("registrar/log/ensemble_size", "there is no replicated log of our own"),
-        ("registrar/state_store_ms/", "there from the second write of the registry on"),
-        ("containerizer/docker/", "each task's executor pulls its image"), ("containerizer/mesos/provisioner/bind/", "of the backend bind"),
-        ("containerizer/mesos/provisioner/docker_store/", "there from the first pulled images on"),
-        ("containerizer/mesos/disk/", "of the isolator disk/xfs"),
-        ("volume_gid_manager/", "of --volume_gid_range"),
+        ("master/task_lost/", "appears after the first such task"),
+        ("registrar/log/ensemble_size", "Meseta has no replicated log"),
+        ("registrar/state_store_ms/", "appears after the second write to the registry"),
+        ("containerizer/docker/", "each task's executor pulls its image"), ("containerizer/mesos/provisioner/bind/", "belongs to the image backend bind"),
+        ("containerizer/mesos/provisioner/docker_store/", "appears after the first image pulls"),
+        ("containerizer/mesos/disk/", "belongs to the isolator disk/xfs"),
+        ("volume_gid_manager/", "belongs to --volume_gid_range"),
     ]
     return next((why for prefix, why in reasons if name.startswith(prefix)), "")
 
@@ -132,7 +132,7 @@ class Run:
             "operation_id"] == operation["id"], 5)
         status = event["update_operation_status"]["status"]
         if status["state"] == "OPERATION_ERROR" and kind.endswith("_DISK"):
-            return "refused in Mesos' words: no agent has a resource provider"
+            return "refused with Mesos' error message, because no agent has a resource provider"
         reserver.call("ACKNOWLEDGE_OPERATION_STATUS", agent_id=status["agent_id"], uuid=status["uuid"]["value"],
                       operation_id=operation["id"])
         harness.wait_for(lambda: self.master.post("/api/v1", {"type": "GET_OPERATIONS"}).json()[
@@ -314,8 +314,8 @@ class Run:
                 r.add("executor_events", kind, NOT_YET)
         if r.rows["operations", "LAUNCH_GROUP"][0] == WORKS:
             r.add("executor_events", "LAUNCH_GROUP", WORKS)
-        r.add("executor_events", "HEARTBEAT", WORKS, "every 30 minutes: not waited for here")
-        r.add("executor_events", "ERROR", NOT_YET, "refusals are HTTP answers")
+        r.add("executor_events", "HEARTBEAT", WORKS, "sent every 30 minutes, so this run does not wait for it")
+        r.add("executor_events", "ERROR", NOT_YET, "errors are returned as HTTP responses")
 
     # -- events --
 
@@ -372,10 +372,10 @@ class Run:
             if path == "/api/v1" and response.status == 404:
                 is_known = False
             if not is_known and "profiler" in path:
-                note = "profiles are taken with perf and heaptrack"
+                note = "use perf or heaptrack"
             elif not is_known:
-                note = {"/__processes__": "there are no libprocess processes",
-                        "/containerizer/debug": "there are no futures to be pending"}.get(path, note)
+                note = {"/__processes__": "Meseta has no libprocess actors",
+                        "/containerizer/debug": "it lists pending libprocess futures, and Meseta has none"}.get(path, note)
             self.record.add("endpoints." + which, "%s %s" % (method, path), WORKS if is_known else NOT_YET, note)
 
     def metrics(self, which, daemon):
@@ -466,14 +466,14 @@ PARTS = [
 
 HEAD = """# Compatibility with Apache Mesos %s
 
-This page is written by `make compatibility` from a run: each name of Mesos was tried on a real master and
-agent, or asked of the program itself. Do not edit it by hand.
+This page shows which calls, events, endpoints, flags and metrics of Apache Mesos work in Meseta. `make compatibility`
+generates it by trying each one on a real master and agent, or by reading the program's `--help`. Do not edit it by hand.
 
-*Flags*: "not yet" means that a value other than Mesos' default is refused, so that nothing is silently
-without effect. *Metrics* and *operator calls*: "works" means that the name is there and answers.
+A flag marked "not yet" accepts only Mesos' default value, so that no setting is silently ignored. A metric or an operator
+call marked "works" exists and responds. The *old wire* is the protocol that Apache's `libmesos` uses instead of the v1 HTTP API.
 
-*Bodies in chunks*: a chunk with more than one extension, of which one that is not the last has an unquoted value
-(`5;a=b;c=d`), is refused with 400 by the parser of Debian 12 (llhttp 8.1). No known client sends extensions.
+Debian 12's HTTP parser (llhttp 8.1) has one gap. It answers 400 to a chunked body if a chunk extension has an unquoted value
+and another extension follows it (`5;a=b;c=d`). No known client sends chunk extensions.
 
 | | works | partly | not yet |
 |---|--:|--:|--:|

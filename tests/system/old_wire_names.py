@@ -9,8 +9,8 @@ import old_wire
 import test_old_wire as tests
 
 MISSING = {
-    "SubmitSchedulerRequest": "of the first versions",
-    "AuthenticationErrorMessage": "nothing goes wrong but what AuthenticationFailedMessage tells",
+    "SubmitSchedulerRequest": "used only by the earliest versions of Mesos",
+    "AuthenticationErrorMessage": "all failures are reported with AuthenticationFailedMessage",
 }
 WITH_AGENT = [
     tests.test_a_task_from_offer_to_end, tests.test_the_messages_of_older_drivers, tests.test_the_same_driver_again,

@@ -63,11 +63,11 @@ def check_all(cluster):
 
 def write_section(rows):
     """The table for docs/compatibility.md."""
-    lines = ["\n## Who may do what\n\nWhere passwords are asked for ([security](security.md)), each endpoint and call was asked for "
-             "as nobody, with a wrong password, and by principals that rules allow all, nothing and a part. The rules are kinds "
-             "of `--acls`.\n"]
+    lines = ["\n## Who may do what\n\nThese tables show who may use each endpoint and call when [logins are required](security.md). "
+             "Names such as `view_tasks` are kinds of rules in `--acls`. Each row was tested without a login, with a wrong "
+             "password, and as principals with full, partial and no access.\n"]
     for process in "master", "agent":
-        lines.append("\n| %s | decides |\n|---|---|\n" % process)
+        lines.append("\n| %s | access |\n|---|---|\n" % process)
         by_say = {}
         for row in rows:
             if row.process == process and row.say():

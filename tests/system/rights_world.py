@@ -148,7 +148,7 @@ class Row:
 
     def say(self):
         """For the table; None: other rows say it."""
-        return ", ".join("`%s`" % rule for rule in self.rules) or "whoever logs in"
+        return ", ".join("`%s`" % rule for rule in self.rules) or "any client that logs in"
 
 
 class Open(Row):

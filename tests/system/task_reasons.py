@@ -38,7 +38,7 @@ ROWS = [
     *rows("MASTER", [
         ("STAGING/RUNNING/UNREACHABLE/GONE/GONE_BY_OPERATOR/UNKNOWN/LOST", "RECONCILIATION",
          "the answer to RECONCILE", AWAY),
-        ("UNREACHABLE/LOST", "AGENT_REMOVED", "the agent is silent, or left", AWAY),
+        ("UNREACHABLE/LOST", "AGENT_REMOVED", "the agent stopped responding, or left the cluster", AWAY),
         ("GONE_BY_OPERATOR", "AGENT_REMOVED_BY_OPERATOR", "the agent is marked gone", AWAY),
         ("RUNNING", "AGENT_REREGISTERED", "the agent of an unreachable task came back", AWAY),
         ("DROPPED/LOST", "INVALID_OFFERS", "ACCEPT names an offer that is not valid",
@@ -48,72 +48,72 @@ ROWS = [
          HERE + "test_group_that_is_no_good"),
         ("KILLED", "FRAMEWORK_REMOVED", "the framework is torn down; operators see it",
          HERE + "test_framework_is_removed"),
-        ("LOST", "AGENT_DISCONNECTED", "the link to the agent of a framework without checkpointing breaks",
+        ("LOST", "AGENT_DISCONNECTED", "the agent disconnects, and the framework does not checkpoint",
          SYSTEM + "breaks.py::test_agent_that_stays_away"),
         ("DROPPED", "AGENT_DISCONNECTED", "the agent disconnects while an ACCEPT is being authorized", None,
-         "an ACCEPT is decided at once, and offers go when the agent disconnects: INVALID_OFFERS instead"),
+         "authorization is immediate, and a disconnect rescinds the offers, so the reason is INVALID_OFFERS"),
         ("DROPPED", "AGENT_REMOVED", "the agent is removed while an ACCEPT is being authorized", None,
-         "an ACCEPT is decided at once, and offers go with their agent: INVALID_OFFERS instead"),
+         "authorization is immediate, and removal rescinds the offers, so the reason is INVALID_OFFERS"),
         ("ERROR", "TASK_UNAUTHORIZED", "the framework may not launch the task",
          SYSTEM + "authorization.py::test_frameworks"),
         ("ERROR", "TASK_GROUP_UNAUTHORIZED", "the framework may not launch the group",
          SYSTEM + "authorization.py::test_task_groups"),
-        ("LOST", "MASTER_DISCONNECTED", "tasks launched through the v0 driver while it has no master", None,
-         "Mesos' v0 driver makes it by itself; the v1 API that is served here has no such driver"),
+        ("LOST", "MASTER_DISCONNECTED", "a task is launched through the v0 driver while it has no master", None,
+         "Mesos' v0 driver generates this update itself; the master never sends it"),
     ]),
     *rows("AGENT", [
         ("DROPPED/LOST", "RECONCILIATION", "the master knows a task that never reached the agent",
          HERE + "test_task_that_never_reached_its_agent"),
-        ("KILLED", "TASK_KILLED_DURING_LAUNCH", "killed before its executor had it", AWAY),
-        ("FAILED", "EXECUTOR_TERMINATED", "its executor ended", SYSTEM + "agent.py::test_executor_is_killed"),
-        ("LOST", "EXECUTOR_TERMINATED", "the executor it was meant for ended before the task came",
+        ("KILLED", "TASK_KILLED_DURING_LAUNCH", "the task is killed before it reaches its executor", AWAY),
+        ("FAILED", "EXECUTOR_TERMINATED", "the task's executor ended", SYSTEM + "agent.py::test_executor_is_killed"),
+        ("LOST", "EXECUTOR_TERMINATED", "the executor ended before the task reached it",
          AGENT + "agent_group.c::test_dropped_as_a_whole"),
-        ("DROPPED", "EXECUTOR_TERMINATED", "its user is unknown on the agent",
+        ("DROPPED", "EXECUTOR_TERMINATED", "the task's user does not exist on the agent",
          SYSTEM + "client_habits.py::test_a_task_of_an_unknown_user_never_was"),
-        ("FAILED", "EXECUTOR_REGISTRATION_TIMEOUT", "its executor never subscribes",
+        ("FAILED", "EXECUTOR_REGISTRATION_TIMEOUT", "the executor never subscribes",
          SYSTEM + "bad_input_executor.py::test_it_never_subscribes"),
-        ("GONE/LOST", "EXECUTOR_REREGISTRATION_TIMEOUT", "its executor does not come back to a restarted agent",
+        ("GONE/LOST", "EXECUTOR_REREGISTRATION_TIMEOUT", "the executor does not reconnect to a restarted agent",
          HERE + "test_executors_after_the_agent_restarted"),
-        ("DROPPED/LOST", "AGENT_RESTARTED", "its executor came back and has not heard of it",
+        ("DROPPED/LOST", "AGENT_RESTARTED", "the executor reconnected but does not know the task",
          HERE + "test_executors_after_the_agent_restarted"),
-        ("GONE/LOST", "CONTAINER_UPDATE_FAILED", "the container cannot get what the task brings",
+        ("GONE/LOST", "CONTAINER_UPDATE_FAILED", "the task's resources cannot be added to the container",
          HERE + "test_container_that_cannot_be_updated"),
         ("FAILED", "CONTAINER_LAUNCH_FAILED", "the container cannot be started",
          SYSTEM + "full_disk.py::test_an_agent_where_nothing_starts"),
-        ("LOST", "CONTAINER_LAUNCH_FAILED", "it came while its agent could start no task",
+        ("LOST", "CONTAINER_LAUNCH_FAILED", "the task arrived while the agent could not start tasks",
          AGENT + "agent_master.c::test_no_task_can_be_started"),
         ("FAILED", "CONTAINER_LIMITATION_MEMORY", "the container ran out of memory",
          AGENT + "agent.c::test_memory_limit_is_told"),
         ("GONE/LOST", "CONTAINER_PREEMPTED", "the QoS controller takes revocable resources back",
          SYSTEM + "allocator.py::test_revocable_resources_are_offered_and_taken_back"),
-        ("KILLED/LOST", "AGENT_DRAINING", "not yet with its executor when the agent is drained; sent after that",
+        ("KILLED/LOST", "AGENT_DRAINING", "the task had not reached its executor when the drain began, or arrived later",
          AGENT + "drain.c::test_queued_tasks_and_new_ones"),
-        ("DROPPED", "RESOURCES_UNKNOWN", "it uses what an operation should have made, which the agent did not get",
+        ("DROPPED", "RESOURCES_UNKNOWN", "the task uses resources from an operation that never reached the agent",
          AGENT + "operations.c::test_volume_in_a_container"),
-        ("DROPPED/LOST", "TASK_INVALID", "a command task is called like an executor that runs",
+        ("DROPPED/LOST", "TASK_INVALID", "a command task has the same id as a running executor",
          HERE + "test_name_of_an_executor_that_runs"),
-        ("DROPPED/LOST", "GC_ERROR", "limits that the agent's isolators would not keep (a directory is taken off the list "
-         "of garbage without anything that could fail)", SYSTEM + "limits.py::test_an_agent_that_cannot_limit"),
+        ("DROPPED/LOST", "GC_ERROR", "the task has limits that the agent's isolators cannot enforce (as in Mesos; "
+         "garbage collection itself cannot fail a task)", SYSTEM + "limits.py::test_an_agent_that_cannot_limit"),
         ("DROPPED", "INVALID_OFFERS", "resources of a resource provider are of an older version", None,
          "there are no resource providers yet"),
-        ("FAILED", "CONTAINER_LIMITATION", "it listens on a port that it does not hold",
+        ("FAILED", "CONTAINER_LIMITATION", "the task listens on a port that it was not given",
          SYSTEM + "networks.py::test_a_container_listens_on_a_port_that_it_has_not"),
-        ("FAILED", "CONTAINER_LIMITATION_DISK", "its sandbox or volume is larger than its disk",
+        ("FAILED", "CONTAINER_LIMITATION_DISK", "the sandbox or a volume exceeds the task's disk resource",
          SYSTEM + "isolators.py::test_a_sandbox_beyond_its_disk"),
         ("FAILED", "IO_SWITCHBOARD_EXITED", "the process that serves its terminal ended", None,
-         "there is no such process: the agent itself serves sessions"),
+         "Meseta has no such process; the agent serves sessions itself"),
     ]),
     *rows("EXECUTOR", [
         ("STARTING/RUNNING/KILLING/FINISHED/FAILED/KILLED/ERROR/LOST/DROPPED/GONE", None,
-         "as the executor sees fit", SAYS),
-        ("RUNNING", "TASK_CHECK_STATUS_UPDATED", "its check has another result",
+         "the executor decides", SAYS),
+        ("RUNNING", "TASK_CHECK_STATUS_UPDATED", "the result of the task's check changed",
          SYSTEM + "checks.py::test_command_check"),
-        ("RUNNING", "TASK_HEALTH_CHECK_STATUS_UPDATED", "its health changed",
+        ("RUNNING", "TASK_HEALTH_CHECK_STATUS_UPDATED", "the task's health changed",
          SYSTEM + "checks.py::test_health_comes_and_goes"),
         ("KILLED", "AGENT_DRAINING", "the agent is drained",
          SYSTEM + "operator_agents.py::test_a_drained_agent_is_empty_and_can_come_back"),
         ("KILLING", "AGENT_DRAINING", "the agent is drained", AGENT + "drain.c::test_updates_say_why"),
-        ("GONE_BY_OPERATOR", "AGENT_DRAINING", "the agent is drained and will be gone",
+        ("GONE_BY_OPERATOR", "AGENT_DRAINING", "the agent is drained with mark_gone",
          SYSTEM + "operator_agents.py::test_drained_and_gone"),
         # Any executor may say any reason; so all of them make the way at least once.
         *(("FAILED", name.replace("REASON_", "", 1), cause, SAYS) for name, cause in [
@@ -124,7 +124,7 @@ ROWS = [
                     "REASON_TASK_UNKNOWN": "Mesos itself does not use it",
                     "REASON_CONTAINER_LAUNCH_FAILED": "a container of a pod cannot be started",
                     "REASON_CONTAINER_LIMITATION_MEMORY": "a container of a pod ran out of memory",
-                    "REASON_MAX_COMPLETION_TIME_REACHED": "its max_completion_time passed"}.get(
+                    "REASON_MAX_COMPLETION_TIME_REACHED": "the task's max_completion_time passed"}.get(
                         name, "an executor of its own says so")) for name in enumeration("Reason")]),
     ]),
 ]
@@ -133,13 +133,13 @@ ROWS = [
 def write_section():
     """The section of docs/compatibility.md."""
     lines = ["\n## Task states and reasons\n\n",
-             "For each combination that Mesos has: the test below `tests/` that drives it, or why none does. Every "
-             "other reason that an executor\nmay say in its own name is driven by `%s`.\n\n" % SAYS,
-             "| state | source | reason | when | driven by, or why not |\n|---|---|---|---|---|\n"]
+             "This table lists each combination of state, source and reason that Mesos has, and the test under `tests/` "
+             "that produces it.\nA custom executor may also send any other reason; `%s` covers those.\n\n" % SAYS,
+             "| state | source | reason | when | test |\n|---|---|---|---|---|\n"]
     for row in ROWS:
         if row.cause == "an executor of its own says so":
             continue
         lines.append("| `%s` | `%s` | %s | %s | %s |\n" % (
             row.state, row.source, "`%s`" % row.reason if row.reason else "–", row.cause,
-            "`%s`" % row.driver if row.driver else "*not driven*: " + row.why))
+            "`%s`" % row.driver if row.driver else "*no test*: " + row.why))
     return "".join(lines)

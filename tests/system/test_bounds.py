@@ -319,19 +319,19 @@ def read_flag_file(world, size):
 
 BOUNDS = [
     Bound("Body of a request", 64 * MB, "bytes", "413", "413 The body is too large", post_body),
-    Bound("The same, packed by gzip: what comes out", 64 * MB, "bytes", "413", "413 The body is too large", post_packed_body),
-    Bound("Head of a request", 64 * 1024, "bytes", "431", "The head is too large", send_head, slack=100),
+    Bound("Body of a gzip request, after decompression", 64 * MB, "bytes", "413", "413 The body is too large", post_packed_body),
+    Bound("Request line and headers together", 64 * 1024, "bytes", "431", "The head is too large", send_head, slack=100),
     Bound("Headers of a request", 100, "", "431", "Too many headers", send_headers),
-    Bound("Connections, where `ulimit -n` is 1,024", 992, "", "the longest idle one is closed; if none is idle, the new one",
+    Bound("Connections, if `ulimit -n` is 1,024", 992, "", "the connection that has been idle longest is closed; if none is idle, the new one is refused",
           "this process may have 1024 files open", open_connections),
-    Bound("Objects and lists within each other, in JSON", 64, "", "400", "400 ", nest_json),
+    Bound("Nesting depth of JSON", 64, "", "400", "400 ", nest_json),
     Bound("Id of a framework, executor or task", 255, "bytes", "`ERROR`, `TASK_ERROR`",
           "ID must not be greater than 255 characters", subscribe_with_id),
     Bound("Name of a role", 1024, "bytes", "`ERROR`, 400", "has 1025 bytes, more than 1024", subscribe_with_role),
     Bound("Roles of a framework", 10000, "", "`ERROR`", "has 10001 items, more than 10000", subscribe_with_roles),
     Bound("Offer constraints of a framework", 100000, "", "`ERROR`", "There are 100001 attribute constraints",
           subscribe_with_constraints),
-    Bound("Those of them that have a regular expression", 10000, "", "`ERROR`", "of which 10001 have a regular expression",
+    Bound("Offer constraints with a regular expression", 10000, "", "`ERROR`", "of which 10001 have a regular expression",
           subscribe_with_patterns),
     Bound("`FrameworkInfo`, with its labels", 4 * MB, "bytes", "`ERROR`", "its name, labels or roles are too large",
           subscribe_with_label, slack=1000),
@@ -346,30 +346,30 @@ BOUNDS = [
     Bound("Resources in one quota", 100, "", "400", "names more than 100 resources", set_large_quota),
     Bound("Resources in one operation", 1000, "", "`OPERATION_ERROR`, 400", "An operation may name 1000 resources, not 1001",
           reserve_resources),
-    Bound("The maintenance schedule: some 30,000 machines", 1536 * 1024, "bytes", "400", "bytes, more than 1572864",
+    Bound("The maintenance schedule (about 30,000 machines)", 1536 * 1024, "bytes", "400", "bytes, more than 1572864",
           schedule_machines, slack=5000),
-    Bound("Streams of events for operators", 1000, "", "the oldest is closed", "the oldest is closed", watch_events,
+    Bound("Event streams of operators", 1000, "", "the oldest is closed", "the oldest is closed", watch_events,
           "max_operator_event_stream_subscribers", 3),
     Bound("Open dashboards", 1000, "", "the oldest is closed", "the oldest is closed", open_dashboards),
-    Bound("Requests to agents through the master, at a time", 200, "", "503", "Too many requests to agents", ask_agents),
-    Bound("Those of them that one agent has not begun to answer", 50, "", "503", "it has 50 requests to answer already", ask_one_agent),
-    Bound("Record of the input of a container", MB, "bytes", "400", "record", attach_input),
-    Bound("An agent's attributes and resources", 512 * 1024, "bytes", "it is not admitted; the master's log says why",
+    Bound("Concurrent requests to agents through the master", 200, "", "503", "Too many requests to agents", ask_agents),
+    Bound("Such requests that one agent has not started to answer", 50, "", "503", "it has 50 requests to answer already", ask_one_agent),
+    Bound("One record of input for a container", MB, "bytes", "400", "record", attach_input),
+    Bound("An agent's attributes and resources", 512 * 1024, "bytes", "the agent is not admitted; the master logs why",
           "more than the registry has room for", register_attributes, slack=4000),
-    Bound("Resources that an agent's flags name", 5000, "", "it is not admitted; the master's log says why",
+    Bound("Resources in an agent's flags", 5000, "", "the agent is not admitted; the master logs why",
           "it has 5001 resources, more than 5000", register_resources),
-    Bound("Files shown of one directory", 100000, "", "only these are shown", "only the first 100000 are shown", browse_files),
-    Bound("File that a flag names", 16 * MB, "bytes", "no start", "firewall_rules", read_flag_file),
+    Bound("Files listed for one directory", 100000, "", "the rest are left out", "only the first 100000 are shown", browse_files),
+    Bound("File named in a flag", 16 * MB, "bytes", "the daemon does not start", "firewall_rules", read_flag_file),
 ]
 
 
 # The same of what tests of its own try.
 ELSEWHERE = [
-    ("Events that wait for somebody who does not read them", "64 MiB", "he is disconnected", "max_event_stream_size",
+    ("Events queued for a client that does not read", "64 MiB", "the client is disconnected", "max_event_stream_size",
      test_slow_readers.test_a_framework_that_does_not_read_is_disconnected),
-    ("Large answers that wait for their readers, together", "1 GiB", "the slowest are disconnected", "max_answers_size",
+    ("Total of large responses queued for clients", "1 GiB", "the slowest clients are disconnected", "max_answers_size",
      test_slow_readers.test_who_does_not_read_a_large_answer_is_cut_off),
-    ("What an agent's fetcher keeps", "2 GiB", "it is fetched anew each time", "fetcher_cache_size",
+    ("An agent's download cache", "2 GiB", "a file that does not fit is downloaded each time", "fetcher_cache_size",
      test_fetcher.test_what_does_not_fit_goes_past_the_cache),
 ]
 
@@ -385,7 +385,7 @@ def show(bound):
 
 def make_table():
     rows = [(b.what, show(b), b.beyond, b.flag) for b in BOUNDS] + [row[:4] for row in ELSEWHERE]
-    return "| input | at most | beyond it | flag |\n|---|--:|---|---|\n" + "".join(
+    return "| input | limit | beyond the limit | flag |\n|---|--:|---|---|\n" + "".join(
         "| %s | %s | %s | %s |\n" % (what, limit, beyond, "`--%s`" % flag if flag else "")
         for what, limit, beyond, flag in rows)
 
