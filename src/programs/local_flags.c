@@ -9,10 +9,12 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/flags.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "env/program.h"
 
 enum { HELP_SIZE_MAX = 1024 * 1024, AGENTS_MAX = 1000, FLAG_NAME_SIZE = 128 };
 
@@ -112,22 +114,16 @@ void local_options_put_help(struct buf *out)
 static int read_help(const char *directory, const char *program, char **ret_help, struct error *err)
 {
     AUTO_FREE char *path = mem_printf("%s/%s", directory, program);
-    AUTO_BUF struct buf command = BUF_INIT;
-    buf_puts(&command, "exec ");
-    text_put_word(&command, path);
-    buf_puts(&command, " --help");
-    FILE *pipe = popen(command.data, "re");
-    if (pipe == NULL)
-        return error_errno(err, -errno, "Cannot run %s", program);
-    AUTO_BUF struct buf help = BUF_INIT;
-    buf_init(&help, HELP_SIZE_MAX);
-    char chunk[4096];
-    for (size_t size; (size = fread(chunk, 1, sizeof(chunk), pipe)) > 0;)
-        buf_append(&help, chunk, size);
-    int status = pclose(pipe);
-    if (status != 0 || help.size == 0)
-        return error_set(err, -ENOENT, "Cannot run %s/%s", directory, program);
-    *ret_help = buf_take(&help);
+    const struct program_order order = {
+        .arguments = (const char *[]){path, "--help", NULL},
+        PROGRAM_FDS(-1, PROGRAM_OUTPUT, STDERR_FILENO),
+        .output_size_max = HELP_SIZE_MAX,
+    };
+    AUTO_PROGRAM_RESULT struct program_result result = {0};
+    if (program_run(&order, &result, NULL) < 0 || result.end != PROGRAM_SUCCEEDED ||
+        result.output_size == 0)
+        return error_set(err, -ENOENT, "Cannot run %s", path);
+    *ret_help = TAKE_PTR(result.output);
     return 0;
 }
 

@@ -16,8 +16,8 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "container/network/cni_run.h"
 #include "container/network/network.h"
+#include "env/program.h"
 #include "wire/wire.h"
 
 enum { ORDER_SIZE_MAX = 64 << 20 };
@@ -37,7 +37,7 @@ static void say(void *ctx, enum log_level level, const char *file, int line, con
 static void on_end(int signal)
 {
     (void)signal;
-    cni_kill_running();
+    program_kill_running();
     _exit(EXIT_FAILURE);
 }
 

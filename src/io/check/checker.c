@@ -80,7 +80,6 @@ static void run_timer(struct timer *timer, struct instant now)
 
 void checker_start(struct checker *checker)
 {
-    checker->output_fd = -1;
     checker->timer.run = run_timer;
     checker->start = env_now(checker->place.env).mono;
     wait(checker, checker->delay_ns);
@@ -116,5 +115,5 @@ struct checker *checker_free(struct checker *checker)
 
 pid_t checker_pid(const struct checker *checker)
 {
-    return checker != NULL && checker->child != NULL ? checker->pid : 0;
+    return checker != NULL && checker->program != NULL ? program_pid(checker->program) : 0;
 }

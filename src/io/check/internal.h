@@ -17,6 +17,7 @@
 #include "base/arena.h"
 #include "base/timer.h"
 #include "check/check.h"
+#include "env/program.h"
 #include "model/check_kind.h"
 
 enum { CHECKER_MAGIC = 0x43484b52, CHECK_TEXT_SIZE = 1024 };
@@ -68,10 +69,8 @@ struct checker {
     uint32_t failures, failures_max;
     bool was_healthy; // ever
     // The rhythm, and the probe under way.
-    struct timer timer; // WAITING: the next look; PROBING: the end of patience
-    struct env_child *child;
-    pid_t pid;
-    int output_fd;             // of an HTTP probe
+    struct timer timer;        // WAITING: the next look; PROBING: the end of patience
+    struct program *program;   // a command, or mesos-http-check
     void *connection;          // the state of a probe that connects from this process
     bool is_command_elsewhere; // command_ops.start was called
 };
@@ -94,5 +93,3 @@ int probe_http_start(struct checker *checker, struct error *err);
 void probe_http_stop(struct checker *checker);
 int probe_http_here_start(struct checker *checker, struct error *err);
 void probe_http_here_stop(struct checker *checker);
-// Kills the child with its process group; nobody hears of it any more.
-void probe_child_stop(struct checker *checker);

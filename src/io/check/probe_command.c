@@ -3,7 +3,6 @@
 // Runs a command, as a child in a session of its own, and takes its exit status.
 
 #include <errno.h>
-#include <signal.h>
 #include <stdio.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -29,26 +28,29 @@ static void finish(struct checker *checker, int status)
     checker_finish(checker, &result);
 }
 
-static void on_exit_status(void *ctx, pid_t pid, int status)
+static void on_end(void *ctx, struct program_result *result)
 {
-    (void)pid;
     struct checker *checker = CHECK_CAST(checker, CHECKER_MAGIC, ctx);
-    checker->child = NULL;
-    finish(checker, status);
+    checker->program = NULL;
+    finish(checker, result->status);
 }
 
 static int start_child(struct checker *checker, struct error *err)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    const int fds[] = {-1, checker->place.output_fd, checker->place.output_fd};
-    struct env_spawn order = {.fds = fds, .fd_count = ARRAY_COUNT(fds), .new_session = true};
+    struct env_spawn spawn;
     char **environment =
         command_environment(checker->place.environment, checker->command, NULL, arena);
-    int r = command_prepare(checker->command, environment, arena, &order, err);
+    int r = command_prepare(checker->command, environment, arena, &spawn, err);
     if (r < 0)
         return r;
-    return env_spawn(checker->place.env, &order, on_exit_status, checker, &checker->pid,
-                     &checker->child, err);
+    const struct program_order order = {
+        .file = spawn.file,
+        .arguments = (const char *const *)spawn.arguments,
+        .environment = environment,
+        PROGRAM_FDS(-1, checker->place.output_fd, checker->place.output_fd),
+    };
+    return program_start(checker->place.env, &order, on_end, checker, &checker->program, err);
 }
 
 int probe_command_start(struct checker *checker, struct error *err)
@@ -74,20 +76,9 @@ void checker_command_ended(struct checker *checker, int code, int status, const 
     checker_finish(checker, &result);
 }
 
-void probe_child_stop(struct checker *checker)
-{
-    if (checker->child == NULL)
-        return;
-    // It leads a session: its number is its group's as well, and stays so until it is reaped.
-    kill(-checker->pid, SIGKILL);
-    kill(checker->pid, SIGKILL);
-    env_child_detach(checker->child);
-    checker->child = NULL;
-}
-
 void probe_command_stop(struct checker *checker)
 {
-    probe_child_stop(checker);
+    checker->program = program_cancel(checker->program);
     if (checker->is_command_elsewhere) {
         checker->is_command_elsewhere = false;
         checker->place.command_ops->stop(checker->place.command_ctx, checker);

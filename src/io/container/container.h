@@ -31,6 +31,7 @@
 #include "container/order.h"
 #include "container/session.h"
 #include "container/user.h"
+#include "env/program.h"
 
 #define CONTAINERIZER_MAGIC UINT32_C(0x434f4e5a)
 #define CONTAINER_MAGIC UINT32_C(0x434f4e54)
@@ -118,8 +119,8 @@ struct container {
     // Secrets that it gets (secrets.h).
     struct container_secret *secrets;
     size_t secret_count;
-    bool has_secrets;                    // they are looked up
-    struct secret_lookup *secret_lookup; // while QUEUED, for one of them
+    bool has_secrets;         // they are looked up
+    struct program *resolver; // while QUEUED: looks up the first one without data
 
     struct lookup lookup; // while QUEUED, for its user or a place
     bool is_user_known;

@@ -183,7 +183,7 @@ static int write_order(struct container *container, bool enters, int *ret_fd, st
         order_put_number(&order, ORDER_TERMINAL, 1);
     put_command(container, &order);
     put_environment(container, &order);
-    return order_open(&order, ret_fd, err);
+    return program_open_memory(order.data, order.size, ret_fd, err);
 }
 
 static void helper_failed(struct container *container)

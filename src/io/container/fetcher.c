@@ -8,8 +8,6 @@
 #include "container/fetcher.h"
 
 #include <errno.h>
-#include <signal.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
@@ -25,6 +23,7 @@
 #include "container/fetch_talk.h"
 #include "container/order_write.h"
 #include "container/uri.h"
+#include "env/program.h"
 
 #define FETCH_MAGIC UINT32_C(0x46455443)
 
@@ -59,8 +58,7 @@ struct fetch {
     struct lookup lookup; // at the cache
     bool has_cache;       // it answers
     bool is_waiting;      // for another's download
-    struct env_child *child;
-    pid_t pid;
+    struct program *program;
     int socket;
     uv_poll_t *poll;
     struct timer timer; // to begin, and to look again
@@ -202,12 +200,15 @@ static void fetch_free(struct fetch *fetch)
     mem_free(fetch);
 }
 
-static void finish(struct fetch *fetch, const char *failure)
+static void finish(struct fetch *fetch, const char *why)
 {
-    if (failure == NULL) {
+    AUTO_FREE char *failure = NULL;
+    if (why == NULL) {
         fetch->fetcher->succeeded++;
     } else {
         fetch->fetcher->failed++;
+        failure =
+            mem_printf("Failed to fetch all URIs for container '%s': %s", fetch->spec->id, why);
         log_warning("%s", failure);
     }
     void (*on_done)(void *, const char *) = fetch->on_done;
@@ -261,23 +262,16 @@ static void on_socket(uv_poll_t *poll, int status, int events)
     drain_socket(fetch);
 }
 
-static void on_exit_of_child(void *ctx, pid_t pid, int status)
+static void on_fetcher_end(void *ctx, struct program_result *result)
 {
     struct fetch *fetch = CHECK_CAST(fetch, FETCH_MAGIC, ctx);
-    (void)pid;
-    fetch->child = NULL;
+    int status = result->status;
     if (fetch->socket >= 0)
         drain_socket(fetch);
-    if (WIFEXITED(status) && WEXITSTATUS(status) == 0) {
-        finish(fetch, NULL);
-        return;
-    }
     AUTO_FREE char *how =
         WIFEXITED(status) ? mem_printf("exited with status %d", WEXITSTATUS(status))
                           : mem_printf("terminated with signal %s", strsignal(WTERMSIG(status)));
-    AUTO_FREE char *failure =
-        mem_printf("Failed to fetch all URIs for container '%s': %s", fetch->spec->id, how);
-    finish(fetch, failure);
+    finish(fetch, result->end == PROGRAM_SUCCEEDED ? NULL : how);
 }
 
 // ---- starting it ----
@@ -309,58 +303,49 @@ static char **make_environment(void)
     return copy;
 }
 
-static int write_order(const struct fetch *fetch, int *ret_fd, struct error *err)
+static void put_order(const struct fetch *fetch, struct buf *order)
 {
     const struct fetcher *fetcher = fetch->fetcher;
-    AUTO_BUF struct buf order = BUF_INIT;
-    order_put_text(&order, ORDER_DIRECTORY, fetch->spec->sandbox);
-    order_put_user(&order, fetch->user);
+    order_put_text(order, ORDER_DIRECTORY, fetch->spec->sandbox);
+    order_put_user(order, fetch->user);
     if (fetcher->options->frameworks_home != NULL)
-        order_put_text(&order, ORDER_FRAMEWORKS_HOME, fetcher->options->frameworks_home);
+        order_put_text(order, ORDER_FRAMEWORKS_HOME, fetcher->options->frameworks_home);
     int64_t seconds = time_add(fetcher->options->fetcher_stall_timeout_ns, NS_PER_S - 1) / NS_PER_S;
-    order_put_number(&order, ORDER_STALL_TIMEOUT, seconds);
+    order_put_number(order, ORDER_STALL_TIMEOUT, seconds);
     for (size_t i = 0; i < fetch->spec->command->n_uris; i++) {
         const Mesos__V1__CommandInfo__URI *uri = fetch->spec->command->uris[i];
         const struct fetch_item *item = &fetch->items[i];
         bool cached = item->entry != NULL && !item->entry->is_pending;
-        order_put_text(&order, ORDER_URI, uri->value);
-        order_put_number(&order, ORDER_URI_OPTIONS,
+        order_put_text(order, ORDER_URI, uri->value);
+        order_put_number(order, ORDER_URI_OPTIONS,
                          (uri->has_executable && uri->executable ? ORDER_URI_EXECUTABLE : 0) |
                              (uri->extract ? ORDER_URI_EXTRACT : 0) |
                              (cached ? ORDER_URI_CACHED : 0));
         if (uri->output_file != NULL)
-            order_put_text(&order, ORDER_URI_OUTPUT, uri->output_file);
+            order_put_text(order, ORDER_URI_OUTPUT, uri->output_file);
         if (item->entry != NULL)
-            order_put_text(&order, ORDER_URI_CACHE_FILE, item->entry->path);
+            order_put_text(order, ORDER_URI_CACHE_FILE, item->entry->path);
     }
-    return order_open(&order, ret_fd, err);
 }
 
 static int spawn(struct fetch *fetch, struct error *err)
 {
     struct fetcher *fetcher = fetch->fetcher;
-    AUTO_CLOSE int order_fd = -1;
-    int code = write_order(fetch, &order_fd, err);
-    if (code < 0)
-        return code;
     int pair[2];
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) < 0)
         return error_errno(err, -errno, "Failed to create a socket pair");
-    static char name[] = "mesos-fetcher";
-    char *arguments[] = {name, NULL};
-    char **environment = make_environment();
-    int fds[ORDER_FD_COUNT] = {-1, fetch->output_fds[0], fetch->output_fds[1], order_fd, pair[1]};
-    struct env_spawn order = {
+    AUTO_BUF struct buf input = BUF_INIT;
+    put_order(fetch, &input);
+    AUTO_FREE char **environment = make_environment();
+    const struct program_order order = {
         .file = fetcher->program,
-        .arguments = arguments,
+        .arguments = (const char *[]){"mesos-fetcher", NULL},
         .environment = environment,
-        .fds = fds,
-        .fd_count = ARRAY_COUNT(fds),
-        .new_session = true,
+        .input = input.data,
+        .input_size = input.size,
+        PROGRAM_FDS(-1, fetch->output_fds[0], fetch->output_fds[1], PROGRAM_INPUT, pair[1]),
     };
-    code =
-        env_spawn(fetcher->env, &order, on_exit_of_child, fetch, &fetch->pid, &fetch->child, err);
-    mem_free(environment);
+    int code = program_start(fetcher->env, &order, on_fetcher_end, fetch, &fetch->program, err);
     close(pair[1]);
     fetch->socket = pair[0];
     if (code < 0)
@@ -464,11 +449,8 @@ static void on_timer(struct timer *timer, struct instant now)
         return;
     claim(fetch);
     struct error err = {0};
-    if (spawn(fetch, &err) < 0) {
-        AUTO_FREE char *failure = mem_printf("Failed to fetch all URIs for container '%s': %s",
-                                             fetch->spec->id, err.text);
-        finish(fetch, failure);
-    }
+    if (spawn(fetch, &err) < 0)
+        finish(fetch, err.text);
 }
 
 static int check_uris(const Mesos__V1__CommandInfo *command, struct error *err)
@@ -517,12 +499,7 @@ int fetcher_fetch(struct fetcher *fetcher, const struct container_spec *spec,
 
 void fetch_cancel(struct fetch *fetch)
 {
-    if (fetch->child != NULL) {
-        // Its whole session is this one process.
-        (void)kill(fetch->pid, SIGKILL);
-        env_child_detach(fetch->child);
-        fetch->child = NULL;
-    }
+    program_cancel(fetch->program);
     fetch_free(fetch);
 }
 

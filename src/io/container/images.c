@@ -7,8 +7,6 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/mman.h>
-#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -16,12 +14,10 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "env/program.h"
 #include "wire/wire.h"
 
-enum {
-    REPORT_SIZE_MAX = 16 << 20,
-    PULLS_MAX = 32, // at a time; others wait
-};
+enum { PULLS_MAX = 32 }; // at a time; others wait
 
 #define PROGRESS_INTERVAL_NS NS_PER_S
 
@@ -51,34 +47,23 @@ struct asker {
     void *ctx;
 };
 
-// A mesos-image at work. It writes into memory, which is read when it has ended.
-struct job {
-    struct images *images;
-    pid_t pid;
-    struct env_child *child;
-    int out_fd, err_fd;
-    off_t told;     // of err_fd, in the log
-    char *progress; // the last line of that, or NULL
+// The lines that a mesos-image has printed as errors.
+struct progress {
+    size_t logged; // bytes
+    char *last;    // line, or NULL
 };
 
 struct pull {
-    struct job job;
+    struct images *images;
+    struct program *program; // NULL while it is queued
+    struct progress progress;
     char *name;
     char *key; // in `pulls`
     char *config;
     bool is_cached;
-    bool is_running;
     int64_t start; // monotonic
     struct list queue_link;
     struct list waiters; // image_wait.link
-};
-
-// Something else that it is asked for.
-struct question {
-    struct job job;
-    char **words; // the command
-    images_answer_fn *on_done;
-    void *ctx;
 };
 
 struct image *image_hold(struct image *image)
@@ -142,16 +127,9 @@ const char *images_base(const struct images *images)
     return images->base;
 }
 
-static void job_free(struct job *job)
-{
-    fd_close_at(&job->out_fd);
-    fd_close_at(&job->err_fd);
-    mem_free(job->progress);
-}
-
 static void pull_free(struct pull *pull)
 {
-    job_free(&pull->job);
+    mem_free(pull->progress.last);
     list_remove(&pull->queue_link);
     mem_free(pull->name);
     mem_free(pull->key);
@@ -169,8 +147,7 @@ struct images *images_free(struct images *images)
     // What is being pulled may go on: the next agent finds it.
     MAP_FOREACH (&images->pulls, entry) {
         struct pull *pull = entry->value;
-        if (pull->is_running)
-            env_child_detach(pull->job.child);
+        program_detach(pull->program);
         tell(pull, NULL, &(struct error){.text = "The agent ends"});
     }
     MAP_FOREACH (&images->known, entry) {
@@ -229,33 +206,18 @@ void images_look(struct images *images, struct lookups *lookups, struct lookup *
 
 // ---- what mesos-image says ----
 
-static char *read_report(int fd, off_t from)
+// Logs the complete lines that are new. If `err` is given, the last line goes there instead.
+static void take_lines(struct progress *progress, const char *errors, struct error *err)
 {
-    struct stat there;
-    size_t size = fstat(fd, &there) == 0 && there.st_size > from && there.st_size < REPORT_SIZE_MAX
-                      ? (size_t)(there.st_size - from)
-                      : 0;
-    char *text = mem_alloc(size + 1);
-    ssize_t n = pread(fd, text, size, from);
-    text[n > 0 ? n : 0] = '\0';
-    return text;
-}
-
-// Logs the whole lines that are new. With `last` that gets the last one: it says what went wrong.
-static void take_lines(struct job *job, struct error *last)
-{
-    AUTO_FREE char *lines = read_report(job->err_fd, job->told);
-    char *end;
-    for (char *at = lines; (end = strchr(at, '\n')) != NULL; at = end + 1) {
-        *end = '\0';
-        job->told += end + 1 - at;
-        if (last != NULL && end[1] == '\0') {
-            error_set(last, -EIO, "%s", at);
-            return;
-        }
-        log_info("%s", at);
-        mem_free(job->progress);
-        job->progress = mem_strdup(at);
+    const char *at = errors + strnlen(errors, progress->logged);
+    for (const char *end; (end = strchr(at, '\n')) != NULL; at = end + 1) {
+        mem_free(progress->last);
+        progress->last = mem_strndup(at, (size_t)(end - at));
+        progress->logged = (size_t)(end + 1 - errors);
+        if (err != NULL && end[1] == '\0')
+            error_set(err, -EIO, "%s", progress->last);
+        else
+            log_info("%s", progress->last);
     }
 }
 
@@ -265,8 +227,8 @@ static void on_progress_due(struct timer *timer, struct instant now)
     (void)now;
     MAP_FOREACH (&images->pulls, entry) {
         struct pull *pull = entry->value;
-        if (pull->is_running)
-            take_lines(&pull->job, NULL);
+        if (pull->program != NULL)
+            take_lines(&pull->progress, program_errors(pull->program), NULL);
     }
     if (images->running > 0)
         env_timer_set(images->env, timer, PROGRESS_INTERVAL_NS);
@@ -279,16 +241,16 @@ void images_put_pulls(const struct images *images, struct json_writer *w)
         json_object_open(w);
         JSON_KEY_STRING(w, "name", pull->name);
         JSON_KEY_STRING(w, "progress",
-                        !pull->is_running            ? "It waits for other images"
-                        : pull->job.progress == NULL ? "Asking its registry"
-                                                     : pull->job.progress);
+                        pull->program == NULL         ? "It waits for other images"
+                        : pull->progress.last == NULL ? "Asking its registry"
+                                                      : pull->progress.last);
         json_object_close(w);
     }
 }
 
 static struct image *read_image(const struct pull *pull, const char *report)
 {
-    bool ignores_runtime = pull->job.images->options->ignores_image_runtime;
+    bool ignores_runtime = pull->images->options->ignores_image_runtime;
     struct arena *arena = arena_new(0, 0);
     ProtobufCMessage *message = NULL;
     if (wire_json_decode(&meseta__brought_image__descriptor, arena, report, strlen(report),
@@ -316,13 +278,14 @@ static struct image *read_image(const struct pull *pull, const char *report)
     return image;
 }
 
-// Whether it did what it was to do.
-static bool take_end(struct job *job, int status, struct error *err)
+// Returns whether mesos-image succeeded. If not, its last line replaces the text in `err`.
+static bool take_end(struct progress *progress, const struct program_result *result,
+                     struct error *err)
 {
-    bool is_done = WIFEXITED(status) && WEXITSTATUS(status) == 0;
-    if (!is_done && WIFEXITED(status) && job->progress != NULL)
-        error_set(err, -EIO, "%s", job->progress); // unless there is more
-    take_lines(job, is_done ? NULL : err);
+    bool is_done = result->end == PROGRAM_SUCCEEDED;
+    if (!is_done && WIFEXITED(result->status) && progress->last != NULL)
+        error_set(err, -EIO, "%s", progress->last); // unless more lines follow
+    take_lines(progress, result->errors, is_done ? NULL : err);
     return is_done;
 }
 
@@ -330,7 +293,7 @@ static void start_next(struct images *images);
 
 static void tell(struct pull *pull, struct image *image, const struct error *err)
 {
-    map_remove(&pull->job.images->pulls, pull->key);
+    map_remove(&pull->images->pulls, pull->key);
     while (!list_is_empty(&pull->waiters)) {
         struct image_wait *wait = LIST_ENTRY(pull->waiters.next, struct image_wait, link);
         list_remove(&wait->link);
@@ -339,15 +302,15 @@ static void tell(struct pull *pull, struct image *image, const struct error *err
     pull_free(pull);
 }
 
-static void on_pulled(void *ctx, pid_t pid, int status)
+static void on_pulled(void *ctx, struct program_result *result)
 {
     struct pull *pull = ctx;
-    struct images *images = pull->job.images;
-    (void)pid;
+    struct images *images = pull->images;
     struct error err = {0};
-    AUTO_FREE char *report = read_report(pull->job.out_fd, 0);
+    pull->program = NULL;
     error_set(&err, -EIO, "Failed to pull the image '%s': mesos-image has ended", pull->name);
-    struct image *image = take_end(&pull->job, status, &err) ? read_image(pull, report) : NULL;
+    struct image *image =
+        take_end(&pull->progress, result, &err) ? read_image(pull, result->output) : NULL;
     if (image != NULL) {
         image_release(map_put(&images->known, image->name, image));
         images->on_pulled(images->ctx, env_now(images->env).mono - pull->start);
@@ -361,41 +324,9 @@ static void on_pulled(void *ctx, pid_t pid, int status)
 
 // ---- starting it ----
 
-// Others can read a command line: secrets go by memory files.
-static int open_text(const char *text, int *ret_fd, struct error *err)
-{
-    AUTO_CLOSE int fd = memfd_create("docker-config", MFD_CLOEXEC);
-    if (fd < 0 || write(fd, text, strlen(text)) != (ssize_t)strlen(text))
-        return error_errno(err, -errno, "Failed to write a memory file");
-    *ret_fd = TAKE_FD(fd);
-    return 0;
-}
-
-// Descriptors from 3 on.
-enum { CONFIG_FD, OWN_CONFIG_FD, CONFIG_FD_COUNT };
-
-static int start(struct job *job, char *const *arguments, const int configs[CONFIG_FD_COUNT],
-                 void (*on_exit)(void *ctx, pid_t pid, int status), void *ctx, struct error *err)
-{
-    job->out_fd = memfd_create("image", MFD_CLOEXEC);
-    job->err_fd = memfd_create("image-log", MFD_CLOEXEC);
-    if (job->out_fd < 0 || job->err_fd < 0)
-        return error_errno(err, -errno, "Failed to create a memory file");
-    AUTO_FREE char *file = mem_printf("%s/mesos-image", job->images->options->launcher_dir);
-    const int fds[] = {-1, job->out_fd, job->err_fd, configs[CONFIG_FD], configs[OWN_CONFIG_FD]};
-    const struct env_spawn spawn = {
-        .file = file,
-        .arguments = arguments,
-        .fds = fds,
-        .fd_count = ARRAY_COUNT(fds),
-        .new_session = true,
-    };
-    return env_spawn(job->images->env, &spawn, on_exit, ctx, &job->pid, &job->child, err);
-}
-
 static int start_pull(struct pull *pull, struct error *err)
 {
-    const struct containerizer_options *o = pull->job.images->options;
+    const struct containerizer_options *o = pull->images->options;
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     AUTO_CLOSE int config_fd = -1;
     AUTO_CLOSE int own_config_fd = -1;
@@ -404,16 +335,18 @@ static int start_pull(struct pull *pull, struct error *err)
     const char *file =
         config != NULL && text_starts_with(config, "file://") ? config + strlen("file://") : config;
     bool is_file = file != NULL && file[0] == '/';
-    int r = config != NULL && !is_file ? open_text(config, &config_fd, err) : 0;
+    int r = config != NULL && !is_file
+                ? program_open_memory(config, strlen(config), &config_fd, err)
+                : 0;
     if (r == 0 && pull->config != NULL)
-        r = open_text(pull->config, &own_config_fd, err);
+        r = program_open_memory(pull->config, strlen(pull->config), &own_config_fd, err);
     if (r < 0)
         return r;
-    char *arguments[8 + CONFIG_FD_COUNT + 1] = {
-        arena_strdup(arena, "mesos-image"),
-        arena_strdup(arena, "pull"),
-        arena_strdup(arena, pull->is_cached ? "--cached" : "--no-cached"),
-        arena_strdup(arena, "--show"),
+    const char *arguments[8 + 2 + 1] = {
+        "mesos-image",
+        "pull",
+        pull->is_cached ? "--cached" : "--no-cached",
+        "--show",
         arena_printf(arena, "--docker_store_dir=%s", o->docker_store_dir),
         arena_printf(arena, "--docker_registry=%s", o->docker_registry),
         arena_printf(arena, "--places=%s/provisioner", o->work_dir),
@@ -424,10 +357,14 @@ static int start_pull(struct pull *pull, struct error *err)
         arguments[count++] =
             arena_printf(arena, "--docker_config=file://%s", is_file ? file : "/dev/fd/3");
     if (own_config_fd >= 0)
-        arguments[count++] = arena_strdup(arena, "--image_config=file:///dev/fd/4");
-    const int configs[] = {config_fd, own_config_fd};
-    pull->start = env_now(pull->job.images->env).mono;
-    return start(&pull->job, arguments, configs, on_pulled, pull, err);
+        arguments[count++] = "--image_config=file:///dev/fd/4";
+    const struct program_order order = {
+        .file = arena_printf(arena, "%s/mesos-image", o->launcher_dir),
+        .arguments = arguments,
+        PROGRAM_FDS(-1, PROGRAM_OUTPUT, PROGRAM_ERRORS, config_fd, own_config_fd),
+    };
+    pull->start = env_now(pull->images->env).mono;
+    return program_start(pull->images->env, &order, on_pulled, pull, &pull->program, err);
 }
 
 static void start_next(struct images *images)
@@ -436,8 +373,7 @@ static void start_next(struct images *images)
         struct pull *pull = LIST_ENTRY(images->queue.next, struct pull, queue_link);
         struct error err = {0};
         list_remove(&pull->queue_link);
-        pull->is_running = start_pull(pull, &err) == 0;
-        if (!pull->is_running) {
+        if (start_pull(pull, &err) != 0) {
             tell(pull, NULL, &err);
             continue;
         }
@@ -455,7 +391,7 @@ void images_bring(struct images *images, const char *name, bool is_cached, const
     struct pull *pull = map_get(&images->pulls, key);
     if (pull == NULL) {
         pull = mem_zalloc(sizeof(*pull));
-        pull->job = (struct job){.images = images, .out_fd = -1, .err_fd = -1};
+        pull->images = images;
         pull->name = mem_strdup(name);
         pull->key = TAKE_PTR(key);
         pull->config = mem_strdup(config);
@@ -476,48 +412,40 @@ void image_wait_cancel(struct image_wait *wait)
 
 // ---- removal and lists ----
 
-static void question_free(struct question *q)
+static void on_answered(void *ctx, struct program_result *result)
 {
-    for (size_t i = 0; q->words[i] != NULL; i++)
-        mem_free(q->words[i]);
-    mem_free(q->words);
-    job_free(&q->job);
-    mem_free(q);
-}
-
-static void on_answered(void *ctx, pid_t pid, int status)
-{
-    struct question *q = ctx;
-    struct error err = {0};
-    AUTO_FREE char *report = read_report(q->job.out_fd, 0);
-    (void)pid;
-    error_set(&err, -EIO, "mesos-image has ended");
-    bool is_done = take_end(&q->job, status, &err);
-    q->on_done(q->ctx, report, is_done ? NULL : &err);
-    question_free(q);
+    AUTO_FREE struct asker *asker = ctx;
+    struct progress progress = {0};
+    struct error err = {.code = -EIO, .text = "mesos-image has ended"};
+    bool is_done = take_end(&progress, result, &err);
+    mem_free(progress.last);
+    asker->on_done(asker->ctx, result->output, is_done ? NULL : &err);
 }
 
 static void ask(struct images *images, const char *command, const char *const *names, size_t count,
                 images_answer_fn *on_done, void *ctx)
 {
-    static const int no_configs[CONFIG_FD_COUNT] = {-1, -1};
-    struct question *q = mem_zalloc(sizeof(*q));
-    struct error err = {0};
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    const char **words = arena_calloc(arena, count + 5, sizeof(*words));
     size_t word_count = 0;
-    q->job = (struct job){.images = images, .out_fd = -1, .err_fd = -1};
-    q->on_done = on_done;
-    q->ctx = ctx;
-    q->words = mem_calloc(count + 5, sizeof(*q->words));
-    q->words[word_count++] = mem_strdup("mesos-image");
-    q->words[word_count++] = mem_strdup(command);
-    q->words[word_count++] = mem_strdup("--show");
-    q->words[word_count++] = mem_printf("--docker_store_dir=%s", images->options->docker_store_dir);
+    words[word_count++] = "mesos-image";
+    words[word_count++] = command;
+    words[word_count++] = "--show";
+    words[word_count++] =
+        arena_printf(arena, "--docker_store_dir=%s", images->options->docker_store_dir);
     for (size_t i = 0; i < count; i++)
-        if (names[i][0] != '-') // no image is called so, but a flag
-            q->words[word_count++] = mem_strdup(names[i]);
-    if (start(&q->job, q->words, no_configs, on_answered, q, &err) < 0) {
+        if (names[i][0] != '-') // it would be taken for a flag
+            words[word_count++] = names[i];
+    const struct program_order order = {
+        .file = arena_printf(arena, "%s/mesos-image", images->options->launcher_dir),
+        .arguments = words,
+    };
+    struct asker *asker = mem_dup(&(struct asker){.on_done = on_done, .ctx = ctx}, sizeof(*asker));
+    struct program *program;
+    struct error err = {0};
+    if (program_start(images->env, &order, on_answered, asker, &program, &err) < 0) {
+        mem_free(asker);
         on_done(ctx, "", &err);
-        question_free(q);
     }
 }
 

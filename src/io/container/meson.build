@@ -112,5 +112,5 @@ network_lib = static_library('meseta-network', files(
     'network/network.c',
     'network/network_files.c',
     'network/network_reach.c',
-  ), include_directories: inc, dependencies: wire_dep)
-network_dep = declare_dependency(link_with: network_lib, include_directories: inc, dependencies: wire_dep)
+  ), include_directories: inc, dependencies: [env_dep, wire_dep])
+network_dep = declare_dependency(link_with: network_lib, include_directories: inc, dependencies: [env_dep, wire_dep])

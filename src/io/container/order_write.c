@@ -2,12 +2,7 @@
 
 #include "container/order_write.h"
 
-#include <errno.h>
 #include <string.h>
-#include <sys/mman.h>
-#include <unistd.h>
-
-#include "base/fd.h"
 
 static void put_record(struct buf *order, enum order_tag tag, const void *data, size_t size)
 {
@@ -45,22 +40,4 @@ void order_put_user(struct buf *order, const struct user *user)
     order_put_number(order, ORDER_GID, user->gid);
     for (size_t i = 0; i < user->group_count; i++)
         order_put_number(order, ORDER_GROUP, user->groups[i]);
-}
-
-int order_open(const struct buf *order, int *ret_fd, struct error *err)
-{
-    AUTO_CLOSE int fd = memfd_create("order", MFD_CLOEXEC);
-    if (fd < 0)
-        return error_errno(err, -errno, "Failed to create a memory file");
-    size_t written = 0;
-    while (written < order->size) {
-        ssize_t n = write(fd, order->data + written, order->size - written);
-        if (n < 0 && errno == EINTR)
-            continue;
-        if (n < 0)
-            return error_errno(err, -errno, "Failed to write a memory file");
-        written += (size_t)n;
-    }
-    *ret_fd = TAKE_FD(fd);
-    return 0;
 }

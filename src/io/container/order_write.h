@@ -8,7 +8,6 @@
 #include <stdint.h>
 
 #include "base/buf.h"
-#include "base/error.h"
 #include "container/order.h"
 #include "container/user.h"
 
@@ -18,5 +17,3 @@ void order_put_numbers(struct buf *order, enum order_tag tag, const int64_t *num
 void order_put_number(struct buf *order, enum order_tag tag, int64_t number);
 // Whom to become; nothing is written for NULL.
 void order_put_user(struct buf *order, const struct user *user);
-// A memory file with the order, closed on exec; the caller closes it.
-int order_open(const struct buf *order, int *ret_fd, struct error *err);

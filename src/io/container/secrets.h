@@ -18,7 +18,6 @@
 #include "proto/mesos.pb-c.h"
 
 struct container;
-struct secret_lookup;
 
 enum {
     SECRET_SIZE_MAX = 1 << 20,

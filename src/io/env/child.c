@@ -70,8 +70,8 @@ static void on_pidfd(uv_poll_t *poll, int poll_status, int events)
     }
 }
 
-static int child_start(const struct env_spawn *order, pid_t *ret_pid, int *ret_pidfd,
-                       struct error *err)
+int env_child_start(const struct env_spawn *order, pid_t *ret_pid, int *ret_pidfd,
+                    struct error *err)
 {
     int fds[CHILD_FD_COUNT_MAX];
     if (order->fd_count > CHILD_FD_COUNT_MAX) {
@@ -114,7 +114,7 @@ int env_spawn(struct env *env, const struct env_spawn *order,
     CHECK(order->file != NULL && order->file[0] == '/' && order->arguments != NULL);
     pid_t pid;
     int pidfd;
-    int r = child_start(order, &pid, &pidfd, err);
+    int r = env_child_start(order, &pid, &pidfd, err);
     if (r < 0)
         return r;
     struct env_child *child = mem_zalloc(sizeof(*child));

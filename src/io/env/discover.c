@@ -4,12 +4,12 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
-#include <stdio.h>
-#include <string.h>
 #include <sys/wait.h>
+#include <unistd.h>
 
 #include "base/mem.h"
-#include "env/env.h"
+#include "base/text.h"
+#include "env/program.h"
 
 enum { OUTPUT_SIZE_MAX = 4096 };
 
@@ -17,20 +17,21 @@ int env_discover_ip(const char *command, char **ip, struct error *err)
 {
     if (command == NULL)
         return 0;
-    FILE *pipe = popen(command, "re");
-    if (pipe == NULL)
-        return error_errno(err, -errno, "Failed to run --ip_discovery_command '%s'", command);
-    char output[OUTPUT_SIZE_MAX + 1];
-    size_t size = fread(output, 1, OUTPUT_SIZE_MAX, pipe);
-    int status = pclose(pipe);
-    if (status != 0) {
+    const struct program_order order = {
+        .file = "/bin/sh",
+        .arguments = (const char *[]){"sh", "-c", command, NULL},
+        PROGRAM_FDS(STDIN_FILENO, PROGRAM_OUTPUT, STDERR_FILENO),
+        .output_size_max = OUTPUT_SIZE_MAX,
+    };
+    AUTO_PROGRAM_RESULT struct program_result result = {0};
+    int r = program_run(&order, &result, err);
+    if (r < 0)
+        return error_wrap(err, r, "Failed to run --ip_discovery_command '%s'", command);
+    if (result.status != 0) {
         return error_set(err, -EINVAL, "--ip_discovery_command '%s' failed with status %d", command,
-                         WIFEXITED(status) ? WEXITSTATUS(status) : status);
+                         WIFEXITED(result.status) ? WEXITSTATUS(result.status) : result.status);
     }
-    while (size > 0 && strchr(" \t\r\n", output[size - 1]) != NULL)
-        size--;
-    output[size] = '\0';
-    const char *text = output + strspn(output, " \t\r\n");
+    const char *text = text_trim(result.output);
     struct in_addr address;
     if (inet_pton(AF_INET, text, &address) != 1) {
         return error_set(err, -EINVAL,

@@ -76,6 +76,9 @@ void env_heap_end_turn(struct env *env);
 void env_work_open(struct env *env);
 void env_work_close(struct env *env);
 
+// Starts a child that no loop watches; the caller reaps it and closes the pidfd (child.c).
+int env_child_start(const struct env_spawn *order, pid_t *ret_pid, int *ret_pidfd,
+                    struct error *err);
 // Drops the watches of the children that still run (src/io/env/child.c).
 void env_children_forget(struct env *env);
 

@@ -9,6 +9,7 @@ env_lib = static_library('meseta-env', files(
     'heap.c',
     'log_file.c',
     'names.c',
+    'program.c',
     'signals.c',
     'work.c',
   ), include_directories: inc, dependencies: [base_dep, uv_dep])

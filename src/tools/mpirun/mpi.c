@@ -10,12 +10,12 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "env/program.h"
 #include "mpirun/mpirun.h"
 
 enum { PROGRAM_SIZE_MAX = 256 * 1024 * 1024, ANSWER_SIZE_MAX = 4096 };
@@ -73,25 +73,16 @@ static bool find_kind_of_program(const char *program, enum mpirun_kind *ret_kind
 // Asks an mpiexec what it is. Before the loop runs.
 static bool find_kind_of_mpiexec(const char *mpiexec, enum mpirun_kind *ret_kind)
 {
-    int fds[2];
-    if (pipe2(fds, O_CLOEXEC) < 0)
+    const struct program_order order = {
+        .arguments = (const char *[]){mpiexec, "--version", NULL},
+        PROGRAM_FDS(-1, PROGRAM_OUTPUT, PROGRAM_OUTPUT),
+        .output_size_max = ANSWER_SIZE_MAX,
+    };
+    AUTO_PROGRAM_RESULT struct program_result result = {0};
+    if (program_run(&order, &result, NULL) < 0)
         return false;
-    pid_t pid = fork();
-    if (pid == 0) {
-        dup2(fds[1], STDOUT_FILENO);
-        dup2(fds[1], STDERR_FILENO);
-        execl(mpiexec, mpiexec, "--version", (char *)NULL);
-        _exit(127);
-    }
-    close(fds[1]);
-    char answer[ANSWER_SIZE_MAX];
-    size_t size = 0;
-    ssize_t r;
-    while (pid > 0 && (r = read(fds[0], answer + size, sizeof(answer) - size)) > 0)
-        size += (size_t)r;
-    close(fds[0]);
-    if (pid > 0)
-        waitpid(pid, NULL, 0);
+    const char *answer = result.output;
+    size_t size = result.output_size;
     bool is_mpich = has_text(answer, size, "HYDRA");
     *ret_kind = is_mpich ? MPIRUN_MPICH : MPIRUN_OPENMPI;
     return is_mpich || has_text(answer, size, "Open MPI") || has_text(answer, size, "OpenRTE") ||

@@ -31,6 +31,7 @@
 #include "container/lookup.h"
 #include "container/order_write.h"
 #include "container/uri.h"
+#include "env/program.h"
 
 // ---- cgroups that others have made ----
 
@@ -214,7 +215,7 @@ static void test_orders(void **state)
     order_put_user(&buf, &user);
     order_put_text(&buf, ORDER_ARGUMENT, "");
     AUTO_CLOSE int fd = -1;
-    assert_int_equal(order_open(&buf, &fd, NULL), 0);
+    assert_int_equal(program_open_memory(buf.data, buf.size, &fd, NULL), 0);
     struct order_reader reader;
     struct order_record record;
     int64_t number;

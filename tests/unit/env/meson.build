@@ -1,3 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
 test('env', executable('test_env', 'test_env.c', dependencies: [env_dep, cmocka_dep]), suite: 'unit')
 test('work', executable('test_work', 'test_work.c', dependencies: [env_dep, cmocka_dep]), suite: 'unit')
+test('program', executable('test_program', 'test_program.c', dependencies: [env_dep, cmocka_dep]), suite: 'unit')

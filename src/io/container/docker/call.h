@@ -26,7 +26,7 @@ struct docker_answer {
 // answer comes from the loop, once, unless the call is cancelled before; then the call is gone.
 // Negative: the program does not start, and no answer comes.
 int docker_call_start(struct env *env, const struct docker_place *place, const char *const *words,
-                      int64_t patience_ns,
+                      int64_t timeout_ns,
                       void (*on_answer)(void *ctx, const struct docker_answer *answer), void *ctx,
                       struct docker_call **ret_call, struct error *err);
 // Ends the program. NULL is fine; returns NULL.
@@ -34,6 +34,9 @@ struct docker_call *docker_call_cancel(struct docker_call *call);
 // The program goes on, and nobody hears of it.
 struct docker_call *docker_call_let_go(struct docker_call *call);
 
-// The environment in which the engine's program runs, in the arena: this process's, with the HOME
-// that the place names.
-char **docker_call_environment(const struct docker_place *place, struct arena *arena);
+// Fills in the file, arguments and environment for these `words`, in the arena. The environment is
+// this process's, with the HOME of `place`.
+int docker_call_prepare(const struct docker_place *place, const char *const *words,
+                        struct arena *arena, struct env_spawn *spawn, struct error *err);
+// Trims the text and makes one line of it, in place.
+char *docker_join_lines(char *text);

@@ -8,9 +8,7 @@
 #include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
@@ -22,10 +20,10 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "check/command.h"
 #include "container/docker/call.h"
 #include "container/docker/inspect.h"
 #include "container/docker/options.h"
+#include "env/program.h"
 
 #define ANSWER_PATIENCE_NS (60 * NS_PER_S) // of what takes an engine a moment
 #define FIRST_LOOK_NS (150 * NS_PER_MS)    // whether it runs
@@ -55,7 +53,6 @@ struct docker_run {
     int environment_fd;
     // `docker run`, or `docker attach`, which shows what the container writes.
     struct env_child *client;
-    pid_t client_pid;
     int client_status;
     bool is_attached;
     bool was_up;
@@ -177,10 +174,7 @@ static const char *read_complaint(const struct docker_run *run)
     char *hint = strstr(text, "\nSee 'docker run --help'");
     if (hint != NULL)
         *hint = '\0';
-    char *shown = text_trim(text);
-    for (char *at = shown; *at != '\0'; at++)
-        if (*at == '\n' || *at == '\r')
-            *at = ' ';
+    const char *shown = docker_join_lines(text);
     return arena_strdup(run->arena, *shown != '\0' ? shown : "the engine refused it");
 }
 
@@ -280,42 +274,29 @@ static void on_client_exit(void *ctx, pid_t pid, int status)
         look(run);
 }
 
-static int start_client(struct docker_run *run, char *const *words, struct error *err)
+static int start_client(struct docker_run *run, const char *const *words, struct error *err)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    AUTO_FREE char *file = NULL;
-    int r = command_find_program(run->place.docker, getenv("PATH"), &file, err);
-    if (r != 0)
-        return r;
-    size_t count = 0;
-    while (words[count] != NULL)
-        count++;
-    char **all = arena_calloc(arena, DOCKER_WORDS_MAX + count + 1, sizeof(*all));
-    size_t before = docker_put_words(&run->place, arena, all);
-    memcpy(all + before, words, count * sizeof(*all));
     // A terminal is this process's standard input; what it tells itself goes to the sandbox.
     bool has_terminal = run->wish.container->tty_info != NULL;
     const int fds[] = {has_terminal ? STDIN_FILENO : -1,
                        has_terminal ? STDIN_FILENO : STDOUT_FILENO,
                        has_terminal ? STDIN_FILENO : STDERR_FILENO};
-    const struct env_spawn order = {
-        .file = file,
-        .arguments = all,
-        .environment = docker_call_environment(&run->place, arena),
+    struct env_spawn order = {
         .fds = fds,
         .fd_count = ARRAY_COUNT(fds),
         .new_session = true,
         .takes_terminal = has_terminal,
     };
-    return env_spawn(run->env, &order, on_client_exit, run, &run->client_pid, &run->client, err);
+    int r = docker_call_prepare(&run->place, words, arena, &order, err);
+    return r != 0 ? r : env_spawn(run->env, &order, on_client_exit, run, NULL, &run->client, err);
 }
 
 // What is written from now on; what came in between is in the engine's own log.
 static void attach(struct docker_run *run)
 {
-    AUTO_FREE char *name = mem_strdup(run->wish.order->name);
-    char *words[] = {(char *)"attach", (char *)"--no-stdin", (char *)"--sig-proxy=false", name,
-                     NULL};
+    const char *words[] = {"attach", "--no-stdin", "--sig-proxy=false", run->wish.order->name,
+                           NULL};
     struct error err;
     run->state = RUN_UP;
     run->is_attached = true;
@@ -326,24 +307,15 @@ static void attach(struct docker_run *run)
     }
 }
 
-static int open_environment(struct docker_run *run, char *const *environment, struct error *err)
-{
-    AUTO_BUF struct buf text = BUF_INIT;
-    docker_options_put_file(environment, &text);
-    run->environment_fd = memfd_create("environment", MFD_CLOEXEC);
-    if (run->environment_fd < 0 ||
-        write(run->environment_fd, text.data, text.size) != (ssize_t)text.size)
-        return error_errno(err, -errno, "Failed to write a memory file");
-    return 0;
-}
-
 static int start(struct docker_run *run, struct error *err)
 {
     const struct docker_wish *wish = &run->wish;
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     char **environment = docker_options_environment(wish->order, wish->command,
                                                     wish->task == NULL ? environ : NULL, arena);
-    int r = open_environment(run, environment, err);
+    AUTO_BUF struct buf text = BUF_INIT;
+    docker_options_put_file(environment, &text);
+    int r = program_open_memory(text.data, text.size, &run->environment_fd, err);
     if (r != 0)
         return r;
     const struct docker_options options = {
@@ -364,7 +336,7 @@ static int start(struct docker_run *run, struct error *err)
         r = file_write(wish->order->run_file, "0\n", 2, err);
     struct stat there;
     run->complaint_start = fstat(STDERR_FILENO, &there) == 0 ? there.st_size : 0;
-    return r != 0 ? r : start_client(run, words, err);
+    return r != 0 ? r : start_client(run, (const char *const *)words, err);
 }
 
 static void start_or_fail(struct docker_run *run)

@@ -5,15 +5,10 @@
 // "VALUE,UNIT,EVENT,CGROUP,..."; the last ones are kept, and read by who asks.
 
 #include <errno.h>
-#include <fcntl.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -21,42 +16,24 @@
 #include "container/isolators/isolator.h"
 #include "wire/wire.h"
 
-enum { REPORT_SIZE_MAX = 16 << 20 };
-
 static const char program[] = "/usr/bin/perf";
 
 struct perf_sampler {
     struct containerizer *owner;
     struct timer timer;
-    struct env_child *child; // NULL: none counts
-    int report_fd;
-    char *report; // the last one; NULL: none
+    struct program *perf; // NULL: none is running
+    char *report;         // the last one; NULL: none
     double began, timestamp;
 };
 
-static void take_report(struct perf_sampler *sampler)
-{
-    struct stat file;
-    size_t size = fstat(sampler->report_fd, &file) == 0 && file.st_size <= REPORT_SIZE_MAX
-                      ? (size_t)file.st_size
-                      : 0;
-    char *text = mem_alloc(size + 1);
-    ssize_t n = pread(sampler->report_fd, text, size, 0);
-    text[n > 0 ? n : 0] = '\0';
-    mem_free(sampler->report);
-    sampler->report = text;
-    sampler->timestamp = sampler->began;
-    fd_close_at(&sampler->report_fd);
-    sampler->report_fd = -1;
-}
-
-static void on_counted(void *ctx, pid_t pid, int status)
+static void on_counted(void *ctx, struct program_result *result)
 {
     struct perf_sampler *sampler = ctx;
-    (void)pid;
-    sampler->child = NULL;
-    take_report(sampler);
-    if (status != 0)
+    sampler->perf = NULL;
+    mem_free(sampler->report);
+    sampler->report = mem_strdup(result->output);
+    sampler->timestamp = sampler->began;
+    if (result->end != PROGRAM_SUCCEEDED)
         log_warning("perf failed: %.*s", (int)strcspn(sampler->report, "\n"), sampler->report);
 }
 
@@ -75,7 +52,6 @@ static bool is_counted(const struct container *container)
 static int count(struct perf_sampler *sampler, struct error *err)
 {
     const struct containerizer *c = sampler->owner;
-    AUTO_ARENA struct arena *arena = arena_new(0, 0);
     AUTO_BUF struct buf events = BUF_INIT, groups = BUF_INIT;
     // An event for each container, in two lists that go together.
     MAP_FOREACH (&c->containers, entry) {
@@ -93,37 +69,15 @@ static int count(struct perf_sampler *sampler, struct error *err)
     }
     if (events.size == 0)
         return 0;
-    sampler->report_fd = memfd_create("perf", MFD_CLOEXEC);
-    if (sampler->report_fd < 0)
-        return error_errno(err, -errno, "Failed to create a memory file");
-    char *arguments[] = {
-        arena_strdup(arena, program),
-        arena_strdup(arena, "stat"),
-        arena_strdup(arena, "--all-cpus"),
-        arena_strdup(arena, "--field-separator"),
-        arena_strdup(arena, ","),
-        arena_strdup(arena, "--log-fd"),
-        arena_strdup(arena, "1"),
-        arena_strdup(arena, "--event"),
-        events.data,
-        arena_strdup(arena, "--cgroup"),
-        groups.data,
-        arena_strdup(arena, "--"),
-        arena_strdup(arena, "sleep"),
-        arena_printf(arena, "%.3f", (double)c->options.perf_duration_ns / 1e9),
-        NULL,
+    AUTO_FREE char *seconds = mem_printf("%.3f", (double)c->options.perf_duration_ns / 1e9);
+    const struct program_order order = {
+        .arguments = (const char *[]){program, "stat", "--all-cpus", "--field-separator", ",",
+                                      "--log-fd", "1", "--event", events.data, "--cgroup",
+                                      groups.data, "--", "sleep", seconds, NULL},
+        PROGRAM_FDS(-1, PROGRAM_OUTPUT, PROGRAM_OUTPUT),
     };
-    const int fds[] = {-1, sampler->report_fd, sampler->report_fd};
-    const struct env_spawn spawn = {
-        .file = program,
-        .arguments = arguments,
-        .fds = fds,
-        .fd_count = ARRAY_COUNT(fds),
-        .new_session = true,
-    };
-    pid_t pid;
     sampler->began = (double)env_now(c->env).wall / 1e9;
-    return env_spawn(c->env, &spawn, on_counted, sampler, &pid, &sampler->child, err);
+    return program_start(c->env, &order, on_counted, sampler, &sampler->perf, err);
 }
 
 static void on_due(struct timer *timer, struct instant now)
@@ -131,7 +85,7 @@ static void on_due(struct timer *timer, struct instant now)
     struct perf_sampler *sampler = CONTAINER_OF(timer, struct perf_sampler, timer);
     struct error err;
     (void)now;
-    if (sampler->child == NULL && count(sampler, &err) < 0)
+    if (sampler->perf == NULL && count(sampler, &err) < 0)
         log_warning("No events are counted: %s", err.text);
     env_timer_set(sampler->owner->env, timer, sampler->owner->options.perf_interval_ns);
 }
@@ -142,7 +96,6 @@ static int start(struct containerizer *c, struct error *err)
 {
     struct perf_sampler *sampler = c->perf = mem_zalloc(sizeof(*sampler));
     sampler->owner = c;
-    sampler->report_fd = -1;
     sampler->timer.run = on_due;
     if (c->options.perf_events == NULL)
         return 0;
@@ -162,9 +115,7 @@ static void stop(struct containerizer *c)
     if (sampler == NULL)
         return;
     env_timer_cancel(c->env, &sampler->timer);
-    if (sampler->child != NULL)
-        env_child_detach(sampler->child);
-    fd_close_at(&sampler->report_fd);
+    program_detach(sampler->perf);
     mem_free(sampler->report);
     mem_free(sampler);
     c->perf = NULL;

@@ -9,21 +9,16 @@
 // takes for ever: after a while others get its turn.
 
 #include <errno.h>
-#include <fcntl.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "container/isolators/disk.h"
 #include "container/isolators/isolator.h"
 
-enum { WORKERS_MAX = 4, REPORT_SIZE_MAX = 16 << 20 };
+enum { WORKERS_MAX = 4 };
 
 #define TURN_NS (20 * NS_PER_S)
 
@@ -37,11 +32,9 @@ struct disk_watches {
 struct disk_watch {
     struct container *container;
     struct timer timer;
-    struct list link;        // while it waits for a worker
-    struct env_child *child; // NULL: none works for it
-    pid_t pid;
-    bool is_slow; // that one takes long
-    int report_fd;
+    struct list link;   // while it waits for a worker
+    struct program *du; // NULL: none is running
+    bool is_slow;       // that du is taking long
     // What the last one said, "BYTES\tPATH" with a NUL behind each; NULL: nothing yet.
     char *report;
     size_t report_size;
@@ -76,34 +69,19 @@ static void go_on_later(struct disk_watch *watch)
     env_timer_set(owner->env, &watch->timer, owner->options.container_disk_watch_interval_ns);
 }
 
-// A file that went meanwhile is complained of in the status, and the sums are there all the same.
-static void take_report(struct disk_watch *watch)
-{
-    struct stat file;
-    size_t size = fstat(watch->report_fd, &file) == 0 && file.st_size <= REPORT_SIZE_MAX
-                      ? (size_t)file.st_size
-                      : 0;
-    AUTO_FREE char *text = mem_alloc(size + 1);
-    if (size == 0 || pread(watch->report_fd, text, size, 0) != (ssize_t)size)
-        return;
-    text[size] = '\0';
-    mem_free(watch->report);
-    watch->report = TAKE_PTR(text);
-    watch->report_size = size;
-}
-
-static void on_summed_up(void *ctx, pid_t pid, int status)
+// du fails if a file vanishes meanwhile, but still prints the sums; so its status is ignored.
+static void on_summed_up(void *ctx, struct program_result *result)
 {
     struct disk_watch *watch = ctx;
     struct container *container = watch->container;
     struct containerizer *owner = container->owner;
-    (void)pid;
-    (void)status;
-    watch->child = NULL;
+    watch->du = NULL;
     owner->disks->workers -= !watch->is_slow;
-    take_report(watch);
-    fd_close_at(&watch->report_fd);
-    watch->report_fd = -1;
+    if (result->output_size > 0) {
+        mem_free(watch->report);
+        watch->report = mem_dup(result->output, result->output_size + 1);
+        watch->report_size = result->output_size;
+    }
     go_on_later(watch);
     start_waiting(owner->disks);
     if (owner->options.enforce_container_disk_quota)
@@ -113,36 +91,22 @@ static void on_summed_up(void *ctx, pid_t pid, int status)
 static int start_summing_up(struct disk_watch *watch, struct error *err)
 {
     const struct container_spec *spec = watch->container->spec;
-    AUTO_ARENA struct arena *arena = arena_new(512, 0);
     // Bytes, file systems that are mounted there left out, but volumes may be links to theirs.
     const char *const options[] = {program, "-s", "-0", "-x", "-D", "-B1", "--"};
-    char **arguments =
-        arena_calloc(arena, ARRAY_COUNT(options) + spec->volume_count + 2, sizeof(arguments[0]));
-    size_t count = 0;
-    for (; count < ARRAY_COUNT(options); count++)
-        arguments[count] = arena_strdup(arena, options[count]);
-    arguments[count++] = arena_strdup(arena, spec->sandbox);
+    size_t count = ARRAY_COUNT(options);
+    AUTO_FREE const char **arguments =
+        mem_calloc(count + spec->volume_count + 2, sizeof(*arguments));
+    memcpy(arguments, options, sizeof(options));
+    arguments[count++] = spec->sandbox;
     for (size_t i = 0; i < spec->volume_count; i++)
-        arguments[count++] = arena_strdup(arena, spec->volumes[i].source);
-    watch->report_fd = memfd_create("disk-usage", MFD_CLOEXEC);
-    if (watch->report_fd < 0)
-        return error_errno(err, -errno, "Failed to create a memory file");
-    char *environment[] = {NULL};
-    const int fds[] = {-1, watch->report_fd, -1};
-    const struct env_spawn spawn = {
-        .file = program,
+        arguments[count++] = spec->volumes[i].source;
+    const struct program_order order = {
         .arguments = arguments,
-        .environment = environment,
-        .fds = fds,
-        .fd_count = ARRAY_COUNT(fds),
+        .environment = (char *[]){NULL},
+        PROGRAM_FDS(-1, PROGRAM_OUTPUT, -1),
     };
-    int code = env_spawn(watch->container->owner->env, &spawn, on_summed_up, watch, &watch->pid,
-                         &watch->child, err);
-    if (code < 0) {
-        fd_close_at(&watch->report_fd);
-        watch->report_fd = -1;
-    }
-    return code;
+    return program_start(watch->container->owner->env, &order, on_summed_up, watch, &watch->du,
+                         err);
 }
 
 static void start_waiting(struct disk_watches *all)
@@ -168,7 +132,7 @@ static void on_due(struct timer *timer, struct instant now)
     (void)now;
     struct disk_watch *watch = CONTAINER_OF(timer, struct disk_watch, timer);
     struct disk_watches *all = watch->container->owner->disks;
-    if (watch->child != NULL) {
+    if (watch->du != NULL) {
         watch->is_slow = true;
         all->workers--;
     } else {
@@ -200,7 +164,6 @@ static void begin(struct container *container)
         return;
     struct disk_watch *watch = mem_zalloc(sizeof(*watch));
     watch->container = container;
-    watch->report_fd = -1;
     watch->timer.run = on_due;
     list_init(&watch->link);
     container->disk = watch;
@@ -240,12 +203,8 @@ static void forget(struct container *container)
     struct disk_watches *all = container->owner->disks;
     env_timer_cancel(container->owner->env, &watch->timer);
     list_remove(&watch->link);
-    if (watch->child != NULL) {
-        (void)kill(watch->pid, SIGKILL);
-        env_child_detach(watch->child);
-        all->workers -= !watch->is_slow;
-    }
-    fd_close_at(&watch->report_fd);
+    all->workers -= watch->du != NULL && !watch->is_slow;
+    program_cancel(watch->du);
     mem_free(watch->report);
     mem_free(watch);
     container->disk = NULL;

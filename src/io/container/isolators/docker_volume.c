@@ -10,13 +10,8 @@
 
 #include <dirent.h>
 #include <errno.h>
-#include <fcntl.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
-#include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/check.h"
@@ -29,7 +24,7 @@
 
 typedef Mesos__V1__Volume__Source__DockerVolume docker_volume_t;
 
-enum { ANSWER_SIZE_MAX = 4096, RECORD_SIZE_MAX = 1 << 20 };
+enum { RECORD_SIZE_MAX = 1 << 20 };
 
 struct driver_volumes {
     char *program; // dvdcli
@@ -45,10 +40,9 @@ struct driver_volume {
     unsigned users;
     struct list waiting; // container.volume_wait
     // The dvdcli that works for it.
-    struct env_child *child;     // NULL: none
+    struct program *dvdcli;      // NULL: none
     struct container *container; // that it is mounted for; NULL: it is unmounted, or nobody waits
     struct container_mount *mount;
-    int out_fd, err_fd;
     char *record; // goes when it is unmounted; or NULL
 };
 
@@ -76,7 +70,6 @@ static struct driver_volume *get(struct containerizer *c, const char *driver, co
     volume->key = TAKE_PTR(key);
     volume->driver = mem_strdup(driver);
     volume->name = mem_strdup(name);
-    volume->out_fd = volume->err_fd = -1;
     list_init(&volume->waiting);
     map_put(&all->known, volume->key, volume);
     return volume;
@@ -87,10 +80,7 @@ static void volume_free(struct driver_volume *volume)
     LIST_FOREACH (&volume->waiting, struct container, volume_wait, container) {
         list_remove(&container->volume_wait);
     }
-    if (volume->child != NULL)
-        env_child_detach(volume->child);
-    fd_close_at(&volume->out_fd);
-    fd_close_at(&volume->err_fd);
+    program_detach(volume->dvdcli);
     mem_free(volume->record);
     mem_free(volume->key);
     mem_free(volume->driver);
@@ -98,71 +88,34 @@ static void volume_free(struct driver_volume *volume)
     mem_free(volume);
 }
 
-static void read_answer(int fd, char text[ANSWER_SIZE_MAX])
-{
-    ssize_t size = pread(fd, text, ANSWER_SIZE_MAX - 1, 0);
-    text[size > 0 ? size : 0] = '\0';
-}
-
-static void close_answers(struct driver_volume *volume)
-{
-    fd_close_at(&volume->out_fd);
-    fd_close_at(&volume->err_fd);
-    volume->out_fd = volume->err_fd = -1;
-}
-
 static int run(struct driver_volume *volume, const char *verb, const docker_volume_t *options,
-               void (*on_exit)(void *ctx, pid_t pid, int status), struct error *err)
+               program_end_fn *on_end, struct error *err)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     size_t option_count = options != NULL && options->driver_options != NULL
                               ? options->driver_options->n_parameter
                               : 0;
-    char **arguments = arena_calloc(arena, option_count + 5, sizeof(arguments[0]));
+    const char **arguments = arena_calloc(arena, option_count + 5, sizeof(arguments[0]));
     size_t count = 0;
     arguments[count++] = volume->all->program;
-    arguments[count++] = arena_strdup(arena, verb);
+    arguments[count++] = verb;
     arguments[count++] = arena_printf(arena, "--volumedriver=%s", volume->driver);
     arguments[count++] = arena_printf(arena, "--volumename=%s", volume->name);
     for (size_t i = 0; i < option_count; i++) {
         const Mesos__V1__Parameter *one = options->driver_options->parameter[i];
         arguments[count++] = arena_printf(arena, "--volumeopts=%s=%s", one->key, one->value);
     }
-    volume->out_fd = memfd_create("dvdcli", MFD_CLOEXEC);
-    volume->err_fd = memfd_create("dvdcli-log", MFD_CLOEXEC);
-    if (volume->out_fd < 0 || volume->err_fd < 0)
-        return error_errno(err, -errno, "Failed to create a memory file");
-    const int fds[] = {-1, volume->out_fd, volume->err_fd};
-    const struct env_spawn spawn = {
-        .file = volume->all->program,
-        .arguments = arguments,
-        .fds = fds,
-        .fd_count = ARRAY_COUNT(fds),
-        .new_session = true,
-    };
-    pid_t pid;
-    int code = env_spawn(volume->owner->env, &spawn, on_exit, volume, &pid, &volume->child, err);
-    if (code < 0)
-        close_answers(volume);
-    return code;
+    const struct program_order order = {.arguments = arguments};
+    return program_start(volume->owner->env, &order, on_end, volume, &volume->dvdcli, err);
 }
 
-static bool is_done(int status)
-{
-    return WIFEXITED(status) && WEXITSTATUS(status) == 0;
-}
-
-static void on_unmounted(void *ctx, pid_t pid, int status)
+static void on_unmounted(void *ctx, struct program_result *result)
 {
     struct driver_volume *volume = ctx;
-    char text[ANSWER_SIZE_MAX];
-    (void)pid;
-    volume->child = NULL;
-    read_answer(volume->err_fd, text);
-    close_answers(volume);
-    if (!is_done(status)) {
+    volume->dvdcli = NULL;
+    if (result->end != PROGRAM_SUCCEEDED) {
         log_error("dvdcli failed to unmount the volume '%s' of '%s': %s", volume->name,
-                  volume->driver, text_trim(text));
+                  volume->driver, text_trim(result->errors));
     } else if (volume->record != NULL) {
         (void)unlink(volume->record);
         *strrchr(volume->record, '/') = '\0';
@@ -204,7 +157,7 @@ static void drop(struct volume_use *use)
     struct driver_volume *volume = use->volume;
     list_remove(&use->link);
     volume->users--;
-    bool is_last = volume->users == 0 && volume->child == NULL;
+    bool is_last = volume->users == 0 && volume->dvdcli == NULL;
     if (is_last) {
         mem_free(volume->record);
         volume->record = TAKE_PTR(use->record);
@@ -287,21 +240,17 @@ static void on_given(struct lookup *lookup, const void *found, const struct erro
 }
 
 // The last line that it writes is the place.
-static void on_mounted(void *ctx, pid_t pid, int status)
+static void on_mounted(void *ctx, struct program_result *result)
 {
     struct driver_volume *volume = ctx;
     struct container *container = volume->container;
-    char text[ANSWER_SIZE_MAX], complaint[ANSWER_SIZE_MAX];
-    (void)pid;
-    volume->child = NULL;
+    bool is_done = result->end == PROGRAM_SUCCEEDED;
+    volume->dvdcli = NULL;
     volume->container = NULL;
-    read_answer(volume->out_fd, text);
-    read_answer(volume->err_fd, complaint);
-    close_answers(volume);
-    char *place = text_trim(text);
+    char *place = text_trim(result->output);
     char *line = strrchr(place, '\n');
     place = line != NULL ? line + 1 : place;
-    if (container != NULL && is_done(status) && place[0] == '/') {
+    if (container != NULL && is_done && place[0] == '/') {
         const struct user *user = container->user;
         volume->mount->source = arena_strdup(container->spec->arena, place);
         container->lookup.on_found = on_given;
@@ -312,11 +261,11 @@ static void on_mounted(void *ctx, pid_t pid, int status)
             container_enqueue(container);
         }
     } else if (container != NULL) {
-        const char *why = text_trim(complaint);
+        const char *why = text_trim(result->errors);
         forget_use(container, volume);
         fail(container, volume, why[0] != '\0' ? why : "dvdcli named no place");
     }
-    if (volume->users == 0 && is_done(status))
+    if (volume->users == 0 && is_done)
         unmount(volume); // who wanted it has gone meanwhile
     else
         work_next(volume);
@@ -327,7 +276,7 @@ static void begin_mount(struct container *container, struct container_mount *mou
     struct containerizer *owner = container->owner;
     struct driver_volume *volume = get(owner, mount->docker->driver, mount->docker->name);
     struct error err;
-    if (volume->child != NULL) {
+    if (volume->dvdcli != NULL) {
         list_append(&volume->waiting, &container->volume_wait);
         return;
     }
@@ -427,7 +376,7 @@ static void take_over(struct containerizer *c, const char *id, struct container 
             used != NULL && used->driver != NULL ? get(c, used->driver, used->name) : NULL;
         if (volume != NULL && container != NULL) {
             use_volume(container, volume, path);
-        } else if (volume != NULL && volume->users == 0 && volume->child == NULL) {
+        } else if (volume != NULL && volume->users == 0 && volume->dvdcli == NULL) {
             volume->record = path;
             unmount(volume);
         } else {

@@ -26,7 +26,7 @@ enum { FILES_MAX = 256, REPORT_SIZE_MAX = 256 * 1024 };
 
 #define LABEL "com.nvidia.volumes.needed"
 #define DRIVER_DIRECTORY "/usr/local/nvidia"
-#define PATIENCE_NS (60 * NS_PER_S)
+#define TIMEOUT_NS (60 * NS_PER_S)
 
 struct driver_file {
     const char *name; // beneath DRIVER_DIRECTORY
@@ -46,33 +46,6 @@ struct gpus {
 };
 
 // ---- which there are ----
-
-struct question {
-    struct env_work work;
-    char *command;
-    char report[REPORT_SIZE_MAX];
-    size_t size;
-    int status;
-};
-
-static void ask_on_thread(struct env_work *work)
-{
-    struct question *question = CONTAINER_OF(work, struct question, work);
-    FILE *pipe = popen(question->command, "re");
-    if (pipe == NULL) {
-        question->status = -1;
-        return;
-    }
-    question->size = fread(question->report, 1, sizeof(question->report) - 1, pipe);
-    question->status = pclose(pipe);
-}
-
-static void question_free(struct env_work *work)
-{
-    struct question *question = CONTAINER_OF(work, struct question, work);
-    mem_free(question->command);
-    mem_free(question);
-}
 
 // "gpu INDEX MINOR" or "file NAME PATH".
 static int take_line(struct gpus *gpus, char *line, const bool *is_chosen, struct error *err)
@@ -112,25 +85,24 @@ static int take_report(struct gpus *gpus, char *report, const bool *is_chosen, s
 
 static int find_gpus(struct containerizer *c, const bool *is_chosen, struct error *err)
 {
-    struct question *question = mem_zalloc(sizeof(*question));
     AUTO_FREE char *path = mem_printf("%s/mesos-gpus", c->options.launcher_dir);
-    struct buf command = BUF_INIT;
-    buf_puts(&command, "exec ");
-    text_put_word(&command, path);
-    question->command = buf_take(&command);
-    question->work =
-        (struct env_work){.run = ask_on_thread, .done = question_free, .drop = question_free};
-    if (!env_work_wait(c->env, ENV_POOL_DISKS, &question->work, PATIENCE_NS))
+    const struct program_order order = {
+        .arguments = (const char *[]){path, NULL},
+        PROGRAM_FDS(-1, PROGRAM_OUTPUT, STDERR_FILENO),
+        .timeout_ns = TIMEOUT_NS,
+        .output_size_max = REPORT_SIZE_MAX,
+    };
+    AUTO_PROGRAM_RESULT struct program_result result = {0};
+    int code = program_run(&order, &result, err);
+    if (code < 0)
+        return error_wrap(err, code, "The GPUs cannot be listed");
+    if (result.end == PROGRAM_TIMED_OUT)
         return error_set(err, -ETIMEDOUT, "The driver of the GPUs did not answer within a minute");
-    int code;
-    if (question->status != 0) {
-        code = error_set(err, -EIO, "The GPUs cannot be listed: %s",
-                         question->size > 0 ? text_trim(question->report) : "mesos-gpus failed");
-    } else {
-        code = take_report(c->gpus, question->report, is_chosen, err);
+    if (result.end != PROGRAM_SUCCEEDED) {
+        return error_set(err, -EIO, "The GPUs cannot be listed: %s",
+                         result.output_size > 0 ? text_trim(result.output) : "mesos-gpus failed");
     }
-    question_free(&question->work);
-    return code;
+    return take_report(c->gpus, result.output, is_chosen, err);
 }
 
 // --nvidia_gpu_devices: "0,2".

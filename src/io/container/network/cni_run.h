@@ -17,13 +17,7 @@ struct cni_call {
     int64_t patience_ms;   // then the plugin is killed, with all that it started
 };
 
-// The file of a plugin, or NULL; the caller frees it.
-char *cni_find_plugin(const char *path, const char *type);
-
 // `previous` is the result of the plugin before this one, or NULL. What it prints goes to
 // `answer`. It fails when the plugin does, does not end, or prints too much; the text says which.
 int cni_run(const struct cni_call *call, const struct cni_plugin *plugin, const char *previous,
             struct buf *answer, struct error *err);
-
-// From a signal's handler: kills the plugin that runs, if there is one.
-void cni_kill_running(void);

@@ -6,7 +6,6 @@
 #include <errno.h>
 #include <signal.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -121,19 +120,11 @@ void container_network_new(struct container *container, const char *hostname)
     network->container = container;
     network->hostname = arena_strdup(container->spec->arena, hostname);
     network->folder = mem_printf("%s/%s", container->owner->networks->folder, container->id);
-    network->out_fd = network->err_fd = -1;
     list_init(&network->link);
     network->arena = arena_new(512, 0);
     network->status =
         WIRE_NEW(network->arena, Mesos__V1__ContainerStatus, mesos__v1__container_status);
     container->network = network;
-}
-
-static void close_files(struct container_network *network)
-{
-    fd_close_at(&network->out_fd);
-    fd_close_at(&network->err_fd);
-    network->out_fd = network->err_fd = -1;
 }
 
 // The program has ended, or counts no more: the next one may join.
@@ -162,9 +153,7 @@ struct container_network *container_network_free(struct container_network *netwo
     list_remove(&network->link);
     end_program(network);
     // A program that still runs goes on: what it leaves the next agent finds.
-    if (network->child != NULL)
-        env_child_detach(network->child);
-    close_files(network);
+    program_detach(network->program);
     mem_free(network->folder);
     arena_free(network->arena);
     mem_free(network);
@@ -181,21 +170,10 @@ const struct container_network *container_find_network(const struct container *c
 
 // ---- mesos-network ----
 
-static char *read_report(int fd)
-{
-    struct stat there;
-    size_t size =
-        fstat(fd, &there) == 0 && there.st_size < REPORT_SIZE_MAX ? (size_t)there.st_size : 0;
-    char *text = mem_alloc(size + 1);
-    ssize_t n = pread(fd, text, size, 0);
-    text[n > 0 ? n : 0] = '\0';
-    return text;
-}
-
 // Logs its lines. The last error is in `err`.
-static void take_lines(struct container_network *network, struct error *err)
+static void take_lines(const char *errors, struct error *err)
 {
-    AUTO_FREE char *lines = read_report(network->err_fd);
+    AUTO_FREE char *lines = mem_strdup(errors);
     char *save = NULL;
     for (char *line = strtok_r(lines, "\n", &save); line != NULL;
          line = strtok_r(NULL, "\n", &save)) {
@@ -216,32 +194,29 @@ static void take_status(struct container_network *network, const char *text)
         network->status = (const void *)message;
 }
 
-static void on_attached(struct container_network *network, int status)
+static void on_attached(struct container_network *network, const struct program_result *result)
 {
     struct container *container = network->container;
     struct error err = {.text = "mesos-network has ended"};
     network->state = NETWORK_ATTACHED;
-    take_lines(network, &err);
-    AUTO_FREE char *text = read_report(network->out_fd);
-    close_files(network);
+    take_lines(result->errors, &err);
     if (container->state == CONTAINER_DESTROYING)
         return;
-    if (!WIFEXITED(status) || WEXITSTATUS(status) != 0) {
+    if (result->end != PROGRAM_SUCCEEDED) {
         log_warning("Container %s did not join its networks: %s", container->id, err.text);
         container_fail(container, MESOS__V1__TASK_STATUS__REASON__REASON_CONTAINER_LAUNCH_FAILED,
                        "Failed to launch container: %s", err.text);
         return;
     }
-    take_status(network, text);
+    take_status(network, result->output);
     container_enqueue(container);
 }
 
-static void on_detached(struct container_network *network)
+static void on_detached(struct container_network *network, const char *errors)
 {
     struct error err = {0};
     network->state = NETWORK_LEFT;
-    take_lines(network, &err);
-    close_files(network);
+    take_lines(errors, &err);
     if (err.code != 0) {
         log_error(
             "Container %s did not leave its networks in good order, which is tried again when "
@@ -250,17 +225,16 @@ static void on_detached(struct container_network *network)
     }
 }
 
-static void on_exit_of(void *ctx, pid_t pid, int status)
+static void on_program_end(void *ctx, struct program_result *result)
 {
     struct container_network *network = ctx;
     struct container *container = network->container;
-    (void)pid;
-    network->child = NULL;
+    network->program = NULL;
     end_program(network);
     if (network->state == NETWORK_ATTACHING)
-        on_attached(network, status);
+        on_attached(network, result);
     else if (network->state == NETWORK_DETACHING)
-        on_detached(network);
+        on_detached(network, result->errors);
     if (container->state == CONTAINER_DESTROYING)
         env_timer_set(container->owner->env, &container->step_timer, 0);
 }
@@ -304,27 +278,16 @@ static int start(struct container_network *network, const char *what, size_t *co
                  struct error *err)
 {
     const struct container *container = network->container;
-    AUTO_BUF struct buf order = BUF_INIT;
-    put_order(network, &order);
-    AUTO_CLOSE int in_fd = memfd_create("network", MFD_CLOEXEC);
-    close_files(network);
-    network->out_fd = memfd_create("network-status", MFD_CLOEXEC);
-    network->err_fd = memfd_create("network-log", MFD_CLOEXEC);
-    if (in_fd < 0 || network->out_fd < 0 || network->err_fd < 0 ||
-        write(in_fd, order.data, order.size) != (ssize_t)order.size ||
-        lseek(in_fd, 0, SEEK_SET) < 0)
-        return error_errno(err, -errno, "Failed to write a memory file");
+    AUTO_BUF struct buf input = BUF_INIT;
+    put_order(network, &input);
     AUTO_FREE char *file = mem_printf("%s/mesos-network", container->owner->options.launcher_dir);
-    AUTO_FREE char *command = mem_strdup(what);
-    char *arguments[] = {file, command, NULL};
-    const int fds[] = {in_fd, network->out_fd, network->err_fd};
-    const struct env_spawn spawn = {.file = file,
-                                    .arguments = arguments,
-                                    .fds = fds,
-                                    .fd_count = ARRAY_COUNT(fds),
-                                    .new_session = true};
-    int r = env_spawn(container->owner->env, &spawn, on_exit_of, network, &network->pid,
-                      &network->child, err);
+    const struct program_order order = {
+        .arguments = (const char *[]){file, what, NULL},
+        .input = input.data,
+        .input_size = input.size,
+    };
+    int r = program_start(container->owner->env, &order, on_program_end, network, &network->program,
+                          err);
     if (r == 0) {
         network->count = count;
         (*count)++;
@@ -360,8 +323,8 @@ int container_join_networks(struct container *container, struct error *err)
 static bool has_ended(const struct container_network *network)
 {
     siginfo_t info = {.si_pid = 0};
-    return network->child == NULL ||
-           waitid(P_PID, (id_t)network->pid, &info, WEXITED | WNOHANG | WNOWAIT) < 0 ||
+    return waitid(P_PID, (id_t)program_pid(network->program), &info, WEXITED | WNOHANG | WNOWAIT) <
+               0 ||
            info.si_pid != 0;
 }
 
@@ -381,19 +344,17 @@ int container_leave_networks(struct container *container, struct error *err)
     }
     if (!has_ended(network)) {
         if (network->state == NETWORK_ATTACHING && !network->is_told_to_end)
-            (void)kill(network->pid, SIGTERM);
+            (void)kill(program_pid(network->program), SIGTERM);
         network->is_told_to_end = true;
         return 1;
     }
-    if (network->child != NULL)
-        env_child_detach(TAKE_PTR(network->child));
-    end_program(network);
-    if (network->state == NETWORK_ATTACHING) {
+    if (network->state == NETWORK_ATTACHING)
         network->state = NETWORK_ATTACHED;
-        return 1;
-    }
-    on_detached(network);
-    return 0;
+    else
+        on_detached(network, program_errors(network->program));
+    network->program = program_detach(network->program);
+    end_program(network);
+    return network->state == NETWORK_ATTACHED;
 }
 
 // ---- recovery ----

@@ -48,9 +48,7 @@ struct container_network {
     struct list link; // while it waits to join
     // Of the program that runs.
     size_t *count; // that it counts in; NULL: none runs
-    pid_t pid;
-    struct env_child *child;
-    int out_fd, err_fd;
+    struct program *program;
     struct arena *arena; // owns `status`
     const Mesos__V1__ContainerStatus *status;
 };
