@@ -193,6 +193,31 @@ static void test_what_is_no_configuration(void **state)
     assert_non_null(strstr(err.text, "is reserved"));
 }
 
+static void test_repeated_keys_and_limits(void **state)
+{
+    (void)state;
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct cni_network *network =
+        read_config("{\"name\":\"a\",\"type\":\"x\",\"type\":\"y\"}", arena);
+    assert_string_equal(network->plugins[0].type, "y");
+    assert_string_equal(input_of(network, 0, NULL, arena), "{\"name\":\"a\",\"type\":\"y\"}");
+    for (int beyond = 0; beyond <= 1; beyond++) {
+        AUTO_BUF struct buf deep = BUF_INIT, wide = BUF_INIT;
+        buf_puts(&deep, "{\"name\":\"a\",\"type\":\"b\",\"c\":");
+        for (int i = 0; i < 2 * (32 + beyond); i++)
+            buf_putc(&deep, i < 32 + beyond ? '[' : ']');
+        buf_putc(&deep, '}');
+        assert_int_equal(cni_config_read(deep.data, deep.size, arena, &network, NULL),
+                         beyond ? -EINVAL : 0);
+        buf_puts(&wide, "{\"name\":\"a\",\"type\":\"b\"");
+        for (int i = 2; i < 256 + beyond; i++)
+            buf_printf(&wide, ",\"k%d\":0", i);
+        buf_putc(&wide, '}');
+        assert_int_equal(cni_config_read(wide.data, wide.size, arena, &network, NULL),
+                         beyond ? -E2BIG : 0);
+    }
+}
+
 // ---- results ----
 
 static const char *addresses_of(const char *text, struct arena *arena)
@@ -315,6 +340,7 @@ int main(void)
         cmocka_unit_test(test_versions),
         cmocka_unit_test(test_port_mapper_of_mesos),
         cmocka_unit_test(test_what_is_no_configuration),
+        cmocka_unit_test(test_repeated_keys_and_limits),
         cmocka_unit_test(test_results),
         cmocka_unit_test(test_errors_of_plugins),
         cmocka_unit_test(test_name_servers),

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A configuration is passed on as it came, but for a few members: so objects are kept as names and
-// the text of their values.
+// A configuration is passed on to its plugin as it came, except for a few members.
 
 #include "container/network/cni_config.h"
 
@@ -10,9 +9,9 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/check.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "wire/json.h"
 #include "wire/wire.h"
 
 #define MESOS_KEY "org.apache.mesos"
@@ -25,175 +24,68 @@
 
 enum { VERSION_MAX = CNI_VERSION(1, 1) }; // the newest that is spoken here
 
-// What an object may have. What is kept has some more: it must be read again in any case.
+// Limits of an object. A saved configuration has our additions, and must still be readable.
 struct room {
     size_t members;
-    int depth; // of a value
+    int depth; // of a member's value
 };
 static const struct room room_for_users = {256, 32}, room_for_kept = {264, 36};
-enum { MEMBERS_MAX = 272 };
 
 // ---- objects ----
 
-// Writes the value that begins with `token`.
-static int copy_value(struct json_reader *reader, enum json_token token, int depth_max,
-                      struct json_writer *w, struct error *err)
+static int depth_of(const struct json_tree *json)
 {
-    for (int depth = 0;; token = json_next(reader)) {
-        if (depth > depth_max)
-            return error_set(err, -EINVAL, "It has more than %d objects in each other", depth_max);
-        size_t size = 0;
-        const char *text = token == JSON_KEY || token == JSON_STRING || token == JSON_NUMBER
-                               ? json_text(reader, &size)
-                               : NULL;
-        if (token == JSON_OBJECT_OPEN) {
-            json_object_open(w);
-            depth++;
-        } else if (token == JSON_ARRAY_OPEN) {
-            json_array_open(w);
-            depth++;
-        } else if (token == JSON_OBJECT_CLOSE) {
-            json_object_close(w);
-            depth--;
-        } else if (token == JSON_ARRAY_CLOSE) {
-            json_array_close(w);
-            depth--;
-        } else if (token == JSON_KEY) {
-            json_key(w, text);
-            continue;
-        } else if (token == JSON_STRING) {
-            json_string_n(w, text, size);
-        } else if (token == JSON_NUMBER) {
-            json_raw(w, text, size);
-        } else if (token == JSON_TRUE || token == JSON_FALSE) {
-            json_bool(w, token == JSON_TRUE);
-        } else if (token == JSON_NULL) {
-            json_null(w);
-        } else {
-            return json_reader_error(reader, err);
-        }
-        if (depth == 0)
-            return 0;
+    int depth = 0;
+    JSON_TREE_FOREACH (json, item) {
+        int inner = depth_of(item);
+        depth = inner > depth ? inner : depth;
     }
+    return depth + (json->type == JSON_TREE_OBJECT || json->type == JSON_TREE_ARRAY);
 }
 
-static const char *find(const struct cni_object *object, const char *name)
+// Checks the limits, and leaves only the last value of a repeated key, as plugins would read it.
+// `what` names the object in an error.
+static int take_object(struct json_tree *object, const char *what, const struct room *room,
+                       struct error *err)
 {
-    for (size_t i = 0; i < object->count; i++)
-        if (strcmp(object->members[i].name, name) == 0)
-            return object->members[i].value;
-    return NULL;
-}
-
-// Of a name that comes twice the last value counts.
-static void set(struct cni_object *object, const char *name, const char *value)
-{
-    size_t i = 0;
-    while (i < object->count && !text_is_equal(object->members[i].name, name))
-        i++;
-    object->members[i] = (struct cni_member){name, value};
-    object->count += i == object->count;
-}
-
-static void drop(struct cni_object *object, const char *name)
-{
-    size_t kept = 0;
-    for (size_t i = 0; i < object->count; i++)
-        if (strcmp(object->members[i].name, name) != 0)
-            object->members[kept++] = object->members[i];
-    object->count = kept;
-}
-
-// `what` is for an error. There is room for a few more members.
-static int read_object(const char *text, size_t size, const char *what, const struct room *room,
-                       struct arena *arena, struct cni_object *ret_object, struct error *err)
-{
-    struct json_reader *reader = json_reader_new(arena, text, size);
-    enum json_token token = json_next(reader);
-    if (token != JSON_OBJECT_OPEN) {
-        return token == JSON_ERROR ? json_reader_error(reader, err)
-                                   : error_set(err, -EINVAL, "%s is not a JSON object", what);
-    }
-    struct cni_object object = {.members =
-                                    arena_calloc(arena, MEMBERS_MAX, sizeof(*object.members))};
-    AUTO_BUF struct buf value = BUF_INIT;
-    while ((token = json_next(reader)) == JSON_KEY) {
-        const char *name = arena_strdup(arena, json_text(reader, NULL));
-        struct json_writer w;
-        buf_clear(&value);
-        json_begin(&w, &value);
-        int r = copy_value(reader, json_next(reader), room->depth, &w, err);
-        if (r < 0)
-            return r;
-        if (object.count == room->members)
-            return error_set(err, -E2BIG, "%s has more than %zu members", what, room->members);
-        set(&object, name, arena_strdup(arena, value.data));
-    }
-    if (token != JSON_OBJECT_CLOSE || json_next(reader) != JSON_END)
-        return json_reader_error(reader, err);
-    *ret_object = object;
-    return 0;
-}
-
-static void put_members(const struct cni_object *object, struct json_writer *w)
-{
-    for (size_t i = 0; i < object->count; i++) {
-        json_key(w, object->members[i].name);
-        json_raw(w, object->members[i].value, strlen(object->members[i].value));
-    }
-}
-
-static const char *object_text(const struct cni_object *object, struct arena *arena)
-{
-    AUTO_BUF struct buf text = BUF_INIT;
-    struct json_writer w;
-    json_begin(&w, &text);
-    json_object_open(&w);
-    put_members(object, &w);
-    json_object_close(&w);
-    return arena_strdup(arena, text.data);
-}
-
-static const char *quote(const char *text, struct arena *arena)
-{
-    AUTO_BUF struct buf quoted = BUF_INIT;
-    struct json_writer w;
-    json_begin(&w, &quoted);
-    json_string(&w, text);
-    return arena_strdup(arena, quoted.data);
-}
-
-// A member that is text; NULL when it is not there, or is something else.
-static const char *find_text(const struct cni_object *object, const char *name, struct arena *arena)
-{
-    const char *value = find(object, name);
-    if (value == NULL || value[0] != '"')
-        return NULL;
-    struct json_reader *reader = json_reader_new(arena, value, strlen(value));
-    return json_next(reader) == JSON_STRING ? arena_strdup(arena, json_text(reader, NULL)) : NULL;
-}
-
-// Calls for each item of an array, as JSON.
-static int read_array(const char *text, const char *name, struct arena *arena,
-                      int (*take)(void *ctx, const char *item, struct error *err), void *ctx,
-                      struct error *err)
-{
-    struct json_reader *reader = json_reader_new(arena, text, strlen(text));
-    enum json_token token = json_next(reader);
-    if (token != JSON_ARRAY_OPEN)
-        return error_set(err, -EINVAL, "'%s' is not a list", name);
-    AUTO_BUF struct buf item = BUF_INIT;
-    while ((token = json_next(reader)) != JSON_ARRAY_CLOSE) {
-        struct json_writer w;
-        buf_clear(&item);
-        json_begin(&w, &item);
-        int r = copy_value(reader, token, room_for_kept.depth, &w, err);
-        if (r == 0)
-            r = take(ctx, arena_strdup(arena, item.data), err);
-        if (r < 0)
-            return r;
+    if (object->type != JSON_TREE_OBJECT)
+        return error_set(err, -EINVAL, "%s is not a JSON object", what);
+    if (depth_of(object) > room->depth + 1)
+        return error_set(err, -EINVAL, "It has more than %d objects in each other", room->depth);
+    if (object->count > room->members)
+        return error_set(err, -E2BIG, "%s has more than %zu members", what, room->members);
+    struct json_tree *member = object->first;
+    object->first = object->last = NULL;
+    object->count = 0;
+    for (struct json_tree *next; member != NULL; member = next) {
+        next = member->next;
+        json_tree_set(object, member->key, member);
     }
     return 0;
+}
+
+// Returns NULL if the member is missing or is not a string.
+static const char *find_text(const struct json_tree *object, const char *key)
+{
+    const struct json_tree *value = json_tree_get(object, key);
+    return value->type == JSON_TREE_TEXT ? value->text : NULL;
+}
+
+// A missing member is fine.
+static int check_list(struct json_tree *object, const char *key, struct error *err)
+{
+    const struct json_tree *list = json_tree_find(object, key);
+    return list == NULL || list->type == JSON_TREE_ARRAY
+               ? 0
+               : error_set(err, -EINVAL, "'%s' is not a list", key);
+}
+
+// Parses a text that this file has made.
+static struct json_tree *parse(const char *text, struct arena *arena)
+{
+    struct json_tree *json = NULL;
+    CHECK(json_tree_read(arena, text, strlen(text), &json, NULL) == 0);
+    return json;
 }
 
 // ---- versions ----
@@ -208,50 +100,26 @@ int cni_version_number(const char *version)
     return count == 3 && major >= 0 && minor >= 0 ? CNI_VERSION(major, minor) : 0;
 }
 
-struct versions {
-    struct arena *arena;
-    const char *best;
-};
-
-static int take_version(void *ctx, const char *item, struct error *err)
+// Returns the newest supported version that a configuration offers ("cniVersions", since 1.1).
+static const char *choose_version(const struct json_tree *object)
 {
-    (void)err;
-    struct versions *v = ctx;
-    struct json_reader *reader = json_reader_new(v->arena, item, strlen(item));
-    if (json_next(reader) != JSON_STRING)
-        return 0;
-    const char *version = arena_strdup(v->arena, json_text(reader, NULL));
-    int number = cni_version_number(version), best = cni_version_number(v->best);
-    if (number <= VERSION_MAX && (number > best || best > VERSION_MAX))
-        v->best = version;
-    return 0;
-}
-
-// The newest of those that a configuration offers ("cniVersions", since 1.1).
-static int choose_version(const struct cni_object *object, struct arena *arena,
-                          const char **ret_version, struct error *err)
-{
-    struct versions v = {arena, find_text(object, "cniVersion", arena)};
-    const char *list = find(object, "cniVersions");
-    int r = list != NULL ? read_array(list, "cniVersions", arena, take_version, &v, err) : 0;
-    if (r == 0)
-        *ret_version = v.best;
-    return r;
+    const char *chosen = find_text(object, "cniVersion");
+    JSON_TREE_FOREACH (json_tree_get(object, "cniVersions"), item) {
+        if (item->type != JSON_TREE_TEXT)
+            continue;
+        int number = cni_version_number(item->text), best = cni_version_number(chosen);
+        if (number <= VERSION_MAX && (number > best || best > VERSION_MAX))
+            chosen = item->text;
+    }
+    return chosen;
 }
 
 // ---- plugins ----
 
-struct reading {
-    struct arena *arena;
-    struct cni_network *network;
-    const char *version; // of the whole list; NULL: each plugin says its own
-};
-
-static int add_plugin(struct reading *reading, const struct cni_object *object, const char *version,
+static int add_plugin(struct cni_network *network, struct json_tree *object, const char *version,
                       struct error *err)
 {
-    struct cni_network *network = reading->network;
-    const char *type = find_text(object, "type", reading->arena);
+    const char *type = find_text(object, "type");
     if (type == NULL || type[0] == '\0')
         return error_set(err, -EINVAL, "A plugin has no 'type'");
     if (strchr(type, '/') != NULL)
@@ -259,69 +127,57 @@ static int add_plugin(struct reading *reading, const struct cni_object *object, 
     if (network->count == CNI_PLUGINS_MAX)
         return error_set(err, -E2BIG, "It has more than %d plugins", CNI_PLUGINS_MAX);
     network->plugins[network->count++] =
-        (struct cni_plugin){.type = type, .version = version, .object = *object};
+        (struct cni_plugin){.type = type, .version = version, .object = object};
     return 0;
 }
 
-static int take_device(void *ctx, const char *item, struct error *err)
+static bool is_port_mapper(const struct json_tree *object)
 {
-    (void)err;
-    *(const char **)ctx = item;
-    return 0;
+    return text_is_equal(find_text(object, "type"), "mesos-cni-port-mapper");
 }
 
-static bool is_port_mapper(const struct cni_object *object, struct arena *arena)
+// Mesos' port mapper becomes two plugins: its delegate, and then `portmap`. Its "chain" is ignored,
+// because `portmap` has its own. Only the last of its "excludeDevices" is excluded.
+static int add_port_mapper(struct cni_network *network, struct json_tree *object,
+                           const char *version, struct arena *arena, struct error *err)
 {
-    return text_is_equal(find_text(object, "type", arena), "mesos-cni-port-mapper");
-}
-
-// Mesos' own plugin sends ports on after it called the one that it delegates to. Its chain of rules
-// has no counterpart: `portmap` has its own. Of several devices it leaves out the last one.
-static int add_port_mapper(struct reading *reading, const struct cni_object *object,
-                           const char *version, struct error *err)
-{
-    struct arena *arena = reading->arena;
-    const char *text = find(object, "delegate");
-    const char *devices = find(object, "excludeDevices");
-    const char *device = NULL;
-    struct cni_object delegate, portmap;
-    if (text == NULL)
+    struct json_tree *delegate = json_tree_find(object, "delegate");
+    if (delegate == NULL)
         return error_set(err, -EINVAL, "Its port mapper has no 'delegate'");
-    int r = read_object(text, strlen(text), "'delegate'", &room_for_users, arena, &delegate, err);
+    int r = take_object(delegate, "'delegate'", &room_for_users, err);
     if (r < 0)
         return r;
-    if (is_port_mapper(&delegate, arena))
+    if (is_port_mapper(delegate))
         return error_set(err, -EINVAL, "Its port mapper delegates to another one");
-    const char *own_version = find_text(&delegate, "cniVersion", arena);
-    r = add_plugin(reading, &delegate, own_version != NULL ? own_version : version, err);
-    if (r == 0 && devices != NULL)
-        r = read_array(devices, "excludeDevices", arena, take_device, &device, err);
-    if (r < 0)
+    const char *own_version = find_text(delegate, "cniVersion");
+    r = add_plugin(network, delegate, own_version != NULL ? own_version : version, err);
+    if (r < 0 || (r = check_list(object, "excludeDevices", err)) < 0)
         return r;
-    text = "{\"type\":\"portmap\",\"capabilities\":{\"portMappings\":true}}";
-    r = read_object(text, strlen(text), "", &room_for_users, arena, &portmap, err);
-    if (r == 0 && device != NULL)
-        set(&portmap, "conditionsV4", arena_printf(arena, "[\"!\",\"-i\",%s]", device));
+    struct json_tree *portmap =
+        parse("{\"type\":\"portmap\",\"capabilities\":{\"portMappings\":true}}", arena);
+    const struct json_tree *device = json_tree_get(object, "excludeDevices")->last;
+    if (device != NULL) {
+        struct json_tree *conditions = parse("[\"!\",\"-i\"]", arena);
+        json_tree_add(conditions, json_tree_copy(arena, device));
+        json_tree_set(portmap, "conditionsV4", conditions);
+    }
+    r = add_plugin(network, portmap, PORTMAP_VERSION, err);
     if (r == 0)
-        r = add_plugin(reading, &portmap, PORTMAP_VERSION, err);
-    if (r == 0)
-        reading->network->plugins[reading->network->count - 1].is_translated = true;
+        network->plugins[network->count - 1].is_translated = true;
     return r;
 }
 
-static int take_plugin(void *ctx, const char *item, struct error *err)
+// `version` is that of the whole list; NULL: the plugin names its own.
+static int take_plugin(struct cni_network *network, struct json_tree *object, const char *version,
+                       struct arena *arena, struct error *err)
 {
-    struct reading *reading = ctx;
-    const struct room *room = reading->network->path != NULL ? &room_for_kept : &room_for_users;
-    struct cni_object object;
-    int r = read_object(item, strlen(item), "A plugin", room, reading->arena, &object, err);
+    const struct room *room = network->path != NULL ? &room_for_kept : &room_for_users;
+    int r = take_object(object, "A plugin", room, err);
     if (r < 0)
         return r;
-    const char *version = reading->version != NULL
-                              ? reading->version
-                              : find_text(&object, "cniVersion", reading->arena);
-    return is_port_mapper(&object, reading->arena) ? add_port_mapper(reading, &object, version, err)
-                                                   : add_plugin(reading, &object, version, err);
+    version = version != NULL ? version : find_text(object, "cniVersion");
+    return is_port_mapper(object) ? add_port_mapper(network, object, version, arena, err)
+                                  : add_plugin(network, object, version, err);
 }
 
 // It names a folder, beside files of ours.
@@ -341,27 +197,29 @@ static bool is_name(const char *name)
 int cni_config_read(const char *text, size_t size, struct arena *arena,
                     struct cni_network **ret_network, struct error *err)
 {
-    struct cni_object object;
-    struct reading reading = {arena, arena_zalloc(arena, sizeof(*reading.network)), NULL};
-    int r = read_object(text, size, "It", &room_for_kept, arena, &object, err);
-    if (r < 0)
+    struct json_tree *object;
+    int r = json_tree_read(arena, text, size, &object, err);
+    if (r < 0 || (r = take_object(object, "It", &room_for_kept, err)) < 0)
         return r;
-    struct cni_network *network = reading.network;
-    network->name = find_text(&object, "name", arena);
+    struct cni_network *network = arena_zalloc(arena, sizeof(*network));
+    network->name = find_text(object, "name");
     if (network->name == NULL)
         return error_set(err, -EINVAL, "It has no 'name'");
     if (!is_name(network->name))
         return error_set(err, -EINVAL, "'%s' is no name for a network", network->name);
-    network->path = find_text(&object, PATH_KEY, arena);
-    const char *plugins = find(&object, "plugins");
-    r = choose_version(&object, arena, &reading.version, err);
-    // The results of earlier plugins are known to them since 0.3.
-    if (r == 0 && plugins != NULL && reading.version == NULL && network->path == NULL)
-        reading.version = "0.3.1";
-    if (r == 0) {
-        r = plugins != NULL ? read_array(plugins, "plugins", arena, take_plugin, &reading, err)
-                            : take_plugin(&reading, arena_strndup(arena, text, size), err);
-    }
+    if ((r = check_list(object, "cniVersions", err)) < 0 ||
+        (r = check_list(object, "plugins", err)) < 0)
+        return r;
+    network->path = find_text(object, PATH_KEY);
+    const char *version = choose_version(object);
+    const struct json_tree *plugins = json_tree_find(object, "plugins");
+    if (plugins == NULL)
+        r = take_plugin(network, object, version, arena, err);
+    else if (version == NULL && network->path == NULL)
+        version = "0.3.1"; // a plugin gets the result of the one before it only since 0.3
+    for (struct json_tree *at = plugins != NULL ? plugins->first : NULL; at != NULL && r == 0;
+         at = at->next)
+        r = take_plugin(network, at, version, arena, err);
     if (r == 0 && network->count == 0)
         r = error_set(err, -EINVAL, "It has no plugins");
     if (r == 0)
@@ -371,7 +229,7 @@ int cni_config_read(const char *text, size_t size, struct arena *arena,
 
 // ---- what a container adds ----
 
-static const char *mappings_text(const Mesos__V1__NetworkInfo *info, struct arena *arena)
+static struct json_tree *make_mappings(const Mesos__V1__NetworkInfo *info, struct arena *arena)
 {
     AUTO_BUF struct buf text = BUF_INIT;
     struct json_writer w;
@@ -390,19 +248,19 @@ static const char *mappings_text(const Mesos__V1__NetworkInfo *info, struct aren
     }
     json_array_close(&w);
     json_object_close(&w);
-    return arena_strdup(arena, text.data);
+    return parse(text.data, arena);
 }
 
-static int set_args(struct cni_object *object, const Mesos__V1__NetworkInfo *info,
+static int set_args(struct json_tree *object, const Mesos__V1__NetworkInfo *info,
                     struct arena *arena, struct error *err)
 {
-    const char *text = find(object, "args");
-    struct cni_object args;
-    text = text != NULL && strcmp(text, "null") != 0 ? text : "{}";
-    int r = read_object(text, strlen(text), "'args'", &room_for_users, arena, &args, err);
+    if (!json_tree_has(object, "args"))
+        json_tree_set(object, "args", json_tree_new(arena, JSON_TREE_OBJECT, NULL));
+    struct json_tree *args = json_tree_find(object, "args");
+    int r = take_object(args, "'args'", &room_for_users, err);
     if (r < 0)
         return r;
-    if (find(&args, MESOS_KEY) != NULL) {
+    if (json_tree_find(args, MESOS_KEY) != NULL) {
         return error_set(err, -EINVAL,
                          "'" MESOS_KEY "' in 'args' is reserved: the agent itself sets it");
     }
@@ -410,19 +268,8 @@ static int set_args(struct cni_object *object, const Mesos__V1__NetworkInfo *inf
     buf_puts(&value, "{\"network_info\":");
     wire_json_encode(&info->base, &value);
     buf_puts(&value, "}");
-    set(&args, MESOS_KEY, arena_strdup(arena, value.data));
-    set(object, "args", object_text(&args, arena));
+    json_tree_set(args, MESOS_KEY, parse(value.data, arena));
     return 0;
-}
-
-static bool can_map_ports(const struct cni_plugin *plugin, struct arena *arena)
-{
-    const char *text = find(&plugin->object, "capabilities");
-    struct cni_object capabilities;
-    return text != NULL &&
-           read_object(text, strlen(text), "'capabilities'", &room_for_users, arena, &capabilities,
-                       NULL) == 0 &&
-           text_is_equal(find(&capabilities, "portMappings"), "true");
 }
 
 int cni_config_complete(struct cni_network *network, const Mesos__V1__NetworkInfo *info,
@@ -432,20 +279,22 @@ int cni_config_complete(struct cni_network *network, const Mesos__V1__NetworkInf
     size_t kept = 0;
     for (size_t i = 0; i < network->count; i++) {
         struct cni_plugin *plugin = &network->plugins[i];
-        bool can_map = can_map_ports(plugin, arena);
+        struct json_tree *object = plugin->object;
+        bool can_map = json_tree_is_true(json_tree_get(object, "capabilities"), "portMappings");
         if (plugin->is_translated && info->n_port_mappings == 0)
             continue; // without ports that plugin need not even be there
-        int r = set_args(&plugin->object, info, arena, err);
+        int r = set_args(object, info, arena, err);
         if (r < 0)
             return error_wrap(err, r, "The plugin '%s'", plugin->type);
-        drop(&plugin->object, "capabilities");
-        drop(&plugin->object, "runtimeConfig");
-        drop(&plugin->object, "cniVersion");
-        set(&plugin->object, "name", quote(network->name, arena));
+        json_tree_remove(object, "capabilities");
+        json_tree_remove(object, "runtimeConfig");
+        json_tree_remove(object, "cniVersion");
+        json_tree_set(object, "name", json_tree_new(arena, JSON_TREE_TEXT, network->name));
         if (plugin->version != NULL)
-            set(&plugin->object, "cniVersion", quote(plugin->version, arena));
+            json_tree_set(object, "cniVersion",
+                          json_tree_new(arena, JSON_TREE_TEXT, plugin->version));
         if (can_map && info->n_port_mappings > 0)
-            set(&plugin->object, "runtimeConfig", mappings_text(info, arena));
+            json_tree_set(object, "runtimeConfig", make_mappings(info, arena));
         maps_ports |= can_map;
         network->plugins[kept++] = *plugin;
     }
@@ -462,7 +311,10 @@ void cni_plugin_put(const struct cni_plugin *plugin, const char *previous, struc
     struct json_writer w;
     json_begin(&w, out);
     json_object_open(&w);
-    put_members(&plugin->object, &w);
+    JSON_TREE_FOREACH (plugin->object, member) {
+        json_key(&w, member->key);
+        json_tree_put(&w, member);
+    }
     if (previous != NULL) {
         json_key(&w, "prevResult");
         json_raw(&w, previous, strlen(previous));
@@ -479,11 +331,8 @@ void cni_config_put(const struct cni_network *network, const char *path, struct 
     json_key_string(&w, PATH_KEY, path);
     json_key(&w, "plugins");
     json_array_open(&w);
-    for (size_t i = 0; i < network->count; i++) {
-        json_object_open(&w);
-        put_members(&network->plugins[i].object, &w);
-        json_object_close(&w);
-    }
+    for (size_t i = 0; i < network->count; i++)
+        json_tree_put(&w, network->plugins[i].object);
     json_array_close(&w);
     json_object_close(&w);
 }

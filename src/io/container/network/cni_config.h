@@ -14,26 +14,18 @@
 #include "base/buf.h"
 #include "base/error.h"
 #include "proto/mesos.pb-c.h"
+#include "wire/json_tree.h"
 
 enum {
     CNI_CONFIG_SIZE_MAX = 1 << 20, // bytes of a file
     CNI_PLUGINS_MAX = 32,          // of a network
 };
 
-// What a JSON object has, in its order; values as JSON.
-struct cni_object {
-    struct cni_member {
-        const char *name;
-        const char *value;
-    } *members;
-    size_t count;
-};
-
 struct cni_plugin {
-    const char *type;    // its program
-    const char *version; // that it is spoken to in; NULL: the oldest
-    struct cni_object object;
-    bool is_translated; // it stands for Mesos' port mapper
+    const char *type;         // its program
+    const char *version;      // that it is spoken to in; NULL: the oldest
+    struct json_tree *object; // its configuration
+    bool is_translated;       // it stands for Mesos' port mapper
 };
 
 struct cni_network {
