@@ -144,6 +144,14 @@ static void test_background_is_not_awaited(void **state)
     close(ends[1]);
 }
 
+static int count_open(void)
+{
+    int count = 0;
+    for (int fd = 0; fd < 256; fd++)
+        count += fcntl(fd, F_GETFD) >= 0;
+    return count;
+}
+
 static void test_no_such_program(void **state)
 {
     (void)state;
@@ -153,12 +161,10 @@ static void test_no_such_program(void **state)
                                         .output_size_max = 1};
     struct program_result result;
     struct program *program;
-    int free_fd = dup(0);
-    close(free_fd);
+    int open_count = count_open();
     assert_int_equal(program_start(env, &order, on_end, NULL, &program, NULL), -ENOENT);
     assert_int_equal(program_run(&order, &result, NULL), -ENOENT);
-    for (int fd = free_fd; fd < free_fd + 5; fd++)
-        assert_int_equal(fcntl(fd, F_GETFD), -1);
+    assert_int_equal(count_open(), open_count);
 }
 
 static void test_cancel_and_detach(void **state)
