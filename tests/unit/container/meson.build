@@ -18,3 +18,5 @@ test('session', executable('test_session', 'test_session.c', c_args: ['-DHOP="' 
     include_directories: inc, dependencies: [container_dep, cmocka_dep]), suite: 'unit', depends: [hop])
 test('container_docker', executable('test_container_docker', 'test_docker.c', include_directories: inc,
     dependencies: [docker_dep, cmocka_dep]), suite: 'unit')
+test('container_image', executable('test_container_image', 'test_image.c', include_directories: inc,
+    dependencies: [image_dep, cmocka_dep]), suite: 'unit')

@@ -29,6 +29,11 @@ static bool is_host(const char *part)
     return strpbrk(part, ".:") != NULL || strcmp(part, "localhost") == 0;
 }
 
+bool image_is_docker_hub(const char *host)
+{
+    return strcmp(host, "docker.io") == 0 || text_ends_with(host, ".docker.io");
+}
+
 static bool is_plain_host(const char *host)
 {
     const char *port = strrchr(host, ':');
@@ -105,7 +110,7 @@ int image_reference_parse(const char *name, const char *registry, struct arena *
                          "digits, and '.', '_', '-' and '/' between them",
                          name);
     }
-    if (text_ends_with(reference.registry, "docker.io")) {
+    if (image_is_docker_hub(reference.registry)) {
         reference.registry = DOCKER_HUB;
         if (strchr(repository, '/') == NULL)
             repository = arena_printf(arena, "library/%s", repository);

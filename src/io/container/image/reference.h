@@ -20,3 +20,5 @@ struct image_reference {
 // is written lies in `arena`. -EINVAL: the text says which part makes no sense.
 int image_reference_parse(const char *name, const char *registry, struct arena *arena,
                           struct image_reference *ret_reference, struct error *err);
+// Whether the host is docker.io or lies in that domain.
+bool image_is_docker_hub(const char *host);

@@ -12,6 +12,7 @@
 #include "container/fetch_steps.h"
 #include "container/image/digest.h"
 #include "proto/image.pb-c.h"
+#include "wire/json_tree.h"
 #include "wire/wire.h"
 
 #define MANIFEST_TYPES                                                                             \
@@ -46,33 +47,11 @@ struct answer {
     uint64_t size, size_max;
     EVP_MD_CTX *hash;
     struct buf refusal;
-    char *challenge; // of WWW-Authenticate
-    long pause_s;    // of Retry-After; -1: none
-    int code;        // why we ended it ourselves
+    int code; // why we ended it ourselves
     struct error *err;
 };
 
 // ---- one request ----
-
-static size_t on_header(char *data, size_t item_size, size_t count, void *user)
-{
-    struct answer *answer = user;
-    size_t size = item_size * count;
-    AUTO_FREE char *line = mem_strndup(data, size);
-    char *value = strchr(line, ':');
-    if (value == NULL)
-        return size;
-    *value++ = '\0';
-    value = text_trim(value);
-    if (text_is_equal_nocase(line, "WWW-Authenticate")) {
-        mem_free(answer->challenge);
-        answer->challenge = mem_strdup(value);
-    } else if (text_is_equal_nocase(line, "Retry-After")) {
-        int64_t pause_s;
-        answer->pause_s = text_parse_i64(value, &pause_s, NULL) == 0 && pause_s >= 0 ? pause_s : -1;
-    }
-    return size;
-}
 
 static int take_body(struct answer *answer, const char *data, size_t size)
 {
@@ -122,8 +101,6 @@ static void set_options(struct registry *r, const char *url, struct answer *answ
     curl_easy_setopt(r->curl, CURLOPT_CONNECTTIMEOUT, (long)CONNECT_TIMEOUT_S);
     curl_easy_setopt(r->curl, CURLOPT_LOW_SPEED_LIMIT, (long)SPEED_MIN);
     curl_easy_setopt(r->curl, CURLOPT_LOW_SPEED_TIME, (long)r->stall_timeout_s);
-    curl_easy_setopt(r->curl, CURLOPT_HEADERFUNCTION, on_header);
-    curl_easy_setopt(r->curl, CURLOPT_HEADERDATA, answer);
     curl_easy_setopt(r->curl, CURLOPT_WRITEFUNCTION, on_body);
     curl_easy_setopt(r->curl, CURLOPT_WRITEDATA, answer);
     fetch_use_certificates(r->curl);
@@ -137,12 +114,9 @@ static void answer_reset(struct answer *answer)
              (ftruncate(answer->fd, 0) < 0 || lseek(answer->fd, 0, SEEK_SET) < 0))
         answer->code = -errno;
     answer->size = 0;
-    answer->pause_s = -1;
     buf_clear(&answer->refusal);
     answer->refusal.limit = ERROR_BODY_SIZE_MAX;
     answer->refusal.overflow = false;
-    mem_free(answer->challenge);
-    answer->challenge = NULL;
     EVP_DigestInit_ex(answer->hash, EVP_sha256(), NULL);
 }
 
@@ -169,7 +143,49 @@ static long ask(struct registry *r, const char *url, const char *accept, const c
     return status;
 }
 
+// The value of a header of the last response, or NULL. It is valid until the next request.
+static const char *find_header(struct registry *r, const char *name, size_t index)
+{
+    struct curl_header *header;
+    return curl_easy_header(r->curl, name, index, CURLH_HEADER, -1, &header) == CURLHE_OK
+               ? header->value
+               : NULL;
+}
+
 // ---- logging in ----
+
+// Whether the last response, after all redirects, came from the scheme, host and port of `url`.
+static bool came_from(struct registry *r, const char *url)
+{
+    static const CURLUPart parts[] = {CURLUPART_SCHEME, CURLUPART_HOST, CURLUPART_PORT};
+    char *last = NULL;
+    curl_easy_getinfo(r->curl, CURLINFO_EFFECTIVE_URL, &last);
+    CURLU *a = curl_url(), *b = curl_url();
+    bool is_same = curl_url_set(a, CURLUPART_URL, url, 0) == CURLUE_OK &&
+                   curl_url_set(b, CURLUPART_URL, last, 0) == CURLUE_OK;
+    for (size_t i = 0; is_same && i < ARRAY_COUNT(parts); i++) {
+        char *x = NULL, *y = NULL;
+        is_same = curl_url_get(a, parts[i], &x, CURLU_DEFAULT_PORT) == CURLUE_OK &&
+                  curl_url_get(b, parts[i], &y, CURLU_DEFAULT_PORT) == CURLUE_OK &&
+                  text_is_equal_nocase(x, y);
+        curl_free(x);
+        curl_free(y);
+    }
+    curl_url_cleanup(a);
+    curl_url_cleanup(b);
+    return is_same;
+}
+
+// Returns a copy of the registry's Bearer challenge, or NULL. A challenge names the server that
+// gets the login, so one from the target of a redirect is ignored.
+static char *find_challenge(struct registry *r, const char *url)
+{
+    const char *value;
+    for (size_t i = 0; (value = find_header(r, "WWW-Authenticate", i)) != NULL; i++)
+        if (strncasecmp(value, "Bearer ", 7) == 0 && came_from(r, url))
+            return mem_strdup(value);
+    return NULL;
+}
 
 // The value of NAME="..." in a challenge, in the arena; or NULL.
 static char *find_parameter(const char *challenge, const char *name, struct arena *arena)
@@ -214,7 +230,6 @@ static int get_token(struct registry *r, const char *challenge, struct error *er
     long status = ask(r, url.data, NULL, basic, &answer, err);
     EVP_MD_CTX_free(answer.hash);
     buf_free(&answer.refusal);
-    mem_free(answer.challenge);
     if (status < 0)
         return error_wrap(err, (int)status, "Failed to get a token from '%s'", realm);
     if (status != 200)
@@ -268,12 +283,15 @@ static bool is_busy(long status)
     return status == 429 || (status >= 500 && status != 501);
 }
 
-// Waits before the next try; false: there is none any more.
-static bool wait_for_next(int tries, int tries_max, long pause_s)
+// Sleeps before the next try. Returns false if there is to be none. `retry_after` may be NULL.
+static bool wait_for_next(int tries, int tries_max, const char *retry_after)
 {
+    int64_t pause_s;
+    if (retry_after == NULL || text_parse_i64(retry_after, &pause_s, NULL) < 0 || pause_s < 0)
+        pause_s = 1 << (tries - 1);
     if (tries >= tries_max || pause_s > PAUSE_MAX_S)
         return false;
-    sleep(pause_s >= 0 ? (unsigned)pause_s : 1u << (tries - 1));
+    sleep((unsigned)pause_s);
     return true;
 }
 
@@ -287,18 +305,19 @@ static int get(struct registry *r, const char *path, const char *accept, struct 
         long status = ask(r, url, accept, r->authorization, answer, err);
         if (status == 200)
             return 0;
-        if (status == 401 && !has_asked_for_token && answer->challenge != NULL &&
-            strncasecmp(answer->challenge, "Bearer ", 7) == 0) {
+        AUTO_FREE char *challenge =
+            status == 401 && !has_asked_for_token ? find_challenge(r, url) : NULL;
+        if (challenge != NULL) {
             has_asked_for_token = true;
-            int code = get_token(r, answer->challenge, err);
+            int code = get_token(r, challenge, err);
             if (code < 0)
                 return error_wrap(err, code, "%s wants a login", r->image->registry);
             continue;
         }
         if (answer->code < 0)
             return answer->code;
-        if ((status < 0 && wait_for_next(tries, TRIES_BROKEN_MAX, -1)) ||
-            (is_busy(status) && wait_for_next(tries, TRIES_MAX, answer->pause_s)))
+        if ((status < 0 && wait_for_next(tries, TRIES_BROKEN_MAX, NULL)) ||
+            (is_busy(status) && wait_for_next(tries, TRIES_MAX, find_header(r, "Retry-After", 0))))
             continue;
         return status < 0 ? error_wrap(err, (int)status, "%s cannot be asked", r->image->registry)
                           : refuse(r, answer, status, err);
@@ -317,7 +336,6 @@ static int get_checked(struct registry *r, const char *path, const char *accept,
     digest_put(answer->hash, found);
     EVP_MD_CTX_free(answer->hash);
     buf_free(&answer->refusal);
-    mem_free(answer->challenge);
     if (code == 0 && digest != NULL && strcmp(found, digest) != 0) {
         return error_set(err, -EBADMSG, "What %s gives for %s is something else (%s)",
                          r->image->registry, digest, found);
@@ -366,39 +384,31 @@ int registry_open(const struct image_reference *image, const char *login, int64_
 // ---- logins in a Docker configuration ----
 
 // "https://index.docker.io/v1/" is how Docker's own tools name Docker Hub.
-static bool is_of_registry(const char *key, size_t size, const char *registry)
+static bool is_of_registry(const char *key, const char *registry)
 {
-    AUTO_FREE char *own = mem_strndup(key, size);
+    AUTO_FREE char *own = mem_strdup(key);
     char *host = strstr(own, "://");
     host = host != NULL ? host + strlen("://") : own;
     host[strcspn(host, "/")] = '\0';
     return strcmp(host, registry) == 0 ||
-           (text_ends_with(host, "docker.io") && text_ends_with(registry, "docker.io"));
+           (image_is_docker_hub(host) && image_is_docker_hub(registry));
 }
 
 int registry_find_login(const char *config, const char *registry, struct arena *arena,
                         const char **ret_login, struct error *err)
 {
-    struct json_reader *reader = json_reader_new(arena, config, strlen(config));
-    enum json_token token;
-    int depth = 0;
-    bool is_here = false, is_auth = false; // the last keys
+    struct json_tree *json;
     *ret_login = NULL;
-    while ((token = json_next(reader)) != JSON_END) {
-        size_t size = 0;
-        const char *text =
-            token == JSON_KEY || token == JSON_STRING ? json_text(reader, &size) : "";
-        if (token == JSON_ERROR) {
-            json_reader_error(reader, err);
-            return error_wrap(err, -EINVAL, "The Docker configuration cannot be read");
+    if (json_tree_read(arena, config, strlen(config), &json, err) < 0)
+        return error_wrap(err, -EINVAL, "The Docker configuration cannot be read");
+    const struct json_tree *lists[] = {json, json_tree_get(json, "auths")};
+    for (size_t i = 0; i < ARRAY_COUNT(lists); i++) {
+        JSON_TREE_FOREACH (lists[i], entry) {
+            const struct json_tree *auth = json_tree_get(entry, "auth");
+            if (auth->type == JSON_TREE_TEXT && entry->key != NULL &&
+                is_of_registry(entry->key, registry))
+                *ret_login = auth->text;
         }
-        depth += token == JSON_OBJECT_OPEN || token == JSON_ARRAY_OPEN;
-        depth -= token == JSON_OBJECT_CLOSE || token == JSON_ARRAY_CLOSE;
-        if (token == JSON_STRING && is_here && is_auth)
-            *ret_login = arena_strndup(arena, text, size);
-        is_auth = token == JSON_KEY && strcmp(text, "auth") == 0;
-        if (token == JSON_KEY && !is_auth && (depth == 1 || depth == 2))
-            is_here = is_of_registry(text, size, registry);
     }
     if (*ret_login != NULL && strpbrk(*ret_login, "\r\n") != NULL)
         return error_set(err, -EINVAL, "The login for %s in the Docker configuration is none",
