@@ -19,8 +19,8 @@ struct container_limits container_limits_make(const struct resources *resources,
         made.cpus = resources_scalar(resources, "cpus");
         made.mem_bytes = mem_bytes(resources_scalar(resources, "mem"));
         made.has_revocable_cpus = resources_scalar_of(resources, "cpus", true) > 0;
-        made.disk_bytes = mem_bytes(resources_sandbox_disk(resources));
-        made.gpus = resources_scalar(resources, "gpus") / 1000;
+#define FILL(type, name, value) made.name = (value);
+        CONTAINER_LIMITS(FILL)
     }
     return made;
 }

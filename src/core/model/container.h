@@ -14,14 +14,21 @@
 #include "model/resources.h"
 #include "proto/mesos.pb-c.h"
 
+// Limits beyond cpus and memory: a member of struct container_limits, and its value from
+// `resources`; 0 means that none was asked for. A row is also saved in a container's run file, by
+// its position, so add new rows at the end.
+#define CONTAINER_LIMITS(ROW)                                                                      \
+    ROW(uint64_t, disk_bytes, mem_bytes(resources_sandbox_disk(resources)))                        \
+    ROW(int64_t, gpus, resources_scalar(resources, "gpus") / 1000)
+#define CONTAINER_LIMIT_MEMBER(type, name, value) type name;
+
 // What was asked for, and what is the most: 0 where what was asked for is the limit as well.
 struct container_limits {
     int64_t cpus, cpus_max; // thousandths; INT64_MAX: no limit
     uint64_t mem_bytes;
     uint64_t mem_max_bytes; // UINT64_MAX: no limit
     bool has_revocable_cpus;
-    uint64_t disk_bytes; // of the sandbox; 0: it asked for none
-    int64_t gpus;        // whole ones
+    CONTAINER_LIMITS(CONTAINER_LIMIT_MEMBER)
 };
 // `resources` may be NULL.
 struct container_limits container_limits_make(const struct resources *resources,

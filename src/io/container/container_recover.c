@@ -133,9 +133,12 @@ static void put_identity(const struct container *container, struct buf *head)
         buf_printf(head, "%c\n", RUN_SESSION);
     if (!container->shares_limits) {
         const struct container_limits *limits = &container->spec->limits;
-        buf_printf(head, "%c%" PRId64 " %" PRIu64 " %" PRId64 " %" PRIu64 " %d\n", RUN_LIMITS,
+        buf_printf(head, "%c%" PRId64 " %" PRIu64 " %" PRId64 " %" PRIu64 " %d", RUN_LIMITS,
                    limits->cpus, limits->mem_bytes, limits->cpus_max, limits->mem_max_bytes,
                    limits->has_revocable_cpus);
+#define PUT_LIMIT(type, name, value) buf_printf(head, " %" PRIu64, (uint64_t)limits->name);
+        CONTAINER_LIMITS(PUT_LIMIT)
+        buf_putc(head, '\n');
     }
 }
 
@@ -160,14 +163,18 @@ int container_write_head(const struct container *container, int fd, struct error
     return 0;
 }
 
-// What earlier versions wrote ends behind two numbers, or behind four.
-static void read_limits(struct run_file *file, const char *text)
+// A line of an earlier release has fewer numbers; the missing ones are 0.
+static void read_limits(struct container_limits *limits, const char *text, size_t size)
 {
-    int has_revocable_cpus = 0;
-    file->owns_limits = sscanf(text, "%" SCNd64 " %" SCNu64 " %" SCNd64 " %" SCNu64 " %d",
-                               &file->limits.cpus, &file->limits.mem_bytes, &file->limits.cpus_max,
-                               &file->limits.mem_max_bytes, &has_revocable_cpus) >= 2;
-    file->limits.has_revocable_cpus = has_revocable_cpus != 0;
+    AUTO_FREE char *line = mem_strndup(text, size);
+    char *at = line;
+    limits->cpus = strtoll(at, &at, 10);
+    limits->mem_bytes = strtoull(at, &at, 10);
+    limits->cpus_max = strtoll(at, &at, 10);
+    limits->mem_max_bytes = strtoull(at, &at, 10);
+    limits->has_revocable_cpus = strtol(at, &at, 10) != 0;
+#define READ_LIMIT(type, name, value) limits->name = (type)strtoull(at, &at, 10);
+    CONTAINER_LIMITS(READ_LIMIT)
 }
 
 // False: there is no such mark.
@@ -190,7 +197,8 @@ static bool read_mark(const char *line, size_t size, struct run_file *file)
         file->is_session = true;
         break;
     case RUN_LIMITS:
-        read_limits(file, line + 1);
+        read_limits(&file->limits, line + 1, size - 1);
+        file->owns_limits = true;
         break;
     case ORDER_RUN_INNER:
         file->inner = (pid_t)strtol(line + 1, NULL, 10);

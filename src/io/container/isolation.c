@@ -61,17 +61,17 @@ static int refuse(const char *name, struct error *err)
 }
 
 // As bits; 0: there is no such name.
-static uint32_t find(const char *name)
+static uint64_t find(const char *name)
 {
-    uint32_t all = 0;
+    uint64_t all = 0;
     for (size_t i = 0; name != NULL && i < ARRAY_COUNT(table); i++)
         if (strcmp(name, "cgroups/all") == 0 && table[i]->controllers != 0)
-            all |= UINT32_C(1) << i;
+            all |= UINT64_C(1) << i;
     if (all != 0)
         return all;
     for (size_t i = 0; name != NULL && i < ARRAY_COUNT(table); i++)
         if (strcmp(table[i]->name, name) == 0)
-            return UINT32_C(1) << i;
+            return UINT64_C(1) << i;
     for (size_t i = 0; name != NULL && i < ARRAY_COUNT(others); i++)
         if (strcmp(others[i].name, name) == 0)
             return find(others[i].meant[0]) | find(others[i].meant[1]);
@@ -143,12 +143,12 @@ static bool has_name(const char *const *names, size_t count, const char *name)
 int isolation_parse(const char *text, struct isolation *ret_isolation, struct error *err)
 {
     struct isolation isolation = {.named = 0};
-    const char *seen[ARRAY_COUNT(table) + ARRAY_COUNT(others)];
+    const char *seen[ARRAY_COUNT(table) + ARRAY_COUNT(others) + 1]; // and cgroups/all
     size_t count = 0;
     AUTO_FREE char *copy = mem_strdup(text == NULL ? "" : text);
     char *save = NULL;
     for (char *name = strtok_r(copy, ",", &save); name != NULL; name = strtok_r(NULL, ",", &save)) {
-        uint32_t found = find(name);
+        uint64_t found = find(name);
         if (strcmp(name, "network/port_mapping") == 0) {
             return error_set(
                 err, -EINVAL,

@@ -10,7 +10,7 @@
 #include "base/buf.h"
 #include "base/error.h"
 
-enum { ISOLATION_MAX = 32 }; // isolators
+enum { ISOLATION_MAX = 64 }; // isolators
 
 struct container;
 struct containerizer_options;
@@ -18,7 +18,7 @@ struct isolator;
 
 struct isolation {
     const struct isolator *isolators[ISOLATION_MAX + 1]; // that this agent has; then NULL
-    uint32_t named;                                      // those that the flag named, as bits
+    uint64_t named;                                      // those that the flag named, as bits
     bool takes_all_cgroups; // it named cgroups/all: what this machine has
 };
 
