@@ -22,6 +22,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "../tests/unit/model/allocation.h"
 #include "allocator/allocator.h"
 #include "base/check.h"
 #include "base/mem.h"

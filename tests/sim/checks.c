@@ -10,6 +10,7 @@
 #include "sim/framework.h"
 #include "sim/ledger.h"
 #include "sim/services.h"
+#include "unit/master/invariants.h"
 
 #define LOOK_EVERY_NS (5 * NS_PER_S)
 

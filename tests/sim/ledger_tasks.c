@@ -128,6 +128,29 @@ static struct book_update *find_update(const struct book_task *task, const uint8
     return NULL;
 }
 
+// A task's updates follow STAGING -> STARTING -> RUNNING -> KILLING -> a terminal state. Any state
+// may be skipped, and the middle three may repeat. UNREACHABLE may follow any state that is not
+// terminal, and is followed by whatever the returning agent reports.
+static bool may_move(Mesos__V1__TaskState from, Mesos__V1__TaskState to)
+{
+    static const Mesos__V1__TaskState order[] = {
+        MESOS__V1__TASK_STATE__TASK_STAGING, MESOS__V1__TASK_STATE__TASK_STARTING,
+        MESOS__V1__TASK_STATE__TASK_RUNNING, MESOS__V1__TASK_STATE__TASK_KILLING};
+    if (task_state_is_terminal(from) || from == MESOS__V1__TASK_STATE__TASK_UNKNOWN ||
+        to == MESOS__V1__TASK_STATE__TASK_UNKNOWN)
+        return false;
+    if (task_state_is_terminal(to) || from == MESOS__V1__TASK_STATE__TASK_UNREACHABLE ||
+        to == MESOS__V1__TASK_STATE__TASK_UNREACHABLE)
+        return true;
+    for (size_t i = ARRAY_COUNT(order) - 1; i > 0; i--) {
+        if (order[i] == to)
+            return true;
+        if (order[i] == from)
+            break;
+    }
+    return false;
+}
+
 // ---- agents ----
 
 static void check_next(struct sim *sim, const struct book_task *task,
@@ -139,9 +162,8 @@ static void check_next(struct sim *sim, const struct book_task *task,
             "agent %s goes on with %s of task %s before %s was acknowledged", stream->agent_id,
             state, task->id, task_state_name(last->state));
     Mesos__V1__TaskState from = last != NULL ? last->state : MESOS__V1__TASK_STATE__TASK_STAGING;
-    REQUIRE(sim, task_state_may_move(from, status->state),
-            "task %s moves from %s to %s on agent %s", task->id, task_state_name(from), state,
-            stream->agent_id);
+    REQUIRE(sim, may_move(from, status->state), "task %s moves from %s to %s on agent %s", task->id,
+            task_state_name(from), state, stream->agent_id);
     bool is_end = task_state_is_terminal(status->state);
     bool is_executors = status->source == MESOS__V1__TASK_STATUS__SOURCE__SOURCE_EXECUTOR;
     REQUIRE(sim, !is_end || !is_executors || task->has_end,

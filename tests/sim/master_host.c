@@ -18,6 +18,7 @@
 #include "sim/ledger.h"
 #include "sim/process.h"
 #include "store/store_zookeeper.h"
+#include "unit/master/invariants.h"
 
 // One connection.
 struct door {

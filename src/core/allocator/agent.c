@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Agents: what they have, who holds how much of it, and who would not take the rest.
+// Agents: their totals, the resources that members hold on them, and which members are blocked.
 
 #include <string.h>
 
@@ -27,7 +27,7 @@ void agent_mark_dirty(struct allocator *a, struct alloc_agent *agent)
     set_add(rests ? &a->resting : &a->dirty, agent->number);
 }
 
-void agent_unmark(struct allocator *a, const struct alloc_agent *agent)
+static void agent_unmark(struct allocator *a, const struct alloc_agent *agent)
 {
     set_remove(&a->dirty, agent->number);
     set_remove(&a->resting, agent->number);
@@ -68,7 +68,8 @@ void agent_note_free(struct allocator *a, struct alloc_agent *agent)
 
 struct resources agent_nothing = {0};
 
-struct resources *agent_get_resources(struct alloc_agent *agent)
+// Returns empty resources, in the agent's inline storage if that is free.
+static struct resources *agent_get_resources(struct alloc_agent *agent)
 {
     if (!agent->is_first_taken) {
         agent->is_first_taken = true;
@@ -95,7 +96,7 @@ struct resources *agent_drop_resources(struct alloc_agent *agent, struct resourc
     return NULL;
 }
 
-// What is available, to be added to.
+// Returns `available` in a form that may be changed.
 static struct resources *available_of(struct alloc_agent *agent)
 {
     if (agent->available == &agent_nothing)
@@ -103,14 +104,9 @@ static struct resources *available_of(struct alloc_agent *agent)
     return agent->available;
 }
 
-// ---- who would not take it ----
+// ---- blocked members ----
 
-void agent_unblock(struct alloc_agent *agent, uint32_t number)
-{
-    bits_clear(&agent->blocked, number);
-}
-
-void agent_unblock_all(struct alloc_agent *agent)
+static void agent_unblock_all(struct alloc_agent *agent)
 {
     agent->level = resources_free(agent->level);
     bits_clear_all(&agent->blocked);
@@ -132,21 +128,11 @@ void agent_catch_up(const struct allocator *a, struct alloc_agent *agent)
     agent->retired_seen = a->retired_count;
 }
 
-// Free resources grew. When they are but back at a level for which the bits are true (an offer was
-// declined), nobody needs to be asked again.
-static void grow_to(struct allocator *a, struct alloc_agent *agent)
-{
-    agent->is_level_sound = false;
-    if (agent->level != NULL && !resources_contains(agent->level, agent->available))
-        agent_unblock_all(agent);
-    agent_mark_dirty(a, agent);
-}
-
 void agent_block(struct alloc_agent *agent, uint32_t number)
 {
     if (!agent->is_level_sound || agent->level == NULL) {
-        // The level sinks to what is free now: for that, the new bit is true and the old ones stay
-        // so.
+        // Lower the level to the free resources. The new bit holds for that, and the old ones still
+        // do.
         if (agent->level == NULL || !resources_contains(agent->available, agent->level)) {
             resources_free(agent->level);
             agent->level = resources_copy(agent->available);
@@ -158,22 +144,17 @@ void agent_block(struct alloc_agent *agent, uint32_t number)
 
 // ---- holding ----
 
-static bool is_not_shared(const struct resource_entry *entry, const void *ctx)
-{
-    (void)ctx;
-    return !entry->kind->shared;
-}
-
-// What holding `amount` takes away from what is available: shared resources stay there.
+// Returns what holding `amount` takes from `available`: it unallocated, without shared resources.
 static struct resources *bare_of(const struct alloc_agent *agent, const struct resources *amount)
 {
     struct resources *bare =
-        agent->has_shared ? resources_filter(amount, is_not_shared, NULL) : resources_copy(amount);
+        agent->has_shared ? resources_non_shared(amount) : resources_copy(amount);
     resources_unallocate(bare);
     return bare;
 }
 
-void agent_recount(struct allocator *a, struct alloc_agent *agent)
+// Recomputes `available` from the total and all bonds.
+static void agent_recount(struct allocator *a, struct alloc_agent *agent)
 {
     resources_assign(available_of(agent), agent->total);
     agent->is_overcommitted = false;
@@ -191,8 +172,9 @@ void agent_recount(struct allocator *a, struct alloc_agent *agent)
     agent_mark_dirty(a, agent);
 }
 
-void agent_hold(struct allocator *a, struct alloc_agent *agent, struct alloc_member *member,
-                const struct resources *amount)
+// `amount` is allocated to the member's role.
+static void agent_hold(struct allocator *a, struct alloc_agent *agent, struct alloc_member *member,
+                       const struct resources *amount)
 {
     struct alloc_bond *bond = bond_get(a, agent, member);
     AUTO_RESOURCES struct resources *bare = bare_of(agent, amount);
@@ -257,8 +239,7 @@ static void add_available(struct alloc_agent *agent, const struct resources *amo
     resources_add(available_of(agent), bare);
 }
 
-// The short way for an offer of all that was free, when it was declined: what moved to the member
-// moves back.
+// The fast path for a declined offer of the whole agent: the object moves back unchanged.
 static bool give_back_whole(struct alloc_bond *bond, const struct resources *amount)
 {
     struct alloc_agent *agent = bond->agent;
@@ -291,12 +272,16 @@ void agent_release(struct allocator *a, struct alloc_bond *bond, const struct re
     if (!is_whole)
         add_available(agent, amount);
     agent_note_free(a, agent);
-    grow_to(a, agent);
+    // If no more is free than `level`, as after a decline, the blocked members stay blocked.
+    agent->is_level_sound = false;
+    if (agent->level != NULL && !resources_contains(agent->level, agent->available))
+        agent_unblock_all(agent);
+    agent_mark_dirty(a, agent);
 }
 
 // ---- lifetime ----
 
-// Takes over `total`, which is shared.
+// Takes over the reference to `total`, which is shared.
 static void set_total(struct allocator *a, struct alloc_agent *agent, const struct resources *total)
 {
     order_add_total(a, total, 1);
@@ -315,10 +300,9 @@ static void set_total(struct allocator *a, struct alloc_agent *agent, const stru
     }
 }
 
-// ---- what the agent is ----
+// ---- hosts and regions ----
 
-// Host names are compared without regard to case: the whitelist and what is found by it have them
-// in small letters.
+// Host names are case-insensitive, so map keys are in lower case.
 static char *host_key(const char *name)
 {
     return text_lower(mem_strdup(name));
@@ -414,7 +398,7 @@ static struct map *map_of_hosts(const char *const *hosts, size_t count)
     return map;
 }
 
-// The agents on the hosts of `x` that are not in `y`.
+// Re-evaluates the agents on hosts that are in `x` but not in `y`.
 static void rejudge_difference(struct allocator *a, const struct map *x, const struct map *y)
 {
     MAP_FOREACH (x, entry) {
@@ -428,7 +412,7 @@ static void rejudge_difference(struct allocator *a, const struct map *x, const s
     }
 }
 
-// Looks at the agents that it concerns: where there was none, or will be none, at all of them.
+// Touches only the agents whose status changes, or all if the whitelist is turned on or off.
 void allocator_set_whitelist(struct allocator *a, const char *const *hosts, size_t count)
 {
     CHECK(!a->is_running);
@@ -450,11 +434,13 @@ void allocator_set_whitelist(struct allocator *a, const char *const *hosts, size
     }
 }
 
-static struct alloc_agent *agent_new(struct allocator *a, const char *id)
+void allocator_add_agent(struct allocator *a, const char *agent_id, const struct resources *total,
+                         const struct allocator_use *uses, size_t use_count)
 {
+    CHECK(!a->is_running && agent_find(a, agent_id) == NULL);
     struct alloc_agent *agent = slab_take(&a->agent_slab);
     agent->number = numbers_take(&a->agent_numbers, agent);
-    agent->id = id_keep(agent->own_id, id);
+    agent->id = id_keep(agent->own_id, agent_id);
     agent->allocator = a;
     agent->is_active = true;
     agent->retired_seen = a->retired_count;
@@ -463,14 +449,6 @@ static struct alloc_agent *agent_new(struct allocator *a, const char *id)
     list_init(&agent->in_host);
     agent->bonds = agent->own_slots;
     agent->bond_capacity = AGENT_OWN_SLOTS;
-    return agent;
-}
-
-void allocator_add_agent(struct allocator *a, const char *agent_id, const struct resources *total,
-                         const struct allocator_use *uses, size_t use_count)
-{
-    CHECK(!a->is_running && agent_find(a, agent_id) == NULL);
-    struct alloc_agent *agent = agent_new(a, agent_id);
     map_put(&a->agents, agent_id, agent);
     set_total(a, agent, resources_share_copy(total));
     agent->available = agent_get_resources(agent);
@@ -512,10 +490,8 @@ void allocator_transform(struct allocator *a, const char *framework_id, const ch
     order_charge(a, agent, member, from, -1, false);
     order_charge(a, agent, member, to, 1, false);
     resources_add(bond->held, to);
-    AUTO_RESOURCES struct resources *bare_from = resources_copy(from);
-    AUTO_RESOURCES struct resources *bare_to = resources_copy(to);
-    resources_unallocate(bare_from);
-    resources_unallocate(bare_to);
+    AUTO_RESOURCES struct resources *bare_from = resources_unallocated(from);
+    AUTO_RESOURCES struct resources *bare_to = resources_unallocated(to);
     if (resources_is_empty(from)) {
         CHECK(resources_contains(agent->total, bare_to));
     } else {

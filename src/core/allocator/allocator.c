@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The allocator's life, its frameworks, and resources that come back.
+// Creating and freeing the allocator, its frameworks, returned resources, and queries.
 
 #include "allocator/allocator.h"
 
@@ -12,9 +12,9 @@
 #include "base/mem.h"
 #include "base/text.h"
 
-// ---- life ----
+// ---- lifetime ----
 
-// ",a,b," without blanks, so that a name is found between commas.
+// Returns ",a,b," without blanks, so that a name can be searched for between commas.
 static char *normalize_names(const char *names)
 {
     AUTO_BUF struct buf out = BUF_INIT;
@@ -56,7 +56,7 @@ struct allocator *allocator_new(const struct allocator_options *options,
     CHECK(minimums_parse(least != NULL ? least : ALLOCATOR_MIN_ALLOCATABLE, &a->minimums,
                          &a->minimum_count, NULL) == 0);
     number_minimums(a);
-    a->region = options->region != NULL ? mem_strdup(options->region) : NULL;
+    a->region = mem_strdup(options->region);
     a->is_role_random = options->is_role_random;
     a->is_framework_random = options->is_framework_random;
     a->is_demand_aware = options->is_demand_aware;
@@ -67,21 +67,14 @@ struct allocator *allocator_new(const struct allocator_options *options,
     return a;
 }
 
-static void free_frameworks(struct allocator *a)
-{
-    MAP_FOREACH (&a->frameworks, entry) {
-        allocator_remove_framework(a, entry->key);
-    }
-}
-
 struct allocator *allocator_free(struct allocator *a)
 {
     if (a == NULL)
         return NULL;
-    MAP_FOREACH (&a->agents, entry) {
+    MAP_FOREACH (&a->agents, entry)
         alloc_agent_free(a, entry->value);
-    }
-    free_frameworks(a);
+    MAP_FOREACH (&a->frameworks, entry)
+        allocator_remove_framework(a, entry->key);
     MAP_FOREACH (&a->roles, entry) {
         ((struct alloc_role *)entry->value)->weight = 1.0;
         allocator_set_quota(a, entry->key, NULL);
@@ -123,7 +116,7 @@ struct allocator *allocator_free(struct allocator *a)
     mem_free(a->rebuilding);
     numbers_free(&a->member_numbers);
     numbers_free(&a->agent_numbers);
-    mem_free(a->new_bonds);
+    mem_free(a->new_bonds.items);
     mem_free(a->drawn);
     mem_free(a->drawn_roles);
     mem_free(a->relaxed_roles);
@@ -139,7 +132,7 @@ struct allocator *allocator_free(struct allocator *a)
 
 // ---- frameworks ----
 
-// It wants offers again: what it refused before is asked about anew.
+// Lifts the member's suppression and clears its filters.
 static void revive(struct allocator *a, struct alloc_member *member)
 {
     order_set_sated(a, member, 0);
@@ -148,8 +141,8 @@ static void revive(struct allocator *a, struct alloc_member *member)
     member_update(a, member);
 }
 
-// Makes the framework's members those of `roles`. Roles that it left keep only what they hold. A
-// role that is not suppressed any more is revived, as in Mesos.
+// Subscribes the framework to exactly `roles`. A member in a role that it left remains while it
+// holds resources. A role that leaves `suppressed` is revived, as in Mesos.
 static void set_roles(struct allocator *a, struct alloc_framework *framework,
                       const char *const *roles, size_t role_count, const char *const *suppressed,
                       size_t suppressed_count)
@@ -239,7 +232,7 @@ void allocator_pause(struct allocator *a, size_t agents, int64_t deadline)
     }
 }
 
-// What it still holds is free again.
+// Also frees the resources that the framework still holds.
 void allocator_remove_framework(struct allocator *a, const char *framework_id)
 {
     struct alloc_framework *framework = framework_find(a, framework_id);
@@ -310,10 +303,10 @@ void allocator_revive(struct allocator *a, const char *framework_id, const char 
     round_hurry_all(a);
 }
 
-// ---- resources that come and go ----
+// ---- returned and tracked resources ----
 
-// Without the batch rhythm nothing else keeps a framework that refuses for no time at all from
-// being asked again at once, for ever.
+// The real duration of a filter. Without an offer interval there is a minimum, or a framework that
+// declines with refuse_seconds 0 would get offers in a tight loop.
 static int64_t refuse_time(const struct allocator *a, int64_t refuse_ns)
 {
     if (a->offer_interval_ns > 0) {
@@ -323,7 +316,7 @@ static int64_t refuse_time(const struct allocator *a, int64_t refuse_ns)
     return refuse_ns > ALLOCATOR_REFUSE_MIN_NS ? refuse_ns : ALLOCATOR_REFUSE_MIN_NS;
 }
 
-// `part` is all of one role.
+// All of `part` is allocated to one role.
 static void recover_part(struct allocator *a, struct alloc_framework *framework,
                          struct alloc_agent *agent, const struct resources *part, int64_t refuse_ns,
                          struct instant now)
@@ -333,7 +326,7 @@ static void recover_part(struct allocator *a, struct alloc_framework *framework,
     struct alloc_bond *bond = member != NULL ? bond_find(agent, member) : NULL;
     CHECK(bond != NULL);
     agent_release(a, bond, part);
-    // It declined all of it, or it took something.
+    // Count a decline if the member holds nothing here any more; otherwise reset the count.
     order_set_sated(a, member, refuse_ns >= 0 && bond->held == NULL ? member->declines + 1 : 0);
     int64_t time = refuse_ns >= 0 ? refuse_time(a, refuse_ns) : 0;
     if (time > 0 && member->is_subscribed && framework->is_active)
@@ -349,7 +342,7 @@ void allocator_recover(struct allocator *a, const char *framework_id, const char
     struct alloc_framework *framework = framework_get(a, framework_id, false);
     struct alloc_agent *agent = agent_find(a, agent_id);
     if (framework == NULL || agent == NULL)
-        return; // it went, and all that it held with it
+        return; // its removal returned everything that it held
     for (uint32_t i = 0; i < amount->count; i++) {
         AUTO_RESOURCES struct resources *own = NULL;
         const struct resources *part = part_of_role(amount, i, &own);
@@ -387,7 +380,7 @@ void allocator_track(struct allocator *a, const char *framework_id, const char *
     agent_hold_all(a, agent, framework_id, amount);
 }
 
-// ---- what others want to know ----
+// ---- queries ----
 
 void allocator_get_statistics(const struct allocator *a, struct allocator_statistics *ret)
 {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Scalars by number instead of by name, and bits by member: what the inner loops calculate with.
+// Scalars indexed by number instead of by name, for the inner loops.
 
 #include <string.h>
 
@@ -8,19 +8,6 @@
 #include "base/mem.h"
 
 // ---- names ----
-
-static bool is_name_excluded(const struct allocator *a, const char *name)
-{
-    char wanted[256];
-    size_t size = strlen(name);
-    if (size + 3 > sizeof(wanted))
-        return false;
-    wanted[0] = ',';
-    memcpy(wanted + 1, name, size);
-    wanted[size + 1] = ',';
-    wanted[size + 2] = '\0';
-    return strstr(a->excluded_names, wanted) != NULL;
-}
 
 size_t name_number(struct allocator *a, struct intern *name)
 {
@@ -30,7 +17,8 @@ size_t name_number(struct allocator *a, struct intern *name)
     size_t number = a->name_count++;
     a->names = mem_realloc_array(a->names, a->name_count, sizeof(struct intern *));
     a->is_excluded = mem_realloc_array(a->is_excluded, a->name_count, sizeof(bool));
-    a->is_excluded[number] = is_name_excluded(a, name->text);
+    AUTO_FREE char *between_commas = mem_printf(",%s,", name->text);
+    a->is_excluded[number] = strstr(a->excluded_names, between_commas) != NULL;
     a->names[number] = intern_hold(name);
     return number;
 }
@@ -71,14 +59,14 @@ void amount_add(struct amounts *amounts, size_t number, int64_t value)
 {
     amounts_reserve(amounts, number + 1, 0);
     int64_t *item = &amounts_items(amounts)[number];
-    // Wraps round without harm: what is added is taken back in the same steps.
+    // Overflow is harmless: the same values are subtracted again later.
     *item = (int64_t)((uint64_t)*item + (uint64_t)value);
 }
 
 void amounts_add(struct amounts *amounts, const struct amounts *by, int sign)
 {
     const int64_t *values = amounts_items(by);
-    size_t count = by->count; // without the zeros behind
+    size_t count = by->count; // trailing zeros are skipped
     while (count > 0 && values[count - 1] == 0)
         count--;
     amounts_reserve(amounts, count, 0);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Offer constraints. An attribute that is no text meets every condition on texts, as in Mesos.
+// Offer constraints. As in Mesos, an attribute that is not text meets every condition on text.
 
 #include "allocator/constraints.h"
 
@@ -16,16 +16,16 @@
 #define PSEUDO(NAME)                                                                               \
     MESOS__V1__SCHEDULER__ATTRIBUTE_CONSTRAINT__SELECTOR__PSEUDOATTRIBUTE_TYPE__##NAME
 
-// Of a framework. Marathon has a condition for each host on which an app must not run twice: with
-// thousands of agents, and some apps on each of them, these are tens of thousands.
+// Limits per framework. Marathon sends one condition for each host on which an app must not run
+// twice, which adds up to tens of thousands in a large cluster.
 enum { CONDITIONS_MAX = 100 * 1000, PATTERNS_MAX = 10 * 1000 };
 
-enum { PATTERN_COST = 20 }; // what a regular expression takes, in other conditions
+enum { PATTERN_COST = 20 }; // a regular expression costs as much as 20 conditions
 
 struct condition {
     const Mesos__V1__Scheduler__AttributeConstraint__Selector *selector;
     const Mesos__V1__Scheduler__AttributeConstraint__Predicate *predicate;
-    struct pattern *pattern; // of the conditions with one
+    struct pattern *pattern; // NULL unless it has a regular expression
 };
 
 struct group {
@@ -37,11 +37,11 @@ struct role_groups {
     const char *role;
     struct group *groups;
     size_t count;
-    size_t cost; // of a look at all of them
+    size_t cost; // of evaluating all groups
 };
 
 struct constraints {
-    struct arena *arena; // of all of it
+    struct arena *arena; // holds everything but the patterns
     struct role_groups *roles;
     size_t count;
 };
@@ -202,12 +202,12 @@ struct constraints *constraints_free(struct constraints *constraints)
     return NULL;
 }
 
-// ---- judging ----
+// ---- evaluation ----
 
-// What a selector finds on an agent.
+// The value that a selector finds on an agent.
 struct found {
     bool exists;
-    const char *text; // NULL: it is no text
+    const char *text; // NULL if the value is not text
 };
 
 static struct found find_pseudo(int type, const Mesos__V1__AgentInfo *info)

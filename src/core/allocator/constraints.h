@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Offer constraints: for each role of a framework, groups of conditions on an agent's attributes,
-// host name, region or zone. An agent is offered in the role if it meets all of at least one group.
+// Offer constraints. Each role of a framework may have groups of conditions on an agent's
+// attributes, host name, region or zone. An agent is offered if it meets all conditions of at least
+// one group.
 
 #pragma once
 
@@ -18,6 +19,6 @@ int constraints_new(const Mesos__V1__Scheduler__OfferConstraints *message,
                     const struct pattern_limits *limits, struct constraints **ret_constraints,
                     struct error *err);
 struct constraints *constraints_free(struct constraints *constraints); // NULL is fine
-// Adds to `cost` how many conditions had to be looked at, or somewhat more.
+// Whether the constraints rule the agent out. Adds an upper bound of the work done to `cost`.
 bool constraints_exclude(const struct constraints *constraints, const char *role,
                          const Mesos__V1__AgentInfo *info, size_t *cost);

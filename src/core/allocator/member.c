@@ -9,7 +9,7 @@
 #include "base/check.h"
 #include "base/mem.h"
 
-enum { MEMBERS_FEW = 16 }; // of a framework: they are found by a look at each
+enum { MEMBERS_FEW = 16 }; // a framework with more members gets a map by role
 
 // ---- ids ----
 
@@ -59,7 +59,7 @@ void framework_free_if_unused(struct allocator *a, struct alloc_framework *frame
     slab_give(&a->framework_slab, framework);
 }
 
-// Makes the roles above it, too.
+// Finds or creates the role and its ancestors.
 struct alloc_role *role_get(struct allocator *a, const char *name)
 {
     struct alloc_role *role = map_get(&a->roles, name);
@@ -83,7 +83,7 @@ struct alloc_role *role_get(struct allocator *a, const char *name)
     return role;
 }
 
-// A role is kept for its weight or quota, for what is reserved for it, and for roles below it.
+// A role stays while it has members, a weight, a quota, reservations or children.
 void role_free_if_unused(struct allocator *a, struct alloc_role *role)
 {
     while (role != &a->root && role->member_count == 0 && role->weight == 1.0 &&
@@ -167,7 +167,7 @@ void member_free_if_unused(struct allocator *a, struct alloc_member *member)
 {
     if (member->is_subscribed)
         return;
-    if (member->new_bond_count > 0 || member->bond_count > member->bond_holes)
+    if (member->new_bond_count > 0 || member->bonds.count > member->bonds.holes)
         return;
     CHECK(!member->is_wanting);
     struct alloc_framework *framework = member->framework;
@@ -186,12 +186,11 @@ void member_free_if_unused(struct allocator *a, struct alloc_member *member)
     role_free_if_unused(a, member->role);
     minimums_free(member->minimums, member->minimum_count);
     amounts_free(&member->amounts);
-    mem_free(member->bonds);
+    mem_free(member->bonds.items);
     slab_give(&a->member_slab, member);
 }
 
-// Looks only at agents with something free. What their bits say of the member stays true while it
-// does not change.
+// Marks the free agents dirty, except those that block the member.
 static void ask_for_free_agents(struct allocator *a, const struct alloc_member *member)
 {
     for (uint32_t i = set_next(&a->free, 0); i != NUMBER_NONE; i = set_next(&a->free, i + 1)) {
@@ -232,25 +231,27 @@ void member_update(struct allocator *a, struct alloc_member *member)
     }
 }
 
-static void close_up_bonds(struct alloc_member *member)
+// Removes the holes, if they are more than half of the list.
+static void compact_if_sparse(struct bond_list *list)
 {
+    if (list->holes <= list->count / 2)
+        return;
     uint32_t kept = 0;
-    for (uint32_t i = 0; i < member->bond_count; i++) {
-        struct alloc_bond *bond = member->bonds[i];
+    for (uint32_t i = 0; i < list->count; i++) {
+        struct alloc_bond *bond = list->items[i];
         if (bond != NULL) {
             bond->at = kept;
-            member->bonds[kept++] = bond;
+            list->items[kept++] = bond;
         }
     }
-    member->bond_count = kept;
-    member->bond_holes = 0;
+    list->count = kept;
+    list->holes = 0;
 }
 
 void member_clear_filters(struct allocator *a, struct alloc_member *member)
 {
     member_settle_bonds(a, member);
-    if (member->bond_holes > member->bond_count / 2)
-        close_up_bonds(member); // they are all looked at anyway
+    compact_if_sparse(&member->bonds); // cheap, since all are visited anyway
     BONDS_FOREACH(member, bond)
     {
         if (bond->filters != NULL) {
@@ -262,7 +263,7 @@ void member_clear_filters(struct allocator *a, struct alloc_member *member)
 
 // ---- bonds ----
 
-// The place of the member's slot, or where it belongs.
+// Binary search: the index of the member's slot, or where to insert it.
 static size_t slot_place(const struct alloc_agent *agent, uint32_t number)
 {
     size_t low = 0;
@@ -284,68 +285,25 @@ struct alloc_bond *bond_find(const struct alloc_agent *agent, const struct alloc
     return is_there ? agent->bonds[at].bond : NULL;
 }
 
-static void enter_member(struct alloc_member *member, struct alloc_bond *bond)
+static inline void append_bond(struct bond_list *list, struct alloc_bond *bond)
 {
-    bond->is_new = false;
-    member->new_bond_count--;
-    if (member->bond_count == member->bond_capacity && member->bond_holes > member->bond_count / 2)
-        close_up_bonds(member);
-    if (member->bond_count == member->bond_capacity) {
-        member->bond_capacity = member->bond_capacity * 2 + 4;
-        member->bonds =
-            mem_realloc_array(member->bonds, member->bond_capacity, sizeof(struct alloc_bond *));
+    if (list->count == list->capacity)
+        compact_if_sparse(list);
+    if (list->count == list->capacity) {
+        list->capacity = list->capacity * 2 + 4;
+        list->items = mem_realloc_array(list->items, list->capacity, sizeof(struct alloc_bond *));
     }
-    bond->at = member->bond_count;
-    member->bonds[member->bond_count++] = bond;
+    bond->at = list->count;
+    list->items[list->count++] = bond;
 }
 
-static void leave_member(struct alloc_member *member, const struct alloc_bond *bond)
+static void remove_bond(struct bond_list *list, const struct alloc_bond *bond)
 {
-    member->bonds[bond->at] = NULL;
-    member->bond_holes++;
-    while (member->bond_count > 0 && member->bonds[member->bond_count - 1] == NULL) {
-        member->bond_count--;
-        member->bond_holes--;
-    }
-}
-
-static void close_up_new_bonds(struct allocator *a)
-{
-    uint32_t kept = 0;
-    for (uint32_t i = 0; i < a->new_bond_count; i++) {
-        struct alloc_bond *bond = a->new_bonds[i];
-        if (bond != NULL) {
-            bond->at = kept;
-            a->new_bonds[kept++] = bond;
-        }
-    }
-    a->new_bond_count = kept;
-    a->new_bond_holes = 0;
-}
-
-static void enter_new(struct allocator *a, struct alloc_bond *bond)
-{
-    if (a->new_bond_count == a->new_bond_capacity && a->new_bond_holes > a->new_bond_count / 2)
-        close_up_new_bonds(a);
-    if (a->new_bond_count == a->new_bond_capacity) {
-        a->new_bond_capacity = a->new_bond_capacity * 2 + 16;
-        a->new_bonds =
-            mem_realloc_array(a->new_bonds, a->new_bond_capacity, sizeof(struct alloc_bond *));
-    }
-    bond->is_new = true;
-    bond->member->new_bond_count++;
-    bond->at = a->new_bond_count;
-    a->new_bonds[a->new_bond_count++] = bond;
-}
-
-static void leave_new(struct allocator *a, const struct alloc_bond *bond)
-{
-    bond->member->new_bond_count--;
-    a->new_bonds[bond->at] = NULL;
-    a->new_bond_holes++;
-    if (a->new_bond_holes == a->new_bond_count) {
-        a->new_bond_count = 0;
-        a->new_bond_holes = 0;
+    list->items[bond->at] = NULL;
+    list->holes++;
+    while (list->count > 0 && list->items[list->count - 1] == NULL) {
+        list->count--;
+        list->holes--;
     }
 }
 
@@ -353,13 +311,16 @@ void member_settle_bonds(struct allocator *a, const struct alloc_member *member)
 {
     if (member->new_bond_count == 0)
         return;
-    for (uint32_t i = 0; i < a->new_bond_count; i++) {
-        struct alloc_bond *bond = a->new_bonds[i];
-        if (bond != NULL)
-            enter_member(bond->member, bond);
+    for (uint32_t i = 0; i < a->new_bonds.count; i++) {
+        struct alloc_bond *bond = a->new_bonds.items[i];
+        if (bond == NULL)
+            continue;
+        bond->is_new = false;
+        bond->member->new_bond_count--;
+        append_bond(&bond->member->bonds, bond);
     }
-    a->new_bond_count = 0;
-    a->new_bond_holes = 0;
+    a->new_bonds.count = 0;
+    a->new_bonds.holes = 0;
 }
 
 struct alloc_bond *bond_get(struct allocator *a, struct alloc_agent *agent,
@@ -382,8 +343,9 @@ struct alloc_bond *bond_get(struct allocator *a, struct alloc_agent *agent,
     struct alloc_bond *bond =
         agent->is_own_bond_taken ? mem_alloc(sizeof(*bond)) : &agent->own_bond;
     agent->is_own_bond_taken = true;
-    *bond = (struct alloc_bond){.agent = agent, .member = member};
-    enter_new(a, bond);
+    *bond = (struct alloc_bond){.agent = agent, .member = member, .is_new = true};
+    member->new_bond_count++;
+    append_bond(&a->new_bonds, bond);
     agent->bonds[at] = (struct alloc_bond_slot){.number = member->number, .bond = bond};
     return bond;
 }
@@ -399,9 +361,8 @@ void bond_free_if_unused(struct allocator *a, struct alloc_bond *bond)
     memmove(&agent->bonds[at], &agent->bonds[at + 1],
             (agent->bond_count - at) * sizeof(agent->bonds[0]));
     if (bond->is_new)
-        leave_new(a, bond);
-    else
-        leave_member(bond->member, bond);
+        bond->member->new_bond_count--;
+    remove_bond(bond->is_new ? &a->new_bonds : &bond->member->bonds, bond);
     if (bond == &agent->own_bond)
         agent->is_own_bond_taken = false;
     else
@@ -439,13 +400,13 @@ static void filter_expire(struct timer *timer, struct instant now)
         link = &(*link)->next;
     *link = filter->next;
     filter_free(a, filter);
-    agent_unblock(agent, bond->member->number);
+    bits_clear(&agent->blocked, bond->member->number);
     agent_mark_dirty(a, agent);
     bond_free_if_unused(a, bond);
 }
 
-// Filters that refuse no more, and end no later, say nothing beside a new one: without this a
-// framework that declines ever greater offers for a year would pile them up.
+// Drops the filters that a new one makes redundant. Otherwise a framework that declines ever larger
+// offers, each for a year, would pile them up.
 static void drop_covered(struct allocator *a, struct alloc_bond *bond,
                          const struct resources *refused, int64_t deadline)
 {
@@ -461,8 +422,8 @@ static void drop_covered(struct allocator *a, struct alloc_bond *bond,
     }
 }
 
-// Whether the refusal is of just that, whatever role it was allocated to. May say no to what is
-// equal in another order.
+// A quick test for equal resources, ignoring their allocation. It may return false for equal
+// resources in another order.
 static bool is_refusal_of(const struct alloc_refusal *refusal, const struct resources *refused)
 {
     const struct resources *r = refusal->resources;
@@ -470,7 +431,7 @@ static bool is_refusal_of(const struct alloc_refusal *refusal, const struct reso
     for (uint32_t i = 0; is_same && i < r->count; i++) {
         const struct resource_entry *x = &r->entries[i];
         const struct resource_entry *y = &refused->entries[i];
-        // Ranges and sets that are not one object are left to the general way.
+        // Through the union, ranges and sets are compared by pointer.
         is_same = x->kind == y->kind && x->scalar == y->scalar && x->count == y->count;
     }
     return is_same;
@@ -485,8 +446,7 @@ void bond_add_filter(struct allocator *a, struct alloc_bond *bond, const struct 
         refusal_drop(refusal);
         refusal = mem_alloc(sizeof(*refusal));
         refusal->references = 1;
-        refusal->resources = resources_copy(refused);
-        resources_unallocate(refusal->resources);
+        refusal->resources = resources_unallocated(refused);
         agent->last_refusal = refusal;
     }
     refusal->references++;
@@ -511,16 +471,16 @@ void bond_clear_filters(struct allocator *a, struct alloc_bond *bond)
         bond->filters = filter->next;
         filter_free(a, filter);
     }
-    agent_unblock(bond->agent, bond->member->number);
+    bits_clear(&bond->agent->blocked, bond->member->number);
     agent_mark_dirty(a, bond->agent);
 }
 
-const struct alloc_filter *bond_filter(const struct alloc_bond *bond, const struct resources *offer)
+bool bond_is_filtered(const struct alloc_bond *bond, const struct resources *offer)
 {
     for (const struct alloc_filter *filter = bond->filters; filter != NULL; filter = filter->next)
         if (resources_contains(filter->refusal->resources, offer))
-            return filter;
-    return NULL;
+            return true;
+    return false;
 }
 
 int64_t bond_filtered_until(const struct alloc_bond *bond, const struct resources *offer)

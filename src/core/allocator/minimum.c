@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What must at least be in an offer: the flag --min_allocatable_resources, or what a framework asks
-// for in its offer_filters.
+// The minimum size of an offer: from --min_allocatable_resources, or a framework's offer_filters.
 
 #include <errno.h>
 #include <string.h>
@@ -99,17 +98,8 @@ static int64_t quantity_of(const struct resources *r, const char *name)
         const struct resource_entry *entry = &r->entries[i];
         if (strcmp(entry->kind->name, name) != 0)
             continue;
-        if (entry->kind->type == MESOS__V1__VALUE__TYPE__SCALAR) {
-            sum = scalar_add(sum, entry->scalar);
-        } else if (entry->kind->type == MESOS__V1__VALUE__TYPE__SET) {
-            sum = scalar_add(sum, (int64_t)entry->set->count * 1000);
-        } else {
-            for (uint32_t k = 0; k < entry->ranges->count; k++) {
-                uint64_t items = entry->ranges->items[k].end - entry->ranges->items[k].begin;
-                sum = scalar_add(sum, items < SCALAR_MAX / 1000 ? (int64_t)(items + 1) * 1000
-                                                                : SCALAR_MAX);
-            }
-        }
+        bool is_scalar = entry->kind->type == MESOS__V1__VALUE__TYPE__SCALAR;
+        sum = scalar_add(sum, is_scalar ? entry->scalar : resource_entry_count_members(entry));
     }
     return sum;
 }
@@ -201,7 +191,7 @@ static void set_minimums(struct allocator *a, struct alloc_member *member,
     minimums_free(member->minimums, member->minimum_count);
     member->has_minimums = is_set;
     member->minimums = minimums;
-    member->minimum_count = count;
+    member->minimum_count = (uint32_t)count;
     if (!is_same) {
         quota_add_member(a, member);
         member_reconsider(a, member);

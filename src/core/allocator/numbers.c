@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Small numbers: who has which, and sets of them.
+// Small numbers for members and agents, and sets of such numbers.
 
 #include <string.h>
 
@@ -8,7 +8,7 @@
 #include "base/check.h"
 #include "base/mem.h"
 
-// ---- who has which ----
+// ---- numbers ----
 
 static void add_numbers(struct numbers *numbers)
 {

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a member would be offered of an agent, or why nothing. As in Mesos, all that an agent has
-// free, and that the member's role, capabilities and quotas allow, makes one offer.
+// Works out what a member would be offered from an agent, or why it gets nothing. As in Mesos, one
+// offer has all free resources that the member's role, capabilities and quotas allow.
 //
-// Quotas bound firm scalars only: what is reserved, revocable, or no scalar is always part of the
-// offer. A resource that cannot be divided is left out when it is too much.
+// Quotas restrict only firm scalars. Reserved, revocable and non-scalar resources are always
+// offered. An indivisible resource that exceeds the quota is left out.
 
 #include <string.h>
 
@@ -14,28 +14,23 @@
 #include "base/mem.h"
 #include "model/framework.h"
 
-// ---- what is fit for the member ----
+// ---- resources that the member may use ----
 
 struct fitness {
     const struct alloc_member *member;
     bool may_share;   // shared resources are included
     bool has_foreign; // something was left out for its reservation
-    bool has_unfit;   // or for a capability
-    bool has_shared;  // or since it was offered in this run already
+    bool has_unfit;   // or for a missing capability
+    bool has_shared;  // or because it was already offered in this run
 };
-
-static bool is_for_role(const struct resource_kind *kind, const struct alloc_role *role)
-{
-    return kind->role == NULL || kind->role == role->name ||
-           role_is_below(role->name->text, kind->role->text);
-}
 
 static bool is_fit(const struct resource_entry *entry, struct fitness *fitness)
 {
     const struct resource_kind *kind = entry->kind;
     if (kind->simple)
         return true;
-    if (!is_for_role(kind, fitness->member->role)) {
+    const struct intern *role = fitness->member->role->name;
+    if (kind->role != NULL && kind->role != role && !role_is_below(role->text, kind->role->text)) {
         fitness->has_foreign = true;
         return false;
     }
@@ -53,24 +48,15 @@ static bool is_fit(const struct resource_entry *entry, struct fitness *fitness)
     return true;
 }
 
-static struct resources *fit_part(const struct alloc_agent *agent, struct fitness *fitness)
-{
-    struct resources *fit = resources_new();
-    for (uint32_t i = 0; i < agent->available->count; i++)
-        if (is_fit(&agent->available->entries[i], fitness))
-            resources_add_entry(fit, &agent->available->entries[i]);
-    return fit;
-}
-
 // ---- quotas ----
 
-// Takes from `offer` what is more than the role may have. Returns whether it took anything.
+// Cuts `offer` down to what quotas allow the role. Returns whether it cut anything.
 static bool chop(struct allocator *a, const struct alloc_role *role, struct resources **offer,
                  enum offer_obstacle *ret_obstacle)
 {
     struct resources *kept = resources_new();
     bool is_chopped = false;
-    amounts_clear(&a->delta); // what is in `kept` of each name
+    amounts_clear(&a->delta); // sums `kept` by name
     for (uint32_t i = 0; i < (*offer)->count; i++) {
         struct resource_entry entry = (*offer)->entries[i];
         if (!entry_is_firm(&entry)) {
@@ -100,7 +86,7 @@ static bool chop(struct allocator *a, const struct alloc_role *role, struct reso
     return is_chopped;
 }
 
-// ---- the whole of it ----
+// ---- the offer ----
 
 static bool is_excluded(struct alloc_agent *agent, const struct alloc_member *member)
 {
@@ -131,17 +117,16 @@ static enum offer_obstacle agent_obstacle(const struct allocator *a, struct allo
 
 bool offer_is_whole(struct allocator *a, struct alloc_agent *agent, struct alloc_member *member)
 {
-    // Where all have the same minimums, the agent was found worth an offer already.
+    // Without per-member minimums, the caller has already checked the size.
     if (!agent->is_plain || a->quota_count > 0 || a->peculiar_count > 0 ||
         agent_obstacle(a, agent, member) != OBSTACLE_NONE) {
         return false;
     }
     const struct alloc_bond *bond = bond_find(agent, member);
-    return bond == NULL || bond_filter(bond, agent->available) == NULL;
+    return bond == NULL || !bond_is_filtered(bond, agent->available);
 }
 
-// Why `fit`, the fit part of what is available, is too little: for its size, or for what is
-// missing.
+// Explains why `fit`, the part of the free resources that the member may use, is too small.
 static enum offer_obstacle unfit_obstacle(const struct allocator *a,
                                           const struct alloc_agent *agent,
                                           const struct fitness *fitness,
@@ -164,18 +149,21 @@ static enum offer_obstacle draft(struct allocator *a, struct alloc_agent *agent,
         return obstacle;
     struct fitness fitness = {.member = member,
                               .may_share = !a->is_running || agent->shared_run != a->runs};
-    *ret_offer = fit_part(agent, &fitness);
+    *ret_offer = resources_new();
+    for (uint32_t i = 0; i < agent->available->count; i++)
+        if (is_fit(&agent->available->entries[i], &fitness))
+            resources_add_entry(*ret_offer, &agent->available->entries[i]);
     if (!minimums_are_met_for(a, member, *ret_offer))
         return unfit_obstacle(a, agent, &fitness, *ret_offer);
     const struct alloc_bond *bond = bond_find(agent, member);
-    if (bond != NULL && bond_filter(bond, *ret_offer) != NULL)
+    if (bond != NULL && bond_is_filtered(bond, *ret_offer))
         return fitness.has_shared ? OBSTACLE_SHARED : OBSTACLE_FILTER;
     if (a->quota_count == 0 || !chop(a, member->role, ret_offer, &obstacle))
         return OBSTACLE_NONE;
     if (!minimums_are_met_for(a, member, *ret_offer))
         return obstacle;
-    return bond != NULL && bond_filter(bond, *ret_offer) != NULL ? OBSTACLE_REST_FILTER
-                                                                 : OBSTACLE_NONE;
+    return bond != NULL && bond_is_filtered(bond, *ret_offer) ? OBSTACLE_REST_FILTER
+                                                              : OBSTACLE_NONE;
 }
 
 struct resources *offer_draft(struct allocator *a, struct alloc_agent *agent,

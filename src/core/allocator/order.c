@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Who goes first. Roles make a tree; at each level the places, a role's own members and the roles
-// right below it, are sorted by weighted dominant share, and a role's members likewise. A charge
-// moves one item at each level of one branch.
+// The order in which members get offers. At each level of the role tree, the places are sorted by
+// weighted dominant share, and so are the members of a role. A charge moves one item at each level
+// of one branch.
 //
-// When the totals change, all shares do. The orders then stay as they are: sorted by shares of
-// earlier totals, the *basis*. When all totals changed in the same proportion, that is the true
-// order. If not, a true share is at least the share of the basis divided by the greatest growth of
-// any total; so a walk need only look as far ahead as shares stand close to each other. It sorts
-// those that it looks at. When they are many, or the proportions have changed by much, or a round
-// will walk often, all are sorted anew by the totals as they are.
+// A change of the cluster's totals changes all shares, but the trees stay sorted by the earlier
+// totals, the *basis*. If all totals changed in proportion, the order is still right. Otherwise a
+// true share is at least the stored share divided by the largest growth of any total. A walk
+// therefore looks ahead only while shares are that close, and sorts those few items. Everything is
+// re-sorted if too many are close, the proportions changed a lot, or a round will walk often.
 
 #include <string.h>
 
@@ -56,7 +55,7 @@ static void refresh_member(const struct allocator *a, struct alloc_member *membe
     member->share = share_of(a, &member->amounts, &a->basis);
 }
 
-// What is reserved for the role counts for those above, too.
+// A reservation counts for the role and its ancestors.
 static void reserve(struct allocator *a, const struct resource_entry *entry, int sign)
 {
     struct alloc_role *role = role_get(a, entry->kind->role->text);
@@ -85,7 +84,7 @@ void order_add_total(struct allocator *a, const struct resources *r, int sign)
 
 // ---- order ----
 
-// By all but the name.
+// Compares everything but the name.
 static int compare_keys(bool is_sated, double share, uint64_t allocations, bool is_sated_y,
                         double share_y, uint64_t allocations_y)
 {
@@ -103,7 +102,7 @@ const char *order_place_name(const struct alloc_place *place)
     return place->is_own ? "." : slash != NULL ? slash + 1 : name;
 }
 
-// Of places that stand side by side.
+// Compares sibling places.
 static int compare_names(const struct alloc_place *x, const struct alloc_place *y)
 {
     if (x->is_own || y->is_own)
@@ -158,10 +157,10 @@ int order_compare(const struct allocator *a, const struct alloc_member *x,
 {
     if (x->role == y->role)
         return compare_members(x, true_member_share(a, x), y, true_member_share(a, y));
-    // Up to the two places that stand side by side.
+    // Climb to the common ancestor, and compare the two places in it.
     const struct alloc_place *px = &x->role->own;
     const struct alloc_place *py = &y->role->own;
-    const struct alloc_role *rx = x->role; // where px stands
+    const struct alloc_role *rx = x->role; // the role that contains px
     const struct alloc_role *ry = y->role;
     while (rx != ry) {
         if (rx->depth >= ry->depth) {
@@ -180,7 +179,7 @@ static struct alloc_role *container_of(const struct alloc_place *place)
     return place->is_own ? place_role(place) : place_role(place)->parent;
 }
 
-// ---- totals that have changed ----
+// ---- changed totals ----
 
 static void refresh_place_at(void *a, struct tree_node *node)
 {
@@ -227,11 +226,11 @@ void order_rebase(struct allocator *a)
 enum drift { DRIFT_NONE, DRIFT_SOME, DRIFT_MUCH };
 #define DRIFT_MAX 1.5
 
-// How the proportions of the totals to the basis differ.
+// Measures how far the totals are from being proportional to the basis.
 static enum drift measure_drift(struct allocator *a)
 {
     double low = 0, high = 0;
-    int64_t total = 0, basis = 0; // of the first name
+    int64_t total = 0, basis = 0; // of the previous name
     bool is_same = true;
     for (size_t i = 0; i < a->totals.count; i++) {
         int64_t now = amount_of(&a->totals, i) > 0 ? amount_of(&a->totals, i) : 0;
@@ -253,7 +252,7 @@ static enum drift measure_drift(struct allocator *a)
 
 void order_refresh(struct allocator *a, size_t agents)
 {
-    enum { WORTH = 4 }; // walks ahead of so many agents cost what sorting one member does
+    enum { WORTH = 4 }; // the cost of a walk, relative to re-sorting one member
     if (!a->is_drifted)
         return;
     enum drift drift = measure_drift(a);
@@ -283,7 +282,7 @@ static int compare_items(const struct order_walk *walk, const struct walk_item *
                : compare_places(place_at(x->node), x->share, place_at(y->node), y->share);
 }
 
-// Whether nothing from the walk's next on can go before the item.
+// Whether no item from walk->next on can come before `item`.
 static bool is_settled(const struct order_walk *walk, const struct walk_item *item)
 {
     bool is_sated =
@@ -293,7 +292,7 @@ static bool is_settled(const struct order_walk *walk, const struct walk_item *it
     double next = walk->is_member ? member_at(walk->next)->share : place_at(walk->next)->share;
     if (is_sated != is_next_sated)
         return is_next_sated;
-    // Of those that have nothing, the order is true.
+    // Zero shares do not drift.
     enum { ROUNDINGS = 4 };
     return next == 0.0 ||
            item->share < next / walk->a->drift_high * (1.0 - ROUNDINGS * __DBL_EPSILON__);
@@ -350,7 +349,8 @@ static bool is_in_role(const struct alloc_role *role, const struct alloc_role *s
     return role == scope;
 }
 
-// Whether somebody in the scope (the member alone: NULL) holds the shared resource on the agent.
+// Whether a member in `scope` holds the shared resource on the agent. A NULL scope means the
+// charged member alone.
 static bool is_held(const struct charge *c, const struct resource_entry *entry,
                     const struct alloc_role *scope, bool is_own)
 {
@@ -412,7 +412,8 @@ static void begin_soft(struct allocator *a, struct charge *c)
     }
 }
 
-// Fills a->delta with what is not shared, and a->soft_delta with what is not firm of it.
+// Fills a->delta with the scalars that are not shared, and a->soft_delta with those of them that
+// are not firm.
 static void measure(struct allocator *a, const struct resources *r, struct charge *c)
 {
     amounts_clear(&a->delta);
@@ -435,7 +436,7 @@ static void measure(struct allocator *a, const struct resources *r, struct charg
     }
 }
 
-// The role and all below it.
+// Charges the role's `all`, which includes its descendants.
 static void charge_role(struct allocator *a, struct alloc_role *role, const struct charge *c)
 {
     if (role->parent != NULL)
@@ -463,9 +464,9 @@ void order_charge(struct allocator *a, const struct alloc_agent *agent, struct a
         quota_refresh(a, member->role, sign < 0);
 }
 
-// ---- coming and going ----
+// ---- adding and removing ----
 
-// Without roles below, what the role's own members hold is what all hold.
+// Until its first child, a role's `own` equals its `all`.
 void order_add_child(const struct allocator *a, struct alloc_role *parent)
 {
     struct alloc_place *own = &parent->own;
@@ -476,7 +477,7 @@ void order_add_child(const struct allocator *a, struct alloc_role *parent)
     if (all->count > 0)
         memcpy(amounts_items(&own->amounts), amounts_items(all), all->count * sizeof(int64_t));
     own->allocations = parent->all.allocations - parent->allocations_below;
-    refresh_place(a, own); // it stands alone
+    refresh_place(a, own); // it is the only place, so no re-sort is needed
 }
 
 void order_remove_child(struct alloc_role *parent)
@@ -510,7 +511,8 @@ void order_weigh(struct allocator *a, struct alloc_role *role)
     }
 }
 
-// A role is sated when all that want offers in it are; they go last, so the first tells.
+// A role is sated if all its wanting members are. Sated ones sort last, so checking the first is
+// enough.
 static void refresh_sated(struct allocator *a, struct alloc_role *role)
 {
     if (!a->is_demand_aware)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Regular expressions by PCRE2.
+// Regular expressions, implemented with PCRE2.
 
 #define PCRE2_CODE_UNIT_WIDTH 8
 #include "allocator/pattern.h"
@@ -40,9 +40,9 @@ static void release(void *memory, void *ctx)
     mem_free(memory);
 }
 
-// ---- what is refused ----
+// ---- rejected syntax ----
 
-// Behind "(?": flags as in "i", "i:" or "i-s:", ":" alone, or a name as in "P<name>".
+// Whether "(?" is followed by flags ("i", "i:", "i-s:"), a lone ":", or a name ("P<name>").
 static bool is_plain_group(const char *c)
 {
     if (c[0] == 'P' && c[1] == '<')
@@ -74,7 +74,7 @@ static int check_repeat(const char *c, struct error *err)
 {
     size_t size = strspn(c + 1, "0123456789,");
     if (c[size + 1] != '}')
-        return 0; // not a repetition: a brace
+        return 0; // a literal brace
     for (const char *at = c + 1; *at != '}'; at++) {
         size_t digits = strspn(at, "0123456789");
         if (digits > 4 || (digits == 4 && strncmp(at, "1000", 4) > 0))
@@ -84,7 +84,7 @@ static int check_repeat(const char *c, struct error *err)
     return 0;
 }
 
-// Behind the class's end, or at the end of the text.
+// Returns the position after the character class, or the end of the text.
 static const char *skip_class(const char *c)
 {
     c++;
@@ -98,7 +98,7 @@ static const char *skip_class(const char *c)
     return *c == ']' ? c + 1 : c;
 }
 
-// Looks for what RE2 does not know and PCRE does.
+// Rejects syntax that PCRE has and RE2 lacks.
 static int check_syntax(const char *text, struct error *err)
 {
     int r = 0;
@@ -111,7 +111,7 @@ static int check_syntax(const char *text, struct error *err)
             r = check_group(c, err);
         } else if (*c == '\\') {
             r = check_escape(c, err);
-            c += r == 0; // what is escaped means nothing more
+            c += r == 0; // skip the escaped character
         } else if (*c == '{') {
             r = check_repeat(c, err);
         } else if (strchr("*+?}", *c) != NULL && c > text && (c[1] == '+' || c[1] == '*')) {
@@ -122,7 +122,7 @@ static int check_syntax(const char *text, struct error *err)
     return r;
 }
 
-// ---- life ----
+// ---- compiling and matching ----
 
 static int compile(const char *text, struct pattern *pattern, struct error *err)
 {
@@ -155,7 +155,7 @@ static int compile(const char *text, struct pattern *pattern, struct error *err)
 
 static size_t compiled_size(const struct pattern *pattern)
 {
-    static const size_t empty_size = 160; // what PCRE2 keeps beside the code
+    static const size_t empty_size = 160; // PCRE2's fixed header
     size_t size = 0;
     CHECK(pcre2_pattern_info(pattern->code, PCRE2_INFO_SIZE, &size) == 0);
     return size > empty_size ? size - empty_size : 0;
@@ -204,7 +204,7 @@ struct pattern *pattern_free(struct pattern *pattern)
 bool pattern_is_match(const struct pattern *pattern, const char *text)
 {
     size_t size = strlen(text);
-    // 0: it matches in more ways than `data` has room for.
+    // A result of 0 is a match too: `data` had no room for all alternatives.
     return size <= TEXT_MAX &&
            pcre2_dfa_match(pattern->code, (PCRE2_SPTR)text, size, 0, 0, pattern->data,
                            pattern->context, pattern->workspace, pattern->workspace_count) >= 0;

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What roles are promised, and what they may have at most. state.h has the terms. Needs, surplus
-// and exhaustion are kept up to date by what changes, along one branch of the tree of roles.
+// Quota guarantees and limits; state.h defines the terms. Each change updates needs, surplus and
+// exhaustion along one branch of the role tree.
 //
-// Agents that quotas keep from somebody are held back, and looked at again when quotas have relaxed
-// since: more is left of a limit than the least that was too little (`low`), a role is assured of
-// more, or the surplus is greater than the least that was too little.
+// An agent that quotas keep from some member is *held back*. It is revisited when quotas *relax*:
+// the rest of a limit, or the surplus, rises above the lowest value that was too little (`low`), or
+// a role's assured amount grows.
 
 #include "allocator/state.h"
 #include "base/check.h"
@@ -43,7 +43,7 @@ static int64_t left_of_limit(const struct alloc_role *role, size_t number)
     return used < limit ? limit - used : 0;
 }
 
-// ---- what a role may have ----
+// ---- budgets ----
 
 int64_t quota_remaining(const struct alloc_role *role, size_t number)
 {
@@ -87,7 +87,7 @@ int64_t quota_budget(const struct allocator *a, const struct alloc_role *role, s
 
 // ---- exhaustion ----
 
-// Whether an offer could meet the default minimum with no more than what `left` tells.
+// Whether the amounts that `left` returns allow an offer of the default minimum size.
 static bool can_be_worth(const struct allocator *a,
                          int64_t (*left)(const struct allocator *a, const struct alloc_role *role,
                                          size_t number),
@@ -98,7 +98,7 @@ static bool can_be_worth(const struct allocator *a,
         bool is_met = true;
         for (size_t k = 0; k < minimum->count && is_met; k++) {
             size_t number = minimum->quantities[k].number;
-            // What is no scalar on any agent is not limited either.
+            // Quotas do not limit a name that no agent has as a scalar.
             is_met = amount_of(&a->totals, number) == 0 ||
                      left(a, role, number) >= minimum->quantities[k].amount;
         }
@@ -160,7 +160,7 @@ void quota_remove_member(struct allocator *a, struct alloc_member *member)
     put_bits(a, member);
 }
 
-// Tells the wanting members of the role and below.
+// Adjusts the counts of all wanting members in the role and its descendants.
 static void tell_members(struct allocator *a, struct alloc_role *role, int exhausted, int assured)
 {
     TREE_FOREACH(&role->places, place)
@@ -179,7 +179,7 @@ static void tell_members(struct allocator *a, struct alloc_role *role, int exhau
     }
 }
 
-// ---- keeping track ----
+// ---- updates ----
 
 static void relax(struct allocator *a, struct alloc_role *role)
 {
@@ -263,7 +263,7 @@ static void refresh_limits(struct allocator *a, struct alloc_role *role, bool is
         note_low_of(role);
 }
 
-// a->need_change has what changed in need_below just now, and afterwards what did so in need.
+// On entry a->need_change has the change of the role's need_below; on return, that of its need.
 static void refresh_need(struct allocator *a, struct alloc_role *role)
 {
     bool is_assured = false;
@@ -308,7 +308,7 @@ void quota_refresh(struct allocator *a, struct alloc_role *role, bool is_less)
         note_surplus_low(a);
 }
 
-// ---- looking again ----
+// ---- revisiting held back agents ----
 
 static bool is_surplus_above_low(const struct allocator *a)
 {
@@ -345,7 +345,7 @@ bool quota_collect_relaxed(struct allocator *a)
 {
     bool is_any = quota_is_relaxed(a);
     if (!is_any && a->held_back_count > 0)
-        return false; // what was too little still is
+        return false; // no quota has relaxed
     bits_clear_all(&a->relaxed);
     if (is_surplus_above_low(a)) {
         collect(a, &a->root);
@@ -425,7 +425,7 @@ void allocator_set_quota(struct allocator *a, const char *name, const struct all
         tell_members(a, role, -1, 0);
     role->quota = is_none ? NULL : quota_new(a, quota);
     a->quota_count += (size_t)(role->quota != NULL) - (size_t)(old != NULL);
-    // Needs are refreshed while either the old or the new one may have a part in them.
+    // Count both the old and the new guarantee during the refresh, so that needs are updated.
     bool had_guarantees = old != NULL && old->guarantees.count > 0;
     a->guarantee_count += role->quota != NULL && role->quota->guarantees.count > 0;
     quota_refresh(a, role, true);

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A round: each agent that changed goes to the first member in the order that takes it.
+// An allocation round: each changed agent is offered to the first member in the order that can take
+// it.
 //
-// Where guarantees are not met, the agents are gone through twice, as in Mesos: first for roles
-// that come nearer to a guarantee by what the agent has, then for all. Agents that quotas kept from
-// somebody are held back, and looked at again when quotas have relaxed.
+// If there are guarantees, the agents are visited twice, as in Mesos: first for roles whose
+// guarantee they help to meet, then for all. Agents that quotas keep from some member are held back
+// until quotas relax.
 
 #include <stdlib.h>
 #include <string.h>
@@ -15,7 +16,7 @@
 
 enum stage { STAGE_GUARANTEES, STAGE_ALL };
 
-enum { JUDGING_COST_MAX = 1000 * 1000 }; // in a run: some 10 ms
+enum { JUDGING_COST_MAX = 1000 * 1000 }; // work on constraints per run; about 10 ms
 
 // ---- offers ----
 
@@ -41,7 +42,7 @@ static struct resources *take_offer(struct allocator *a, struct alloc_agent *age
         resources_subtract(agent->available, offer);
         return offer;
     }
-    // Shared resources stay, but are offered once a run only.
+    // Shared resources stay available, but are offered only once per run.
     agent->shared_run = a->runs;
     for (uint32_t i = 0; i < offer->count; i++) {
         if (!offer->entries[i].kind->shared) {
@@ -53,7 +54,7 @@ static struct resources *take_offer(struct allocator *a, struct alloc_agent *age
     return offer;
 }
 
-// Until the next agent.
+// Skips the member for the current agent.
 static void skip(struct allocator *a, const struct alloc_member *member)
 {
     bits_set(&a->skipped, member->number);
@@ -101,16 +102,16 @@ static enum offer_verdict offer_to(struct allocator *a, struct alloc_agent *agen
     return verdict;
 }
 
-// ---- who may be asked ----
+// ---- candidates ----
 
-// Members that are worth asking about the agent, of one word.
+// Returns one word of the bitmap of members that might take the agent.
 static uint64_t candidate_bits(const struct allocator *a, const struct alloc_agent *agent,
                                enum stage stage, size_t word)
 {
     uint64_t bits = bits_word(&a->wanting, word) & ~bits_word(&agent->blocked, word);
-    if (a->quota_count == 0)
-        return bits & ~bits_word(&a->skipped, word);
     bits &= ~bits_word(&a->skipped, word);
+    if (a->quota_count == 0)
+        return bits;
     if (stage == STAGE_GUARANTEES)
         bits &= bits_word(&a->assured, word);
     if (agent->is_plain) {
@@ -121,15 +122,9 @@ static uint64_t candidate_bits(const struct allocator *a, const struct alloc_age
     return bits;
 }
 
-static bool is_candidate(const struct allocator *a, const struct alloc_agent *agent,
-                         enum stage stage, uint32_t number)
-{
-    return ((candidate_bits(a, agent, stage, number / 64) >> (number % 64)) & 1) != 0;
-}
-
 enum { FEW_CANDIDATES = 8 };
 
-// Stops counting when they are more than a few.
+// Stops counting above FEW_CANDIDATES.
 static size_t count_candidates(const struct allocator *a, const struct alloc_agent *agent,
                                enum stage stage)
 {
@@ -143,7 +138,7 @@ static size_t count_candidates(const struct allocator *a, const struct alloc_age
     return count;
 }
 
-// In the first stage only those are asked for whom the agent has something of what they lack.
+// Whether the agent has something that the member's unmet guarantees need.
 static bool is_progress(struct allocator *a, const struct alloc_agent *agent,
                         const struct alloc_member *member)
 {
@@ -167,7 +162,7 @@ static bool ask(struct allocator *a, struct alloc_agent *agent, enum stage stage
     return offer_to(a, agent, member) == OFFER_MADE;
 }
 
-// ---- who comes first ----
+// ---- picking a member ----
 
 static struct alloc_member *first_of_few(const struct allocator *a, const struct alloc_agent *agent,
                                          enum stage stage)
@@ -187,7 +182,8 @@ static struct alloc_member *first_of_few(const struct allocator *a, const struct
 static bool ask_member(struct allocator *a, struct alloc_agent *agent, enum stage stage,
                        struct alloc_member *member)
 {
-    return is_candidate(a, agent, stage, member->number) && ask(a, agent, stage, member);
+    uint64_t word = candidate_bits(a, agent, stage, member->number / 64);
+    return ((word >> (member->number % 64)) & 1) != 0 && ask(a, agent, stage, member);
 }
 
 enum answer { TAKEN, NOT_TAKEN, LOST /* the order is not known */ };
@@ -219,7 +215,7 @@ static enum answer ask_role_members(struct allocator *a, struct alloc_agent *age
 {
     if (a->is_framework_random)
         return ask_members_by_chance(a, agent, stage, role);
-    if (role->only != NULL) // without a look at the order
+    if (role->only != NULL) // no need to walk the tree
         return ask_member(a, agent, stage, role->only) ? TAKEN : NOT_TAKEN;
     struct order_walk walk;
     order_walk_begin(a, &role->order, true, &walk);
@@ -246,7 +242,8 @@ static enum answer ask_by_share(struct allocator *a, struct alloc_agent *agent, 
     return walk.is_lost ? LOST : NOT_TAKEN;
 }
 
-// Each role's part of its parent's weight, times the parent's own part.
+// Fills a->drawn_roles. A role's chance is its part of its siblings' weights, times its parent's
+// chance.
 static size_t weigh_roles(struct allocator *a, struct alloc_role *role, double part, size_t count)
 {
     double sum = 0;
@@ -292,7 +289,7 @@ static enum answer ask_by_chance(struct allocator *a, struct alloc_agent *agent,
     return NOT_TAKEN;
 }
 
-// Walks the order until one takes the agent.
+// Walks the order until a member takes the agent. Returns whether one did.
 static bool offer_to_first(struct allocator *a, struct alloc_agent *agent, enum stage stage)
 {
     for (;;) {
@@ -300,7 +297,7 @@ static bool offer_to_first(struct allocator *a, struct alloc_agent *agent, enum 
                                                : ask_by_share(a, agent, stage, &a->root);
         if (answer != LOST)
             return answer == TAKEN;
-        order_rebase(a); // nobody was found to take it yet
+        order_rebase(a); // the walk was lost before any offer was made
     }
 }
 
@@ -360,7 +357,7 @@ static void shuffle(struct allocator *a, struct alloc_agent **agents, size_t cou
     }
 }
 
-// The part of it that is free, of the scalar that most is free of.
+// The largest free fraction among the agent's scalars.
 static double free_part(const struct alloc_agent *agent)
 {
     double part = 0;
@@ -382,8 +379,8 @@ static int compare_fullness(const void *x_, const void *y_)
     return (x->free_part > y->free_part) - (x->free_part < y->free_part);
 }
 
-// Lists the dirty agents in random order, but by groups that lie side by side in memory: whoever
-// goes from one to the next then waits less for it. Those of a group are in random order, too.
+// Lists the dirty agents in random order. Groups of 64 that are neighbours in memory stay together,
+// which saves cache misses. The groups are shuffled, and so are the agents in each.
 static void arrange(struct allocator *a)
 {
     if (a->dirty.count > a->visited_capacity) {
@@ -425,17 +422,11 @@ static void prefetch_lines(const void *memory, size_t size)
         __builtin_prefetch((const char *)memory + at, 1);
 }
 
-// Agents are looked at in random order, so memory is asked for them ahead.
-static void prefetch_agent(const struct allocator *a, size_t i, size_t count)
-{
-    enum { AHEAD = 12 };
-    if (i + AHEAD < count)
-        prefetch_lines(a->visited[i + AHEAD], AGENT_HOT);
-}
+enum { AGENTS_AHEAD = 12 };
 
-// Likewise those who will be asked about the next agents: who stands second in the order, third,
-// and so on. At each distance only such memory is read as was asked for at the one before, while
-// the last agent was looked at.
+// Prefetching for the members that come next in the order, as a pipeline: the tree node four places
+// ahead, the member three ahead, and so on. Each step reads only memory that was prefetched while
+// the previous agent was visited.
 enum { AHEAD_NOTE = 1, AHEAD_FRAMEWORK, AHEAD_MEMBER, AHEAD_NODE };
 
 static void prefetch_member(const struct alloc_member *member, int ahead)
@@ -476,8 +467,8 @@ static void prefetch_order(const struct allocator *a)
         prefetch_lines(member_at(node), offsetof(struct alloc_member, bonds));
 }
 
-// Large offer constraints take milliseconds for an agent: then the others wait, so that all else
-// gets its turn. What was found is kept, thus a round that begins anew gets further.
+// Large offer constraints can take milliseconds per agent. The round then pauses, so that the
+// master can do other work. Results are cached, so the next round gets further.
 static bool must_pause(struct allocator *a)
 {
     if (a->judging_cost < JUDGING_COST_MAX)
@@ -501,7 +492,8 @@ static size_t visit_dirty(struct allocator *a)
     }
     for (size_t i = 0; i < count && !must_pause(a); i++) {
         struct alloc_agent *agent = a->visited[i];
-        prefetch_agent(a, i, count);
+        if (i + AGENTS_AHEAD < count) // the order is random, so the hardware cannot predict it
+            prefetch_lines(a->visited[i + AGENTS_AHEAD], AGENT_HOT);
         if (i + 1 < count)
             prefetch_order(a);
         set_remove(&a->dirty, agent->number);
@@ -510,7 +502,7 @@ static size_t visit_dirty(struct allocator *a)
     return offers;
 }
 
-// Whether quotas may give anybody more who is to be looked at again.
+// Whether quotas still allow an offer to any member in a->relaxed.
 static bool is_any_left(const struct allocator *a)
 {
     for (size_t i = 0; i < a->relaxed.count; i++) {
@@ -534,7 +526,7 @@ static bool is_concerned(const struct allocator *a, const struct alloc_agent *ag
     return false;
 }
 
-// Those that are held back, in random order, until quotas allow no more.
+// Visits the held back agents in random order, until quotas allow no more offers.
 static size_t visit_held_back(struct allocator *a, enum stage stage)
 {
     size_t offers = 0;
@@ -554,9 +546,9 @@ static size_t visit_held_back(struct allocator *a, enum stage stage)
     return offers;
 }
 
-// The batch rhythm. An agent whose resources come back, or for which a filter ends, rests until the
-// next batch: whoever declined it would else get it again before the others had their share. What
-// is new does not wait: an agent is looked at by itself, and for a framework all are.
+// With an offer interval, an agent *rests* until the next batch after resources return or a filter
+// expires. Otherwise the framework that declined it could get it again before the others had a
+// turn. New agents and new frameworks do not wait: they use these two functions.
 
 void round_hurry(struct allocator *a, const struct alloc_agent *agent)
 {
@@ -581,7 +573,7 @@ static int64_t batch_time(const struct allocator *a)
                                                   : INT64_MIN;
 }
 
-// When there is something to do; INT64_MAX: nothing.
+// The time of the next round, or INT64_MAX if there is nothing to do.
 static int64_t work_time(const struct allocator *a)
 {
     if (a->wanting_count == 0)

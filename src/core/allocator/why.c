@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a framework was offered of late, and why it is not offered the rest. Nothing of this is kept
-// but the last offers: the reasons are found by looking at each agent anew, as a round would.
+// Reports a framework's recent offers, and why it gets no others. Only the offers are stored. The
+// reasons are found on request, by checking each agent as a round would.
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -44,7 +44,7 @@ static bool is_ordinary(const struct alloc_agent *agent, const struct resources 
     return is_single && offer->count <= NOTE_ENTRIES && agent->id == agent->own_id;
 }
 
-// Mostly the oldest note is of the same kinds, and only amounts change.
+// Usually the overwritten entry has the same kind, and no reference count changes.
 static void put_entry(struct alloc_note *note, size_t i, const struct resource_entry *entry)
 {
     bool is_used = i < note->entry_count;
@@ -205,14 +205,14 @@ static void tell_minimum(const struct allocator *a, const struct alloc_member *m
         is_own ? "the framework's offer_filters" : "--min_allocatable_resources");
 }
 
-// The role from the member's upwards whose limit leaves least of the scalar.
+// Finds the role or ancestor whose limit leaves the least of the scalar.
 static const struct alloc_role *limiting_role(const struct alloc_role *role, size_t number)
 {
     const struct alloc_role *found = role;
     int64_t remaining = quota_remaining(role, number);
     for (; role->parent != NULL; role = role->parent)
         if (quota_remaining(role, number) == remaining)
-            found = role; // it, or one above it
+            found = role; // the limit is this role's or an ancestor's
     return found;
 }
 
@@ -244,25 +244,21 @@ static void tell_quota(struct allocator *a, const struct alloc_agent *agent,
     }
 }
 
-static enum allocator_reason reason_of(enum offer_obstacle obstacle)
-{
-    static const enum allocator_reason reasons[] = {
-        [OBSTACLE_NONE] = ALLOCATOR_NEXT,
-        [OBSTACLE_NOTHING_FREE] = ALLOCATOR_NOTHING_FREE,
-        [OBSTACLE_REGION] = ALLOCATOR_REGION,
-        [OBSTACLE_GPUS] = ALLOCATOR_GPUS,
-        [OBSTACLE_CONSTRAINTS] = ALLOCATOR_CONSTRAINTS,
-        [OBSTACLE_RESERVED] = ALLOCATOR_RESERVED,
-        [OBSTACLE_CAPABILITY] = ALLOCATOR_CAPABILITY,
-        [OBSTACLE_MINIMUM] = ALLOCATOR_MINIMUM,
-        [OBSTACLE_FILTER] = ALLOCATOR_FILTERED,
-        [OBSTACLE_SHARED] = ALLOCATOR_SHARED,
-        [OBSTACLE_LIMIT] = ALLOCATOR_LIMIT,
-        [OBSTACLE_HEADROOM] = ALLOCATOR_HEADROOM,
-        [OBSTACLE_REST_FILTER] = ALLOCATOR_FILTERED,
-    };
-    return reasons[obstacle];
-}
+static const enum allocator_reason reasons[] = {
+    [OBSTACLE_NONE] = ALLOCATOR_NEXT,
+    [OBSTACLE_NOTHING_FREE] = ALLOCATOR_NOTHING_FREE,
+    [OBSTACLE_REGION] = ALLOCATOR_REGION,
+    [OBSTACLE_GPUS] = ALLOCATOR_GPUS,
+    [OBSTACLE_CONSTRAINTS] = ALLOCATOR_CONSTRAINTS,
+    [OBSTACLE_RESERVED] = ALLOCATOR_RESERVED,
+    [OBSTACLE_CAPABILITY] = ALLOCATOR_CAPABILITY,
+    [OBSTACLE_MINIMUM] = ALLOCATOR_MINIMUM,
+    [OBSTACLE_FILTER] = ALLOCATOR_FILTERED,
+    [OBSTACLE_SHARED] = ALLOCATOR_SHARED,
+    [OBSTACLE_LIMIT] = ALLOCATOR_LIMIT,
+    [OBSTACLE_HEADROOM] = ALLOCATOR_HEADROOM,
+    [OBSTACLE_REST_FILTER] = ALLOCATOR_FILTERED,
+};
 
 static void tell(struct allocator *a, struct alloc_agent *agent, struct alloc_member *member,
                  struct allocator_why *why)
@@ -276,7 +272,7 @@ static void tell(struct allocator *a, struct alloc_agent *agent, struct alloc_me
     }
     enum offer_obstacle obstacle;
     resources_free(offer_draft(a, agent, member, &obstacle, &why->until_ns));
-    why->reason = reason_of(obstacle);
+    why->reason = reasons[obstacle];
     switch (why->reason) {
     case ALLOCATOR_REGION:
         put(why, "region %s", agent->info->domain->fault_domain->region->name);
@@ -333,23 +329,11 @@ bool allocator_explain(struct allocator *a, const char *framework_id, const char
 
 // ---- standing ----
 
-static int64_t count_filters(const struct alloc_member *member)
-{
-    int64_t count = 0;
-    BONDS_FOREACH(member, bond)
-    {
-        count += bond->filters != NULL;
-    }
-    return count;
-}
-
 bool allocator_get_standing(const struct allocator *a, const char *framework_id, const char *role,
                             struct allocator_standing *ret)
 {
     const struct alloc_framework *framework = map_get(&a->frameworks, framework_id);
-    const struct alloc_member *member = NULL;
-    if (framework != NULL)
-        member = member_find(framework, role);
+    const struct alloc_member *member = framework != NULL ? member_find(framework, role) : NULL;
     if (member == NULL)
         return false;
     member_settle_bonds((struct allocator *)(uintptr_t)a, member);
@@ -359,10 +343,13 @@ bool allocator_get_standing(const struct allocator *a, const char *framework_id,
         .is_sated = a->is_demand_aware && member->declines >= DECLINES_SATED,
         .share = order_share(a, &member->amounts),
         .role_share = order_share(a, &member->role->all.amounts) / member->role->weight,
-        .filters = count_filters(member),
         .paused_until = a->paused_until,
         .is_by_chance = a->is_role_random || a->is_framework_random,
     };
+    BONDS_FOREACH(member, bond)
+    {
+        ret->filters += bond->filters != NULL;
+    }
     for (uint32_t i = 0; i < a->member_numbers.count; i++) {
         const struct alloc_member *other = a->member_numbers.holders[i];
         if (other != NULL && other != member && other->is_wanting) {

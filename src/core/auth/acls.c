@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Rules are kept as the parser made them: few, and compared by their texts.
+// Parses and evaluates ACLs. There are few rules, so they are searched linearly.
 
 #include "auth/acls.h"
 
@@ -15,7 +15,7 @@
 #include "wire/wire.h"
 
 enum object_form {
-    OBJECT_NONE, // of actions that no rule is about
+    OBJECT_NONE, // for actions without rules
     OBJECT_ANY,  // all or nothing
     OBJECT_TEXT,
     OBJECT_ROLE, // "eng/%" is every role below "eng"
@@ -189,7 +189,7 @@ static int read_kind(struct acls *acls, enum action action, const ProtobufCMessa
     return 0;
 }
 
-// The text is sound JSON: it has been read.
+// `text` is known to be valid JSON.
 static const char *find_unknown_key(struct arena *arena, const char *text, size_t size)
 {
     struct json_reader *reader = json_reader_new(arena, text, size);
@@ -266,7 +266,7 @@ static bool has_value(const struct entity *e, const char *value, bool is_role)
     return false;
 }
 
-// ANY and NONE match everything, and then allow all or nothing.
+// ANY and NONE match every value. ANY then allows, and NONE denies.
 static bool matches(const struct entity *e, const char *value, bool is_role)
 {
     return e->type != ENTITY_SOME || (value != NULL && has_value(e, value, is_role));

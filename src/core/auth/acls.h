@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// --acls: who may do what, by the rules of Mesos' own authorizer. Each action has a list of rules
-// (a kind). The first whose principals and whose objects both match decides; where none does,
-// `permissive` does.
+// --acls, with the rules of Mesos' local authorizer. Each action has a list of rules, called its
+// *kind*. The first rule whose principals and objects both match decides. If none matches,
+// `permissive` decides.
 
 #pragma once
 
@@ -14,45 +14,45 @@
 
 struct acls;
 
-// From JSON. -EBADMSG or -EINVAL with a text that names the kind and the rule.
+// Parses JSON. Returns -EBADMSG or -EINVAL with a text that names the kind and the rule.
 int acls_parse(const char *text, size_t size, struct acls **ret_acls, struct error *err);
 struct acls *acls_free(struct acls *acls); // NULL is fine; returns NULL
-// A key beside the kinds, which has no effect, as in Mesos; NULL: there is none.
+// The first unknown top-level key, or NULL. Such keys are ignored, as in Mesos.
 const char *acls_unknown_key(const struct acls *acls);
 
 // Which rule decided.
 struct acls_reason {
-    const char *kind; // "run_tasks"; NULL: there are no rules for the action
-    size_t rule;      // from 1 on; 0: none matched, and `permissive` decided
+    const char *kind; // such as "run_tasks"; NULL: no ACLs apply
+    size_t rule;      // counted from 1; 0: `permissive` decided
 };
 
-// Whether `principal` (NULL: nobody has said who he is) may do that to `object`: a role, the user
-// or the principal that it belongs to, a path. NULL: to none in particular, which only ANY allows.
-// Without ACLs everybody may do everything. `ret_reason` may be NULL.
+// Whether `principal` (NULL: anonymous) may perform the action on `object`, which is a role, a
+// user, a principal or a path. A NULL object matches only ANY and NONE. If `acls` is NULL,
+// everything is allowed. `ret_reason` may be NULL.
 bool acls_allow(const struct acls *acls, const char *principal, enum action action,
                 const char *object, struct acls_reason *ret_reason);
 
-// What somebody was allowed, or refused: for an audit log. Texts may be NULL.
+// One decision, for the audit log. The strings may be NULL.
 struct acls_decision {
     const char *principal;
     enum action action;
     const char *object;
-    const char *about; // what else it is about: a task's id
+    const char *about; // more context, such as a task id
     bool is_allowed;
     struct acls_reason reason;
 };
 
-// Whether `principal` may do that to every object there can be.
+// Whether `principal` may perform the action on every possible object.
 bool acls_allow_all(const struct acls *acls, const char *principal, enum action action);
-// Whether the action's rules tell objects apart: who does it names them, one after the other.
+// Whether the action's rules can name objects. If so, the caller must check each object.
 bool acls_has_objects(enum action action);
-// The action that the rules of that kind ("run_tasks") are about; ACTION_MISSING: there is no such.
+// The action for a kind such as "run_tasks", or ACTION_MISSING.
 enum action acls_find_kind(const char *kind);
-// "RUN_TASK"; NULL for those that no rule is about.
+// A name such as "RUN_TASK", or NULL for an action without rules.
 const char *action_name(enum action action);
-// "run_tasks"; likewise.
+// A kind such as "run_tasks", or NULL for an action without rules.
 const char *action_kind(enum action action);
-// Whether it changes nothing.
+// Whether the action is read-only.
 bool action_is_look(enum action action);
-// What holds `acls` has the rules of `with` from now on, which is taken.
+// Replaces the rules in place, so that pointers to `acls` stay valid. Frees `with`.
 void acls_replace(struct acls *acls, struct acls *with);

@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What somebody may or may not do. Named like the actions of Mesos' authorizer, which its ACLs are
-// about, but for the first ones.
+// The actions that routes and calls require. From ACTION_ACCESS_MESOS_LOG on, they are the actions
+// of Mesos' authorizer.
 
 #pragma once
 
 enum action {
-    ACTION_MISSING,       // of a row that names none: refused to everybody
-    ACTION_ANYBODY,       // not even a password is asked for
-    ACTION_ANY_PRINCIPAL, // whoever may log in
-    ACTION_BY_CALL,       // of a route or call: its handler asks for what the request needs
-    ACTION_BY_TARGET,     // the same for a route that only reads when it is asked by GET
-    ACTION_LOOK,          // whoever may log in, who is shown only what he may see
-    ACTION_AS_FRAMEWORK,  // what a framework asks for itself
-    ACTION_AS_EXECUTOR,   // likewise
+    ACTION_MISSING,       // the route names no action: always refused
+    ACTION_ANYBODY,       // needs no login
+    ACTION_ANY_PRINCIPAL, // needs a login only
+    ACTION_BY_CALL,       // the handler checks the actions that the request needs
+    ACTION_BY_TARGET,     // the same, for a route whose GET only reads
+    ACTION_LOOK,          // needs a login; the response is filtered by ACLs
+    ACTION_AS_FRAMEWORK,  // a framework's call on its own behalf
+    ACTION_AS_EXECUTOR,   // an executor's call on its own behalf
     ACTION_ACCESS_MESOS_LOG,
     ACTION_ACCESS_SANDBOX,
     ACTION_ATTACH_CONTAINER_INPUT,

@@ -15,7 +15,8 @@
 
 // ---- files ----
 
-// "$6$salt$hash" and its kin. A secret that somebody types is none.
+// Recognizes crypt(3) hashes such as "$6$salt$hash". A short password with such a prefix is not
+// one.
 static bool is_hash(const char *secret)
 {
     static const char *const prefixes[] = {"$1$", "$2a$", "$2b$", "$2x$", "$2y$",   "$5$",
@@ -60,7 +61,7 @@ static int parse_json(struct arena *arena, const char *text, struct credential *
     return r;
 }
 
-// Cuts the line in two; false: it has not two words.
+// Splits the line in place. Returns false unless it has exactly two words.
 static bool split_line(char *line, char **ret_principal, char **ret_secret)
 {
     char *blank = line + strcspn(line, " \t");

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Who may log in: principals and their secrets, as files hold them and as requests bring them. A
-// secret in a file may stand hashed, in a form of crypt(3); to compare with that is the caller's
-// matter, since it takes long.
+// Principals and their secrets, in credential files and in HTTP requests. A secret in a file may be
+// a crypt(3) hash. Comparing against a hash is slow, so it is left to the caller.
 
 #pragma once
 
@@ -18,22 +17,23 @@ struct credential {
     bool is_hashed;
 };
 
-// The content of --credentials, in the arena: JSON ({"credentials":[{"principal":..,"secret":..}]})
-// or a "principal secret" a line. Texts of errors never show a secret.
+// Parses --credentials into the arena: JSON ({"credentials":[{"principal":..,"secret":..}]}), or
+// one "principal secret" per line. Error texts never show a secret.
 int credentials_parse(struct arena *arena, const char *text, struct credential **ret_list,
                       size_t *ret_count, struct error *err);
-// The content of an agent's --credential: the same for one, whose secret is not hashed.
+// Parses an agent's --credential: exactly one, with a secret that is not hashed.
 int credential_parse(struct arena *arena, const char *text, struct credential *ret_credential,
                      struct error *err);
 
-// From the header "Authorization: Basic ...", in the arena. False: it is none such.
+// Parses the value of an "Authorization: Basic ..." header into the arena. Returns false for
+// anything else.
 bool credential_from_header(struct arena *arena, const char *value,
                             struct credential *ret_credential);
-// That header's value; the caller frees it.
+// Builds that header's value. The caller frees it.
 char *credential_make_header(const char *principal, const char *secret);
 
-// A browser says to be that once its user has signed out: nobody, and no wrong guess.
+// A browser sends this user name after signing out. It does not count as a failed login.
 #define LOGIN_SIGNED_OUT "signed-out"
 
-// Takes as long whatever of the secret is right.
+// Compares in constant time, so that timing does not reveal the secret.
 bool credential_is_secret(const char *secret, const char *given);

@@ -10,7 +10,7 @@
 #include "base/text.h"
 #include "wire/json.h"
 
-// In the alphabet for URLs, without padding.
+// Appends base64url, without padding.
 static void put_base64(struct buf *out, const void *data, size_t size)
 {
     AUTO_BUF struct buf text = BUF_INIT;
@@ -41,13 +41,13 @@ char *token_make(const struct token_key *key, const struct token_claims *claims)
     return mem_strdup(token.data);
 }
 
-// What one of its two objects says.
+// The fields of a token's header or payload.
 struct part {
     struct token_claims claims;
     const char *algorithm;
-    bool is_critical; // something in it must be understood
+    bool is_critical; // has "crit": extensions that we do not support
     bool has_end;
-    double end; // of its life; seconds
+    double end; // "exp", in seconds
 };
 
 static int take_member(struct part *part, const char *key, enum json_token token, const char *value,

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Tokens by which executors show their agent who they are: JSON Web Tokens (RFC 7519), signed by
-// HMAC with SHA-256, with Mesos' claims.
+// Tokens that authenticate executors to their agent: JSON Web Tokens (RFC 7519) with Mesos' claims,
+// signed with HMAC-SHA256.
 
 #pragma once
 
@@ -16,7 +16,7 @@ enum { TOKEN_MAC_SIZE = 32 };
 struct token_key {
     const void *data;
     size_t size;
-    // The HMAC of some bytes.
+    // Computes the HMAC of `data`.
     void (*sign)(const struct token_key *key, const void *data, size_t size,
                  unsigned char ret_mac[TOKEN_MAC_SIZE]);
 };
@@ -27,7 +27,7 @@ struct token_claims {
 
 // The caller frees it.
 char *token_make(const struct token_key *key, const struct token_claims *claims);
-// The claims are in the arena. `now_s`: the wall clock. -EACCES: it is none of that key's, or it
-// has expired.
+// Verifies a token and puts its claims into the arena. `now_s` is the wall clock. Returns -EACCES
+// if the signature is wrong or the token has expired.
 int token_read(struct arena *arena, const struct token_key *key, const char *text, int64_t now_s,
                struct token_claims *ret_claims, struct error *err);

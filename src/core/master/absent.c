@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Agents that are not here: those of the registry that did not come back yet, unreachable and gone
-// ones, and when these are forgotten.
+// Absent agents: recovered ones that have not reregistered yet, unreachable ones and gone ones. The
+// last two kinds are forgotten after a while.
 
 #include "master/internal.h"
 
@@ -42,7 +42,7 @@ void master_recovered_remove(struct master *m, const char *id)
     mem_free(r);
 }
 
-// While there is something to forget.
+// Starts the garbage collection timer unless it is running.
 static void watch_age(struct master *m)
 {
     if (!timer_is_set(&m->forgetting) && m->options.registry_gc_interval_ns > 0)
@@ -95,7 +95,7 @@ static int compare_ages(const void *left, const void *right)
     return (a->since_ns > b->since_ns) - (a->since_ns < b->since_ns);
 }
 
-// Of `aged` those that are too old, or more than are remembered, the oldest first.
+// Sorts the oldest first. Returns how many of them exceed the age or count limit.
 static size_t choose_old(struct master *m, struct aged *aged, size_t count)
 {
     const struct master_options *o = &m->options;
@@ -118,7 +118,7 @@ static void forget_unreachable(struct master *m)
     }
     count = choose_old(m, aged, count);
     for (size_t i = 0; i < count; i++) {
-        // It may be coming back, or become gone, this very moment.
+        // It may be reregistering, or being marked gone.
         if (map_has(&m->writing, aged[i].id) || map_has(&m->marking_gone, aged[i].id))
             continue;
         log_info("Forgetting agent %s, which was unreachable for %.0f seconds", aged[i].id,

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ACCEPT: what is launched from offers. Offers are checked first, as a whole; then the operations
-// run in order against what is left of the offered amount; what remains goes back to the allocator
-// under the call's filter.
+// ACCEPT. The offers are checked first. Then the operations run in order, each on the resources
+// that are left. The rest goes back to the allocator with the call's filter.
 //
-// LAUNCH is here, LAUNCH_GROUP in launch_group.c, operations on resources in operate.c. A task may
-// use what an operation of the same ACCEPT has just reserved or made.
+// LAUNCH is here, LAUNCH_GROUP in launch_group.c, and operations on resources in operate.c. A task
+// may use a reservation or volume that the same ACCEPT has just created.
 
 #include <string.h>
 
@@ -61,7 +60,7 @@ static void reject(struct framework *f, Mesos__V1__Scheduler__Call__Accept *call
     log_warning("ACCEPT call of framework %s used invalid offers: %s", f->id, why);
     for (size_t i = 0; i < call->n_offer_ids; i++) {
         struct offer *o = master_offer(m, call->offer_ids[i]->value);
-        // Another framework's offer is none of its business.
+        // A framework must not end another framework's offer.
         if (o != NULL && o->framework == f)
             master_offer_discard(o, -1);
     }
@@ -133,8 +132,8 @@ Mesos__V1__Task *master_make_task(struct arena *arena, struct framework *f,
     return task;
 }
 
-// Takes it from what is left. A shared volume is there for as many tasks as like it: of those that
-// launch, each holds a copy of its own, more than were offered if need be.
+// Subtracts from the remaining resources. Any number of tasks may use a shared volume. Each holds
+// its own copy, so more copies are allocated than were offered if necessary.
 static void take_consumed(struct accepting *c, const struct resources *consumed)
 {
     struct framework *f = c->framework;
@@ -193,7 +192,7 @@ static void launch_task(struct accepting *c, Mesos__V1__TaskInfo *info, struct r
     struct task *t =
         master_task_add(a, f, task, task_details_take(task, m->scratch), TAKE_PTR(wanted));
     f->operation_counts[OPERATION(LAUNCH)]++;
-    // It is passed on as it came, unless the master completed more of it than its resources.
+    // The task is forwarded as received, unless the master filled in more than its resources.
     if (info->executor != NULL || info->health_check != NULL)
         wire_unpin(&info->base);
     Meseta__Link__ToAgent *message = master_make_to_agent(m->scratch, TO_AGENT(RUN_TASK));
@@ -210,40 +209,37 @@ static void launch_task(struct accepting *c, Mesos__V1__TaskInfo *info, struct r
     master_agent_send(a, message);
 }
 
-static int check_executor_resources(const Mesos__V1__ExecutorInfo *executor, struct error *err)
+static int check_each(Mesos__V1__Resource *const *resources, size_t count, struct error *err)
 {
-    for (size_t k = 0; k < executor->n_resources; k++) {
-        int r = resources_validate(executor->resources[k], err);
-        if (r < 0)
-            return r;
-    }
-    return 0;
+    int r = 0;
+    for (size_t i = 0; r == 0 && i < count; i++)
+        r = resources_validate(resources[i], err);
+    return r;
 }
 
-// Mesos looks at the form of all resources of a LAUNCH before it looks at any task.
+static int check_executor_resources(const Mesos__V1__ExecutorInfo *executor, struct error *err)
+{
+    return executor != NULL ? check_each(executor->resources, executor->n_resources, err) : 0;
+}
+
+// Mesos validates all resources of a launch before it checks any task.
 static int check_resources(const Mesos__V1__Offer__Operation *operation, struct error *err)
 {
     Mesos__V1__TaskInfo **tasks = NULL;
     size_t count = operation_tasks(operation, &tasks);
-    for (size_t i = 0; i < count; i++) {
-        for (size_t k = 0; k < tasks[i]->n_resources; k++) {
-            int r = resources_validate(tasks[i]->resources[k], err);
-            if (r < 0)
-                return r;
-        }
-        if (tasks[i]->executor != NULL) {
-            int r = check_executor_resources(tasks[i]->executor, err);
-            if (r < 0)
-                return r;
-        }
+    int r = 0;
+    for (size_t i = 0; r == 0 && i < count; i++) {
+        r = check_each(tasks[i]->resources, tasks[i]->n_resources, err);
+        if (r == 0)
+            r = check_executor_resources(tasks[i]->executor, err);
     }
-    return operation->launch_group != NULL
-               ? check_executor_resources(operation->launch_group->executor, err)
-               : 0;
+    if (r == 0 && operation->launch_group != NULL)
+        r = check_executor_resources(operation->launch_group->executor, err);
+    return r;
 }
 
-// What each task wants, each in an object of its own in `wanted`; the tasks are completed first.
-// False: something cannot be read.
+// Completes the tasks and parses the resources of each into `wanted`. Returns false if any are
+// invalid.
 static bool read_wanted(struct accepting *c, Mesos__V1__TaskInfo **tasks, size_t count,
                         struct resources **wanted)
 {
@@ -251,7 +247,7 @@ static bool read_wanted(struct accepting *c, Mesos__V1__TaskInfo **tasks, size_t
         complete_task(c->framework, tasks[i], c->role);
         if (resources_from_proto(tasks[i]->resources, tasks[i]->n_resources, &wanted[i], NULL) < 0)
             return false;
-        if (tasks[i]->executor != NULL && check_executor_resources(tasks[i]->executor, NULL) < 0)
+        if (check_executor_resources(tasks[i]->executor, NULL) < 0)
             return false;
     }
     return true;
@@ -311,7 +307,8 @@ static void run_operation(struct accepting *c, Mesos__V1__Offer__Operation *oper
     master_launch_group(f, c->agent, operation->launch_group, c->role, c->remaining);
 }
 
-// What operations made is free at once; what was offered and is left comes under the filter.
+// Returns the unused resources. The filter applies to those that were offered, not to those that
+// operations created.
 static void give_back(struct accepting *c, const struct resources *offered, int64_t refuse_ns)
 {
     struct master *m = c->framework->master;

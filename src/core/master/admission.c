@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What must be durable before it counts: the admission of agents, and that they are unreachable.
-// A change is written to the registry under a token; when it is durable the rest happens here.
+// Admits agents and marks them unreachable. Each change is written to the registry first, and takes
+// effect here once it is durable.
 //
 // Keys: "agents/<id>" and "unreachable/<id>" (proto/registry.proto).
 
@@ -12,7 +12,7 @@
 
 enum admission_kind { ADMIT_NEW, ADMIT_AGAIN, UPDATE_KNOWN, MARK_UNREACHABLE };
 
-// One write that somebody waits for.
+// A pending registry write about one agent.
 struct admission {
     struct write write;
     struct master *master;
@@ -22,11 +22,11 @@ struct admission {
     Meseta__Link__ToMaster *message;
     struct resources *total; // what the agent says it has; NULL for marking
     char *agent_id;
-    const char *reason; // for marking: a constant text
+    const char *reason; // for marking; a string constant
     int64_t since_ns;
 };
 
-// How many writes about that agent are under way.
+// Updates the number of pending writes about the agent.
 static void count_writes(struct master *m, const char *agent_id, int change)
 {
     uintptr_t count = (uintptr_t)map_get(&m->writing, agent_id) + (uintptr_t)change;
@@ -36,8 +36,9 @@ static void count_writes(struct master *m, const char *agent_id, int change)
         map_put(&m->writing, agent_id, (void *)count);
 }
 
-static void free_admission(struct admission *admission)
+static void free_admission(struct write *write)
 {
+    struct admission *admission = CONTAINER_OF(write, struct admission, write);
     count_writes(admission->master, admission->agent_id, -1);
     if (admission->channel != NULL)
         admission->channel->admission = NULL;
@@ -45,11 +46,6 @@ static void free_admission(struct admission *admission)
     resources_free(admission->total);
     mem_free(admission->agent_id);
     mem_free(admission);
-}
-
-static void drop_admission(struct write *write)
-{
-    free_admission(CONTAINER_OF(write, struct admission, write));
 }
 
 void master_admission_forget_channel(struct master_channel *channel)
@@ -76,7 +72,7 @@ void master_registry_forget_agent(struct master *m, const char *id)
 {
     struct master_item items[3] = {{.key = NULL}};
     size_t count = 0;
-    // Also when that is on its way there.
+    // A pending write may be creating that entry.
     if (map_has(&m->unreachable, id) || map_has(&m->writing, id))
         items[count++].key = unreachable_key(m, id);
     if (map_has(&m->deactivations, id))
@@ -98,12 +94,16 @@ size_t master_registry_gone_items(struct master *m, const char *id, int64_t sinc
     return map_has(&m->deactivations, id) ? 4 : 3;
 }
 
+static void on_durable(struct write *write);
+
 static struct admission *begin(struct master *m, enum admission_kind kind, const char *agent_id,
                                struct master_channel *channel,
                                const Meseta__Link__ToMaster *message)
 {
     struct admission *admission = mem_zalloc(sizeof(*admission));
     admission->master = m;
+    admission->write.on_durable = on_durable;
+    admission->write.release = free_admission;
     admission->kind = kind;
     admission->agent_id = mem_strdup(agent_id);
     count_writes(m, agent_id, 1);
@@ -120,18 +120,9 @@ static struct admission *begin(struct master *m, enum admission_kind kind, const
     return admission;
 }
 
-static void is_durable(struct write *write);
-
-static void write_items(struct admission *admission, const struct master_item *items, size_t count)
-{
-    admission->write.done = is_durable;
-    admission->write.drop = drop_admission;
-    master_write(admission->master, &admission->write, items, count);
-}
-
 enum { AGENT_ITEMS = 2 };
 
-// The batch that admits an agent. -E2BIG: the registry does not take what it says of itself.
+// Builds the batch that admits an agent. Returns -E2BIG if its AgentInfo is too large to store.
 static int make_agent_items(struct master *m, const char *id, const Mesos__V1__AgentInfo *info,
                             struct master_item ret_items[AGENT_ITEMS], struct error *err)
 {
@@ -161,8 +152,8 @@ static void refuse(struct master *m, struct master_channel *channel,
 
 // ---- registration ----
 
-// No two agents listen at one address: whoever was known there before has lost its memory, or it
-// would have come back under its id.
+// Removes the agent that had this address before. It must have lost its state, or it would have
+// come back under its own id.
 static void replace_at(struct master *m, const char *pid, const char *id)
 {
     struct agent *old = map_get(&m->agents_by_pid, pid);
@@ -173,7 +164,7 @@ static void replace_at(struct master *m, const char *pid, const char *id)
     master_agent_remove(old, AGENT_LEFT, "a new agent registered at the same address", 0);
 }
 
-// An id that nobody has: agents bring theirs from masters of the same id.
+// Returns an unused id. Agents may bring ids from an earlier master with the same master id.
 static const char *make_id(struct master *m)
 {
     const char *id;
@@ -222,14 +213,14 @@ void master_agent_register(struct master *m, struct master_channel *channel,
     whole.register_ = message;
     struct admission *admission = begin(m, ADMIT_NEW, id, channel, &whole);
     admission->total = TAKE_PTR(total);
-    write_items(admission, items, AGENT_ITEMS);
+    master_write(m, &admission->write, items, AGENT_ITEMS);
 }
 
 static void admit_new(struct admission *admission)
 {
     struct master *m = admission->master;
     if (admission->channel == NULL) {
-        // It never learned its id and will ask anew.
+        // The agent never learned its id and will register again.
         master_registry_forget_agent(m, admission->agent_id);
         return;
     }
@@ -240,7 +231,7 @@ static void admit_new(struct admission *admission)
         refuse(m, channel, description, "its machine is DOWN for maintenance");
         return;
     }
-    // Another try of the same agent may have been admitted meanwhile, over a link that hangs.
+    // Another attempt of the same agent may have been admitted meanwhile, over a stalled link.
     replace_at(m, description->pid, admission->agent_id);
     struct agent *a =
         master_agent_add(m, description, admission->agent_id, TAKE_PTR(admission->total));
@@ -257,9 +248,8 @@ static void admit_new(struct admission *admission)
 
 // ---- reregistration ----
 
-// Whether the agent was admitted since over a newer link. What it said over this one is older than
-// all that came of the other: a task may have ended and been acknowledged. Then that is the end of
-// the old link, and nothing else changes.
+// Closes the channel if the agent has since been admitted over a newer link. The old message is
+// stale: a task in it may have ended and been acknowledged. Returns whether it closed the channel.
 static bool close_if_old(struct master *m, const struct agent *known,
                          struct master_channel *channel)
 {
@@ -270,7 +260,7 @@ static bool close_if_old(struct master *m, const struct agent *known,
     return true;
 }
 
-// An agent that is in the registry and not in the books. Takes over `total`.
+// Adds an agent that is in the registry but not in m->agents. Takes ownership of `total`.
 static void take_over(struct master *m, struct master_channel *channel,
                       Meseta__Link__ToMaster__Reregister *message, struct resources *total)
 {
@@ -291,8 +281,8 @@ static void take_over(struct master *m, struct master_channel *channel,
     master_agent_take_over(a, message, was_unreachable, was_recovered);
 }
 
-// Whether the registry has the agent just as it describes itself, and nothing is under way there
-// that would change that. Then nothing has to be written before it is admitted.
+// Whether the registry has exactly this AgentInfo and no write about it is pending. Such an agent
+// is admitted without a write.
 static bool is_registered_as(const struct master *m, const Mesos__V1__AgentInfo *info)
 {
     const char *id = info->id->value;
@@ -301,8 +291,8 @@ static bool is_registered_as(const struct master *m, const Mesos__V1__AgentInfo 
            wire_is_equal(&r->info->base, &info->base);
 }
 
-// Whether the agent may not come back under its id ("" when what it says is unsound, which is
-// refused later). It is told to end, or to become a new one.
+// If the agent may not return under `id`, tells it to exit or to register anew, and returns true.
+// `id` is "" for an invalid message, which the caller refuses.
 static bool turn_away(struct master *m, struct master_channel *channel,
                       const Meseta__Link__AgentDescription *description, const char *id)
 {
@@ -316,7 +306,7 @@ static bool turn_away(struct master *m, struct master_channel *channel,
                     description->pid, description->info->hostname);
         master_channel_send_shutdown(m, channel, "Machine is `DOWN`", false);
     } else if (known != NULL && master_agent_is_elsewhere(known, description)) {
-        // A copy of its work_dir, on a machine of its own: it gets an id of its own.
+        // Its work_dir was copied to another machine. The copy must get an id of its own.
         log_warning("Agent %s at %s (%s) attempted to reregister with different IP / hostname; "
                     "expected %s (%s); shutting it down",
                     id, description->pid, description->info->hostname, known->pid,
@@ -327,15 +317,6 @@ static bool turn_away(struct master *m, struct master_channel *channel,
         return false;
     }
     return true;
-}
-
-// Where a returning agent will be looked for.
-static void fetch_agent_ahead(const struct master *m,
-                              const Meseta__Link__AgentDescription *description)
-{
-    map_fetch_ahead(&m->recovered, description->info->id->value);
-    map_fetch_ahead(&m->agents, description->info->id->value);
-    map_fetch_ahead(&m->agents_by_pid, description->pid);
 }
 
 void master_agent_reregister(struct master *m, struct master_channel *channel,
@@ -356,7 +337,9 @@ void master_agent_reregister(struct master *m, struct master_channel *channel,
         strcmp(channel->agent->id, description->info->id->value) != 0)
         r = error_set(&err, -EINVAL, "it was registered as %s before", channel->agent->id);
     if (r == 0) {
-        fetch_agent_ahead(m, description);
+        map_fetch_ahead(&m->recovered, description->info->id->value);
+        map_fetch_ahead(&m->agents, description->info->id->value);
+        map_fetch_ahead(&m->agents_by_pid, description->pid);
         r = master_check_description(m, channel->principal, description,
                                      message->reregister->checkpointed_resources,
                                      message->reregister->n_checkpointed_resources, &total, &err);
@@ -370,8 +353,8 @@ void master_agent_reregister(struct master *m, struct master_channel *channel,
     if (r == 0 && close_if_old(m, known, channel))
         return;
     if (known != NULL && known->channel == channel && !known->marking) {
-        // It asked twice before it had the answer. What it says of its tasks is older than what
-        // was sent to it since.
+        // This is a retry. Its task list is older than the messages sent to the agent since, so
+        // only the answer is repeated.
         log_info("Agent %s already reregistered, resending acknowledgement", known->id);
         master_send_registered(known, true);
         return;
@@ -404,11 +387,11 @@ void master_agent_reregister(struct master *m, struct master_channel *channel,
     struct admission *admission =
         begin(m, known != NULL ? UPDATE_KNOWN : ADMIT_AGAIN, id, channel, message);
     admission->total = TAKE_PTR(total);
-    write_items(admission, items, AGENT_ITEMS);
+    master_write(m, &admission->write, items, AGENT_ITEMS);
 }
 
-// The registry has it, but it is not here. It is waited for like one known from before this master
-// began, unless its frameworks know it as unreachable: that it stays until it comes.
+// The agent was written to the registry but not admitted. Wait for it as for a recovered agent. An
+// unreachable agent stays unreachable until it returns.
 static void await_return(struct master *m, const Mesos__V1__AgentInfo *info)
 {
     const char *id = info->id->value;
@@ -436,8 +419,8 @@ static void admit_again(struct admission *admission)
         return;
     }
     struct error err;
-    // Tasks may have been launched or given up since the message came, if it is in the books. What
-    // is not cannot have become more: what fitted then, fits.
+    // A known agent may have gained or lost tasks during the write, so its tasks are checked again.
+    // For an unknown agent the first check still holds.
     bool may_differ = known != NULL || admission->kind != ADMIT_AGAIN;
     if ((may_differ && master_check_tasks(m, message, admission->total, &err) < 0) ||
         map_has(&m->marking_gone, id) || (known != NULL && known->marking)) {
@@ -456,17 +439,18 @@ static void admit_again(struct admission *admission)
 
 // ---- unreachable ----
 
-static void write_unreachable(struct admission *admission)
+static void write_unreachable(struct master *m, const char *id, const char *reason)
 {
-    struct master *m = admission->master;
+    struct admission *admission = begin(m, MARK_UNREACHABLE, id, NULL, NULL);
+    admission->reason = reason;
     admission->since_ns = m->now.wall;
     Mesos__V1__TimeInfo time = MESOS__V1__TIME_INFO__INIT;
     time.nanoseconds = admission->since_ns;
     struct master_item items[] = {
-        {.key = agent_key(m, admission->agent_id)},
-        master_item_put(m, unreachable_key(m, admission->agent_id), &time.base),
+        {.key = agent_key(m, id)},
+        master_item_put(m, unreachable_key(m, id), &time.base),
     };
-    write_items(admission, items, 2);
+    master_write(m, &admission->write, items, ARRAY_COUNT(items));
 }
 
 void master_agent_mark_unreachable(struct agent *a, const char *message)
@@ -476,9 +460,7 @@ void master_agent_mark_unreachable(struct agent *a, const char *message)
         return;
     log_info("Marking agent %s (%s) unreachable: %s", a->id, a->info->hostname, message);
     a->marking = true;
-    struct admission *admission = begin(m, MARK_UNREACHABLE, a->id, NULL, NULL);
-    admission->reason = message;
-    write_unreachable(admission);
+    write_unreachable(m, a->id, message);
 }
 
 void master_recovered_mark_unreachable(struct recovered_agent *r, const char *reason)
@@ -487,16 +469,14 @@ void master_recovered_mark_unreachable(struct recovered_agent *r, const char *re
     if (r->marking || map_has(&m->marking_gone, r->id))
         return;
     if (map_has(&m->writing, r->id)) {
-        // It is coming back this very moment.
+        // The agent is reregistering right now.
         master_count(m, COUNT_SLAVE_UNREACHABLE_CANCELED);
         timer_set(&m->timers, &r->timeout, m->now.mono + NS_PER_S);
         return;
     }
     log_info("Marking agent %s (%s) unreachable: %s", r->id, r->info->hostname, reason);
     r->marking = true;
-    struct admission *admission = begin(m, MARK_UNREACHABLE, r->id, NULL, NULL);
-    admission->reason = reason;
-    write_unreachable(admission);
+    write_unreachable(m, r->id, reason);
 }
 
 static void marked(struct admission *admission)
@@ -523,7 +503,7 @@ static void marked(struct admission *admission)
     }
 }
 
-static void is_durable(struct write *write)
+static void on_durable(struct write *write)
 {
     struct admission *admission = CONTAINER_OF(write, struct admission, write);
     if (admission->channel != NULL)
@@ -541,5 +521,4 @@ static void is_durable(struct write *write)
         break;
     }
     admission->channel = NULL;
-    free_admission(admission);
 }

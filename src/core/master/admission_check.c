@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Whether an agent may be admitted with what it says of itself: it must be sound, and what a
-// returning one runs must fit into what it has.
+// Checks an agent before it is admitted. Its description must be valid, and the tasks and executors
+// of a returning agent must fit into its resources.
 
 #include <stdlib.h>
 #include <string.h>
 
 #include "master/internal.h"
 
-enum { RESOURCES_MAX = 5000 }; // of an agent, as its flags name them: each is compared with each
+enum { RESOURCES_MAX = 5000 }; // per agent; parsing them takes quadratic time
 
-// "MAJOR.MINOR.PATCH", perhaps with more behind it.
+// Parses "MAJOR.MINOR.PATCH" and ignores any suffix.
 static bool parse_version(const char *text, unsigned long *ret_major)
 {
     for (int i = 0; i < 3; i++) {
@@ -72,7 +72,7 @@ static void add_revocable(struct resources *total, Mesos__V1__Resource *const *m
 {
     AUTO_RESOURCES struct resources *some = NULL;
     if (!has_revocable(messages, count) || resources_from_proto(messages, count, &some, NULL) < 0)
-        return; // what is not sound is refused later
+        return; // invalid resources are refused later
     AUTO_RESOURCES struct resources *revocable = resources_revocable(some);
     resources_unallocate(revocable);
     resources_add(total, revocable);
@@ -99,8 +99,8 @@ void master_agent_add_revocable(struct master *m, const Meseta__Link__ToMaster__
     }
 }
 
-// Takes an amount from what is left. Taken one by one, since a port that two tasks claim would be
-// one port in their sum. One copy of what is shared serves for all.
+// Subtracts `some` from `left`. Tasks are not summed first, since a sum would hide that two claim
+// the same port. Shared volumes are not subtracted.
 static int take(struct resources *left, struct resources *some, struct error *err)
 {
     resources_unallocate(some);
@@ -115,7 +115,8 @@ static int take(struct resources *left, struct resources *some, struct error *er
     return 0;
 }
 
-// What the books know about already is taken from there; of the rest, what it says.
+// The first pass counts known tasks and executors as the master recorded them. The second counts
+// the others as the agent reports them.
 enum pass { PASS_BOOKED, PASS_NEW };
 
 static int take_used(struct resources *left, Mesos__V1__Resource *const *messages, size_t count,
@@ -169,7 +170,7 @@ static int take_task(const struct agent *known, const struct framework *f,
                      const Mesos__V1__Task *task, enum pass pass, struct resources *left,
                      struct error *err)
 {
-    // Booked here, or on another agent: then it is not taken over.
+    // A task that is recorded, on this agent or another, will not be added.
     const struct task *booked = f != NULL ? map_get(&f->tasks, task->task_id->value) : NULL;
     int r = 0;
     if (pass == PASS_NEW)
@@ -180,8 +181,8 @@ static int take_task(const struct agent *known, const struct framework *f,
     return r < 0 ? error_wrap(err, r, "task '%s'", task->task_id->value) : 0;
 }
 
-// Of a framework that was removed nothing is taken. It may subscribe again before the agent is
-// admitted: then this counts.
+// A removed framework's resources are only validated. That matters if it subscribes again before
+// the agent is admitted.
 static int check_amounts(const Meseta__Link__FrameworkOnAgent *on_agent, struct error *err)
 {
     AUTO_RESOURCES struct resources *nothing = resources_new();
@@ -195,7 +196,7 @@ static int check_amounts(const Meseta__Link__FrameworkOnAgent *on_agent, struct 
     return r;
 }
 
-// Takes what runs and is, or is not, in the books of `known` (NULL: nothing is).
+// Runs one pass over the reported tasks and executors. `known` is the agent's record or NULL.
 static int take_named(struct master *m, const struct agent *known,
                       const Meseta__Link__ToMaster__Reregister *message, enum pass pass,
                       struct resources *left, struct error *err)
@@ -216,9 +217,9 @@ static int take_named(struct master *m, const struct agent *known,
     return 0;
 }
 
-// Takes what tasks use that, as the books say, run there, and that it does not name. It counts
-// until the agent has answered for it, as far as it is there: what an operation made that never
-// reached the agent is not. Executors that it does not name are no more.
+// Subtracts the resources of recorded tasks that the agent does not report. They count until the
+// agent has answered for them, except resources from operations that it never received. Executors
+// that it does not report have ended.
 static void take_unnamed(struct master *m, const struct agent *known,
                          const Meseta__Link__ToMaster__Reregister *message, struct resources *left)
 {
@@ -238,14 +239,6 @@ static void take_unnamed(struct master *m, const struct agent *known,
     resources_subtract_available(left, unnamed);
 }
 
-// Each task is looked for in the books several times, of which the first one waits for memory.
-static void fetch_tasks_ahead(struct master *m, const Meseta__Link__FrameworkOnAgent *on_agent)
-{
-    const struct framework *f = master_framework(m, on_agent->info->id->value);
-    for (size_t i = 0; f != NULL && i < on_agent->n_tasks; i++)
-        map_fetch_ahead(&f->tasks, on_agent->tasks[i]->task_id->value);
-}
-
 int master_check_tasks(struct master *m, Meseta__Link__ToMaster__Reregister *message,
                        const struct resources *total, struct error *err)
 {
@@ -254,9 +247,12 @@ int master_check_tasks(struct master *m, Meseta__Link__ToMaster__Reregister *mes
     AUTO_RESOURCES struct resources *left = resources_copy(total);
     int r = 0;
     for (size_t i = 0; r == 0 && i < message->n_frameworks; i++) {
-        r = check_framework(m, message->frameworks[i]->info, err);
-        if (r == 0)
-            fetch_tasks_ahead(m, message->frameworks[i]);
+        const Meseta__Link__FrameworkOnAgent *on_agent = message->frameworks[i];
+        r = check_framework(m, on_agent->info, err);
+        // Prefetch: each task is looked up several times, and the first lookup is a cache miss.
+        const struct framework *f = r == 0 ? master_framework(m, on_agent->info->id->value) : NULL;
+        for (size_t k = 0; f != NULL && k < on_agent->n_tasks; k++)
+            map_fetch_ahead(&f->tasks, on_agent->tasks[k]->task_id->value);
     }
     if (r == 0 && known != NULL)
         r = take_named(m, known, message, PASS_BOOKED, left, err);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Agents that are admitted: their books, their heartbeats, and how they go.
+// Admitted agents: their resource accounting, pings, messages and removal.
 //
 //   connected ──link broken──> disconnected (no offers) ──comes back──> connected
 //       │                            │
@@ -10,14 +10,13 @@
 
 #include "master/internal.h"
 
-// ---- books ----
+// ---- accounting ----
 
-static struct agent_use *find_use(struct agent *a, struct framework *f)
+struct agent_use *master_agent_hold(struct agent *a, struct framework *f)
 {
     struct agent_use *use = a->recent_use;
-    if (use != NULL && use->framework == f)
-        return use;
-    use = map_get(&a->uses, f->id);
+    if (use == NULL || use->framework != f)
+        use = map_get(&a->uses, f->id);
     if (use == NULL) {
         use = mem_zalloc(sizeof(*use));
         use->framework = f;
@@ -27,6 +26,7 @@ static struct agent_use *find_use(struct agent *a, struct framework *f)
         map_put(&a->uses, f->id, use);
     }
     a->recent_use = use;
+    use->holders++;
     return use;
 }
 
@@ -38,11 +38,10 @@ static void use_free(struct agent_use *use)
     mem_free(use);
 }
 
-// Whether what is in use is there at all.
+// Whether the used resources fit into the agent's total.
 static bool fits(const struct agent *a)
 {
-    AUTO_RESOURCES struct resources *used = resources_copy(a->used);
-    resources_unallocate(used);
+    AUTO_RESOURCES struct resources *used = resources_unallocated(a->used);
     return resources_covers(a->total, used);
 }
 
@@ -58,13 +57,10 @@ int master_agent_read_total(const Meseta__Link__AgentDescription *description,
         r = resources_from_proto(checkpointed, count, &made, err);
     if (r < 0)
         return r;
-    struct arena *arena = arena_new(0, 0);
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
     const char *why;
     r = resources_apply_checkpointed(flags, made, arena, ret_total, &why);
-    if (r < 0)
-        error_set(err, r, "%s", why);
-    arena_free(arena);
-    return r;
+    return r < 0 ? error_set(err, r, "%s", why) : 0;
 }
 
 void master_agent_set_total(struct agent *a, struct resources *total)
@@ -94,13 +90,6 @@ void master_agent_use_remove(struct agent_use *use, const struct resources *amou
     if (a->unsettled)
         a->unsettled = !fits(a);
     use->framework->used_others -= resources_subtract_scalars(use->framework->used, amount);
-}
-
-struct agent_use *master_agent_hold(struct agent *a, struct framework *f)
-{
-    struct agent_use *use = find_use(a, f);
-    use->holders++;
-    return use;
 }
 
 void master_agent_unhold(struct agent_use *use)
@@ -183,7 +172,7 @@ void master_executor_remove(struct executor *e, bool recover)
 
 // ---- heartbeats ----
 
-// For the next ping, or earlier when a broken link's time to come back is over.
+// Sets the timer for the next ping, or for a disconnected agent's deadline if that is earlier.
 static void arm_ping(struct agent *a)
 {
     struct master *m = a->master;
@@ -192,13 +181,6 @@ static void arm_ping(struct agent *a)
     if (a->channel == NULL && deadline > m->now.mono && deadline < due)
         due = deadline;
     timer_set(&m->timers, &a->ping, due);
-}
-
-static void send_ping(struct agent *a)
-{
-    master_agent_send(a, master_make_to_agent(a->master->scratch, TO_AGENT(PING)));
-    a->ping_open = true;
-    arm_ping(a);
 }
 
 static void on_ping_due(struct timer *timer, struct instant now)
@@ -213,7 +195,9 @@ static void on_ping_due(struct timer *timer, struct instant now)
     else if (a->channel == NULL &&
              now.mono - a->disconnected >= m->options.agent_reregister_timeout_ns)
         master_removal_schedule(m, a->id, "agent did not reregister in time after disconnecting");
-    send_ping(a);
+    master_agent_send(a, master_make_to_agent(m->scratch, TO_AGENT(PING)));
+    a->ping_open = true;
+    arm_ping(a);
 }
 
 // ---- life ----
@@ -231,7 +215,7 @@ void master_agent_describe(struct agent *a, const Meseta__Link__AgentDescription
     Mesos__V1__AgentInfo info = *description->info;
     info.n_resources = 0;
     info.resources = NULL;
-    // A copy to learn the size: there are many agents, and their infos stay.
+    // A trial copy gives the exact arena size. That saves memory with many agents.
     size_t before = arena_size(m->scratch);
     WIRE_COPY(m->scratch, Mesos__V1__AgentInfo, &info);
     size_t size = arena_size(m->scratch) - before + sizeof(Mesos__V1__AgentID) + strlen(a->id) +
@@ -274,10 +258,8 @@ struct agent *master_agent_add(struct master *m, const Meseta__Link__AgentDescri
     return a;
 }
 
-struct agent *master_agent_free(struct agent *a)
+void master_agent_free(struct agent *a)
 {
-    if (a == NULL)
-        return NULL;
     CHECK(a->magic == AGENT_MAGIC);
     master_inverse_free(a);
     MAP_FOREACH (&a->uses, entry)
@@ -292,7 +274,6 @@ struct agent *master_agent_free(struct agent *a)
     mem_free(a->id);
     a->magic = 0;
     mem_free(a);
-    return NULL;
 }
 
 void master_agent_connect(struct agent *a, struct master_channel *channel)
@@ -310,13 +291,13 @@ void master_agent_connect(struct agent *a, struct master_channel *channel)
     channel->agent = a;
     a->pings_missed = 0;
     master_removal_cancel(m, a->id, "it reregistered");
-    // If there still is one, it says so again.
+    // The agent reports its obstacle again if it still has one.
     mem_free(a->obstacle);
     a->obstacle = NULL;
     master_agent_activate(a);
 }
 
-static void rescind_offers(struct agent *a)
+void master_agent_rescind_offers(struct agent *a)
 {
     LIST_FOREACH (&a->offers, struct offer, by_agent, o)
         master_offer_rescind(o);
@@ -339,46 +320,44 @@ void master_agent_deactivate(struct agent *a)
         allocator_deactivate_agent(a->master->allocator, a->id);
     }
     master_inverse_rescind(a);
-    rescind_offers(a);
+    master_agent_rescind_offers(a);
 }
 
-static bool is_durable(const struct framework *f)
+static bool has_checkpoint(const struct framework *f)
 {
     return f->info->has_checkpoint && f->info->checkpoint;
 }
 
-// Tasks of frameworks without checkpoint are given up with the link: most often the agent's process
-// has ended, and they with it. One that comes back with the agent is taken over again.
+// Tasks of frameworks without checkpointing are lost when the link breaks: usually the agent has
+// exited, and they with it. If the agent returns with such a task, it is added again.
 static void lose_volatile_tasks(struct agent *a)
 {
     struct master *m = a->master;
     const char *text = arena_printf(m->scratch, "Agent %s disconnected", a->info->hostname);
     LIST_FOREACH (&a->tasks, struct task, by_agent, t) {
         struct framework *f = t->framework;
-        if (is_durable(f) || !master_task_state_counts(t->state))
+        if (has_checkpoint(f) || !master_task_state_counts(t->state))
             continue;
         Mesos__V1__TaskStatus *status =
-            master_make_status(m, t->id, a->id, STATE(LOST), REASON(AGENT_DISCONNECTED), text);
-        if (t->executor_id != NULL)
-            status->executor_id = master_make_executor_id(m->scratch, t->executor_id);
+            master_make_task_status(t, STATE(LOST), REASON(AGENT_DISCONNECTED), text);
         master_task_update(t, status, STATE(LOST));
         master_task_finish(t);
         master_framework_send_update(f, status);
     }
     LIST_FOREACH (&a->executors, struct executor, by_agent, e) {
-        if (!is_durable(e->framework))
+        if (!has_checkpoint(e->framework))
             master_executor_remove(e, true);
     }
 }
 
-void master_agent_disconnect(struct agent *a)
+static void disconnect(struct agent *a)
 {
     log_info("Agent %s at %s (%s) disconnected", a->id, a->pid, a->info->hostname);
     if (a->channel != NULL)
         a->channel->agent = NULL;
     a->channel = NULL;
     a->disconnected = a->master->now.mono;
-    // What was sent is lost, and whatever comes back comes with the agent.
+    // A disconnected agent counts as not answering pings.
     a->ping_open = true;
     if (a->master->options.agent_reregister_timeout_ns < a->master->options.agent_ping_timeout_ns)
         arm_ping(a);
@@ -399,7 +378,7 @@ void master_send_registered(struct agent *a, bool again)
                                                      (double)m->options.max_agent_ping_timeouts);
     message->registered = registered;
     master_agent_send(a, message);
-    // It has just spoken: the first ping is due when another would be.
+    // The agent has just been heard from, so the first ping can wait a full interval.
     a->ping_open = false;
     arm_ping(a);
 }
@@ -411,7 +390,7 @@ static Mesos__V1__TaskState removed_state(enum agent_removal how, bool is_aware)
     return how == AGENT_GONE ? STATE(GONE_BY_OPERATOR) : STATE(UNREACHABLE);
 }
 
-// Every task of the agent ends in the way that its removal means for it.
+// Ends each task of the agent, or makes it unreachable, and tells its framework.
 static void remove_tasks(struct agent *a, enum agent_removal how, const char *message,
                          int64_t since_ns)
 {
@@ -422,9 +401,7 @@ static void remove_tasks(struct agent *a, enum agent_removal how, const char *me
             removed_state(how, FRAMEWORK_HAS(f->capabilities, PARTITION_AWARE));
         int reason = state == STATE(GONE_BY_OPERATOR) ? REASON(AGENT_REMOVED_BY_OPERATOR)
                                                       : REASON(AGENT_REMOVED);
-        Mesos__V1__TaskStatus *status = master_make_status(m, t->id, a->id, state, reason, message);
-        if (t->executor_id != NULL)
-            status->executor_id = master_make_executor_id(m->scratch, t->executor_id);
+        Mesos__V1__TaskStatus *status = master_make_task_status(t, state, reason, message);
         if (how == AGENT_UNREACHABLE) {
             status->unreachable_time =
                 WIRE_NEW(m->scratch, Mesos__V1__TimeInfo, mesos__v1__time_info);
@@ -439,7 +416,7 @@ static void remove_tasks(struct agent *a, enum agent_removal how, const char *me
     }
 }
 
-// The core lets go of the channel. An agent that is told to shut down reads that, and then decides.
+// Detaches the channel. It stays open after a SHUTDOWN, so that the agent can read the message.
 static void leave_channel(struct agent *a, enum agent_removal how, const char *message)
 {
     struct master *m = a->master;
@@ -486,7 +463,7 @@ void master_agent_remove(struct agent *a, enum agent_removal how, const char *me
     if (map_get(&m->agents_by_pid, a->pid) == a)
         map_remove(&m->agents_by_pid, a->pid);
     leave_channel(a, how, message);
-    if (how != AGENT_UNREACHABLE) // that one is expected back
+    if (how != AGENT_UNREACHABLE) // an unreachable agent is expected back
         master_notice_agent(a, NOTICE_AGENT_REMOVED);
     MAP_FOREACH (&m->frameworks, entry)
         master_framework_send_failure(entry->value, a->id, NULL, NULL);
@@ -535,8 +512,8 @@ static void executor_exited(struct agent *a, Meseta__Link__ToMaster__ExecutorExi
     master_framework_send_failure(f, a->id, executor_id, &message->status);
 }
 
-// The agent's new total with that much to revoke, and at least what tasks use of it. NULL: it says
-// something else.
+// Returns the agent's total with the new estimate of revocable resources, raised to what tasks
+// already use. Returns NULL if the estimate is invalid.
 static struct resources *oversubscribed_total(const struct agent *a,
                                               const Meseta__Link__ToMaster__UpdateAgent *message)
 {
@@ -590,14 +567,13 @@ static void update_agent(struct agent *a, Meseta__Link__ToMaster__UpdateAgent *m
         log_warning("Ignoring new resources of agent %s: %s", a->id, err.text);
         return;
     }
-    AUTO_RESOURCES struct resources *used = resources_copy(a->used);
-    resources_unallocate(used);
+    AUTO_RESOURCES struct resources *used = resources_unallocated(a->used);
     if (!resources_covers(total, used)) {
         log_warning("Ignoring new resources of agent %s: they are less than what is in use", a->id);
         resources_free(total);
         return;
     }
-    rescind_offers(a);
+    master_agent_rescind_offers(a);
     master_agent_set_total(a, total);
     allocator_update_agent(m->allocator, a->id, a->total);
 }
@@ -615,13 +591,6 @@ static void obstacle(struct agent *a, const Meseta__Link__ToMaster__Obstacle *me
         log_info("Agent %s (%s) can start tasks again", a->id, a->info->hostname);
         master_agent_activate(a);
     }
-}
-
-static void pong(struct agent *a)
-{
-    a->ping_open = false;
-    a->pings_missed = 0;
-    master_removal_cancel(a->master, a->id, "a pong was received!");
 }
 
 uint64_t master_number_link(struct master *m)
@@ -652,7 +621,9 @@ void master_agent_message(struct master *m, struct master_channel *channel,
     }
     CHECK(a->magic == AGENT_MAGIC && a->channel == channel);
     if (message->type == TO_MASTER(PONG)) {
-        pong(a);
+        a->ping_open = false;
+        a->pings_missed = 0;
+        master_removal_cancel(m, a->id, "a pong was received!");
     } else if (message->type == TO_MASTER(STATUS_UPDATE) && message->status_update != NULL) {
         master_agent_status_update(a, message->status_update);
     } else if (message->type == TO_MASTER(EXECUTOR_MESSAGE) && message->executor_message != NULL) {
@@ -690,5 +661,5 @@ void master_channel_closed(struct master *m, struct master_channel *channel, str
     master_enter(m, now);
     master_admission_forget_channel(channel);
     if (channel->agent != NULL)
-        master_agent_disconnect(channel->agent);
+        disconnect(channel->agent);
 }

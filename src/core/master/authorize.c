@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What --acls says of frameworks, agents and operations. What operators ask for beside that is
-// decided before it comes here (src/daemons/api/gate.h).
+// Checks frameworks, agents, tasks and operations against --acls. Other operator calls are
+// authorized before they reach the core (src/daemons/api/gate.h).
 
 #include <string.h>
 
 #include "master/internal.h"
 
-// Whether nobody asks: neither rules nor an audit log.
+// Whether checks can be skipped: there are no ACLs and no audit log.
 static bool is_open(const struct master *m)
 {
     return m->options.acls == NULL && !m->options.is_audited;
 }
 
-// `about`: whose or what it is, for the audit log; or NULL.
+// `about` names the framework, task or agent for the audit log. It may be NULL.
 static bool allows(const struct master *m, const char *principal, enum action action,
                    const char *object, const char *about)
 {
@@ -73,7 +73,7 @@ struct authorizing {
     const struct master *m;
     const char *principal;
     const char *about;
-    const char *refused; // why; NULL: nothing is
+    const char *refused; // the reason for the first refusal, or NULL
 };
 
 static void check(struct authorizing *a, enum action action, const char *object)
@@ -98,7 +98,7 @@ static void check_roles(struct authorizing *a, enum action action, Mesos__V1__Re
         check(a, action, innermost_role(list[i]));
 }
 
-// The reservations of each from the innermost down to that depth.
+// Checks the removal of each resource's reservations until `depth` of them remain.
 static void check_unreserve(struct authorizing *a, Mesos__V1__Resource *const *list, size_t count,
                             size_t depth)
 {
@@ -107,7 +107,8 @@ static void check_unreserve(struct authorizing *a, Mesos__V1__Resource *const *l
             check(a, ACTION_UNRESERVE_RESOURCES, list[i]->reservations[k - 1]->principal);
 }
 
-// With a source it is taken back to what both have in common, and reserved anew from there.
+// A RESERVE with a source unreserves down to the reservations that source and target share, then
+// reserves from there.
 static void check_reserve(struct authorizing *a,
                           const Mesos__V1__Offer__Operation__Reserve *reserve)
 {

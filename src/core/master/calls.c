@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The scheduler's calls other than SUBSCRIBE: who may call, and the short ones. Order of checks and
-// texts are Mesos' (src/master/http.cpp).
+// Scheduler calls other than SUBSCRIBE: checks the caller, dispatches, and handles the short calls.
+// The order of checks and the texts are those of Mesos (src/master/http.cpp).
 
 #include <string.h>
 
@@ -27,7 +27,7 @@ static void call_decline(struct framework *f, const Mesos__V1__Scheduler__Call__
     }
 }
 
-// True when every role is one of the framework's; else the call is dropped with a log line.
+// Returns whether the framework has all these roles. If not, logs that the call is dropped.
 static bool check_roles(const struct framework *f, const char *what, char *const *roles,
                         size_t count)
 {
@@ -159,29 +159,23 @@ static int call_update_framework(struct framework *f,
 {
     struct master *m = f->master;
     struct error why;
-    if (master_framework_check_info(m, call->framework_info, &why) < 0) {
-        error_set(err, -EINVAL, "Supplied FrameworkInfo is not valid: %s", why.text);
-        return 400;
-    }
-    if (master_framework_check_update(f, call->framework_info, &why) < 0) {
-        error_set(err, -EINVAL, "FrameworkInfo update is not valid: %s", why.text);
-        return 400;
-    }
+    if (master_framework_check_info(m, call->framework_info, &why) < 0)
+        return REFUSE(400, err, "Supplied FrameworkInfo is not valid: %s", why.text);
+    if (master_framework_check_update(f, call->framework_info, &why) < 0)
+        return REFUSE(400, err, "FrameworkInfo update is not valid: %s", why.text);
     int r = master_framework_check_suppressed(call->framework_info, call->n_suppressed_roles,
                                               call->suppressed_roles, m->scratch, &why);
     struct constraints *constraints = NULL;
     if (r == 0)
         r = master_framework_read_constraints(m, call->framework_info, call->offer_constraints,
                                               &constraints, &why);
-    if (r < 0) {
-        error_set(err, -EINVAL, "'UpdateFramework' call is not valid: %s", why.text);
-        return 400;
-    }
+    if (r < 0)
+        return REFUSE(400, err, "'UpdateFramework' call is not valid: %s", why.text);
     if (master_authorize_framework(m, call->framework_info, err) < 0) {
         constraints_free(constraints);
         return 403;
     }
-    // Agents need to know of the info only, so only when that changed.
+    // Agents are told only if the FrameworkInfo changed.
     bool changed = !wire_is_equal(&f->info->base, &call->framework_info->base);
     master_framework_update(f, call->framework_info, (const char *const *)call->suppressed_roles,
                             call->n_suppressed_roles);
@@ -192,7 +186,8 @@ static int call_update_framework(struct framework *f,
     return 200;
 }
 
-// The FrameworkInfo goes to the agent with each task: more than its link may hold would cut it off.
+// Each task carries a copy of the FrameworkInfo to the agent. Too many bytes would overflow the
+// link's queue and disconnect the agent.
 static int check_launch_size(const struct framework *f,
                              const Mesos__V1__Scheduler__Call__Accept *accept, struct error *err)
 {
@@ -265,46 +260,37 @@ static int dispatch(struct framework *f, Mesos__V1__Scheduler__Call *call, struc
         call_message(f, call->message);
         return 202;
     case CALL(REQUEST):
-        // Mesos' allocator hears requests and does nothing with them, either.
+        // Mesos' allocator ignores requests, too.
         master_count(f->master, COUNT_MESSAGES_RESOURCE_REQUEST);
         return 202;
     case CALL(UPDATE_FRAMEWORK):
         return call_update_framework(f, call->update_framework, err);
     default:
-        error_set(err, -ENOSYS, "Not implemented");
-        return 501;
+        return REFUSE(501, err, "Not implemented");
     }
 }
 
-// Who makes the call; 0, or the status with which it is refused.
+// Finds the calling framework. Returns 0, or the HTTP status of the refusal.
 static int find_caller(struct master *m, const Mesos__V1__Scheduler__Call *call,
                        const char *stream_id, bool is_new, struct framework **ret_framework,
                        struct error *err)
 {
     const char *id = call->framework_id != NULL ? call->framework_id->value : "";
     struct framework *f = master_framework(m, id);
-    if (f == NULL) {
-        error_set(err, -ENOENT, "Framework cannot be found");
-        return 400;
-    }
+    if (f == NULL)
+        return REFUSE(400, err, "Framework cannot be found");
     if (is_new && call->has_type && (size_t)call->type < ARRAY_COUNT(f->calls))
         f->calls[call->type]++;
-    if (f->subscriber == NULL) {
-        error_set(err, -EACCES, "Framework is not subscribed");
-        return 403;
-    }
-    if (stream_id == NULL) {
-        error_set(err, -EINVAL,
-                  "All non-subscribe calls should include the 'Mesos-Stream-Id' header");
-        return 400;
-    }
-    if (strcmp(stream_id, f->stream_id) != 0) {
-        error_set(err, -EINVAL,
-                  "The stream ID '%s' included in this request didn't match the stream ID "
-                  "currently associated with framework ID %s",
-                  stream_id, f->id);
-        return 400;
-    }
+    if (f->subscriber == NULL)
+        return REFUSE(403, err, "Framework is not subscribed");
+    if (stream_id == NULL)
+        return REFUSE(400, err,
+                      "All non-subscribe calls should include the 'Mesos-Stream-Id' header");
+    if (strcmp(stream_id, f->stream_id) != 0)
+        return REFUSE(400, err,
+                      "The stream ID '%s' included in this request didn't match the stream ID "
+                      "currently associated with framework ID %s",
+                      stream_id, f->id);
     *ret_framework = f;
     return 0;
 }

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What many agents say alike of themselves: their flags' resources, their capabilities, their
-// version. It is kept once for all who say the same, and is never changed. Found by a hash of its
-// bytes; if two that differ have the same, the second is kept by itself.
+// Many agents have the same resources, capabilities and version. They share one immutable copy,
+// found by a hash of its encoding. After a hash collision the second description is not shared.
 
 #include <string.h>
 
@@ -60,15 +59,14 @@ struct shared_description *master_description_hold(
     return known;
 }
 
-struct shared_description *master_description_drop(struct master *m, struct shared_description *d)
+void master_description_drop(struct master *m, struct shared_description *d)
 {
     if (d == NULL || --d->holders > 0)
-        return NULL;
+        return;
     if (map_get(&m->descriptions, d->key) == d)
         map_remove(&m->descriptions, d->key);
     arena_free(d->arena);
     mem_free(d);
-    return NULL;
 }
 
 const Meseta__Link__AgentDescription *master_description_parts(const struct shared_description *d)

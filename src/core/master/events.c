@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The messages that the master makes, and their way out. All of them live in the scratch arena of
-// the input that is being handled; ops get them for the length of one call.
+// Builds and sends the master's messages. They live in m->scratch, and an op may use them only
+// until it returns.
 
 #include <string.h>
 
@@ -70,6 +70,13 @@ Mesos__V1__ExecutorID *master_make_executor_id(struct arena *arena, const char *
     return made;
 }
 
+Mesos__V1__OfferID *master_make_offer_id(struct arena *arena, const char *id)
+{
+    Mesos__V1__OfferID *made = WIRE_NEW(arena, Mesos__V1__OfferID, mesos__v1__offer_id);
+    made->value = arena_strdup(arena, id);
+    return made;
+}
+
 Mesos__V1__Scheduler__Event *master_make_event(struct arena *arena,
                                                Mesos__V1__Scheduler__Event__Type type)
 {
@@ -107,6 +114,24 @@ Mesos__V1__TaskStatus *master_make_status(struct master *m, const char *task_id,
     status->has_timestamp = true;
     status->timestamp = (double)m->now.wall / (double)NS_PER_S;
     return status;
+}
+
+Mesos__V1__TaskStatus *master_make_task_status(const struct task *t, Mesos__V1__TaskState state,
+                                               int reason, const char *message)
+{
+    struct master *m = t->framework->master;
+    Mesos__V1__TaskStatus *status =
+        master_make_status(m, t->id, t->agent_id, state, reason, message);
+    if (t->executor_id != NULL)
+        status->executor_id = master_make_executor_id(m->scratch, t->executor_id);
+    return status;
+}
+
+const char *master_json_text(struct arena *arena, const ProtobufCMessage *message)
+{
+    AUTO_BUF struct buf out = BUF_INIT;
+    wire_json_encode(message, &out);
+    return arena_strdup(arena, out.data);
 }
 
 void master_framework_send(struct framework *f, Mesos__V1__Scheduler__Event *event)

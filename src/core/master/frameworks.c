@@ -2,12 +2,12 @@
 //
 // Frameworks: subscription, failover, disconnection and update; teardown.c removes them.
 //
-//   (new) ──SUBSCRIBE──> connected+active ──stream gone──> disconnected ──failover_timeout──>
-//   removed
-//                              ^                                │
-//                              └───────SUBSCRIBE with its id────┘
-//   recovered: known only from an agent that brought its tasks; the first SUBSCRIBE activates it.
-//   It is removed likewise, after RECOVERED_PATIENCE_NS at least: its scheduler looks for us.
+//   (new) ──SUBSCRIBE──> connected ──stream closed──> disconnected ──failover_timeout──> removed
+//                            ^                             │
+//                            └────SUBSCRIBE with its id────┘
+//
+// A recovered framework is known only from an agent that reported its tasks. It counts as
+// disconnected, but its scheduler gets at least RECOVERED_PATIENCE_NS to find the new master.
 
 #include <inttypes.h>
 #include <string.h>
@@ -16,22 +16,6 @@
 #include "master/internal.h"
 
 #define RECOVERED_PATIENCE_NS (600 * NS_PER_S)
-
-static const char **copy_texts(struct arena *arena, const char *const *texts, size_t count)
-{
-    const char **copy = arena_calloc(arena, count + 1, sizeof(*copy));
-    for (size_t i = 0; i < count; i++)
-        copy[i] = arena_strdup(arena, texts[i]);
-    return copy;
-}
-
-bool master_framework_has_role(const struct framework *f, const char *role)
-{
-    for (size_t i = 0; i < f->role_count; i++)
-        if (strcmp(f->roles[i], role) == 0)
-            return true;
-    return false;
-}
 
 // ---- checks ----
 
@@ -48,8 +32,8 @@ const char *master_join_texts(struct arena *arena, const char *const *texts, siz
     return arena_strdup(arena, out.size > 0 ? out.data : "");
 }
 
-// "{ a, b }", sorted and without doubles, for those of `texts` that are not among `allowed`. NULL
-// when all are.
+// Returns the texts that are not in `allowed` as "{ a, b }", sorted and without duplicates, or NULL
+// if there are none.
 static const char *list_strangers(struct arena *arena, const char *const *texts, size_t count,
                                   const char *const *allowed, size_t allowed_count)
 {
@@ -176,7 +160,7 @@ static void send_heartbeat(struct timer *timer, struct instant now)
     timer_set(&f->master->timers, timer, now.mono + HEARTBEAT_INTERVAL_NS);
 }
 
-// What its scheduler has to come back. Validation keeps that within what a duration can hold.
+// Starts the failover timeout, of at least `least_ns`. Validation has ruled out an overflow.
 static void await_scheduler(struct framework *f, int64_t least_ns)
 {
     double seconds = f->info->has_failover_timeout ? f->info->failover_timeout : 0;
@@ -202,14 +186,16 @@ static void set_info(struct framework *f, const Mesos__V1__FrameworkInfo *info,
     struct arena *arena = arena_new(1024, 0);
     Mesos__V1__FrameworkInfo *copy = WIRE_COPY(arena, Mesos__V1__FrameworkInfo, info);
     copy->id = master_make_framework_id(arena, f->id);
-    // It goes along with each task that is launched.
+    // The info is sent with each task, so encode it once.
     const void *bytes;
     size_t size = wire_pack(&copy->base, &bytes);
     wire_pin(&copy->base, arena, arena_dup(arena, bytes, size), size, 0);
     f->info = copy;
     f->capabilities = framework_capabilities(copy);
     f->role_count = framework_roles(copy, arena, &f->roles);
-    f->suppressed = copy_texts(arena, suppressed, suppressed_count);
+    f->suppressed = arena_calloc(arena, suppressed_count + 1, sizeof(*f->suppressed));
+    for (size_t i = 0; i < suppressed_count; i++)
+        f->suppressed[i] = arena_strdup(arena, suppressed[i]);
     f->suppressed_count = suppressed_count;
     if (f->offer_constraints != NULL)
         f->offer_constraints =
@@ -218,7 +204,7 @@ static void set_info(struct framework *f, const Mesos__V1__FrameworkInfo *info,
     arena_free(old);
 }
 
-// An id that nobody has: a scheduler may have invented one that looks like ours.
+// Returns an unused id. A scheduler may have chosen one that looks like ours.
 static char *make_id(struct master *m)
 {
     for (;;) {
@@ -273,10 +259,8 @@ struct framework *master_framework_add(struct master *m, const Mesos__V1__Framew
     return f;
 }
 
-struct framework *master_framework_free(struct framework *f)
+void master_framework_free(struct framework *f)
 {
-    if (f == NULL)
-        return NULL;
     CHECK(f->magic == FRAMEWORK_MAGIC);
     master_before_framework(f);
     master_reconciliation_free(f->reconciliation);
@@ -300,7 +284,6 @@ struct framework *master_framework_free(struct framework *f)
     mem_free(f->id);
     f->magic = 0;
     mem_free(f);
-    return NULL;
 }
 
 void master_framework_update(struct framework *f, const Mesos__V1__FrameworkInfo *info,
@@ -309,7 +292,7 @@ void master_framework_update(struct framework *f, const Mesos__V1__FrameworkInfo
     struct master *m = f->master;
     master_before_framework(f);
     set_info(f, info, suppressed, suppressed_count);
-    // Offers made for a role that it left are worth nothing any more.
+    // Rescind the offers for roles that the framework has left.
     struct map its = map_of_texts(f->roles, f->role_count);
     LIST_FOREACH (&f->offers, struct offer, by_framework, o) {
         if (!map_has(&its, o->role))
@@ -367,7 +350,7 @@ static void send_subscribed(struct framework *f)
     master_framework_send(f, event);
 }
 
-// SUBSCRIBED goes out, then the first heartbeat, as in Mesos.
+// Attaches the stream, then sends SUBSCRIBED and the first heartbeat, as Mesos does.
 static void connect_framework(struct framework *f, struct master_subscriber *subscriber,
                               const char *stream_id)
 {
@@ -399,14 +382,23 @@ void master_framework_set_constraints(struct framework *f,
                         : NULL;
 }
 
-// Takes the constraints over.
+void master_framework_close_stream(struct framework *f)
+{
+    struct master_subscriber *subscriber = TAKE_PTR(f->subscriber);
+    if (subscriber == NULL)
+        return;
+    subscriber->framework = NULL;
+    f->master->ops->close_subscriber(f->master->ctx, subscriber);
+}
+
+// Takes ownership of `constraints`.
 static void subscribe_known(struct framework *f, Mesos__V1__Scheduler__Call__Subscribe *call,
                             struct constraints *constraints, struct master_subscriber *subscriber,
                             const char *stream_id)
 {
     struct master *m = f->master;
     Mesos__V1__FrameworkInfo *info = call->framework_info;
-    // These two cannot change; what it says now is passed over, as Mesos does.
+    // The user and the checkpoint flag cannot change. New values are ignored, as in Mesos.
     info->user = f->info->user;
     info->has_checkpoint = f->info->has_checkpoint;
     info->checkpoint = f->info->checkpoint;
@@ -426,10 +418,7 @@ static void subscribe_known(struct framework *f, Mesos__V1__Scheduler__Call__Sub
     if (f->subscriber != NULL) {
         log_info("Framework %s (%s) failed over", f->id, f->info->name);
         master_framework_send_error(f, "Framework failed over");
-        struct master_subscriber *old = f->subscriber;
-        f->subscriber = NULL;
-        old->framework = NULL;
-        m->ops->close_subscriber(m->ctx, old);
+        master_framework_close_stream(f);
     }
     // The new scheduler knows nothing of the offers that the old one got.
     master_inverse_forget_framework(f, false);
@@ -495,17 +484,6 @@ void master_framework_deactivate(struct framework *f)
     master_inverse_forget_framework(f, false);
 }
 
-static void disconnect(struct framework *f)
-{
-    master_before_framework(f);
-    if (f->subscriber != NULL)
-        f->subscriber->framework = NULL;
-    f->subscriber = NULL;
-    f->stream_id[0] = '\0';
-    timer_cancel(&f->master->timers, &f->heartbeat);
-    master_framework_deactivate(f);
-}
-
 void master_subscriber_closed(struct master *m, struct master_subscriber *subscriber,
                               struct instant now)
 {
@@ -514,7 +492,12 @@ void master_subscriber_closed(struct master *m, struct master_subscriber *subscr
     if (f == NULL)
         return;
     CHECK(f->magic == FRAMEWORK_MAGIC && f->subscriber == subscriber);
-    disconnect(f);
+    master_before_framework(f);
+    subscriber->framework = NULL;
+    f->subscriber = NULL;
+    f->stream_id[0] = '\0';
+    timer_cancel(&m->timers, &f->heartbeat);
+    master_framework_deactivate(f);
     log_info("Framework %s (%s) disconnected; it has %g seconds to fail over", f->id, f->info->name,
              f->info->has_failover_timeout ? f->info->failover_timeout : 0);
     await_scheduler(f, 0);

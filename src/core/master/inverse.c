@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Inverse offers: each framework that holds something on an agent that is to become unavailable is
-// asked to leave it, again and again: once it has answered, when its filter is over, or when it
-// asks for offers anew (REVIVE, UPDATE_FRAMEWORK, a new connection), as in Mesos. What it answered
-// is shown to operators; nobody is forced.
+// Inverse offers ask frameworks to leave an agent that is scheduled for maintenance. As in Mesos, a
+// framework that has answered is asked again when its filter expires, or after REVIVE,
+// UPDATE_FRAMEWORK or a new connection. Operators can see the answers; nothing is enforced.
 //
-// Records are by agent and framework, while the agent is in a maintenance schedule. Those agents
-// are in a list of their own, which is walked once a second.
+// There is one record per scheduled agent and framework on it. The scheduled agents are in a list,
+// which is walked once a second.
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -24,7 +23,7 @@ static void watch(struct master *m)
 
 // ---- records ----
 
-// The offer is no more; what was answered stays.
+// Closes the offer and keeps the answer.
 static void end_offer(struct inverse *i)
 {
     if (i->offer_id[0] != '\0')
@@ -43,9 +42,7 @@ static void rescind(struct inverse *i)
             WIRE_NEW(m->scratch, Mesos__V1__Scheduler__Event__RescindInverseOffer,
                      mesos__v1__scheduler__event__rescind_inverse_offer);
         event->rescind_inverse_offer->inverse_offer_id =
-            WIRE_NEW(m->scratch, Mesos__V1__OfferID, mesos__v1__offer_id);
-        event->rescind_inverse_offer->inverse_offer_id->value =
-            arena_strdup(m->scratch, i->offer_id);
+            master_make_offer_id(m->scratch, i->offer_id);
         master_framework_send(f, event);
     }
     end_offer(i);
@@ -106,8 +103,7 @@ static Mesos__V1__InverseOffer *make(struct arena *arena, const struct inverse *
 {
     Mesos__V1__InverseOffer *offer =
         WIRE_NEW(arena, Mesos__V1__InverseOffer, mesos__v1__inverse_offer);
-    offer->id = WIRE_NEW(arena, Mesos__V1__OfferID, mesos__v1__offer_id);
-    offer->id->value = arena_strdup(arena, i->offer_id);
+    offer->id = master_make_offer_id(arena, i->offer_id);
     offer->url = master_agent_url(arena, i->agent);
     offer->framework_id = master_make_framework_id(arena, i->framework_id);
     offer->agent_id = master_make_agent_id(arena, i->agent->id);
@@ -134,7 +130,7 @@ static struct inverse *record_of(struct agent *a, struct framework *f)
     return i;
 }
 
-// A new offer, unless there is one or the framework wants none now.
+// Opens a new offer, unless one is open or a filter is active. Returns whether it did.
 static bool offer(struct inverse *i)
 {
     struct master *m = i->agent->master;
@@ -149,30 +145,23 @@ static bool offer(struct inverse *i)
     return true;
 }
 
+// The new inverse offers of one framework.
 struct gathered {
     struct framework *framework;
     Mesos__V1__InverseOffer **offers;
-    size_t count, capacity;
+    size_t count;
 };
 
 static void gather(struct map *all, struct framework *f, Mesos__V1__InverseOffer *offer)
 {
-    struct arena *arena = f->master->scratch;
     struct gathered *g = map_get(all, f->id);
     if (g == NULL) {
-        g = arena_calloc(arena, 1, sizeof(*g));
+        g = arena_zalloc(f->master->scratch, sizeof(*g));
         g->framework = f;
         map_put(all, f->id, g);
     }
-    if (g->count == g->capacity) {
-        size_t capacity = g->capacity * 2 + 8;
-        Mesos__V1__InverseOffer **grown =
-            arena_calloc(arena, capacity, sizeof(Mesos__V1__InverseOffer *));
-        if (g->count > 0)
-            memcpy(grown, g->offers, g->count * sizeof(*grown));
-        g->offers = grown;
-        g->capacity = capacity;
-    }
+    if (g->count % 64 == 0)
+        g->offers = mem_realloc_array(g->offers, g->count + 64, sizeof(*g->offers));
     g->offers[g->count++] = offer;
 }
 
@@ -209,6 +198,7 @@ void master_inverse_turn(struct timer *timer, struct instant now)
         event->inverse_offers->n_inverse_offers = g->count;
         log_debug("Sending %zu inverse offers to framework %s", g->count, g->framework->id);
         master_framework_send(g->framework, event);
+        mem_free(g->offers);
     }
     map_free(&all);
     watch(m);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// LAUNCH_GROUP: tasks that one executor is to run together. They are checked as one, and booked and
-// sent as one.
+// LAUNCH_GROUP: tasks that one executor runs together. They are validated, recorded and sent as a
+// unit.
 
 #include "master/internal.h"
 
@@ -14,17 +14,8 @@ static void refuse_group(struct framework *f, const Mesos__V1__TaskGroupInfo *gr
         master_refuse_task(f, group->tasks[i], STATE(ERROR), reason, text);
 }
 
-static const char *authorize_group(const struct framework *f, const Mesos__V1__TaskGroupInfo *group,
-                                   const Mesos__V1__ExecutorInfo *executor)
-{
-    const char *why = NULL;
-    for (size_t i = 0; why == NULL && i < group->n_tasks; i++)
-        why = master_authorize_task(f, group->tasks[i], executor);
-    return why;
-}
-
-// Each task is handed to the executor with its own copy of the executor's info, which an agent also
-// keeps. So a small call could ask for very much.
+// The agent keeps a copy of the ExecutorInfo with each task. Without a limit, a small call could
+// use a great deal of memory.
 static int check_copies(struct master *m, size_t count, const Mesos__V1__ExecutorInfo *executor,
                         const char **ret_text)
 {
@@ -39,8 +30,8 @@ static int check_copies(struct master *m, size_t count, const Mesos__V1__Executo
     return -E2BIG;
 }
 
-// Roles and executors, where the framework left them out. The executor's framework id is not filled
-// in here, as it is for LAUNCH: Mesos asks for it.
+// Fills in missing roles and executors. Unlike LAUNCH, it does not fill in the executor's framework
+// id, because Mesos requires that here.
 static void complete_group(struct framework *f, Mesos__V1__TaskGroupInfo *group,
                            Mesos__V1__ExecutorInfo *executor, const char *role)
 {
@@ -48,7 +39,7 @@ static void complete_group(struct framework *f, Mesos__V1__TaskGroupInfo *group,
     resources_complete_messages(executor->resources, executor->n_resources, role, arena);
     for (size_t i = 0; i < group->n_tasks; i++) {
         Mesos__V1__TaskInfo *task = group->tasks[i];
-        wire_unpin(&task->base); // it is passed on with its changes
+        wire_unpin(&task->base); // it is modified, so it must be encoded again
         resources_complete_messages(task->resources, task->n_resources, role, arena);
         if (task->executor != NULL)
             resources_complete_messages(task->executor->resources, task->executor->n_resources,
@@ -71,7 +62,9 @@ void master_launch_group(struct framework *f, struct agent *a,
     }
     complete_group(f, group, executor, role);
     struct resources **amounts, *own;
-    const char *why = authorize_group(f, group, executor);
+    const char *why = NULL;
+    for (size_t i = 0; why == NULL && i < group->n_tasks; i++)
+        why = master_authorize_task(f, group->tasks[i], executor);
     if (why != NULL) {
         refuse_group(f, group, REASON(TASK_GROUP_UNAUTHORIZED), why);
         return;

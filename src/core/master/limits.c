@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Rate limits: calls of frameworks by their principal, so that those who ask much do not hold up
-// the others. A limiter lets one call through each 1/qps; what comes too soon waits in a queue in
-// its order, and what the queue's capacity leaves out is dropped, of which the framework is told by
-// an ERROR event. Who shares a principal, or the default, shares one limiter. Numbers of what came
-// and what was done, per principal, live as long as a framework of that principal is there.
+// Rate limits for frameworks' calls, by principal, so that a busy framework cannot starve the
+// others. A limiter passes one call every 1/qps seconds. Calls that come sooner are queued. If the
+// queue is full, the call is dropped and the framework gets an ERROR event. Frameworks with the
+// same principal share a limiter; so do all whose principal has none.
 //
-// Subscriptions are never held up: who is not subscribed has no principal yet.
+// SUBSCRIBE is never delayed, since the framework has no principal before it.
 
 #include <string.h>
 
@@ -19,15 +18,15 @@ struct limiter {
     int64_t interval_ns; // between two calls; 0: this principal is not limited
     bool has_capacity;
     uint64_t capacity; // calls that may wait
-    uint64_t waiting;  // calls that do
-    int64_t next;      // before it, monotonic, no call is let through
+    uint64_t waiting;  // calls in `held`
+    int64_t next;      // earliest time for the next call, monotonic
     struct list held;  // held_call.link, the oldest first
-    struct timer turn; // while any is held: `next`
+    struct timer turn; // set to `next` while calls are held
 };
 
 struct held_call {
     struct list link;
-    Mesos__V1__Scheduler__Call *call; // the caller's, as the texts are, until it is answered
+    Mesos__V1__Scheduler__Call *call; // owned by the caller until it is answered
     const char *stream_id;
     void *waiter;
 };
@@ -64,15 +63,10 @@ int master_check_rate_limits(const Mesos__V1__RateLimits *limits, struct error *
 
 // ---- the queue ----
 
-static bool is_due(const struct limiter *l, int64_t now)
-{
-    return l->next <= now;
-}
-
 static void take_turn(struct limiter *l, int64_t now)
 {
-    // From when it was due, so that late timers do not make the rate less; but what nobody used is
-    // not saved up.
+    // With a queue, count from the due time, so that late timers do not lower the rate. Idle time
+    // is not saved up.
     int64_t from = l->waiting > 0 && l->next > now - NS_PER_S ? l->next : now;
     l->next = from + l->interval_ns;
 }
@@ -88,7 +82,7 @@ static void run_turn(struct timer *timer, struct instant now)
 {
     struct limiter *l = CONTAINER_OF(timer, struct limiter, turn);
     struct master *m = l->master;
-    while (!list_is_empty(&l->held) && is_due(l, now.mono)) {
+    while (!list_is_empty(&l->held) && l->next <= now.mono) {
         struct held_call *held = LIST_ENTRY(l->held.next, struct held_call, link);
         take_turn(l, now.mono);
         l->waiting--;
@@ -118,15 +112,14 @@ static struct limiter *limiter_new(struct master *m, bool has_qps, double qps, b
     return l;
 }
 
-static struct limiter *limiter_free(struct limiter *l)
+static void limiter_free(struct limiter *l)
 {
     if (l == NULL)
-        return NULL;
+        return;
     timer_cancel(&l->master->timers, &l->turn);
     LIST_FOREACH (&l->held, struct held_call, link, held)
         mem_free(held);
     mem_free(l);
-    return NULL;
 }
 
 void master_limits_init(struct master *m, const Mesos__V1__RateLimits *limits)
@@ -150,10 +143,8 @@ void master_limits_free(struct master *m)
     MAP_FOREACH (&m->limiters, entry)
         limiter_free(entry->value);
     map_free(&m->limiters);
-    m->default_limiter = limiter_free(m->default_limiter);
-    MAP_FOREACH (&m->principals, entry)
-        mem_free(entry->value);
-    map_free(&m->principals);
+    limiter_free(m->default_limiter);
+    master_map_free_all(&m->principals);
 }
 
 static void refuse_held(struct limiter *l)
@@ -174,33 +165,26 @@ void master_refuse_held_calls(struct master *m)
         refuse_held(m->default_limiter);
 }
 
-static struct limiter *find_limiter(const struct framework *f)
-{
-    const char *principal = f->info->principal;
-    struct limiter *l = principal != NULL ? map_get(&f->master->limiters, principal) : NULL;
-    if (l == NULL)
-        l = f->master->default_limiter;
-    return l != NULL && l->interval_ns > 0 ? l : NULL;
-}
-
 enum limit_result master_limit_call(struct framework *f, Mesos__V1__Scheduler__Call *call,
                                     const char *stream_id, void *waiter, struct error *err)
 {
     struct master *m = f->master;
-    struct limiter *l = find_limiter(f);
+    const char *principal = f->info->principal;
+    struct limiter *l = principal != NULL ? map_get(&m->limiters, principal) : NULL;
     if (l == NULL)
+        l = m->default_limiter;
+    if (l == NULL || l->interval_ns == 0)
         return LIMIT_PASSES;
     if (l->has_capacity && l->waiting >= l->capacity) {
         error_set(err, -EAGAIN, "Message mesos.scheduler.Call dropped: capacity(%llu) exceeded",
                   (unsigned long long)l->capacity);
         log_warning("Dropping a call from framework %s%s%s%s: capacity(%llu) exceeded", f->id,
-                    f->info->principal != NULL ? " (" : "",
-                    f->info->principal != NULL ? f->info->principal : "",
-                    f->info->principal != NULL ? ")" : "", (unsigned long long)l->capacity);
+                    principal != NULL ? " (" : "", principal != NULL ? principal : "",
+                    principal != NULL ? ")" : "", (unsigned long long)l->capacity);
         master_framework_send_error(f, err->text);
         return LIMIT_DROPPED;
     }
-    if (list_is_empty(&l->held) && is_due(l, m->now.mono)) {
+    if (list_is_empty(&l->held) && l->next <= m->now.mono) {
         take_turn(l, m->now.mono);
         return LIMIT_PASSES;
     }
@@ -215,7 +199,7 @@ enum limit_result master_limit_call(struct framework *f, Mesos__V1__Scheduler__C
     return LIMIT_HELD;
 }
 
-// ---- the numbers ----
+// ---- counters per principal ----
 
 void master_principal_add(struct framework *f)
 {

@@ -1,16 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Maintenance: which machines are to go down when, and which are down.
+// The maintenance schedule, and the machines that are down.
 //
 //   UP ──in a schedule──> DRAINING ──START_MAINTENANCE──> DOWN ──STOP_MAINTENANCE──> UP
 //        (out of it again: UP)
 //
-// The schedule is one entry of the registry, packed when it is large, and each machine that is down
-// another. What is known is a snapshot (struct maintenance), replaced as a whole by each change. A
-// request is checked against the newest snapshot that was asked for; the durable one counts for
-// agents and frameworks.
+// The schedule is one registry entry, compressed if it is large. Each machine that is down has
+// another entry. In memory, each change builds a new struct maintenance. Requests are checked
+// against the latest one, while agents and frameworks see the latest durable one.
 
-#include <stdio.h>
 #include <string.h>
 #include <zlib.h>
 
@@ -21,13 +19,13 @@ static const char schedule_key[] = "maintenance/schedule";
 static const char packed_key[] = "maintenance/packed";
 
 enum {
-    SCHEDULE_SIZE_MAX = 1536 * 1024, // it fits into a batch when packed, but for random names
-    PLAIN_SIZE_MAX = 128 * 1024,     // of a schedule that is not packed
+    SCHEDULE_SIZE_MAX = 1536 * 1024, // compressed, it fits a batch unless names are random
+    PLAIN_SIZE_MAX = 128 * 1024,     // larger schedules are compressed
 };
 
 // ---- machines ----
 
-// A host name counts without regard to case.
+// Host names are case-insensitive.
 static const char *machine_key(struct arena *arena, const char *hostname, const char *ip)
 {
     const char *host = text_lower(arena_strdup(arena, hostname != NULL ? hostname : ""));
@@ -44,15 +42,7 @@ static const char *down_key(struct master *m, const Mesos__V1__MachineID *id)
     return arena_printf(m->scratch, "machines/%s", key_of(m->scratch, id));
 }
 
-// For texts: the message as JSON.
-static const char *id_text(struct arena *arena, const Mesos__V1__MachineID *id)
-{
-    AUTO_BUF struct buf out = BUF_INIT;
-    wire_json_encode(&id->base, &out);
-    return arena_strdup(arena, out.data);
-}
-
-// The machine that is meant by both, or by one alone.
+// Finds the machine by host name and IP address, or else by one of them.
 static const struct machine *find_machine(const struct maintenance *known, struct arena *arena,
                                           const char *hostname, const char *ip)
 {
@@ -66,7 +56,7 @@ static const struct machine *find_machine(const struct maintenance *known, struc
     return found;
 }
 
-// "slave(1)@10.0.0.1:5051": what is between.
+// Returns the IP address of a pid such as "slave(1)@10.0.0.1:5051".
 static const char *ip_of(struct arena *arena, const char *pid)
 {
     const char *at = strchr(pid, '@');
@@ -98,7 +88,7 @@ bool master_agent_is_elsewhere(const struct agent *a,
            strcmp(ip_of(arena, a->pid), ip_of(arena, description->pid)) != 0;
 }
 
-// ---- snapshots ----
+// ---- versions of the schedule ----
 
 struct maintenance *master_maintenance_new(void)
 {
@@ -109,28 +99,16 @@ struct maintenance *master_maintenance_new(void)
     return made;
 }
 
-struct maintenance *master_maintenance_free(struct maintenance *maintenance)
+void master_maintenance_free(struct maintenance *maintenance)
 {
     if (maintenance == NULL)
-        return NULL;
+        return;
     map_free(&maintenance->machines);
     arena_free(maintenance->arena);
     mem_free(maintenance);
-    return NULL;
 }
 
-static void put_machine(struct maintenance *to, Mesos__V1__MachineID *id,
-                        Mesos__V1__Unavailability *unavailability, bool is_down)
-{
-    struct machine *machine = arena_alloc(to->arena, sizeof(*machine));
-    *machine = (struct machine){.id = id,
-                                .unavailability = unavailability,
-                                .is_down = is_down,
-                                .number = to->machines.count};
-    map_put(&to->machines, key_of(to->arena, id), machine);
-}
-
-// With the schedule; those that are down in `before` stay so.
+// Builds a version with the new schedule. Machines that are down in `before` stay down.
 static struct maintenance *make_next(const struct maintenance *before,
                                      const Mesos__V1__Maintenance__Schedule *schedule)
 {
@@ -140,39 +118,27 @@ static struct maintenance *make_next(const struct maintenance *before,
     for (size_t i = 0; i < next->schedule->n_windows; i++) {
         Mesos__V1__Maintenance__Window *window = next->schedule->windows[i];
         for (size_t k = 0; k < window->n_machine_ids; k++) {
-            const struct machine *known =
-                map_get(&before->machines, key_of(next->arena, window->machine_ids[k]));
-            put_machine(next, window->machine_ids[k], window->unavailability,
-                        known != NULL && known->is_down);
+            const char *key = key_of(next->arena, window->machine_ids[k]);
+            const struct machine *known = map_get(&before->machines, key);
+            struct machine machine = {
+                .id = window->machine_ids[k],
+                .unavailability = window->unavailability,
+                .is_down = known != NULL && known->is_down,
+                .number = next->machines.count,
+            };
+            map_put(&next->machines, key, arena_dup(next->arena, &machine, sizeof(machine)));
         }
     }
     return next;
 }
 
-// ---- what a change means for agents ----
+// ---- effects on agents ----
 
 static bool is_same(const struct machine *a, const struct machine *b)
 {
     if (a == NULL || b == NULL)
         return a == b;
     return wire_is_equal(&a->unavailability->base, &b->unavailability->base);
-}
-
-static void take_down(struct agent *a)
-{
-    static const char message[] = "Operator initiated 'Machine DOWN'";
-    master_registry_forget_agent(a->master, a->id);
-    master_agent_remove(a, AGENT_DOWN, message, 0);
-}
-
-// Offers and inverse offers say when their agent becomes unavailable: other ones follow.
-static void change_unavailability(struct agent *a, bool is_unavailable)
-{
-    log_info("%s agent %s (%s)", is_unavailable ? "New unavailability of" : "No unavailability of",
-             a->id, a->info->hostname);
-    LIST_FOREACH (&a->offers, struct offer, by_agent, o)
-        master_offer_rescind(o);
-    master_inverse_reset(a, is_unavailable);
 }
 
 static void take_effect(struct master *m, struct maintenance *next)
@@ -184,10 +150,16 @@ static void take_effect(struct master *m, struct maintenance *next)
         const char *ip = ip_of(m->scratch, a->pid);
         const struct machine *was = find_machine(before, m->scratch, a->info->hostname, ip);
         const struct machine *is = find_machine(next, m->scratch, a->info->hostname, ip);
-        if (is != NULL && is->is_down)
-            take_down(a);
-        else if (!is_same(was, is))
-            change_unavailability(a, is != NULL);
+        if (is != NULL && is->is_down) {
+            master_registry_forget_agent(m, a->id);
+            master_agent_remove(a, AGENT_DOWN, "Operator initiated 'Machine DOWN'", 0);
+        } else if (!is_same(was, is)) {
+            log_info("%s unavailability of agent %s (%s)", is != NULL ? "New" : "No", a->id,
+                     a->info->hostname);
+            // Offers and inverse offers state the unavailability, so they must be replaced.
+            master_agent_rescind_offers(a);
+            master_inverse_reset(a, is != NULL);
+        }
     }
     master_maintenance_free(before);
 }
@@ -199,7 +171,7 @@ void master_agent_enter_maintenance(struct agent *a)
         master_inverse_reset(a, is_unavailable);
 }
 
-// ---- changes on their way to the registry ----
+// ---- registry writes ----
 
 struct change {
     struct write write;
@@ -207,20 +179,18 @@ struct change {
     struct maintenance *next;
 };
 
-static void drop(struct write *write)
+static void free_change(struct write *write)
 {
     struct change *change = CONTAINER_OF(write, struct change, write);
     master_maintenance_free(change->next);
     mem_free(change);
 }
 
-static void is_durable(struct write *write)
+static void on_durable(struct write *write)
 {
     struct change *change = CONTAINER_OF(write, struct change, write);
-    struct master *m = write->master;
-    take_effect(m, change->next);
-    master_answer(m, change->waiter, 200, NULL);
-    mem_free(change);
+    take_effect(write->master, TAKE_PTR(change->next));
+    master_answer(write->master, change->waiter, 200, NULL);
 }
 
 static struct master_item pack_schedule(struct master *m, const void *data, size_t size)
@@ -234,7 +204,8 @@ static struct master_item pack_schedule(struct master *m, const void *data, size
     return master_item_put(m, packed_key, &packed.base);
 }
 
-// The schedule's entry, and the end of the other one if that is there. How many.
+// Fills in the schedule's item. If it switches between plain and compressed, a second item deletes
+// the old key. Returns the number of items.
 static size_t schedule_items(struct master *m, struct maintenance *next,
                              struct master_item ret_items[2])
 {
@@ -253,7 +224,7 @@ static size_t schedule_items(struct master *m, struct maintenance *next,
     return 2;
 }
 
-// Takes `next` over. 0, or a status with its text.
+// Takes ownership of `next`. Returns 0, or an HTTP status with a text in `err`.
 static int write_change(struct master *m, struct maintenance *next, const struct master_item *items,
                         size_t count, void *waiter, struct error *err)
 {
@@ -264,8 +235,8 @@ static int write_change(struct master *m, struct maintenance *next, const struct
     struct change *change = mem_zalloc(sizeof(*change));
     change->waiter = waiter;
     change->next = next;
-    change->write.done = is_durable;
-    change->write.drop = drop;
+    change->write.on_durable = on_durable;
+    change->write.release = free_change;
     m->maintenance_wanted = next;
     master_write(m, &change->write, items, count);
     return 0;
@@ -273,16 +244,7 @@ static int write_change(struct master *m, struct maintenance *next, const struct
 
 // ---- checks ----
 
-static bool is_ipv4(const char *text)
-{
-    unsigned parts[4];
-    char rest;
-    if (sscanf(text, "%3u.%3u.%3u.%3u%c", &parts[0], &parts[1], &parts[2], &parts[3], &rest) != 4)
-        return false;
-    return parts[0] < 256 && parts[1] < 256 && parts[2] < 256 && parts[3] < 256;
-}
-
-// Sound, and not among `seen`, where it is put.
+// Checks that the id is valid and not in `seen`, and adds it there.
 static int check_machine(struct master *m, struct map *seen, const Mesos__V1__MachineID *id,
                          struct error *err)
 {
@@ -290,11 +252,12 @@ static int check_machine(struct master *m, struct map *seen, const Mesos__V1__Ma
     bool has_ip = id->ip != NULL && id->ip[0] != '\0';
     if (!has_name && !has_ip)
         return error_set(err, -EINVAL, "Both 'hostname' and 'ip' for a machine are empty");
-    if (has_ip && !is_ipv4(id->ip))
+    uint32_t address;
+    if (has_ip && !master_parse_ipv4(id->ip, &address))
         return error_set(err, -EINVAL, "Failed to parse the IP '%s'", id->ip);
     if (map_put(seen, key_of(m->scratch, id), m) != NULL)
         return error_set(err, -EINVAL, "Machine '%s' appears more than once in the schedule",
-                         id_text(m->scratch, id));
+                         master_json_text(m->scratch, &id->base));
     return 0;
 }
 
@@ -324,13 +287,13 @@ static int check_schedule(struct master *m, const Mesos__V1__Maintenance__Schedu
         if (r == 0 && machine->is_down && !map_has(&seen, entry->key))
             r = error_set(err, -EINVAL,
                           "Machine '%s' is deactivated and cannot be removed from the schedule",
-                          id_text(m->scratch, machine->id));
+                          master_json_text(m->scratch, &machine->id->base));
     }
     map_free(&seen);
     return r;
 }
 
-// That all are in the schedule, and down or not.
+// Checks that all machines are in the schedule, and that their state matches `are_down`.
 static int check_machines(struct master *m, Mesos__V1__MachineID *const *ids, size_t count,
                           bool are_down, struct error *err)
 {
@@ -346,11 +309,11 @@ static int check_machines(struct master *m, Mesos__V1__MachineID *const *ids, si
             map_get(&m->maintenance_wanted->machines, key_of(m->scratch, ids[i]));
         if (machine == NULL)
             r = error_set(err, -EINVAL, "Machine '%s' is not part of a maintenance schedule",
-                          id_text(m->scratch, ids[i]));
+                          master_json_text(m->scratch, &ids[i]->base));
         else if (machine->is_down != are_down)
             r = error_set(err, -EINVAL, "Machine '%s' is not in %s mode and cannot be brought %s",
-                          id_text(m->scratch, ids[i]), are_down ? "DOWN" : "DRAINING",
-                          are_down ? "up" : "down");
+                          master_json_text(m->scratch, &ids[i]->base),
+                          are_down ? "DOWN" : "DRAINING", are_down ? "up" : "down");
     }
     return r;
 }
@@ -363,10 +326,9 @@ int master_update_schedule(struct master *m, const Mesos__V1__Maintenance__Sched
     master_enter(m, now);
     const void *data;
     size_t size = wire_pack(&schedule->base, &data);
-    if (size > SCHEDULE_SIZE_MAX) {
-        error_set(err, -E2BIG, "The schedule has %zu bytes, more than %d", size, SCHEDULE_SIZE_MAX);
-        return 400;
-    }
+    if (size > SCHEDULE_SIZE_MAX)
+        return REFUSE(400, err, "The schedule has %zu bytes, more than %d", size,
+                      SCHEDULE_SIZE_MAX);
     if (check_schedule(m, schedule, err) < 0)
         return 400;
     struct maintenance *next = make_next(m->maintenance_wanted, schedule);
@@ -395,7 +357,7 @@ int master_start_maintenance(struct master *m, Mesos__V1__MachineID *const *ids,
     return write_change(m, next, items, count, waiter, err);
 }
 
-// The schedule without the machines that `leaving` has; windows that become empty go as well.
+// Copies the schedule without the machines in `leaving`, and drops windows that become empty.
 static Mesos__V1__Maintenance__Schedule *without(struct arena *arena,
                                                  const Mesos__V1__Maintenance__Schedule *schedule,
                                                  const struct map *leaving)

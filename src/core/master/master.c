@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The master's birth and end, its clockwork, and the look-ups that every other file uses.
+// Creates and frees the master, runs its timers and allocation rounds, and looks records up.
 
 #include "master/master.h"
 
@@ -61,7 +61,7 @@ void master_count(struct master *m, enum counter counter)
     m->counters[counter]++;
 }
 
-// What is asked for is mostly what was asked for last: messages come in batches.
+// Messages come in batches, so this and master_agent() cache their last result.
 struct framework *master_framework(const struct master *m, const char *id)
 {
     struct framework *f = m->recent_framework;
@@ -113,23 +113,20 @@ static void copy_options(struct master *m, const struct master_options *options)
     }
 }
 
-// An IPv4 address as four bytes in the order they are written, read as a number of this machine:
-// that is what clients of MasterInfo.ip expect. 0 for anything else.
-static uint32_t ip_number(const char *ip)
+bool master_parse_ipv4(const char *text, uint32_t *ret_address)
 {
     uint8_t bytes[4];
     unsigned parts[4];
     char rest;
-    if (sscanf(ip, "%3u.%3u.%3u.%3u%c", &parts[0], &parts[1], &parts[2], &parts[3], &rest) != 4)
-        return 0;
+    if (sscanf(text, "%3u.%3u.%3u.%3u%c", &parts[0], &parts[1], &parts[2], &parts[3], &rest) != 4)
+        return false;
     for (size_t i = 0; i < 4; i++) {
         if (parts[i] > 255)
-            return 0;
+            return false;
         bytes[i] = (uint8_t)parts[i];
     }
-    uint32_t number;
-    memcpy(&number, bytes, sizeof(number));
-    return number;
+    memcpy(ret_address, bytes, sizeof(*ret_address));
+    return true;
 }
 
 static void make_info(struct master *m)
@@ -138,7 +135,7 @@ static void make_info(struct master *m)
     const struct master_options *o = &m->options;
     Mesos__V1__MasterInfo *info = WIRE_NEW(arena, Mesos__V1__MasterInfo, mesos__v1__master_info);
     info->id = m->id;
-    info->ip = ip_number(o->ip);
+    master_parse_ipv4(o->ip, &info->ip); // stays 0 for an IPv6 address
     info->port = o->port;
     info->pid = o->pid != NULL ? arena_strdup(arena, o->pid)
                                : arena_printf(arena, "master@%s:%u", o->ip, (unsigned)o->port);
@@ -163,12 +160,6 @@ static void make_info(struct master *m)
         info->capabilities[i]->type = types[i];
     }
     m->info = info;
-}
-
-static const char *master_region(const Mesos__V1__DomainInfo *domain)
-{
-    return domain != NULL && domain->fault_domain != NULL ? domain->fault_domain->region->name
-                                                          : NULL;
 }
 
 struct master *master_new(const struct master_options *options, const struct master_ops *ops,
@@ -199,7 +190,7 @@ struct master *master_new(const struct master_options *options, const struct mas
     m->removal_turn.run = master_removal_turn;
     copy_options(m, options);
     master_limits_init(m, options->rate_limits);
-    m->options.rate_limits = NULL; // the caller's
+    m->options.rate_limits = NULL; // owned by the caller
     prng_seed(&m->prng, options->seed);
     if (m->options.id != NULL) {
         m->id = arena_strdup(m->arena, m->options.id);
@@ -209,12 +200,15 @@ struct master *master_new(const struct master_options *options, const struct mas
         uuid_text(&uuid, m->id);
     }
     make_info(m);
+    const Mesos__V1__DomainInfo *domain = m->options.domain;
     struct allocator_options allocator = {
         .offer_interval_ns = m->options.allocation_interval_ns,
         .min_allocatable_resources = m->options.min_allocatable_resources,
         .fair_sharing_excluded = m->options.fair_sharing_excluded,
         .filter_gpu_resources = m->options.filter_gpu_resources,
-        .region = master_region(m->options.domain),
+        .region = domain != NULL && domain->fault_domain != NULL
+                      ? domain->fault_domain->region->name
+                      : NULL,
         .is_role_random = m->options.role_sorter_random,
         .is_framework_random = m->options.framework_sorter_random,
         .is_demand_aware = m->options.demand_aware_shares,
@@ -226,7 +220,13 @@ struct master *master_new(const struct master_options *options, const struct mas
     return m;
 }
 
-// Those that are awaited, unreachable or gone.
+void master_map_free_all(struct map *map)
+{
+    MAP_FOREACH (map, entry)
+        mem_free(entry->value);
+    map_free(map);
+}
+
 static void free_absent_agents(struct master *m)
 {
     MAP_FOREACH (&m->recovered, entry) {
@@ -242,9 +242,7 @@ static void free_absent_agents(struct master *m)
         mem_free(u);
     }
     map_free(&m->unreachable);
-    MAP_FOREACH (&m->gone, entry)
-        mem_free(entry->value);
-    map_free(&m->gone);
+    master_map_free_all(&m->gone);
 }
 
 struct master *master_free(struct master *m)
@@ -270,7 +268,7 @@ struct master *master_free(struct master *m)
     }
     MAP_FOREACH (&m->agents, entry) {
         struct agent *a = entry->value;
-        a->leaving = true; // nothing is decided any more
+        a->leaving = true; // keeps a drain from finishing
         master_operations_remove(a);
     }
     map_free(&m->operations);
@@ -295,15 +293,11 @@ struct master *master_free(struct master *m)
     map_free(&m->writing);
     map_free(&m->marking_gone);
     master_removal_free_all(m);
-    MAP_FOREACH (&m->weights, entry)
-        mem_free(entry->value);
-    map_free(&m->weights);
+    master_map_free_all(&m->weights);
     master_quotas_free(m);
     master_maintenance_free(m->maintenance);
     map_free(&m->inverse_offers);
-    MAP_FOREACH (&m->task_losses, entry)
-        mem_free(entry->value);
-    map_free(&m->task_losses);
+    master_map_free_all(&m->task_losses);
     master_limits_free(m);
     allocator_free(m->allocator);
     arena_free(m->scratch);
@@ -355,142 +349,4 @@ bool master_teardown(struct master *m, const char *framework_id, struct instant 
         return false;
     master_framework_remove(f);
     return true;
-}
-
-// The sum of what is booked for an agent must be what its tasks and executors hold.
-static void check_agent(const struct agent *a)
-{
-    AUTO_RESOURCES struct resources *used = resources_new();
-    LIST_FOREACH (&((struct agent *)a)->tasks, struct task, by_agent, t) {
-        CHECK(t->magic == TASK_MAGIC && t->agent == a && t->place == TASK_ON_AGENT);
-        CHECK(map_get(&t->framework->tasks, t->id) == t);
-        if (t->holds)
-            resources_add(used, t->resources);
-    }
-    LIST_FOREACH (&((struct agent *)a)->executors, struct executor, by_agent, e)
-        resources_add(used, e->resources);
-    CHECK(resources_is_equal(used, a->used));
-    AUTO_RESOURCES struct resources *offered = resources_new();
-    LIST_FOREACH (&((struct agent *)a)->offers, struct offer, by_agent, o)
-        resources_add(offered, o->resources);
-    CHECK(resources_is_equal(offered, a->offered));
-    resources_add(used, offered);
-    resources_unallocate(used);
-    CHECK(a->unsettled || resources_covers(a->total, used));
-    LIST_FOREACH (&((struct agent *)a)->operations, struct operation, by_agent, o) {
-        CHECK(o->magic == OPERATION_MAGIC && o->agent == a);
-        CHECK(map_get(&a->master->operations, o->uuid_text) == o);
-        CHECK(o->framework == NULL || strcmp(o->framework->id, o->framework_id) == 0);
-    }
-    CHECK(a->channel != NULL || !a->active);
-    CHECK(a->active || list_is_empty(&((struct agent *)a)->offers));
-    CHECK(a->active ==
-          (a->channel != NULL && a->obstacle == NULL && !master_agent_is_deactivated(a)));
-    CHECK(!map_has(&a->master->gone, a->id));
-}
-
-// Only scalars: a framework's sums have no others.
-static void check_sum(const struct resources *sum, const struct resources *booked)
-{
-    struct arena *arena = arena_new(512, 0);
-    const struct resources *both[] = {sum, booked};
-    for (size_t i = 0; i < ARRAY_COUNT(both); i++) {
-        const char **names;
-        size_t count = resources_scalar_names(both[i], arena, &names);
-        for (size_t k = 0; k < count; k++)
-            CHECK(resources_scalar(sum, names[k]) == resources_scalar(booked, names[k]));
-    }
-    arena_free(arena);
-}
-
-// Each is on one agent's list and, with a framework, on one framework's; the numbers agree.
-static void check_operations(const struct master *m)
-{
-    size_t on_agents = 0, with_framework = 0, in_frameworks = 0, pending = 0, counted = 0;
-    MAP_FOREACH (&m->agents, entry) {
-        LIST_FOREACH (&((struct agent *)entry->value)->operations, struct operation, by_agent, o) {
-            on_agents++;
-            with_framework += o->framework != NULL;
-            pending += !operation_state_is_terminal(o->state);
-        }
-    }
-    MAP_FOREACH (&m->frameworks, entry) {
-        struct framework *f = entry->value;
-        LIST_FOREACH (&f->operations, struct operation, by_framework, o) {
-            CHECK(o->framework == f);
-            in_frameworks++;
-        }
-        MAP_FOREACH (&f->operation_ids, id)
-            CHECK(((struct operation *)id->value)->framework == f);
-    }
-    for (size_t type = 0; type < OPERATION_TYPE_COUNT; type++) {
-        for (size_t state = 0; state < OPERATION_STATE_COUNT; state++)
-            if (!operation_state_is_terminal((Mesos__V1__OperationState)state))
-                counted += m->operation_states[type][state];
-    }
-    CHECK(on_agents == m->operations.count && with_framework == in_frameworks);
-    CHECK(pending == counted);
-}
-
-static void check_maintenance(const struct master *m)
-{
-    size_t unavailable = 0;
-    MAP_FOREACH (&m->agents, entry) {
-        const struct agent *a = entry->value;
-        const struct machine *machine = master_agent_machine(a);
-        CHECK((machine != NULL) == !list_is_empty(&((struct agent *)a)->unavailable));
-        CHECK(machine == NULL || !machine->is_down);
-        unavailable += machine != NULL;
-    }
-    LIST_FOREACH (&((struct master *)m)->unavailable, struct agent, unavailable, a) {
-        CHECK(a->magic == AGENT_MAGIC);
-        unavailable--;
-    }
-    CHECK(unavailable == 0);
-    MAP_FOREACH (&m->inverse_offers, entry) {
-        const struct inverse *i = entry->value;
-        const struct framework *f = master_framework(m, i->framework_id);
-        CHECK(strcmp(i->offer_id, entry->key) == 0);
-        CHECK(f != NULL && f->subscriber != NULL && i->agent->active);
-        CHECK(map_get(&i->agent->inverse, f->id) == i);
-    }
-}
-
-void master_check(const struct master *m)
-{
-    check_maintenance(m);
-    MAP_FOREACH (&m->agents, entry)
-        check_agent(entry->value);
-    MAP_FOREACH (&m->frameworks, entry) {
-        const struct framework *f = entry->value;
-        CHECK(f->magic == FRAMEWORK_MAGIC && !f->completed);
-        CHECK(f->subscriber == NULL || f->subscriber->framework == f);
-        CHECK(f->subscriber != NULL || list_is_empty(&((struct framework *)f)->offers));
-        AUTO_RESOURCES struct resources *used = resources_new();
-        size_t states[TASK_STATE_COUNT] = {0};
-        MAP_FOREACH (&f->tasks, task_entry) {
-            const struct task *t = task_entry->value;
-            CHECK(t->framework == f && t->agent != NULL);
-            states[t->state]++;
-            if (t->holds)
-                resources_add(used, t->resources);
-        }
-        MAP_FOREACH (&f->unreachable, task_entry) {
-            const struct task *t = task_entry->value;
-            CHECK(map_has(&m->unreachable, t->agent_id));
-            states[t->state]++;
-        }
-        CHECK(memcmp(states, f->states, sizeof(states)) == 0);
-        LIST_FOREACH (&((struct framework *)f)->completed_tasks, struct task, by_place, t)
-            CHECK(map_has(&f->completed_by_id, t->id));
-        LIST_FOREACH (&((struct framework *)f)->uses, struct agent_use, by_framework, use)
-            CHECK(map_get(&use->agent->uses, f->id) == use);
-        LIST_FOREACH (&((struct framework *)f)->executors, struct executor, by_framework, e)
-            resources_add(used, e->resources);
-        check_sum(used, f->used);
-        CHECK(f->completed_count <= m->options.max_completed_tasks_per_framework);
-    }
-    CHECK(m->completed_count <= m->options.max_completed_frameworks ||
-          timer_is_set(&m->clearing_turn));
-    check_operations(m);
 }

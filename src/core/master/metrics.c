@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The core's numbers under Mesos' names. Counters stand in one table; the rest is counted when it
-// is asked for.
+// The core's metrics, under Mesos' names. Counters come from one table; gauges are computed on
+// request.
 
 #include <stdio.h>
 #include <string.h>
@@ -152,7 +152,7 @@ static void put_resources(const struct agent_sums *sums, struct metrics *out)
     }
 }
 
-// "master/operations/reserve/finished" and the like; `type` NULL: of all types.
+// Reports "master/operations/reserve/finished" and the like. A NULL `type` stands for all types.
 static void put_operation_states(const char *type, const uint64_t *states, struct metrics *out)
 {
     static const struct {
@@ -196,10 +196,10 @@ static void put_operations(const struct master *m, struct metrics *out)
     put_operation_states(NULL, sums, out);
 }
 
-// ---- of one framework ----
+// ---- per-framework metrics ----
 
-// A number that every framework has, or the sum of several that stand side by side; of none:
-// whether it is subscribed.
+// A per-framework metric: the sum of `count` adjacent counters in struct framework. With a count of
+// 0 it is the "subscribed" flag.
 struct framework_number {
     char *name;
     size_t offset; // in struct framework
@@ -251,7 +251,7 @@ static int compare_numbers(const void *a, const void *b)
     return strcmp(x->name, y->name);
 }
 
-// Their names are made once, and stay.
+// Builds the sorted table, once per process.
 static void make_framework_numbers(void)
 {
     add_number(mem_strdup("subscribed"), 0, 0);
@@ -292,7 +292,7 @@ static double number_of(const struct framework *f, const struct framework_number
     return (double)sum;
 }
 
-// Behind the first `size` bytes of `name`.
+// The first `size` bytes of `name` hold the prefix.
 static void put_roles(const struct framework *f, struct buf *name, size_t size, struct metrics *out)
 {
     for (size_t i = 0; i < f->role_count; i++) {
@@ -322,7 +322,7 @@ void master_put_framework_metrics(const struct framework *f, const char *prefix,
     }
 }
 
-// ---- all ----
+// ---- cluster metrics ----
 
 static void put_role_filters(void *ctx, const char *role, int64_t filters)
 {
@@ -366,19 +366,4 @@ void master_put_cluster_metrics(const struct master *m, const struct agent_sums 
         put(ctx, entry->key, (double)*(uint64_t *)entry->value);
     put_allocator(m, &out);
     master_principals_put(m, put, ctx);
-}
-
-void master_put_metrics(const struct master *m, struct instant now,
-                        void (*put)(void *ctx, const char *name, double value), void *ctx)
-{
-    struct agent_sums sums = {0};
-    MAP_FOREACH (&m->agents, entry)
-        master_sum_agent(&sums, entry->value);
-    master_put_cluster_metrics(m, &sums, now, put, ctx);
-    if (!m->options.publish_per_framework_metrics)
-        return;
-    MAP_FOREACH (&m->frameworks, entry) {
-        AUTO_FREE char *prefix = master_framework_metrics_prefix(entry->value);
-        master_put_framework_metrics(entry->value, prefix, put, ctx);
-    }
 }

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Offers: made when the allocator says so, collected per framework over its round, sent as one
-// event each. An offer is used, declined, rescinded or expires exactly once; then its record is
-// gone.
+// Offers. The allocator creates them during a round; afterwards each framework gets its offers in
+// one event. An offer is accepted, declined, rescinded or expires exactly once, which frees its
+// record.
 
 #include <string.h>
 
 #include "master/internal.h"
 
-// What Mesos gives a filter at most, and what it takes for a nonsensical one.
+// Mesos' maximum for refuse_seconds, and its default for a missing or invalid value.
 #define REFUSE_SECONDS_MAX (365.0 * 24 * 60 * 60)
 #define REFUSE_SECONDS_DEFAULT 5.0
 
@@ -37,7 +37,7 @@ void master_offer_arrived(void *ctx, const char *framework_id, const char *role,
     CHECK(m->magic == MASTER_MAGIC && m->offering);
     struct framework *f = master_framework(m, framework_id);
     struct agent *a = master_agent(m, agent_id);
-    // The allocator is told of every change at once, so it cannot offer what is not there.
+    // The allocator learns of each change at once, so both are still active.
     CHECK(f != NULL && f->active && f->subscriber != NULL);
     CHECK(a != NULL && a->active);
     struct offer *o = mem_zalloc(sizeof(*o));
@@ -96,47 +96,31 @@ void master_offer_rescind(struct offer *o)
     Mesos__V1__Scheduler__Event *event = master_make_event(arena, EVENT(RESCIND));
     event->rescind =
         WIRE_NEW(arena, Mesos__V1__Scheduler__Event__Rescind, mesos__v1__scheduler__event__rescind);
-    event->rescind->offer_id = WIRE_NEW(arena, Mesos__V1__OfferID, mesos__v1__offer_id);
-    event->rescind->offer_id->value = arena_strdup(arena, o->id);
+    event->rescind->offer_id = master_make_offer_id(arena, o->id);
     f->offers_rescinded++;
     master_framework_send(f, event);
     master_offer_discard(o, -1);
 }
 
-// "slave(1)@ip:port" in its parts; false when it is not of that form. Texts in the arena.
-static bool split_pid(struct arena *arena, const char *pid, char **ret_name, char **ret_ip,
-                      int32_t *ret_port)
-{
-    const char *at = strchr(pid, '@');
-    const char *colon = at != NULL ? strrchr(at, ':') : NULL;
-    if (colon == NULL)
-        return false;
-    int64_t port;
-    if (text_parse_i64(colon + 1, &port, NULL) < 0 || port < 0 || port > 65535)
-        return false;
-    *ret_name = arena_strndup(arena, pid, (size_t)(at - pid));
-    *ret_ip = arena_strndup(arena, at + 1, (size_t)(colon - at - 1));
-    *ret_port = (int32_t)port;
-    return true;
-}
-
+// Turns the agent's pid, "slave(1)@ip:port", into a URL. Returns NULL if it has another form.
 Mesos__V1__URL *master_agent_url(struct arena *arena, const struct agent *a)
 {
-    char *name, *ip;
-    int32_t port;
-    if (!split_pid(arena, a->pid, &name, &ip, &port))
+    const char *at = strchr(a->pid, '@');
+    const char *colon = at != NULL ? strrchr(at, ':') : NULL;
+    int64_t port;
+    if (colon == NULL || text_parse_i64(colon + 1, &port, NULL) < 0 || port < 0 || port > 65535)
         return NULL;
     Mesos__V1__URL *url = WIRE_NEW(arena, Mesos__V1__URL, mesos__v1__url);
     url->scheme = arena_strdup(arena, "http");
     url->address = WIRE_NEW(arena, Mesos__V1__Address, mesos__v1__address);
     url->address->hostname = a->info->hostname;
-    url->address->ip = ip;
-    url->address->port = port;
-    url->path = arena_printf(arena, "/%s", name);
+    url->address->ip = arena_strndup(arena, at + 1, (size_t)(colon - at - 1));
+    url->address->port = (int32_t)port;
+    url->path = arena_printf(arena, "/%s", arena_strndup(arena, a->pid, (size_t)(at - a->pid)));
     return url;
 }
 
-// The executors of the framework that run on the agent.
+// Lists the framework's executors on the agent.
 static void put_executor_ids(struct arena *arena, const struct offer *o, Mesos__V1__Offer *offer)
 {
     size_t count = 0;
@@ -158,8 +142,7 @@ Mesos__V1__Offer *master_offer_message(const struct offer *o, struct arena *aren
     bool multi_role = FRAMEWORK_HAS(f->capabilities, MULTI_ROLE);
     bool refined = FRAMEWORK_HAS(f->capabilities, RESERVATION_REFINEMENT);
     Mesos__V1__Offer *offer = WIRE_NEW(arena, Mesos__V1__Offer, mesos__v1__offer);
-    offer->id = WIRE_NEW(arena, Mesos__V1__OfferID, mesos__v1__offer_id);
-    offer->id->value = arena_strdup(arena, o->id);
+    offer->id = master_make_offer_id(arena, o->id);
     offer->framework_id = master_make_framework_id(arena, f->id);
     offer->agent_id = master_make_agent_id(arena, a->id);
     offer->hostname = a->info->hostname;

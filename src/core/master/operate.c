@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Operations on an agent's resources, from an ACCEPT or by an operator: checked, applied to the
-// books at once, and sent to the agent. The agent does the same to what it has; when it cannot, it
-// says so, registers again, and tells what it really has.
+// Operations on an agent's resources, from an ACCEPT or an operator. They are validated, applied to
+// the master's records at once, and sent to the agent. If the agent cannot apply one, it says so,
+// reregisters, and reports what it really has.
 
 #include <string.h>
 
@@ -36,16 +36,14 @@ static int validate(const struct agent *a, const Mesos__V1__FrameworkInfo *frame
     return operation_validate(operation, &scene, arena, ret_text);
 }
 
-// The agent's total follows.
+// Applies the conversions to the agent's total.
 static void convert_total(struct agent *a, const struct conversions *conversions)
 {
     struct resources *total = resources_copy(a->total);
     for (size_t i = 0; i < conversions->count; i++) {
-        AUTO_RESOURCES struct resources *consumed = resources_copy(conversions->items[i].consumed);
-        AUTO_RESOURCES struct resources *converted =
-            resources_copy(conversions->items[i].converted);
-        resources_unallocate(consumed);
-        resources_unallocate(converted);
+        const struct conversion *item = &conversions->items[i];
+        AUTO_RESOURCES struct resources *consumed = resources_unallocated(item->consumed);
+        AUTO_RESOURCES struct resources *converted = resources_unallocated(item->converted);
         resources_subtract(total, consumed);
         resources_add(total, converted);
     }
@@ -54,16 +52,14 @@ static void convert_total(struct agent *a, const struct conversions *conversions
     a->total = resources_share(total);
 }
 
-// Offers of the agent that hold a volume which is about to go.
+// Rescinds the offers that contain a volume which is being destroyed.
 static void rescind_with_volumes(struct agent *a, const struct conversions *conversions)
 {
     LIST_FOREACH (&a->offers, struct offer, by_agent, o) {
-        AUTO_RESOURCES struct resources *offered = resources_copy(o->resources);
-        resources_unallocate(offered);
+        AUTO_RESOURCES struct resources *offered = resources_unallocated(o->resources);
         for (size_t i = 0; i < conversions->count; i++) {
             AUTO_RESOURCES struct resources *volume =
-                resources_copy(conversions->items[i].consumed);
-            resources_unallocate(volume);
+                resources_unallocated(conversions->items[i].consumed);
             if (resources_contains(offered, volume)) {
                 master_offer_rescind(o);
                 break;
@@ -72,17 +68,12 @@ static void rescind_with_volumes(struct agent *a, const struct conversions *conv
     }
 }
 
-static bool is_resize(Mesos__V1__Offer__Operation__Type type)
-{
-    return type == OPERATION(GROW_VOLUME) || type == OPERATION(SHRINK_VOLUME);
-}
-
-// Turns what is left of the offers; what a resize gives is put aside.
+// Applies the conversions to the remaining resources. A resized volume is set aside instead.
 static int convert_remaining(struct accepting *c, Mesos__V1__Offer__Operation__Type type,
                              const struct conversions *conversions, const char **ret_text)
 {
     struct arena *arena = c->framework->master->scratch;
-    if (!is_resize(type)) {
+    if (type != OPERATION(GROW_VOLUME) && type != OPERATION(SHRINK_VOLUME)) {
         int r = conversions_apply(conversions, c->remaining, arena, ret_text);
         if (r == 0 && (type == OPERATION(CREATE) || type == OPERATION(DESTROY))) {
             resources_free(c->shared);
@@ -123,7 +114,7 @@ static void convert(struct accepting *c, Mesos__V1__Offer__Operation *operation)
     master_operation_begin(a, f, operation);
 }
 
-// Before the operation itself is looked at. NULL: nothing is wrong.
+// Checks that an operation with an id can get status updates. Returns the reason if not, or NULL.
 static const char *check_feedback(const struct framework *f, const struct agent *a,
                                   const Mesos__V1__Offer__Operation *operation)
 {
@@ -141,7 +132,7 @@ static const char *check_feedback(const struct framework *f, const struct agent 
                             "does not have the required AGENT_OPERATION_FEEDBACK and "
                             "RESOURCE_PROVIDER capabilities",
                             a->id);
-    // Mesos takes a second one and loses sight of the first.
+    // Mesos accepts a duplicate id and loses track of the first operation.
     if (map_has(&f->operation_ids, operation->id->value))
         return arena_printf(arena, "Operation has duplicate ID: %s", operation->id->value);
     return NULL;
@@ -183,11 +174,8 @@ void master_operate_accepted(struct accepting *c, Mesos__V1__Offer__Operation *o
     if (why == NULL && f->operation_ids.count >= OPERATIONS_PER_FRAMEWORK_MAX)
         why = arena_printf(arena, "%zu operations wait for an acknowledgement already",
                            f->operation_ids.count);
-    if (why != NULL) {
-        master_operation_drop(f, operation, why);
-        return;
-    }
-    why = master_authorize_operation(f->master, f->info->principal, operation);
+    if (why == NULL)
+        why = master_authorize_operation(f->master, f->info->principal, operation);
     if (why != NULL) {
         master_operation_drop(f, operation, why);
         return;
@@ -203,7 +191,8 @@ void master_operate_accepted(struct accepting *c, Mesos__V1__Offer__Operation *o
         convert(c, operation);
         return;
     }
-    // A disk of a resource provider: agents have none yet, so it cannot be among what is left.
+    // CREATE_DISK and DESTROY_DISK need a resource provider's disk. Agents have no providers, so
+    // such a disk was never offered.
     AUTO_RESOURCES struct resources *source = NULL;
     r = resources_from_proto(operation->create_disk != NULL ? &operation->create_disk->source
                                                             : &operation->destroy_disk->source,
@@ -218,7 +207,7 @@ void master_operate_accepted(struct accepting *c, Mesos__V1__Offer__Operation *o
 
 // ---- operators ----
 
-// Rescinds offers until what is free together with them suffices, or no offer helps.
+// Rescinds offers until they have freed what the conversions need, or no other offer would help.
 static void rescind_for(struct agent *a, const struct conversions *conversions)
 {
     AUTO_RESOURCES struct resources *required = resources_new();
@@ -226,8 +215,7 @@ static void rescind_for(struct agent *a, const struct conversions *conversions)
         resources_add(required, conversions->items[i].consumed);
     AUTO_RESOURCES struct resources *recovered = resources_new();
     LIST_FOREACH (&a->offers, struct offer, by_agent, o) {
-        AUTO_RESOURCES struct resources *offered = resources_copy(o->resources);
-        resources_unallocate(offered);
+        AUTO_RESOURCES struct resources *offered = resources_unallocated(o->resources);
         AUTO_RESOURCES struct resources *rest = resources_copy(required);
         resources_subtract_available(rest, offered);
         if (resources_is_equal(rest, required))
@@ -277,7 +265,7 @@ int master_operate(struct master *m, const char *agent_id, Mesos__V1__Offer__Ope
     AUTO_CONVERSIONS struct conversions conversions = CONVERSIONS_INIT;
     conversions_get(operation, &conversions);
     if (operation->type == OPERATION(DESTROY))
-        rescind_with_volumes(a, &conversions); // a shared one stands in any number of offers
+        rescind_with_volumes(a, &conversions); // a shared volume can be in many offers
     rescind_for(a, &conversions);
     AUTO_RESOURCES struct resources *held = resources_copy(a->used);
     resources_add(held, a->offered);

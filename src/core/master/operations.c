@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Operations: their records, what agents say of them, acknowledgements, reconciliation.
+// Operation records, their status updates, acknowledgements and reconciliation.
 //
 //   PENDING ──the agent did it, or could not──> FINISHED, FAILED, DROPPED ──acknowledged──> (gone)
 //
-// Who acknowledges: the framework, when it gave the operation an id; else the master at once. An
-// operation whose framework is not here is an orphan. It waits for the framework for a while after
-// its agent came back, since both may be on their way to a new master; then the master
-// acknowledges for it. The agent sends a status again until somebody does.
+// The framework acknowledges a status if it gave the operation an id; otherwise the master does, at
+// once. The agent resends a status until it is acknowledged. An operation whose framework is
+// unknown is an orphan. After a failover the framework may still subscribe, so the master waits a
+// while before it acknowledges an orphan's status.
 
 #include <string.h>
 
 #include "master/internal.h"
 
-// For how long a returned agent's orphans wait for their frameworks; as in Mesos.
+// How long orphans wait for their framework after the agent has returned, as in Mesos.
 #define ORPHAN_WAIT_NS (10 * 60 * NS_PER_S)
 enum { OPERATION_STATUSES_MAX = 8 };
 
@@ -28,7 +28,7 @@ static const char *text_of_uuid(struct arena *arena, const uint8_t *bytes)
     return text;
 }
 
-struct operation *master_operation(struct master *m, const ProtobufCBinaryData *uuid)
+static struct operation *find_operation(struct master *m, const ProtobufCBinaryData *uuid)
 {
     if (uuid->len != UUID_SIZE)
         return NULL;
@@ -77,7 +77,7 @@ static void keep_status(struct operation *o, const Mesos__V1__OperationStatus *s
     o->statuses[o->status_count++] = master_pack(&status->base);
 }
 
-// `framework_id` NULL: an operator's. The info is copied.
+// `framework_id` is NULL for an operator's operation. `info` is copied.
 static struct operation *add(struct agent *a, const char *framework_id,
                              const Mesos__V1__Offer__Operation *info, const uint8_t *uuid)
 {
@@ -102,10 +102,10 @@ static struct operation *add(struct agent *a, const char *framework_id,
     return o;
 }
 
-struct operation *master_operation_free(struct operation *o)
+static void free_operation(struct operation *o)
 {
     CHECK(o->magic == OPERATION_MAGIC);
-    // What ended stays in the numbers.
+    // Terminal states stay in the metrics.
     if (!operation_state_is_terminal(o->state))
         count_state(o, -1);
     struct agent *a = o->agent;
@@ -121,28 +121,39 @@ struct operation *master_operation_free(struct operation *o)
     o->magic = 0;
     mem_free(o);
     master_agent_check_drained(a);
-    return NULL;
+}
+
+static Mesos__V1__OperationID *make_operation_id(const struct operation *o, struct arena *arena)
+{
+    if (o->id == NULL)
+        return NULL;
+    Mesos__V1__OperationID *id = WIRE_NEW(arena, Mesos__V1__OperationID, mesos__v1__operation_id);
+    id->value = arena_strdup(arena, o->id);
+    return id;
+}
+
+static Mesos__V1__OperationStatus *make_status(const struct operation *o,
+                                               Mesos__V1__OperationState state, struct arena *arena)
+{
+    Mesos__V1__OperationStatus *status =
+        WIRE_NEW(arena, Mesos__V1__OperationStatus, mesos__v1__operation_status);
+    status->state = state;
+    status->agent_id = master_make_agent_id(arena, o->agent->id);
+    status->operation_id = make_operation_id(o, arena);
+    return status;
+}
+
+static Mesos__V1__OperationStatus *status_at(const struct operation *o, size_t index,
+                                             struct arena *arena)
+{
+    return (Mesos__V1__OperationStatus *)master_unpack(&mesos__v1__operation_status__descriptor,
+                                                       o->statuses[index], arena);
 }
 
 static Mesos__V1__OperationStatus *last_status(const struct operation *o, struct arena *arena)
 {
-    if (o->status_count > 0) {
-        const struct packed *last = o->statuses[o->status_count - 1];
-        ProtobufCMessage *message;
-        int r = wire_decode_own(&mesos__v1__operation_status__descriptor, arena, last->data,
-                                last->size, NULL, &message, NULL);
-        CHECK(r == 0);
-        return (Mesos__V1__OperationStatus *)message;
-    }
-    Mesos__V1__OperationStatus *status =
-        WIRE_NEW(arena, Mesos__V1__OperationStatus, mesos__v1__operation_status);
-    status->state = o->state;
-    status->agent_id = master_make_agent_id(arena, o->agent->id);
-    if (o->id != NULL) {
-        status->operation_id = WIRE_NEW(arena, Mesos__V1__OperationID, mesos__v1__operation_id);
-        status->operation_id->value = arena_strdup(arena, o->id);
-    }
-    return status;
+    return o->status_count > 0 ? status_at(o, o->status_count - 1, arena)
+                               : make_status(o, o->state, arena);
 }
 
 Mesos__V1__Operation *master_operation_message(const struct operation *o, struct arena *arena)
@@ -151,24 +162,15 @@ Mesos__V1__Operation *master_operation_message(const struct operation *o, struct
     if (o->framework_id != NULL)
         message->framework_id = master_make_framework_id(arena, o->framework_id);
     message->agent_id = master_make_agent_id(arena, o->agent->id);
-    ProtobufCMessage *info;
-    int r = wire_decode_own(&mesos__v1__offer__operation__descriptor, arena, o->info->data,
-                            o->info->size, NULL, &info, NULL);
-    CHECK(r == 0);
-    message->info = (Mesos__V1__Offer__Operation *)info;
+    message->info = (Mesos__V1__Offer__Operation *)master_unpack(
+        &mesos__v1__offer__operation__descriptor, o->info, arena);
     message->latest_status = last_status(o, arena);
     message->statuses = arena_calloc(arena, o->status_count + 1, sizeof(*message->statuses));
-    for (size_t i = 0; i < o->status_count; i++) {
-        ProtobufCMessage *status;
-        r = wire_decode_own(&mesos__v1__operation_status__descriptor, arena, o->statuses[i]->data,
-                            o->statuses[i]->size, NULL, &status, NULL);
-        CHECK(r == 0);
-        message->statuses[message->n_statuses++] = (Mesos__V1__OperationStatus *)status;
-    }
+    for (size_t i = 0; i < o->status_count; i++)
+        message->statuses[message->n_statuses++] = status_at(o, i, arena);
     message->uuid = WIRE_NEW(arena, Mesos__V1__UUID, mesos__v1__uuid);
     message->uuid->value.len = UUID_SIZE;
-    message->uuid->value.data = arena_alloc(arena, UUID_SIZE);
-    memcpy(message->uuid->value.data, o->uuid, UUID_SIZE);
+    message->uuid->value.data = arena_dup(arena, o->uuid, UUID_SIZE);
     return message;
 }
 
@@ -249,18 +251,13 @@ void master_operations_tell(struct agent *a, Mesos__V1__OperationState state, co
     LIST_FOREACH (&a->operations, struct operation, by_agent, o) {
         if (o->id == NULL || o->framework == NULL)
             continue;
-        Mesos__V1__OperationStatus *status =
-            WIRE_NEW(arena, Mesos__V1__OperationStatus, mesos__v1__operation_status);
-        status->operation_id = WIRE_NEW(arena, Mesos__V1__OperationID, mesos__v1__operation_id);
-        status->operation_id->value = arena_strdup(arena, o->id);
-        status->state = state;
+        Mesos__V1__OperationStatus *status = make_status(o, state, arena);
         status->message = arena_strdup(arena, text);
-        status->agent_id = master_make_agent_id(arena, a->id);
         send_status(o->framework, status);
     }
 }
 
-// ---- what agents say ----
+// ---- status updates from agents ----
 
 // Whether the framework will acknowledge, now or when it is back.
 static bool is_awaited(const struct operation *o)
@@ -275,16 +272,12 @@ static bool is_awaited(const struct operation *o)
            m->now.mono - a->returned < ORPHAN_WAIT_NS;
 }
 
-// Agents do not say what they are told: whose operation it is and where.
+// Fills in the agent id and the operation id, which agents leave out.
 static void complete_status(const struct operation *o, Mesos__V1__OperationStatus *status)
 {
     struct arena *arena = o->agent->master->scratch;
     status->agent_id = master_make_agent_id(arena, o->agent->id);
-    status->operation_id = NULL;
-    if (o->id != NULL) {
-        status->operation_id = WIRE_NEW(arena, Mesos__V1__OperationID, mesos__v1__operation_id);
-        status->operation_id->value = arena_strdup(arena, o->id);
-    }
+    status->operation_id = make_operation_id(o, arena);
 }
 
 static void put_resource(Mesos__V1__Resource *resource, void *ctx)
@@ -297,13 +290,11 @@ static void put_resource(Mesos__V1__Resource *resource, void *ctx)
     resource_put_text(resource, out);
 }
 
-// Whoever asked for it may have been told that it was accepted: an operator is told nothing more.
+// Logs a lost operation. This is the only trace for an operator, who was already told 202.
 static void warn_of_loss(const struct operation *o, const char *why)
 {
-    ProtobufCMessage *info;
-    int r = wire_decode_own(&mesos__v1__offer__operation__descriptor, o->agent->master->scratch,
-                            o->info->data, o->info->size, NULL, &info, NULL);
-    CHECK(r == 0);
+    ProtobufCMessage *info =
+        master_unpack(&mesos__v1__offer__operation__descriptor, o->info, o->agent->master->scratch);
     AUTO_BUF struct buf resources = BUF_INIT;
     operation_walk((Mesos__V1__Offer__Operation *)info, put_resource, &resources);
     log_warning("%s of %s (uuid %s, by %s%s) %s agent %s (%s)", operation_type_name(o->type),
@@ -337,17 +328,18 @@ void master_agent_operation_status(struct agent *a,
     Mesos__V1__OperationStatus *status = message->status;
     const ProtobufCBinaryData *uuid = status->uuid != NULL ? &status->uuid->value : NULL;
     master_count(m, COUNT_MESSAGES_OPERATION_STATUS);
-    struct operation *o = master_operation(m, &message->operation_uuid);
+    struct operation *o = find_operation(m, &message->operation_uuid);
     if (o == NULL || o->agent != a || (uuid != NULL && uuid->len != UUID_SIZE) ||
         (size_t)status->state >= OPERATION_STATE_COUNT) {
         log_warning("Ignoring a status of an operation from agent %s: it is not known", a->id);
         master_count(m, COUNT_INVALID_OPERATION_STATUSES);
-        // A returning agent names all that it waits for, so nobody else will.
+        // Acknowledge it here, since no framework will. Otherwise the agent would resend it
+        // forever.
         if (uuid != NULL && message->operation_uuid.len == UUID_SIZE)
             send_acknowledgement(a, message->operation_uuid.data, uuid);
         return;
     }
-    // A second end is nobody's business.
+    // Ignore a second terminal status that needs no acknowledgement.
     if (operation_state_is_terminal(o->state) && uuid == NULL)
         return;
     master_count(m, COUNT_VALID_OPERATION_STATUSES);
@@ -361,20 +353,20 @@ void master_agent_operation_status(struct agent *a,
         else
             log_info("Framework %s is not connected and gets the status of '%s' later",
                      o->framework_id, o->id);
-        // What is not acknowledged is over once it is told.
+        // A terminal status without a uuid needs no acknowledgement.
         if (is_terminal && uuid == NULL)
-            master_operation_free(o);
+            free_operation(o);
         master_agent_check_drained(a);
         return;
     }
     if (uuid != NULL)
         send_acknowledgement(a, o->uuid, uuid);
     if (is_terminal)
-        master_operation_free(o);
+        free_operation(o);
     master_agent_check_drained(a);
 }
 
-// ---- comings and goings ----
+// ---- frameworks and agents that come and go ----
 
 void master_operations_adopt(struct framework *f)
 {
@@ -404,7 +396,7 @@ void master_operations_orphan(struct framework *f)
         const Mesos__V1__OperationStatus *status = last_status(o, f->master->scratch);
         if (status->uuid != NULL)
             send_acknowledgement(o->agent, o->uuid, &status->uuid->value);
-        master_operation_free(o);
+        free_operation(o);
     }
 }
 
@@ -416,11 +408,10 @@ static void take_one(struct agent *a, const Mesos__V1__Operation *message)
         log_warning("Agent %s names an operation that makes no sense", a->id);
         return;
     }
-    struct operation *o = master_operation(m, &message->uuid->value);
-    if (o != NULL)
+    if (find_operation(m, &message->uuid->value) != NULL)
         return;
     const char *framework_id = message->framework_id != NULL ? message->framework_id->value : NULL;
-    o = add(a, framework_id, message->info, message->uuid->value.data);
+    struct operation *o = add(a, framework_id, message->info, message->uuid->value.data);
     for (size_t i = 0; i < message->n_statuses; i++) {
         complete_status(o, message->statuses[i]);
         keep_status(o, message->statuses[i]);
@@ -446,21 +437,19 @@ void master_operations_take_over(struct agent *a, Mesos__V1__Operation *const *m
     LIST_FOREACH (&a->operations, struct operation, by_agent, o) {
         if (map_has(&named, o->uuid_text))
             continue;
-        // The agent has forgotten it: it was acknowledged.
         if (operation_state_is_terminal(o->state)) {
-            master_operation_free(o);
+            free_operation(o); // the agent has dropped it, so it was acknowledged
             continue;
         }
         reconcile->uuids =
-            memcpy(arena_calloc(arena, reconcile->n_uuids + 1, sizeof(*reconcile->uuids)),
-                   reconcile->uuids != NULL ? reconcile->uuids : (ProtobufCBinaryData *)"",
-                   reconcile->n_uuids * sizeof(*reconcile->uuids));
+            mem_realloc_array(reconcile->uuids, reconcile->n_uuids + 1, sizeof(*reconcile->uuids));
         reconcile->uuids[reconcile->n_uuids++] = bytes_of(o->uuid);
     }
     map_free(&named);
     message->reconcile_operations = reconcile;
     if (reconcile->n_uuids > 0)
         master_agent_send(a, message);
+    mem_free(reconcile->uuids);
 }
 
 void master_operations_give_up(struct agent *a)
@@ -475,7 +464,7 @@ void master_operations_give_up(struct agent *a)
 void master_operations_remove(struct agent *a)
 {
     while (!list_is_empty(&a->operations))
-        master_operation_free(LIST_ENTRY(a->operations.next, struct operation, by_agent));
+        free_operation(LIST_ENTRY(a->operations.next, struct operation, by_agent));
 }
 
 // ---- acknowledgement and reconciliation ----
@@ -484,11 +473,7 @@ static bool has_status(const struct operation *o, const ProtobufCBinaryData *uui
                        struct arena *arena, Mesos__V1__OperationState *ret_state)
 {
     for (size_t i = 0; i < o->status_count; i++) {
-        ProtobufCMessage *message;
-        int r = wire_decode_own(&mesos__v1__operation_status__descriptor, arena,
-                                o->statuses[i]->data, o->statuses[i]->size, NULL, &message, NULL);
-        CHECK(r == 0);
-        const Mesos__V1__OperationStatus *status = (Mesos__V1__OperationStatus *)message;
+        const Mesos__V1__OperationStatus *status = status_at(o, i, arena);
         if (status->uuid != NULL && status->uuid->value.len == uuid->len &&
             memcmp(status->uuid->value.data, uuid->data, uuid->len) == 0) {
             *ret_state = status->state;
@@ -524,7 +509,7 @@ void master_call_acknowledge_operation(
     }
     send_acknowledgement(a, o->uuid, &call->uuid);
     if (operation_state_is_terminal(state))
-        master_operation_free(o);
+        free_operation(o);
     master_count(m, COUNT_VALID_OPERATION_ACKS);
     master_agent_check_drained(a);
 }
@@ -536,7 +521,7 @@ static void send_known(struct framework *f, const struct operation *o)
     send_status(f, status);
 }
 
-// What is said of an operation that is not in the books.
+// Answers the reconciliation of an operation that has no record.
 static void send_unknown(struct framework *f,
                          const Mesos__V1__Scheduler__Call__ReconcileOperations__Operation *asked)
 {

@@ -8,16 +8,17 @@
 //                                                 └──(mark_gone)──> gone
 //   MARK_AGENT_GONE: from anywhere to gone, for good.
 //
-// All of it belongs to the agent's id, wherever that agent is (admitted, awaited, unreachable), and
-// counts when it is durable. A deactivated agent has no offers. A draining one is told to kill its
-// tasks, again at each return, and is drained when the last task was acknowledged.
+// The state belongs to the agent's id, whether the agent is registered, recovered or unreachable. A
+// change takes effect once it is durable. A deactivated agent gets no offers. A draining agent is
+// told to kill its tasks, again after each reregistration. It is drained when the last task's
+// terminal update is acknowledged.
 
 #include <inttypes.h>
 #include <string.h>
 
 #include "master/internal.h"
 
-// ---- what is known of deactivated agents ----
+// ---- deactivation records ----
 
 static struct deactivation *find(const struct master *m, const char *agent_id)
 {
@@ -103,33 +104,32 @@ void master_deactivation_load(struct master *m, const char *agent_id,
     d->wanted = d->now;
 }
 
-// ---- changes on their way to the registry ----
+// ---- registry writes ----
 
 struct change {
     struct write write;
     char *agent_id;
-    void *waiter; // who is to be answered; NULL: nobody
+    void *waiter; // the call to answer, or NULL
     struct deactivation_state state;
     int64_t since_ns; // of being gone
 };
 
-static struct change *change_new(const char *agent_id, void *waiter)
+static void free_change(struct write *write)
 {
-    struct change *change = mem_zalloc(sizeof(*change));
-    change->agent_id = mem_strdup(agent_id);
-    change->waiter = waiter;
-    return change;
-}
-
-static void change_free(struct change *change)
-{
+    struct change *change = CONTAINER_OF(write, struct change, write);
     mem_free(change->agent_id);
     mem_free(change);
 }
 
-static void drop(struct write *write)
+static struct change *change_new(const char *agent_id, void *waiter,
+                                 void (*on_durable)(struct write *write))
 {
-    change_free(CONTAINER_OF(write, struct change, write));
+    struct change *change = mem_zalloc(sizeof(*change));
+    change->write.on_durable = on_durable;
+    change->write.release = free_change;
+    change->agent_id = mem_strdup(agent_id);
+    change->waiter = waiter;
+    return change;
 }
 
 void master_answer(struct master *m, void *waiter, int status, const char *text)
@@ -167,7 +167,7 @@ void master_agent_resume_drain(struct agent *a)
     master_agent_check_drained(a);
 }
 
-// The agent begins to do what is durable now.
+// Applies the new durable state to the agent, if it is registered.
 static void state_changed(struct master *m, struct deactivation *d, bool begins_drain)
 {
     struct agent *a = master_agent(m, d->id);
@@ -193,7 +193,7 @@ static bool is_state(const struct deactivation_state *state, Mesos__V1__DrainSta
     return state->is_draining && state->state == which;
 }
 
-static void state_is_durable(struct write *write)
+static void on_state_durable(struct write *write)
 {
     struct change *change = CONTAINER_OF(write, struct change, write);
     struct master *m = write->master;
@@ -215,19 +215,19 @@ static void state_is_durable(struct write *write)
             master_deactivation_drop(m, change->agent_id);
     }
     master_answer(m, change->waiter, status, text);
-    change_free(change);
 }
 
-static void write_state(struct master *m, const char *agent_id,
-                        const struct deactivation_state *wanted, void *waiter)
+// Returns 0 if the write has started, or an HTTP status with a text in `err`.
+static int write_state(struct master *m, const char *agent_id,
+                       const struct deactivation_state *wanted, void *waiter, struct error *err)
 {
+    if (map_has(&m->marking_gone, agent_id))
+        return REFUSE(409, err, "Agent is currently being marked gone");
     struct deactivation *d = find_or_make(m, agent_id);
     d->wanted = *wanted;
     d->writes++;
-    struct change *change = change_new(agent_id, waiter);
+    struct change *change = change_new(agent_id, waiter, on_state_durable);
     change->state = *wanted;
-    change->write.done = state_is_durable;
-    change->write.drop = drop;
     const char *key = master_deactivation_key(m, agent_id);
     struct master_item item = {.key = key};
     if (wanted->is_deactivated) {
@@ -240,24 +240,19 @@ static void write_state(struct master *m, const char *agent_id,
     if (!wanted->is_deactivated && m->deactivations.count == 1)
         items[1] = master_capability_item(m, "AGENT_DRAINING", false);
     master_write(m, &change->write, items, ARRAY_COUNT(items));
+    return 0;
 }
 
 int master_deactivate_agent(struct master *m, const char *agent_id, void *waiter,
                             struct instant now, struct error *err)
 {
     master_enter(m, now);
-    if (!is_known(m, agent_id)) {
-        error_set(err, -ENOENT, "Unknown agent");
-        return 400;
-    }
-    if (map_has(&m->marking_gone, agent_id)) {
-        error_set(err, -EBUSY, "Agent is currently being marked gone");
-        return 409;
-    }
-    struct deactivation_state wanted = find_or_make(m, agent_id)->wanted;
+    if (!is_known(m, agent_id))
+        return REFUSE(400, err, "Unknown agent");
+    const struct deactivation *d = find(m, agent_id);
+    struct deactivation_state wanted = d != NULL ? d->wanted : (struct deactivation_state){0};
     wanted.is_deactivated = true;
-    write_state(m, agent_id, &wanted, waiter);
-    return 0;
+    return write_state(m, agent_id, &wanted, waiter, err);
 }
 
 int master_reactivate_agent(struct master *m, const char *agent_id, void *waiter,
@@ -265,30 +260,12 @@ int master_reactivate_agent(struct master *m, const char *agent_id, void *waiter
 {
     master_enter(m, now);
     const struct deactivation *d = find(m, agent_id);
-    if (d == NULL || !d->wanted.is_deactivated) {
-        error_set(err, -EINVAL, "Agent is not deactivated");
-        return 400;
-    }
-    if (is_state(&d->wanted, MESOS__V1__DRAIN_STATE__DRAINING)) {
-        error_set(err, -EINVAL, "Agent is still in the DRAINING state");
-        return 400;
-    }
-    if (map_has(&m->marking_gone, agent_id)) {
-        error_set(err, -EBUSY, "Agent is currently being marked gone");
-        return 409;
-    }
+    if (d == NULL || !d->wanted.is_deactivated)
+        return REFUSE(400, err, "Agent is not deactivated");
+    if (is_state(&d->wanted, MESOS__V1__DRAIN_STATE__DRAINING))
+        return REFUSE(400, err, "Agent is still in the DRAINING state");
     struct deactivation_state none = {.is_deactivated = false};
-    write_state(m, agent_id, &none, waiter);
-    return 0;
-}
-
-static bool can_drain(const struct agent *a)
-{
-    for (size_t i = 0; i < a->capability_count; i++)
-        if (a->capabilities[i]->has_type &&
-            a->capabilities[i]->type == MESOS__V1__AGENT_INFO__CAPABILITY__TYPE__AGENT_DRAINING)
-            return true;
-    return false;
+    return write_state(m, agent_id, &none, waiter, err);
 }
 
 int master_drain_agent(struct master *m, const char *agent_id,
@@ -300,23 +277,14 @@ int master_drain_agent(struct master *m, const char *agent_id,
     const struct machine *machine = a != NULL ? master_agent_machine(a) : NULL;
     if (machine != NULL) {
         const char *name = machine->id->hostname, *ip = machine->id->ip;
-        error_set(err, -EINVAL, "Agent %s is part of a maintenance schedule under Machine %s%s%s%s",
-                  agent_id, name != NULL ? name : "", name != NULL && ip != NULL ? " (" : "",
-                  ip != NULL ? ip : "", name != NULL && ip != NULL ? ")" : "");
-        return 400;
+        return REFUSE(400, err, "Agent %s is part of a maintenance schedule under Machine %s%s%s%s",
+                      agent_id, name != NULL ? name : "", name != NULL && ip != NULL ? " (" : "",
+                      ip != NULL ? ip : "", name != NULL && ip != NULL ? ")" : "");
     }
-    if (a != NULL && !can_drain(a)) {
-        error_set(err, -EINVAL, "Agent %s is not capable of draining", agent_id);
-        return 400;
-    }
-    if (!is_known(m, agent_id)) {
-        error_set(err, -ENOENT, "Unknown agent");
-        return 400;
-    }
-    if (map_has(&m->marking_gone, agent_id)) {
-        error_set(err, -EBUSY, "Agent is currently being marked gone");
-        return 409;
-    }
+    if (a != NULL && !master_agent_can(a, MESOS__V1__AGENT_INFO__CAPABILITY__TYPE__AGENT_DRAINING))
+        return REFUSE(400, err, "Agent %s is not capable of draining", agent_id);
+    if (!is_known(m, agent_id))
+        return REFUSE(400, err, "Unknown agent");
     struct deactivation_state wanted = {
         .is_deactivated = true,
         .is_draining = true,
@@ -325,13 +293,12 @@ int master_drain_agent(struct master *m, const char *agent_id,
         .has_grace_period = options->has_grace_period,
         .grace_period_ns = options->grace_period_ns,
     };
-    write_state(m, agent_id, &wanted, waiter);
-    return 0;
+    return write_state(m, agent_id, &wanted, waiter, err);
 }
 
 // ---- gone ----
 
-// What its tasks were called unreachable for is certain now.
+// Ends the unreachable tasks of an agent that was marked gone.
 static void end_unreachable_tasks(struct master *m, struct unreachable_agent *u,
                                   const char *message)
 {
@@ -339,11 +306,9 @@ static void end_unreachable_tasks(struct master *m, struct unreachable_agent *u,
         struct framework *f = t->framework;
         bool is_aware = FRAMEWORK_HAS(f->capabilities, PARTITION_AWARE);
         Mesos__V1__TaskState state = is_aware ? STATE(GONE_BY_OPERATOR) : STATE(LOST);
-        Mesos__V1__TaskStatus *status = master_make_status(
-            m, t->id, u->id, state,
-            is_aware ? REASON(AGENT_REMOVED_BY_OPERATOR) : REASON(AGENT_REMOVED), message);
-        if (t->executor_id != NULL)
-            status->executor_id = master_make_executor_id(m->scratch, t->executor_id);
+        Mesos__V1__TaskStatus *status = master_make_task_status(
+            t, state, is_aware ? REASON(AGENT_REMOVED_BY_OPERATOR) : REASON(AGENT_REMOVED),
+            message);
         master_task_update(t, status, state);
         master_count_task_end(m, status, state);
         f->terminal[state]++;
@@ -352,7 +317,7 @@ static void end_unreachable_tasks(struct master *m, struct unreachable_agent *u,
     }
 }
 
-static void gone_is_durable(struct write *write)
+static void on_gone_durable(struct write *write)
 {
     struct change *change = CONTAINER_OF(write, struct change, write);
     struct master *m = write->master;
@@ -376,15 +341,12 @@ static void gone_is_durable(struct write *write)
     master_gone_add(m, id, change->since_ns);
     log_info("Agent %s is gone", id);
     master_answer(m, change->waiter, 200, NULL);
-    change_free(change);
 }
 
 static void write_gone(struct master *m, const char *agent_id, void *waiter)
 {
-    struct change *change = change_new(agent_id, waiter);
+    struct change *change = change_new(agent_id, waiter, on_gone_durable);
     change->since_ns = m->now.wall;
-    change->write.done = gone_is_durable;
-    change->write.drop = drop;
     map_put(&m->marking_gone, agent_id, m);
     log_info("Marking agent %s as gone", agent_id);
     struct master_item items[4];
@@ -398,20 +360,14 @@ int master_mark_agent_gone(struct master *m, const char *agent_id, void *waiter,
     master_enter(m, now);
     if (map_has(&m->gone, agent_id))
         return 200;
-    if (map_has(&m->marking_gone, agent_id)) {
-        error_set(err, -EBUSY, "Agent '%s' is already being transitioned to gone", agent_id);
-        return 503;
-    }
+    if (map_has(&m->marking_gone, agent_id))
+        return REFUSE(503, err, "Agent '%s' is already being transitioned to gone", agent_id);
     const struct agent *a = master_agent(m, agent_id);
     const struct recovered_agent *r = map_get(&m->recovered, agent_id);
-    if ((a != NULL && a->marking) || (r != NULL && r->marking)) {
-        error_set(err, -EBUSY, "Agent '%s' is being transitioned to unreachable", agent_id);
-        return 503;
-    }
-    if (!is_known(m, agent_id)) {
-        error_set(err, -ENOENT, "Agent '%s' not found", agent_id);
-        return 404;
-    }
+    if ((a != NULL && a->marking) || (r != NULL && r->marking))
+        return REFUSE(503, err, "Agent '%s' is being transitioned to unreachable", agent_id);
+    if (!is_known(m, agent_id))
+        return REFUSE(404, err, "Agent '%s' not found", agent_id);
     write_gone(m, agent_id, waiter);
     return 0;
 }
@@ -419,14 +375,14 @@ int master_mark_agent_gone(struct master *m, const char *agent_id, void *waiter,
 void master_agent_check_drained(struct agent *a)
 {
     struct master *m = a->master;
-    // Nearly always, and asked at the end of each task.
+    // The common case. This function runs whenever a task ends.
     if (m->deactivations.count == 0)
         return;
     const struct deactivation *d = find(m, a->id);
     if (d == NULL || !is_state(&d->now, MESOS__V1__DRAIN_STATE__DRAINING) ||
         !is_state(&d->wanted, MESOS__V1__DRAIN_STATE__DRAINING) || d->writes > 0)
         return;
-    // What a disconnected agent still runs will be known when it is back.
+    // A disconnected agent may still run tasks that the master does not know of.
     if (a->leaving || a->marking || a->channel == NULL || !list_is_empty(&a->tasks) ||
         !list_is_empty(&a->operations) || map_has(&m->marking_gone, a->id))
         return;
@@ -437,5 +393,5 @@ void master_agent_check_drained(struct agent *a)
     }
     struct deactivation_state wanted = d->now;
     wanted.state = MESOS__V1__DRAIN_STATE__DRAINED;
-    write_state(m, a->id, &wanted, NULL);
+    write_state(m, a->id, &wanted, NULL, NULL);
 }

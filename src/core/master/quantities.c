@@ -2,7 +2,6 @@
 
 #include "master/quantities.h"
 
-#include <math.h>
 #include <string.h>
 
 #include "base/text.h"
@@ -17,7 +16,7 @@ static size_t find(const struct quantities *q, const char *name, bool *ret_is_th
     return at;
 }
 
-int64_t quantities_get(const struct quantities *q, const char *name)
+static int64_t quantities_get(const struct quantities *q, const char *name)
 {
     bool is_there;
     size_t at = find(q, name, &is_there);
@@ -51,20 +50,6 @@ void quantities_add_all(struct quantities *q, const struct quantities *other, in
         quantities_add(q, other->list[i].name, sign * other->list[i].amount);
 }
 
-static int64_t amount_of(const Mesos__V1__Resource *resource)
-{
-    if (resource->scalar != NULL)
-        return llround(resource->scalar->value * 1000);
-    int64_t count = 0;
-    if (resource->ranges != NULL)
-        for (size_t i = 0; i < resource->ranges->n_range; i++)
-            count +=
-                (int64_t)(resource->ranges->range[i]->end - resource->ranges->range[i]->begin + 1);
-    if (resource->set != NULL)
-        count += (int64_t)resource->set->n_item;
-    return count * 1000;
-}
-
 bool role_is_within(const char *role, const char *root)
 {
     size_t size = strlen(root);
@@ -73,13 +58,13 @@ bool role_is_within(const char *role, const char *root)
 
 void quantities_add_resources(struct quantities *q, const struct resources *r)
 {
-    Mesos__V1__Resource **messages;
-    size_t count = resources_to_proto(r, q->arena, RESOURCES_NEW_FORM, true, &messages);
-    for (size_t i = 0; i < count; i++)
-        quantities_add(q, messages[i]->name, amount_of(messages[i]));
+    for (size_t i = 0; i < resources_count(r); i++) {
+        struct resource_amount entry = resources_amount(r, i);
+        quantities_add(q, entry.name, entry.amount);
+    }
 }
 
-// To the role and each above it.
+// Adds the amount to the sums of the role and its ancestors.
 static void add_to_branch(const struct map *sums, const char *role, const char *name,
                           int64_t amount)
 {
@@ -94,29 +79,21 @@ static void add_to_branch(const struct map *sums, const char *role, const char *
     }
 }
 
-void quantities_sum_allocated(const struct map *sums, struct arena *arena,
-                              const struct resources *r, int sign)
+void quantities_sum_allocated(const struct map *sums, const struct resources *r, int sign)
 {
-    Mesos__V1__Resource **messages;
-    size_t count = resources_to_proto(r, arena, RESOURCES_NEW_FORM, true, &messages);
-    for (size_t i = 0; i < count; i++) {
-        const Mesos__V1__Resource__AllocationInfo *allocation = messages[i]->allocation_info;
-        if (allocation != NULL && allocation->role != NULL)
-            add_to_branch(sums, allocation->role, messages[i]->name, sign * amount_of(messages[i]));
+    for (size_t i = 0; i < resources_count(r); i++) {
+        struct resource_amount entry = resources_amount(r, i);
+        if (entry.allocated != NULL)
+            add_to_branch(sums, entry.allocated, entry.name, sign * entry.amount);
     }
 }
 
-void quantities_sum_reserved(const struct map *sums, struct arena *arena, const struct resources *r,
-                             int sign)
+void quantities_sum_reserved(const struct map *sums, const struct resources *r, int sign)
 {
-    const char **roles;
-    size_t count = resources_reserved_roles(r, arena, &roles);
-    for (size_t i = 0; i < count; i++) {
-        AUTO_RESOURCES struct resources *part = resources_reserved(r, roles[i]);
-        struct quantities amounts = QUANTITIES_IN(arena);
-        quantities_add_resources(&amounts, part);
-        for (size_t k = 0; k < amounts.count; k++)
-            add_to_branch(sums, roles[i], amounts.list[k].name, sign * amounts.list[k].amount);
+    for (size_t i = 0; i < resources_count(r); i++) {
+        struct resource_amount entry = resources_amount(r, i);
+        if (entry.reserved != NULL)
+            add_to_branch(sums, entry.reserved, entry.name, sign * entry.amount);
     }
 }
 

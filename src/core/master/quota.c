@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Quotas: UPDATE_QUOTA, and the older SET_QUOTA and REMOVE_QUOTA, which know guarantees only (they
-// are the limits as well). What was asked for is checked against what was asked for before it;
-// what is durable is shown, and is the allocator's.
+// Quotas: UPDATE_QUOTA, and the older SET_QUOTA and REMOVE_QUOTA, whose guarantees are also the
+// limits. A request is checked against all earlier requests, including pending ones. Only durable
+// quotas are shown and passed to the allocator.
 
 #include <math.h>
 #include <string.h>
@@ -42,26 +42,22 @@ static struct quantities limits_of(const config_t *config, struct arena *arena)
     return q;
 }
 
-// role -> struct quantities: what the configs' roles and those below them use, and what is reserved
-// to them without being used. One look at all serves all of them.
+// Returns a map from each config's role to struct quantities: what the role and its descendants
+// use, plus their unused reservations. One pass over the cluster serves all roles.
 static struct map consumed_by(struct master *m, config_t *const *configs, size_t count)
 {
     struct map sums = MAP_INIT;
     const struct quantities none = QUANTITIES_IN(m->scratch);
     for (size_t i = 0; i < count; i++)
         map_put(&sums, configs[i]->role, arena_dup(m->scratch, &none, sizeof(none)));
-    AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    MAP_FOREACH (&m->frameworks, entry) {
-        arena_reset(arena);
-        quantities_sum_allocated(&sums, arena, ((const struct framework *)entry->value)->used, 1);
-    }
+    MAP_FOREACH (&m->frameworks, entry)
+        quantities_sum_allocated(&sums, ((const struct framework *)entry->value)->used, 1);
     MAP_FOREACH (&m->agents, entry) {
         const struct agent *a = entry->value;
         if (!resources_has_reserved(a->total))
             continue;
-        arena_reset(arena);
-        quantities_sum_reserved(&sums, arena, a->total, 1);
-        quantities_sum_reserved(&sums, arena, a->used, -1);
+        quantities_sum_reserved(&sums, a->total, 1);
+        quantities_sum_reserved(&sums, a->used, -1);
     }
     return sums;
 }
@@ -136,7 +132,7 @@ static size_t to_allocator(const struct quantities *q, struct arena *arena,
     return q->count;
 }
 
-// It is durable.
+// Applies a config that has become durable.
 static void take_effect(struct master *m, const config_t *config)
 {
     keep(&m->quotas, config, m->scratch);
@@ -173,7 +169,7 @@ static void add_guarantees(struct quantities *sum, const struct map *quotas, con
     quantities_add_all(sum, &own, 1);
 }
 
-// A parent's guarantees hold the sum of its children's.
+// Checks that a parent's guarantees cover the sum of its children's.
 static int check_parent(struct master *m, const struct map *quotas, const char *parent,
                         const struct quantities *children, struct error *err)
 {
@@ -224,7 +220,7 @@ static struct quantities total_guarantees(struct master *m, const struct map *qu
     return sum;
 }
 
-// What quotas would be with these.
+// Returns a copy of the wanted quotas with these configs applied.
 static struct map with_configs(struct master *m, config_t *const *configs, size_t count)
 {
     struct map quotas = MAP_INIT;
@@ -235,7 +231,7 @@ static struct map with_configs(struct master *m, config_t *const *configs, size_
     return quotas;
 }
 
-// ---- changes on their way to the registry ----
+// ---- registry writes ----
 
 struct change {
     struct write write;
@@ -245,27 +241,21 @@ struct change {
     size_t count;
 };
 
-static void change_free(struct change *change)
+static void free_change(struct write *write)
 {
+    struct change *change = CONTAINER_OF(write, struct change, write);
     arena_free(change->arena);
     mem_free(change);
 }
 
-static void drop(struct write *write)
-{
-    change_free(CONTAINER_OF(write, struct change, write));
-}
-
 static void rescind(struct offer *o, const struct map *held)
 {
-    AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    quantities_sum_allocated(held, arena, o->resources, -1);
+    quantities_sum_allocated(held, o->resources, -1);
     master_offer_rescind(o);
 }
 
-// Offers that stand in the way, as far as can be told: of the role itself while it is above its
-// limits, then of others until its guarantees could be met. `held` has what roles use, and are
-// offered.
+// Rescinds offers for a new quota: the role's own while it exceeds its limits, then those of other
+// roles until its guarantees could be met. `held` has each role's used and offered resources.
 static void rescind_for(struct master *m, const config_t *config, const struct map *held)
 {
     const struct quantities *own = map_get(held, config->role);
@@ -291,27 +281,22 @@ static void rescind_for(struct master *m, const config_t *config, const struct m
     }
 }
 
-static void is_durable(struct write *write)
+static void on_durable(struct write *write)
 {
     struct change *change = CONTAINER_OF(write, struct change, write);
     struct master *m = write->master;
     for (size_t i = 0; i < change->count; i++)
         take_effect(m, change->configs[i]);
     struct map held = consumed_by(m, change->configs, change->count);
-    AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    MAP_FOREACH (&m->frameworks, entry) {
-        arena_reset(arena);
-        quantities_sum_allocated(&held, arena, ((const struct framework *)entry->value)->offered,
-                                 1);
-    }
+    MAP_FOREACH (&m->frameworks, entry)
+        quantities_sum_allocated(&held, ((const struct framework *)entry->value)->offered, 1);
     for (size_t i = 0; i < change->count; i++)
         rescind_for(m, change->configs[i], &held);
     map_free(&held);
     master_answer(m, change->waiter, 200, NULL);
-    change_free(change);
 }
 
-// 0, or the status with its text.
+// Returns 0, or an HTTP status with a text in `err`.
 static int write_configs(struct master *m, config_t *const *configs, size_t count, void *waiter,
                          struct error *err)
 {
@@ -324,8 +309,8 @@ static int write_configs(struct master *m, config_t *const *configs, size_t coun
         return 400;
     struct change *change = mem_zalloc(sizeof(*change));
     change->waiter = waiter;
-    change->write.done = is_durable;
-    change->write.drop = drop;
+    change->write.on_durable = on_durable;
+    change->write.release = free_change;
     change->arena = arena_new(1024, 0);
     change->configs = arena_calloc(change->arena, count + 1, sizeof(*change->configs));
     for (size_t i = 0; i < count; i++) {
@@ -339,24 +324,10 @@ static int write_configs(struct master *m, config_t *const *configs, size_t coun
 
 // ---- UPDATE_QUOTA ----
 
-static int check_scalar(double value, struct error *err)
-{
-    switch (fpclassify(value)) {
-    case FP_INFINITE:
-        return error_set(err, -EINVAL, "Infinite values not supported");
-    case FP_NAN:
-        return error_set(err, -EINVAL, "NaN not supported");
-    case FP_SUBNORMAL:
-        return error_set(err, -EINVAL, "Subnormal values not supported");
-    default:
-        return value < 0 ? error_set(err, -EINVAL, "Negative values not supported") : 0;
-    }
-}
-
 #define EXABYTE_IN_MEGABYTES (INT64_C(1024) * 1024 * 1024 * 1024)
 #define OTHER_MAX (INT64_C(1000) * 1000 * 1000 * 1000)
 
-// As amounts are shown.
+// Rounds as Mesos does when it prints an amount.
 static double to_thousandths(double value)
 {
     return round(value * 1000) / 1000;
@@ -388,7 +359,7 @@ static int check_amounts(const config_t *config, struct error *err)
     for (size_t i = 0; i < config->n_guarantees && r == 0; i++) {
         const char *name = config->guarantees[i]->key;
         double value = config->guarantees[i]->value->value;
-        r = check_scalar(value, err);
+        r = validate_quantity(value, err);
         if (r < 0)
             error_wrap(err, r, "Invalid guarantee configuration {'%s': %.15g}", name,
                        to_thousandths(value));
@@ -396,7 +367,7 @@ static int check_amounts(const config_t *config, struct error *err)
     for (size_t i = 0; i < config->n_limits && r == 0; i++) {
         const char *name = config->limits[i]->key;
         double value = config->limits[i]->value->value;
-        r = check_scalar(value, err);
+        r = validate_quantity(value, err);
         if (r < 0)
             error_wrap(err, r, "Invalid limit configuration {'%s': %.15g}", name,
                        to_thousandths(value));
@@ -428,8 +399,8 @@ static int check_config(struct master *m, const config_t *config, struct error *
     return 0;
 }
 
-// "cpu:2" would limit nothing. Where an agent has such a resource, or will have it (`force`), it is
-// meant; and quotas that are in the registry stay as they are.
+// Rejects a likely typo such as "cpu:2", which would limit nothing, unless an agent has a resource
+// of that name. `force` and quotas from the registry skip this check.
 static int check_name(struct master *m, const char *name, struct error *err)
 {
     const char *meant = resource_name_meant(name);
@@ -467,7 +438,7 @@ static int check_consumption(struct master *m, const config_t *config,
                      config->role, quantities_text(consumed), quantities_text(&limits));
 }
 
-// What `force` passes over, beside the capacity.
+// The checks that `force` skips, apart from the capacity check.
 static int check_use(struct master *m, config_t *const *configs, size_t count, struct error *err)
 {
     struct map consumed = consumed_by(m, configs, count);
@@ -596,30 +567,25 @@ static config_t *make_config(struct arena *arena, const Mesos__V1__Quota__QuotaR
     return config;
 }
 
-static int check_set(struct master *m, const config_t *config, bool force, struct error *err)
+static int check_set(struct master *m, config_t *config, bool force, struct error *err)
 {
-    config_t *configs[] = {(config_t *)(uintptr_t)config};
-    struct map quotas = with_configs(m, configs, 1);
+    struct map quotas = with_configs(m, &config, 1);
     struct quantities guaranteed = total_guarantees(m, &quotas), capacity = capacity_of(m);
     struct error why;
     int status = 0;
-    if (check_tree(m, &quotas, &why) < 0) {
-        error_set(err, -EINVAL, SET_INVALID "%s", why.text);
-        status = 400;
-    } else if (strchr(config->role, '/') != NULL) {
-        error_set(err, -EINVAL, "Setting quota on nested role '%s' is not supported yet",
-                  config->role);
-        status = 400;
-    } else if (!force && check_names(m, config, &why) < 0) {
-        error_set(err, -EINVAL, SET_INVALID "%s", why.text);
-        status = 400;
-    } else if (!force && !quantities_contain(&capacity, &guaranteed)) {
-        error_set(err, -EINVAL,
-                  "Quota guarantees overcommit the cluster (use 'force' to bypass this check): "
-                  "Total quota guarantees '%s' exceed cluster capacity '%s'",
-                  quantities_text(&guaranteed), quantities_text(&capacity));
-        status = 409;
-    }
+    if (check_tree(m, &quotas, &why) < 0)
+        status = REFUSE(400, err, SET_INVALID "%s", why.text);
+    else if (strchr(config->role, '/') != NULL)
+        status = REFUSE(400, err, "Setting quota on nested role '%s' is not supported yet",
+                        config->role);
+    else if (!force && check_names(m, config, &why) < 0)
+        status = REFUSE(400, err, SET_INVALID "%s", why.text);
+    else if (!force && !quantities_contain(&capacity, &guaranteed))
+        status =
+            REFUSE(409, err,
+                   "Quota guarantees overcommit the cluster (use 'force' to bypass this check): "
+                   "Total quota guarantees '%s' exceed cluster capacity '%s'",
+                   quantities_text(&guaranteed), quantities_text(&capacity));
     free_all(&quotas);
     return status;
 }
@@ -642,15 +608,11 @@ int master_remove_quota(struct master *m, const char *role, const char *where, v
 {
     master_enter(m, now);
     const char *of = where != NULL ? arena_printf(m->scratch, " for path '%s'", where) : "";
-    if (where != NULL && !master_role_is_allowed(m, role)) {
-        error_set(err, -EINVAL, "Failed to validate remove quota request%s: Unknown role '%s'", of,
-                  role);
-        return 400;
-    }
-    if (!map_has(&m->quotas_wanted, role)) {
-        error_set(err, -EINVAL, "Failed to remove quota%s: Role '%s' has no quota set", of, role);
-        return 400;
-    }
+    if (where != NULL && !master_role_is_allowed(m, role))
+        return REFUSE(400, err, "Failed to validate remove quota request%s: Unknown role '%s'", of,
+                      role);
+    if (!map_has(&m->quotas_wanted, role))
+        return REFUSE(400, err, "Failed to remove quota%s: Role '%s' has no quota set", of, role);
     config_t none = MESOS__V1__QUOTA__QUOTA_CONFIG__INIT;
     none.role = arena_strdup(m->scratch, role);
     config_t *configs[] = {&none};
@@ -658,9 +620,7 @@ int master_remove_quota(struct master *m, const char *role, const char *where, v
     struct error why;
     int r = check_tree(m, &quotas, &why);
     free_all(&quotas);
-    if (r < 0) {
-        error_set(err, -EINVAL, "Failed to remove quota%s: %s", of, why.text);
-        return 400;
-    }
+    if (r < 0)
+        return REFUSE(400, err, "Failed to remove quota%s: %s", of, why.text);
     return write_configs(m, configs, 1, waiter, err);
 }

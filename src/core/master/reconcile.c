@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// RECONCILE: what the master believes about tasks, told without asking the agents. Mesos' decisions
-// for a task that is named, in this order: known; its agent (or any) is still expected back: no
-// answer; its agent is registered: gone; its agent is unreachable, or gone; else unknown.
+// RECONCILE reports task states from the master's records, without asking agents. As in Mesos, a
+// known task gets its latest state. An unknown task gets no answer while its agent may still
+// reregister. Otherwise its state follows from its agent's: GONE if that is registered,
+// UNREACHABLE, GONE_BY_OPERATOR, or else UNKNOWN.
 //
-// A framework may have hundreds of thousands of tasks. Few answers are made in a turn, and the next
-// ones when those were read.
+// A framework may have hundreds of thousands of tasks. Each turn sends only a few answers, and only
+// while the framework keeps reading.
 
 #include "master/internal.h"
 
@@ -13,10 +14,8 @@ static void send_known(struct framework *f, const struct task *t)
 {
     struct master *m = f->master;
     Mesos__V1__TaskStatus *status =
-        master_make_status(m, t->id, t->agent_id, t->has_update ? t->update_state : t->state,
-                           REASON(RECONCILIATION), "Reconciliation: Latest task state");
-    if (t->executor_id != NULL)
-        status->executor_id = master_make_executor_id(m->scratch, t->executor_id);
+        master_make_task_status(t, t->has_update ? t->update_state : t->state,
+                                REASON(RECONCILIATION), "Reconciliation: Latest task state");
     master_task_copy_condition(t, m->scratch, status);
     master_framework_send_update(f, status);
 }
@@ -65,13 +64,13 @@ static void reconcile_task(struct framework *f, const char *task_id, const char 
         send_unknown(f, task_id, agent_id, STATE(UNKNOWN), "Reconciliation: Task is unknown", 0);
 }
 
-// ---- answers that are made as they are read ----
+// ---- pacing of the answers ----
 
 enum {
     ANSWERS_AT_ONCE = 300,         // about 2 ms of work
-    WAITING_SIZE_MAX = 512 * 1024, // with so much unread, the next answers wait
-    ASKED_MAX = 100 * 1000,        // tasks that wait; what is asked beyond is answered at once
-    QUESTION_SIZE = 256,           // of one that names a single task, of which as many may wait
+    WAITING_SIZE_MAX = 512 * 1024, // answers pause while this many bytes are unread
+    ASKED_MAX = 100 * 1000,        // queued tasks; any more are answered at once
+    QUESTION_SIZE = 256,           // first arena chunk; small, since many calls may be queued
 };
 #define LOOK_AGAIN_NS (5 * NS_PER_MS)
 
@@ -80,23 +79,23 @@ struct asked_task {
     const char *agent_id; // or NULL
 };
 
-// One explicit call.
+// One RECONCILE call that names tasks.
 struct question {
     struct list link;
-    struct arena *arena; // of all of it
+    struct arena *arena; // holds this struct and its tasks
     struct asked_task *tasks;
     size_t count;
     size_t next;
 };
 
-// What a framework has asked for and was not answered yet.
+// A framework's unanswered RECONCILE calls.
 struct reconciliation {
     struct framework *framework;
     struct timer timer;
     struct list questions;
     size_t asked;     // tasks of `questions`
-    bool is_implicit; // all tasks are told, from `position` on
-    size_t position;  // in framework->tasks, as long as its `moves` stay the same
+    bool is_implicit; // report all tasks, from `position` on
+    size_t position;  // in framework->tasks; valid while its `moves` is unchanged
     size_t moves;
 };
 
@@ -139,7 +138,7 @@ static void tell_all(struct reconciliation *r, size_t *left)
     const struct map *tasks = &r->framework->tasks;
     if (r->moves != tasks->moves) {
         r->moves = tasks->moves;
-        r->position = 0; // a task may be told twice, but none is left out
+        r->position = 0; // a task may be reported twice, but none is skipped
     }
     for (; *left > 0; (*left)--) {
         const struct map_entry *entry = map_next(tasks, &r->position);

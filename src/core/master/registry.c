@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The way into the registry and out of it: batches under a token, what goes on when one is durable,
-// and the reading of all entries by a new leader. proto/registry.proto lists the keys.
+// Registry access: writes batches, calls back when they are durable, and loads all entries for a
+// new leader. proto/registry.proto lists the keys.
 
 #include <string.h>
 
@@ -20,7 +20,7 @@ static char *token_text(char text[24], uint64_t token)
 void master_write(struct master *m, struct write *write, const struct master_item *items,
                   size_t count)
 {
-    CHECK(write->done != NULL && write->drop != NULL);
+    CHECK(write->on_durable != NULL && write->release != NULL);
     char text[24];
     write->master = m;
     uint64_t token = ++m->next_token;
@@ -37,14 +37,15 @@ void master_applied(struct master *m, uint64_t token, int result, struct instant
     char text[24];
     struct write *write = map_remove(&m->writes, token_text(text, token));
     CHECK(write != NULL && write->master == m);
-    write->done(write);
+    write->on_durable(write);
+    write->release(write);
 }
 
 void master_writes_free(struct master *m)
 {
     MAP_FOREACH (&m->writes, entry) {
         struct write *write = entry->value;
-        write->drop(write);
+        write->release(write);
     }
     map_free(&m->writes);
 }
@@ -136,7 +137,7 @@ static int load_packed_schedule(struct master *m, const char *rest, ProtobufCMes
     return master_packed_schedule_load(m, (const Meseta__Registry__PackedSchedule *)message, err);
 }
 
-// Those that are down.
+// Only machines that are down have an entry.
 static int load_machine(struct master *m, const char *key, ProtobufCMessage *message,
                         struct error *err)
 {
@@ -144,22 +145,14 @@ static int load_machine(struct master *m, const char *key, ProtobufCMessage *mes
     return master_machine_load(m, (const Mesos__V1__MachineInfo *)message, err);
 }
 
-// Looked at before.
-static int load_capability(struct master *m, const char *name, ProtobufCMessage *message,
-                           struct error *err)
-{
-    (void)m, (void)name, (void)message, (void)err;
-    return 0;
-}
-
 static const char capability_prefix[] = "capabilities/";
 
 static const struct {
     const char *prefix;
     const ProtobufCMessageDescriptor *descriptor;
-    load_fn *load;
+    load_fn *load; // NULL for capabilities, which check_capabilities() handles
 } kinds[] = {
-    {capability_prefix, &meseta__registry__minimum_capability__descriptor, load_capability},
+    {capability_prefix, &meseta__registry__minimum_capability__descriptor, NULL},
     {"agents/", &mesos__v1__agent_info__descriptor, load_agent},
     {"unreachable/", &mesos__v1__time_info__descriptor, load_unreachable},
     {"gone/", &mesos__v1__time_info__descriptor, load_gone},
@@ -191,7 +184,7 @@ static int load_item(struct master *m, const struct master_item *item, size_t ki
     ProtobufCMessage *message;
     int r = wire_decode_own(kinds[kind].descriptor, m->scratch, item->value, item->size, NULL,
                             &message, err);
-    if (r == 0)
+    if (r == 0 && kinds[kind].load != NULL)
         r = kinds[kind].load(m, item->key + strlen(kinds[kind].prefix), message, err);
     return r < 0 ? error_wrap(err, r, "Cannot read registry entry %s", item->key) : 0;
 }
@@ -207,7 +200,7 @@ static bool has_capability(const struct master *m, const char *name)
     return false;
 }
 
-// Before anything is read: the rest may mean what this master does not know.
+// Runs first: a master that lacks a capability might misread the other entries.
 static int check_capabilities(struct master *m, const struct master_item *items, size_t count,
                               struct error *err)
 {
@@ -244,7 +237,7 @@ int master_recover(struct master *m, const struct master_item *items, size_t cou
         return r;
     for (size_t i = 0; i < count && r == 0; i++)
         r = check_known(&items[i], err);
-    // In the order of kinds, whatever that of the entries is.
+    // Load in the order of `kinds`, since some entries depend on earlier ones.
     for (size_t kind = 0; kind < ARRAY_COUNT(kinds) && r == 0; kind++) {
         for (size_t i = 0; i < count && r == 0; i++)
             if (is_of_kind(&items[i], kind))

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Which agents are to be marked unreachable, and when: not more of them than
-// --agent_removal_rate_limit lets, and none at all when too many of the registry did not come back
-// to a new master. Whoever comes back while it waits for its turn is let off.
+// Queues agents to be marked unreachable, at the rate that --agent_removal_rate_limit allows. An
+// agent that returns while it is queued is spared. If too many agents stay away after a failover,
+// the master exits instead of marking any.
 //
 //   (silent, or not back in time) ──> SCHEDULED ──its turn──> admission.c marks it
 //                                         └──came back──> CANCELED
@@ -12,13 +12,13 @@
 
 #include "master/internal.h"
 
-enum { NAMES_MAX = 100 }; // in the text of why a master gives up
+enum { NAMES_MAX = 100 }; // agent ids in the error text
 
-// One that waits for its turn.
+// A queued agent.
 struct removal {
     struct list link; // master->removal_queue
     char *agent_id;
-    const char *reason; // a constant text
+    const char *reason; // a string constant
 };
 
 static void free_removal(struct master *m, struct removal *removal)
@@ -91,7 +91,7 @@ void master_removal_turn(struct timer *timer, struct instant now)
         timer_set(&m->timers, timer, time_add(now.mono, m->options.agent_removal_interval_ns));
 }
 
-// ---- after a new master began ----
+// ---- the recovery timeout ----
 
 static void give_up(struct master *m, size_t missing)
 {
@@ -119,7 +119,7 @@ void master_recovery_is_over(struct timer *timer, struct instant now)
 {
     (void)now;
     struct master *m = CONTAINER_OF(timer, struct master, recovery);
-    // Those with a timer came, and broke off again: it is theirs that counts.
+    // An agent with its own timer came back once and disconnected again. That timer decides.
     size_t missing = 0;
     MAP_FOREACH (&m->recovered, entry)
         missing += !timer_is_set(&((struct recovered_agent *)entry->value)->timeout);

@@ -1,35 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a returning agent brings: frameworks, executors and tasks. Two cases. An agent that the
-// master does not have in its books (unreachable, or from a former master) is taken over as it
-// says. One that only lost its link is compared with the books: what it does not know any more it
-// is asked about, and what the books do not know is added.
+// Merges the frameworks, executors and tasks that a returning agent reports. If the master has no
+// record of the agent (it was unreachable, or registered with an earlier master), the report is
+// taken as it is. If the agent only lost its link, the report is compared with the records: new
+// tasks are added, and the agent is asked about missing ones.
 
 #include <string.h>
 
 #include "master/internal.h"
 
-// Amounts between master and agent carry their allocation; one that lacks it belongs to the
-// framework's first role.
+// Parses reported resources. Those without an allocation role get the framework's first role.
 static struct resources *read_amount(struct framework *f, Mesos__V1__Resource **messages,
                                      size_t count)
 {
-    for (size_t i = 0; i < count; i++) {
-        if (messages[i]->allocation_info != NULL && messages[i]->allocation_info->role != NULL)
-            continue;
-        struct arena *arena = f->master->scratch;
-        messages[i]->allocation_info = WIRE_NEW(arena, Mesos__V1__Resource__AllocationInfo,
-                                                mesos__v1__resource__allocation_info);
-        messages[i]->allocation_info->role =
-            arena_strdup(arena, f->role_count > 0 ? f->roles[0] : "*");
-    }
+    resources_complete_messages(messages, count, f->role_count > 0 ? f->roles[0] : "*",
+                                f->master->scratch);
     struct resources *amount;
     int r = resources_from_proto(messages, count, &amount, NULL);
-    CHECK(r == 0); // admission looked at them
+    CHECK(r == 0); // admission has validated them
     return amount;
 }
 
-// A completed or unreachable record of the task makes way for the task itself. True: it was lost.
+// Frees the completed and unreachable records of a task that turns out to be alive. Returns whether
+// the task had been reported as lost or unreachable.
 static bool forget_record(struct framework *f, const char *task_id)
 {
     struct task *t = map_remove(&f->unreachable, task_id);
@@ -43,17 +36,6 @@ static bool forget_record(struct framework *f, const char *task_id)
     return found;
 }
 
-static void tell_of_return(struct framework *f, struct task *t, const char *message)
-{
-    struct master *m = f->master;
-    Mesos__V1__TaskStatus *status =
-        master_make_status(m, t->id, t->agent_id, t->state, REASON(AGENT_REREGISTERED), message);
-    if (t->executor_id != NULL)
-        status->executor_id = master_make_executor_id(m->scratch, t->executor_id);
-    master_task_copy_condition(t, m->scratch, status);
-    master_framework_send_update(f, status);
-}
-
 uint64_t master_named_instance(const Meseta__Link__FrameworkOnAgent *on_agent, size_t index)
 {
     return index < on_agent->n_executor_instances ? on_agent->executor_instances[index] : 0;
@@ -65,7 +47,7 @@ static void add_executors(struct agent *a, struct framework *f,
     for (size_t i = 0; i < on_agent->n_executors; i++) {
         Mesos__V1__ExecutorInfo *info = on_agent->executors[i];
         if (master_agent_find_executor(a, f, info->executor_id->value) != NULL)
-            continue; // it is this one: others of that id were removed
+            continue; // the same instance; other instances were removed before
         struct resources *amount = read_amount(f, info->resources, info->n_resources);
         master_normalise_executor(f, info, amount);
         struct executor *e =
@@ -76,17 +58,8 @@ static void add_executors(struct agent *a, struct framework *f,
     }
 }
 
-static ProtobufCBinaryData named_details(struct master *m,
-                                         const Meseta__Link__FrameworkOnAgent *on_agent,
-                                         size_t index)
-{
-    if (index < on_agent->n_task_details && on_agent->task_details[index].len > 0)
-        return on_agent->task_details[index];
-    return task_details_take(on_agent->tasks[index], m->scratch);
-}
-
-// `tell` is the text of the update that the framework gets for each task that was added (or for
-// each that it was told to be lost), or NULL.
+// If `tell` is not NULL, the framework gets an update with that text for each added task; with
+// `only_lost`, just for those that had been reported as lost.
 static void add_tasks(struct agent *a, struct framework *f,
                       Meseta__Link__FrameworkOnAgent *on_agent, bool track, const char *tell,
                       bool only_lost)
@@ -104,16 +77,24 @@ static void add_tasks(struct agent *a, struct framework *f,
             continue;
         }
         bool was_lost = forget_record(f, task->task_id->value);
-        struct task *t = master_task_add(a, f, task, named_details(a->master, on_agent, i),
+        ProtobufCBinaryData details =
+            i < on_agent->n_task_details && on_agent->task_details[i].len > 0
+                ? on_agent->task_details[i]
+                : task_details_take(task, a->master->scratch);
+        struct task *t = master_task_add(a, f, task, details,
                                          read_amount(f, task->resources, task->n_resources));
         if (track && t->holds)
             allocator_track(a->master->allocator, f->id, a->id, t->resources);
-        if (tell != NULL && (was_lost || !only_lost))
-            tell_of_return(f, t, tell);
+        if (tell == NULL || (only_lost && !was_lost))
+            continue;
+        Mesos__V1__TaskStatus *status =
+            master_make_task_status(t, t->state, REASON(AGENT_REREGISTERED), tell);
+        master_task_copy_condition(t, a->master->scratch, status);
+        master_framework_send_update(f, status);
     }
 }
 
-// NULL: it was removed, and the agent is told so.
+// Returns NULL if the framework was removed, and tells the agent to shut it down.
 static struct framework *find_or_recover(struct agent *a, const Mesos__V1__FrameworkInfo *info)
 {
     struct master *m = a->master;
@@ -132,13 +113,17 @@ static struct framework *find_or_recover(struct agent *a, const Mesos__V1__Frame
     return f;
 }
 
-static void send_framework_infos(struct agent *a)
+// The last steps of both kinds of reregistration.
+static void resume(struct agent *a, const Meseta__Link__ToMaster__Reregister *message)
 {
     MAP_FOREACH (&a->uses, entry) {
         const struct agent_use *use = entry->value;
         if (!use->framework->recovered && !use->framework->completed)
             master_agent_send_framework_info(a, use->framework);
     }
+    master_operations_take_over(a, message->operations, message->n_operations);
+    master_agent_resume_drain(a);
+    master_agent_enter_maintenance(a);
 }
 
 static void publish(struct agent *a)
@@ -175,22 +160,20 @@ void master_agent_take_over(struct agent *a, Meseta__Link__ToMaster__Reregister 
         add_tasks(a, f, on_agent, false, tell, false);
     }
     publish(a);
-    send_framework_infos(a);
-    master_operations_take_over(a, message->operations, message->n_operations);
-    master_agent_resume_drain(a);
-    master_agent_enter_maintenance(a);
+    resume(a, message);
     master_notice_agent(a, NOTICE_AGENT_ADDED);
     log_info("Reregistered agent %s at %s (%s)", a->id, a->pid, a->info->hostname);
 }
 
-// ---- an agent that is in the books ----
+// ---- an agent that the master still has ----
 
-// "<framework>\n<task or executor>" of all that the agent named; of executors, to their numbers.
+// The map key for a task or executor of a framework.
 static const char *pair(struct arena *arena, const char *framework_id, const char *id)
 {
     return arena_printf(arena, "%s\n%s", framework_id, id);
 }
 
+// Indexes the reported tasks, and the reported executors with their instance numbers.
 static void name_all(struct arena *arena, Meseta__Link__ToMaster__Reregister *message,
                      struct map *tasks, struct map *executors)
 {
@@ -230,9 +213,9 @@ static void ask_about(struct agent *a, struct framework *f, const char **task_id
     master_agent_send(a, message);
 }
 
-// Tasks that had ended and that the agent does not name are over: it forgets one when its end was
-// acknowledged, which another master may have passed on. Asked, it could only say that the task was
-// dropped, after the framework heard the true end.
+// Completes terminal tasks that the agent does not report. It forgets a task once the terminal
+// update is acknowledged, perhaps through another master. If asked, it would wrongly report the
+// task as dropped.
 static void finish_missing(struct agent *a, const struct map *named)
 {
     LIST_FOREACH (&a->tasks, struct task, by_agent, t) {
@@ -274,19 +257,18 @@ void master_agent_return(struct agent *a, Meseta__Link__ToMaster__Reregister *me
     struct master *m = a->master;
     struct map tasks = MAP_INIT, executors = MAP_INIT;
     name_all(m->scratch, message, &tasks, &executors);
-    // Who declined it may have done so for an attribute that it lacked.
+    // A framework may have declined the agent because of its old attributes.
     if (!has_same_attributes(a->info, message->agent->info))
         allocator_forget_filters(m->allocator, a->id);
     master_agent_describe(a, message->agent);
     allocator_set_agent_info(m->allocator, a->id, a->info);
     a->reregistered = m->now.wall;
     a->returned = m->now.mono;
-    LIST_FOREACH (&a->offers, struct offer, by_agent, o)
-        master_offer_rescind(o);
+    master_agent_rescind_offers(a);
     struct resources *total = NULL;
     int r = master_agent_read_total(message->agent, message->checkpointed_resources,
                                     message->n_checkpointed_resources, &total, NULL);
-    CHECK(r == 0); // admission looked at them
+    CHECK(r == 0); // admission has validated them
     master_agent_add_revocable(m, message, total);
     master_agent_set_total(a, total);
     allocator_update_agent(m->allocator, a->id, a->total);
@@ -309,10 +291,7 @@ void master_agent_return(struct agent *a, Meseta__Link__ToMaster__Reregister *me
         if (t->kill_wanted && master_task_state_counts(t->state))
             master_agent_send_kill(a, t->framework->id, t->id, NULL);
     }
-    send_framework_infos(a);
-    master_operations_take_over(a, message->operations, message->n_operations);
-    master_agent_resume_drain(a);
-    master_agent_enter_maintenance(a);
+    resume(a, message);
     map_free(&tasks);
     map_free(&executors);
     log_info("Agent %s at %s (%s) is back", a->id, a->pid, a->info->hostname);

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Tasks: their records, their updates and acknowledgements, and where they go in the end.
+// Task records, status updates and acknowledgements.
 //
 //   TASK_ON_AGENT ──terminal and acknowledged──> TASK_COMPLETED (a ring, oldest out)
 //        │  ^
 //        │  └──agent comes back── TASK_UNREACHABLE <──agent is marked unreachable── TASK_ON_AGENT
 //
-// A task that ended holds no resources, but stays on its agent until its framework has acknowledged
-// the terminal update: until then the agent sends it again.
+// A terminal task holds no resources. It stays on its agent until the framework acknowledges the
+// terminal update, which the agent resends until then.
 
 #include <string.h>
 
@@ -15,14 +15,28 @@
 
 enum { STATUS_COUNT_MAX = 32 };
 
-struct packed *master_pack(const ProtobufCMessage *message)
+static struct packed *pack_bytes(const void *data, size_t size)
 {
-    const void *data;
-    size_t size = wire_pack(message, &data);
     struct packed *packed = mem_alloc(sizeof(*packed) + size);
     packed->size = (uint32_t)size;
     memcpy(packed->data, data, size);
     return packed;
+}
+
+struct packed *master_pack(const ProtobufCMessage *message)
+{
+    const void *data;
+    size_t size = wire_pack(message, &data);
+    return pack_bytes(data, size);
+}
+
+ProtobufCMessage *master_unpack(const ProtobufCMessageDescriptor *descriptor,
+                                const struct packed *packed, struct arena *arena)
+{
+    ProtobufCMessage *message;
+    int r = wire_decode_own(descriptor, arena, packed->data, packed->size, NULL, &message, NULL);
+    CHECK(r == 0);
+    return message;
 }
 
 bool master_task_state_counts(Mesos__V1__TaskState state)
@@ -30,7 +44,7 @@ bool master_task_state_counts(Mesos__V1__TaskState state)
     return !task_state_is_terminal(state) && state != STATE(UNREACHABLE);
 }
 
-// Without data and ids, which are those of the record.
+// Encodes a status without its data and ids. The task record has the ids.
 static struct packed *pack_status(const Mesos__V1__TaskStatus *status, struct arena *arena)
 {
     if (wire_is_pinned(&status->base)) {
@@ -44,10 +58,7 @@ static struct packed *pack_status(const Mesos__V1__TaskStatus *status, struct ar
                wire_filter_fields(came, size,
                                   1 << TASK_ID | 1 << DATA | 1 << AGENT_ID | 1 << EXECUTOR_ID,
                                   kept + sizeof(no_task_id));
-        struct packed *packed = mem_alloc(sizeof(*packed) + size);
-        packed->size = (uint32_t)size;
-        memcpy(packed->data, kept, size);
-        return packed;
+        return pack_bytes(kept, size);
     }
     static char none[1] = "";
     Mesos__V1__TaskID task_id = MESOS__V1__TASK_ID__INIT;
@@ -61,39 +72,22 @@ static struct packed *pack_status(const Mesos__V1__TaskStatus *status, struct ar
     return master_pack(&kept.base);
 }
 
-static void make_status_room(struct task *t)
+static void keep_status(struct task *t, const Mesos__V1__TaskStatus *status)
 {
+    if (t->status_count == STATUS_COUNT_MAX) {
+        // Keep the first status, which has the start time, and drop the second.
+        mem_free(t->statuses[1]);
+        memmove(&t->statuses[1], &t->statuses[2], (t->status_count - 2) * sizeof(*t->statuses));
+        t->status_count--;
+    }
     if (t->statuses != t->few_statuses) {
         t->statuses = mem_realloc_array(t->statuses, t->status_count + 1, sizeof(*t->statuses));
     } else if (t->status_count == TASK_STATUSES_INLINE) {
         t->statuses = mem_alloc((TASK_STATUSES_INLINE + 1) * sizeof(*t->statuses));
         memcpy(t->statuses, t->few_statuses, sizeof(t->few_statuses));
     }
-}
-
-static void keep_status(struct task *t, const Mesos__V1__TaskStatus *status)
-{
-    if (t->status_count == STATUS_COUNT_MAX) {
-        // The first one tells when it began: the second goes.
-        mem_free(t->statuses[1]);
-        memmove(&t->statuses[1], &t->statuses[2], (t->status_count - 2) * sizeof(*t->statuses));
-        t->status_count--;
-    }
-    make_status_room(t);
     t->statuses[t->status_count++] = pack_status(status, t->framework->master->scratch);
     t->last_state = status->state;
-}
-
-static Mesos__V1__TaskStatus *last_status(const struct task *t, struct arena *arena)
-{
-    if (t->status_count == 0)
-        return NULL;
-    const struct packed *packed = t->statuses[t->status_count - 1];
-    ProtobufCMessage *message;
-    if (wire_decode_own(&mesos__v1__task_status__descriptor, arena, packed->data, packed->size,
-                        NULL, &message, NULL) < 0)
-        return NULL;
-    return (Mesos__V1__TaskStatus *)message;
 }
 
 static char *put_text(char **at, const char *text)
@@ -152,7 +146,7 @@ struct task *master_task_add(struct agent *a, struct framework *f, const Mesos__
     return t;
 }
 
-// ---- completed ones, by their ids, which may be used again ----
+// ---- completed tasks; several may have the same id ----
 
 static void add_completed(struct framework *f, struct task *t)
 {
@@ -165,7 +159,7 @@ static void add_completed(struct framework *f, struct task *t)
         map_add_borrowed(&f->completed_by_id, t->id, t);
 }
 
-// The key is the record's text, so another one takes its place with its own.
+// The map borrows its key from the task. If another task has the same id, it replaces the entry.
 static void remove_completed(struct framework *f, struct task *t)
 {
     f->completed_count--;
@@ -178,10 +172,8 @@ static void remove_completed(struct framework *f, struct task *t)
     map_add_borrowed(&f->completed_by_id, other->id, other);
 }
 
-struct task *master_task_free(struct task *t)
+void master_task_free(struct task *t)
 {
-    if (t == NULL)
-        return NULL;
     CHECK(t->magic == TASK_MAGIC);
     master_before_task(t);
     if (t->place != TASK_COMPLETED)
@@ -198,7 +190,6 @@ struct task *master_task_free(struct task *t)
     resources_unshare(t->resources);
     t->magic = 0;
     mem_free(t);
-    return NULL;
 }
 
 static void release_resources(struct task *t)
@@ -230,7 +221,7 @@ void master_count_task_end(struct master *m, const Mesos__V1__TaskStatus *status
     for (size_t i = 0; i < ARRAY_COUNT(counters); i++)
         if (counters[i].state == state)
             master_count(m, counters[i].counter);
-    // The reason of an update that is not yet the last is not that of the end.
+    // An earlier update's reason does not explain why the task ended.
     if (!status->has_reason || !status->has_source || status->state != state)
         return;
     // "master/task_lost/source_slave/reason_executor_terminated": v0 names, lower case.
@@ -265,7 +256,8 @@ void master_task_update(struct task *t, const Mesos__V1__TaskStatus *status,
         f->states[latest]++;
         t->state = latest;
     }
-    // Only the newest of equal states is kept; it is news when it is about health or a check.
+    // A status replaces the previous one if the state is the same. Then only a changed check or
+    // health result causes a notice.
     bool is_news =
         status->has_reason && (status->reason == REASON(TASK_CHECK_STATUS_UPDATED) ||
                                status->reason == REASON(TASK_HEALTH_CHECK_STATUS_UPDATED));
@@ -285,7 +277,7 @@ void master_task_update(struct task *t, const Mesos__V1__TaskStatus *status,
     f->terminal[t->state]++;
 }
 
-// Off its agent: nothing of it is booked there afterwards.
+// Detaches the task from its agent and releases its resources.
 static void leave_agent(struct task *t)
 {
     release_resources(t);
@@ -342,9 +334,14 @@ void master_task_make_unreachable(struct task *t)
 void master_task_copy_condition(const struct task *t, struct arena *arena,
                                 Mesos__V1__TaskStatus *status)
 {
-    Mesos__V1__TaskStatus *last = last_status(t, arena);
-    if (last == NULL)
+    if (t->status_count == 0)
         return;
+    const struct packed *packed = t->statuses[t->status_count - 1];
+    ProtobufCMessage *message;
+    if (wire_decode_own(&mesos__v1__task_status__descriptor, arena, packed->data, packed->size,
+                        NULL, &message, NULL) < 0)
+        return;
+    const Mesos__V1__TaskStatus *last = (Mesos__V1__TaskStatus *)message;
     status->has_healthy = last->has_healthy;
     status->healthy = last->healthy;
     status->check_status = last->check_status;
@@ -364,7 +361,7 @@ static void forward_update(struct framework *f, struct task *t, Mesos__V1__TaskS
     master_framework_send_update(f, status);
 }
 
-// Whether the agent says that it did not even begin with the task.
+// Whether the agent reports that it never started the task.
 static bool is_refusal(const struct task *t, const Mesos__V1__TaskStatus *status)
 {
     return t->state == STATE(STAGING) && status->has_source &&
@@ -413,14 +410,14 @@ void master_agent_status_update(struct agent *a, Meseta__Link__ToMaster__StatusU
         return;
     }
     Mesos__V1__TaskState latest = message->has_latest_state ? message->latest_state : status->state;
-    // That an agent is not reachable is for the master to say, and that it knows nothing, for none.
+    // Only the master may set these two states, so an agent's claim is ignored.
     if (latest == STATE(UNREACHABLE) || latest == STATE(UNKNOWN))
         latest = t->state;
     bool is_refused = is_refusal(t, status);
     master_task_update(t, status, latest);
     if (is_refused)
         allocator_avoid(m->allocator, f->id, a->id, t->resources, m->now);
-    // Nobody will acknowledge an update that does not ask for it.
+    // An update without a uuid is never acknowledged.
     if (!status->has_uuid && task_state_is_terminal(t->state))
         master_task_finish(t);
 }
@@ -429,7 +426,7 @@ void master_call_acknowledge(struct framework *f, Mesos__V1__Scheduler__Call__Ac
 {
     struct master *m = f->master;
     master_count(m, COUNT_MESSAGES_STATUS_UPDATE_ACK);
-    // Mostly the task is there and knows its agent: one search less, in a large map.
+    // The task usually points to its agent, which saves a lookup in a large map.
     struct task *t = map_get(&f->tasks, call->task_id->value);
     struct agent *a = t != NULL && strcmp(t->agent_id, call->agent_id->value) == 0
                           ? t->agent

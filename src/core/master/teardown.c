@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How a framework goes. For everybody else it is gone at once, and among the completed ones. Its
-// tasks follow: there may be hundreds of thousands, so they are taken off the books a few at a
-// time, and so the records of old frameworks are given back.
+// Removes a framework. It counts as completed at once. Its tasks may number hundreds of thousands,
+// so they are ended a few per turn. The records of old frameworks are freed in the same way.
 //
-//   removed ──> completed, with tasks ──they are off the books──> completed ──others follow──>
-//   freed
+//   removed ──> completed, with tasks ──all ended──> completed ──too many completed──> freed
 
 #include "master/internal.h"
 
@@ -25,7 +23,7 @@ static size_t kill_tasks(struct framework *f, const struct map *tasks, size_t mo
     struct master *m = f->master;
     if (tasks->count == 0 || most == 0)
         return 0;
-    // The same for all; its texts are those of the task that is at hand.
+    // One status serves all tasks; the loop only changes its ids.
     Mesos__V1__TaskStatus *status =
         master_make_status(m, "", "", STATE(KILLED), REASON(FRAMEWORK_REMOVED),
                            arena_printf(m->scratch, "Framework %s removed", f->id));
@@ -45,7 +43,7 @@ static size_t kill_tasks(struct framework *f, const struct map *tasks, size_t mo
     return count;
 }
 
-// Takes so much off the books, at most. True: it holds nothing any more.
+// Removes up to *left tasks and executors. Returns true if none remain.
 static bool clear(struct framework *f, size_t *left)
 {
     *left -= kill_tasks(f, &f->tasks, *left);
@@ -67,7 +65,8 @@ static void end_removal(struct framework *f)
     master_notice_framework(f, NOTICE_FRAMEWORK_REMOVED);
 }
 
-// The oldest of too many. True: it is freed.
+// Frees up to *left tasks of the oldest completed framework. Returns true once the framework itself
+// is freed.
 static bool forget(struct framework *f, size_t *left)
 {
     struct master *m = f->master;
@@ -88,11 +87,6 @@ static bool forget(struct framework *f, size_t *left)
     return true;
 }
 
-static bool are_too_many(const struct master *m)
-{
-    return m->completed_count > m->options.max_completed_frameworks;
-}
-
 static void go_on(struct master *m)
 {
     size_t left = RECORDS_AT_ONCE;
@@ -103,7 +97,7 @@ static void go_on(struct master *m)
         if (is_done)
             end_removal(f);
     }
-    while (is_done && are_too_many(m))
+    while (is_done && m->completed_count > m->options.max_completed_frameworks)
         is_done = forget(LIST_ENTRY(m->completed.next, struct framework, in_completed), &left);
     if (!is_done)
         timer_set(&m->timers, &m->clearing_turn, m->now.mono + 1);
@@ -125,12 +119,7 @@ void master_framework_remove(struct framework *f)
     timer_cancel(&m->timers, &f->heartbeat);
     timer_cancel(&m->timers, &f->failover);
     f->unregistered = m->now.wall;
-    if (f->subscriber != NULL) {
-        struct master_subscriber *subscriber = f->subscriber;
-        f->subscriber = NULL;
-        subscriber->framework = NULL;
-        m->ops->close_subscriber(m->ctx, subscriber);
-    }
+    master_framework_close_stream(f);
     f->stream_id[0] = '\0';
     list_remove(&f->sending);
     master_inverse_forget_framework(f, true);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Checks that need the cluster: offers of an ACCEPT, and a task against framework, agent and what
-// was offered. Order and texts are Mesos'. What a message can be checked for alone is in
-// model/validate.h.
+// Checks that need the master's state: the offers of an ACCEPT, and a task against its framework,
+// agent and offered resources. The order and the texts are Mesos'. model/validate.h has the checks
+// that need only the message.
 
 #include <string.h>
 
@@ -21,7 +21,7 @@ static int check_unique(Mesos__V1__OfferID *const *ids, size_t count, struct err
     return r;
 }
 
-// Whether they may be used together, by `f`.
+// Checks that `f` may use these offers together.
 static int check_offers(const struct framework *f, struct offer *const *offers, size_t count,
                         struct error *err)
 {
@@ -78,23 +78,9 @@ void master_normalise_executor(struct framework *f, Mesos__V1__ExecutorInfo *inf
         resources_to_proto(resources, arena, RESOURCES_NEW_FORM, true, &info->resources);
 }
 
-static const char *text_of(struct arena *arena, const struct resources *resources)
-{
-    AUTO_BUF struct buf buf = BUF_INIT;
-    resources_put_text(resources, &buf);
-    return arena_strdup(arena, buf.data != NULL ? buf.data : "");
-}
-
-static const char *json_of(struct arena *arena, const ProtobufCMessage *message)
-{
-    AUTO_BUF struct buf buf = BUF_INIT;
-    wire_json_encode(message, &buf);
-    return arena_strdup(arena, buf.data != NULL ? buf.data : "");
-}
-
-// The same id must mean the same executor. Of one that has ended, a returning agent does not say
-// what it had: then the rest counts, and the agent drops the task, as whenever an executor has just
-// ended.
+// An executor id must always come with the same ExecutorInfo. A returning agent reports an ended
+// executor without resources, so these are not compared. The agent then drops the task, as it does
+// whenever an executor has just ended.
 static int check_compatible(struct framework *f, const struct executor *running,
                             const Mesos__V1__ExecutorInfo *info, const char **ret_text)
 {
@@ -102,22 +88,22 @@ static int check_compatible(struct framework *f, const struct executor *running,
     Mesos__V1__ExecutorInfo compared = *info;
     if (running->is_bare)
         compared.n_resources = 0;
-    const ProtobufCMessage *shown = secrets_hide(&compared.base, arena); // as it was kept
+    // The stored info has no secrets.
+    const ProtobufCMessage *shown = secrets_hide(&compared.base, arena);
     struct packed *packed = master_pack(shown);
     bool same = packed->size == running->info->size &&
                 memcmp(packed->data, running->info->data, packed->size) == 0;
     mem_free(packed);
     if (same)
         return 0;
-    ProtobufCMessage *existing;
-    int r = wire_decode_own(&mesos__v1__executor_info__descriptor, arena, running->info->data,
-                            running->info->size, NULL, &existing, NULL);
-    CHECK(r == 0);
+    const ProtobufCMessage *existing =
+        master_unpack(&mesos__v1__executor_info__descriptor, running->info, arena);
     static const char line[] = "------------------------------------------------------------\n";
     *ret_text = arena_printf(arena,
                              "ExecutorInfo is not compatible with existing ExecutorInfo with same "
                              "ExecutorID.\n%sExisting ExecutorInfo:\n%s\n%sExecutorInfo:\n%s\n%s",
-                             line, json_of(arena, existing), line, json_of(arena, shown), line);
+                             line, master_json_text(arena, existing), line,
+                             master_json_text(arena, shown), line);
     return -EINVAL;
 }
 
@@ -159,19 +145,18 @@ static int check_limits_capability(const struct agent *a, const Mesos__V1__TaskI
     return 0;
 }
 
-// All that can be said with the texts of an error.
+// The checks whose texts fit into a struct error.
 static int check_task(struct framework *f, struct agent *a, const Mesos__V1__TaskInfo *task,
                       struct resources **resources, struct error *err)
 {
     int r = check_ids(f, a, task, err);
     if (r == 0)
         r = validate_task(task, resources, err);
-    if (r < 0)
-        return r;
-    r = check_limits_capability(a, task, err);
-    if (r < 0)
-        return r;
-    return task->executor != NULL ? check_executor_id(f, task->executor, err) : 0;
+    if (r == 0)
+        r = check_limits_capability(a, task, err);
+    if (r == 0 && task->executor != NULL)
+        r = check_executor_id(f, task->executor, err);
+    return r;
 }
 
 int master_validate_launch(struct framework *f, struct agent *a, Mesos__V1__TaskInfo *task,
@@ -210,7 +195,7 @@ int master_validate_launch(struct framework *f, struct agent *a, Mesos__V1__Task
         *ret_text = arena_printf(arena,
                                  "Total resources %s required by task and its executor is more "
                                  "than available %s",
-                                 text_of(arena, total), text_of(arena, available));
+                                 resources_text(total, arena), resources_text(available, arena));
         return -EINVAL;
     }
     *ret_executor = TAKE_PTR(executor);
@@ -250,8 +235,8 @@ static bool shares_cgroups(const struct task *t, struct arena *arena)
     return validate_shares_cgroups(task.container);
 }
 
-// The tasks that its executor runs already share control groups, or do not, as those of the group.
-// All of them are alike, since each group was checked so: one tells it.
+// The group must agree with the executor's running tasks on whether cgroups are shared. Those all
+// agree with each other, so comparing one is enough.
 static int check_cgroups_of_others(const struct executor *running,
                                    const Mesos__V1__TaskGroupInfo *group, struct error *err)
 {
@@ -262,13 +247,6 @@ static int check_cgroups_of_others(const struct executor *running,
         validate_shares_cgroups(group->tasks[0]->container))
         return error_set(err, -EINVAL, VALIDATE_MIXED_CGROUPS);
     return 0;
-}
-
-// Frees the amounts unless they were taken.
-static void free_amounts(struct resources **amounts, size_t count)
-{
-    for (size_t i = 0; i < count; i++)
-        resources_free(amounts[i]);
 }
 
 static int check_available(const struct resources *available, struct resources *const *amounts,
@@ -285,18 +263,8 @@ static int check_available(const struct resources *available, struct resources *
     *ret_text = arena_printf(arena,
                              "Total resources %s required by task group and its executor are more "
                              "than available %s",
-                             text_of(arena, total), text_of(arena, available));
+                             resources_text(total, arena), resources_text(available, arena));
     return -EINVAL;
-}
-
-static int read_amounts(const Mesos__V1__TaskGroupInfo *group, struct resources **amounts,
-                        struct error *err)
-{
-    int r = 0;
-    for (size_t i = 0; i < group->n_tasks && r == 0; i++)
-        r = resources_from_proto(group->tasks[i]->resources, group->tasks[i]->n_resources,
-                                 &amounts[i], err);
-    return r;
 }
 
 int master_validate_group(struct framework *f, struct agent *a,
@@ -325,8 +293,9 @@ int master_validate_group(struct framework *f, struct agent *a,
     }
     if (r == 0)
         r = validate_group(group, executor, &err);
-    if (r == 0)
-        r = read_amounts(group, amounts, &err);
+    for (size_t i = 0; r == 0 && i < group->n_tasks; i++)
+        r = resources_from_proto(group->tasks[i]->resources, group->tasks[i]->n_resources,
+                                 &amounts[i], &err);
     if (r == 0)
         r = check_available(available, amounts, group->n_tasks, running == NULL ? own : NULL, arena,
                             ret_text);
@@ -335,7 +304,8 @@ int master_validate_group(struct framework *f, struct agent *a,
     if (r == 0 && running != NULL)
         r = check_cgroups_of_others(running, group, &err);
     if (r < 0) {
-        free_amounts(amounts, group->n_tasks);
+        for (size_t i = 0; i < group->n_tasks; i++)
+            resources_free(amounts[i]);
         *ret_text = *ret_text != NULL ? *ret_text : arena_strdup(arena, err.text);
         return r;
     }

@@ -1,24 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The weights of roles: durable, and then the allocator's. Those of --weights count while the
-// registry has none, which then takes them over.
+// Role weights. A change reaches the allocator once it is durable. --weights applies only if the
+// registry has no weights, and is then stored there.
 
 #include <math.h>
 #include <string.h>
 
 #include "master/internal.h"
 
-static const char *weight_key(struct master *m, const char *role)
-{
-    return arena_printf(m->scratch, "weights/%s", role);
-}
-
 static struct master_item weight_item(struct master *m, const char *role, double weight)
 {
     Mesos__V1__WeightInfo info = MESOS__V1__WEIGHT_INFO__INIT;
     info.role = arena_strdup(m->scratch, role);
     info.weight = weight;
-    return master_item_put(m, weight_key(m, role), &info.base);
+    return master_item_put(m, arena_printf(m->scratch, "weights/%s", role), &info.base);
 }
 
 void master_set_weight(struct master *m, const char *role, double weight)
@@ -73,29 +68,25 @@ struct change {
     struct map weights; // role -> double *
 };
 
-static void change_free(struct change *change)
+static void free_change(struct write *write)
 {
-    MAP_FOREACH (&change->weights, entry)
-        mem_free(entry->value);
-    map_free(&change->weights);
+    struct change *change = CONTAINER_OF(write, struct change, write);
+    master_map_free_all(&change->weights);
     mem_free(change);
-}
-
-static void drop(struct write *write)
-{
-    change_free(CONTAINER_OF(write, struct change, write));
 }
 
 static bool is_used(const struct master *m, const char *role)
 {
     MAP_FOREACH (&m->frameworks, entry) {
-        if (master_framework_has_role(entry->value, role))
-            return true;
+        const struct framework *f = entry->value;
+        for (size_t i = 0; i < f->role_count; i++)
+            if (strcmp(f->roles[i], role) == 0)
+                return true;
     }
     return false;
 }
 
-static void is_durable(struct write *write)
+static void on_durable(struct write *write)
 {
     struct change *change = CONTAINER_OF(write, struct change, write);
     struct master *m = write->master;
@@ -104,13 +95,12 @@ static void is_durable(struct write *write)
         master_set_weight(m, entry->key, *(const double *)entry->value);
         concerns = concerns || is_used(m, entry->key);
     }
-    // What is offered now was divided by the former weights.
+    // The outstanding offers were based on the old weights.
     MAP_FOREACH (&m->offers, entry) {
         if (concerns)
             master_offer_rescind(entry->value);
     }
     master_answer(m, change->waiter, 200, NULL);
-    change_free(change);
 }
 
 bool master_role_is_allowed(const struct master *m, const char *role)
@@ -160,8 +150,8 @@ int master_update_weights(struct master *m, Mesos__V1__WeightInfo *const *infos,
         return 400;
     struct change *change = mem_zalloc(sizeof(*change));
     change->waiter = waiter;
-    change->write.done = is_durable;
-    change->write.drop = drop;
+    change->write.on_durable = on_durable;
+    change->write.release = free_change;
     for (size_t i = 0; i < count; i++) {
         double *weight = mem_alloc(sizeof(*weight));
         *weight = infos[i]->weight;

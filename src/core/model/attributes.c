@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Attributes as text.
+// Parses and prints attributes.
 
 #include "model/attributes.h"
 

@@ -2,7 +2,7 @@
 
 #include "model/container.h"
 
-// Of thousandths of a MB.
+// Converts thousandths of a MB to bytes.
 static uint64_t mem_bytes(int64_t mem)
 {
     return mem <= 0 ? 0 : (uint64_t)mem * 1024 / 1000 * 1024;

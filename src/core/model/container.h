@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the agent's core, its shell and the containerizer say to each other of a container: what it
-// is to be, and how it ended.
+// The description of a container and of its end. The agent's core, its shell and the containerizer
+// share these types.
 
 #pragma once
 
@@ -22,7 +22,7 @@
     ROW(int64_t, gpus, resources_scalar(resources, "gpus") / 1000)
 #define CONTAINER_LIMIT_MEMBER(type, name, value) type name;
 
-// What was asked for, and what is the most: 0 where what was asked for is the limit as well.
+// A container's requests and limits. A limit of 0 means that the request is also the limit.
 struct container_limits {
     int64_t cpus, cpus_max; // thousandths; INT64_MAX: no limit
     uint64_t mem_bytes;
@@ -38,41 +38,42 @@ struct container_limits container_limits_make(const struct resources *resources,
 struct container_volume {
     const char *source; // the volume's directory, absolute
     const char *target; // where it appears, relative to the sandbox
-    bool keeps_owner;   // others use it now; else it becomes the container's user's
+    bool keeps_owner;   // already in use; otherwise it is chowned to the container's user
     bool is_read_only;
-    const Mesos__V1__Resource *resource; // what it was made of
+    const Mesos__V1__Resource *resource; // the volume's resource
 };
 
-// The image that is asked for, or NULL. `info` may be NULL.
+// The container's image, or NULL. `info` may be NULL.
 static inline const Mesos__V1__Image *container_image_of(const Mesos__V1__ContainerInfo *info)
 {
     return info != NULL && info->mesos != NULL ? info->mesos->image : NULL;
 }
 
-// The description of a container. Whoever asks for one makes it, with all it points to in its
-// arena, and hands it on for good.
+// Everything needed to launch a container. The caller builds it, with all its parts in its arena,
+// and passes ownership on.
 struct container_spec {
     struct arena *arena;
-    const char *id;      // of a nested one its parent's, a dot, and a name
-    const char *sandbox; // absolute; made, and given to the user
-    bool has_latest;     // a link `latest` beside the sandbox is to lead to it
+    const char *id;      // "<parent id>.<name>" for a nested container
+    const char *sandbox; // absolute; is created and chowned to the user
+    bool has_latest;     // point a `latest` symlink beside the sandbox at it
     const char *user;    // to run as; NULL: the agent's own, or a parent's
     const Mesos__V1__CommandInfo *command;
-    const Mesos__V1__ContainerInfo *info; // what it asks isolators for; or NULL
+    const Mesos__V1__ContainerInfo *info; // settings for the isolators; or NULL
     char **environment;                   // "NAME=value", NULL-terminated; or NULL
     struct container_limits limits;
     const struct container_volume *volumes; // not for nested ones
     size_t volume_count;
-    bool outlives_agent; // goes on when the agent's process ends
-    bool is_docker;      // of the Docker engine: its process is what watches over it there
-    // Its process is the executor of a single task, which has the terminal and the limits.
+    bool outlives_agent; // keeps running when the agent exits
+    bool is_docker;      // run by the Docker engine; the process only supervises it
+    // The process is the executor of one command task. The terminal and the limits apply to that
+    // task.
     bool is_command_task;
-    // Is nobody's executor: outlives the agent, and a later one finds it by itself.
+    // Runs no executor. It outlives the agent, and the next agent finds it without a checkpoint.
     bool is_standalone;
-    // A nested one that somebody talks to: has the parent's environment and working directory, and
-    // never outlives the agent.
+    // An interactive nested container. It has its parent's environment and working directory, and
+    // ends with the agent.
     bool is_session;
-    bool is_held; // nothing is done for it before containerizer_begin
+    bool is_held; // the launch waits for containerizer_begin()
 };
 struct container_spec *container_spec_new(const char *id);
 struct container_spec *container_spec_free(struct container_spec *spec); // NULL is fine
@@ -82,9 +83,9 @@ struct container_termination {
     bool has_status;
     int status; // as waitpid gives it
     bool has_reason;
-    Mesos__V1__TaskStatus__Reason reason; // CONTAINER_LIMITATION_MEMORY, CONTAINER_LAUNCH_FAILED,
-    const char *message;                  // with what was used, and the limit; or NULL
-    struct resources *limited;            // what went beyond its limit, or NULL
-    bool never_began; // an earlier agent ended before it had started the first process
-    bool has_no_user; // its user is unknown, or this agent may not become that one
+    Mesos__V1__TaskStatus__Reason reason; // such as CONTAINER_LIMITATION_MEMORY
+    const char *message;                  // the usage and the limit; or NULL
+    struct resources *limited;            // the resources that exceeded their limit; or NULL
+    bool never_began;                     // an earlier agent exited before it started the process
+    bool has_no_user;                     // the user is unknown, or the agent cannot switch to it
 };

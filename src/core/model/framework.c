@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What can be read off a FrameworkInfo.
+// Reads the capabilities and roles of a FrameworkInfo.
 
 #include "model/framework.h"
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What can be read off a FrameworkInfo: capabilities as bits, and its roles.
+// Reads the capabilities and roles of a FrameworkInfo.
 
 #pragma once
 
@@ -10,11 +10,12 @@
 #include "base/arena.h"
 #include "proto/mesos.pb-c.h"
 
-// 1 << Mesos__V1__FrameworkInfo__Capability__Type
+// Returns a bit mask, with bit N for the capability type N.
 unsigned framework_capabilities(const Mesos__V1__FrameworkInfo *info);
 #define FRAMEWORK_HAS(bits, NAME)                                                                  \
     (((bits) >> MESOS__V1__FRAMEWORK_INFO__CAPABILITY__TYPE__##NAME) & 1u)
 
-// `roles` with MULTI_ROLE, else the one `role` (default "*"). The array lives in the arena.
+// Returns `roles` with MULTI_ROLE, otherwise the single `role` (default "*"). The array is in the
+// arena.
 size_t framework_roles(const Mesos__V1__FrameworkInfo *info, struct arena *arena,
                        const char ***ret_roles);

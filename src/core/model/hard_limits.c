@@ -7,7 +7,7 @@
 #include "base/check.h"
 #include "model/value.h"
 
-// A million million cpus, or MB: sums of as many as there can be tasks do not overflow.
+// Larger limits count as infinite, so that sums over many tasks do not overflow.
 #define FINITE_MAX 1e12
 
 void hard_limits_note(struct hard_limits *limits, const char *name,

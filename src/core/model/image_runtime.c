@@ -14,8 +14,8 @@ static void add(char **arguments, size_t *count, char *const *more, size_t more_
     *count += more_count;
 }
 
-// The arguments of the command take the place of the image's own; without an entry point the first
-// of the image's stays, which is the program.
+// The command's arguments replace the image's. If the image has no entry point, its first argument
+// is the program and stays.
 int image_runtime_complete(const Meseta__ImageRuntime *runtime,
                            const Mesos__V1__CommandInfo *command, struct arena *arena,
                            const Mesos__V1__CommandInfo **ret_command, struct error *err)
@@ -40,8 +40,7 @@ int image_runtime_complete(const Meseta__ImageRuntime *runtime,
                          "No executable is found: neither the command nor the image names one");
     }
     add(arguments, &count, command->arguments, command->n_arguments);
-    Mesos__V1__CommandInfo *whole =
-        arena_dup(arena, command, sizeof(*command)); // flat: what it points at stays
+    Mesos__V1__CommandInfo *whole = arena_dup(arena, command, sizeof(*command)); // a shallow copy
     whole->value = arguments[0];
     whole->arguments = arguments;
     whole->n_arguments = count;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a container of an image executes: the command that was asked for, completed by the image's
-// own entry point and arguments, by the rules of Mesos' `docker/runtime`.
+// Combines a container's command with its image's entry point and arguments, by the rules of Mesos'
+// `docker/runtime` isolator.
 
 #pragma once
 
@@ -10,11 +10,11 @@
 #include "proto/image.pb-c.h"
 #include "proto/mesos.pb-c.h"
 
-// By this variable a command task's executor learns what its image has, as JSON.
+// This environment variable passes the image's runtime settings, as JSON, to a command executor.
 #define IMAGE_RUNTIME_VARIABLE "MESETA_IMAGE_RUNTIME"
 
-// A command with a value, in the arena; `command` itself where it has one. -EINVAL: neither says
-// what to execute.
+// Returns `command` if it has a value, or else a completed copy in the arena. Returns -EINVAL if
+// neither the command nor the image names a program.
 int image_runtime_complete(const Meseta__ImageRuntime *runtime,
                            const Mesos__V1__CommandInfo *command, struct arena *arena,
                            const Mesos__V1__CommandInfo **ret_command, struct error *err);

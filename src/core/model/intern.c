@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// One table of all interned strings. It holds no references of its own: the last drop takes the
-// string out, and with the last string the table's memory goes, too.
+// The table of interned strings. It holds no references: the last drop removes a string, and the
+// last string frees the table.
 
 #include "model/intern.h"
 
@@ -12,7 +12,7 @@
 #include "base/mem.h"
 
 static struct map strings;
-// The one that was asked for last: the same role comes many times in a row.
+// Cache of the last lookup. The same role usually comes many times in a row.
 static struct intern *last;
 
 struct intern *intern_get(const char *text)

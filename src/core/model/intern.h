@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Interned strings: equal texts are one object while anyone holds it, so they are compared by
-// pointer. For role names and the like, which repeat in every resource. One thread.
+// Interned strings: equal strings share one reference-counted object, so they compare by pointer.
+// Used for role and resource names. Not thread-safe.
 
 #pragma once
 
@@ -10,12 +10,12 @@
 
 struct intern {
     uint32_t references;
-    uint32_t size; // of the text, without its end
+    uint32_t size; // without the terminating NUL
     char text[];
 };
 
 struct intern *intern_get(const char *text); // the caller drops it with intern_drop
-void intern_forget(struct intern *s);        // that nobody holds any more
+void intern_forget(struct intern *s);        // private: frees it after the last drop
 
 // NULL is fine.
 static inline struct intern *intern_hold(struct intern *s)

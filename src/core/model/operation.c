@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What operations make of resources.
+// Turns operations into conversions of resources, and applies those.
 
 #include "model/operation.h"
 
@@ -102,8 +102,8 @@ void operation_walk(Mesos__V1__Offer__Operation *operation,
         visit(operation->destroy_disk->source, ctx);
 }
 
-// The field that the type names, and "A" or "An" as Mesos writes it; the last ones differ by a full
-// stop.
+// Checks that the field for the operation's type is set. The texts are Mesos', including their
+// inconsistencies.
 static int check_body(const Mesos__V1__Offer__Operation *operation, struct error *err)
 {
     const struct {
@@ -149,7 +149,8 @@ static void check_resource(Mesos__V1__Resource *resource, void *ctx)
     resources_free(parsed);
 }
 
-void resource_upgrade(Mesos__V1__Resource *resource, struct arena *arena)
+// Converts a valid resource to the new form.
+static void upgrade_resource(Mesos__V1__Resource *resource, void *arena)
 {
     if (resource->n_reservations == 0 && resource->role != NULL &&
         strcmp(resource->role, "*") != 0) {
@@ -172,34 +173,28 @@ void resource_upgrade(Mesos__V1__Resource *resource, struct arena *arena)
     resource->reservation = NULL;
 }
 
-static void upgrade_resource(Mesos__V1__Resource *resource, void *arena)
-{
-    resource_upgrade(resource, arena);
-}
-
 int operation_upgrade(Mesos__V1__Offer__Operation *operation, struct arena *arena,
                       struct error *err)
 {
     int r = check_body(operation, err);
     if (r < 0)
         return r;
-    // A body that the type does not name is ignored by all that follows.
-    Mesos__V1__Offer__Operation bare = *operation;
-    if (bare.type != TYPE(RESERVE))
+    // Drop the bodies that do not belong to the type.
+    if (operation->type != TYPE(RESERVE))
         operation->reserve = NULL;
-    if (bare.type != TYPE(UNRESERVE))
+    if (operation->type != TYPE(UNRESERVE))
         operation->unreserve = NULL;
-    if (bare.type != TYPE(CREATE))
+    if (operation->type != TYPE(CREATE))
         operation->create = NULL;
-    if (bare.type != TYPE(DESTROY))
+    if (operation->type != TYPE(DESTROY))
         operation->destroy = NULL;
-    if (bare.type != TYPE(GROW_VOLUME))
+    if (operation->type != TYPE(GROW_VOLUME))
         operation->grow_volume = NULL;
-    if (bare.type != TYPE(SHRINK_VOLUME))
+    if (operation->type != TYPE(SHRINK_VOLUME))
         operation->shrink_volume = NULL;
-    if (bare.type != TYPE(CREATE_DISK))
+    if (operation->type != TYPE(CREATE_DISK))
         operation->create_disk = NULL;
-    if (bare.type != TYPE(DESTROY_DISK))
+    if (operation->type != TYPE(DESTROY_DISK))
         operation->destroy_disk = NULL;
     operation->launch = NULL;
     operation->launch_group = NULL;
@@ -219,17 +214,13 @@ struct allocating {
 static void allocate_resource(Mesos__V1__Resource *resource, void *ctx)
 {
     struct allocating *a = ctx;
-    if (resource->allocation_info != NULL && resource->allocation_info->role != NULL)
-        return;
-    resource->allocation_info = WIRE_NEW(a->arena, Mesos__V1__Resource__AllocationInfo,
-                                         mesos__v1__resource__allocation_info);
-    resource->allocation_info->role = arena_strdup(a->arena, a->role);
+    resources_complete_messages(&resource, 1, a->role, a->arena);
 }
 
 void operation_allocate(Mesos__V1__Offer__Operation *operation, const char *role,
                         struct arena *arena)
 {
-    struct allocating a = {.arena = arena, .role = role};
+    struct allocating a = {.arena = arena, .role = arena_strdup(arena, role)};
     operation_walk(operation, allocate_resource, &a);
 }
 
@@ -246,14 +237,13 @@ void operation_unallocate(Mesos__V1__Offer__Operation *operation)
 
 // ---- conversions ----
 
-// A sound message as an amount.
+// Converts one valid message to resources.
 static struct resources *one(const Mesos__V1__Resource *message)
 {
     struct resources *r = resources_new();
     struct resource_entry entry;
     resource_entry_from_proto(message, &entry);
-    resources_add_entry(r, &entry);
-    resource_entry_drop(&entry);
+    resources_take_entry(r, &entry);
     return r;
 }
 
@@ -263,13 +253,12 @@ static struct resources *all(Mesos__V1__Resource *const *messages, size_t count)
     for (size_t i = 0; i < count; i++) {
         struct resource_entry entry;
         resource_entry_from_proto(messages[i], &entry);
-        resources_add_entry(r, &entry);
-        resource_entry_drop(&entry);
+        resources_take_entry(r, &entry);
     }
     return r;
 }
 
-// Without the innermost reservation.
+// The resource without its innermost reservation.
 static struct resources *pop_one(const Mesos__V1__Resource *message)
 {
     CHECK(message->n_reservations > 0);
@@ -288,7 +277,7 @@ static struct resources *pop_all(Mesos__V1__Resource *const *messages, size_t co
     return r;
 }
 
-// The disk below a volume.
+// The disk space that a volume was created from.
 static struct resources *strip_volume(const Mesos__V1__Resource *volume)
 {
     Mesos__V1__Resource stripped = *volume;
@@ -305,7 +294,7 @@ static struct resources *strip_volume(const Mesos__V1__Resource *volume)
     return one(&stripped);
 }
 
-// The volume in another size.
+// The volume with another size.
 static struct resources *resize_volume(const Mesos__V1__Resource *volume, int64_t thousandths)
 {
     Mesos__V1__Resource resized = *volume;
@@ -422,12 +411,11 @@ int conversions_apply(const struct conversions *c, struct resources *r, struct a
             return -EINVAL;
         }
     }
-    resources_subtract(r, r);
-    resources_add(r, result);
+    resources_assign(r, result);
     return 0;
 }
 
-// ---- what agents write down ----
+// ---- checkpointed resources ----
 
 static bool needs_checkpoint(const struct resource_entry *entry, const void *ctx)
 {
@@ -441,7 +429,7 @@ struct resources *resources_checkpointed(const struct resources *r)
     return resources_filter(r, needs_checkpoint, NULL);
 }
 
-// What a checkpointed resource was made from, as the agent's flags give it.
+// The resource in the agent's --resources that a checkpointed one was made from.
 static struct resources *strip_checkpointed(const Mesos__V1__Resource *message)
 {
     Mesos__V1__Resource stripped = *message;

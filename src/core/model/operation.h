@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Offer operations on resources: what they turn into what (RESERVE, UNRESERVE, CREATE, DESTROY,
-// GROW_VOLUME, SHRINK_VOLUME), and whether they make sense. Order of checks and texts are Mesos'
-// (src/master/validation.cpp, src/common/resources_utils.cpp). A conversion keeps quantities: it
-// changes only to whom something is reserved, and what a disk is.
+// Validates offer operations on resources (RESERVE, UNRESERVE, CREATE, DESTROY, GROW_VOLUME,
+// SHRINK_VOLUME) and turns them into conversions. A conversion keeps quantities; it changes only
+// reservations and disk information. The order of checks and the texts are those of Mesos
+// (src/master/validation.cpp, src/common/resources_utils.cpp).
 //
-// The master and the agent apply the same conversions, each to what it knows.
+// The master and the agent each apply the same conversions to their own records.
 
 #pragma once
 
@@ -17,7 +17,7 @@
 #include "model/resources.h"
 #include "proto/mesos.pb-c.h"
 
-// One of the six above: the master applies it to its books before the agent has confirmed it.
+// True for the six operations above. The master applies them before the agent confirms.
 bool operation_is_speculative(Mesos__V1__Offer__Operation__Type type);
 bool operation_state_is_terminal(Mesos__V1__OperationState state);
 const char *operation_state_name(Mesos__V1__OperationState state); // "OPERATION_FINISHED"; or NULL
@@ -26,13 +26,12 @@ const char *operation_type_name(Mesos__V1__Offer__Operation__Type type);
 // Visits every resource of an operation other than LAUNCH and LAUNCH_GROUP.
 void operation_walk(Mesos__V1__Offer__Operation *operation,
                     void (*visit)(Mesos__V1__Resource *resource, void *ctx), void *ctx);
-// Body and resources are sound, each by itself; then resources are brought to the new form, in
-// place (what is added lives in the arena). Not for LAUNCH and LAUNCH_GROUP. -EINVAL.
+// Validates the body and each resource, then converts the resources to the new form in place, using
+// the arena. Not for LAUNCH and LAUNCH_GROUP. Returns 0 or -EINVAL.
 int operation_upgrade(Mesos__V1__Offer__Operation *operation, struct arena *arena,
                       struct error *err);
-// The one resource, likewise. It must be sound.
-void resource_upgrade(Mesos__V1__Resource *resource, struct arena *arena);
-// Sets the role that resources are allocated to, where it is missing; or takes it away.
+// The first sets the allocation role of resources that have none; the second removes all
+// allocations.
 void operation_allocate(Mesos__V1__Offer__Operation *operation, const char *role,
                         struct arena *arena);
 void operation_unallocate(Mesos__V1__Offer__Operation *operation);
@@ -50,37 +49,38 @@ struct conversions {
 #define CONVERSIONS_INIT {0}
 #define AUTO_CONVERSIONS __attribute__((cleanup(conversions_free)))
 
-// Of a speculative operation that is upgraded and was validated.
+// The operation must be speculative, upgraded and validated.
 void conversions_get(const Mesos__V1__Offer__Operation *operation,
                      struct conversions *ret_conversions);
 void conversions_free(struct conversions *c); // leaves it empty
-// All of them, in order, or none: -EINVAL, and why in the arena.
+// Applies all conversions in order, or none. Returns -EINVAL with the reason in the arena.
 int conversions_apply(const struct conversions *c, struct resources *r, struct arena *arena,
                       const char **ret_text);
 
-// What an agent writes down: dynamic reservations and persistent volumes, not those of resource
-// providers.
+// The resources that an agent checkpoints: dynamic reservations and persistent volumes, except
+// those of resource providers.
 struct resources *resources_checkpointed(const struct resources *r);
-// Such ones found again in what the agent offers by its flags. -EINVAL with Mesos' text when they
-// are not there any more.
+// Applies checkpointed resources to `r`, the agent's --resources. Returns -EINVAL with Mesos' text
+// if `r` does not contain them.
 int resources_apply_checkpointed(const struct resources *r, const struct resources *checkpointed,
                                  struct arena *arena, struct resources **ret_total,
                                  const char **ret_text);
 
-// What an operation is checked against.
+// The context in which an operation is validated.
 struct operation_scene {
-    const char *principal;                     // who asks; NULL: nobody is known
-    const Mesos__V1__FrameworkInfo *framework; // NULL: an operator asks
+    const char *principal;                     // the caller, or NULL
+    const Mesos__V1__FrameworkInfo *framework; // NULL for an operator
     const struct resources *checkpointed;      // of the agent (resources_checkpointed)
-    const struct resources *used;              // by tasks and executors there, of all frameworks
+    const struct resources *used;              // by all tasks and executors on the agent
     bool has_hierarchical_roles;               // capabilities of the agent
     bool has_refinement;
     bool has_resize;
 };
-// Any operation but LAUNCH and LAUNCH_GROUP, upgraded. -EINVAL, and why in the arena.
+// Validates an upgraded operation other than LAUNCH and LAUNCH_GROUP. Returns -EINVAL with the
+// reason in the arena.
 int operation_validate(const Mesos__V1__Offer__Operation *operation,
                        const struct operation_scene *scene, struct arena *arena,
                        const char **ret_text);
-// In the arena.
+// Resources as text, in the arena.
 const char *resources_text(const struct resources *r, struct arena *arena);
 const char *resource_text(const Mesos__V1__Resource *message, struct arena *arena);

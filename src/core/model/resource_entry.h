@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The inside of `struct resources`, for src/core/model and for the allocator, which walks entries
-// in its inner loop. Everybody else uses resources.h.
+// The internals of `struct resources`, for this folder and the allocator's inner loop. All other
+// code uses resources.h.
 //
-// An entry is a kind (what it is), a role that it is allocated to, and an amount. Kinds are
-// interned and immutable, so entries are compared by pointer and copied without allocating. The
-// entries keep the order of their first appearance.
+// An entry has a kind, an allocation role and an amount. Kinds are interned and immutable, so
+// entries compare by pointer and copy without allocating. Entries stay in the order in which they
+// were added.
 
 #pragma once
 
@@ -17,7 +17,7 @@
 #include "model/resources.h"
 #include "model/value.h"
 
-// All of a resource but its amount and allocation.
+// Everything about a resource except its amount and allocation.
 struct resource_kind {
     uint32_t references;
     Mesos__V1__Value__Type type;
@@ -27,29 +27,34 @@ struct resource_kind {
     bool persistent; // a persistent volume
     bool simple;     // a name only: no reservation, disk, provider, revocable or shared
     bool dynamic;    // its last reservation is DYNAMIC
-    bool plain;      // a scalar that can be divided, whose identity is itself
+    bool plain;      // a divisible scalar that is its own identity
     size_t reservation_count;
     const char *name; // the text of interned_name
     struct intern *interned_name;
-    struct intern *role;                  // the last reservation's; NULL when unreserved
-    const struct resource_kind *identity; // itself, or the same without `volume` and the volume's
-                                          // principal, which do not count in comparisons
-    Mesos__V1__Resource *message;         // the new form, without value and allocation
-    struct arena *arena;                  // holds `message`
-    char *key;                            // in the table of kinds
+    struct intern *role; // the last reservation's; NULL when unreserved
+    // The kind for comparisons: itself, or a copy without `volume` and the volume's principal.
+    const struct resource_kind *identity;
+    Mesos__V1__Resource *message; // the new form, without value and allocation
+    struct arena *arena;          // holds `message`
+    char *key;                    // in the table of kinds
 };
 
-// The kind of a sound message (resources_validate), in the old form or the new.
+// Returns a reference to the kind of a valid message (resources_validate) in either form.
 struct resource_kind *resource_kind_get(const Mesos__V1__Resource *message);
-void resource_kind_forget(struct resource_kind *kind); // that nobody holds any more
-// The same thing without its reservations.
+void resource_kind_forget(struct resource_kind *kind); // private: frees it after the last drop
+// Returns a reference to the same kind without reservations.
 struct resource_kind *resource_kind_unreserved(struct resource_kind *kind);
 
-// What nearly all resources are: an amount of a simple kind that is known already. When `message`
-// is one, and sound, tells which; the kind is not held for the caller. All others, sound or not,
-// are for resources_validate and resource_entry_from_proto.
+// The fast path for a valid scalar of a simple kind that is already interned. It takes no reference
+// to the kind. If it returns false, use resources_validate() and resource_entry_from_proto().
 bool resource_read_plain(const Mesos__V1__Resource *message, struct resource_kind **ret_kind,
                          int64_t *ret_scalar);
+
+// Whether entries of this kind are counted instead of added.
+static inline bool resource_kind_is_indivisible(const struct resource_kind *kind)
+{
+    return kind->exclusive || kind->shared;
+}
 
 static inline struct resource_kind *resource_kind_hold(struct resource_kind *kind)
 {
@@ -81,37 +86,38 @@ enum { RESOURCES_INLINE = 4 };
 struct resources {
     uint32_t count;
     uint32_t capacity;
-    uint32_t sharers;               // of resources_share; 0: it is one owner's, who may change it
-    struct resource_entry *entries; // `few`, or memory of its own
+    uint32_t sharers;               // see resources_share(); 0: one owner, mutable
+    struct resource_entry *entries; // `few` or an allocation
     struct resource_entry few[RESOURCES_INLINE];
 };
 
-// Adds what is left of `entry` after holding its parts; the entry stays the caller's.
+// Adds a copy of the entry. The caller keeps its references.
 void resources_add_entry(struct resources *r, const struct resource_entry *entry);
-// The same, and the caller's hold of the entry's parts goes over to `r`.
+// Adds the entry and takes over the caller's references.
 void resources_take_entry(struct resources *r, const struct resource_entry *entry);
-// Adds `other` as if it were allocated to nothing.
+// Adds `other` without its allocation roles.
 void resources_add_unallocated(struct resources *r, const struct resources *other);
-// Of resources that stand in another object.
+// These two are for a struct resources that is embedded in another object.
 void resources_init(struct resources *r);
-void resources_clear(struct resources *r); // makes them empty, and frees what they hold
-// Makes `r` a copy of `other`, in the memory that it has.
+void resources_clear(struct resources *r); // leaves it empty and usable
+// Makes `r` a copy of `other`, reusing its memory.
 void resources_assign(struct resources *r, const struct resources *other);
-// Like resources_allocate, for resources that are allocated to nothing yet.
+// Allocates all entries to `role`. They must be unallocated.
 void resources_set_role(struct resources *r, struct intern *role);
 void resource_entry_hold(const struct resource_entry *entry);
 void resource_entry_drop(const struct resource_entry *entry);
 bool resource_entry_is_empty(const struct resource_entry *entry);
+// The number of members of a range or set entry, in thousandths.
+int64_t resource_entry_count_members(const struct resource_entry *entry);
 
-// Reads amount and kind of a sound message; the caller drops the entry.
+// Reads a valid message. The caller drops the entry.
 void resource_entry_from_proto(const Mesos__V1__Resource *message,
                                struct resource_entry *ret_entry);
-void resource_entry_put_text(const struct resource_entry *entry, struct buf *out);
 
 // True when `role` is below `parent` in the hierarchy ("a/b" is below "a").
 bool role_is_below(const char *role, const char *parent);
 
-// New resources with the entries for which `wanted` says true.
+// Returns new resources with the entries for which `wanted` returns true.
 struct resources *resources_filter(const struct resources *r,
                                    bool (*wanted)(const struct resource_entry *entry,
                                                   const void *ctx),

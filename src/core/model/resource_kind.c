@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The table of kinds. A kind's key spells out its whole identity with each text behind its length,
-// so that no two identities share a key. The last drop takes a kind out of the table.
+// The table of interned resource kinds. A key spells out all fields of a kind, with a length before
+// each string, so that no two kinds share a key. The last drop removes a kind from the table.
 
 #include <stdlib.h>
 #include <string.h>
@@ -36,7 +36,7 @@ static int compare_labels(const void *a_, const void *b_)
                       : strcmp(a->value != NULL ? a->value : "", b->value != NULL ? b->value : "");
 }
 
-// The order of labels does not count.
+// Labels are sorted, since their order does not matter.
 static void put_labels(struct buf *key, const Mesos__V1__Labels *labels)
 {
     if (labels == NULL) {
@@ -142,7 +142,7 @@ static bool is_exclusive(const Mesos__V1__Resource__DiskInfo *disk)
 
 static struct resource_kind *kind_find(const Mesos__V1__Resource *m, unsigned keep);
 
-// A copy of what `keep` and every kind keep of `m`.
+// Copies `m` without its amount and allocation, and without the parts that `keep` leaves out.
 static Mesos__V1__Resource *copy_bare(const Mesos__V1__Resource *m, unsigned keep,
                                       struct arena *arena)
 {
@@ -202,8 +202,8 @@ static struct resource_kind *kind_new(const Mesos__V1__Resource *m, unsigned kee
     return kind;
 }
 
-// Kinds that are nothing but a name and a type, as nearly all are, by the name's first letters; of
-// two in one place the last is kept. Without references of its own.
+// A cache of simple kinds, which nearly all are, indexed by the name's first two letters. It holds
+// no references.
 enum { SIMPLE_PLACES = 64 };
 static struct resource_kind *simple_kinds[SIMPLE_PLACES];
 
@@ -212,7 +212,7 @@ static size_t simple_place(const char *name)
     return name[0] == '\0' ? 0 : ((unsigned char)name[0] + (unsigned char)name[1]) % SIMPLE_PLACES;
 }
 
-// `m` without its role and its reservation in the old form.
+// Looks in that cache. Ignores the old form's role and reservation.
 static struct resource_kind *find_simple(const Mesos__V1__Resource *m)
 {
     if (m->n_reservations > 0 || m->revocable != NULL || m->shared != NULL ||
@@ -245,7 +245,7 @@ bool resource_read_plain(const Mesos__V1__Resource *message, struct resource_kin
     return true;
 }
 
-// A held kind for a message in the new form.
+// Returns a reference to the kind of a message in the new form.
 static struct resource_kind *kind_find(const Mesos__V1__Resource *m, unsigned keep)
 {
     struct resource_kind *simple = find_simple(m);

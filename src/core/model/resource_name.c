@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Names of resources that are nearly standard ones. Any name is allowed, so "cpu:2" is no error but
-// a resource of its own, which nobody asks for.
+// Recognizes typos of the standard resource names. Any name is allowed, so "cpu:2" would silently
+// be a resource that no task asks for.
 
 #include <string.h>
 

@@ -15,7 +15,7 @@
 
 // ---- text ----
 
-// Cuts "name(role)" in place. The role stays as it is without parentheses.
+// Splits "name(role)" in place. Without parentheses *role is left unchanged.
 static int parse_name(char *text, const char *token, char **ret_name, const char **role,
                       struct error *err)
 {
@@ -55,7 +55,7 @@ static Mesos__V1__Resource *new_resource(char *name, const char *role,
     return m;
 }
 
-// Text is no amount: says what one would be. The first words are Mesos'.
+// Rejects a value that is not an amount, with a hint. The text before the hint is Mesos'.
 static int refuse_text(const char *name, const char *text, struct error *err)
 {
     const char *meant = resource_name_meant(name);
@@ -151,7 +151,7 @@ static int parse_json(const char *text, const char *default_role, struct arena *
 
 // ---- both ----
 
-// What only programs may ask for, and names that mean one thing only.
+// Rejects resources that only the API may create, and a name with two types.
 static int validate_flag(const struct resources *r, struct error *err)
 {
     for (uint32_t i = 0; i < r->count; i++) {
@@ -201,8 +201,7 @@ int resources_parse(const char *text, const char *default_role, struct resources
             return r;
         struct resource_entry entry;
         resource_entry_from_proto(messages[i], &entry);
-        resources_add_entry(parsed, &entry);
-        resource_entry_drop(&entry);
+        resources_take_entry(parsed, &entry);
     }
     r = validate_flag(parsed, err);
     if (r < 0)

@@ -19,7 +19,7 @@ static struct ranges *ranges_from_proto(const Mesos__V1__Value__Ranges *message)
     return ranges_new(items, message->n_range);
 }
 
-// The role that it is allocated to, held; or NULL.
+// Returns a reference to the message's allocation role, or NULL.
 static struct intern *allocation_of(const Mesos__V1__Resource *message)
 {
     const Mesos__V1__Resource__AllocationInfo *allocation = message->allocation_info;
@@ -116,7 +116,7 @@ static void set_value(Mesos__V1__Resource *m, const struct resource_entry *entry
     }
 }
 
-// The old fields say what the one reservation says. Refined reservations have no old form.
+// Copies a single reservation into the old fields. Refined reservations have no old form.
 static void set_old_form(Mesos__V1__Resource *m, enum resources_form form, struct arena *arena)
 {
     if (m->n_reservations > 1)
@@ -161,8 +161,8 @@ static Mesos__V1__Resource *entry_to_proto(const struct resource_entry *entry, s
     return m;
 }
 
-// A shared resource is sent once however often it is held; an exclusive one as often as it is
-// there.
+// A shared resource becomes one message, whatever its count. An exclusive one becomes one message
+// per copy.
 size_t resources_to_proto(const struct resources *r, struct arena *arena, enum resources_form form,
                           bool with_allocation, Mesos__V1__Resource ***ret_messages)
 {

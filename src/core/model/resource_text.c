@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Resources as people read them: in logs, in error texts and in the v0 endpoints.
+// Prints resources for logs, error texts and the v0 endpoints.
 
 #include <string.h>
 
@@ -93,7 +93,7 @@ static void put_disk(const Mesos__V1__Resource__DiskInfo *disk, struct buf *out)
     buf_putc(out, ']');
 }
 
-// Everything before the amount.
+// Prints everything before the amount.
 static void put_head(const Mesos__V1__Resource *m, const char *allocation_role, struct buf *out)
 {
     buf_puts(out, m->name);
@@ -118,20 +118,15 @@ void resource_put_text(const Mesos__V1__Resource *m, struct buf *out)
         value_put_set_text(m->set, out);
 }
 
-static void put_amount(const struct resource_entry *entry, struct buf *out)
+static void put_entry(const struct resource_entry *entry, struct buf *out)
 {
+    put_head(entry->kind->message, entry->role != NULL ? entry->role->text : NULL, out);
     if (entry->kind->type == MESOS__V1__VALUE__TYPE__SCALAR)
         scalar_put_text(entry->scalar, out);
     else if (entry->kind->type == MESOS__V1__VALUE__TYPE__RANGES)
         ranges_put_text(entry->ranges, out);
     else
         text_set_put_text(entry->set, out);
-}
-
-void resource_entry_put_text(const struct resource_entry *entry, struct buf *out)
-{
-    put_head(entry->kind->message, entry->role != NULL ? entry->role->text : NULL, out);
-    put_amount(entry, out);
     if (entry->kind->shared)
         buf_printf(out, "<%u>", entry->count);
 }
@@ -149,7 +144,7 @@ void resources_put_text(const struct resources *r, struct buf *out)
         uint32_t times = r->entries[i].kind->shared ? 1 : r->entries[i].count;
         for (uint32_t k = 0; k < times; k++) {
             buf_puts(out, is_first ? "" : "; ");
-            resource_entry_put_text(&r->entries[i], out);
+            put_entry(&r->entries[i], out);
             is_first = false;
         }
     }

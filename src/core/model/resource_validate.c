@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Whether one Resource message is sound. The order of the checks and their texts are Mesos'.
+// Validates one Resource message. The order of the checks and their texts are Mesos'.
 
 #include <errno.h>
 #include <stdlib.h>
@@ -169,7 +169,7 @@ static int validate_reservation(const Mesos__V1__Resource__ReservationInfo *rese
     return 0;
 }
 
-// Each reservation behind the first narrows the one before it.
+// Each reservation after the first must be for a descendant of the previous role.
 static int validate_refinements(const Mesos__V1__Resource *m, struct error *err)
 {
     for (size_t i = 1; i < m->n_reservations; i++) {
@@ -197,7 +197,7 @@ static bool is_same_labels(const Mesos__V1__Labels *a, const Mesos__V1__Labels *
     return wire_is_equal(&a->base, &b->base) != 0;
 }
 
-// The old fields may stand beside the one reservation when they say the same.
+// A single reservation may also be given in the old fields, if both agree.
 static int validate_both_forms(const Mesos__V1__Resource *m, struct error *err)
 {
     const Mesos__V1__Resource__ReservationInfo *only = m->reservations[0];

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Parts of resources as new resources, sums of parts, and finding an amount among differently
-// reserved ones.
+// Filters and partial sums of resources, and the search for an amount across reservations.
 
 #include <errno.h>
 #include <string.h>
 
+#include "base/mem.h"
 #include "model/resource_entry.h"
 
 bool role_is_below(const char *role, const char *parent)
@@ -36,12 +36,6 @@ static bool is_reserved(const struct resource_entry *entry, const void *role)
 {
     return entry->kind->role != NULL &&
            (role == NULL || strcmp(entry->kind->role->text, role) == 0);
-}
-
-static bool is_allocatable_to(const struct resource_entry *entry, const void *role)
-{
-    return entry->kind->role == NULL || strcmp(entry->kind->role->text, role) == 0 ||
-           role_is_below(role, entry->kind->role->text);
 }
 
 static bool is_revocable(const struct resource_entry *entry, const void *ctx)
@@ -109,7 +103,7 @@ bool resources_subtract_scalars(struct resources *r, const struct resources *oth
     return true;
 }
 
-// One half to the other, so that each range is copied a few times, however many parts there are.
+// Divide and conquer, so that each range is copied only O(log n) times.
 void resources_add_others(struct resources *r, const struct resources *const *parts, size_t count)
 {
     if (count == 0)
@@ -156,11 +150,6 @@ struct resources *resources_reserved(const struct resources *r, const char *role
     return resources_filter(r, is_reserved, role);
 }
 
-struct resources *resources_allocatable_to(const struct resources *r, const char *role)
-{
-    return resources_filter(r, is_allocatable_to, role);
-}
-
 struct resources *resources_revocable(const struct resources *r)
 {
     return resources_filter(r, is_revocable, NULL);
@@ -195,7 +184,8 @@ struct resources *resources_to_unreserved(const struct resources *r)
 
 // ---- finding ----
 
-// What `a` and `b` of one kind have in common; false when nothing. The caller drops the value.
+// Intersects the amounts of two entries of one kind. Returns false if nothing is common. The caller
+// drops the amount.
 static bool common_amount(const struct resource_entry *a, const struct resource_entry *b,
                           struct resource_entry *common)
 {
@@ -223,13 +213,8 @@ static void drop_amount(const struct resource_entry *entry)
         text_set_drop(entry->set);
 }
 
-static bool is_indivisible(const struct resource_kind *kind)
-{
-    return kind->exclusive || kind->shared;
-}
-
-// Moves from `total` to `found` what serves `*remaining` (a set with one unreserved entry, or none
-// when it is satisfied) among the entries that `wanted` accepts.
+// Moves as much of `remaining` as possible from `total` to `found`, using only entries that
+// `wanted` accepts. `remaining` has one unreserved entry, or none once it is satisfied.
 static void take(struct resources *total, struct resources *remaining, struct resources *found,
                  bool (*wanted)(const struct resource_entry *entry, const void *ctx),
                  const void *ctx)
@@ -241,7 +226,7 @@ static void take(struct resources *total, struct resources *remaining, struct re
         bare.kind = resource_kind_unreserved(bare.kind);
         struct resource_entry common;
         bool is_same = bare.kind->identity == target->kind->identity && bare.role == target->role;
-        if (is_same && is_indivisible(bare.kind)) {
+        if (is_same && resource_kind_is_indivisible(bare.kind)) {
             struct resources *whole = resources_new();
             resources_add_entry(whole, &bare);
             is_same = resources_contains(whole, remaining);
@@ -292,7 +277,6 @@ int resources_find(const struct resources *r, const struct resources *wanted,
         if (remaining->count > 0)
             return -ENOENT;
     }
-    *ret_found = found;
-    found = NULL;
+    *ret_found = TAKE_PTR(found);
     return 0;
 }

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Arithmetic on resources. Sets are small, and two that meet mostly have the same entries in the
-// same order: each search starts where the last one ended, so that adding and subtracting are
-// linear then.
+// Arithmetic on resources. Two operands usually have the same few entries in the same order. Each
+// search therefore starts where the last one ended, which makes adding and subtracting linear.
 //
 // Entries are never empty, and no two divisible ones have the same identity and allocation.
 
@@ -60,11 +59,6 @@ bool resource_entry_is_empty(const struct resource_entry *entry)
     }
 }
 
-static bool is_indivisible(const struct resource_kind *kind)
-{
-    return kind->exclusive || kind->shared;
-}
-
 static bool has_same_amount(const struct resource_entry *a, const struct resource_entry *b)
 {
     switch (a->kind->type) {
@@ -77,17 +71,17 @@ static bool has_same_amount(const struct resource_entry *a, const struct resourc
     }
 }
 
-// True when `b` can be added to `a` or taken from it. What cannot be divided must be the same.
+// Whether `b` can be added to or subtracted from `a`. Indivisible entries must have equal amounts.
 static bool is_match(const struct resource_entry *a, const struct resource_entry *b)
 {
     if (a->kind != b->kind && a->kind->identity != b->kind->identity)
         return false;
     if (a->role != b->role)
         return false;
-    return !is_indivisible(a->kind) || has_same_amount(a, b);
+    return !resource_kind_is_indivisible(a->kind) || has_same_amount(a, b);
 }
 
-// As find, where the next entry is not simply the one.
+// The general case of find(), which compares identities and amounts.
 static struct resource_entry *find_slowly(const struct resources *r,
                                           const struct resource_entry *wanted, uint32_t *cursor)
 {
@@ -102,13 +96,12 @@ static struct resource_entry *find_slowly(const struct resources *r,
     return NULL;
 }
 
-// The entry that matches, searched from *cursor on and round; moves *cursor behind it. No other one
-// is of the same kind and role, if that can be divided; and no other kind is the same as a simple
-// one.
+// Finds the matching entry. The search starts at *cursor, wraps around, and moves *cursor past the
+// match. For a divisible kind, equal pointers are a match. For a simple kind, nothing else is.
 static inline struct resource_entry *find(const struct resources *r,
                                           const struct resource_entry *wanted, uint32_t *cursor)
 {
-    if (!is_indivisible(wanted->kind)) {
+    if (!resource_kind_is_indivisible(wanted->kind)) {
         for (uint32_t i = 0, at = *cursor; i < r->count; i++, at++) {
             at = at < r->count ? at : 0;
             struct resource_entry *entry = &r->entries[at];
@@ -123,8 +116,8 @@ static inline struct resource_entry *find(const struct resources *r,
     return r->count > 0 ? find_slowly(r, wanted, cursor) : NULL;
 }
 
-// Whether both are amounts of the same plain thing: mostly what stands at the same place of two
-// sets that meet is.
+// Whether both entries are the same plain kind with the same allocation. Entries at the same index
+// of two operands usually are.
 static inline bool is_twin(const struct resource_entry *a, const struct resource_entry *b)
 {
     return a->kind == b->kind && a->role == b->role && a->kind->plain;
@@ -135,7 +128,7 @@ static inline bool entry_contains(const struct resource_entry *entry,
 {
     if (entry->kind->plain)
         return entry->scalar >= part->scalar;
-    if (is_indivisible(entry->kind))
+    if (resource_kind_is_indivisible(entry->kind))
         return entry->count >= part->count;
     switch (entry->kind->type) {
     case MESOS__V1__VALUE__TYPE__SCALAR:
@@ -151,7 +144,7 @@ static inline void entry_add(struct resource_entry *entry, const struct resource
 {
     if (entry->kind->plain) {
         entry->scalar = scalar_add(entry->scalar, other->scalar);
-    } else if (is_indivisible(entry->kind)) {
+    } else if (resource_kind_is_indivisible(entry->kind)) {
         CHECK(!__builtin_add_overflow(entry->count, other->count, &entry->count));
     } else if (entry->kind->type == MESOS__V1__VALUE__TYPE__SCALAR) {
         entry->scalar = scalar_add(entry->scalar, other->scalar);
@@ -173,7 +166,7 @@ static inline bool entry_subtract(struct resource_entry *entry, const struct res
         entry->scalar -= other->scalar;
         return entry->scalar == 0;
     }
-    if (is_indivisible(entry->kind)) {
+    if (resource_kind_is_indivisible(entry->kind)) {
         entry->count -= other->count;
         return entry->count == 0;
     }
@@ -276,7 +269,7 @@ struct resources *resources_copy(const struct resources *r)
 
 // ---- sharing ----
 
-// What was shared last, by its hash; without references of its own.
+// A cache of recently shared resources, by hash. It holds no references.
 enum { SHARED_PLACES = 64 };
 static struct resources *shared[SHARED_PLACES];
 
@@ -374,7 +367,7 @@ void resources_add_unallocated(struct resources *r, const struct resources *othe
     }
 }
 
-// Returns where the entry was: the next one stands there now.
+// Returns the entry's index, which the next entry has afterwards.
 static uint32_t remove_entry(struct resources *r, struct resource_entry *entry)
 {
     uint32_t at = (uint32_t)(entry - r->entries);
@@ -384,8 +377,8 @@ static uint32_t remove_entry(struct resources *r, struct resource_entry *entry)
     return at;
 }
 
-// Takes away the entries of `other` that stand at the same places in `r`, are amounts of the same
-// plain things there, and leave something. How many; others may follow.
+// The fast path: subtracts the leading entries that are twins and leave a rest. Returns how many it
+// handled.
 static inline uint32_t subtract_twins(struct resources *r, const struct resources *other)
 {
     uint32_t i = 0;
@@ -424,10 +417,10 @@ void resources_subtract_available(struct resources *r, const struct resources *o
         if (entry == NULL)
             continue;
         struct resource_entry part = other->entries[i];
-        if (is_indivisible(entry->kind) && part.count > entry->count) {
+        if (resource_kind_is_indivisible(entry->kind) && part.count > entry->count) {
             part.count = entry->count;
         } else if (part.kind->type == MESOS__V1__VALUE__TYPE__SCALAR &&
-                   !is_indivisible(entry->kind) && part.scalar > entry->scalar) {
+                   !resource_kind_is_indivisible(entry->kind) && part.scalar > entry->scalar) {
             part.scalar = entry->scalar;
         }
         if (entry_subtract(entry, &part))
@@ -525,42 +518,6 @@ static bool has_one_allocation(const struct resources *r)
     return true;
 }
 
-// Entries that differed only in their allocation may have become one: add all anew.
-static void set_allocation(struct resources *r, struct intern *role)
-{
-    CHECK(r->sharers == 0);
-    if (has_one_allocation(r)) {
-        for (uint32_t i = 0; i < r->count; i++) {
-            intern_hold(role);
-            intern_drop(r->entries[i].role);
-            r->entries[i].role = role;
-        }
-        return;
-    }
-    struct resources *set = resources_new();
-    reserve(set, r->count);
-    uint32_t cursor = 0;
-    for (uint32_t i = 0; i < r->count; i++) {
-        struct resource_entry entry = r->entries[i];
-        entry.role = role;
-        add_entry_at(set, &entry, &cursor);
-        entry_drop(&r->entries[i]);
-    }
-    r->count = 0;
-    reserve(r, set->count);
-    memcpy(r->entries, set->entries, set->count * sizeof(r->entries[0]));
-    r->count = set->count;
-    set->count = 0;
-    resources_free(set);
-}
-
-void resources_allocate(struct resources *r, const char *role)
-{
-    struct intern *interned = intern_get(role);
-    set_allocation(r, interned);
-    intern_drop(interned);
-}
-
 void resources_set_role(struct resources *r, struct intern *role)
 {
     for (uint32_t i = 0; i < r->count; i++) {
@@ -571,7 +528,23 @@ void resources_set_role(struct resources *r, struct intern *role)
 
 void resources_unallocate(struct resources *r)
 {
-    set_allocation(r, NULL);
+    CHECK(r->sharers == 0);
+    if (has_one_allocation(r)) {
+        for (uint32_t i = 0; i < r->count; i++)
+            r->entries[i].role = intern_drop(r->entries[i].role);
+        return;
+    }
+    // Entries that differed only in their allocation must merge.
+    AUTO_RESOURCES struct resources *merged = resources_new();
+    resources_add_unallocated(merged, r);
+    resources_assign(r, merged);
+}
+
+struct resources *resources_unallocated(const struct resources *r)
+{
+    struct resources *copy = resources_copy(r);
+    resources_unallocate(copy);
+    return copy;
 }
 
 // ---- sums ----
@@ -616,6 +589,7 @@ int64_t resources_sandbox_disk(const struct resources *r)
     return sum;
 }
 
+// Returns the index of `name`, or `count` if it is missing.
 static size_t name_place(const char *const *names, size_t count, const char *name)
 {
     size_t place = 0;
@@ -645,21 +619,14 @@ const char *resources_role(const struct resources *r)
     return r->count > 0 && r->entries[0].role != NULL ? r->entries[0].role->text : NULL;
 }
 
-static bool has_name(const char **names, size_t count, const char *name)
-{
-    for (size_t i = 0; i < count; i++)
-        if (strcmp(names[i], name) == 0)
-            return true;
-    return false;
-}
-
 size_t resources_scalar_names(const struct resources *r, struct arena *arena, const char ***ret)
 {
     const char **names = arena_calloc(arena, r->count + 1, sizeof(names[0]));
     size_t count = 0;
     for (uint32_t i = 0; i < r->count; i++) {
         const struct resource_kind *kind = r->entries[i].kind;
-        if (kind->type == MESOS__V1__VALUE__TYPE__SCALAR && !has_name(names, count, kind->name))
+        if (kind->type == MESOS__V1__VALUE__TYPE__SCALAR &&
+            name_place(names, count, kind->name) == count)
             names[count++] = arena_strdup(arena, kind->name);
     }
     *ret = names;
@@ -673,7 +640,7 @@ size_t resources_reserved_roles(const struct resources *r, struct arena *arena,
     size_t count = 0;
     for (uint32_t i = 0; i < r->count; i++) {
         const struct intern *role = r->entries[i].kind->role;
-        if (role != NULL && !has_name(roles, count, role->text))
+        if (role != NULL && name_place(roles, count, role->text) == count)
             roles[count++] = arena_strdup(arena, role->text);
     }
     *ret_roles = roles;
@@ -687,8 +654,7 @@ size_t resources_count(const struct resources *r)
     return r->count;
 }
 
-// In thousandths, as amounts are.
-static int64_t count_members(const struct resource_entry *entry)
+int64_t resource_entry_count_members(const struct resource_entry *entry)
 {
     if (entry->kind->type == MESOS__V1__VALUE__TYPE__SET)
         return (int64_t)entry->set->count * 1000;
@@ -710,8 +676,9 @@ struct resource_amount resources_amount(const struct resources *r, size_t i)
         .allocated = entry->role != NULL ? entry->role->text : NULL,
         .reserved = kind->role != NULL ? kind->role->text : NULL,
     };
-    int64_t one =
-        kind->type == MESOS__V1__VALUE__TYPE__SCALAR ? entry->scalar : count_members(entry);
+    int64_t one = kind->type == MESOS__V1__VALUE__TYPE__SCALAR
+                      ? entry->scalar
+                      : resource_entry_count_members(entry);
     uint32_t times = kind->shared ? 1 : entry->count;
     for (uint32_t k = 0; k < times; k++)
         amount.amount = scalar_add(amount.amount, one);

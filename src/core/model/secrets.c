@@ -6,7 +6,7 @@
 
 #include "wire/wire.h"
 
-// Empties those in the message, if `is_hiding`; returns whether there are any.
+// Returns whether the message has secret values. With `is_hiding` it also empties them.
 static bool walk(ProtobufCMessage *message, bool is_hiding);
 
 static bool walk_field(ProtobufCMessage *message, const ProtobufCFieldDescriptor *field,

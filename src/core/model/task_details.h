@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The details of a task: what a mesos.v1.Task says that only those want to know who show it
-// (labels, discovery, container, health check, kill policy, user, limits). A master with a million
-// tasks keeps them as the bytes they came as, and does not look into them.
+// A task's details are the fields of mesos.v1.Task that only the endpoints need: labels, discovery,
+// container, health check, kill policy, user and limits. The master may have a million tasks, so it
+// keeps these encoded.
 
 #pragma once
 
@@ -10,11 +10,11 @@
 #include "base/error.h"
 #include "proto/mesos.pb-c.h"
 
-// Moves them out of the message: an encoded Task with nothing else in it. Empty when there are
-// none.
+// Moves the details out of `task` and returns them as an encoded Task. The result is empty if there
+// are none.
 ProtobufCBinaryData task_details_take(Mesos__V1__Task *task, struct arena *arena);
 
-// Moves them into a message that has none, and nothing else that the bytes may say. -EBADMSG or
-// -EFBIG: they are unsound, and the message is as it was.
+// Decodes details into a task that has none, and ignores any other encoded fields. On -EBADMSG or
+// -EFBIG the task is unchanged.
 int task_details_put(Mesos__V1__Task *task, struct arena *arena, const void *details, size_t size,
                      struct error *err);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Task states: which are terminal, which moves are allowed, and their names.
+// Task states: their names, and which are terminal.
 
 #pragma once
 
@@ -8,7 +8,6 @@
 
 #include "proto/mesos.pb-c.h"
 
-bool task_state_is_terminal(Mesos__V1__TaskState state); // FINISHED FAILED KILLED ERROR LOST
-                                                         // DROPPED GONE GONE_BY_OPERATOR
-bool task_state_may_move(Mesos__V1__TaskState from, Mesos__V1__TaskState to);
+// FINISHED, FAILED, KILLED, ERROR, LOST, DROPPED, GONE and GONE_BY_OPERATOR.
+bool task_state_is_terminal(Mesos__V1__TaskState state);
 const char *task_state_name(Mesos__V1__TaskState state); // "TASK_RUNNING"

@@ -131,8 +131,7 @@ static int validate_roles(const Mesos__V1__FrameworkInfo *info, struct error *er
     return r < 0 ? error_set(err, r, "'FrameworkInfo.role' is not a valid role: %s", why.text) : 0;
 }
 
-// What --min_allocatable_resources and offer filters may ask for.
-static int validate_quantity(double value, struct error *err)
+int validate_quantity(double value, struct error *err)
 {
     if (__builtin_isinf(value))
         return error_set(err, -EINVAL, "Infinite values not supported");
@@ -274,7 +273,7 @@ static int validate_resource_counts(Mesos__V1__TaskInfo *const *tasks, size_t co
     return r;
 }
 
-// Of a launch. Adds to the number of tasks.
+// Checks the resource counts of a launch, and adds its tasks to *count.
 static int validate_launch(const Mesos__V1__Offer__Operation *operation, size_t *count,
                            struct error *err)
 {
@@ -393,7 +392,7 @@ static int validate_check_status(const Mesos__V1__CheckStatusInfo *status, struc
     return 0;
 }
 
-// What only a master may say of a task, and what says nothing.
+// An executor may not report STAGING, nor a state that only the master can know.
 static bool is_claim_of_an_executor(Mesos__V1__TaskState state)
 {
     return state != MESOS__V1__TASK_STATE__TASK_STAGING &&

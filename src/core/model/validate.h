@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Checks on messages by themselves, without a cluster: ids, roles, framework infos, commands,
-// executors, tasks, kill policies, health checks. Texts and order are Mesos'
+// Checks that need only the message, not the cluster's state: ids, roles, framework infos,
+// commands, executors, tasks and health checks. The texts and the order are those of Mesos
 // (src/master/validation.cpp, src/common/validation.cpp, src/checks/*). Each returns 0 or -EINVAL.
 
 #pragma once
@@ -16,52 +16,52 @@
 
 struct resources;
 
-// What one call may bring, above what people do. docs/production.md lists these and all others.
+// Limits for one call, well above normal use. docs/production.md lists all limits.
 enum {
     VALIDATE_ROLE_SIZE_MAX = 1024,         // bytes of a name
     VALIDATE_FRAMEWORK_SIZE_MAX = 4 << 20, // bytes of a FrameworkInfo
-    VALIDATE_TASK_SIZE_MAX = 4 << 20,      // bytes of a TaskInfo, but for `data`
+    VALIDATE_TASK_SIZE_MAX = 4 << 20,      // bytes of a TaskInfo, without `data`
     VALIDATE_TASKS_PER_CALL_MAX = 10 * 1000,
     VALIDATE_ROLES_MAX = 10 * 1000, // of a framework
-    VALIDATE_RESOURCES_MAX =
-        1000, // of a task, an executor or an operation: each is compared with each
+    // Per task, executor or operation. Parsing them takes quadratic time.
+    VALIDATE_RESOURCES_MAX = 1000,
 };
 
-// Not empty, not "." or "..", no slash of either kind nor control character, at most 255 bytes
-// (NAME_MAX).
+// An id has 1 to 255 bytes (NAME_MAX), is not "." or "..", and has no slash, backslash or control
+// character.
 int validate_id(const char *id, struct error *err);
-// "*", or components between single slashes: not "*", "." or "..", no '-' first, no white space.
+// A role is "*", or components separated by single slashes. A component is not "*", "." or "..",
+// does not start with '-', and has no white space.
 int validate_role(const char *role, struct error *err);
 
 int validate_framework_info(const Mesos__V1__FrameworkInfo *info, struct error *err);
+// An amount in an offer filter or a quota: finite, not subnormal and not negative.
+int validate_quantity(double value, struct error *err);
 
-int validate_environment(const Mesos__V1__Environment *environment, struct error *err);
 int validate_command(const Mesos__V1__CommandInfo *command, struct error *err);
 int validate_container(const Mesos__V1__ContainerInfo *container, struct error *err);
-// The executor alone: type, id, grace period, command, container.
+// Checks an executor's type, id, grace period, command and container.
 int validate_executor(const Mesos__V1__ExecutorInfo *executor, struct error *err);
-int validate_kill_policy(const Mesos__V1__KillPolicy *policy, struct error *err);
 int validate_health_check(const Mesos__V1__HealthCheck *check, struct error *err);
 int validate_check(const Mesos__V1__CheckInfo *check, struct error *err);
-// Resources of one owner: each is sound, gpus are whole, volumes and reservations make sense.
+// Checks each resource, that gpus are whole, and that volumes and reservations are consistent.
 int validate_resources(Mesos__V1__Resource *const *resources, size_t count, struct error *err);
 
-// Everything of a task that needs neither framework nor agent nor offer, but its id (validate_id):
-// slave id left alone, exactly one of command and executor, resources sound, no duplicate
-// persistence ids, ... Whether the resources were offered, and whether limits suit the agent, is
-// the master's to check. *resources is what the task's messages say; when it is NULL they are read
-// first. The caller frees it, also when the task is not sound.
+// Checks everything about a task that does not depend on the framework, agent or offer, except its
+// id. The master checks the ids, whether the resources were offered, and whether the agent supports
+// limits. *resources has the task's parsed resources; if it is NULL, they are parsed into it. The
+// caller frees it, even on failure.
 int validate_task(const Mesos__V1__TaskInfo *task, struct resources **resources, struct error *err);
 
-// A task of a group, likewise; its executor is filled in already.
+// The same for a task in a group. Its executor must be filled in.
 int validate_group_task(const Mesos__V1__TaskInfo *task, struct error *err);
-// The resources of an executor alone.
+// Checks an executor's resources.
 int validate_executor_resources(const Mesos__V1__ExecutorInfo *executor, struct error *err);
-// A group whose tasks and executor passed the checks above: they fit together. A task that names
-// the very same executor points at it.
+// Checks that a group's tasks and executor fit together, after each has passed its own checks. A
+// task with an equal executor must point to `executor` itself.
 int validate_group(const Mesos__V1__TaskGroupInfo *group, const Mesos__V1__ExecutorInfo *executor,
                    struct error *err);
-// Tasks of one executor have control groups of their own, or none has.
+// Checks that either all tasks share the executor's cgroups, or none does.
 int validate_group_cgroups(const Mesos__V1__TaskGroupInfo *group,
                            const Mesos__V1__ExecutorInfo *executor, struct error *err);
 bool validate_shares_cgroups(const Mesos__V1__ContainerInfo *container); // NULL: yes
@@ -69,14 +69,13 @@ bool validate_shares_cgroups(const Mesos__V1__ContainerInfo *container); // NULL
     "If set, the value of 'share_cgroups' must be the same for all tasks in each task group and "  \
     "under a single executor"
 
-// A scheduler call: the body that its type names is there, ids are well formed (Mesos:
-// "Expecting 'subscribe' to be present").
+// Checks that a scheduler call has the body that its type needs, with consistent ids.
 int validate_scheduler_call(const Mesos__V1__Scheduler__Call *call, struct error *err);
-// For a call of more than VALIDATE_TASK_SIZE_MAX bytes: whether each of its tasks is small enough.
+// Checks the size of each task. Only a call larger than VALIDATE_TASK_SIZE_MAX needs this.
 int validate_task_sizes(const Mesos__V1__Scheduler__Call *call, struct error *err);
-// An executor call, likewise.
-// The status of an UPDATE, or one that a SUBSCRIBE repeats. Beyond Mesos' checks it may not be a
-// state that only a master may tell: UNREACHABLE, GONE_BY_OPERATOR, UNKNOWN.
+// Checks a status from an executor's UPDATE or SUBSCRIBE. Unlike Mesos, it also rejects the states
+// that only the master may report: UNREACHABLE, GONE_BY_OPERATOR and UNKNOWN.
 int validate_executor_status(const char *framework_id, const char *executor_id,
                              const Mesos__V1__TaskStatus *status, struct error *err);
+// Checks that an executor call has the body that its type needs.
 int validate_executor_call(const Mesos__V1__Executor__Call *call, struct error *err);

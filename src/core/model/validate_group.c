@@ -13,7 +13,7 @@
 #include "model/validate.h"
 #include "model/validate_parts.h"
 
-// The least that an executor of task groups needs. Mesos' numbers.
+// The minimum resources of an executor of task groups, as in Mesos.
 enum { CPUS_MIN = 10, MEM_MIN = 32000 }; // thousandths of a cpu, of a MB
 
 bool validate_shares_cgroups(const Mesos__V1__ContainerInfo *container)
@@ -115,7 +115,7 @@ static void put_all_texts(const Mesos__V1__TaskGroupInfo *group, struct buf *out
     buf_puts(out, " }");
 }
 
-// No port twice, no volume twice, in all that the group and its executor use.
+// Checks that no port or volume is used twice among the group's tasks and its executor.
 static int validate_all(const Mesos__V1__TaskGroupInfo *group, const struct resources *executor,
                         struct error *err)
 {
@@ -130,18 +130,9 @@ static int validate_all(const Mesos__V1__TaskGroupInfo *group, const struct reso
         overlaps |= validate_has_overlap(total, one);
         resources_add(total, one);
     }
-    struct error why;
-    int r = validate_unique_volumes(total, &why);
-    if (r < 0) {
-        return error_set(err, r, "Task group and executor use duplicate persistence ID: %s",
-                         why.text);
-    }
-    r = validate_one_revocability(total, &why);
-    if (r < 0) {
-        return error_set(err, r,
-                         "Task group and executor mix revocable and non-revocable resources: %s",
-                         why.text);
-    }
+    int r = validate_combined_resources(total, "Task group and executor", err);
+    if (r < 0)
+        return r;
     if (overlaps) {
         AUTO_BUF struct buf tasks = BUF_INIT;
         AUTO_BUF struct buf own = BUF_INIT;
@@ -182,13 +173,9 @@ int validate_group(const Mesos__V1__TaskGroupInfo *group, const Mesos__V1__Execu
 int validate_group_cgroups(const Mesos__V1__TaskGroupInfo *group,
                            const Mesos__V1__ExecutorInfo *executor, struct error *err)
 {
-    const Mesos__V1__LinuxInfo *info =
-        executor->container != NULL ? executor->container->linux_info : NULL;
-    if (info != NULL && info->has_share_cgroups && info->share_cgroups) {
-        return error_set(err, -EINVAL,
-                         "The 'share_cgroups' field cannot be set to 'true' on executor "
-                         "containers");
-    }
+    int r = validate_executor_cgroups(executor, err);
+    if (r < 0)
+        return r;
     for (size_t i = 1; i < group->n_tasks; i++) {
         if (validate_shares_cgroups(group->tasks[i]->container) !=
             validate_shares_cgroups(group->tasks[0]->container)) {

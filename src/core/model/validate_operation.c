@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Whether an operation makes sense for who asks, on the agent that it is for.
+// Validates an operation against its caller and the agent's state.
 
 #include <errno.h>
 #include <string.h>
@@ -15,7 +15,7 @@
 #define TYPE(NAME) MESOS__V1__OFFER__OPERATION__TYPE__##NAME
 #define SOURCE(NAME) MESOS__V1__RESOURCE__DISK_INFO__SOURCE__TYPE__##NAME
 
-// What one validation carries along.
+// The context of one validation.
 struct checking {
     const struct operation_scene *scene;
     struct arena *arena;
@@ -24,7 +24,7 @@ struct checking {
     size_t role_count;
 };
 
-// Says why not, in the arena.
+// Stores the reason in the arena and evaluates to -EINVAL.
 #define FAIL(c, ...) (*(c)->ret_text = arena_printf((c)->arena, __VA_ARGS__), -EINVAL)
 
 static const char *text_of(const struct checking *c, const Mesos__V1__Resource *m)
@@ -90,7 +90,8 @@ static int check_one_provider(const struct checking *c, Mesos__V1__Resource *con
                 ids.data != NULL ? ids.data : "");
 }
 
-// Mesos takes a volume of nothing, and then there is none; but its directory would be made.
+// Mesos accepts a volume of size 0, which then does not exist. We reject it, since its directory
+// would be created anyway.
 static bool is_empty(const Mesos__V1__Resource *m)
 {
     Mesos__V1__Resource *one = (Mesos__V1__Resource *)m;
@@ -98,7 +99,7 @@ static bool is_empty(const Mesos__V1__Resource *m)
     return resources_from_proto(&one, 1, &r, NULL) == 0 && resources_is_empty(r);
 }
 
-// `prefix` stands before the text, with ": ".
+// `prefix` starts the error text.
 static int check_volumes(const struct checking *c, Mesos__V1__Resource *const *list, size_t count,
                          const char *prefix)
 {
@@ -193,9 +194,7 @@ static int check_reserve_principal(const struct checking *c, const Mesos__V1__Re
 
 static int check_reserve_allocation(const struct checking *c, const Mesos__V1__Resource *m)
 {
-    const char *role = m->allocation_info != NULL && m->allocation_info->role != NULL
-                           ? m->allocation_info->role
-                           : NULL;
+    const char *role = m->allocation_info != NULL ? m->allocation_info->role : NULL;
     if (c->scene->framework == NULL) {
         return m->allocation_info == NULL
                    ? 0
@@ -221,7 +220,7 @@ static int check_reserve_allocation(const struct checking *c, const Mesos__V1__R
     return 0;
 }
 
-// All of them with the same reservations; `what` is "source" or "resources".
+// Checks that all have the same reservations. `what` is "source" or "resources".
 static int check_same_reservations(const struct checking *c, Mesos__V1__Resource *const *list,
                                    size_t count, const char *what)
 {
@@ -321,7 +320,7 @@ static bool is_same_volume(const Mesos__V1__Resource *volume, const char *role, 
     return strcmp(role_of(volume), role) == 0 && strcmp(volume->disk->persistence->id, id) == 0;
 }
 
-// A volume's id is the agent's only once per role.
+// A persistence id must be unique per agent and role.
 static int check_unique_ids(const struct checking *c, Mesos__V1__Resource *const *list,
                             size_t count)
 {
@@ -400,8 +399,7 @@ static int check_destroy(const struct checking *c,
         r = check_volumes(c, list, count, "Not a persistent volume");
     if (r < 0)
         return r;
-    AUTO_RESOURCES struct resources *used = resources_copy(c->scene->used);
-    resources_unallocate(used);
+    AUTO_RESOURCES struct resources *used = resources_unallocated(c->scene->used);
     for (int pass = 0; pass < 2; pass++) {
         for (size_t i = 0; i < count; i++) {
             AUTO_RESOURCES struct resources *volume = NULL;
@@ -427,7 +425,7 @@ static int check_alone(const struct checking *c, Mesos__V1__Resource *m, const c
                : 0;
 }
 
-// Whether the addition is of the disk that the volume lies on.
+// Whether the addition is the same kind of disk that the volume is on.
 static bool fits_volume(const Mesos__V1__Resource *volume, const Mesos__V1__Resource *addition)
 {
     Mesos__V1__Resource stripped = *volume;

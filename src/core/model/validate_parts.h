@@ -10,14 +10,15 @@
 #include "model/resources.h"
 #include "proto/mesos.pb-c.h"
 
-// What holds for every task, launched alone or in a group. `resources` as validate_task has it.
+// The checks for every task, alone or in a group. For `resources` see validate_task().
 int validate_task_parts(const Mesos__V1__TaskInfo *task, struct resources **resources,
                         struct error *err);
-// The checks that one owner's resources must pass; `whose` starts the sentences. `parsed` as
-// validate_task has it.
+// Checks the resources of one task or executor. `whose` starts the error text. For `parsed` see
+// validate_task().
 int validate_owned_resources(Mesos__V1__Resource *const *messages, size_t count, const char *whose,
                              struct resources **parsed, struct error *err);
-int validate_unique_volumes(const struct resources *r, struct error *err);
-int validate_one_revocability(const struct resources *r, struct error *err);
-// A port, or an element of a set, is in both.
+// Checks the sum of the resources of tasks and their executor. `who` starts the error text.
+int validate_combined_resources(const struct resources *total, const char *who, struct error *err);
+int validate_executor_cgroups(const Mesos__V1__ExecutorInfo *executor, struct error *err);
+// Whether both have the same port or set element.
 bool validate_has_overlap(const struct resources *a, const struct resources *b);

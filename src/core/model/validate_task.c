@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Checks of tasks, executors and what hangs on them: commands, containers, checks, resources.
+// Validates tasks and executors, with their commands, containers, checks and resources.
 
 #include <errno.h>
 #include <stdint.h>
@@ -48,7 +48,7 @@ static int validate_secret_variable(const Mesos__V1__Environment__Variable *vari
     return 0;
 }
 
-int validate_environment(const Mesos__V1__Environment *environment, struct error *err)
+static int validate_environment(const Mesos__V1__Environment *environment, struct error *err)
 {
     for (size_t i = 0; i < environment->n_variables; i++) {
         const Mesos__V1__Environment__Variable *variable = environment->variables[i];
@@ -232,13 +232,6 @@ int validate_check(const Mesos__V1__CheckInfo *check, struct error *err)
     return r == 0 ? validate_check_times(times, ARRAY_COUNT(times), err) : r;
 }
 
-int validate_kill_policy(const Mesos__V1__KillPolicy *policy, struct error *err)
-{
-    if (policy->grace_period != NULL && policy->grace_period->nanoseconds < 0)
-        return error_set(err, -EINVAL, "Task's 'kill_policy.grace_period' must be non-negative");
-    return 0;
-}
-
 // ---- resources ----
 
 static bool is_message_reserved(const Mesos__V1__Resource *m)
@@ -279,7 +272,7 @@ static int validate_disk_info(const Mesos__V1__Resource *m, struct error *err)
                  : 0;
 }
 
-// validate_resources, and what they are, as validate_task has it.
+// Does the work of validate_resources(). For `parsed` see validate_task().
 static int read_resources(Mesos__V1__Resource *const *resources, size_t count,
                           struct resources **parsed, struct error *err)
 {
@@ -316,7 +309,7 @@ int validate_resources(Mesos__V1__Resource *const *resources, size_t count, stru
     return read_resources(resources, count, &parsed, err);
 }
 
-int validate_unique_volumes(const struct resources *r, struct error *err)
+static int validate_unique_volumes(const struct resources *r, struct error *err)
 {
     for (uint32_t i = 0; i < r->count; i++) {
         const struct resource_kind *kind = r->entries[i].kind;
@@ -335,7 +328,7 @@ int validate_unique_volumes(const struct resources *r, struct error *err)
     return 0;
 }
 
-int validate_one_revocability(const struct resources *r, struct error *err)
+static int validate_one_revocability(const struct resources *r, struct error *err)
 {
     for (uint32_t i = 0; i < r->count; i++) {
         for (uint32_t k = 0; k < i; k++) {
@@ -366,6 +359,18 @@ int validate_owned_resources(Mesos__V1__Resource *const *messages, size_t count,
         return error_set(err, r, "%s mixes revocable and non-revocable resources: %s", whose,
                          why.text);
     }
+    return 0;
+}
+
+int validate_combined_resources(const struct resources *total, const char *who, struct error *err)
+{
+    struct error why;
+    int r = validate_unique_volumes(total, &why);
+    if (r < 0)
+        return error_set(err, r, "%s use duplicate persistence ID: %s", who, why.text);
+    r = validate_one_revocability(total, &why);
+    if (r < 0)
+        return error_set(err, r, "%s mix revocable and non-revocable resources: %s", who, why.text);
     return 0;
 }
 
@@ -445,12 +450,17 @@ int validate_executor(const Mesos__V1__ExecutorInfo *executor, struct error *err
 
 // ---- tasks ----
 
-static const Mesos__V1__LinuxInfo *linux_info_of(const Mesos__V1__ContainerInfo *container)
+int validate_executor_cgroups(const Mesos__V1__ExecutorInfo *executor, struct error *err)
 {
-    return container != NULL ? container->linux_info : NULL;
+    const Mesos__V1__LinuxInfo *info =
+        executor->container != NULL ? executor->container->linux_info : NULL;
+    if (info == NULL || !info->has_share_cgroups || !info->share_cgroups)
+        return 0;
+    return error_set(err, -EINVAL,
+                     "The 'share_cgroups' field cannot be set to 'true' on executor containers");
 }
 
-// Task and executor together.
+// Checks the resources of a task and its executor together.
 static int validate_total(const struct resources *task, const struct resources *executor,
                           struct error *err)
 {
@@ -466,19 +476,7 @@ static int validate_total(const struct resources *task, const struct resources *
     }
     AUTO_RESOURCES struct resources *total = resources_copy(task);
     resources_add(total, executor);
-    struct error why;
-    int r = validate_unique_volumes(total, &why);
-    if (r < 0) {
-        return error_set(err, r, "Task and its executor use duplicate persistence ID: %s",
-                         why.text);
-    }
-    r = validate_one_revocability(total, &why);
-    if (r < 0) {
-        return error_set(err, r,
-                         "Task and its executor mix revocable and non-revocable resources: %s",
-                         why.text);
-    }
-    return 0;
+    return validate_combined_resources(total, "Task and its executor", err);
 }
 
 static int validate_task_executor(const Mesos__V1__ExecutorInfo *executor,
@@ -496,22 +494,15 @@ static int validate_task_executor(const Mesos__V1__ExecutorInfo *executor,
         return error_set(err, -EINVAL, "'ExecutorInfo.type' must be 'CUSTOM'");
     if (executor->command == NULL)
         return error_set(err, -EINVAL, "'ExecutorInfo.command' must be set");
-    for (uint32_t i = 0; i < resources->count; i++) {
-        if (resources->entries[i].kind->shared) {
-            AUTO_BUF struct buf text = BUF_INIT;
-            resources_put_text(resources, &text);
-            return error_set(err, -EINVAL,
-                             "Executor resources %s should not contain any shared resources",
-                             text.data);
-        }
-    }
-    const Mesos__V1__LinuxInfo *linux_info = linux_info_of(executor->container);
-    if (linux_info != NULL && linux_info->has_share_cgroups && linux_info->share_cgroups) {
+    if (resources_has_shared(resources)) {
+        AUTO_BUF struct buf text = BUF_INIT;
+        resources_put_text(resources, &text);
         return error_set(err, -EINVAL,
-                         "The 'share_cgroups' field cannot be set to 'true' on executor "
-                         "containers");
+                         "Executor resources %s should not contain any shared resources",
+                         text.data);
     }
-    return validate_total(task_resources, resources, err);
+    r = validate_executor_cgroups(executor, err);
+    return r < 0 ? r : validate_total(task_resources, resources, err);
 }
 
 static int validate_limits(const Mesos__V1__TaskInfo *task, const struct resources *resources,
@@ -533,7 +524,7 @@ static int validate_limits(const Mesos__V1__TaskInfo *task, const struct resourc
                              "When a %s limit is specified, a %s request must also be specified",
                              is_cpus ? "CPU" : "memory", is_cpus ? "CPU" : "memory");
         }
-        // An infinite limit is allowed: no limit.
+        // An infinite limit passes; NaN does not.
         if (!(limit >= scalar_to_double(request))) {
             return error_set(err, -EINVAL,
                              "The %s limit must be greater than or equal to the %s request",
@@ -543,16 +534,17 @@ static int validate_limits(const Mesos__V1__TaskInfo *task, const struct resourc
     return 0;
 }
 
-// What stands before the resources in Mesos' order.
+// The checks that Mesos runs before it looks at the resources.
 static int validate_task_head(const Mesos__V1__TaskInfo *task, struct error *err)
 {
-    int r = task->kill_policy != NULL ? validate_kill_policy(task->kill_policy, err) : 0;
-    if (r < 0)
-        return r;
+    const Mesos__V1__DurationInfo *grace =
+        task->kill_policy != NULL ? task->kill_policy->grace_period : NULL;
+    if (grace != NULL && grace->nanoseconds < 0)
+        return error_set(err, -EINVAL, "Task's 'kill_policy.grace_period' must be non-negative");
     if (task->max_completion_time != NULL && task->max_completion_time->nanoseconds < 0)
         return error_set(err, -EINVAL, "Task's `max_completion_time` must be non-negative");
     struct error why;
-    r = task->check != NULL ? validate_check(task->check, &why) : 0;
+    int r = task->check != NULL ? validate_check(task->check, &why) : 0;
     if (r < 0)
         return error_set(err, r, "Task uses invalid check: %s", why.text);
     r = task->health_check != NULL ? validate_health_check(task->health_check, &why) : 0;
@@ -595,8 +587,7 @@ int validate_task(const Mesos__V1__TaskInfo *task, struct resources **resources,
     r = task->executor != NULL ? validate_task_executor(task->executor, *resources, err) : 0;
     if (r < 0)
         return r;
-    const Mesos__V1__LinuxInfo *linux_info = linux_info_of(task->container);
-    if (linux_info != NULL && linux_info->has_share_cgroups && !linux_info->share_cgroups) {
+    if (!validate_shares_cgroups(task->container)) {
         return error_set(err, -EINVAL,
                          "Only tasks in a task group may have 'share_cgroups' set to 'false'");
     }

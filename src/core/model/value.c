@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Arithmetic on scalars, ranges and sets. All of it is linear in the sizes of its operands.
+// Arithmetic on scalars, ranges and sets. It takes linear time in the size of the operands.
 
 #include "model/value.h"
 
@@ -69,7 +69,7 @@ static struct ranges *ranges_alloc(size_t capacity)
     return r;
 }
 
-// Appends to a value under construction, whose last range begins no later than this one.
+// Appends or merges a range. It must not begin before the last one.
 static void ranges_append(struct ranges *r, struct range range)
 {
     if (r->count > 0) {
@@ -224,7 +224,7 @@ static uint32_t text_set_count(const struct text_set *s)
     return s != NULL ? s->count : 0;
 }
 
-// From sorted items without doubles; one block of memory holds all.
+// Builds a set in one allocation, from sorted items without duplicates.
 static struct text_set *text_set_build(const char *const *items, size_t count)
 {
     if (count == 0)
@@ -278,7 +278,7 @@ struct text_set *text_set_drop(struct text_set *s)
 
 enum { ONLY_LEFT = 1, ONLY_RIGHT = 2, BOTH = 4 };
 
-// Merges two sets and keeps the items that stand in the sides named by `keep`.
+// Merges two sets. `keep` selects the items: those only in `a`, only in `b`, or in both.
 static struct text_set *text_set_merge(const struct text_set *a, const struct text_set *b,
                                        unsigned keep)
 {
@@ -352,7 +352,7 @@ void text_set_put_text(const struct text_set *s, struct buf *out)
     buf_putc(out, '}');
 }
 
-// ---- as sent ----
+// ---- values in messages ----
 
 void value_put_ranges_text(const Mesos__V1__Value__Ranges *ranges, struct buf *out)
 {

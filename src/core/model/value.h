@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The values that resources and attributes have: scalars in thousandths, ranges, sets; and the text
-// form that flags give them. Ranges and sets are immutable and shared by counting, so copying them
-// costs nothing. NULL stands for the empty one.
+// The values of resources and attributes: scalars in thousandths, ranges and sets, and their text
+// form in flags. Ranges and sets are immutable and reference-counted, so copies are cheap. NULL is
+// the empty value.
 
 #pragma once
 
@@ -15,7 +15,7 @@
 #include "base/error.h"
 #include "proto/mesos.pb-c.h"
 
-// The largest scalar, in thousandths; sums stop here instead of wrapping round.
+// The largest scalar, in thousandths. Sums saturate here.
 #define SCALAR_MAX INT64_C(1000000000000000000)
 
 int64_t scalar_from_double(double value); // rounds half away from zero; clamps; NaN gives 0
@@ -32,18 +32,18 @@ struct range {
     uint64_t end; // included
 };
 
-// Sorted, disjoint, not even touching.
+// The ranges are sorted, and neither overlap nor touch.
 struct ranges {
     uint32_t references;
     uint32_t count;
     struct range items[];
 };
 
-// Sorts and merges; `items` is changed. begin <= end in each. The caller drops the result.
+// Sorts `items` in place and merges them. Each must have begin <= end. The caller drops the result.
 struct ranges *ranges_new(struct range *items, size_t count);
 struct ranges *ranges_hold(struct ranges *r);
 struct ranges *ranges_drop(struct ranges *r); // returns NULL
-// New values; the operands stay.
+// These return new values and leave the operands alone.
 struct ranges *ranges_union(const struct ranges *a, const struct ranges *b);
 struct ranges *ranges_difference(const struct ranges *a, const struct ranges *b);
 bool ranges_contain(const struct ranges *r, const struct ranges *part);
@@ -51,11 +51,11 @@ bool ranges_are_equal(const struct ranges *a, const struct ranges *b);
 bool ranges_overlap(const struct ranges *a, const struct ranges *b);
 void ranges_put_text(const struct ranges *r, struct buf *out); // "[1-2, 5-5]"
 
-// Sorted by strcmp, without doubles.
+// Sorted by strcmp(), without duplicates.
 struct text_set {
     uint32_t references;
     uint32_t count;
-    const char *items[]; // the bytes stand behind them
+    const char *items[]; // the strings follow this array
 };
 
 struct text_set *text_set_new(const char *const *items, size_t count);
@@ -68,11 +68,11 @@ bool text_set_is_equal(const struct text_set *a, const struct text_set *b);
 bool text_set_overlaps(const struct text_set *a, const struct text_set *b);
 void text_set_put_text(const struct text_set *s, struct buf *out); // "{a, b}"
 
-// "4.5", "[1-2,5-9]", "{a,b}" or else text; blanks are dropped wherever they stand. Ranges are
-// merged unless one of them is inverted (left for validation to name). Lives in the arena.
+// Parses "4.5", "[1-2,5-9]", "{a,b}" or plain text into the arena, ignoring all blanks. Ranges are
+// merged, unless one is inverted; validation reports that later.
 int value_parse(const char *text, struct arena *arena, Mesos__V1__Value **ret_value,
                 struct error *err);
 
-// A value as it was sent, in text: the scalar, "[1-2]", "{a, b}" in the order given.
+// Append ranges or a set in the order of the message: "[1-2]", "{a, b}".
 void value_put_ranges_text(const Mesos__V1__Value__Ranges *ranges, struct buf *out);
 void value_put_set_text(const Mesos__V1__Value__Set *set, struct buf *out);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The text form of values, as --resources and --attributes give it.
+// Parses values as --resources and --attributes write them.
 
 #include <errno.h>
 #include <stdlib.h>
@@ -21,7 +21,8 @@ static bool are_brackets_matching(const char *s, char open, char close)
     return depth == 0;
 }
 
-// Cuts `text` in place at each of `separators`; empty pieces are left out. In the arena.
+// Splits `text` in place at each of `separators`, and skips empty pieces. The array is in the
+// arena.
 static size_t split(char *text, const char *separators, struct arena *arena, char ***ret_pieces)
 {
     size_t capacity = 1;
@@ -86,7 +87,7 @@ static void parse_set(char *text, struct arena *arena, Mesos__V1__Value *value)
     value->set->n_item = split(text, "{},\n", arena, &value->set->item);
 }
 
-// A number that can be worked with is a scalar, everything else is text.
+// A finite, non-negative number is a scalar; anything else is text.
 static int parse_scalar_or_text(char *text, struct arena *arena, Mesos__V1__Value *value,
                                 struct error *err)
 {

@@ -11,6 +11,7 @@
 
 #include <cmocka.h>
 
+#include "../model/allocation.h"
 #include "allocator/allocator.h"
 #include "base/mem.h"
 

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "../model/allocation.h"
 #include "model/framework.h"
 #include "model/resource_entry.h"
 

@@ -10,6 +10,7 @@
 
 #include <string.h>
 
+#include "../model/allocation.h"
 #include "api/v0_json.h"
 #include "api/v0_texts.h"
 #include "base/mem.h"

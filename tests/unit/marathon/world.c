@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "../model/allocation.h"
 #include "base/check.h"
 #include "base/text.h"
 #include "marathon/id.h"

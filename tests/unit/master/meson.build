@@ -3,7 +3,7 @@ foreach name : ['life', 'large', 'launch', 'limits', 'group', 'maintenance', 'me
                 'operations_random']
   test('master-' + name,
     executable('test_master_' + name,
-      files('test_' + name + '.c', 'world.c') + (name == 'random' ? files('snapshots.c') : []) +
+      files('test_' + name + '.c', 'world.c', 'invariants.c') + (name == 'random' ? files('snapshots.c') : []) +
         (name.startswith('operations') ? files('scene.c') : []),
       dependencies: [master_dep, cmocka_dep] + (name in ['large', 'random'] ? [masterd_dep] : [])),
     timeout: name == 'large' ? 300 : 30, # it has very many tasks

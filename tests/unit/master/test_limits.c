@@ -85,7 +85,7 @@ static void look(void *ctx, const char *name, double value)
 static double number(struct case_ *c, const char *name)
 {
     struct wanted wanted = {name, -1};
-    master_put_metrics(c->w.master, c->w.now, look, &wanted);
+    world_put_metrics(&c->w, look, &wanted);
     return wanted.value;
 }
 

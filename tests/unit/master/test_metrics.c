@@ -17,7 +17,7 @@ static void put(void *ctx, const char *name, double value)
 static void look(struct world *w, struct map *ret_numbers)
 {
     *ret_numbers = MAP_INIT;
-    master_put_metrics(w->master, w->now, put, ret_numbers);
+    world_put_metrics(w, put, ret_numbers);
 }
 
 static void forget(struct map *numbers)

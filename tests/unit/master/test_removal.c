@@ -25,7 +25,7 @@ static void put(void *ctx, const char *name, double value)
 static double metric(struct world *w, const char *name)
 {
     struct wanted wanted = {.name = name, .value = -1};
-    master_put_metrics(w->master, w->now, put, &wanted);
+    world_put_metrics(w, put, &wanted);
     return wanted.value;
 }
 

@@ -399,3 +399,19 @@ void expect_update(struct stream *s, const char *task_id, const char *state, con
     if (message != NULL)
         assert_string_equal(status->message, message);
 }
+
+void world_put_metrics(const struct world *w,
+                       void (*put)(void *ctx, const char *name, double value), void *ctx)
+{
+    const struct master *m = w->master;
+    struct agent_sums sums = {0};
+    MAP_FOREACH (&m->agents, entry)
+        master_sum_agent(&sums, entry->value);
+    master_put_cluster_metrics(m, &sums, w->now, put, ctx);
+    if (!m->options.publish_per_framework_metrics)
+        return;
+    MAP_FOREACH (&m->frameworks, entry) {
+        AUTO_FREE char *prefix = master_framework_metrics_prefix(entry->value);
+        master_put_framework_metrics(entry->value, prefix, put, ctx);
+    }
+}

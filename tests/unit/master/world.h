@@ -15,6 +15,7 @@
 #include "base/arena.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "invariants.h"
 #include "master/master.h"
 #include "master/records.h"
 #include "model/task_state.h"
@@ -106,3 +107,7 @@ Mesos__V1__Offer *stream_offer(struct stream *s);
 const char *amount(struct world *w, const char *text);
 void expect_update(struct stream *s, const char *task_id, const char *state, const char *reason,
                    const char *message);
+
+// Reports all metrics of the core at once. The daemon reports them in pieces.
+void world_put_metrics(const struct world *w,
+                       void (*put)(void *ctx, const char *name, double value), void *ctx);

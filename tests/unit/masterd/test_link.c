@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "../master/invariants.h"
 #include "base/base64.h"
 #include "base/mem.h"
 #include "master/records.h"

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "../master/invariants.h"
 #include "base/mem.h"
 #include "master/records.h"
 #include "masterd/server.h"

@@ -636,20 +636,7 @@ static void test_task_states(void **state)
         snprintf(padded, sizeof(padded), " %s ", name);
         bool is_terminal = task_state_is_terminal((Mesos__V1__TaskState)from);
         assert_int_equal(is_terminal, strstr(terminal, padded) != NULL);
-        for (int to = 0; to <= 13; to++) {
-            if (is_terminal) {
-                assert_false(
-                    task_state_may_move((Mesos__V1__TaskState)from, (Mesos__V1__TaskState)to));
-            }
-        }
     }
-    assert_true(task_state_may_move(MESOS__V1__TASK_STATE__TASK_STAGING,
-                                    MESOS__V1__TASK_STATE__TASK_RUNNING));
-    assert_false(task_state_may_move(MESOS__V1__TASK_STATE__TASK_RUNNING,
-                                     MESOS__V1__TASK_STATE__TASK_STARTING));
-    assert_true(task_state_may_move(MESOS__V1__TASK_STATE__TASK_UNREACHABLE,
-                                    MESOS__V1__TASK_STATE__TASK_RUNNING));
-    assert_false(task_state_may_move((Mesos__V1__TaskState)99, (Mesos__V1__TaskState)1));
 }
 
 static void test_framework_roles(void **state)

@@ -11,6 +11,7 @@
 
 #include <cmocka.h>
 
+#include "allocation.h"
 #include "base/mem.h"
 #include "model/resources.h"
 
