@@ -87,6 +87,10 @@ struct master_server {
 // Runs the turn's end for the core. After every input to it.
 void master_server_touch(struct master_server *server);
 
+// Ends a leader beside which masters of Apache Mesos contend, unless it has agents of its own and
+// none of theirs has tried to register. `ctx` is the server.
+void master_server_yield_to_mesos(void *ctx);
+
 // What only the leader answers: another master redirects to it, or says 503 while there is none.
 bool master_require_leader(struct master_server *server, struct http_request *r);
 // The same, and 503 until the registry was read.

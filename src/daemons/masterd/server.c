@@ -236,11 +236,29 @@ static void on_leader_changed(void *ctx, const Mesos__V1__MasterInfo *leader, bo
             store_set_leader(server->store, znode.data);
         store_load(server->store, on_registry_loaded, server);
         master_server_touch(server);
+        master_server_yield_to_mesos(server);
     } else if (leader != NULL) {
         log_info("The leading master is %s with id %s", leader->pid, leader->id);
     } else {
         log_info("No master leads");
     }
+}
+
+// Neither kind of master can serve the other's agents, so the agents decide who should lead.
+void master_server_yield_to_mesos(void *ctx)
+{
+    struct master_server *server = ctx;
+    const char *other = election_mesos_master(server->election);
+    if (other == NULL || !server->leads || server->failed)
+        return;
+    if (server->core->agents.count > 0 && server->strangers.count == 0) {
+        log_warning("This master goes on leading, since it serves agents of Meseta. If it fails, a "
+                    "master of Apache Mesos takes over: stop the one at %s",
+                    other);
+        return;
+    }
+    log_error("Leaving the lead to the master of Apache Mesos at %s; ending", other);
+    give_up(server);
 }
 
 static void on_election_failed(void *ctx, const struct error *why)
@@ -522,7 +540,7 @@ int master_server_new(const struct master_server_options *options,
     struct election_options election = {.url = options->zk,
                                         .session_timeout_ns = options->zk_session_timeout_ns,
                                         .candidate = master_info(server->core),
-                                        .wants_peers = true};
+                                        .on_mesos_master = master_server_yield_to_mesos};
     r = election_new(options->env, &election, &callbacks, server, &server->election, err);
     if (r < 0) {
         master_server_free(server);

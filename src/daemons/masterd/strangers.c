@@ -36,20 +36,18 @@ static bool is_worth_a_line(struct map *known, const char *sender)
     return (tries & (tries - 1)) == 0;
 }
 
-static void refuse(struct master_server *server, struct http_request *r, const char *who,
-                   const char *advice)
+static void refuse_agent(void *ctx, struct http_request *r)
 {
+    static const char advice[] =
+        "this master takes only agents of Meseta, so install that there, too";
+    struct master_server *server = ctx;
     char sender[SENDER_SIZE];
     read_sender(r, sender);
     if (is_worth_a_line(&server->strangers, sender))
-        log_warning("%s at %s tries to register, and cannot: %s", who, sender, advice);
-    http_respond_text(r, 501, "%s cannot register: %s", who, advice);
-}
-
-static void refuse_agent(void *ctx, struct http_request *r)
-{
-    refuse(ctx, r, "An agent of Apache Mesos",
-           "this master takes only agents of Meseta, so install that there, too");
+        log_warning("An agent of Apache Mesos at %s tries to register, and cannot: %s", sender,
+                    advice);
+    http_respond_text(r, 501, "An agent of Apache Mesos cannot register: %s", advice);
+    master_server_yield_to_mesos(server);
 }
 
 #define AGENTS "Tells agents of Apache Mesos that they cannot register."

@@ -1,20 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Contending and watching. What is wanted follows from flags, not from a script: after each answer
-// and event `advance` looks what is missing and asks for it, so that an answer that was lost is
-// asked for again with the next connection.
+// Contending for leadership and watching the leader. After each response and event, `advance` looks
+// at the fields to see which request is needed next. So a request that was lost with a connection
+// is simply sent again.
 //
 //   candidate:  make the path -> create the znode -+
 //   watcher:    ------------------------------------+-> list -> read the lowest -> tell
 //
-// The lowest candidate is ourselves when its znode belongs to our session. A create whose answer
-// was lost may leave two znodes of one session, which does no harm.
+// We lead when the lowest znode belongs to our session. A create whose response was lost may leave
+// two znodes of one session, which does no harm. A leader keeps checking its session (`renew`).
 //
-// Who leads knows it by the ensemble's answers, and stops where they stop (`renew`).
+// A master lists and reads all candidates before it creates its znode (`check_peers`).
 //
-// Names come again where ZooKeeper lost its data, or somebody removed the path: what a znode is
-// follows from its session and the transaction that made it. So the lowest one and those of the
-// other masters are read again after each list.
+// Names repeat after ZooKeeper lost its data, or somebody removed the path. So a znode is
+// identified by its session and the transaction that made it, and is read again after each listing.
 
 #include "election/election.h"
 
@@ -28,19 +27,30 @@
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/log.h"
-#include "base/map.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "election/peers.h"
 #include "store/zk.h"
 #include "wire/wire.h"
 
 #define ELECTION_MAGIC 0x656c6563u
 #define CANDIDATE_PREFIX "json.info_"
 #define RETRY_NS (1 * NS_PER_S)
-// Without a leader for so long, the log says so; and then after twice as long, and so on.
+// The first warning about a missing leader comes after this time; then the interval doubles.
 #define COMPLAINT_NS (3 * NS_PER_S)
 
-enum { NUMBER_DIGITS = 10 };
+enum {
+    NUMBER_DIGITS = 10,
+    QUIET_SESSIONS = 3, // session timeouts that masters of Apache Mesos get for a restart
+};
+
+// What a master knows about masters of Apache Mesos on its path.
+enum mesos_state {
+    MESOS_UNKNOWN,
+    MESOS_AWAITED, // they left traces, and may be restarting
+    MESOS_ABSENT,
+    MESOS_SEEN, // since this process started
+};
 
 struct election {
     uint32_t magic;
@@ -61,9 +71,14 @@ struct election {
     bool is_pending;  // an answer is awaited
     bool list_wanted;
     bool failed;
-    bool wants_peers;
-    struct map peers; // name of a znode -> struct peer
-    char *asked_peer; // whose znode is being read, or NULL
+    void (*on_mesos_master)(void *ctx); // NULL unless the candidate is a master
+    struct map peers;                   // of a master: see peers.h
+    char *asked_peer;                   // the znode that is being read, or NULL
+    enum mesos_state mesos;
+    char *mesos_address;       // of a master of Apache Mesos that contends; NULL: none
+    int64_t quiet_ns;          // how long MESOS_AWAITED lasts
+    struct timer quiet;        // ends it
+    zoo_op_result_t withdrawn; // filled in by the request that deletes our znode
     struct arena *leader_arena;
     struct timer retry;
     int64_t asked_at;       // monotonic; the request that is under way, or was last
@@ -74,11 +89,6 @@ struct election {
     struct timer complaint; // of a watcher that is connected and finds no leader
     int64_t complaint_ns;
     struct env_hook hook;
-};
-
-struct peer {
-    char *address; // "host:port"; NULL: not known
-    bool is_read;  // since the last list
 };
 
 int64_t election_candidate_number(const char *name)
@@ -380,77 +390,130 @@ static void leader_was_read(int rc, const char *value, int size, const struct St
 
 // ---- the other masters ----
 
-static void free_peers(struct election *e)
-{
-    MAP_FOREACH (&e->peers, entry) {
-        struct peer *peer = entry->value;
-        mem_free(peer->address);
-        mem_free(peer);
-    }
-    map_free(&e->peers);
-}
-
-// They are read one after another, when there is nothing more urgent to do.
-static void note_peers(struct election *e, const struct String_vector *names)
-{
-    struct map peers = MAP_INIT;
-    for (int32_t i = 0; i < names->count; i++) {
-        if (election_candidate_number(names->data[i]) < 0)
-            continue;
-        struct peer *peer = map_remove(&e->peers, names->data[i]);
-        if (peer == NULL)
-            peer = mem_zalloc(sizeof(*peer));
-        peer->is_read = false;
-        map_put(&peers, names->data[i], peer);
-    }
-    free_peers(e);
-    e->peers = peers;
-}
-
 static void peer_was_read(int rc, const char *value, int size, const struct Stat *stat,
                           const void *data)
 {
-    (void)stat;
     struct election *e;
     if (!take_answer(rc, data, &e))
         return;
-    AUTO_FREE char *name = TAKE_PTR(e->asked_peer);
-    struct peer *peer = name != NULL ? map_get(&e->peers, name) : NULL;
-    if (peer == NULL)
-        return; // it went meanwhile
-    if (rc != ZOK && rc != ZNONODE && rc != ZNOAUTH) {
+    struct peer *peer = map_get(&e->peers, e->asked_peer);
+    if (rc == ZOK)
+        peer_set_content(peer, value, size > 0 ? (size_t)size : 0, stat->ephemeralOwner);
+    else if (rc == ZNONODE || rc == ZNOAUTH)
+        peer_set_content(peer, NULL, 0, 0);
+    else
         try_later(e, rc, "read the znode of a master");
-        return;
-    }
-    AUTO_ARENA struct arena *arena = arena_new(1024, 0);
-    ProtobufCMessage *message;
-    char *address = NULL;
-    if (rc == ZOK && wire_json_decode(&mesos__v1__master_info__descriptor, arena, value,
-                                      size > 0 ? (size_t)size : 0, &message, NULL) == 0) {
-        const Mesos__V1__MasterInfo *info = (const Mesos__V1__MasterInfo *)message;
-        char host[256];
-        uint16_t port;
-        if (info->hostname != NULL && info->hostname[0] != '\0')
-            address = mem_printf("%s:%u", info->hostname, (unsigned)info->port);
-        else if (election_address(info, host, &port))
-            address = mem_printf("%s:%u", host, (unsigned)port);
-    }
-    mem_free(peer->address);
-    peer->address = address;
-    peer->is_read = true;
 }
 
-static void read_peer(struct election *e)
+// Both kinds of masters create <path>/log_replicas. Ours put their registry there, as "meseta".
+// Those of Apache Mesos put only ephemeral znodes there, so it is empty while they are all down.
+static void replicas_were_listed(int rc, const struct String_vector *names, const void *data)
 {
-    MAP_FOREACH (&e->peers, entry) {
-        if (((const struct peer *)entry->value)->is_read)
-            continue;
+    struct election *e;
+    if (!take_answer(rc, data, &e))
+        return;
+    e->list_wanted = true;
+    if (rc == ZNONODE || rc == ZNOAUTH ||
+        (rc == ZOK && names->count == 1 && strcmp(names->data[0], "meseta") == 0)) {
+        e->mesos = MESOS_ABSENT;
+    } else if (rc == ZOK) {
+        AUTO_BUF struct buf duration = BUF_INIT;
+        text_put_duration(&duration, e->quiet_ns);
+        log_warning(
+            "'%s/log_replicas' in ZooKeeper looks as masters of Apache Mesos leave it. They "
+            "may be restarting: standing for election in %s, unless one of them returns",
+            e->url.path, duration.data);
+        e->mesos = MESOS_AWAITED;
+        env_timer_set(e->env, &e->quiet, e->quiet_ns);
+    } else {
+        try_later(e, rc, "look for masters of Apache Mesos");
+    }
+}
+
+static void on_quiet_over(struct timer *timer, struct instant now)
+{
+    (void)now;
+    struct election *e = CONTAINER_OF(timer, struct election, quiet);
+    if (e->mesos == MESOS_AWAITED)
+        e->mesos = MESOS_ABSENT;
+    touch(e);
+}
+
+static void candidate_is_deleted(int rc, const void *data)
+{
+    struct election *e;
+    if (!take_answer(rc, data, &e))
+        return;
+    e->list_wanted = true;
+    if (rc != ZOK && rc != ZNONODE)
+        try_later(e, rc, "withdraw from the election");
+}
+
+static void withdraw(struct election *e, const char *name)
+{
+    AUTO_FREE char *path = mem_printf("%s/%s", e->url.path, name);
+    zoo_op_t op;
+    zoo_delete_op_init(&op, path, -1);
+    mem_free(TAKE_PTR(e->own_name));
+    asked(e, zoo_amulti(zk_handle(e->zk), 1, &op, &e->withdrawn, candidate_is_deleted, e));
+}
+
+// Logs it when the first master of Apache Mesos has come, or the last one has gone.
+static void note_mesos_master(struct election *e, const char *address)
+{
+    bool is_news = (address != NULL) != (e->mesos_address != NULL);
+    mem_free(e->mesos_address);
+    e->mesos_address = mem_strdup(address);
+    if (is_news && address != NULL) {
+        e->mesos = MESOS_SEEN;
+        log_error("A master of Apache Mesos (%s) contends below '%s' in ZooKeeper. Its agents and "
+                  "ours cannot form one cluster, so no master of Meseta stands for election there. "
+                  "Give this master another path in --zk (/etc/mesos/zk), or stop all masters of "
+                  "Apache Mesos for good",
+                  address, e->url.path);
+        e->on_mesos_master(e->ctx);
+    } else if (is_news && peers_find_master(&e->peers, false) == NULL) {
+        log_warning(
+            "The masters of Apache Mesos have left '%s' in ZooKeeper, but may come back. If "
+            "they are gone for good, restart this master to have it stand for election",
+            e->url.path);
+    }
+}
+
+// Reads the other candidates one by one. Then decides whether this master may contend: not beside
+// masters of Apache Mesos, since it would lead agents that it cannot serve. Once it has seen one,
+// it does not take their absence for their end, unless another master of Meseta contends.
+static void check_peers(struct election *e)
+{
+    const char *unread = peers_find_unread(&e->peers);
+    if (unread != NULL) {
         mem_free(e->asked_peer);
-        e->asked_peer = mem_strdup(entry->key);
-        AUTO_FREE char *path = mem_printf("%s/%s", e->url.path, e->asked_peer);
+        e->asked_peer = mem_strdup(unread);
+        AUTO_FREE char *path = mem_printf("%s/%s", e->url.path, unread);
         asked(e, zoo_aget(zk_handle(e->zk), path, 0, peer_was_read, e));
         return;
     }
+    note_mesos_master(e, peers_find_master(&e->peers, true));
+    if (e->mesos_address != NULL) {
+        const char *own = peers_find_owned(&e->peers, zk_session_id(e->zk));
+        if (own != NULL && !e->is_self)
+            withdraw(e, own);
+        return;
+    }
+    if (e->own_name != NULL)
+        return;
+    if (e->mesos == MESOS_ABSENT || peers_find_master(&e->peers, false) != NULL) {
+        e->mesos = MESOS_ABSENT;
+        contend(e);
+    } else if (e->mesos == MESOS_UNKNOWN) {
+        AUTO_FREE char *path = mem_printf("%s/log_replicas", e->url.path);
+        asked(e, zoo_aget_children(zk_handle(e->zk), path, 0, replicas_were_listed, e));
+    }
+}
+
+const char *election_mesos_master(const struct election *e)
+{
+    return e->mesos_address;
 }
 
 void election_walk_peers(const struct election *e, void (*visit)(void *ctx, const char *address),
@@ -467,8 +530,8 @@ void election_walk_peers(const struct election *e, void (*visit)(void *ctx, cons
 
 static void note_list(struct election *e, const struct String_vector *names)
 {
-    if (e->wants_peers)
-        note_peers(e, names);
+    if (e->on_mesos_master != NULL)
+        peers_set_names(&e->peers, names);
     const char *lowest = NULL;
     bool has_own = false;
     for (int32_t i = 0; i < names->count; i++) {
@@ -582,12 +645,12 @@ static void advance(struct election *e)
         return;
     if (e->candidate != NULL && e->path_done < strlen(e->url.path))
         make_path(e);
-    else if (e->candidate != NULL && e->own_name == NULL)
+    else if (e->candidate != NULL && e->own_name == NULL && e->on_mesos_master == NULL)
         contend(e);
     else if (e->list_wanted)
         list(e);
-    else
-        read_peer(e);
+    else if (e->on_mesos_master != NULL)
+        check_peers(e);
 }
 
 // ---- life ----
@@ -651,7 +714,9 @@ int election_new(struct env *env, const struct election_options *options,
     e->ctx = ctx;
     e->url = url;
     e->list_wanted = true;
-    e->wants_peers = options->wants_peers;
+    e->on_mesos_master = options->on_mesos_master;
+    e->quiet_ns = QUIET_SESSIONS * options->session_timeout_ns;
+    e->quiet.run = on_quiet_over;
     e->retry.run = on_retry_due;
     e->renewal.run = renew;
     e->lease.run = on_lease_over;
@@ -681,6 +746,7 @@ struct election *election_free(struct election *e)
     env_timer_cancel(e->env, &e->renewal);
     env_timer_cancel(e->env, &e->lease);
     env_timer_cancel(e->env, &e->complaint);
+    env_timer_cancel(e->env, &e->quiet);
     env_hook_cancel(&e->hook);
     zk_url_free(&e->url);
     arena_free(e->arena);
@@ -690,7 +756,8 @@ struct election *election_free(struct election *e)
     mem_free(e->lowest_name);
     mem_free(e->asked_name);
     mem_free(e->asked_peer);
-    free_peers(e);
+    mem_free(e->mesos_address);
+    peers_free(&e->peers);
     e->magic = 0;
     mem_free(e);
     return NULL;

@@ -33,7 +33,10 @@ struct election_options {
     const char *url; // "zk://...", "file://..."; NULL: standalone, with a candidate
     int64_t session_timeout_ns;
     const Mesos__V1__MasterInfo *candidate; // NULL: only watch. Copied.
-    bool wants_peers;                       // election_walk_peers is asked for
+    // Masters set this. Their candidate then stays out of an election in which masters of Apache
+    // Mesos contend, and withdraws if one comes later. Only a leader keeps its znode: this callback
+    // reports the arrival, and decides whether the program ends.
+    void (*on_mesos_master)(void *ctx);
 };
 
 // Callbacks come from the loop, never from within a call here; election_free may not be called from
@@ -44,8 +47,10 @@ int election_new(struct env *env, const struct election_options *options,
 // A candidate resigns: its znode goes. NULL is fine; returns NULL.
 struct election *election_free(struct election *election);
 
-// With wants_peers: every master that contends, ourselves among them, as "host:port". Standalone:
-// none.
+// With on_mesos_master: "host:port" of a master of Apache Mesos that contends, or NULL.
+const char *election_mesos_master(const struct election *election);
+// With on_mesos_master: visits "host:port" of each master that contends, including this one.
+// Standalone: visits none.
 void election_walk_peers(const struct election *election,
                          void (*visit)(void *ctx, const char *address), void *ctx);
 
