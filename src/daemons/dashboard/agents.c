@@ -4,10 +4,8 @@
 // failover), and one agent with who uses it. The table is made in pieces (masterd/answers.h): each
 // agent is looked at once, and the rows that a page may show are kept in order meanwhile.
 
-#include <stdio.h>
 #include <string.h>
 
-#include "api/rope.h"
 #include "api/v0_json.h"
 #include "base/check.h"
 #include "base/mem.h"
@@ -19,15 +17,16 @@
 enum column { HOST, ID, STATE, TASKS, CPUS, MEM, DISK, GPUS, REGISTERED };
 
 static const struct dashboard_column columns[] = {
-    [HOST] = {.name = "host", .is_text = true},
-    [ID] = {.name = "id", .is_text = true},
-    [STATE] = {.name = "state", .is_text = true},
-    [TASKS] = {.name = "tasks", .descends = true},
-    [CPUS] = {.name = "cpus", .descends = true}, // the share that is used
-    [MEM] = {.name = "mem", .descends = true},
-    [DISK] = {.name = "disk", .descends = true},
-    [GPUS] = {.name = "gpus", .descends = true},
-    [REGISTERED] = {.name = "registered", .descends = true},
+    [HOST] = {.name = "host"},
+    [ID] = {.name = "id"},
+    [STATE] = {.name = "state"},
+    [TASKS] = {.name = "tasks", .is_number = true},
+    [CPUS] = {.name = "cpus", .is_number = true}, // the share that is used
+    [MEM] = {.name = "mem", .is_number = true},
+    [DISK] = {.name = "disk", .is_number = true},
+    [GPUS] = {.name = "gpus", .is_number = true},
+    [REGISTERED] = {.name = "registered", .is_number = true},
+    {0},
 };
 
 // One of the three.
@@ -101,17 +100,17 @@ double dashboard_agent_share(const struct agent *a, const char *name)
 
 // ---- the table ----
 
-static bool is_found(const struct dashboard_query *q, const struct any_agent *a)
+static bool is_found(const struct dashboard_table *table, const struct any_agent *a)
 {
-    unsigned found = dashboard_terms_in(q, host_of(a)) | dashboard_terms_in(q, id_of(a)) |
-                     dashboard_terms_in(q, state_of(a));
+    unsigned found = dashboard_terms_in(table, host_of(a)) | dashboard_terms_in(table, id_of(a)) |
+                     dashboard_terms_in(table, state_of(a));
     const Mesos__V1__AgentInfo *info = a->here != NULL      ? a->here->info
                                        : a->awaited != NULL ? a->awaited->info
                                                             : NULL;
     for (size_t i = 0; info != NULL && i < info->n_attributes; i++)
         if (info->attributes[i]->text != NULL)
-            found |= dashboard_terms_in(q, info->attributes[i]->text->value);
-    return dashboard_has_all(q, found);
+            found |= dashboard_terms_in(table, info->attributes[i]->text->value);
+    return dashboard_has_all(table, found);
 }
 
 static double number_key(enum column column, const struct any_agent *a, const struct principal *who)
@@ -124,11 +123,6 @@ static double number_key(enum column column, const struct any_agent *a, const st
     default:
         return dashboard_agent_share(a->here, columns[column].name);
     }
-}
-
-static const char *text_key(enum column column, const struct any_agent *a)
-{
-    return column == HOST ? host_of(a) : column == ID ? id_of(a) : state_of(a);
 }
 
 static void put_agent_members(struct json_writer *w, const struct any_agent *a,
@@ -157,66 +151,44 @@ static struct any_agent find_agent(const struct master *m, const char *id)
                               .unreachable = map_get(&m->unreachable, id)};
 }
 
-struct table {
-    const struct master *m;
-    const struct principal *reader;
-    struct arena *arena;
-    struct dashboard_query query;
-    struct dashboard_cost cost;
-    size_t total, matched;
-    bool has_unreachable;
-    struct dashboard_page page;
-    struct rope out;
-};
-
-static void add_row(struct table *table, const struct any_agent *a)
+// A row keeps the agent's id, since the agent may be gone when the row is written.
+static void add_row(struct dashboard_table *table, const struct any_agent *a)
 {
-    const struct dashboard_query *q = &table->query;
     table->total++;
-    if (!is_found(q, a))
+    if (!is_found(table, a))
         return;
-    table->matched++;
-    union dashboard_key key;
-    if (q->is_text)
-        key.text = text_key((enum column)q->column, a);
+    enum column column = table->page.query.column;
+    struct page_key key = {0};
+    if (columns[column].is_number)
+        key.number = number_key(column, a, table->reader);
     else
-        key.number = number_key((enum column)q->column, a, table->reader);
-    dashboard_page_add(&table->page, key,
-                       &(struct dashboard_name){.framework_id = "", .id = id_of(a)});
+        key.text = column == HOST ? host_of(a) : column == ID ? id_of(a) : state_of(a);
+    dashboard_table_add(table, key, id_of(a), strlen(id_of(a)) + 1);
 }
 
-// "column descends offset limit words"
-static char *table_parameter(const struct dashboard_query *q)
+static void put_row(struct page *page, struct json_writer *w, const void *id, size_t size)
 {
-    AUTO_BUF struct buf words = BUF_INIT;
-    for (size_t i = 0; i < q->term_count; i++)
-        buf_printf(&words, " %s", q->terms[i]);
-    return arena_printf(http_arena(q->r), "%zu %d %zu %zu%s", q->column, q->descends, q->offset,
-                        q->limit, q->term_count > 0 ? words.data : "");
+    (void)size;
+    const struct dashboard_table *table = CONTAINER_OF(page, struct dashboard_table, page);
+    struct any_agent a = find_agent(table->m, id);
+    if (a.here == NULL && a.awaited == NULL && a.unreachable == NULL)
+        return;
+    json_object_open(w);
+    put_agent_members(w, &a, table->reader);
+    json_object_close(w);
 }
 
 static void *begin_table(struct master_server *server, const char *parameter)
 {
-    struct table *table = mem_zalloc(sizeof(*table));
-    table->m = server->core;
-    table->reader = master_answers_reader(server);
-    table->arena = arena_new(0, 0);
-    dashboard_page_init(&table->page, &table->query);
-    struct dashboard_query *q = &table->query;
-    int descends, at;
-    int n =
-        sscanf(parameter, "%zu %d %zu %zu%n", &q->column, &descends, &q->offset, &q->limit, &at);
-    CHECK(n == 4); // written a moment ago
-    q->is_text = columns[q->column].is_text;
-    q->descends = descends != 0;
-    CHECK(dashboard_query_split(q, arena_strdup(table->arena, parameter + at)));
-    return table;
+    static const struct page_kind kind = {sizeof(struct dashboard_table), dashboard_put_head,
+                                          put_row, NULL};
+    return dashboard_table_new(&kind, parameter, server->core, master_answers_reader(server));
 }
 
 static void visit_row(void *made, enum master_record kind, void *record)
 {
     CHECK(record != NULL);
-    struct table *table = made;
+    struct dashboard_table *table = made;
     struct any_agent a = {0};
     if (kind == RECORD_AGENT)
         a.here = record;
@@ -227,63 +199,14 @@ static void visit_row(void *made, enum master_record kind, void *record)
     dashboard_cost_end(&table->cost);
 }
 
-static void put_head(struct table *table)
-{
-    struct json_writer w = rope_put_begin(&table->out);
-    dashboard_put_head(&w, &table->query, table->total, table->matched);
-    json_key(&w, "rows");
-    json_array_open(&w);
-    table->out.count = 0;
-}
-
-// No snapshot has them; they are few, and say little.
-static void add_unreachable(struct table *table)
-{
-    MAP_FOREACH (&table->m->unreachable, entry)
-        add_row(table, &(struct any_agent){.unreachable = entry->value});
-    table->has_unreachable = true;
-}
-
+// Unreachable agents are in no snapshot. They are few, so the first call adds them all.
 static struct http_blob *finish_table(void *made)
 {
-    struct table *table = made;
-    if (rope_size(&table->out) == 0) {
-        table->query.began = dashboard_cpu_ns();
-        table->query.spent = table->cost.spent;
-        if (!table->has_unreachable)
-            add_unreachable(table);
-        if (!dashboard_page_find(&table->page))
-            return NULL;
-        put_head(table);
-    }
-    const struct dashboard_name *name;
-    while ((name = dashboard_page_next(&table->page)) != NULL) {
-        struct any_agent a = find_agent(table->m, name->id);
-        if (a.here != NULL || a.awaited != NULL || a.unreachable != NULL) {
-            struct json_writer w = rope_put_begin(&table->out);
-            json_object_open(&w);
-            put_agent_members(&w, &a, table->reader);
-            json_object_close(&w);
-            rope_put_end(&table->out);
-        }
-        if (env_piece_is_over())
-            return NULL;
-    }
-    buf_puts(&table->out.buf, "]}");
-    return rope_take(&table->out);
-}
-
-static bool free_page(void *made)
-{
-    return dashboard_page_free(&((struct table *)made)->page);
-}
-
-static void free_table(void *made)
-{
-    struct table *table = made;
-    rope_free(&table->out);
-    arena_free(table->arena);
-    mem_free(table);
+    struct dashboard_table *table = made;
+    if (table->page.writer.out == NULL)
+        MAP_FOREACH (&table->m->unreachable, entry)
+            add_row(table, &(struct any_agent){.unreachable = entry->value});
+    return page_finish(table);
 }
 
 static const struct answer_kind table_kind = {
@@ -291,36 +214,25 @@ static const struct answer_kind table_kind = {
     .begin = begin_table,
     .visit = visit_row,
     .finish = finish_table,
-    .free_piece = free_page,
-    .free = free_table,
-    .visits_all = true, // agents are seen by everybody, and their tasks are counted one by one
+    .free_piece = page_free_piece,
+    .free = page_free,
+    .visits_all = true, // everybody may see agents; count_tasks applies the ACLs to their tasks
 };
 
 void dashboard_agents(void *ctx, struct http_request *r)
 {
-    struct master_server *server = ctx;
-    struct dashboard_query query;
-    if (dashboard_begin(server, r) &&
-        dashboard_query_read(r, columns, ARRAY_COUNT(columns), &query))
-        master_answers_respond(server, r, &table_kind, table_parameter(&query), CONTENT_JSON);
+    struct page_query query;
+    if (dashboard_begin(ctx, r) && dashboard_query_read(r, columns, &query))
+        master_answers_respond(ctx, r, &table_kind, page_parameter(http_arena(r), &query),
+                               CONTENT_JSON);
 }
 
 // ---- one agent ----
 
-static void put_states(struct json_writer *w, const size_t counts[])
-{
-    json_key(w, "states");
-    json_object_open(w);
-    for (unsigned i = 0; i < TASK_STATE_COUNT; i++)
-        if (counts[i] > 0)
-            json_key_u64(w, task_state_name((Mesos__V1__TaskState)i), counts[i]);
-    json_object_close(w);
-}
-
 // A framework that uses the agent, with its tasks there by state.
 struct user {
     const struct framework *framework;
-    size_t counts[TASK_STATE_COUNT];
+    uint64_t counts[TASK_STATE_COUNT];
 };
 
 static void put_users(struct json_writer *w, const struct agent *a, const struct principal *who)
@@ -350,7 +262,7 @@ static void put_users(struct json_writer *w, const struct agent *a, const struct
         json_key_string(w, "name", user->framework->info->name);
         json_key_string(w, "user", user->framework->info->user);
         dashboard_put_resources(w, "used", use->used);
-        put_states(w, user->counts);
+        dashboard_put_states(w, "states", user->counts);
         json_object_close(w);
         mem_free(user);
     }

@@ -20,7 +20,6 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "masterd/sight.h"
-#include "model/task_state.h"
 
 #define TICK_NS (NS_PER_S / 2)
 #define TICK_MAX_NS (10 * NS_PER_S)
@@ -141,16 +140,6 @@ static void put_frameworks(struct json_writer *w, const struct master *m,
     json_object_close(w);
 }
 
-static void put_states(struct json_writer *w, const char *key, const uint64_t counts[])
-{
-    json_key(w, key);
-    json_object_open(w);
-    for (unsigned i = 0; i < TASK_STATE_COUNT; i++)
-        if (counts[i] > 0)
-            json_key_u64(w, task_state_name((Mesos__V1__TaskState)i), counts[i]);
-    json_object_close(w);
-}
-
 // Whether tasks are seen is asked for once, by the framework's user: they are counted, not shown.
 static void add_tasks(const struct principal *who, const struct framework *f, uint64_t now[],
                       uint64_t ended[], size_t kept[3])
@@ -180,8 +169,8 @@ static void put_tasks(struct json_writer *w, const struct master *m, const struc
     json_key_u64(w, "active", kept[0]);
     json_key_u64(w, "unreachable", kept[1]);
     json_key_u64(w, "completed", kept[2]);
-    put_states(w, "states", now);
-    put_states(w, "ended", ended);
+    dashboard_put_states(w, "states", now);
+    dashboard_put_states(w, "ended", ended);
     json_object_close(w);
 }
 

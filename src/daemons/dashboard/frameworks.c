@@ -5,28 +5,27 @@
 #include <string.h>
 
 #include "api/v0_json.h"
-#include "base/mem.h"
 #include "dashboard/internal.h"
 #include "masterd/sight.h"
 #include "model/framework.h"
-#include "model/task_state.h"
 #include "wire/wire.h"
 
 enum column { NAME, ID, STATE, ROLES, TASKS, CPUS, MEM, DISK, GPUS, SHARE, REGISTERED, ENDED };
 
 static const struct dashboard_column columns[] = {
-    [NAME] = {.name = "name", .is_text = true},
-    [ID] = {.name = "id", .is_text = true},
-    [STATE] = {.name = "state", .is_text = true},
-    [ROLES] = {.name = "roles", .is_text = true},
-    [TASKS] = {.name = "tasks", .descends = true},
-    [CPUS] = {.name = "cpus", .descends = true},
-    [MEM] = {.name = "mem", .descends = true},
-    [DISK] = {.name = "disk", .descends = true},
-    [GPUS] = {.name = "gpus", .descends = true},
-    [SHARE] = {.name = "share", .descends = true},
-    [REGISTERED] = {.name = "registered", .descends = true},
-    [ENDED] = {.name = "ended", .descends = true},
+    [NAME] = {.name = "name"},
+    [ID] = {.name = "id"},
+    [STATE] = {.name = "state"},
+    [ROLES] = {.name = "roles"},
+    [TASKS] = {.name = "tasks", .is_number = true},
+    [CPUS] = {.name = "cpus", .is_number = true},
+    [MEM] = {.name = "mem", .is_number = true},
+    [DISK] = {.name = "disk", .is_number = true},
+    [GPUS] = {.name = "gpus", .is_number = true},
+    [SHARE] = {.name = "share", .is_number = true},
+    [REGISTERED] = {.name = "registered", .is_number = true},
+    [ENDED] = {.name = "ended", .is_number = true},
+    {0},
 };
 
 static const char *state_of(const struct framework *f)
@@ -51,77 +50,38 @@ static double share_of(const struct framework *f)
     return share;
 }
 
-static bool is_found(const struct dashboard_query *q, const struct framework *f)
+static bool is_found(const struct dashboard_table *table, const struct framework *f)
 {
-    unsigned found = dashboard_terms_in(q, f->info->name) | dashboard_terms_in(q, f->id) |
-                     dashboard_terms_in(q, f->info->user) |
-                     dashboard_terms_in(q, f->info->principal) | dashboard_terms_in(q, state_of(f));
+    unsigned found = dashboard_terms_in(table, f->info->name) | dashboard_terms_in(table, f->id) |
+                     dashboard_terms_in(table, f->info->user) |
+                     dashboard_terms_in(table, f->info->principal) |
+                     dashboard_terms_in(table, state_of(f));
     for (size_t i = 0; i < f->role_count; i++)
-        found |= dashboard_terms_in(q, f->roles[i]);
-    return dashboard_has_all(q, found);
+        found |= dashboard_terms_in(table, f->roles[i]);
+    return dashboard_has_all(table, found);
 }
 
-static void add(struct dashboard_rows *rows, const struct dashboard_query *q,
-                const struct framework *f)
+static const char *text_key(enum column column, const struct framework *f)
 {
-    if (!is_found(q, f))
-        return;
-    double number;
-    switch ((enum column)q->column) {
-    case NAME:
-        dashboard_rows_add_text(rows, f, f->info->name);
-        return;
-    case ID:
-        dashboard_rows_add_text(rows, f, f->id);
-        return;
-    case STATE:
-        dashboard_rows_add_text(rows, f, state_of(f));
-        return;
-    case ROLES:
-        dashboard_rows_add_text(rows, f, f->role_count > 0 ? f->roles[0] : "");
-        return;
+    if (column == ROLES)
+        return f->role_count > 0 ? f->roles[0] : "";
+    return column == NAME ? f->info->name : column == ID ? f->id : state_of(f);
+}
+
+static double number_key(enum column column, const struct framework *f)
+{
+    switch (column) {
     case TASKS:
-        number = (double)f->tasks.count;
-        break;
+        return (double)f->tasks.count;
     case SHARE:
-        number = share_of(f);
-        break;
+        return share_of(f);
     case REGISTERED:
-        number = (double)f->registered;
-        break;
+        return (double)f->registered;
     case ENDED:
-        number = (double)f->unregistered;
-        break;
+        return (double)f->unregistered;
     default:
-        number = (double)resources_scalar(f->used, columns[q->column].name);
-        break;
+        return (double)resources_scalar(f->used, columns[column].name);
     }
-    dashboard_rows_add_number(rows, f, number);
-}
-
-static void put_roles(struct json_writer *w, const struct framework *f)
-{
-    json_key(w, "roles");
-    json_array_open(w);
-    for (size_t i = 0; i < f->role_count; i++)
-        json_string(w, f->roles[i]);
-    json_array_close(w);
-}
-
-static void put_states(struct json_writer *w, const struct framework *f)
-{
-    json_key(w, "states");
-    json_object_open(w);
-    for (unsigned i = 0; i < TASK_STATE_COUNT; i++)
-        if (f->states[i] > 0)
-            json_key_u64(w, task_state_name((Mesos__V1__TaskState)i), f->states[i]);
-    json_object_close(w);
-    json_key(w, "ended_states");
-    json_object_open(w);
-    for (unsigned i = 0; i < TASK_STATE_COUNT; i++)
-        if (f->terminal[i] > 0)
-            json_key_u64(w, task_state_name((Mesos__V1__TaskState)i), f->terminal[i]);
-    json_object_close(w);
 }
 
 static void put_members(struct json_writer *w, const struct framework *f)
@@ -133,11 +93,16 @@ static void put_members(struct json_writer *w, const struct framework *f)
     json_key_string(w, "principal", f->info->principal);
     json_key_string(w, "hostname", f->info->hostname);
     json_key_string(w, "webui_url", f->info->webui_url);
-    put_roles(w, f);
+    json_key(w, "roles");
+    json_array_open(w);
+    for (size_t i = 0; i < f->role_count; i++)
+        json_string(w, f->roles[i]);
+    json_array_close(w);
     json_key_u64(w, "tasks", f->tasks.count);
     json_key_u64(w, "unreachable_tasks", f->unreachable.count);
     json_key_u64(w, "completed_tasks", f->completed_count);
-    put_states(w, f);
+    dashboard_put_states(w, "states", f->states);
+    dashboard_put_states(w, "ended_states", f->terminal);
     AUTO_RESOURCES struct resources *used = master_framework_used(f);
     AUTO_RESOURCES struct resources *offered = master_framework_offered(f);
     dashboard_put_resources(w, "used", used);
@@ -150,68 +115,61 @@ static void put_members(struct json_writer *w, const struct framework *f)
 
 // ---- the table ----
 
-// ?state=running: those that are not completed; completed: the others.
-static bool read_kind(struct http_request *r, bool *ret_running, bool *ret_completed)
+// `role`: only a framework in this role is added; NULL: any.
+static void add_row(struct dashboard_table *table, const struct framework *f, const char *role)
 {
-    const char *state = http_query(r, "state");
-    *ret_running = state == NULL || strcmp(state, "running") == 0;
-    *ret_completed = state == NULL || strcmp(state, "completed") == 0;
-    if (*ret_running || *ret_completed)
-        return true;
-    http_respond_text(r, 400, "'state' must be running or completed, not '%s'", state);
-    return false;
+    bool has_role = role == NULL;
+    for (size_t i = 0; !has_role && i < f->role_count; i++)
+        has_role = strcmp(f->roles[i], role) == 0;
+    if (!has_role || !master_sees(table->reader, RECORD_FRAMEWORK, f))
+        return;
+    table->total++;
+    if (!is_found(table, f))
+        return;
+    enum column column = table->page.query.column;
+    struct page_key key = columns[column].is_number
+                              ? (struct page_key){.number = number_key(column, f)}
+                              : (struct page_key){.text = text_key(column, f)};
+    const void *row = f;
+    dashboard_table_add(table, key, &row, sizeof(row));
 }
 
-static bool has_role(const struct framework *f, const char *role)
+static void put_row(struct page *page, struct json_writer *w, const void *data, size_t size)
 {
-    for (size_t i = 0; i < f->role_count; i++)
-        if (role == NULL || strcmp(f->roles[i], role) == 0)
-            return true;
-    return role == NULL;
+    (void)page;
+    (void)size;
+    json_object_open(w);
+    put_members(w, *(void *const *)data);
+    json_object_close(w);
 }
 
 void dashboard_frameworks(void *ctx, struct http_request *r)
 {
+    static const struct page_kind kind = {sizeof(struct dashboard_table), dashboard_put_head,
+                                          put_row, NULL};
     struct master_server *server = ctx;
-    const struct master *m = server->core;
-    struct dashboard_query query;
-    bool is_running, is_completed;
-    if (!dashboard_begin(server, r) ||
-        !dashboard_query_read(r, columns, ARRAY_COUNT(columns), &query) ||
-        !read_kind(r, &is_running, &is_completed))
+    struct master *m = server->core;
+    struct page_query query;
+    if (!dashboard_begin(server, r) || !dashboard_query_read(r, columns, &query))
         return;
-    const char *role = http_query(r, "role");
-    size_t total = 0, from, to;
-    AUTO_ROWS struct dashboard_rows rows = {0};
-    MAP_FOREACH (&m->frameworks, entry) {
-        if (is_running && has_role(entry->value, role) &&
-            master_sees(api_principal(r), RECORD_FRAMEWORK, entry->value)) {
-            total++;
-            add(&rows, &query, entry->value);
-        }
+    const char *state = http_query(r, "state"), *role = http_query(r, "role");
+    bool shows_running = state == NULL || strcmp(state, "running") == 0;
+    bool shows_completed = state == NULL || strcmp(state, "completed") == 0;
+    if (!shows_running && !shows_completed) {
+        http_respond_text(r, 400, "'state' must be running or completed, not '%s'", state);
+        return;
     }
-    LIST_FOREACH ((struct list *)(uintptr_t)&m->completed, struct framework, in_completed, f) {
-        if (is_completed && has_role(f, role) &&
-            master_sees(api_principal(r), RECORD_FRAMEWORK, f)) {
-            total++;
-            add(&rows, &query, f);
-        }
-    }
-    dashboard_rows_select(&rows, &query, &from, &to);
-    AUTO_BUF struct buf out = BUF_INIT;
-    struct json_writer w;
-    json_begin(&w, &out);
-    dashboard_put_head(&w, &query, total, rows.count);
-    json_key(&w, "rows");
-    json_array_open(&w);
-    for (size_t i = from; i < to; i++) {
-        json_object_open(&w);
-        put_members(&w, rows.list[i].record);
-        json_object_close(&w);
-    }
-    json_array_close(&w);
-    json_object_close(&w);
-    api_respond_json(r, &out);
+    int64_t began = dashboard_cpu_ns();
+    struct dashboard_table *table =
+        dashboard_table_new(&kind, page_parameter(http_arena(r), &query), m, api_principal(r));
+    if (shows_running)
+        MAP_FOREACH (&m->frameworks, entry)
+            add_row(table, entry->value, role);
+    if (shows_completed)
+        LIST_FOREACH (&m->completed, struct framework, in_completed, f)
+            add_row(table, f, role);
+    table->cost.spent = dashboard_cpu_ns() - began;
+    page_respond(&table->page, r);
 }
 
 // ---- one framework ----
@@ -280,9 +238,7 @@ void dashboard_framework(void *ctx, struct http_request *r)
         http_respond_text(r, 400, "Missing query parameter: /dashboard/framework?id=ID");
         return;
     }
-    const struct framework *f = map_get(&m->frameworks, id);
-    if (f == NULL)
-        f = map_get(&m->completed_ids, id);
+    const struct framework *f = master_any_framework(m, id);
     if (f == NULL || !master_sees(api_principal(r), RECORD_FRAMEWORK, f)) {
         http_respond_text(r, 404, "No framework with ID %s is known to the master", id);
         return;

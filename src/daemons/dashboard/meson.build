@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 dashboard_sources = files(
-  'agents.c', 'assets.c', 'dashboard.c', 'frameworks.c', 'heat.c', 'history.c', 'offers.c', 'page.c', 'query.c',
+  'agents.c', 'assets.c', 'dashboard.c', 'frameworks.c', 'heat.c', 'history.c', 'offers.c', 'query.c',
   'roles.c', 'task.c', 'tasks.c')
 # The pages' files as a table in C, for the master and for mesos-marathon.
 web_assets = custom_target('web-assets', input: ['embed_assets.py', web_vendor], output: 'web_assets.c',

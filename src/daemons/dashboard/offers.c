@@ -8,50 +8,43 @@
 enum column { ID, FRAMEWORK, AGENT, ROLE, CPUS, MEM, DISK, GPUS };
 
 static const struct dashboard_column columns[] = {
-    [ID] = {.name = "id", .is_text = true},
-    [FRAMEWORK] = {.name = "framework", .is_text = true},
-    [AGENT] = {.name = "agent", .is_text = true},
-    [ROLE] = {.name = "role", .is_text = true},
-    [CPUS] = {.name = "cpus", .descends = true},
-    [MEM] = {.name = "mem", .descends = true},
-    [DISK] = {.name = "disk", .descends = true},
-    [GPUS] = {.name = "gpus", .descends = true},
+    [ID] = {.name = "id"},
+    [FRAMEWORK] = {.name = "framework"},
+    [AGENT] = {.name = "agent"},
+    [ROLE] = {.name = "role"},
+    [CPUS] = {.name = "cpus", .is_number = true},
+    [MEM] = {.name = "mem", .is_number = true},
+    [DISK] = {.name = "disk", .is_number = true},
+    [GPUS] = {.name = "gpus", .is_number = true},
+    {0},
 };
 
-static bool is_found(const struct dashboard_query *q, const struct offer *o)
+static bool is_found(const struct dashboard_table *table, const struct offer *o)
 {
-    unsigned found =
-        dashboard_terms_in(q, o->id) | dashboard_terms_in(q, o->role) |
-        dashboard_terms_in(q, o->framework->info->name) | dashboard_terms_in(q, o->framework->id) |
-        dashboard_terms_in(q, o->agent->info->hostname) | dashboard_terms_in(q, o->agent->id);
-    return dashboard_has_all(q, found);
+    unsigned found = dashboard_terms_in(table, o->id) | dashboard_terms_in(table, o->role) |
+                     dashboard_terms_in(table, o->framework->info->name) |
+                     dashboard_terms_in(table, o->framework->id) |
+                     dashboard_terms_in(table, o->agent->info->hostname) |
+                     dashboard_terms_in(table, o->agent->id);
+    return dashboard_has_all(table, found);
 }
 
-static const char *text_key(const struct dashboard_query *q, const struct offer *o)
+static struct page_key key_of(enum column column, const struct offer *o)
 {
-    switch ((enum column)q->column) {
-    case FRAMEWORK:
-        return o->framework->info->name;
-    case AGENT:
-        return o->agent->info->hostname;
-    case ROLE:
-        return o->role;
-    default:
-        return o->id;
-    }
+    if (columns[column].is_number)
+        return (struct page_key){.number =
+                                     (double)resources_scalar(o->resources, columns[column].name)};
+    return (struct page_key){.text = column == FRAMEWORK ? o->framework->info->name
+                                     : column == AGENT   ? o->agent->info->hostname
+                                     : column == ROLE    ? o->role
+                                                         : o->id};
 }
 
-static void add(struct dashboard_rows *rows, const struct dashboard_query *q, const struct offer *o)
+static void put_row(struct page *page, struct json_writer *w, const void *data, size_t size)
 {
-    if (q->is_text)
-        dashboard_rows_add_text(rows, o, text_key(q, o));
-    else
-        dashboard_rows_add_number(rows, o,
-                                  (double)resources_scalar(o->resources, columns[q->column].name));
-}
-
-static void put_offer(struct json_writer *w, const struct offer *o)
-{
+    (void)page;
+    (void)size;
+    const struct offer *o = *(void *const *)data;
     json_object_open(w);
     json_key_string(w, "id", o->id);
     json_key_string(w, "framework_id", o->framework->id);
@@ -65,30 +58,23 @@ static void put_offer(struct json_writer *w, const struct offer *o)
 
 void dashboard_offers(void *ctx, struct http_request *r)
 {
+    static const struct page_kind kind = {sizeof(struct dashboard_table), dashboard_put_head,
+                                          put_row, NULL};
     struct master_server *server = ctx;
-    struct dashboard_query q;
-    if (!dashboard_begin(server, r) || !dashboard_query_read(r, columns, ARRAY_COUNT(columns), &q))
+    struct page_query query;
+    if (!dashboard_begin(server, r) || !dashboard_query_read(r, columns, &query))
         return;
-    AUTO_ROWS struct dashboard_rows rows = {0};
-    size_t total = 0;
+    int64_t began = dashboard_cpu_ns();
+    struct dashboard_table *table = dashboard_table_new(
+        &kind, page_parameter(http_arena(r), &query), server->core, api_principal(r));
     MAP_FOREACH (&server->core->offers, entry) {
-        if (!master_sees(api_principal(r), RECORD_OFFER, entry->value))
+        const void *o = entry->value;
+        if (!master_sees(table->reader, RECORD_OFFER, o))
             continue;
-        total++;
-        if (is_found(&q, entry->value))
-            add(&rows, &q, entry->value);
+        table->total++;
+        if (is_found(table, o))
+            dashboard_table_add(table, key_of(query.column, o), &o, sizeof(o));
     }
-    size_t from, to;
-    dashboard_rows_select(&rows, &q, &from, &to);
-    AUTO_BUF struct buf out = BUF_INIT;
-    struct json_writer w;
-    json_begin(&w, &out);
-    dashboard_put_head(&w, &q, total, rows.count);
-    json_key(&w, "rows");
-    json_array_open(&w);
-    for (size_t i = from; i < to; i++)
-        put_offer(&w, rows.list[i].record);
-    json_array_close(&w);
-    json_object_close(&w);
-    api_respond_json(r, &out);
+    table->cost.spent = dashboard_cpu_ns() - began;
+    page_respond(&table->page, r);
 }

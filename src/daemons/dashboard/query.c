@@ -1,16 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Search, sort and paging for the dashboard's tables. A page is selected, not sorted out of the
-// whole: of 100,000 rows only those that are shown are put in order.
+// What the dashboard's tables add to a page (masterd/page.h): parsing the query, searching, and
+// measuring what a response cost.
 
-#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
 #include "base/check.h"
-#include "base/mem.h"
 #include "base/text.h"
 #include "dashboard/internal.h"
+#include "model/task_state.h"
 
 int64_t dashboard_cpu_ns(void)
 {
@@ -57,58 +56,52 @@ static bool read_count(struct http_request *r, const char *name, size_t fallback
     return true;
 }
 
-bool dashboard_query_split(struct dashboard_query *q, char *text)
+// Splits a copy of `search` into lower-case terms. Returns false if there are too many.
+static bool split_terms(struct arena *arena, const char *search, const char *terms[], size_t *count)
 {
-    char *rest = NULL;
-    for (char *term = strtok_r(text_lower(text), " \t", &rest); term != NULL;
+    char *rest = NULL, *text = text_lower(arena_strdup(arena, search != NULL ? search : ""));
+    for (char *term = strtok_r(text, " \t", &rest); term != NULL;
          term = strtok_r(NULL, " \t", &rest)) {
-        if (q->term_count == DASHBOARD_TERMS_MAX)
+        if (*count == DASHBOARD_TERMS_MAX)
             return false;
-        q->terms[q->term_count++] = term;
+        terms[(*count)++] = term;
     }
     return true;
 }
 
-static bool read_terms(struct dashboard_query *q)
+static bool read_sort(struct http_request *r, const struct dashboard_column *columns,
+                      struct page_query *q)
 {
-    const char *search = http_query(q->r, "search");
-    if (dashboard_query_split(q, arena_strdup(http_arena(q->r), search != NULL ? search : "")))
-        return true;
-    http_respond_text(q->r, 400, "'search' may hold %d words at most", DASHBOARD_TERMS_MAX);
-    return false;
-}
-
-static bool read_sort(struct dashboard_query *q, const struct dashboard_column *columns,
-                      size_t count)
-{
-    const char *sort = http_query(q->r, "sort");
-    while (sort != NULL && q->column < count && strcmp(columns[q->column].name, sort) != 0)
+    const char *sort = http_query(r, "sort"), *order = http_query(r, "order");
+    while (sort != NULL && columns[q->column].name != NULL &&
+           strcmp(columns[q->column].name, sort) != 0)
         q->column++;
-    if (q->column == count) {
+    if (columns[q->column].name == NULL) {
         AUTO_BUF struct buf names = BUF_INIT;
-        for (size_t i = 0; i < count; i++)
+        for (size_t i = 0; i < q->column; i++)
             buf_printf(&names, "%s%s", i > 0 ? ", " : "", columns[i].name);
-        http_respond_text(q->r, 400, "'sort' must be one of %s, not '%s'", names.data, sort);
+        http_respond_text(r, 400, "'sort' must be one of %s, not '%s'", names.data, sort);
         return false;
     }
-    q->is_text = columns[q->column].is_text;
-    q->descends = columns[q->column].descends;
-    const char *order = http_query(q->r, "order");
-    if (order == NULL)
-        return true;
-    if (strcmp(order, "asc") != 0 && strcmp(order, "desc") != 0) {
-        http_respond_text(q->r, 400, "'order' must be asc or desc, not '%s'", order);
+    if (order != NULL && strcmp(order, "asc") != 0 && strcmp(order, "desc") != 0) {
+        http_respond_text(r, 400, "'order' must be asc or desc, not '%s'", order);
         return false;
     }
-    q->descends = order[0] == 'd';
+    q->descends = order != NULL ? order[0] == 'd' : columns[q->column].is_number;
     return true;
 }
 
 bool dashboard_query_read(struct http_request *r, const struct dashboard_column *columns,
-                          size_t count, struct dashboard_query *ret)
+                          struct page_query *ret)
 {
-    *ret = (struct dashboard_query){.r = r, .began = dashboard_cpu_ns()};
-    return read_terms(ret) && read_sort(ret, columns, count) &&
+    *ret = (struct page_query){.texts[DASHBOARD_SEARCH] = http_query(r, "search")};
+    const char *terms[DASHBOARD_TERMS_MAX];
+    size_t count = 0;
+    if (!split_terms(http_arena(r), ret->texts[DASHBOARD_SEARCH], terms, &count)) {
+        http_respond_text(r, 400, "'search' may hold %d words at most", DASHBOARD_TERMS_MAX);
+        return false;
+    }
+    return read_sort(r, columns, ret) &&
            read_count(r, "offset", 0, 1000 * 1000 * 1000, &ret->offset) &&
            read_count(r, "limit", 100, DASHBOARD_LIMIT_MAX, &ret->limit);
 }
@@ -136,143 +129,57 @@ static bool holds(const char *text, const char *term)
     return false;
 }
 
-unsigned dashboard_terms_in(const struct dashboard_query *q, const char *text)
+unsigned dashboard_terms_in(const struct dashboard_table *table, const char *text)
 {
     unsigned found = 0;
-    for (size_t i = 0; text != NULL && i < q->term_count; i++)
-        found |= (unsigned)holds(text, q->terms[i]) << i;
+    for (size_t i = 0; text != NULL && i < table->term_count; i++)
+        found |= (unsigned)holds(text, table->terms[i]) << i;
     return found;
 }
 
-// ---- rows ----
+// ---- tables ----
 
-void dashboard_rows_free(struct dashboard_rows *rows)
+void *dashboard_table_new(const struct page_kind *kind, const char *parameter,
+                          const struct master *m, const struct principal *reader)
 {
-    mem_free(rows->list);
-    *rows = (struct dashboard_rows){0};
+    struct dashboard_table *table = page_new(kind, parameter);
+    table->m = m;
+    table->reader = reader;
+    CHECK(split_terms(table->page.arena, table->page.query.texts[DASHBOARD_SEARCH], table->terms,
+                      &table->term_count));
+    return table;
 }
 
-static struct dashboard_row *add(struct dashboard_rows *rows, const void *record)
+void dashboard_table_add(struct dashboard_table *table, struct page_key key, const void *data,
+                         size_t size)
 {
-    if (rows->count == rows->capacity) {
-        rows->capacity = rows->capacity == 0 ? 256 : 2 * rows->capacity;
-        rows->list = mem_realloc_array(rows->list, rows->capacity, sizeof(*rows->list));
-    }
-    struct dashboard_row *row = &rows->list[rows->count];
-    row->record = record;
-    row->at = (uint32_t)rows->count++;
-    return row;
+    table->matched++;
+    if (page_wants(&table->page, key))
+        memcpy(page_add(&table->page, key, size), data, size);
 }
 
-void dashboard_rows_add_number(struct dashboard_rows *rows, const void *record, double key)
+void dashboard_put_counts(struct json_writer *w, const struct dashboard_table *table)
 {
-    add(rows, record)->key.number = key;
+    json_key_u64(w, "total", table->total);
+    json_key_u64(w, "matched", table->matched);
+    json_key_u64(w, "offset", table->page.query.offset);
+    json_key_i64(w, "took_us", table->cost.spent / 1000);
 }
 
-void dashboard_rows_add_text(struct dashboard_rows *rows, const void *record, const char *key)
+void dashboard_put_head(struct page *page, struct json_writer *w)
 {
-    add(rows, record)->key.text = key;
+    dashboard_put_counts(w, CONTAINER_OF(page, struct dashboard_table, page));
+    json_key(w, "rows");
 }
 
-// Equal keys keep the order in which they were added.
-static int compare(const struct dashboard_row *a, const struct dashboard_row *b, bool is_text,
-                   bool descends)
+void dashboard_put_states(struct json_writer *w, const char *key, const uint64_t counts[])
 {
-    int order = is_text                         ? strverscmp(a->key.text, b->key.text)
-                : a->key.number < b->key.number ? -1
-                                                : a->key.number > b->key.number;
-    if (order == 0)
-        return a->at < b->at ? -1 : a->at > b->at;
-    return descends ? -order : order;
-}
-
-int dashboard_rows_compare(const struct dashboard_row *a, const struct dashboard_row *b,
-                           const struct dashboard_query *q)
-{
-    return compare(a, b, q->is_text, q->descends);
-}
-
-static int compare_for_sort(const void *a, const void *b, void *ctx)
-{
-    const struct dashboard_query *q = ctx;
-    return compare(a, b, q->is_text, q->descends);
-}
-
-static void swap(struct dashboard_row *a, struct dashboard_row *b)
-{
-    struct dashboard_row kept = *a;
-    *a = *b;
-    *b = kept;
-}
-
-// Rows come in an order that others choose (ids that count upwards), so pivots are drawn.
-static size_t draw(uint64_t *state, size_t low, size_t high)
-{
-    *state = *state * UINT64_C(6364136223846793005) + UINT64_C(1442695040888963407);
-    return low + (size_t)((*state >> 33) % (high - low));
-}
-
-static size_t median(const struct dashboard_row *list, size_t a, size_t b, size_t c,
-                     const struct dashboard_query *q)
-{
-    bool ab = compare(&list[a], &list[b], q->is_text, q->descends) < 0;
-    bool bc = compare(&list[b], &list[c], q->is_text, q->descends) < 0;
-    if (ab == bc)
-        return b;
-    bool ac = compare(&list[a], &list[c], q->is_text, q->descends) < 0;
-    return ab == ac ? c : a;
-}
-
-// Hoare's FIND: afterwards list[0, nth) goes before list[nth, count). No two rows are equal.
-static void part(struct dashboard_row *list, size_t count, size_t nth,
-                 const struct dashboard_query *q)
-{
-    size_t low = 0, high = nth < count ? count : 0;
-    uint64_t state = count;
-    while (low + 1 < high) {
-        struct dashboard_row *pivot = &list[high - 1];
-        size_t chosen = median(list, draw(&state, low, high), draw(&state, low, high),
-                               draw(&state, low, high), q);
-        swap(&list[chosen], pivot);
-        size_t place = low;
-        for (size_t i = low; i + 1 < high; i++)
-            if (compare(&list[i], pivot, q->is_text, q->descends) < 0)
-                swap(&list[i], &list[place++]);
-        swap(&list[place], pivot);
-        if (place == nth)
-            return;
-        if (nth < place)
-            high = place;
-        else
-            low = place + 1;
-    }
-}
-
-void dashboard_rows_select(struct dashboard_rows *rows, const struct dashboard_query *q,
-                           size_t *ret_from, size_t *ret_to)
-{
-    size_t from = q->offset < rows->count ? q->offset : rows->count;
-    size_t to = rows->count - from > q->limit ? from + q->limit : rows->count;
-    *ret_from = from;
-    *ret_to = to;
-    if (from == to)
-        return;
-    part(rows->list, rows->count, from, q);
-    part(rows->list + from, rows->count - from, to - from, q);
-    qsort_r(rows->list + from, to - from, sizeof(*rows->list), compare_for_sort,
-            (void *)(uintptr_t)q);
-}
-
-// ---- answers ----
-
-void dashboard_put_head(struct json_writer *w, const struct dashboard_query *q, size_t total,
-                        size_t matched)
-{
+    json_key(w, key);
     json_object_open(w);
-    json_key_u64(w, "total", total);
-    json_key_u64(w, "matched", matched);
-    json_key_u64(w, "offset", q->offset);
-    json_key_i64(w, "took_us", (q->spent + dashboard_cpu_ns() - q->began) / 1000);
+    for (unsigned i = 0; i < TASK_STATE_COUNT; i++)
+        if (counts[i] > 0)
+            json_key_u64(w, task_state_name((Mesos__V1__TaskState)i), counts[i]);
+    json_object_close(w);
 }
 
 void dashboard_put_resources(struct json_writer *w, const char *key, const struct resources *r)

@@ -300,15 +300,26 @@ static void on_request_gone(void *ctx, struct http_request *r)
     http_packing_forget(reader->packing);
 }
 
+static struct buf copy_blob(struct http_blob *blob)
+{
+    size_t size = http_blob_size(blob);
+    return (struct buf){.data = http_blob_copy(blob), .size = size, .capacity = size + 1};
+}
+
+void master_respond_json(struct http_request *r, struct http_blob *blob)
+{
+    AUTO_BUF struct buf whole = copy_blob(blob);
+    api_respond_json(r, &whole);
+}
+
 static void respond_whole(struct request_reader *reader, struct http_blob *blob)
 {
-    AUTO_BUF struct buf whole = {.data = http_blob_copy(blob),
-                                 .size = http_blob_size(blob),
-                                 .capacity = http_blob_size(blob) + 1};
-    if (reader->media_type == content_type_name(CONTENT_JSON))
-        api_respond_json(reader->request, &whole);
-    else
-        http_respond_buf(reader->request, 200, reader->media_type, &whole, NULL, 0);
+    if (reader->media_type == content_type_name(CONTENT_JSON)) {
+        master_respond_json(reader->request, blob);
+        return;
+    }
+    AUTO_BUF struct buf whole = copy_blob(blob);
+    http_respond_buf(reader->request, 200, reader->media_type, &whole, NULL, 0);
 }
 
 static void on_packed(void *ctx, struct http_blob *packed)

@@ -53,6 +53,8 @@ void master_answers_leave(struct answer_reader *reader);
 void master_answers_respond(struct master_server *server, struct http_request *r,
                             const struct answer_kind *kind, const char *parameter,
                             enum content_type type);
+// Responds with a copy of a small JSON blob, wrapped in jsonp if the request asks for that.
+void master_respond_json(struct http_request *r, struct http_blob *blob);
 
 // For a large answer that is made elsewhere: whether there is room for one more, and counts it
 // until all have read it.

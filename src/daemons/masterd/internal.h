@@ -96,6 +96,13 @@ bool master_require_leader(struct master_server *server, struct http_request *r)
 // The same, and 503 until the registry was read.
 bool master_require_recovery(struct master_server *server, struct http_request *r);
 
+// The running or completed framework with this id, or NULL.
+static inline struct framework *master_any_framework(const struct master *m, const char *id)
+{
+    struct framework *f = map_get(&m->frameworks, id);
+    return f != NULL ? f : map_get(&m->completed_ids, id);
+}
+
 // Ends a framework for an operator, and answers him.
 void master_teardown_for(struct master_server *server, struct http_request *r, const char *id);
 
@@ -131,7 +138,8 @@ extern const struct api_route master_allocator_routes[], master_driver_login_rou
     master_driver_routes[], master_link_routes[], master_maintenance_routes[],
     master_operations_routes[], master_proxy_routes[], master_quota_routes[],
     master_registry_routes[], master_roles_routes[], master_scheduler_routes[],
-    master_state_routes[], master_strangers_routes[], master_summary_routes[];
+    master_state_routes[], master_strangers_routes[], master_summary_routes[],
+    master_tasks_routes[];
 
 // roles.c, metrics.c, v1.c
 // What a role's quota guarantees and allows, and how much of it is in use.

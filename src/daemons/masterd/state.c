@@ -396,15 +396,8 @@ static void respond_slave(struct master_server *server, struct http_request *r, 
     master_agent_sight_end(&sight);
     if (recovered != NULL)
         visit_recovered(shown, recovered);
-    AUTO_ROPE struct rope out = {0};
-    put_text(&out, "{");
-    put_agents(&out, shown);
-    put_text(&out, "}");
-    struct http_blob *blob = rope_take(&out);
-    AUTO_BUF struct buf whole = {.data = http_blob_copy(blob),
-                                 .size = http_blob_size(blob),
-                                 .capacity = http_blob_size(blob) + 1};
-    api_respond_json(r, &whole);
+    struct http_blob *blob = finish_slaves(shown);
+    master_respond_json(r, blob);
     http_blob_release(blob);
     free_shown(shown); // it has no framework
 }

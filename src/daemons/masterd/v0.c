@@ -28,11 +28,28 @@ static char *borrow(const char *text)
     return (char *)(uintptr_t)text;
 }
 
+// Field numbers of TaskStatus.
+enum { STATE = 2, TIMESTAMP = 6, HEALTHY = 8, LABELS = 12, CONTAINER_STATUS = 13 };
+
+double master_v0_status_time(const struct packed *status)
+{
+    const uint8_t *at = status->data, *end = at + status->size;
+    double time = 0;
+    while (at < end) {
+        struct wire_field field;
+        CHECK(wire_take_field(&at, end, &field) == NULL); // the core encoded it
+        if (field.id == TIMESTAMP) {
+            memcpy(&time, &field.number, sizeof(time));
+            break;
+        }
+    }
+    return time;
+}
+
 // A status as v0 shows it has a state, a time, and maybe a word about health: where there is no
 // more to show, those are picked out of the bytes. False: it has to be decoded.
 static bool pick_status(const struct packed *packed, struct v0_status *status)
 {
-    enum { STATE = 2, TIMESTAMP = 6, HEALTHY = 8, LABELS = 12, CONTAINER_STATUS = 13 };
     const uint8_t *at = packed->data, *end = at + packed->size;
     while (at < end) {
         struct wire_field field;

@@ -12,6 +12,8 @@
 // The Task message that a record stands for, statuses included; in `arena`, borrowing the record's
 // texts.
 Mesos__V1__Task *master_v0_task(struct arena *arena, const struct task *task);
+// The timestamp of an encoded TaskStatus in seconds, or 0 if it has none.
+double master_v0_status_time(const struct packed *status);
 // The object of /state; resets the arena first.
 void master_v0_put_task(struct json_writer *w, struct v0_texts *texts, struct arena *arena,
                         const struct task *t);

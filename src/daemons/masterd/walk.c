@@ -233,12 +233,6 @@ static bool walk_tasks(struct master_walk *w, struct framework *f)
 
 // ---- frameworks ----
 
-static struct framework *find_framework(const struct master *m, const char *id)
-{
-    struct framework *f = map_get(&m->frameworks, id);
-    return f != NULL ? f : map_get(&m->completed_ids, id);
-}
-
 static void begin_framework(struct master_walk *w, struct framework *f)
 {
     take(w, RECORD_FRAMEWORK, f, &f->seen);
@@ -253,7 +247,7 @@ static bool go_on_with_framework(struct master_walk *w)
 {
     if (w->framework_id == NULL)
         return true;
-    struct framework *f = find_framework(w->m, w->framework_id);
+    struct framework *f = master_any_framework(w->m, w->framework_id);
     if (f != NULL && !walk_tasks(w, f))
         return false;
     map_put(&w->done, w->framework_id, w);

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The dashboard's rows: a page of them is what sorting all of them would give, also when rows came
-// in parts; and what a search finds.
+// A page of rows is what sorting all of them would give; and what a search finds.
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -15,6 +14,7 @@
 
 #include "base/mem.h"
 #include "base/prng.h"
+#include "base/text.h"
 #include "dashboard/internal.h"
 
 enum { ROWS = 2000 };
@@ -25,16 +25,17 @@ struct item {
     uint32_t at;
 };
 
-static const struct dashboard_query *sorting; // by what compare_items sorts
+// By what compare_items sorts.
+static bool by_text, descends;
 
 static int compare_items(const void *a, const void *b)
 {
     const struct item *x = a, *y = b;
-    int order = sorting->is_text        ? strverscmp(x->text, y->text)
+    int order = by_text                 ? strverscmp(x->text, y->text)
                 : x->number < y->number ? -1
                                         : x->number > y->number;
     if (order != 0)
-        return sorting->descends ? -order : order;
+        return descends ? -order : order;
     return x->at < y->at ? -1 : x->at > y->at;
 }
 
@@ -52,73 +53,71 @@ static void make_items(struct item *items, size_t count, unsigned kind, struct p
     }
 }
 
-static void add(struct dashboard_rows *rows, const struct dashboard_query *q,
-                const struct item *item)
+static void put_head(struct page *page, struct json_writer *w)
 {
-    if (q->is_text)
-        dashboard_rows_add_text(rows, item, item->text);
-    else
-        dashboard_rows_add_number(rows, item, item->number);
+    (void)page;
+    json_key(w, "rows");
 }
 
-static void check_page(struct item *items, const struct dashboard_query *q)
+static void put_row(struct page *page, struct json_writer *w, const void *data, size_t size)
 {
-    AUTO_ROWS struct dashboard_rows rows = {0};
-    struct item *sorted = mem_dup(items, ROWS * sizeof(*items));
-    sorting = q;
-    qsort(sorted, ROWS, sizeof(*sorted), compare_items);
-    for (size_t i = 0; i < ROWS; i++)
-        add(&rows, q, &items[i]);
-    size_t from, to;
-    dashboard_rows_select(&rows, q, &from, &to);
-    size_t wanted_from = q->offset < ROWS ? q->offset : ROWS;
-    size_t wanted_to = wanted_from + q->limit < ROWS ? wanted_from + q->limit : ROWS;
-    assert_int_equal(from, wanted_from);
-    assert_int_equal(to, wanted_to);
-    for (size_t i = from; i < to; i++)
-        assert_int_equal(((const struct item *)rows.list[i].record)->at, sorted[i].at);
-    mem_free(sorted);
+    (void)page;
+    json_string_n(w, data, size);
 }
 
-// The same rows one by one. Outside of a loop each piece of work is as short as can be.
-static void check_page_in_pieces(struct item *items, const struct dashboard_query *q)
+static struct page *make_page(const struct page_query *query)
 {
-    struct item *sorted = mem_dup(items, ROWS * sizeof(*items));
-    sorting = q;
+    static const struct page_kind kind = {sizeof(struct page), put_head, put_row, NULL};
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    return page_new(&kind, page_parameter(arena, query));
+}
+
+static void add(struct page *page, struct page_key key, const char *row)
+{
+    if (page_wants(page, key))
+        memcpy(page_add(page, key, strlen(row)), row, strlen(row));
+}
+
+// Outside of a loop each piece of work is as short as can be.
+static void check_and_free(struct page *page, const char *wanted)
+{
+    struct http_blob *blob = NULL;
+    while (blob == NULL)
+        blob = page_finish(page);
+    AUTO_FREE char *text = http_blob_copy(blob);
+    assert_int_equal(http_blob_size(blob), strlen(wanted));
+    assert_memory_equal(text, wanted, strlen(wanted));
+    http_blob_release(blob);
+    while (!page_free_piece(page)) {
+    }
+    page_free(page);
+}
+
+static void check_page(struct item *items, const struct page_query *q)
+{
+    AUTO_FREE struct item *sorted = mem_dup(items, ROWS * sizeof(*items));
     qsort(sorted, ROWS, sizeof(*sorted), compare_items);
-    struct dashboard_page page;
-    dashboard_page_init(&page, q);
+    AUTO_BUF struct buf wanted = BUF_INIT;
+    buf_puts(&wanted, "{\"rows\":[");
+    for (size_t i = q->offset; i < ROWS && i - q->offset < q->limit; i++)
+        buf_printf(&wanted, "%s\"%u\"", i > q->offset ? "," : "", sorted[i].at);
+    buf_puts(&wanted, "]}");
+    struct page *page = make_page(q);
     for (size_t i = 0; i < ROWS; i++) {
-        char id[16], text[16]; // they go
-        snprintf(id, sizeof(id), "%u", items[i].at);
+        char row[16], text[16]; // the page must copy them
+        snprintf(row, sizeof(row), "%u", items[i].at);
         memcpy(text, items[i].text, sizeof(text));
-        union dashboard_key key = {.number = items[i].number};
-        if (q->is_text)
-            key.text = text;
-        dashboard_page_add(&page, key, &(struct dashboard_name){"f", id, i % 3});
+        add(page, (struct page_key){items[i].number, by_text ? text : NULL}, row);
     }
-    while (!dashboard_page_find(&page)) {
-    }
-    size_t at = q->offset;
-    const struct dashboard_name *name;
-    while ((name = dashboard_page_next(&page)) != NULL) {
-        assert_true(at < ROWS && at < q->offset + q->limit);
-        assert_int_equal(strtoul(name->id, NULL, 10), sorted[at].at);
-        assert_int_equal(name->place, sorted[at].at % 3);
-        assert_string_equal(name->framework_id, "f");
-        at++;
-    }
-    assert_true(at >= ROWS || at == q->offset + q->limit);
-    while (!dashboard_page_free(&page)) {
-    }
-    mem_free(sorted);
+    check_and_free(page, wanted.data);
 }
 
 static void test_pages(void **state)
 {
     (void)state;
-    static const size_t pages[][2] = {{0, 100},  {0, 0},      {50, 1},     {1950, 100},
-                                      {0, ROWS}, {ROWS, 100}, {5000, 100}, {999, 1000}};
+    static const size_t pages[][2] = {{0, 100},      {0, 0},       {50, 1},     {1950, 100},
+                                      {0, ROWS},     {ROWS, 100},  {5000, 100}, {999, 1000},
+                                      {7, SIZE_MAX}, {SIZE_MAX, 1}};
     struct prng prng;
     prng_seed(&prng, 11);
     struct item *items = mem_calloc(ROWS, sizeof(*items));
@@ -126,12 +125,11 @@ static void test_pages(void **state)
         make_items(items, ROWS, kind, &prng);
         for (unsigned bits = 0; bits < 4; bits++) {
             for (size_t i = 0; i < ARRAY_COUNT(pages); i++) {
-                struct dashboard_query q = {.is_text = bits & 1,
-                                            .descends = (bits & 2) != 0,
-                                            .offset = pages[i][0],
-                                            .limit = pages[i][1]};
-                check_page(items, &q);
-                check_page_in_pieces(items, &q);
+                by_text = (bits & 1) != 0;
+                descends = (bits & 2) != 0;
+                check_page(items, &(struct page_query){.offset = pages[i][0],
+                                                       .limit = pages[i][1],
+                                                       .descends = descends});
             }
         }
     }
@@ -141,23 +139,30 @@ static void test_pages(void **state)
 static void test_numbers_in_names_count(void **state)
 {
     (void)state;
-    AUTO_ROWS struct dashboard_rows rows = {0};
     static const char *const names[] = {"host-10", "host-9", "host-100", "host-1"};
-    static const char *const sorted[] = {"host-1", "host-9", "host-10", "host-100"};
+    struct page *page = make_page(&(struct page_query){.limit = 10});
     for (size_t i = 0; i < ARRAY_COUNT(names); i++)
-        dashboard_rows_add_text(&rows, names[i], names[i]);
-    struct dashboard_query q = {.is_text = true, .limit = 10};
-    size_t from, to;
-    dashboard_rows_select(&rows, &q, &from, &to);
-    for (size_t i = from; i < to; i++)
-        assert_string_equal(rows.list[i].record, sorted[i]);
-    assert_int_equal(to, 4);
+        add(page, (struct page_key){.text = names[i]}, names[i]);
+    check_and_free(page, "{\"rows\":[\"host-1\",\"host-9\",\"host-10\",\"host-100\"]}");
+}
+
+static void test_a_query_survives_its_parameter(void **state)
+{
+    (void)state;
+    const struct page_query query = {
+        .column = 3, .filter = 1u << 20, .texts = {"7 -1 x", NULL, "", " 5", NULL, "-1"}};
+    struct page *page = make_page(&query);
+    assert_int_equal(page->query.column, query.column);
+    assert_int_equal(page->query.filter, query.filter);
+    for (size_t i = 0; i < PAGE_TEXT_COUNT; i++)
+        assert_true(text_is_equal(page->query.texts[i], query.texts[i]));
+    page_free(page);
 }
 
 static void test_terms(void **state)
 {
     (void)state;
-    const struct dashboard_query q = {.terms = {"web", "7"}, .term_count = 2};
+    const struct dashboard_table q = {.terms = {"web", "7"}, .term_count = 2};
     assert_int_equal(dashboard_terms_in(&q, "WeB-7"), 3);
     assert_int_equal(dashboard_terms_in(&q, "we web"), 1);
     assert_int_equal(dashboard_terms_in(&q, "77"), 2);
@@ -167,7 +172,7 @@ static void test_terms(void **state)
     assert_true(dashboard_has_all(&q, 3));
     assert_false(dashboard_has_all(&q, 1));
     // Without a search everything is found.
-    const struct dashboard_query none = {0};
+    const struct dashboard_table none = {0};
     assert_true(dashboard_has_all(&none, dashboard_terms_in(&none, "x")));
 }
 
@@ -176,6 +181,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_pages),
         cmocka_unit_test(test_numbers_in_names_count),
+        cmocka_unit_test(test_a_query_survives_its_parameter),
         cmocka_unit_test(test_terms),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
