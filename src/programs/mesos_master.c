@@ -11,20 +11,17 @@
 #include <unistd.h>
 
 #include "api/safety.h"
-#include "base/buf.h"
 #include "base/check.h"
-#include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "daemon_main.h"
 #include "dashboard/dashboard.h"
 #include "masterd/flags.h"
+#include "masterd/places.h"
 #include "masterd/server.h"
 #include "masterd/whitelist.h"
 #include "model/validate.h"
-#include "store/store_threaded.h"
-#include "store/store_zookeeper.h"
 #include "wire/wire.h"
 
 // ---- who we are ----
@@ -233,8 +230,6 @@ static int serve(struct env *env, const struct master_flags *flags, struct store
         const Mesos__V1__MasterInfo *info = master_info(master_server_core(server));
         log_info("Master %s (%s) started on %s:%u", info->id, info->hostname, ip,
                  (unsigned)info->port);
-        if (strcmp(flags->registry, "in_memory") == 0)
-            log_info("The registry is in memory: it ends with this master");
         if (!options.gate.is_closed[API_REALM_READWRITE] ||
             !options.gate.is_closed[API_REALM_SCHEDULER])
             api_warn_open(options.listen_ip, master_server_port(server));
@@ -252,52 +247,6 @@ static int serve(struct env *env, const struct master_flags *flags, struct store
     return r;
 }
 
-static int open_store(struct env *env, const struct master_flags *flags, struct store **ret_store,
-                      struct error *err)
-{
-    if (strcmp(flags->registry, "in_memory") == 0) {
-        *ret_store = store_memory_new();
-        return 0;
-    }
-    if (flags->zk != NULL) {
-        struct store_zookeeper_options options = {
-            .url = flags->zk,
-            .session_timeout_ns = flags->daemon.zk_session_timeout,
-            .fetch_timeout_ns = flags->registry_fetch_timeout,
-            .store_timeout_ns = flags->registry_store_timeout,
-            .must_exist = !flags->log_auto_initialize,
-        };
-        int r = store_zookeeper_new(env, &options, ret_store, err);
-        if (r == 0)
-            log_info("The registry is kept in ZooKeeper");
-        return r < 0 ? error_wrap(err, r, "--zk") : 0;
-    }
-    int r = path_make_directories(flags->work_dir, 0755, err);
-    if (r < 0)
-        return error_wrap(err, r, "Failed to make --work_dir");
-    AUTO_FREE char *path = mem_printf("%s/registry.db", flags->work_dir);
-    AUTO_FREE char *log = mem_printf("%s/replicated_log", flags->work_dir);
-    if (access(path, F_OK) != 0 && access(log, F_OK) == 0)
-        log_warning("%s is the registry of a master of Apache Mesos, which is not taken over: set "
-                    "weights, quotas and the maintenance schedule anew",
-                    log);
-    if (!flags->log_auto_initialize && access(path, F_OK) != 0)
-        return error_set(err, -ENOENT,
-                         "There is no registry at %s, and with --no-log_auto_initialize none is "
-                         "made",
-                         path);
-    struct store_threaded_options options = {
-        .path = path,
-        .fetch_timeout_ns = flags->registry_fetch_timeout,
-        .store_timeout_ns = flags->registry_store_timeout,
-    };
-    r = store_threaded_open(env, &options, ret_store, err);
-    if (r < 0)
-        return error_wrap(err, r, "Failed to open the registry");
-    log_info("The registry is kept in %s", path);
-    return 0;
-}
-
 static int run(struct env *env, struct daemon_flags *daemon, struct error *err)
 {
     struct master_flags *flags = CONTAINER_OF(daemon, struct master_flags, daemon);
@@ -307,7 +256,7 @@ static int run(struct env *env, struct daemon_flags *daemon, struct error *err)
     struct store *store = NULL;
     int r = check_roles(&roles, err);
     if (r == 0)
-        r = open_store(env, flags, &store, err);
+        r = master_place_open(env, flags, &store, err);
     if (r == 0)
         r = serve(env, flags, store, &roles, err);
     store_free(store);

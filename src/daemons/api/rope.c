@@ -109,6 +109,15 @@ void rope_join(struct rope *to, struct rope *from)
     rope_free(from);
 }
 
+void rope_wrap(struct rope *r, const char *before, const char *after)
+{
+    struct rope out = {0};
+    buf_puts(&out.buf, before);
+    rope_join(&out, r);
+    buf_puts(&out.buf, after);
+    *r = out;
+}
+
 struct http_blob *rope_take(struct rope *r)
 {
     end_block(r);

@@ -26,6 +26,8 @@ void rope_put_message(struct rope *r, enum content_type type, unsigned field,
 size_t rope_size(const struct rope *r);
 // Moves what `from` has to the end of `to`.
 void rope_join(struct rope *to, struct rope *from);
+// Puts one text before and one after everything that was written.
+void rope_wrap(struct rope *r, const char *before, const char *after);
 // All that was written; the rope is empty afterwards.
 struct http_blob *rope_take(struct rope *r);
 void rope_free(struct rope *r);

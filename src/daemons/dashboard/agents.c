@@ -223,8 +223,7 @@ void dashboard_agents(void *ctx, struct http_request *r)
 {
     struct page_query query;
     if (dashboard_begin(ctx, r) && dashboard_query_read(r, columns, &query))
-        master_answers_respond(ctx, r, &table_kind, page_parameter(http_arena(r), &query),
-                               CONTENT_JSON);
+        master_answers_respond(ctx, r, &table_kind, page_parameter(http_arena(r), &query));
 }
 
 // ---- one agent ----

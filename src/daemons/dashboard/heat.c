@@ -191,5 +191,5 @@ void dashboard_heat(void *ctx, struct http_request *r)
     if (!dashboard_begin(server, r))
         return;
     const char *known = http_query(r, "known");
-    master_answers_respond(server, r, &heat_kind, known != NULL ? known : "", CONTENT_JSON);
+    master_answers_respond(server, r, &heat_kind, known != NULL ? known : "");
 }

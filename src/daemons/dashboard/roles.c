@@ -134,5 +134,5 @@ void dashboard_roles(void *ctx, struct http_request *r)
 {
     struct master_server *server = ctx;
     if (dashboard_begin(server, r))
-        master_answers_respond(server, r, &roles_kind, "", CONTENT_JSON);
+        master_answers_respond(server, r, &roles_kind, "");
 }

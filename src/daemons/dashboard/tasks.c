@@ -294,6 +294,5 @@ void dashboard_tasks(void *ctx, struct http_request *r)
     query.texts[TEXT_AGENT_ID] = http_query(r, "agent");
     query.texts[TEXT_EXECUTOR_ID] = http_query(r, "executor");
     query.texts[TEXT_ROLE] = http_query(r, "role");
-    master_answers_respond(ctx, r, &tasks_kind, page_parameter(http_arena(r), &query),
-                           CONTENT_JSON);
+    master_answers_respond(ctx, r, &tasks_kind, page_parameter(http_arena(r), &query));
 }

@@ -481,7 +481,7 @@ static void allocator_endpoint(void *ctx, struct http_request *r)
         explain(server, r, NULL, id);
 }
 
-void master_v1_explain_offers(struct api_v1_request *q)
+static void call_explain_offers(struct api_v1_request *q)
 {
     const Mesos__V1__Master__Call__MesetaExplainOffers *body =
         (const Mesos__V1__Master__Call__MesetaExplainOffers *)q->body;
@@ -491,5 +491,10 @@ void master_v1_explain_offers(struct api_v1_request *q)
 const struct api_route master_allocator_routes[] = {
     {"/allocator", ACTION_LOOK, NULL, allocator_endpoint,
      "Why a framework (?framework=ID) is offered what it is, and not the rest."},
+    {0},
+};
+
+const struct api_v1_row master_allocator_calls[] = {
+    {"MESETA_EXPLAIN_OFFERS", ACTION_LOOK, call_explain_offers, NULL, 0},
     {0},
 };

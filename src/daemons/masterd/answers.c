@@ -344,16 +344,16 @@ static void is_ready(struct answer_reader *base, struct http_blob *blob)
         http_respond_blob(reader->request, 200, reader->media_type, blob, false);
 }
 
-void master_answers_respond(struct master_server *server, struct http_request *r,
-                            const struct answer_kind *kind, const char *parameter,
-                            enum content_type type)
+void master_answers_respond_as(struct master_server *server, struct http_request *r,
+                               const struct answer_kind *kind, const char *parameter,
+                               const char *media_type)
 {
     struct request_reader *reader = arena_zalloc(http_arena(r), sizeof(*reader));
     reader->base.ready = is_ready;
     list_init(&reader->base.link);
     reader->server = server;
     reader->request = r;
-    reader->media_type = kind->media_type != NULL ? kind->media_type : content_type_name(type);
+    reader->media_type = media_type;
     http_on_abort(r, on_request_gone, reader);
     master_answers_ask(server, kind, parameter, api_principal(r), &reader->base);
 }

@@ -12,8 +12,7 @@
 
 // How a kind of answer is made. `made` is what it keeps meanwhile.
 struct answer_kind {
-    const char *media_type; // NULL: as master_answers_respond is told
-    unsigned records;       // bits of 1 << enum master_record
+    unsigned records; // bits of 1 << enum master_record
     // The moment has come. `parameter`: as of master_answers_ask.
     void *(*begin)(struct master_server *server, const char *parameter);
     void (*visit)(void *made, enum master_record kind, void *record);
@@ -49,10 +48,15 @@ void master_answers_ask(struct master_server *server, const struct answer_kind *
                         const char *parameter, const struct principal *who,
                         struct answer_reader *reader);
 void master_answers_leave(struct answer_reader *reader);
-// Answers the request so: as JSON, with jsonp if it asks for that; or with that content type.
-void master_answers_respond(struct master_server *server, struct http_request *r,
-                            const struct answer_kind *kind, const char *parameter,
-                            enum content_type type);
+// Asks for the answer and sends it as the response. JSON is wrapped if the request asks for jsonp.
+void master_answers_respond_as(struct master_server *server, struct http_request *r,
+                               const struct answer_kind *kind, const char *parameter,
+                               const char *media_type);
+static inline void master_answers_respond(struct master_server *server, struct http_request *r,
+                                          const struct answer_kind *kind, const char *parameter)
+{
+    master_answers_respond_as(server, r, kind, parameter, content_type_name(CONTENT_JSON));
+}
 // Responds with a copy of a small JSON blob, wrapped in jsonp if the request asks for that.
 void master_respond_json(struct http_request *r, struct http_blob *blob);
 

@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/timer.h"
+#include "masterd/places.h"
 
 #define ROW(member, type, text, options, help)                                                     \
     FLAG_ROW(struct master_flags, member, #member, NULL, type, text, options, help)
@@ -22,10 +23,7 @@ static const struct flag rows[] = {
     FLAG_ROW(struct master_flags, daemon.port, "port", NULL, FLAG_INT, "5050", 0,
              "The port to listen on; 0 picks one."),
     ROW(work_dir, FLAG_TEXT, NULL, 0, "Where the registry is kept. Not needed for in_memory."),
-    ROW(registry, FLAG_TEXT, "replicated_log", 0,
-        "How the registry is kept. replicated_log: it outlives the master, with --zk in ZooKeeper "
-        "(beneath log_replicas in its path), else in the SQLite file registry.db in --work_dir. "
-        "in_memory: it ends with the master, and agents bring back what runs."),
+    ROW(registry, FLAG_TEXT, "replicated_log", 0, master_place_help),
     ROW(quorum, FLAG_SIZE, NULL, 0,
         "The number of registry replicas that make a majority. Needed with --zk, as in Mesos; "
         "what counts is the quorum of ZooKeeper's own servers."),
@@ -215,26 +213,6 @@ void master_flags_free(struct master_flags *flags)
     flags_free(tables, ARRAY_COUNT(tables), flags);
 }
 
-static int check_registry(const struct master_flags *f, struct error *err)
-{
-    if (strcmp(f->registry, "in_memory") == 0)
-        return 0;
-    if (strcmp(f->registry, "replicated_log") != 0)
-        return error_set(err, -EINVAL, "'%s' is not a supported option for registry persistence",
-                         f->registry);
-    if (f->zk == NULL && (f->work_dir == NULL || f->work_dir[0] == '\0'))
-        return error_set(err, -EINVAL, "--work_dir needed for replicated log based registry");
-    if (f->zk != NULL && f->quorum == 0)
-        return error_set(err, -EINVAL,
-                         "Need to specify --quorum for replicated log based registry when using "
-                         "ZooKeeper");
-    if (f->registry_fetch_timeout <= 0 || f->registry_store_timeout <= 0)
-        return error_set(err, -EINVAL,
-                         "Flags 'registry_fetch_timeout' and 'registry_store_timeout' must be "
-                         "greater than 0");
-    return 0;
-}
-
 static int check_ip(const char *name, const char *ip, struct error *err)
 {
     struct in_addr address;
@@ -346,7 +324,7 @@ static int check_allocator(const struct master_flags *f, struct error *err)
 
 static int check_values(const struct master_flags *f, const bool *given, struct error *err)
 {
-    int r = check_registry(f, err);
+    int r = master_place_check(f, err);
     if (r == 0 && daemon_flags_is_given(tables, given, "quorum") && f->quorum == 0)
         r = error_set(err, -EINVAL,
                       "Invalid value for --quorum: Must be at least 1, the majority of one master");

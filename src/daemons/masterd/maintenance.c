@@ -22,7 +22,7 @@ static const Mesos__V1__Maintenance__Schedule *schedule_for(const struct master_
                : &empty;
 }
 
-void master_v1_get_maintenance_schedule(struct api_v1_request *q)
+static void call_get_maintenance_schedule(struct api_v1_request *q)
 {
     struct master_server *server = q->ctx;
     Mesos__V1__Master__Response__GetMaintenanceSchedule *body =
@@ -39,7 +39,7 @@ static void update_schedule(struct master_server *server, struct http_request *r
     master_v1_finish(server, r, status, &err);
 }
 
-void master_v1_update_maintenance_schedule(struct api_v1_request *q)
+static void call_update_maintenance_schedule(struct api_v1_request *q)
 {
     update_schedule(
         q->ctx, q->http,
@@ -137,7 +137,7 @@ static Mesos__V1__Maintenance__ClusterStatus *make_status(const struct master *m
     return status;
 }
 
-void master_v1_get_maintenance_status(struct api_v1_request *q)
+static void call_get_maintenance_status(struct api_v1_request *q)
 {
     struct master_server *server = q->ctx;
     Mesos__V1__Master__Response__GetMaintenanceStatus *body =
@@ -166,14 +166,14 @@ static void change_machines(struct master_server *server, struct http_request *r
     master_v1_finish(server, r, status, &err);
 }
 
-void master_v1_start_maintenance(struct api_v1_request *q)
+static void call_start_maintenance(struct api_v1_request *q)
 {
     const Mesos__V1__Master__Call__StartMaintenance *body =
         (const Mesos__V1__Master__Call__StartMaintenance *)q->body;
     change_machines(q->ctx, q->http, body->machines, body->n_machines, master_start_maintenance);
 }
 
-void master_v1_stop_maintenance(struct api_v1_request *q)
+static void call_stop_maintenance(struct api_v1_request *q)
 {
     const Mesos__V1__Master__Call__StopMaintenance *body =
         (const Mesos__V1__Master__Call__StopMaintenance *)q->body;
@@ -217,5 +217,15 @@ const struct api_route master_maintenance_routes[] = {
      "Takes machines of the schedule down."},
     {"/machine/up", ACTION_STOP_MAINTENANCE, NULL, up_endpoint,
      "Brings machines up again, out of the schedule."},
+    {0},
+};
+
+const struct api_v1_row master_maintenance_calls[] = {
+    {"GET_MAINTENANCE_STATUS", ACTION_LOOK, call_get_maintenance_status, NULL, 0},
+    {"GET_MAINTENANCE_SCHEDULE", ACTION_LOOK, call_get_maintenance_schedule, NULL, 0},
+    {"UPDATE_MAINTENANCE_SCHEDULE", ACTION_UPDATE_MAINTENANCE_SCHEDULE,
+     call_update_maintenance_schedule, NULL, 0},
+    {"START_MAINTENANCE", ACTION_START_MAINTENANCE, call_start_maintenance, NULL, 0},
+    {"STOP_MAINTENANCE", ACTION_STOP_MAINTENANCE, call_stop_maintenance, NULL, 0},
     {0},
 };

@@ -99,42 +99,19 @@ static void add_owner(struct owners *owners, char *prefix, const char *id)
     owners->list[owners->count++] = (struct owner){prefix, mem_strdup(id)};
 }
 
-static struct metrics *begin(struct master_server *server, enum metrics_form form)
+// `parameter`: the enum metrics_form, as one digit.
+static void *begin(struct master_server *server, const char *parameter)
 {
     struct metrics *m = mem_zalloc(sizeof(*m));
     m->server = server;
-    m->form = form;
+    m->form = (enum metrics_form)(parameter[0] - '0');
+    if (m->form == METRICS_PROMETHEUS)
+        m->text = prometheus_text_new();
     if (server->core->quotas.count > 0)
         m->roles = role_tree_new(server->core, ROLE_SUBTREES);
     MAP_FOREACH (&server->core->quotas, entry)
         add_owner(&m->quotas, mem_printf(QUOTAS_PREFIX "%s/", entry->key), entry->key);
     return m;
-}
-
-static void *begin_snapshot(struct master_server *server, const char *parameter)
-{
-    (void)parameter;
-    return begin(server, METRICS_SNAPSHOT);
-}
-
-static void *begin_prometheus(struct master_server *server, const char *parameter)
-{
-    (void)parameter;
-    struct metrics *m = begin(server, METRICS_PROMETHEUS);
-    m->text = prometheus_text_new();
-    return m;
-}
-
-static void *begin_v1_json(struct master_server *server, const char *parameter)
-{
-    (void)parameter;
-    return begin(server, METRICS_V1_JSON);
-}
-
-static void *begin_v1_protobuf(struct master_server *server, const char *parameter)
-{
-    (void)parameter;
-    return begin(server, METRICS_V1_PROTOBUF);
 }
 
 static void visit(void *made, enum master_record kind, void *record)
@@ -237,15 +214,6 @@ static void put_framework(struct metrics *m, const struct owner *framework)
         master_put_framework_metrics(f, framework->prefix, put, m);
 }
 
-static void put_around(struct rope *list, const char *before, const char *after)
-{
-    struct rope out = {0};
-    buf_puts(&out.buf, before);
-    rope_join(&out, list);
-    buf_puts(&out.buf, after);
-    *list = out;
-}
-
 static struct http_blob *take_prometheus(struct metrics *m)
 {
     AUTO_ROPE struct rope out = {0};
@@ -265,12 +233,12 @@ static struct http_blob *put_last(struct metrics *m)
     put_others(m, NULL);
     switch (m->form) {
     case METRICS_SNAPSHOT:
-        put_around(&m->list, "{", "}");
+        rope_wrap(&m->list, "{", "}");
         return rope_take(&m->list);
     case METRICS_PROMETHEUS:
         return take_prometheus(m);
     case METRICS_V1_JSON:
-        put_around(&m->list, "\"metrics\":[", "]");
+        rope_wrap(&m->list, "\"metrics\":[", "]");
         return master_v1_put_response(&m->list, CONTENT_JSON, "get_metrics",
                                       MESOS__V1__MASTER__RESPONSE__TYPE__GET_METRICS);
     case METRICS_V1_PROTOBUF:
@@ -318,24 +286,21 @@ static void free_metrics(void *made)
     mem_free(m);
 }
 
-#define KIND(begins, type)                                                                         \
-    {.media_type = (type),                                                                         \
-     .records = 1u << RECORD_AGENT | 1u << RECORD_FRAMEWORK,                                       \
-     .begin = (begins),                                                                            \
-     .visit = visit,                                                                               \
-     .finish = finish,                                                                             \
-     .visits_all = true,                                                                           \
-     .free = free_metrics}
-
-static const struct answer_kind kinds[] = {
-    [METRICS_SNAPSHOT] = KIND(begin_snapshot, NULL),
-    [METRICS_PROMETHEUS] = KIND(begin_prometheus, PROMETHEUS_MEDIA_TYPE),
-    [METRICS_V1_JSON] = KIND(begin_v1_json, NULL),
-    [METRICS_V1_PROTOBUF] = KIND(begin_v1_protobuf, NULL),
+static const struct answer_kind metrics_kind = {
+    .records = 1u << RECORD_AGENT | 1u << RECORD_FRAMEWORK,
+    .begin = begin,
+    .visit = visit,
+    .finish = finish,
+    .visits_all = true,
+    .free = free_metrics,
 };
 
 void master_metrics_answer(void *ctx, struct http_request *r, enum metrics_form form)
 {
-    master_answers_respond(ctx, r, &kinds[form], "",
-                           form == METRICS_V1_PROTOBUF ? CONTENT_PROTOBUF : CONTENT_JSON);
+    const char parameter[] = {(char)('0' + form), '\0'};
+    const char *media_type =
+        form == METRICS_PROMETHEUS
+            ? PROMETHEUS_MEDIA_TYPE
+            : content_type_name(form == METRICS_V1_PROTOBUF ? CONTENT_PROTOBUF : CONTENT_JSON);
+    master_answers_respond_as(ctx, r, &metrics_kind, parameter, media_type);
 }

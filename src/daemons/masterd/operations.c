@@ -53,7 +53,7 @@ static void operate(struct master_server *server, struct http_request *r, const 
 
 // ---- the v1 API ----
 
-int master_v1_check_agent_id(const struct api_v1_request *q, struct error *err)
+static int check_agent_id(const struct api_v1_request *q, struct error *err)
 {
     return *(void **)api_v1_member(q->body, "agent_id") != NULL
                ? 0
@@ -63,7 +63,7 @@ int master_v1_check_agent_id(const struct api_v1_request *q, struct error *err)
 }
 
 // The calls have the operations' members, and the agent's id.
-void master_v1_operate(struct api_v1_request *q)
+static void call_operate(struct api_v1_request *q)
 {
     static const struct {
         const char *call;
@@ -84,7 +84,7 @@ void master_v1_operate(struct api_v1_request *q)
     operate(q->ctx, q->http, agent_id->value, operation);
 }
 
-void master_v1_get_operations(struct api_v1_request *q)
+static void call_get_operations(struct api_v1_request *q)
 {
     struct master_server *server = q->ctx;
     const struct master *m = server->core;
@@ -179,5 +179,16 @@ const struct api_route master_operations_routes[] = {
      "Makes persistent volumes of reserved disk."},
     {"/destroy-volumes", ACTION_DESTROY_VOLUME, NULL, destroy,
      "Destroys persistent volumes, and their data."},
+    {0},
+};
+
+const struct api_v1_row master_operations_calls[] = {
+    {"RESERVE_RESOURCES", ACTION_RESERVE_RESOURCES, call_operate, NULL, 0},
+    {"UNRESERVE_RESOURCES", ACTION_UNRESERVE_RESOURCES, call_operate, NULL, 0},
+    {"CREATE_VOLUMES", ACTION_CREATE_VOLUME, call_operate, NULL, 0},
+    {"DESTROY_VOLUMES", ACTION_DESTROY_VOLUME, call_operate, NULL, 0},
+    {"GROW_VOLUME", ACTION_RESIZE_VOLUME, call_operate, check_agent_id, 0},
+    {"SHRINK_VOLUME", ACTION_RESIZE_VOLUME, call_operate, check_agent_id, 0},
+    {"GET_OPERATIONS", ACTION_LOOK, call_get_operations, NULL, 0},
     {0},
 };

@@ -42,7 +42,7 @@ static size_t make_weights(const struct master *m, struct http_request *r,
     return count;
 }
 
-void master_v1_get_weights(struct api_v1_request *q)
+static void call_get_weights(struct api_v1_request *q)
 {
     struct master_server *server = q->ctx;
     Mesos__V1__WeightInfo **infos;
@@ -65,7 +65,7 @@ static void update_weights(struct master_server *server, struct http_request *r,
     master_v1_finish(server, r, status, &err);
 }
 
-void master_v1_update_weights(struct api_v1_request *q)
+static void call_update_weights(struct api_v1_request *q)
 {
     const Mesos__V1__Master__Call__UpdateWeights *body =
         (const Mesos__V1__Master__Call__UpdateWeights *)q->body;
@@ -144,7 +144,7 @@ static Mesos__V1__Quota__QuotaStatus *make_status(const struct master *m, struct
     return status;
 }
 
-void master_v1_get_quota(struct api_v1_request *q)
+static void call_get_quota(struct api_v1_request *q)
 {
     struct master_server *server = q->ctx;
     Mesos__V1__Master__Response__GetQuota *body =
@@ -153,7 +153,7 @@ void master_v1_get_quota(struct api_v1_request *q)
     api_v1_respond(q, &body->base);
 }
 
-void master_v1_update_quota(struct api_v1_request *q)
+static void call_update_quota(struct api_v1_request *q)
 {
     struct master_server *server = q->ctx;
     const Mesos__V1__Master__Call__UpdateQuota *body =
@@ -180,7 +180,7 @@ static void set_quota(struct master_server *server, struct http_request *r,
     master_v1_finish(server, r, status, &err);
 }
 
-void master_v1_set_quota(struct api_v1_request *q)
+static void call_set_quota(struct api_v1_request *q)
 {
     set_quota(q->ctx, q->http, ((const Mesos__V1__Master__Call__SetQuota *)q->body)->quota_request);
 }
@@ -196,7 +196,7 @@ static void remove_quota(struct master_server *server, struct http_request *r, c
     master_v1_finish(server, r, status, &err);
 }
 
-void master_v1_remove_quota(struct api_v1_request *q)
+static void call_remove_quota(struct api_v1_request *q)
 {
     remove_quota(q->ctx, q->http, ((const Mesos__V1__Master__Call__RemoveQuota *)q->body)->role,
                  NULL);
@@ -257,5 +257,15 @@ const struct api_route master_quota_routes[] = {
     {"/weights", ACTION_BY_CALL, NULL, weights_endpoint, "The weights of roles; PUT changes them."},
     {"/quota", ACTION_BY_CALL, NULL, quota_endpoint,
      "The quotas of roles; POST sets one, DELETE of /quota/<role> removes it."},
+    {0},
+};
+
+const struct api_v1_row master_quota_calls[] = {
+    {"GET_WEIGHTS", ACTION_LOOK, call_get_weights, NULL, 0},
+    {"UPDATE_WEIGHTS", ACTION_UPDATE_WEIGHT, call_update_weights, NULL, 0},
+    {"GET_QUOTA", ACTION_LOOK, call_get_quota, NULL, 0},
+    {"UPDATE_QUOTA", ACTION_UPDATE_QUOTA, call_update_quota, NULL, 0},
+    {"SET_QUOTA", ACTION_UPDATE_QUOTA, call_set_quota, NULL, 0},
+    {"REMOVE_QUOTA", ACTION_UPDATE_QUOTA, call_remove_quota, NULL, 0},
     {0},
 };

@@ -227,7 +227,7 @@ static void registry_endpoint(void *ctx, struct http_request *r)
 {
     struct master_server *server = ctx;
     if (master_require_recovery(server, r))
-        master_answers_respond(server, r, &registry_kind, "", CONTENT_JSON);
+        master_answers_respond(server, r, &registry_kind, "");
 }
 
 // ---- the backup ----

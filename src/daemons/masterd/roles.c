@@ -1,34 +1,40 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// GET /roles: every role that somebody uses, with its ancestors, and what its subtree holds; made
-// in pieces (answers.h). And the metrics of quotas.
+// GET /roles and the call GET_ROLES: every role in use, with its ancestors, and what its subtree
+// holds. They are made in pieces (answers.h). The metrics of quotas are here too.
+
+#include <string.h>
 
 #include "api/rope.h"
 #include "base/mem.h"
 #include "masterd/answers.h"
 #include "masterd/role_tree.h"
 #include "masterd/sight.h"
+#include "masterd/v1.h"
 #include "model/value.h"
-
-// ---- /roles ----
+#include "wire/wire.h"
 
 struct roles_answer {
     const struct master *master;
     const struct principal *reader;
     struct role_tree *tree;
-    struct arena *arena; // of one role's sums
+    struct arena *arena;    // of one role's sums
+    bool is_call;           // GET_ROLES, not /roles
+    enum content_type type; // of the call
     struct rope out;
 };
 
+// `parameter`: the name of the call's content type, or "" for /roles.
 static void *begin_roles(struct master_server *server, const char *parameter)
 {
-    (void)parameter;
     struct roles_answer *answer = mem_zalloc(sizeof(*answer));
     answer->master = server->core;
     answer->reader = master_answers_reader(server);
     answer->tree = role_tree_new(server->core, ROLE_SUBTREES);
     answer->arena = arena_new(0, 0);
-    buf_puts(&answer->out.buf, "{\"roles\":[");
+    answer->is_call = parameter[0] != '\0';
+    answer->type = strcmp(parameter, content_type_name(CONTENT_PROTOBUF)) == 0 ? CONTENT_PROTOBUF
+                                                                               : CONTENT_JSON;
     return answer;
 }
 
@@ -36,6 +42,8 @@ static void visit_roles(void *made, enum master_record kind, void *record)
 {
     role_tree_visit(((struct roles_answer *)made)->tree, kind, record);
 }
+
+// ---- /roles ----
 
 static void put_amounts(struct json_writer *w, const char *key, const struct role_amounts *amounts)
 {
@@ -95,21 +103,78 @@ static void put_role(struct json_writer *w, const struct roles_answer *answer,
     json_object_close(w);
 }
 
+// ---- GET_ROLES ----
+
+// What the role and those below it hold, or are offered; of these kinds only, as in Mesos.
+static void put_sums(struct arena *arena, Mesos__V1__Role *role, const struct role_node *node)
+{
+    static const char *const names[] = {"cpus", "disk", "gpus", "mem"};
+    role->resources = arena_calloc(arena, ARRAY_COUNT(names), sizeof(*role->resources));
+    for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
+        int64_t amount = role_amounts_get(&node->sums[ROLE_ALLOCATED], names[i]) +
+                         role_amounts_get(&node->sums[ROLE_OFFERED], names[i]);
+        if (amount == 0)
+            continue;
+        Mesos__V1__Resource *resource = WIRE_NEW(arena, Mesos__V1__Resource, mesos__v1__resource);
+        resource->name = (char *)(uintptr_t)names[i];
+        resource->type = MESOS__V1__VALUE__TYPE__SCALAR;
+        resource->scalar = WIRE_NEW(arena, Mesos__V1__Value__Scalar, mesos__v1__value__scalar);
+        resource->scalar->value = scalar_to_double(amount);
+        role->resources[role->n_resources++] = resource;
+    }
+}
+
+static Mesos__V1__Role *make_role(const struct roles_answer *answer, const struct role_node *node)
+{
+    struct arena *arena = answer->arena;
+    Mesos__V1__Role *role = WIRE_NEW(arena, Mesos__V1__Role, mesos__v1__role);
+    role->name = (char *)(uintptr_t)node->name;
+    role->weight = node->weight;
+    role->frameworks = arena_calloc(arena, node->member_count + 1, sizeof(*role->frameworks));
+    for (const struct role_member *m = node->members; m != NULL; m = m->next) {
+        if (!master_sees_framework_id(answer->master, answer->reader, m->framework_id))
+            continue;
+        Mesos__V1__FrameworkID *id =
+            WIRE_NEW(arena, Mesos__V1__FrameworkID, mesos__v1__framework_id);
+        id->value = (char *)(uintptr_t)m->framework_id;
+        role->frameworks[role->n_frameworks++] = id;
+    }
+    put_sums(arena, role, node);
+    return role;
+}
+
+// ---- both ----
+
+static struct http_blob *take_roles(struct roles_answer *answer)
+{
+    if (!answer->is_call) {
+        rope_wrap(&answer->out, "{\"roles\":[", "]}");
+        return rope_take(&answer->out);
+    }
+    if (answer->type == CONTENT_JSON && answer->out.count > 0) // Mesos leaves an empty list out
+        rope_wrap(&answer->out, "\"roles\":[", "]");
+    return master_v1_put_response(&answer->out, answer->type, "get_roles",
+                                  MESOS__V1__MASTER__RESPONSE__TYPE__GET_ROLES);
+}
+
 static struct http_blob *finish_roles(void *made)
 {
+    enum { FIELD = 1 }; // GetRoles.roles
     struct roles_answer *answer = made;
     for (size_t i = 0; i < ROLES_IN_PIECE; i++) {
         const struct role_node *role = role_tree_next(answer->tree);
-        if (role == NULL) {
-            buf_puts(&answer->out.buf, "]}");
-            return rope_take(&answer->out);
-        }
+        if (role == NULL)
+            return take_roles(answer);
         if (!principal_sees(answer->reader, ACTION_VIEW_ROLE, role->name))
             continue;
-        struct json_writer w = rope_put_begin(&answer->out);
         arena_reset(answer->arena);
-        put_role(&w, answer, role);
-        rope_put_end(&answer->out);
+        if (answer->is_call) {
+            rope_put_message(&answer->out, answer->type, FIELD, &make_role(answer, role)->base);
+        } else {
+            struct json_writer w = rope_put_begin(&answer->out);
+            put_role(&w, answer, role);
+            rope_put_end(&answer->out);
+        }
     }
     return NULL;
 }
@@ -136,11 +201,22 @@ static void roles_endpoint(void *ctx, struct http_request *r)
 {
     struct master_server *server = ctx;
     if (master_require_leader(server, r))
-        master_answers_respond(server, r, &roles_kind, "", CONTENT_JSON);
+        master_answers_respond(server, r, &roles_kind, "");
 }
 
 const struct api_route master_roles_routes[] = {
     {"/roles", ACTION_LOOK, NULL, roles_endpoint, "Roles with their weights and what they hold."},
+    {0},
+};
+
+static void call_get_roles(struct api_v1_request *q)
+{
+    master_answers_respond_as(q->ctx, q->http, &roles_kind, content_type_name(q->type),
+                              content_type_name(q->type));
+}
+
+const struct api_v1_row master_roles_calls[] = {
+    {"GET_ROLES", ACTION_LOOK, call_get_roles, NULL, 0},
     {0},
 };
 

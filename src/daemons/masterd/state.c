@@ -361,7 +361,7 @@ static void state(void *ctx, struct http_request *r)
 {
     struct master_server *server = ctx;
     if (master_require_leader(server, r))
-        master_answers_respond(server, r, &state_kind, "", CONTENT_JSON);
+        master_answers_respond(server, r, &state_kind, "");
 }
 
 // ---- /slaves, /frameworks ----
@@ -411,7 +411,7 @@ static void slaves(void *ctx, struct http_request *r)
     if (id != NULL)
         respond_slave(server, r, id);
     else
-        master_answers_respond(server, r, &slaves_kind, "", CONTENT_JSON);
+        master_answers_respond(server, r, &slaves_kind, "");
 }
 
 static void *begin_frameworks(struct master_server *server, const char *parameter)
@@ -453,7 +453,7 @@ static void frameworks(void *ctx, struct http_request *r)
     if (!master_require_leader(server, r))
         return;
     const char *id = http_query(r, "framework_id");
-    master_answers_respond(server, r, &frameworks_kind, id != NULL ? id : "", CONTENT_JSON);
+    master_answers_respond(server, r, &frameworks_kind, id != NULL ? id : "");
 }
 
 const struct api_route master_state_routes[] = {

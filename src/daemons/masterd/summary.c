@@ -241,7 +241,7 @@ static void state_summary(void *ctx, struct http_request *r)
 {
     struct master_server *server = ctx;
     if (master_require_leader(server, r))
-        master_answers_respond(server, r, &summary_kind, "", CONTENT_JSON);
+        master_answers_respond(server, r, &summary_kind, "");
 }
 
 const struct api_route master_summary_routes[] = {

@@ -143,7 +143,7 @@ static void tasks_endpoint(void *ctx, struct http_request *r)
     if (id != NULL)
         respond_with_id(server, r, parameter, id);
     else
-        master_answers_respond(server, r, &tasks_kind, parameter, CONTENT_JSON);
+        master_answers_respond(server, r, &tasks_kind, parameter);
 }
 
 const struct api_route master_tasks_routes[] = {

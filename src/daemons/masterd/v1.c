@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The master's v1 operator API: which calls there are, and the short ones.
+// The master's v1 operator API: its endpoint, and the calls about the master and about taking
+// agents out of service. Other calls have their handler and their row in the file of their subject.
 
 #include "masterd/v1.h"
 
@@ -111,39 +112,12 @@ static void drain_agent(struct api_v1_request *q)
 }
 
 static const struct api_v1_row rows[] = {
-    {"GET_AGENTS", ACTION_LOOK, master_v1_get_agents, NULL, 0},
-    {"RESERVE_RESOURCES", ACTION_RESERVE_RESOURCES, master_v1_operate, NULL, 0},
-    {"UNRESERVE_RESOURCES", ACTION_UNRESERVE_RESOURCES, master_v1_operate, NULL, 0},
-    {"CREATE_VOLUMES", ACTION_CREATE_VOLUME, master_v1_operate, NULL, 0},
-    {"DESTROY_VOLUMES", ACTION_DESTROY_VOLUME, master_v1_operate, NULL, 0},
-    {"GROW_VOLUME", ACTION_RESIZE_VOLUME, master_v1_operate, master_v1_check_agent_id, 0},
-    {"SHRINK_VOLUME", ACTION_RESIZE_VOLUME, master_v1_operate, master_v1_check_agent_id, 0},
-    {"GET_OPERATIONS", ACTION_LOOK, master_v1_get_operations, NULL, 0},
-    {"GET_FRAMEWORKS", ACTION_LOOK, master_v1_get_frameworks, NULL, 0},
-    {"GET_EXECUTORS", ACTION_LOOK, master_v1_get_executors, NULL, 0},
-    {"GET_TASKS", ACTION_LOOK, master_v1_get_tasks, NULL, 0},
-    {"GET_ROLES", ACTION_LOOK, master_v1_get_roles, NULL, 0},
-    {"GET_STATE", ACTION_LOOK, master_v1_get_state, NULL, 0},
-    {"SUBSCRIBE", ACTION_LOOK, master_v1_subscribe, NULL, API_V1_STREAM},
-    {"GET_WEIGHTS", ACTION_LOOK, master_v1_get_weights, NULL, 0},
-    {"UPDATE_WEIGHTS", ACTION_UPDATE_WEIGHT, master_v1_update_weights, NULL, 0},
-    {"GET_QUOTA", ACTION_LOOK, master_v1_get_quota, NULL, 0},
-    {"UPDATE_QUOTA", ACTION_UPDATE_QUOTA, master_v1_update_quota, NULL, 0},
-    {"SET_QUOTA", ACTION_UPDATE_QUOTA, master_v1_set_quota, NULL, 0},
-    {"REMOVE_QUOTA", ACTION_UPDATE_QUOTA, master_v1_remove_quota, NULL, 0},
-    {"GET_MAINTENANCE_STATUS", ACTION_LOOK, master_v1_get_maintenance_status, NULL, 0},
-    {"GET_MAINTENANCE_SCHEDULE", ACTION_LOOK, master_v1_get_maintenance_schedule, NULL, 0},
-    {"UPDATE_MAINTENANCE_SCHEDULE", ACTION_UPDATE_MAINTENANCE_SCHEDULE,
-     master_v1_update_maintenance_schedule, NULL, 0},
-    {"START_MAINTENANCE", ACTION_START_MAINTENANCE, master_v1_start_maintenance, NULL, 0},
-    {"STOP_MAINTENANCE", ACTION_STOP_MAINTENANCE, master_v1_stop_maintenance, NULL, 0},
     {"MARK_AGENT_GONE", ACTION_MARK_AGENT_GONE, mark_agent_gone, NULL, 0},
     {"DEACTIVATE_AGENT", ACTION_DEACTIVATE_AGENT, deactivate_agent, NULL, 0},
     {"REACTIVATE_AGENT", ACTION_REACTIVATE_AGENT, reactivate_agent, NULL, 0},
     {"DRAIN_AGENT", ACTION_DRAIN_AGENT, drain_agent, check_drain_agent, 0},
     {"GET_MASTER", ACTION_ANY_PRINCIPAL, get_master, NULL, 0},
     {"TEARDOWN", ACTION_TEARDOWN_FRAMEWORK, teardown, NULL, 0},
-    {"MESETA_EXPLAIN_OFFERS", ACTION_LOOK, master_v1_explain_offers, NULL, 0},
     {0},
 };
 
@@ -166,7 +140,12 @@ static const struct api_route routes[] = {
 
 void master_v1_add_routes(struct master_server *server)
 {
-    static const struct api_v1_row *const tables[] = {rows, api_v1_common_rows, NULL};
+    static const struct api_v1_row *const tables[] = {
+        master_state_calls,     master_roles_calls,
+        master_events_calls,    master_operations_calls,
+        master_quota_calls,     master_maintenance_calls,
+        master_allocator_calls, rows,
+        api_v1_common_rows,     NULL};
     server->v1 = (struct api_v1){
         .call_name = "master::Call",
         .call = &mesos__v1__master__call__descriptor,

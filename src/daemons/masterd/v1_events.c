@@ -171,7 +171,7 @@ static void state_is_ready(struct answer_reader *reader, struct http_blob *blob)
     http_stream_send_blob(w->http, size, (size_t)n, blob, on_state_sent, w);
 }
 
-void master_v1_subscribe(struct api_v1_request *q)
+static void call_subscribe(struct api_v1_request *q)
 {
     struct master_server *server = q->ctx;
     if (server->watcher_count >= server->watcher_count_max) {
@@ -314,3 +314,8 @@ void master_v1_notice(void *ctx, const struct master_notice *notice)
     buf_free(&records[0]);
     buf_free(&records[1]);
 }
+
+const struct api_v1_row master_events_calls[] = {
+    {"SUBSCRIBE", ACTION_LOOK, call_subscribe, NULL, API_V1_STREAM},
+    {0},
+};

@@ -2,15 +2,14 @@
 //
 // What the master's operator API tells of the cluster.
 
+#include <string.h>
+
 #include "api/rope.h"
 #include "base/check.h"
 #include "base/mem.h"
 #include "masterd/answers.h"
-#include "masterd/role_tree.h"
-#include "masterd/sight.h"
 #include "masterd/v0.h"
 #include "masterd/v1.h"
-#include "model/value.h"
 #include "wire/wire.h"
 
 static Mesos__V1__TimeInfo *make_time(struct arena *arena, int64_t wall_ns)
@@ -119,7 +118,6 @@ enum list_name {
     LIST_COMPLETED_FRAMEWORKS,
     LIST_AGENTS,
     LIST_RECOVERED_AGENTS,
-    LIST_ROLES, // of GET_ROLES only
     LIST_COUNT,
 };
 
@@ -129,7 +127,6 @@ enum part {
     PART_EXECUTORS = 1u << 1,
     PART_FRAMEWORKS = 1u << 2,
     PART_AGENTS = 1u << 3,
-    PART_ROLES = 1u << 4,
 };
 
 static const struct list_row {
@@ -149,7 +146,6 @@ static const struct list_row {
         ROW(PART_FRAMEWORKS, "get_frameworks", frameworks, "completed_frameworks"),
     [LIST_AGENTS] = ROW(PART_AGENTS, "get_agents", agents, "agents"),
     [LIST_RECOVERED_AGENTS] = ROW(PART_AGENTS, "get_agents", agents, "recovered_agents"),
-    [LIST_ROLES] = ROW(PART_ROLES, "get_roles", roles, "roles"),
 #undef ROW
 };
 
@@ -168,28 +164,16 @@ struct lists {
     unsigned numbers[LIST_COUNT]; // of the fields, in protobuf
 };
 
-static void *begin_lists(enum content_type type)
+static void *begin_lists(struct master_server *server, const char *parameter)
 {
+    (void)server;
     struct lists *lists = mem_zalloc(sizeof(*lists));
-    lists->type = type;
+    lists->type =
+        strcmp(parameter, content_type_name(CONTENT_JSON)) == 0 ? CONTENT_JSON : CONTENT_PROTOBUF;
     lists->arena = arena_new(0, 0);
     for (size_t i = 0; i < LIST_COUNT; i++)
         lists->numbers[i] = field_number(list_rows[i].part_type, list_rows[i].name);
     return lists;
-}
-
-static void *begin_json(struct master_server *server, const char *parameter)
-{
-    (void)server;
-    (void)parameter;
-    return begin_lists(CONTENT_JSON);
-}
-
-static void *begin_protobuf(struct master_server *server, const char *parameter)
-{
-    (void)server;
-    (void)parameter;
-    return begin_lists(CONTENT_PROTOBUF);
 }
 
 static void free_lists(void *made)
@@ -284,16 +268,13 @@ static void wrap(struct rope *out, enum content_type type,
     *out = outer;
 }
 
-// The fields of the message that holds one part. In JSON its lists are there though empty, as Mesos
-// writes them, but for those of GET_ROLES.
+// The fields of the message that holds one part. JSON shows empty lists too, as Mesos does.
 static void put_part(struct rope *out, struct lists *lists, enum part part)
 {
     bool is_first = true;
     for (size_t i = 0; i < LIST_COUNT; i++) {
         struct rope *list = &lists->ropes[i];
-        bool is_left_out =
-            list->count == 0 && (lists->type == CONTENT_PROTOBUF || part == PART_ROLES);
-        if (list_rows[i].part != part || is_left_out)
+        if (list_rows[i].part != part)
             continue;
         if (lists->type == CONTENT_PROTOBUF) {
             rope_join(out, list);
@@ -388,28 +369,25 @@ static struct http_blob *finish_subscribed(void *made)
     return put_whole(&body, lists->type, &event.base);
 }
 
-// A call that is answered with the parts: one kind of answer for each encoding.
+// The parameter of these answers is the name of their content type.
+#define KIND(finishes, record_bits)                                                                \
+    {.records = (record_bits),                                                                     \
+     .begin = begin_lists,                                                                         \
+     .visit = visit,                                                                               \
+     .finish = (finishes),                                                                         \
+     .free = free_lists}
+
+// Defines the handler of a call that is answered with one part, or with all of them (0).
 #define CALL(name, NAME, part, record_bits)                                                        \
     static struct http_blob *finish_##name(void *made)                                             \
     {                                                                                              \
         return finish_response(made, #name, MESOS__V1__MASTER__RESPONSE__TYPE__##NAME, part);      \
     }                                                                                              \
-    static const struct answer_kind name##_kinds[] = {                                             \
-        {.records = (record_bits),                                                                 \
-         .begin = begin_json,                                                                      \
-         .visit = visit,                                                                           \
-         .finish = finish_##name,                                                                  \
-         .free = free_lists},                                                                      \
-        {.records = (record_bits),                                                                 \
-         .begin = begin_protobuf,                                                                  \
-         .visit = visit,                                                                           \
-         .finish = finish_##name,                                                                  \
-         .free = free_lists},                                                                      \
-    };                                                                                             \
-    void master_v1_##name(struct api_v1_request *q)                                                \
+    static void name(struct api_v1_request *q)                                                     \
     {                                                                                              \
-        master_answers_respond(q->ctx, q->http, &name##_kinds[q->type == CONTENT_PROTOBUF], "",    \
-                               q->type);                                                           \
+        static const struct answer_kind kind = KIND(finish_##name, record_bits);                   \
+        master_answers_respond_as(q->ctx, q->http, &kind, content_type_name(q->type),              \
+                                  content_type_name(q->type));                                     \
     }
 
 enum {
@@ -423,140 +401,17 @@ CALL(get_frameworks, GET_FRAMEWORKS, PART_FRAMEWORKS, 1u << RECORD_FRAMEWORK)
 CALL(get_agents, GET_AGENTS, PART_AGENTS, OF_AGENTS)
 CALL(get_state, GET_STATE, 0, OF_ALL)
 
-static const struct answer_kind subscribed_kinds[] = {
-    {.records = OF_ALL,
-     .begin = begin_json,
-     .visit = visit,
-     .finish = finish_subscribed,
-     .free = free_lists},
-    {.records = OF_ALL,
-     .begin = begin_protobuf,
-     .visit = visit,
-     .finish = finish_subscribed,
-     .free = free_lists},
-};
-
 void master_v1_ask_subscribed(struct api_v1_request *q, struct answer_reader *reader)
 {
-    master_answers_ask(q->ctx, &subscribed_kinds[q->type == CONTENT_PROTOBUF], "",
-                       api_principal(q->http), reader);
+    static const struct answer_kind kind = KIND(finish_subscribed, OF_ALL);
+    master_answers_ask(q->ctx, &kind, content_type_name(q->type), api_principal(q->http), reader);
 }
 
-// ---- roles ----
-
-struct roles_answer {
-    const struct master *master;
-    const struct principal *reader;
-    struct lists *lists;
-    struct role_tree *tree;
+const struct api_v1_row master_state_calls[] = {
+    {"GET_AGENTS", ACTION_LOOK, get_agents, NULL, 0},
+    {"GET_FRAMEWORKS", ACTION_LOOK, get_frameworks, NULL, 0},
+    {"GET_EXECUTORS", ACTION_LOOK, get_executors, NULL, 0},
+    {"GET_TASKS", ACTION_LOOK, get_tasks, NULL, 0},
+    {"GET_STATE", ACTION_LOOK, get_state, NULL, 0},
+    {0},
 };
-
-static void *begin_roles(struct master_server *server, enum content_type type)
-{
-    struct roles_answer *answer = mem_zalloc(sizeof(*answer));
-    answer->lists = begin_lists(type);
-    answer->master = server->core;
-    answer->reader = master_answers_reader(server);
-    answer->tree = role_tree_new(server->core, ROLE_SUBTREES);
-    return answer;
-}
-
-static void *begin_roles_json(struct master_server *server, const char *parameter)
-{
-    (void)parameter;
-    return begin_roles(server, CONTENT_JSON);
-}
-
-static void *begin_roles_protobuf(struct master_server *server, const char *parameter)
-{
-    (void)parameter;
-    return begin_roles(server, CONTENT_PROTOBUF);
-}
-
-static void visit_roles(void *made, enum master_record kind, void *record)
-{
-    role_tree_visit(((struct roles_answer *)made)->tree, kind, record);
-}
-
-// What the role and those below it hold, or are offered; of these kinds only, as in Mesos.
-static void put_sums(struct arena *arena, Mesos__V1__Role *role, const struct role_node *node)
-{
-    static const char *const names[] = {"cpus", "disk", "gpus", "mem"};
-    role->resources = arena_calloc(arena, ARRAY_COUNT(names), sizeof(*role->resources));
-    for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
-        int64_t amount = role_amounts_get(&node->sums[ROLE_ALLOCATED], names[i]) +
-                         role_amounts_get(&node->sums[ROLE_OFFERED], names[i]);
-        if (amount == 0)
-            continue;
-        Mesos__V1__Resource *resource = WIRE_NEW(arena, Mesos__V1__Resource, mesos__v1__resource);
-        resource->name = (char *)(uintptr_t)names[i];
-        resource->type = MESOS__V1__VALUE__TYPE__SCALAR;
-        resource->scalar = WIRE_NEW(arena, Mesos__V1__Value__Scalar, mesos__v1__value__scalar);
-        resource->scalar->value = scalar_to_double(amount);
-        role->resources[role->n_resources++] = resource;
-    }
-}
-
-static Mesos__V1__Role *make_role(const struct roles_answer *answer, const struct role_node *node)
-{
-    struct arena *arena = answer->lists->arena;
-    Mesos__V1__Role *role = WIRE_NEW(arena, Mesos__V1__Role, mesos__v1__role);
-    role->name = (char *)(uintptr_t)node->name;
-    role->weight = node->weight;
-    role->frameworks = arena_calloc(arena, node->member_count + 1, sizeof(*role->frameworks));
-    for (const struct role_member *m = node->members; m != NULL; m = m->next) {
-        if (!master_sees_framework_id(answer->master, answer->reader, m->framework_id))
-            continue;
-        Mesos__V1__FrameworkID *id =
-            WIRE_NEW(arena, Mesos__V1__FrameworkID, mesos__v1__framework_id);
-        id->value = (char *)(uintptr_t)m->framework_id;
-        role->frameworks[role->n_frameworks++] = id;
-    }
-    put_sums(arena, role, node);
-    return role;
-}
-
-static struct http_blob *finish_roles(void *made)
-{
-    struct roles_answer *answer = made;
-    struct lists *lists = answer->lists;
-    for (size_t i = 0; i < ROLES_IN_PIECE; i++) {
-        const struct role_node *node = role_tree_next(answer->tree);
-        if (node == NULL)
-            return finish_response(lists, "get_roles", MESOS__V1__MASTER__RESPONSE__TYPE__GET_ROLES,
-                                   PART_ROLES);
-        if (!principal_sees(answer->reader, ACTION_VIEW_ROLE, node->name))
-            continue;
-        arena_reset(lists->arena);
-        add(lists, LIST_ROLES, &make_role(answer, node)->base);
-    }
-    return NULL;
-}
-
-static void free_roles(void *made)
-{
-    struct roles_answer *answer = made;
-    free_lists(answer->lists);
-    role_tree_free(answer->tree);
-    mem_free(answer);
-}
-
-static const struct answer_kind roles_kinds[] = {
-    {.records = 1u << RECORD_AGENT | 1u << RECORD_FRAMEWORK,
-     .begin = begin_roles_json,
-     .visit = visit_roles,
-     .finish = finish_roles,
-     .visits_all = true,
-     .free = free_roles},
-    {.records = 1u << RECORD_AGENT | 1u << RECORD_FRAMEWORK,
-     .begin = begin_roles_protobuf,
-     .visit = visit_roles,
-     .finish = finish_roles,
-     .visits_all = true,
-     .free = free_roles},
-};
-
-void master_v1_get_roles(struct api_v1_request *q)
-{
-    master_answers_respond(q->ctx, q->http, &roles_kinds[q->type == CONTENT_PROTOBUF], "", q->type);
-}
