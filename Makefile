@@ -135,5 +135,5 @@ $(OFFICIAL): $(VENV)/.ready tests/system/fetch-official
 
 # axe-core, which looks for barriers in the dashboard.
 $(WEB): tests/web/package.json tests/web/package-lock.json
-	$(call fetch,axe-core from the npm registry,cd tests/web && ../../web/npm $(NPM_CI))
+	$(call fetch,axe-core from the npm registry,cd tests/web && ../npm $(NPM_CI))
 	touch $@

@@ -65,7 +65,7 @@ def build():
             shutil.rmtree(BUILD, ignore_errors=True)
             run("meson", "setup", BUILD, SOURCE, "--buildtype=plain")
         # It asks for npm, which need not be installed.
-        run("ninja", "-C", BUILD, *TARGETS, env={**os.environ, "PATH": os.path.join(ROOT, "web") + ":" + os.environ["PATH"]})
+        run("ninja", "-C", BUILD, *TARGETS, env={**os.environ, "PATH": os.path.join(ROOT, "tests") + ":" + os.environ["PATH"]})
 
 
 @functools.cache
