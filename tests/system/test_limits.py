@@ -39,6 +39,16 @@ def soft_memory(cluster, container):
     return int(cgroup_value(cluster, container, ("memory", "memory.soft_limit_in_bytes"), "memory.low")) // (1024 * 1024)
 
 
+def kernel_keeps_soft_limits(cluster):
+    """With cgroup v1, new kernels accept a soft limit on memory and drop it. This tries one on the cluster's own group."""
+    path = "/sys/fs/cgroup/memory/%s/memory.soft_limit_in_bytes" % cluster.cgroups_root
+    if not os.path.exists(path):
+        return True
+    with open(path, "w", encoding="ascii") as file:
+        file.write(str(GB))
+    return soft_memory(cluster, "") == 1024
+
+
 def launch(scheduler, task):
     scheduler.launch(scheduler.take_offer(), [task])
     return scheduler.wait_update(id_of(task), "TASK_RUNNING")["container_status"]["container_id"]["value"]
@@ -93,7 +103,8 @@ def test_a_command_task_with_limits(cluster, master, limiting):
     container = launch(scheduler, task)
     # The executor's 0.1 cpus and 32 MB come on top of both.
     assert quota(cluster, container) == "160000"
-    assert (soft_memory(cluster, container), memory(cluster, container)) == (96, 192)
+    assert memory(cluster, container) == 192
+    assert soft_memory(cluster, container) == 96 or not kernel_keeps_soft_limits(cluster)
     for state in (master.state(), limiting.state()):
         shown = [t for f in state["frameworks"] for e in [f] + f.get("executors", []) for t in e.get("tasks", [])]
         assert shown and shown[0]["limits"] == {"cpus": 1.5, "mem": 160}, shown
