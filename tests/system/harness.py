@@ -50,6 +50,14 @@ def wait_for(condition, timeout=10.0, what="it"):
         time.sleep(0.02)
 
 
+def wait_for_text(path, text, timeout=10.0):
+    """Waits until a file, such as an executor's log, contains `text`."""
+    def is_there():
+        with open(path, encoding="utf-8", errors="replace") as file:
+            return text in file.read()
+    wait_for(lambda: os.path.exists(path) and is_there(), timeout, "'%s' in %s" % (text, path))
+
+
 class Response:
     def __init__(self, status, headers, body):
         self.status = status

@@ -19,42 +19,46 @@ def become_subreaper():
         raise OSError(ctypes.get_errno(), "prctl")
 
 
-def read_processes():
-    """pid -> (parent, state, command line)."""
-    processes = {}
-    for name in os.listdir("/proc"):
-        if not name.isdigit():
-            continue
+def read_proc(pid, name):
+    """A file of /proc/PID, or nothing if the process has ended. Each test reads hundreds, and open() is slow."""
+    try:
+        file = os.open("/proc/%s/%s" % (pid, name), os.O_RDONLY)
         try:
-            with open("/proc/%s/stat" % name, encoding="utf-8", errors="replace") as file:
-                fields = file.read().rpartition(")")[2].split()
-            with open("/proc/%s/cmdline" % name, "rb") as file:
-                command = file.read().replace(b"\0", b" ").decode("utf-8", "replace").strip()
-        except OSError:
-            continue  # it ended meanwhile
-        processes[int(name)] = (int(fields[1]), fields[0], command)
-    return processes
+            return os.read(file, 65536)
+        finally:
+            os.close(file)
+    except OSError:
+        return b""
+
+
+def read_command(pid):
+    return read_proc(pid, "cmdline").replace(b"\0", b" ").decode("utf-8", "replace").strip()
+
+
+def read_processes():
+    """pid -> (parent, state)."""
+    stats = {int(name): read_proc(name, "stat").rpartition(b")")[2].split(None, 2) for name in os.listdir("/proc") if name.isdigit()}
+    return {pid: (int(fields[1]), fields[0].decode()) for pid, fields in stats.items() if fields}
 
 
 def find_descendants(root=None):
     """pid -> command line of all that descends from `root` (this process) and still runs."""
-    root = root or os.getpid()
     processes = read_processes()
     children = {}
-    for pid, (parent, _, _) in processes.items():
+    for pid, (parent, _) in processes.items():
         children.setdefault(parent, []).append(pid)
-    found, queue = {}, [root]
+    found, queue = {}, [root or os.getpid()]
     while queue:
         for pid in children.get(queue.pop(), []):
             queue.append(pid)
             if processes[pid][1] != "Z":
-                found[pid] = processes[pid][2]
+                found[pid] = read_command(pid)
     return found
 
 
 def reap_orphans(known):
     """Reaps the dead that came to us, but not the `known`, for whom somebody waits."""
-    for pid, (parent, state, _) in read_processes().items():
+    for pid, (parent, state) in read_processes().items():
         if parent == os.getpid() and state == "Z" and pid not in known:
             try:
                 os.waitpid(pid, os.WNOHANG)
@@ -71,8 +75,7 @@ def find_processes_in(directory):
         try:
             place = os.readlink("/proc/%s/cwd" % name)
             if (place + "/").startswith(directory.rstrip("/") + "/"):
-                with open("/proc/%s/cmdline" % name, "rb") as file:
-                    found[int(name)] = file.read().replace(b"\0", b" ").decode("utf-8", "replace").strip()
+                found[int(name)] = read_command(name)
         except OSError:
             continue
     return found

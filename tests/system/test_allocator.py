@@ -380,11 +380,10 @@ def test_quotas_are_kept_and_told(cluster):
     assert "the limit of role limited is cpus:1, and 0 of it are left" in text
     quota("promised", guarantees={"cpus": 7, "mem": 2048 - 256}, limits={"cpus": 8})
     other = cluster.scheduler(master, roles=["other"], **multi)
-    time.sleep(0.3)  # long enough for several rounds of offers
-    assert hosts(master, other) == []
     assert "guarantees of roles lack cpus:7" in explain(master, other)[1]["other"]["QUOTA_HEADROOM"]["text"]
     promised = cluster.scheduler(master, roles=["promised"], **multi)
     wait_hosts(master, promised, ["h1", "h2"])
+    assert hosts(master, other) == []  # though a round of offers has passed
     quota("promised", limits={"cpus": 8})
     promised.teardown()
     wait_hosts(master, other, ["h1", "h2"])

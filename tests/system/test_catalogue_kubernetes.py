@@ -136,7 +136,7 @@ CONTAINERD, KUBELET, NODE, POD = r"containerd --config", r"python3 \S+/kubelet "
 def find(pattern):
     """The processes whose command line begins so; without what they have just forked."""
     processes = leftovers.read_processes()
-    found = {pid for pid in leftovers.find_descendants() if pid in processes and re.match(pattern, processes[pid][2])}
+    found = {pid for pid, command in leftovers.find_descendants().items() if pid in processes and re.match(pattern, command)}
     return sorted(pid for pid in found if processes[pid][0] not in found)
 
 

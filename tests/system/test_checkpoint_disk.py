@@ -103,7 +103,7 @@ def test_full_runtime_directory(cluster, master, disk):
     agent.kill()
     with open(cluster.path("go"), "w", encoding="ascii"):
         pass
-    time.sleep(0.3)
+    wait_for(lambda: not any("; exit 3" in command for command in leftovers.find_descendants().values()), what="the task's end")
     agent.restart()
     cluster.wait_registered(agent)
     status = scheduler.wait_end(earlier)

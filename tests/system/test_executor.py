@@ -9,7 +9,7 @@ import time
 import pytest
 
 from fake_agent import FakeAgent
-from harness import BIN
+from harness import BIN, wait_for_text
 
 SECOND = 1_000_000_000
 
@@ -453,7 +453,7 @@ def test_update_made_while_the_agent_is_away(runner):
     time.sleep(0.2)                        # both updates are acknowledged by now
     agent.close()
     (runner.sandbox / "go").touch()
-    time.sleep(0.5)
+    wait_for_text(runner.sandbox / "stderr", "Command exited with status 0")
     assert process.poll() is None
     again = FakeAgent(port=agent.port)
     try:

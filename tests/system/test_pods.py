@@ -256,11 +256,7 @@ def test_checks_pause_while_the_agent_is_away(cluster, master, agent):
     wait_status(scheduler, tasks[0], lambda s: s.get("healthy"))
     sandbox = pods.sandbox(agent, executor)
     agent.kill()
-
-    def has_paused():
-        with open(os.path.join(sandbox, "stderr"), encoding="utf-8") as file:
-            return "the checks of 1 tasks pause" in file.read()
-    harness.wait_for(has_paused, 20, "the checks to pause")
+    harness.wait_for_text(os.path.join(sandbox, "stderr"), "the checks of 1 tasks pause", 20)
     time.sleep(0.5)  # for a request that was on its way
     count = len(looks)
     time.sleep(1)
@@ -340,6 +336,7 @@ def test_a_task_with_its_own_memory_limit(cluster, master):
     pods.wait_gone(agent, executor)
 
 
+@pytest.mark.rest
 @pytest.mark.root
 @pytest.mark.parametrize("cgroups", ["1", "2"])
 def test_pods_in_uml(cgroups):

@@ -15,7 +15,7 @@ import time
 
 import pytest
 
-from harness import BIN, ROOT, find_port, make_task, scalar, wait_for
+from harness import BIN, ROOT, find_port, make_task, scalar, wait_for, wait_for_text
 
 ROUNDS = int(os.environ.get("MESETA_RECOVERY_ROUNDS", "20"))
 
@@ -94,7 +94,6 @@ def test_task_goes_on(cluster, agent, scheduler, number):
     sandbox = cluster.sandbox(agent, scheduler.framework_id, task_id)
     pid = agent.get("/containers").json()[0]["status"]["executor_pid"]
     agent.stop(number)
-    time.sleep(0.3)
     assert come_back(cluster, agent)["id"] == agent_id
     executor = agent.state()["frameworks"][0]["executors"][0]
     assert [t["id"] for t in executor["tasks"]] == [task_id]
@@ -114,7 +113,7 @@ def test_task_that_ends_meanwhile(cluster, agent, scheduler, code, state):
     agent.kill()
     with open(os.path.join(sandbox, "stop"), "w", encoding="ascii"):
         pass
-    time.sleep(1)
+    wait_for_text(os.path.join(sandbox, "stderr"), "Command exited with status %d" % code)
     come_back(cluster, agent)
     status = scheduler.wait_end(task_id)
     assert status["state"] == state
@@ -245,7 +244,6 @@ def test_unacknowledged_update_comes_once_more_and_then_no_more(cluster, agent, 
     seen = uuids_of(scheduler, task_id)
     agent.kill()
     come_back(cluster, agent)
-    time.sleep(0.5)
     scheduler.run("true")  # what would come late has come by then
     assert uuids_of(scheduler, task_id) == seen
 
@@ -381,7 +379,7 @@ def test_corrupt_record(cluster, agent, scheduler, kind):
     task_id = task["task_id"]["value"]
     scheduler.launch(scheduler.wait_offer(), [task], refuse_seconds=0)
     scheduler.wait_update(task_id, "TASK_RUNNING" if kind != "update" else "TASK_STARTING")
-    time.sleep(0.5)  # the acknowledgement of TASK_RUNNING has come
+    wait_for(lambda: agent.metrics()["slave/tasks_running"] == 1, what="the task to run")
     agent.kill()
     scheduler.acknowledges = True
     change_database(agent, "UPDATE entries SET value = x'ffff' WHERE key LIKE '%s/%%'" % kind)

@@ -9,7 +9,6 @@ import queue
 import re
 import socket
 import struct
-import time
 import uuid
 
 import pytest
@@ -190,8 +189,8 @@ def test_a_terminal(agent, task):
     given.resize(40, 120).data("stty size\n")
     output.wait("40 120")
     # A control character reaches the foreground process alone.
-    given.data("trap 'echo interrupted' INT; sleep 1000; echo went $((40 + 2))\n")
-    time.sleep(0.3)
+    given.data("trap 'echo interrupted' INT; (echo sleeps $((40 + 1)); exec sleep 1000); echo went $((40 + 2))\n")
+    output.wait("sleeps 41")
     given.data("\x03")
     output.wait("went 42")
     given.data("exit 7\n")
