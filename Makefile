@@ -24,7 +24,7 @@ define fetch
 @{ $(2); } || { echo "Without $(1), tests can't run. The reason is above; pip, npm and mvn use their usual settings." >&2; exit 1; }
 endef
 
-.PHONY: all programs deb demo test soak test-package lint bench bench-quick sim fuzz asan clean compatibility
+.PHONY: all programs deb demo test test-all soak test-package lint bench bench-quick sim fuzz asan clean compatibility
 all: $(BUILD)/build.ninja
 	@# The JVM's binding was left out, and a JDK has come since.
 	@if [ -e $(BUILD)/src/tools/libmesos/jvm/left-out ] && [ -e $(JNI) ]; then \
@@ -44,12 +44,16 @@ deb:
 demo: programs $(VENV)/.ready
 	$(PYTHON) tests/demo/demo.py $(ARGS)
 
-# Everything that proves something; the parts are in tests/run (PARTS="unit lint" runs only these).
-test: all $(CLIENTS) $(NODE) $(WEB) $(if $(filter system,$(or $(PARTS),system)),$(JARS) $(SPARK) $(OFFICIAL))
-	/usr/bin/python3 tests/run $(PARTS)
+# The short run, and everything. PARTS="unit lint" runs only these parts; tests/run lists them.
+test: PARTS ?= quick
+test-all: PARTS ?= all
+test test-all: all $(VENV)/.ready
+	@$(if $(filter all rest system system-rest system-asan,$(PARTS)),$(MAKE) -s $(CLIENTS) $(NODE) $(JARS) $(SPARK) $(OFFICIAL))
+	@$(if $(filter all rest web,$(PARTS)),$(MAKE) -s $(WEB))
+	@/usr/bin/python3 tests/run $(PARTS)
 
 # The Debian package in a new Debian system, with the commands of docs/tutorial.md; and `./dev demo` and `./dev test` from a
-# clean clone in a new Debian 12 and 13. PARTS says which parts of the tests run there: unit, or "all".
+# clean clone in a new Debian 12 and 13. PARTS names other parts of the tests for that, such as "all".
 test-package: $(VENV)/.ready
 	MESETA_PARTS="$(PARTS)" /usr/bin/python3 tests/run package
 
@@ -57,7 +61,7 @@ test-package: $(VENV)/.ready
 soak: all $(VENV)/.ready $(JARS) $(SPARK) $(HADOOP)
 	/usr/bin/python3 tests/run soak
 
-lint: $(BUILD)/build.ninja
+lint: all
 	/usr/bin/python3 tests/run lint
 
 # Unit and system tests on programs built with the address and undefined-behaviour sanitizers.
@@ -110,7 +114,7 @@ $(CLIENTS): $(VENV)/.ready tests/clients.txt
 
 # mesos-framework, the second client.
 $(NODE): tests/system/node/package.json tests/system/node/package-lock.json
-	$(call fetch,mesos-framework from the npm registry,cd tests/system/node && ../../../web/npm $(NPM_CI))
+	$(call fetch,mesos-framework from the npm registry,cd tests/system/node && ../../npm $(NPM_CI))
 	touch $@
 
 # Mesos' Java library in several versions. -C: what has the wrong checksum is refused.

@@ -117,7 +117,7 @@ def main():
         options.megabytes, options.samples, options.rounds = 20, 1_000_000, 1
     programs.require(options.build, "bin/mesos-master", "bin/mesos-agent", "src/tools/libmesos/libmesos.so")
     if not HOME.is_dir():
-        raise RuntimeError("pyspark is missing; make test fetches it")
+        raise RuntimeError("pyspark is missing; ./dev test-all fetches it")
     figures = {}
     with programs.World(options.build) as world:
         make_data(world.path, options.megabytes * 1_000_000)

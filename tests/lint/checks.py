@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The checks that look at code instead of running it.  checks.py [--results FILE] [CHECK ...]
 
-Each check is one test: it prints what it found and is good when it found nothing.
+Each check is one test: it prints what it found and is good when it found nothing. `purity` reads the objects in build/, and
+`tidy` the commands in build-asan/: tests/run builds both first.
 """
 
 import concurrent.futures
@@ -9,7 +10,6 @@ import glob
 import json
 import os
 import re
-import shutil
 import subprocess
 import sys
 
@@ -90,11 +90,7 @@ def check_gate():
 
 def check_purity():
     """The cores import nothing that reaches the world."""
-    build = os.path.join(ROOT, "build")
-    output = run(["meson", "setup", "build"]) if not os.path.exists(os.path.join(build, "build.ninja")) else None
-    if output is None:
-        output = run(["ninja", "-C", "build"])
-    return [output] if output is not None else purity.find_impurities(build)
+    return purity.find_impurities(os.path.join(ROOT, "build"))
 
 
 def check_purity_sees():
@@ -133,29 +129,6 @@ def check_plants():
     return found if outputs else ["tests/sim/plants/ has no patches"]
 
 
-def find_compiler(name):
-    return "ccache " + name if shutil.which("ccache") else name
-
-
-def build(folder, options, compiler):
-    if not os.path.exists(os.path.join(ROOT, folder, "build.ninja")):
-        output = run(["meson", "setup", folder] + options, {"CC": find_compiler(compiler)})
-        if output is not None:
-            return [output]
-    output = run(["ninja", "-C", folder, "-k", "0"])
-    return [output] if output is not None else []
-
-
-def check_gcc():
-    """An optimized build by gcc gives no warning."""
-    return build("build-gcc", ["--buildtype=release", "-Dwerror=true"], "gcc")
-
-
-def check_clang():
-    """A build by clang, with the sanitizers, gives no warning."""
-    return build("build-asan", ["-Db_sanitize=address,undefined", "-Db_lundef=false", "-Dwerror=true"], "clang")
-
-
 # How far the analyzer follows a function: a quarter of what it does by itself, in half the time.
 ANALYZER = ["--extra-arg=" + word for word in ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=50000")]
 
@@ -169,8 +142,12 @@ def check_tidy():
     with open(os.path.join(ROOT, "build-asan", "compile_commands.json"), encoding="utf-8") as file:
         compiled = {os.path.normpath(os.path.join(c["directory"], c["file"])) for c in json.load(file)}
     paths = [p for p in find_sources(ends=(".c",)) if os.path.join(ROOT, p) in compiled]
+    found = []
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-        return [output for output in pool.map(tidy_one, paths) if output]
+        for number, output in enumerate(pool.map(tidy_one, paths)):
+            print("[%d/%d] %s" % (number + 1, len(paths), paths[number]), flush=True)
+            found += [output] if output else []
+    return found
 
 
 def check_scripts():
@@ -188,7 +165,7 @@ def check_scripts():
     output = run(["./dev"]) or ""
     if not output.startswith("usage: "):
         found.append("./dev says: " + output)
-    for path in list(find_sources(ends=(".py",))) + ["tests/run", "tests/fuzz/run", "bench/run"]:
+    for path in list(find_sources(ends=(".py",))) + ["tests/run", "tests/fuzz/run", "tests/sim/plant", "bench/run"]:
         try:
             compile(read(path), path, "exec")
         except SyntaxError as error:
@@ -205,8 +182,6 @@ CHECKS = {
     "heads": check_heads,
     "plants": check_plants,
     "scripts": check_scripts,
-    "gcc": check_gcc,
-    "clang": check_clang,
     "tidy": check_tidy,
 }
 

@@ -1,13 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """The two commands of the README in a new Debian of each release, from a clean clone, by a user with sudo.
 
-MESETA_PARTS says which parts `./dev test` runs there: unit, or "all", as the README has it, which takes hours.
+MESETA_PARTS names other parts for `./dev test` than its own, such as "all". The logs say what each command cost.
 """
 
 import os
 import re
 import shutil
 import tempfile
+import time
 
 import pytest
 
@@ -15,7 +16,7 @@ import new_debian
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
 
-PARTS = os.environ.get("MESETA_PARTS") or "unit"
+PARTS = os.environ.get("MESETA_PARTS")
 CLONE = "/home/jane/Área de trabalho/meseta (1)"
 SECONDS = 4 * 3600
 
@@ -34,13 +35,17 @@ class Jane:
 
     def run(self, command):
         """(exit status, output) of a command in her clone."""
-        start = self.log.tell()
+        start, began = self.log.tell(), time.monotonic()
         status, _ = self.debian.run(
             'cd "$CLONE"; exec setpriv --reuid=jane --regid=jane --init-groups env HOME=/home/jane ' + command,
             timeout=SECONDS, output=self.log, CLONE=CLONE)
         self.log.seek(start)
         output = self.log.read()
         print(output[-20000:])
+        seconds = time.monotonic() - began
+        packages, megabytes = self.debian.check("dpkg-query -W | wc -l; du -smx / | cut -f1").split()
+        print("-- %s: %.0f s; the system has %s packages and %s MB" % (command, seconds, packages, megabytes), file=self.log,
+              flush=True)
         return status, output
 
 
@@ -61,11 +66,13 @@ def jane(request):
 
 
 def test_the_commands_of_the_readme(jane):
+    assert jane.run("git status --porcelain") == (0, "")
+
     status, output = jane.run("./dev demo")
     assert status == 0
     assert "All of it worked." in output
 
-    status, output = jane.run("./dev test" + ("" if PARTS == "all" else ' PARTS="%s"' % PARTS))
+    status, output = jane.run("./dev test" + (' PARTS="%s"' % PARTS if PARTS else ""))
     assert status == 0
     passed, failed = re.search(r"^(\d+) passed, (\d+) failed$", output, re.M).groups()
     assert int(passed) > 0 and int(failed) == 0

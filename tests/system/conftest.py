@@ -21,15 +21,22 @@ def pytest_configure(config):
     leftovers.become_subreaper()
     config.addinivalue_line("markers", "root: the test needs to be root")
     config.addinivalue_line("markers", "cgroups: the test needs cgroup controllers that it may use")
+    config.addinivalue_line("markers", "rest: too slow for `./dev test`, or needs more than Python; runs with `./dev test-all`")
     config.addinivalue_line("markers", "soak: takes minutes; runs with `make soak` only")
 
 
 def pytest_collection_modifyitems(config, items):
-    """Either the soak tests (MESETA_SOAK=1) or all the others."""
-    is_soak = bool(os.environ.get("MESETA_SOAK"))
-    others = [item for item in items if bool(item.get_closest_marker("soak")) != is_soak]
-    items[:] = [item for item in items if item not in others]
-    config.hook.pytest_deselected(items=others)
+    """Keeps the soak tests (MESETA_SOAK=1) or the others. MESETA_TESTS=quick or rest keeps one half of those."""
+    with open(os.path.join(os.path.dirname(__file__), "quick.txt"), encoding="utf-8") as file:
+        quick_files = file.read().splitlines()
+
+    def is_chosen(item):
+        half = "quick" if item.path.name in quick_files and not item.get_closest_marker("rest") else "rest"
+        return (bool(item.get_closest_marker("soak")) == bool(os.environ.get("MESETA_SOAK")) and
+                os.environ.get("MESETA_TESTS", half) == half)
+
+    config.hook.pytest_deselected(items=[item for item in items if not is_chosen(item)])
+    items[:] = filter(is_chosen, items)
 
 
 def pytest_runtest_setup(item):

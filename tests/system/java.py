@@ -72,7 +72,7 @@ class Programs:
     def class_path(self, version):
         classes = os.path.join(self.directory, version)
         if not os.path.isdir(classes):
-            assert os.path.exists(find_jars(version)[0]), "Mesos' jars are missing; make test fetches them"
+            assert os.path.exists(find_jars(version)[0]), "Mesos' jars are missing; ./dev test-all fetches them"
             # What a later version of the library brought is in a folder of its own.
             folders = [HERE] + ([os.path.join(HERE, "v1")] if version != "0.28.2" else [])
             sources = [os.path.join(folder, name) for folder in folders if os.path.isdir(folder)

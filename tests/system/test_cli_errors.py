@@ -85,6 +85,7 @@ def test_which_master_counts(cluster, master):
     assert "localhost:5050" in cli("config")
 
 
+@pytest.mark.rest
 @pytest.mark.skipif(not zookeeper.is_installed(), reason="needs ZooKeeper")
 def test_standby_masters_and_a_failover(cluster):
     """Any master will do; the election is asked by zk://; events go on with the next leader."""
@@ -110,6 +111,7 @@ def test_standby_masters_and_a_failover(cluster):
 
 
 @pytest.mark.soak
+@pytest.mark.rest
 @pytest.mark.skipif(not zookeeper.is_installed(), reason="needs ZooKeeper")
 def test_an_election_without_a_leader(cluster):
     """It is waited for, ten seconds."""
@@ -283,6 +285,7 @@ def complete(cluster, cli, shell, line):
     return result.stdout.decode().split()
 
 
+@pytest.mark.rest
 def test_completion(cluster, master, agent, scheduler):
     cli = command_line.Cli(cluster, master)
     scheduler.launch(scheduler.wait_offer(), [make_task("sleep 1000", task_id=i) for i in ("web.1", "db.1")])

@@ -303,6 +303,7 @@ def test_an_agent_that_is_down(cluster):
 
 
 @pytest.mark.root
+@pytest.mark.rest
 @pytest.mark.skipif(not netns.is_possible(), reason="needs network namespaces")
 def test_files_through_the_master():
     """From a machine that reaches the master and not the agent."""

@@ -19,7 +19,7 @@ pytestmark = [
 
 @pytest.fixture(scope="module")
 def programs(tmp_path_factory):
-    assert shutil.which("javac"), "a JDK is missing; ./dev test installs default-jdk-headless"
+    assert shutil.which("javac"), "a JDK is missing; ./dev test-all installs default-jdk-headless"
     return java.Programs(str(tmp_path_factory.mktemp("java")))
 
 

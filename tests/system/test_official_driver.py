@@ -15,7 +15,7 @@ import zookeeper
 from harness import BUILD, wait_for
 
 pytestmark = [
-    pytest.mark.skipif(official.find_python() is None, reason="no Python 2.7 was found when make test fetched Mesos' libmesos"),
+    pytest.mark.skipif(official.find_python() is None, reason="no Python 2.7 was found when ./dev test-all fetched Mesos' libmesos"),
     pytest.mark.skipif("asan" in os.path.basename(BUILD), reason="tried with the usual programs"),
 ]
 

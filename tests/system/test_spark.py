@@ -36,7 +36,7 @@ def environment(cluster):
 
 
 def start(cluster, command, **variables):
-    assert os.path.isdir(HOME), "pyspark is missing; make test fetches it"
+    assert os.path.isdir(HOME), "pyspark is missing; ./dev test-all fetches it"
     return cluster.popen([os.path.join(HOME, "bin", command[0]), *command[1:]], stdout=subprocess.PIPE,
                          stderr=subprocess.STDOUT, encoding="utf-8", env={**environment(cluster), **variables}, cwd=cluster.directory)
 

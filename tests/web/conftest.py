@@ -35,7 +35,7 @@ def browser():
     """One Chromium for all tests. It is made before a test's cluster, which looks for what that test leaves behind; the
     processes of a test's own tabs end with them."""
     if not os.path.exists(CHROMIUM):
-        pytest.exit("chromium is not installed (./dev test installs it)", 2)
+        pytest.exit("chromium is not installed (./dev test-all installs it)", 2)
     one = Browser()
     one.page().close()  # whatever it starts with its first tab is there
     yield one
