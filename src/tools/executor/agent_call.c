@@ -22,7 +22,7 @@ struct agent_call {
     struct http_client *http;
     agent_call_fn *on_answer;
     void *ctx;
-    bool is_stream;
+    bool is_stream; // a session's output: only its end matters
     int status;
     struct buf body;
     struct error failure; // why there is no (whole) answer
@@ -86,8 +86,9 @@ static void on_end(void *ctx, struct http_call *http_call, const struct error *e
     env_at_turn_end(call->env, &call->hook);
 }
 
-struct agent_call *agent_call_send(struct env *env, const struct agent_call_order *order,
-                                   agent_call_fn *on_answer, void *ctx)
+struct agent_call *agent_call_send(struct env *env, const struct executor_environment *environment,
+                                   const Mesos__V1__Agent__Call *message, agent_call_fn *on_answer,
+                                   void *ctx)
 {
     static const struct http_call_callbacks callbacks = {
         .on_head = on_head, .on_data = on_data, .on_end = on_end};
@@ -96,17 +97,20 @@ struct agent_call *agent_call_send(struct env *env, const struct agent_call_orde
     call->env = env;
     call->on_answer = on_answer;
     call->ctx = ctx;
-    call->is_stream = order->is_stream;
+    call->is_stream =
+        message->type == MESOS__V1__AGENT__CALL__TYPE__LAUNCH_NESTED_CONTAINER_SESSION;
     call->hook.run = tell;
     list_init(&call->hook.link);
-    call->http = http_client_new(env, order->address->host, order->address->port);
+    call->http = http_client_new(env, environment->agent_api.host, environment->agent_api.port);
     AUTO_BUF struct buf body = BUF_INIT;
-    content_encode(CONTENT_PROTOBUF, &order->call->base, &body);
+    content_encode(CONTENT_PROTOBUF, &message->base, &body);
     struct http_header headers[3] = {{"Content-Type", CONTENT_PROTOBUF_NAME},
                                      {"Accept", CONTENT_PROTOBUF_NAME}};
     size_t count = 2;
-    if (order->authorization != NULL)
-        headers[count++] = (struct http_header){"Authorization", order->authorization};
+    AUTO_FREE char *bearer =
+        environment->token != NULL ? mem_printf("Bearer %s", environment->token) : NULL;
+    if (bearer != NULL)
+        headers[count++] = (struct http_header){"Authorization", bearer};
     struct http_call_options options = {
         .method = "POST",
         .target = AGENT_TARGET,

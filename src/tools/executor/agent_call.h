@@ -8,18 +8,11 @@
 #include <stdint.h>
 
 #include "base/error.h"
-#include "client/address.h"
+#include "client/executor.h"
 #include "env/env.h"
 #include "proto/agent.pb-c.h"
 
 struct agent_call;
-
-struct agent_call_order {
-    const struct address *address;
-    const char *authorization; // header value, or NULL
-    const Mesos__V1__Agent__Call *call;
-    bool is_stream; // the answer is one, and only its end counts
-};
 
 // What came. The last callback; the call may be freed from within it.
 struct agent_call_answer {
@@ -30,7 +23,8 @@ struct agent_call_answer {
 typedef void agent_call_fn(void *ctx, struct agent_call *call,
                            const struct agent_call_answer *answer);
 
-struct agent_call *agent_call_send(struct env *env, const struct agent_call_order *order,
-                                   agent_call_fn *on_answer, void *ctx);
+struct agent_call *agent_call_send(struct env *env, const struct executor_environment *environment,
+                                   const Mesos__V1__Agent__Call *message, agent_call_fn *on_answer,
+                                   void *ctx);
 // No callback comes after it. NULL is fine; returns NULL.
 struct agent_call *agent_call_free(struct agent_call *call);

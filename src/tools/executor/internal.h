@@ -24,7 +24,6 @@
 enum { POD_MAGIC = 0x504f4421, POD_TASK_MAGIC = 0x504f4454 };
 
 struct pod_group {
-    struct list link;  // in the pod's groups
     struct list tasks; // struct pod_task, by `member`; those that have not ended
     size_t unanswered; // LAUNCHes that wait for an answer
     bool is_killed;    // with one of its tasks all others end
@@ -39,7 +38,6 @@ struct pod_task {
     Mesos__V1__TaskInfo *info;
     const char *id;
     char *container_name; // of the nested container
-    bool is_answered;     // LAUNCH was
     bool is_launched;     // and well
     const char *launch_error;
     bool is_killing;
@@ -59,14 +57,12 @@ struct pod {
     struct env *env;
     struct executor_environment environment;
     const char *launcher_dir;
-    char *authorization; // or NULL
     struct executor *client;
     struct arena *arena;
     char *container_id;    // of the executor; NULL before it subscribed
     unsigned capabilities; // of the framework
     struct prng prng;      // for names of containers
     struct map tasks;      // id -> struct pod_task
-    struct list groups;
     bool is_shutting_down;
     bool is_unhealthy;      // a health check had a task killed
     struct timer end_timer; // the last acknowledgements are not waited for any longer
@@ -88,8 +84,6 @@ Mesos__V1__ContainerID *pod_container_id(const struct pod_task *task, struct are
 Mesos__V1__Agent__Call *pod_make_call(struct arena *arena, Mesos__V1__Agent__Call__Type type);
 // WAIT_CONTAINER, whole.
 Mesos__V1__Agent__Call *pod_make_wait(struct arena *arena, Mesos__V1__ContainerID *container_id);
-struct agent_call *pod_call(struct pod_task *task, const Mesos__V1__Agent__Call *call,
-                            agent_call_fn *on_answer);
 // It has ended and that was told: it is freed, and the pod ends after its last one.
 void pod_task_done(struct pod_task *task);
 // Everything has ended: stops when nothing waits for an acknowledgement, at the latest in a while.
@@ -127,4 +121,3 @@ void pod_kill(struct pod_task *task, int64_t grace_ns);
 void pod_kill_group(struct pod_group *group);
 void pod_kill_again(struct pod_task *task); // it was not there yet
 void pod_arm_completion(struct pod_task *task);
-void pod_task_init_timers(struct pod_task *task);

@@ -71,17 +71,6 @@ Mesos__V1__Agent__Call *pod_make_wait(struct arena *arena, Mesos__V1__ContainerI
     return call;
 }
 
-struct agent_call *pod_call(struct pod_task *task, const Mesos__V1__Agent__Call *call,
-                            agent_call_fn *on_answer)
-{
-    struct agent_call_order order = {
-        .address = &task->pod->environment.agent_api,
-        .authorization = task->pod->authorization,
-        .call = call,
-    };
-    return agent_call_send(task->pod->env, &order, on_answer, task);
-}
-
 // ---- the end ----
 
 static void run_end(struct timer *timer, struct instant now)
@@ -113,10 +102,8 @@ static void task_free(struct pod_task *task)
     agent_call_free(task->kill);
     map_remove(&pod->tasks, task->id);
     list_remove(&task->member);
-    if (list_is_empty(&task->group->tasks)) {
-        list_remove(&task->group->link);
+    if (list_is_empty(&task->group->tasks))
         mem_free(task->group);
-    }
     arena_free(task->arena);
     task->magic = 0;
     mem_free(task);
@@ -258,10 +245,7 @@ struct pod *pod_new(struct env *env, const struct pod_options *options)
     pod->launcher_dir = options->launcher_dir;
     pod->arena = arena_new(0, 0);
     prng_seed(&pod->prng, env_random_u64());
-    list_init(&pod->groups);
     pod->end_timer.run = run_end;
-    if (pod->environment.token != NULL)
-        pod->authorization = mem_printf("Bearer %s", pod->environment.token);
     pod->client = executor_new(env, &pod->environment, CONTENT_PROTOBUF, &callbacks, pod);
     return pod;
 }
@@ -278,7 +262,6 @@ struct pod *pod_free(struct pod *pod)
     env_timer_cancel(pod->env, &pod->end_timer);
     executor_free(pod->client);
     arena_free(pod->arena);
-    mem_free(pod->authorization);
     pod->magic = 0;
     mem_free(pod);
     return NULL;

@@ -47,18 +47,12 @@ static Mesos__V1__ContainerID *probe_id(const struct pod_probe *probe, struct ar
     return id;
 }
 
-static void send_call(struct pod_probe *probe, const Mesos__V1__Agent__Call *call, bool is_stream,
+static void send_call(struct pod_probe *probe, const Mesos__V1__Agent__Call *call,
                       agent_call_fn *on_answer)
 {
     const struct pod *pod = probe->task->pod;
-    struct agent_call_order order = {
-        .address = &pod->environment.agent_api,
-        .authorization = pod->authorization,
-        .call = call,
-        .is_stream = is_stream,
-    };
     agent_call_free(probe->call);
-    probe->call = agent_call_send(pod->env, &order, on_answer, probe);
+    probe->call = agent_call_send(pod->env, &pod->environment, call, on_answer, probe);
 }
 
 // ---- the steps, last one first ----
@@ -82,7 +76,7 @@ static void remove_container(struct pod_probe *probe)
     call->remove_container = WIRE_NEW(arena, Mesos__V1__Agent__Call__RemoveContainer,
                                       mesos__v1__agent__call__remove_container);
     call->remove_container->container_id = probe_id(probe, arena);
-    send_call(probe, call, false, on_removed);
+    send_call(probe, call, on_removed);
 }
 
 static void on_waited(void *ctx, struct agent_call *call, const struct agent_call_answer *answer)
@@ -108,7 +102,7 @@ static void wait_container(struct pod_probe *probe)
 {
     AUTO_ARENA struct arena *arena = arena_new(1024, 0);
     const Mesos__V1__Agent__Call *call = pod_make_wait(arena, probe_id(probe, arena));
-    send_call(probe, call, false, on_waited);
+    send_call(probe, call, on_waited);
 }
 
 static void on_session_end(void *ctx, struct agent_call *call,
@@ -146,7 +140,7 @@ static int start_probe(void *ctx, struct checker *checker, const Mesos__V1__Comm
     call->launch_nested_container_session->container_id = probe_id(probe, arena);
     call->launch_nested_container_session->command =
         WIRE_COPY(arena, Mesos__V1__CommandInfo, command);
-    send_call(probe, call, true, on_session_end);
+    send_call(probe, call, on_session_end);
     return 0;
 }
 

@@ -40,7 +40,8 @@ static void send_kill(struct pod_task *task, int signal)
     call->kill_container->signal = signal;
     task->kill_signal = signal;
     agent_call_free(task->kill);
-    task->kill = pod_call(task, call, on_kill_answer);
+    task->kill =
+        agent_call_send(task->pod->env, &task->pod->environment, call, on_kill_answer, task);
 }
 
 static void run_kill(struct timer *timer, struct instant now)
@@ -59,6 +60,7 @@ void pod_kill(struct pod_task *task, int64_t grace_ns)
     if (task->is_killing)
         return;
     task->is_killing = true;
+    task->kill_timer.run = run_kill;
     env_timer_cancel(pod->env, &task->completion_timer);
     task_checks_stop(task->checks);
     AUTO_BUF struct buf text = BUF_INIT;
@@ -106,12 +108,7 @@ static void run_completion(struct timer *timer, struct instant now)
 void pod_arm_completion(struct pod_task *task)
 {
     const Mesos__V1__DurationInfo *limit = task->info->max_completion_time;
+    task->completion_timer.run = run_completion;
     if (limit != NULL && limit->nanoseconds > 0 && !task->is_killing)
         env_timer_set(task->pod->env, &task->completion_timer, limit->nanoseconds);
-}
-
-void pod_task_init_timers(struct pod_task *task)
-{
-    task->kill_timer.run = run_kill;
-    task->completion_timer.run = run_completion;
 }

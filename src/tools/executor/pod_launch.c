@@ -159,7 +159,6 @@ static void on_launch_answer(void *ctx, struct agent_call *call,
                     task->container_name, task->id, answer->text);
         env_timer_set(task->pod->env, &task->launch_timer, POD_RETRY_NS);
     } else {
-        task->is_answered = true;
         task->is_launched = answer->status == 200 || answer->status == 202;
         if (!task->is_launched) {
             log_error("Received '%d' (%s) while launching child container %s of task '%s'",
@@ -180,13 +179,13 @@ static void on_launch_answer(void *ctx, struct agent_call *call,
 static void send_launch(struct pod_task *task)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    task->launch = pod_call(task, make_launch(task, arena), on_launch_answer);
+    task->launch = agent_call_send(task->pod->env, &task->pod->environment,
+                                   make_launch(task, arena), on_launch_answer, task);
 }
 
 // ---- groups ----
 
-static struct pod_task *task_new(struct pod *pod, struct pod_group *group,
-                                 const Mesos__V1__TaskInfo *info)
+static void task_new(struct pod *pod, struct pod_group *group, const Mesos__V1__TaskInfo *info)
 {
     struct pod_task *task = mem_zalloc(sizeof(*task));
     task->magic = POD_TASK_MAGIC;
@@ -200,21 +199,8 @@ static struct pod_task *task_new(struct pod *pod, struct pod_group *group,
     uuid_text(&uuid, task->container_name);
     task->launch_timer.run = run_launch;
     pod_check_new(task);
-    pod_task_init_timers(task);
     list_append(&group->tasks, &task->member);
     map_put(&pod->tasks, task->id, task);
-    return task;
-}
-
-static struct pod_group *group_new(struct pod *pod, const Mesos__V1__TaskGroupInfo *info)
-{
-    struct pod_group *group = mem_zalloc(sizeof(*group));
-    list_init(&group->tasks);
-    list_append(&pod->groups, &group->link);
-    for (size_t i = 0; i < info->n_tasks; i++)
-        task_new(pod, group, info->tasks[i]);
-    group->unanswered = info->n_tasks;
-    return group;
 }
 
 static bool has_known_task(const struct pod *pod, const Mesos__V1__TaskGroupInfo *info)
@@ -236,7 +222,11 @@ void pod_launch_group(struct pod *pod, const Mesos__V1__TaskGroupInfo *info)
         return;
     }
     env_timer_cancel(pod->env, &pod->end_timer); // it was about to end
-    struct pod_group *group = group_new(pod, info);
+    struct pod_group *group = mem_zalloc(sizeof(*group));
+    list_init(&group->tasks);
+    group->unanswered = info->n_tasks;
+    for (size_t i = 0; i < info->n_tasks; i++)
+        task_new(pod, group, info->tasks[i]);
     LIST_FOREACH (&group->tasks, struct pod_task, member, task) {
         pod_report(task, &(struct pod_report){.state = MESOS__V1__TASK_STATE__TASK_STARTING});
         send_launch(task);

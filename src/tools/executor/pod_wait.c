@@ -64,5 +64,6 @@ void pod_wait(struct pod_task *task)
     task->wait_timer.run = run_wait;
     AUTO_ARENA struct arena *arena = arena_new(1024, 0);
     const Mesos__V1__Agent__Call *call = pod_make_wait(arena, pod_container_id(task, arena));
-    task->wait = pod_call(task, call, on_wait_answer);
+    task->wait =
+        agent_call_send(task->pod->env, &task->pod->environment, call, on_wait_answer, task);
 }
