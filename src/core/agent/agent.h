@@ -172,7 +172,7 @@ void agent_container_terminated(struct agent *agent, const char *container_id,
                                 struct instant now);
 
 // What ops.volumes_update was asked for is done, or has failed.
-void agent_volumes_updated(struct agent *agent, const char *container_id, struct instant now);
+void agent_volumes_updated(struct agent *agent, const char *container_id);
 
 // ---- disk ----
 // Some of what ops.volume_remove was asked for is done, or has failed.

@@ -5,7 +5,7 @@
 // before anything that the turn says or starts leaves the agent.
 
 #include <inttypes.h>
-#include <string.h>
+#include <stdarg.h>
 
 #include "agent/internal.h"
 #include "model/operation.h"
@@ -18,49 +18,49 @@ bool agent_framework_is_durable(const struct agent_framework *framework)
            framework->info->checkpoint;
 }
 
-static void put(struct agent *agent, const char *key, const ProtobufCMessage *message)
+// Stores the message under the key that `format` gives. NULL removes the key.
+__attribute__((format(printf, 3, 4))) static void put(struct agent *agent,
+                                                      const ProtobufCMessage *message,
+                                                      const char *format, ...)
 {
-    agent->ops.checkpoint(agent->ctx, key, message);
+    if (agent->ops.checkpoint == NULL)
+        return;
+    AUTO_BUF struct buf key = BUF_INIT;
+    va_list args;
+    va_start(args, format);
+    buf_vprintf(&key, format, args);
+    va_end(args);
+    agent->ops.checkpoint(agent->ctx, key.data, message);
 }
 
-static const char *key_of(struct arena *arena, const char *kind, const char *framework_id,
-                          const char *id)
+void agent_checkpoint_forget(struct agent *agent, const char *key)
 {
-    return arena_printf(arena, "%s/%s/%s", kind, framework_id, id);
+    put(agent, NULL, "%s", key);
 }
 
 void agent_checkpoint_self(struct agent *agent)
 {
-    if (agent->ops.checkpoint == NULL)
-        return;
-    if (agent->info->id == NULL) {
-        put(agent, "agent", NULL);
-        return;
-    }
     Meseta__Checkpoint__Agent message = MESETA__CHECKPOINT__AGENT__INIT;
     message.info = agent->info;
     message.boot_id = (char *)agent->options.boot_id;
     message.drain = agent->drain;
-    put(agent, "agent", &message.base);
+    put(agent, agent->info->id != NULL ? &message.base : NULL, "agent");
 }
 
 void agent_checkpoint_framework(const struct agent_framework *framework)
 {
     if (!agent_framework_is_durable(framework))
         return;
-    struct arena *arena AUTO_ARENA = arena_new(512, 0);
     Meseta__Checkpoint__Framework message = MESETA__CHECKPOINT__FRAMEWORK__INIT;
     message.info = framework->info;
     message.has_is_ending = message.is_ending = framework->is_terminating;
-    put(framework->agent, arena_printf(arena, "framework/%s", framework->id), &message.base);
+    put(framework->agent, &message.base, "framework/%s", framework->id);
 }
 
 void agent_checkpoint_drop_framework(const struct agent_framework *framework)
 {
-    if (agent_framework_is_durable(framework)) {
-        struct arena *arena AUTO_ARENA = arena_new(512, 0);
-        put(framework->agent, arena_printf(arena, "framework/%s", framework->id), NULL);
-    }
+    if (agent_framework_is_durable(framework))
+        put(framework->agent, NULL, "framework/%s", framework->id);
 }
 
 void agent_checkpoint_executor(const struct agent_executor *executor)
@@ -68,7 +68,6 @@ void agent_checkpoint_executor(const struct agent_executor *executor)
     const struct agent_framework *framework = executor->framework;
     if (!agent_framework_is_durable(framework))
         return;
-    struct arena *arena AUTO_ARENA = arena_new(512, 0);
     Meseta__Checkpoint__Executor message = MESETA__CHECKPOINT__EXECUTOR__INIT;
     message.framework_id = (char *)framework->id;
     message.info = executor->info;
@@ -78,7 +77,7 @@ void agent_checkpoint_executor(const struct agent_executor *executor)
     message.user = executor->user;
     message.has_instance = executor->instance != 0;
     message.instance = executor->instance;
-    put(framework->agent, key_of(arena, "executor", framework->id, executor->id), &message.base);
+    put(framework->agent, &message.base, "executor/%s/%s", framework->id, executor->id);
 }
 
 void agent_checkpoint_task(const struct agent_task *task)
@@ -86,7 +85,6 @@ void agent_checkpoint_task(const struct agent_task *task)
     const struct agent_framework *framework = task->executor->framework;
     if (!agent_framework_is_durable(framework))
         return;
-    struct arena *arena AUTO_ARENA = arena_new(512, 0);
     Meseta__Checkpoint__Task message = MESETA__CHECKPOINT__TASK__INIT;
     message.framework_id = (char *)framework->id;
     message.executor_id = (char *)task->executor->id;
@@ -95,18 +93,14 @@ void agent_checkpoint_task(const struct agent_task *task)
     message.group = task->group;
     if (task->stage == TASK_COMPLETED && task->status_count > 0)
         message.ended = task->statuses[task->status_count - 1]->message;
-    put(framework->agent, key_of(arena, "task", framework->id, task->info->task_id->value),
-        &message.base);
+    put(framework->agent, &message.base, "task/%s/%s", framework->id, task->info->task_id->value);
 }
 
 void agent_checkpoint_drop_task(const struct agent_task *task)
 {
     const struct agent_framework *framework = task->executor->framework;
-    if (agent_framework_is_durable(framework)) {
-        struct arena *arena AUTO_ARENA = arena_new(512, 0);
-        put(framework->agent, key_of(arena, "task", framework->id, task->info->task_id->value),
-            NULL);
-    }
+    if (agent_framework_is_durable(framework))
+        put(framework->agent, NULL, "task/%s/%s", framework->id, task->info->task_id->value);
 }
 
 static void drop_tasks(const struct list *tasks)
@@ -125,41 +119,24 @@ void agent_checkpoint_drop_executor(const struct agent_executor *executor)
     drop_tasks(&executor->launched);
     drop_tasks(&executor->terminated);
     drop_tasks(&executor->completed);
-    struct arena *arena AUTO_ARENA = arena_new(512, 0);
-    put(framework->agent, key_of(arena, "executor", framework->id, executor->id), NULL);
-}
-
-static const char *update_key(struct arena *arena, const struct agent_update_place *place)
-{
-    // Of one width, so that keys are in the order of numbers.
-    return arena_printf(arena, "update/%s/%s/%020" PRIu64, place->framework_id, place->task_id,
-                        place->number);
+    put(framework->agent, NULL, "executor/%s/%s", framework->id, executor->id);
 }
 
 void agent_checkpoint_update(struct agent *agent, const struct agent_update_place *place,
                              const Mesos__V1__TaskStatus *status)
 {
-    struct arena *arena AUTO_ARENA = arena_new(512, 0);
-    if (status == NULL) {
-        put(agent, update_key(arena, place), NULL);
-        return;
-    }
     Meseta__Checkpoint__Update message = MESETA__CHECKPOINT__UPDATE__INIT;
     message.framework_id = (char *)place->framework_id;
     message.number = place->number;
     message.status = (Mesos__V1__TaskStatus *)status;
-    put(agent, update_key(arena, place), &message.base);
+    // The number has a fixed width, so that the keys sort in its order.
+    put(agent, status != NULL ? &message.base : NULL, "update/%s/%s/%020" PRIu64,
+        place->framework_id, place->task_id, place->number);
 }
 
 void agent_checkpoint_stream(struct agent *agent, const struct agent_update_place *next,
                              const Mesos__V1__TaskStatus *last, const void *seen, size_t seen_size)
 {
-    struct arena *arena AUTO_ARENA = arena_new(512, 0);
-    const char *key = key_of(arena, "stream", next->framework_id, next->task_id);
-    if (last == NULL) {
-        put(agent, key, NULL);
-        return;
-    }
     Meseta__Checkpoint__Stream message = MESETA__CHECKPOINT__STREAM__INIT;
     message.framework_id = (char *)next->framework_id;
     message.task_id = (char *)next->task_id;
@@ -167,44 +144,37 @@ void agent_checkpoint_stream(struct agent *agent, const struct agent_update_plac
     message.last = (Mesos__V1__TaskStatus *)last;
     message.seen.data = (uint8_t *)seen;
     message.seen.len = seen_size;
-    put(agent, key, &message.base);
+    put(agent, last != NULL ? &message.base : NULL, "stream/%s/%s", next->framework_id,
+        next->task_id);
 }
 
 // ---- what is the agent's own ----
 
 void agent_checkpoint_resources(struct agent *agent)
 {
-    if (agent->ops.checkpoint == NULL)
-        return;
     struct arena *arena AUTO_ARENA = arena_new(512, 0);
     struct resources *made AUTO_RESOURCES = resources_checkpointed(agent->total);
     Meseta__Checkpoint__Resources message = MESETA__CHECKPOINT__RESOURCES__INIT;
     message.n_resources =
         resources_to_proto(made, arena, RESOURCES_NEW_FORM, false, &message.resources);
-    put(agent, "resources", message.n_resources > 0 ? &message.base : NULL);
+    put(agent, message.n_resources > 0 ? &message.base : NULL, "resources");
 }
 
 void agent_checkpoint_operation(const struct agent_operation *o, bool is_there)
 {
-    if (o->agent->ops.checkpoint == NULL)
-        return;
-    struct arena *arena AUTO_ARENA = arena_new(512, 0);
     Meseta__Checkpoint__Operation message = MESETA__CHECKPOINT__OPERATION__INIT;
     message.uuid.data = (uint8_t *)o->uuid;
     message.uuid.len = UUID_SIZE;
     message.framework_id = (char *)o->framework_id;
     message.info = o->info;
     message.status = o->status;
-    put(o->agent, arena_printf(arena, "operation/%s", o->key), is_there ? &message.base : NULL);
+    put(o->agent, is_there ? &message.base : NULL, "operation/%s", o->key);
 }
 
 void agent_checkpoint_doomed(struct agent *agent, const char *path, bool is_mount, bool is_there)
 {
-    if (agent->ops.checkpoint == NULL)
-        return;
-    struct arena *arena AUTO_ARENA = arena_new(512, 0);
     Meseta__Checkpoint__Doomed message = MESETA__CHECKPOINT__DOOMED__INIT;
     message.path = (char *)path;
     message.is_mount = is_mount;
-    put(agent, arena_printf(arena, "doomed/%s", path), is_there ? &message.base : NULL);
+    put(agent, is_there ? &message.base : NULL, "doomed/%s", path);
 }

@@ -54,31 +54,20 @@ static void set_drain(struct agent *agent, const Mesos__V1__DrainConfig *config,
     arena_free(old);
 }
 
-// What the task itself allows counts unless it is more.
-static const Mesos__V1__KillPolicy *override_policy(const struct agent *agent,
-                                                    const struct agent_task *task,
-                                                    Mesos__V1__KillPolicy *own)
-{
-    Mesos__V1__DurationInfo *most = agent->drain->max_grace_period;
-    if (most == NULL)
-        return NULL;
-    const Mesos__V1__KillPolicy *policy = task->info->kill_policy;
-    if (policy != NULL && policy->grace_period != NULL &&
-        policy->grace_period->nanoseconds <= most->nanoseconds) {
-        return NULL;
-    }
-    own->grace_period = most;
-    return own;
-}
-
+// Kills the task with its own grace period, or with the drain's if that is shorter.
 static void kill_task(struct agent_framework *framework, struct agent_task *task,
                       struct instant now)
 {
-    Mesos__V1__KillPolicy own = MESOS__V1__KILL_POLICY__INIT;
+    Mesos__V1__KillPolicy limit = MESOS__V1__KILL_POLICY__INIT;
+    limit.grace_period = framework->agent->drain->max_grace_period;
+    const Mesos__V1__KillPolicy *own = task->info->kill_policy;
     Meseta__Link__ToAgent__KillTask kill = MESETA__LINK__TO_AGENT__KILL_TASK__INIT;
     kill.framework_id = framework->info->id;
     kill.task_id = task->info->task_id;
-    kill.kill_policy = (Mesos__V1__KillPolicy *)override_policy(framework->agent, task, &own);
+    if (limit.grace_period != NULL &&
+        (own == NULL || own->grace_period == NULL ||
+         own->grace_period->nanoseconds > limit.grace_period->nanoseconds))
+        kill.kill_policy = &limit;
     agent_kill_task(framework->agent, &kill, now);
 }
 

@@ -27,15 +27,6 @@ void agent_executor_send(struct agent_executor *executor, const Mesos__V1__Execu
     agent->ops.send_event(agent->ctx, executor->stream, event);
 }
 
-static void send_shutdown(struct agent *agent, void *stream)
-{
-    Mesos__V1__Executor__Event event = MESOS__V1__EXECUTOR__EVENT__INIT;
-    event.has_type = true;
-    event.type = MESOS__V1__EXECUTOR__EVENT__TYPE__SHUTDOWN;
-    agent->ops.send_event(agent->ctx, stream, &event);
-    agent->ops.close_stream(agent->ctx, stream);
-}
-
 struct agent_executor *agent_find_executor(const struct agent *agent, const char *framework_id,
                                            const char *executor_id)
 {
@@ -79,10 +70,7 @@ static void on_heartbeat_due(struct timer *timer, struct instant now)
     struct agent_executor *executor = CONTAINER_OF(timer, struct agent_executor, heartbeat);
     if (executor->stream == NULL)
         return;
-    Mesos__V1__Executor__Event event = MESOS__V1__EXECUTOR__EVENT__INIT;
-    event.has_type = true;
-    event.type = MESOS__V1__EXECUTOR__EVENT__TYPE__HEARTBEAT;
-    agent_executor_send(executor, &event);
+    agent_executor_send(executor, EXECUTOR_EVENT(HEARTBEAT));
     timer_set(&executor->framework->agent->timers, timer, now.mono + HEARTBEAT_INTERVAL_NS);
 }
 
@@ -147,11 +135,7 @@ static void send_subscribed(struct agent_executor *executor)
     subscribed.framework_info = executor->framework->info;
     subscribed.agent_info = executor->framework->agent->info;
     subscribed.container_id = &container_id;
-    Mesos__V1__Executor__Event event = MESOS__V1__EXECUTOR__EVENT__INIT;
-    event.has_type = true;
-    event.type = MESOS__V1__EXECUTOR__EVENT__TYPE__SUBSCRIBED;
-    event.subscribed = &subscribed;
-    agent_executor_send(executor, &event);
+    agent_executor_send(executor, EXECUTOR_EVENT(SUBSCRIBED, .subscribed = &subscribed));
 }
 
 void agent_subscribe(struct agent *agent, const Mesos__V1__Executor__Call *call, void *stream,
@@ -165,7 +149,8 @@ void agent_subscribe(struct agent *agent, const Mesos__V1__Executor__Call *call,
         log_warning("Shutting down executor '%s' of framework %s, which subscribes while it is to "
                     "end",
                     executor->id, executor->framework->id);
-        send_shutdown(agent, stream);
+        agent->ops.send_event(agent->ctx, stream, EXECUTOR_EVENT(SHUTDOWN));
+        agent->ops.close_stream(agent->ctx, stream);
         // Its time begins when it hears of it.
         if (!executor->was_told_to_end && timer_is_set(&executor->timer)) {
             executor->was_told_to_end = true;
@@ -213,7 +198,7 @@ void agent_subscribe(struct agent *agent, const Mesos__V1__Executor__Call *call,
         return;
     }
     agent_drain_executor(executor, now);
-    agent_executor_send_queued(executor, now);
+    agent_executor_send_queued(executor);
 }
 
 void agent_stream_closed(struct agent *agent, const char *framework_id, const char *executor_id,
@@ -240,10 +225,7 @@ static void forward_message(struct agent_executor *executor, const ProtobufCBina
     forward.framework_id = executor->framework->info->id;
     forward.executor_id = executor->info->executor_id;
     forward.data = *data;
-    Meseta__Link__ToMaster message = MESETA__LINK__TO_MASTER__INIT;
-    message.type = MESETA__LINK__TO_MASTER__TYPE__EXECUTOR_MESSAGE;
-    message.executor_message = &forward;
-    agent_send(agent, &message);
+    agent_send(agent, TO_MASTER(EXECUTOR_MESSAGE, .executor_message = &forward));
     agent->metrics.valid_framework_messages++;
 }
 
@@ -264,38 +246,31 @@ void agent_call(struct agent *agent, const Mesos__V1__Executor__Call *call, stru
 
 // ---- its container ----
 
-static int update_container(struct agent_executor *executor, struct error *err)
-{
-    struct agent *agent = executor->framework->agent;
-    struct container_limits limits = agent_executor_limits(executor);
-    int r = agent->ops.container_update(agent->ctx, executor->container_id, &limits, err);
-    return r < 0 ? r : agent_executor_update_volumes(executor, err);
-}
-
 bool agent_executor_refresh(struct agent_executor *executor)
 {
     struct error err;
-    int r = update_container(executor, &err);
+    struct agent *agent = executor->framework->agent;
+    struct container_limits limits = agent_executor_limits(executor);
+    int r = agent->ops.container_update(agent->ctx, executor->container_id, &limits, &err);
+    if (r >= 0)
+        r = agent_executor_update_volumes(executor, &err);
     if (r < 0) {
         struct arena *scratch AUTO_ARENA = arena_new(512, 0);
         agent_executor_fail(
-            executor,
-            agent_framework_is_partition_aware(executor->framework)
-                ? MESOS__V1__TASK_STATE__TASK_GONE
-                : MESOS__V1__TASK_STATE__TASK_LOST,
+            executor, STATE_OR_LOST(executor->framework, GONE),
             MESOS__V1__TASK_STATUS__REASON__REASON_CONTAINER_UPDATE_FAILED,
             arena_printf(scratch, "Failed to update resources for container: %s", err.text));
     }
     return r == 0;
 }
 
-void agent_volumes_updated(struct agent *agent, const char *container_id, struct instant now)
+void agent_volumes_updated(struct agent *agent, const char *container_id)
 {
     struct agent_executor *executor = map_get(&agent->containers, container_id);
     if (executor == NULL)
         return;
     if (executor->state == EXECUTOR_RUNNING && !list_is_empty(&executor->queued))
-        agent_executor_send_queued(executor, now);
+        agent_executor_send_queued(executor);
     else if (executor->state == EXECUTOR_RUNNING || executor->state == EXECUTOR_TERMINATING)
         (void)agent_executor_refresh(executor);
 }
@@ -336,13 +311,10 @@ static void fail_task(struct agent_task *task, const struct container_terminatio
         update.reason = executor->pending_reason;
         buf_puts(&text, executor->pending_message);
     }
-    if (termination->has_no_user) {
-        update.state = agent_framework_is_partition_aware(framework)
-                           ? MESOS__V1__TASK_STATE__TASK_DROPPED
-                           : MESOS__V1__TASK_STATE__TASK_LOST;
-    } else if (termination->has_reason) {
+    if (termination->has_no_user)
+        update.state = STATE_OR_LOST(framework, DROPPED);
+    else if (termination->has_reason)
         update.reason = termination->reason;
-    }
     if (termination->message != NULL)
         buf_printf(&text, "%s%s", text.size > 0 ? "; " : "", termination->message);
     update.message = text.size > 0 ? text.data : "Executor terminated";
@@ -382,11 +354,8 @@ void agent_container_terminated(struct agent *agent, const char *container_id,
     agent_executor_set_state(executor, EXECUTOR_TERMINATED);
     timer_cancel(&agent->timers, &executor->timer);
     timer_cancel(&agent->timers, &executor->heartbeat);
-    if (executor->stream != NULL) {
-        void *stream = executor->stream;
-        executor->stream = NULL;
-        agent->ops.close_stream(agent->ctx, stream);
-    }
+    if (executor->stream != NULL)
+        agent->ops.close_stream(agent->ctx, TAKE_PTR(executor->stream));
     if (!executor->is_generated) {
         executor->exit_status = termination->has_status ? termination->status : -1;
         // Where no registration is under way, the next one names it, if updates keep it, and its
@@ -417,23 +386,17 @@ void agent_executor_remove_if_done(struct agent_executor *executor, struct insta
     }
 }
 
-static void forget_tasks(struct agent_executor *executor)
-{
-    struct agent_framework *framework = executor->framework;
-    LIST_FOREACH (&executor->terminated, struct agent_task, link, task) {
-        // The records of the task go with the executor's, so those of its updates must not stay.
-        agent_stream_drop(framework->agent, framework->id, task->info->task_id->value);
-        agent_task_complete(task);
-    }
-}
-
 void agent_executor_remove(struct agent_executor *executor, struct instant now)
 {
     struct agent_framework *framework = executor->framework;
     struct agent *agent = framework->agent;
     CHECK(executor->state == EXECUTOR_TERMINATED);
     log_info("Cleaning up executor '%s' of framework %s", executor->id, framework->id);
-    forget_tasks(executor);
+    LIST_FOREACH (&executor->terminated, struct agent_task, link, task) {
+        // The task's record goes with the executor's, so the records of its updates must go too.
+        agent_stream_drop(agent, framework->id, task->info->task_id->value);
+        agent_task_complete(task);
+    }
     agent_checkpoint_drop_executor(executor);
     agent_gc_schedule(agent, executor->directory, now);
     struct arena *scratch AUTO_ARENA = arena_new(1024, 0);

@@ -66,18 +66,6 @@ static Mesos__V1__CommandInfo *command_for(const struct agent *agent, const char
     return command;
 }
 
-static Mesos__V1__CommandInfo *make_command(const struct agent *agent,
-                                            const Mesos__V1__CommandInfo *of_task,
-                                            struct arena *arena)
-{
-    Mesos__V1__CommandInfo *command = command_for(agent, "mesos-executor", arena);
-    command->n_uris = of_task->n_uris;
-    command->uris = of_task->uris;
-    command->environment = of_task->environment;
-    command->user = of_task->user;
-    return command;
-}
-
 Mesos__V1__CommandInfo *agent_default_executor_command(const struct agent *agent,
                                                        struct arena *arena)
 {
@@ -112,7 +100,11 @@ Mesos__V1__ExecutorInfo *agent_executor_info_generate(const struct agent *agent,
     info->source = task->task_id->value;
     info->name = arena_printf(arena, "Command Executor (Task: %s) %s", task->task_id->value,
                               describe_command(task->command, arena));
-    info->command = make_command(agent, task->command, arena);
+    info->command = command_for(agent, "mesos-executor", arena);
+    info->command->n_uris = task->command->n_uris;
+    info->command->uris = task->command->uris;
+    info->command->environment = task->command->environment;
+    info->command->user = task->command->user;
     if (task->kill_policy != NULL && task->kill_policy->grace_period != NULL) {
         info->shutdown_grace_period =
             WIRE_NEW(arena, Mesos__V1__DurationInfo, mesos__v1__duration_info);

@@ -40,12 +40,13 @@ static void gc_arm(struct agent *agent)
     }
 }
 
-static void gc_append(struct agent *agent, const char *path, int64_t deadline)
+// Adds the path in front of `next`. With the list's head as `next` it becomes the last one.
+static void gc_insert(struct agent *agent, struct list *next, const char *path, int64_t deadline)
 {
     struct gc_entry *entry = mem_zalloc(sizeof(*entry));
     entry->path = mem_strdup(path);
     entry->deadline = deadline;
-    list_append(&agent->gc.entries, &entry->link);
+    list_append(next, &entry->link);
     map_put(&agent->gc.by_path, path, entry);
 }
 
@@ -89,7 +90,7 @@ void agent_gc_schedule(struct agent *agent, const char *path, struct instant now
 {
     agent_gc_unschedule(agent, path);
     bool is_first = list_is_empty(&agent->gc.entries);
-    gc_append(agent, path, time_add(now.mono, agent->options.gc_delay_ns));
+    gc_insert(agent, &agent->gc.entries, path, time_add(now.mono, agent->options.gc_delay_ns));
     if (is_first)
         gc_arm(agent);
     log_debug("Scheduled '%s' for gc", path);
@@ -101,16 +102,13 @@ void agent_leftover_found(struct agent *agent, const char *path, int64_t age_ns,
         return;
     int64_t age = age_ns < 0 ? 0 : age_ns;
     int64_t delay = agent->options.gc_delay_ns;
-    struct gc_entry *entry = mem_zalloc(sizeof(*entry));
-    entry->path = mem_strdup(path);
-    entry->deadline = time_add(now.mono, (age < agent->gc.age_max_ns ? delay : 0) - age);
+    int64_t deadline = time_add(now.mono, (age < agent->gc.age_max_ns ? delay : 0) - age);
     // Mostly it is older than all that are there.
     struct list *next = agent->gc.entries.next;
     while (next != &agent->gc.entries &&
-           LIST_ENTRY(next, struct gc_entry, link)->deadline < entry->deadline)
+           LIST_ENTRY(next, struct gc_entry, link)->deadline < deadline)
         next = next->next;
-    list_append(next, &entry->link);
-    map_put(&agent->gc.by_path, path, entry);
+    gc_insert(agent, next, path, deadline);
     gc_arm(agent);
 }
 
@@ -156,6 +154,7 @@ void agent_path_stays(struct agent *agent, const char *path, struct instant now)
     int64_t delay = agent->options.gc_delay_ns;
     // As the youngest; unless it was scheduled anew meanwhile.
     if (!map_has(&agent->gc.by_path, path))
-        gc_append(agent, path, time_add(now.mono, delay > RETRY_NS ? delay : RETRY_NS));
+        gc_insert(agent, &agent->gc.entries, path,
+                  time_add(now.mono, delay > RETRY_NS ? delay : RETRY_NS));
     agent_path_removed(agent, false);
 }

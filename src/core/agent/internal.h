@@ -12,13 +12,30 @@ enum {
     EXECUTOR_MAGIC = 0x45584543,
 };
 
+// A message of that type with its body: TO_MASTER(OBSTACLE, .obstacle = &body). It lives until the
+// end of the block. All other fields are zero, which is their default.
+#define TO_MASTER(name, ...)                                                                       \
+    (&(Meseta__Link__ToMaster){.base =                                                             \
+                                   PROTOBUF_C_MESSAGE_INIT(&meseta__link__to_master__descriptor),  \
+                               .type = MESETA__LINK__TO_MASTER__TYPE__##name,                      \
+                               __VA_ARGS__})
+#define EXECUTOR_EVENT(name, ...)                                                                  \
+    (&(Mesos__V1__Executor__Event){                                                                \
+        .base = PROTOBUF_C_MESSAGE_INIT(&mesos__v1__executor__event__descriptor),                  \
+        .has_type = true,                                                                          \
+        .type = MESOS__V1__EXECUTOR__EVENT__TYPE__##name,                                          \
+        __VA_ARGS__})
+
+// TASK_GONE or TASK_DROPPED; TASK_LOST for a framework that does not know these states.
+#define STATE_OR_LOST(framework, name)                                                             \
+    (agent_framework_is_partition_aware(framework) ? MESOS__V1__TASK_STATE__TASK_##name            \
+                                                   : MESOS__V1__TASK_STATE__TASK_LOST)
+
 // ---- paths.c: strings in `arena` ----
 const char *agent_path_framework(const struct agent *agent, const char *framework_id,
                                  struct arena *arena);
 const char *agent_path_executor(const struct agent *agent, const char *framework_id,
                                 const char *executor_id, struct arena *arena);
-const char *agent_path_run(const struct agent *agent, const char *framework_id,
-                           const char *executor_id, const char *run, struct arena *arena);
 
 // ---- environment.c ----
 // An executor's whole environment, NULL-terminated, in `arena`.
@@ -56,6 +73,8 @@ bool agent_executor_has_incomplete_tasks(const struct agent_executor *executor);
 void agent_task_allocate(struct agent_task *task); // to its executor
 struct agent_task *agent_task_new(struct agent_executor *executor, const Mesos__V1__TaskInfo *info,
                                   struct resources *resources);
+struct agent_task *agent_find_task(const struct agent *agent, const char *framework_id,
+                                   const char *task_id); // or NULL
 struct agent_task *agent_task_free(struct agent_task *task);
 void agent_task_set_stage(struct agent_task *task, enum agent_task_stage stage);
 void agent_task_set_state(struct agent_task *task, Mesos__V1__TaskState state);
@@ -77,7 +96,7 @@ void agent_run_task_group(struct agent *agent, const Meseta__Link__ToAgent__RunT
 bool agent_executor_launch_again(struct agent_executor *executor, struct instant now);
 // Sends LAUNCH or LAUNCH_GROUP for all that is queued, as soon as the container has its new limits
 // and volumes.
-void agent_executor_send_queued(struct agent_executor *executor, struct instant now);
+void agent_executor_send_queued(struct agent_executor *executor);
 
 // ---- kill.c ----
 void agent_kill_task(struct agent *agent, const Meseta__Link__ToAgent__KillTask *kill,
@@ -183,6 +202,7 @@ struct agent_update_place {
     uint64_t number;
 };
 bool agent_framework_is_durable(const struct agent_framework *framework);
+void agent_checkpoint_forget(struct agent *agent, const char *key);
 void agent_checkpoint_self(struct agent *agent); // without an id: forgets
 void agent_checkpoint_framework(const struct agent_framework *framework);
 void agent_checkpoint_drop_framework(const struct agent_framework *framework);

@@ -26,10 +26,7 @@ void agent_executor_shutdown(struct agent_executor *executor, struct instant now
     log_info("Shutting down executor '%s' of framework %s", executor->id, executor->framework->id);
     CHECK(executor->state == EXECUTOR_REGISTERING || executor->state == EXECUTOR_RUNNING);
     agent_executor_set_state(executor, EXECUTOR_TERMINATING);
-    Mesos__V1__Executor__Event event = MESOS__V1__EXECUTOR__EVENT__INIT;
-    event.has_type = true;
-    event.type = MESOS__V1__EXECUTOR__EVENT__TYPE__SHUTDOWN;
-    agent_executor_send(executor, &event);
+    agent_executor_send(executor, EXECUTOR_EVENT(SHUTDOWN));
     agent_executor_arm_shutdown(executor, now);
 }
 
@@ -70,18 +67,6 @@ static void kill_queued(struct agent_task *task, struct instant now)
     }
 }
 
-static void kill_launched(struct agent_task *task, const Meseta__Link__ToAgent__KillTask *message)
-{
-    Mesos__V1__Executor__Event__Kill kill = MESOS__V1__EXECUTOR__EVENT__KILL__INIT;
-    kill.task_id = message->task_id;
-    kill.kill_policy = message->kill_policy;
-    Mesos__V1__Executor__Event event = MESOS__V1__EXECUTOR__EVENT__INIT;
-    event.has_type = true;
-    event.type = MESOS__V1__EXECUTOR__EVENT__TYPE__KILL;
-    event.kill = &kill;
-    agent_executor_send(task->executor, &event);
-}
-
 void agent_kill_task(struct agent *agent, const Meseta__Link__ToAgent__KillTask *message,
                      struct instant now)
 {
@@ -116,7 +101,10 @@ void agent_kill_task(struct agent *agent, const Meseta__Link__ToAgent__KillTask 
             agent_executor_shutdown(executor, now);
         }
     } else if (executor->state == EXECUTOR_RUNNING) {
-        kill_launched(task, message);
+        Mesos__V1__Executor__Event__Kill kill = MESOS__V1__EXECUTOR__EVENT__KILL__INIT;
+        kill.task_id = message->task_id;
+        kill.kill_policy = message->kill_policy;
+        agent_executor_send(executor, EXECUTOR_EVENT(KILL, .kill = &kill));
     }
 }
 

@@ -53,18 +53,6 @@ static void drop_tasks(const struct run *run, struct agent_framework *framework,
     }
 }
 
-static void launch_failed(struct agent_executor *executor, const char *text, struct instant now)
-{
-    struct agent *agent = executor->framework->agent;
-    struct arena *scratch AUTO_ARENA = arena_new(512, 0);
-    struct container_termination termination = {
-        .has_reason = true,
-        .reason = MESOS__V1__TASK_STATUS__REASON__REASON_CONTAINER_LAUNCH_FAILED,
-        .message = arena_printf(scratch, "Failed to launch container: %s", text),
-    };
-    agent_container_terminated(agent, executor->container_id, &termination, now);
-}
-
 static struct agent_executor *start_executor(const struct run *run,
                                              struct agent_framework *framework)
 {
@@ -119,7 +107,12 @@ static void launch_container(const struct run *run, struct agent_executor *execu
     agent_executor_arm_registration(executor, run->now);
     if (agent->ops.container_launch(agent->ctx, spec, &err) < 0) {
         log_error("Failed to launch container %s: %s", executor->container_id, err.text);
-        launch_failed(executor, err.text, run->now);
+        struct container_termination termination = {
+            .has_reason = true,
+            .reason = MESOS__V1__TASK_STATUS__REASON__REASON_CONTAINER_LAUNCH_FAILED,
+            .message = arena_printf(run->arena, "Failed to launch container: %s", err.text),
+        };
+        agent_container_terminated(agent, executor->container_id, &termination, run->now);
     }
 }
 
@@ -336,7 +329,7 @@ static void queue_tasks(const struct run *run, struct agent_framework *framework
     if (is_new)
         launch_container(run, executor);
     else if (executor->state == EXECUTOR_RUNNING)
-        agent_executor_send_queued(executor, run->now);
+        agent_executor_send_queued(executor);
 }
 
 static struct agent_framework *find_framework(struct agent *agent,
@@ -485,11 +478,7 @@ static void send_launch(struct agent_executor *executor, struct agent_task *task
               task->info->task_id->value, executor->id, executor->framework->id);
     Mesos__V1__Executor__Event__Launch launch = MESOS__V1__EXECUTOR__EVENT__LAUNCH__INIT;
     launch.task = task->info;
-    Mesos__V1__Executor__Event event = MESOS__V1__EXECUTOR__EVENT__INIT;
-    event.has_type = true;
-    event.type = MESOS__V1__EXECUTOR__EVENT__TYPE__LAUNCH;
-    event.launch = &launch;
-    agent_executor_send(executor, &event);
+    agent_executor_send(executor, EXECUTOR_EVENT(LAUNCH, .launch = &launch));
 }
 
 // All of the group, which is the first in the queue: they stand there one behind the other.
@@ -516,16 +505,11 @@ static void send_launch_group(struct agent_executor *executor, uint64_t number)
     Mesos__V1__Executor__Event__LaunchGroup launch_group =
         MESOS__V1__EXECUTOR__EVENT__LAUNCH_GROUP__INIT;
     launch_group.task_group = &group;
-    Mesos__V1__Executor__Event event = MESOS__V1__EXECUTOR__EVENT__INIT;
-    event.has_type = true;
-    event.type = MESOS__V1__EXECUTOR__EVENT__TYPE__LAUNCH_GROUP;
-    event.launch_group = &launch_group;
-    agent_executor_send(executor, &event);
+    agent_executor_send(executor, EXECUTOR_EVENT(LAUNCH_GROUP, .launch_group = &launch_group));
 }
 
-void agent_executor_send_queued(struct agent_executor *executor, struct instant now)
+void agent_executor_send_queued(struct agent_executor *executor)
 {
-    (void)now;
     if (list_is_empty(&executor->queued))
         return;
     // A generated executor's container has had its one task's resources from the start.

@@ -32,6 +32,13 @@ struct agent_status *agent_status_unref(struct agent_status *status)
 
 // ---- tasks ----
 
+struct agent_task *agent_find_task(const struct agent *agent, const char *framework_id,
+                                   const char *task_id)
+{
+    const struct agent_framework *framework = map_get(&agent->frameworks, framework_id);
+    return framework == NULL ? NULL : map_get(&framework->tasks, task_id);
+}
+
 static struct agent *task_agent(const struct agent_task *task)
 {
     return task->executor->framework->agent;
@@ -243,8 +250,9 @@ void agent_executor_name_container(struct agent_executor *executor)
     struct uuid uuid = uuid_random(&agent->prng);
     uuid_text(&uuid, executor->container_id);
     mem_free(executor->directory);
-    executor->directory = mem_strdup(agent_path_run(agent, executor->framework->id, executor->id,
-                                                    executor->container_id, scratch));
+    executor->directory = mem_printf(
+        "%s/runs/%s", agent_path_executor(agent, executor->framework->id, executor->id, scratch),
+        executor->container_id);
     map_put(&agent->containers, executor->container_id, executor);
 }
 

@@ -32,10 +32,7 @@ static void send_status(struct agent *agent, const ProtobufCBinaryData *uuid,
     Meseta__Link__ToMaster__OperationStatus body = MESETA__LINK__TO_MASTER__OPERATION_STATUS__INIT;
     body.operation_uuid = *uuid;
     body.status = (Mesos__V1__OperationStatus *)status;
-    Meseta__Link__ToMaster message = MESETA__LINK__TO_MASTER__INIT;
-    message.type = MESETA__LINK__TO_MASTER__TYPE__OPERATION_STATUS;
-    message.operation_status = &body;
-    agent_send(agent, &message);
+    agent_send(agent, TO_MASTER(OPERATION_STATUS, .operation_status = &body));
 }
 
 static void operation_send(struct agent_operation *o, struct instant now)
@@ -123,26 +120,6 @@ Mesos__V1__Operation *agent_operation_message(const struct agent_operation *o, s
 
 // ---- applying ----
 
-static Mesos__V1__Resource *const *created_volumes(const Mesos__V1__Offer__Operation *info,
-                                                   size_t *ret_count)
-{
-    *ret_count = info->type == TYPE(CREATE) ? info->create->n_volumes : 0;
-    return info->type == TYPE(CREATE) ? info->create->volumes : NULL;
-}
-
-static int make_volumes(struct agent *agent, const Mesos__V1__Offer__Operation *info,
-                        struct error *err)
-{
-    size_t count;
-    Mesos__V1__Resource *const *volumes = created_volumes(info, &count);
-    for (size_t i = 0; i < count; i++) {
-        int r = agent_volume_make(agent, volumes[i], err);
-        if (r < 0)
-            return r;
-    }
-    return 0;
-}
-
 // The resources follow, or stay as they were with a text of why.
 static int convert(struct agent *agent, const Mesos__V1__Offer__Operation *info,
                    struct arena *arena, struct instant now, const char **ret_text)
@@ -154,14 +131,14 @@ static int convert(struct agent *agent, const Mesos__V1__Offer__Operation *info,
     if (r < 0)
         return r;
     struct error err;
-    r = make_volumes(agent, info, &err);
+    for (size_t i = 0; r >= 0 && info->type == TYPE(CREATE) && i < info->create->n_volumes; i++)
+        r = agent_volume_make(agent, info->create->volumes[i], &err);
     if (r < 0) {
         *ret_text = arena_strdup(arena, err.text);
         return r;
     }
     resources_free(agent->total);
-    agent->total = total;
-    total = NULL;
+    agent->total = TAKE_PTR(total);
     agent_checkpoint_resources(agent);
     for (size_t i = 0; info->type == TYPE(DESTROY) && i < info->destroy->n_volumes; i++)
         agent_volume_doom(agent, info->destroy->volumes[i], now);

@@ -7,7 +7,6 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "model/framework.h"
 
 void agent_send_oversubscribed(struct agent *agent)
 {
@@ -19,10 +18,7 @@ void agent_send_oversubscribed(struct agent *agent)
     update.is_oversubscribed = true;
     update.n_oversubscribed = resources_to_proto(agent->oversubscribed, arena, RESOURCES_NEW_FORM,
                                                  false, &update.oversubscribed);
-    Meseta__Link__ToMaster message = MESETA__LINK__TO_MASTER__INIT;
-    message.type = MESETA__LINK__TO_MASTER__TYPE__UPDATE_AGENT;
-    message.update_agent = &update;
-    agent_send(agent, &message);
+    agent_send(agent, TO_MASTER(UPDATE_AGENT, .update_agent = &update));
 }
 
 void agent_set_oversubscribed(struct agent *agent, const struct resources *estimate)
@@ -45,22 +41,14 @@ static bool is_preemptible(const struct agent_executor *executor)
 size_t agent_preempt_revocable(struct agent *agent)
 {
     size_t count = 0;
-    MAP_FOREACH (&agent->frameworks, entry) {
-        struct agent_framework *framework =
-            CHECK_CAST(agent_framework, FRAMEWORK_MAGIC, entry->value);
-        bool is_aware = FRAMEWORK_HAS(framework->capabilities, PARTITION_AWARE);
-        MAP_FOREACH (&framework->executors, inner) {
-            struct agent_executor *executor =
-                CHECK_CAST(agent_executor, EXECUTOR_MAGIC, inner->value);
-            if (is_preemptible(executor)) {
-                agent_executor_fail(executor,
-                                    is_aware ? MESOS__V1__TASK_STATE__TASK_GONE
-                                             : MESOS__V1__TASK_STATE__TASK_LOST,
-                                    MESOS__V1__TASK_STATUS__REASON__REASON_CONTAINER_PREEMPTED,
-                                    "Container preempted by QoS correction");
-                agent->metrics.executors_preempted++;
-                count++;
-            }
+    MAP_FOREACH (&agent->containers, entry) {
+        struct agent_executor *executor = CHECK_CAST(agent_executor, EXECUTOR_MAGIC, entry->value);
+        if (is_preemptible(executor)) {
+            agent_executor_fail(executor, STATE_OR_LOST(executor->framework, GONE),
+                                MESOS__V1__TASK_STATUS__REASON__REASON_CONTAINER_PREEMPTED,
+                                "Container preempted by QoS correction");
+            agent->metrics.executors_preempted++;
+            count++;
         }
     }
     return count;

@@ -21,10 +21,3 @@ const char *agent_path_executor(const struct agent *agent, const char *framework
     return arena_printf(arena, "%s/executors/%s", agent_path_framework(agent, framework_id, arena),
                         executor_id);
 }
-
-const char *agent_path_run(const struct agent *agent, const char *framework_id,
-                           const char *executor_id, const char *run, struct arena *arena)
-{
-    return arena_printf(arena, "%s/runs/%s",
-                        agent_path_executor(agent, framework_id, executor_id, arena), run);
-}

@@ -30,25 +30,6 @@ struct loading {
 
 typedef int load_fn(struct loading *l, const ProtobufCMessage *message, struct error *err);
 
-static struct agent_framework *find_framework(const struct loading *l, const char *id,
-                                              struct error *err)
-{
-    struct agent_framework *framework = map_get(&l->agent->frameworks, id);
-    if (framework == NULL)
-        error_set(err, -EBADMSG, UNKNOWN_REFERENCE);
-    return framework;
-}
-
-static struct agent_task *find_task(const struct loading *l, const char *framework_id,
-                                    const char *task_id, struct error *err)
-{
-    struct agent_framework *framework = find_framework(l, framework_id, err);
-    struct agent_task *task = framework == NULL ? NULL : map_get(&framework->tasks, task_id);
-    if (task == NULL)
-        error_set(err, -EBADMSG, UNKNOWN_REFERENCE);
-    return task;
-}
-
 // ---- one record each ----
 
 static int load_framework(struct loading *l, const ProtobufCMessage *message, struct error *err)
@@ -64,9 +45,9 @@ static int load_executor(struct loading *l, const ProtobufCMessage *message, str
 {
     const Meseta__Checkpoint__Executor *m = (const void *)message;
     struct agent *agent = l->agent;
-    struct agent_framework *framework = find_framework(l, m->framework_id, err);
+    struct agent_framework *framework = map_get(&agent->frameworks, m->framework_id);
     if (framework == NULL)
-        return -EBADMSG;
+        return error_set(err, -EBADMSG, UNKNOWN_REFERENCE);
     if (strlen(m->container_id) >= sizeof(((struct agent_executor *)NULL)->container_id) ||
         map_has(&agent->containers, m->container_id) ||
         map_has(&framework->executors, m->info->executor_id->value)) {
@@ -109,12 +90,11 @@ static void replay(struct agent_task *task, struct agent_status *status)
 static int load_task(struct loading *l, const ProtobufCMessage *message, struct error *err)
 {
     const Meseta__Checkpoint__Task *m = (const void *)message;
-    struct agent_framework *framework = find_framework(l, m->framework_id, err);
     struct agent_executor *executor =
-        framework == NULL ? NULL : map_get(&framework->executors, m->executor_id);
+        agent_find_executor(l->agent, m->framework_id, m->executor_id);
     if (executor == NULL)
         return error_set(err, -EBADMSG, UNKNOWN_REFERENCE);
-    if (map_has(&framework->tasks, m->info->task_id->value))
+    if (map_has(&executor->framework->tasks, m->info->task_id->value))
         return error_set(err, -EBADMSG, "it has no id of its own");
     struct resources *resources;
     int r = resources_from_proto(m->info->resources, m->info->n_resources, &resources, err);
@@ -140,9 +120,9 @@ static int load_task(struct loading *l, const ProtobufCMessage *message, struct 
 static int load_stream(struct loading *l, const ProtobufCMessage *message, struct error *err)
 {
     const Meseta__Checkpoint__Stream *m = (const void *)message;
-    struct agent_task *task = find_task(l, m->framework_id, m->task_id, err);
+    struct agent_task *task = agent_find_task(l->agent, m->framework_id, m->task_id);
     if (task == NULL)
-        return -EBADMSG;
+        return error_set(err, -EBADMSG, UNKNOWN_REFERENCE);
     if (m->seen.len % UUID_SIZE != 0 || !m->last->has_uuid || m->last->uuid.len != UUID_SIZE ||
         task_state_is_terminal(m->last->state)) {
         return error_set(err, -EBADMSG, "its last update is unsound");
@@ -159,9 +139,9 @@ static int load_stream(struct loading *l, const ProtobufCMessage *message, struc
 static int load_update(struct loading *l, const ProtobufCMessage *message, struct error *err)
 {
     const Meseta__Checkpoint__Update *m = (const void *)message;
-    struct agent_task *task = find_task(l, m->framework_id, m->status->task_id->value, err);
+    struct agent_task *task = agent_find_task(l->agent, m->framework_id, m->status->task_id->value);
     if (task == NULL)
-        return -EBADMSG;
+        return error_set(err, -EBADMSG, UNKNOWN_REFERENCE);
     if (!m->status->has_uuid || m->status->uuid.len != UUID_SIZE || task->stage == TASK_TERMINATED)
         return error_set(err, -EBADMSG, "the update is unsound");
     struct agent_status *status = agent_status_new(m->status);
@@ -193,9 +173,8 @@ static void doubt_task(const struct loading *l, const char *key)
     char *at = arena_strdup(arena, strchr(key, '/') + 1);
     const char *framework_id = strsep(&at, "/");
     const char *task_id = strsep(&at, "/");
-    struct agent_framework *framework = map_get(&l->agent->frameworks, framework_id);
     struct agent_task *task =
-        framework == NULL || task_id == NULL ? NULL : map_get(&framework->tasks, task_id);
+        task_id == NULL ? NULL : agent_find_task(l->agent, framework_id, task_id);
     if (task != NULL && task->stage == TASK_QUEUED)
         agent_task_set_stage(task, TASK_LAUNCHED);
 }
@@ -314,33 +293,11 @@ static int load_self(struct loading *l, Meseta__Checkpoint__Agent **ret_self, st
 
 // ---- what comes of them ----
 
-static void forget(struct agent *agent, const char *key)
-{
-    if (agent->ops.checkpoint != NULL)
-        agent->ops.checkpoint(agent->ctx, key, NULL);
-}
-
 static void forget_all(struct agent *agent, const struct agent_recovery *recovery)
 {
     for (size_t i = 0; i < recovery->count; i++)
         if (!is_machines(recovery->records[i].key))
-            forget(agent, recovery->records[i].key);
-}
-
-// Without an executor a framework would wait for nothing.
-static void drop_idle_frameworks(struct agent *agent, struct instant now)
-{
-    MAP_FOREACH (&agent->frameworks, entry) {
-        agent_framework_remove_if_idle(CHECK_CAST(agent_framework, FRAMEWORK_MAGIC, entry->value),
-                                       now);
-    }
-}
-
-static void add_tasks(const struct list *tasks)
-{
-    LIST_FOREACH (tasks, struct agent_task, link, task) {
-        agent_task_allocate(task);
-    }
+            agent_checkpoint_forget(agent, recovery->records[i].key);
 }
 
 // Only now is it known which tasks live: one that has ended may have had what another one has, and
@@ -349,8 +306,12 @@ static void sum_allocated(struct agent *agent)
 {
     MAP_FOREACH (&agent->containers, entry) {
         struct agent_executor *executor = CHECK_CAST(agent_executor, EXECUTOR_MAGIC, entry->value);
-        add_tasks(&executor->queued);
-        add_tasks(&executor->launched);
+        LIST_FOREACH (&executor->queued, struct agent_task, link, queued) {
+            agent_task_allocate(queued);
+        }
+        LIST_FOREACH (&executor->launched, struct agent_task, link, launched) {
+            agent_task_allocate(launched);
+        }
     }
 }
 
@@ -372,8 +333,10 @@ static int take_over(struct loading *l, const Meseta__Checkpoint__Agent *self, s
         return r;
     sum_allocated(agent);
     for (size_t i = 0; i < l->bad_count; i++)
-        forget(agent, l->bad[i]);
-    drop_idle_frameworks(agent, now);
+        agent_checkpoint_forget(agent, l->bad[i]);
+    MAP_FOREACH (&agent->frameworks, entry) {
+        agent_framework_remove_if_idle(entry->value, now);
+    }
     agent_drain_check(agent);
     agent_checkpoint_self(agent);
     log_info("Recovered agent %s with %zu executors to wait for", agent->info->id->value,
@@ -406,7 +369,7 @@ static int recover_machine(struct agent *agent, const struct agent_recovery *rec
         if (r < 0) {
             log_warning("Leaving out the record '%s': %s", record->key, why.text);
             agent->metrics.recovery_errors++;
-            forget(agent, record->key);
+            agent_checkpoint_forget(agent, record->key);
         }
     }
     return 0;
@@ -480,11 +443,9 @@ static void fail_silent(struct agent_executor *executor)
     text_put_duration(&text,
                       executor->framework->agent->options.executor_reregistration_timeout_ns);
     agent_executor_set_state(executor, EXECUTOR_TERMINATING);
-    agent_executor_fail(
-        executor,
-        agent_framework_is_partition_aware(executor->framework) ? MESOS__V1__TASK_STATE__TASK_GONE
-                                                                : MESOS__V1__TASK_STATE__TASK_LOST,
-        MESOS__V1__TASK_STATUS__REASON__REASON_EXECUTOR_REREGISTRATION_TIMEOUT, text.data);
+    agent_executor_fail(executor, STATE_OR_LOST(executor->framework, GONE),
+                        MESOS__V1__TASK_STATUS__REASON__REASON_EXECUTOR_REREGISTRATION_TIMEOUT,
+                        text.data);
 }
 
 static void await_executors(struct agent *agent, struct instant now)
@@ -519,22 +480,17 @@ void agent_recovery_init(struct agent *agent)
     agent->recovery_time_s = -1;
 }
 
-// What was being shut down is so still. Its executors were told that their updates had arrived,
-// which nobody wrote down: they would be sent their tasks once more.
-static void end_frameworks(struct agent *agent, struct instant now)
+void agent_recovery_start(struct agent *agent, struct instant now)
 {
+    CHECK(agent->is_recovering);
+    // Go on with each shutdown of a framework. Its executors' last updates were acknowledged
+    // without a checkpoint, so their tasks would otherwise be sent to them again.
     MAP_FOREACH (&agent->frameworks, entry) {
         struct agent_framework *framework =
             CHECK_CAST(agent_framework, FRAMEWORK_MAGIC, entry->value);
         if (framework->was_ending)
             agent_shutdown_framework(agent, framework, now);
     }
-}
-
-void agent_recovery_start(struct agent *agent, struct instant now)
-{
-    CHECK(agent->is_recovering);
-    end_frameworks(agent, now);
     if (agent->is_cleanup) {
         finish(agent, now);
         agent->keeps_id = true;

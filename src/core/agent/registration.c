@@ -17,6 +17,7 @@
 // The agent speaks the protocol of this version.
 #define SPOKEN_VERSION "1.11.0"
 #define RETRY_MAX_NS (60 * NS_PER_S)
+#define TYPE(name) MESETA__LINK__TO_AGENT__TYPE__##name
 
 static const Mesos__V1__AgentInfo__Capability__Type capability_types[] = {
     MESOS__V1__AGENT_INFO__CAPABILITY__TYPE__MULTI_ROLE,
@@ -55,10 +56,7 @@ void agent_send_obstacle(struct agent *agent)
         return;
     Meseta__Link__ToMaster__Obstacle obstacle = MESETA__LINK__TO_MASTER__OBSTACLE__INIT;
     obstacle.text = (char *)(uintptr_t)find_obstacle(agent);
-    Meseta__Link__ToMaster message = MESETA__LINK__TO_MASTER__INIT;
-    message.type = MESETA__LINK__TO_MASTER__TYPE__OBSTACLE;
-    message.obstacle = &obstacle;
-    agent_send(agent, &message);
+    agent_send(agent, TO_MASTER(OBSTACLE, .obstacle = &obstacle));
 }
 
 struct ended_executor {
@@ -98,10 +96,7 @@ void agent_send_exited(struct agent *agent, Mesos__V1__FrameworkID *framework_id
     exited.status = status;
     exited.has_instance = instance != 0;
     exited.instance = instance;
-    Meseta__Link__ToMaster message = MESETA__LINK__TO_MASTER__INIT;
-    message.type = MESETA__LINK__TO_MASTER__TYPE__EXECUTOR_EXITED;
-    message.executor_exited = &exited;
-    agent_send(agent, &message);
+    agent_send(agent, TO_MASTER(EXECUTOR_EXITED, .executor_exited = &exited));
 }
 
 static void send_exits(struct agent *agent)
@@ -199,16 +194,6 @@ static Meseta__Link__FrameworkOnAgent *describe_framework(const struct agent_fra
     return f;
 }
 
-static void put_operations(struct agent *agent, Meseta__Link__ToMaster__Reregister *message,
-                           struct arena *arena)
-{
-    message->operations =
-        arena_calloc(arena, agent->operations.count + 1, sizeof(message->operations[0]));
-    MAP_FOREACH (&agent->operations, entry) {
-        message->operations[message->n_operations++] = agent_operation_message(entry->value, arena);
-    }
-}
-
 static void send_registration(struct agent *agent)
 {
     struct arena *arena AUTO_ARENA = arena_new(0, 0);
@@ -216,35 +201,35 @@ static void send_registration(struct agent *agent)
     Mesos__V1__Resource **checkpointed;
     size_t checkpointed_count =
         resources_to_proto(made, arena, RESOURCES_NEW_FORM, false, &checkpointed);
-    Meseta__Link__ToMaster message = MESETA__LINK__TO_MASTER__INIT;
-    Meseta__Link__ToMaster__Register first = MESETA__LINK__TO_MASTER__REGISTER__INIT;
-    Meseta__Link__ToMaster__Reregister again = MESETA__LINK__TO_MASTER__REREGISTER__INIT;
+    agent->was_asked = true;
     if (agent->info->id == NULL) {
+        Meseta__Link__ToMaster__Register first = MESETA__LINK__TO_MASTER__REGISTER__INIT;
         first.agent = describe(agent, arena);
         first.checkpointed_resources = checkpointed;
         first.n_checkpointed_resources = checkpointed_count;
-        message.type = MESETA__LINK__TO_MASTER__TYPE__REGISTER;
-        message.register_ = &first;
-    } else {
-        again.agent = describe(agent, arena);
-        again.checkpointed_resources = checkpointed;
-        again.n_checkpointed_resources = checkpointed_count;
-        put_operations(agent, &again, arena);
-        again.frameworks =
-            arena_calloc(arena, agent->frameworks.count + 1, sizeof(again.frameworks[0]));
-        MAP_FOREACH (&agent->frameworks, entry) {
-            const struct agent_framework *framework =
-                CHECK_CAST(agent_framework, FRAMEWORK_MAGIC, entry->value);
-            // What is being shut down was given back when the master removed it, and may be in use
-            // by others; its end will not be told.
-            if (!framework->is_terminating)
-                again.frameworks[again.n_frameworks++] = describe_framework(framework, arena);
-        }
-        message.type = MESETA__LINK__TO_MASTER__TYPE__REREGISTER;
-        message.reregister = &again;
+        agent_send(agent, TO_MASTER(REGISTER, .register_ = &first));
+        return;
     }
-    agent->was_asked = true;
-    agent_send(agent, &message);
+    Meseta__Link__ToMaster__Reregister again = MESETA__LINK__TO_MASTER__REREGISTER__INIT;
+    again.agent = describe(agent, arena);
+    again.checkpointed_resources = checkpointed;
+    again.n_checkpointed_resources = checkpointed_count;
+    again.operations =
+        arena_calloc(arena, agent->operations.count + 1, sizeof(again.operations[0]));
+    MAP_FOREACH (&agent->operations, entry) {
+        again.operations[again.n_operations++] = agent_operation_message(entry->value, arena);
+    }
+    again.frameworks =
+        arena_calloc(arena, agent->frameworks.count + 1, sizeof(again.frameworks[0]));
+    MAP_FOREACH (&agent->frameworks, entry) {
+        const struct agent_framework *framework =
+            CHECK_CAST(agent_framework, FRAMEWORK_MAGIC, entry->value);
+        // Leave out a framework that is being shut down. The master freed its resources when it
+        // removed it, and will not be told of its end.
+        if (!framework->is_terminating)
+            again.frameworks[again.n_frameworks++] = describe_framework(framework, arena);
+    }
+    agent_send(agent, TO_MASTER(REREGISTER, .reregister = &again));
 }
 
 // ---- trying ----
@@ -368,15 +353,6 @@ static void handle_registered(struct agent *agent,
     agent_operations_resume(agent, now);
 }
 
-static void handle_ping(struct agent *agent, struct instant now)
-{
-    Meseta__Link__ToMaster message = MESETA__LINK__TO_MASTER__INIT;
-    message.type = MESETA__LINK__TO_MASTER__TYPE__PONG;
-    agent_send(agent, &message);
-    if (agent->state == AGENT_REGISTERED)
-        timer_set(&agent->timers, &agent->ping, time_add(now.mono, agent->ping_timeout_ns));
-}
-
 static void shut_down_frameworks(struct agent *agent, struct instant now)
 {
     MAP_FOREACH (&agent->frameworks, entry) {
@@ -421,8 +397,7 @@ static void handle_acknowledge(struct agent *agent,
         !is_last) {
         return;
     }
-    struct agent_framework *framework = map_get(&agent->frameworks, framework_id);
-    struct agent_task *task = framework == NULL ? NULL : map_get(&framework->tasks, task_id);
+    struct agent_task *task = agent_find_task(agent, framework_id, task_id);
     if (task != NULL && task->stage == TASK_TERMINATED) {
         struct agent_executor *executor = task->executor;
         agent_task_complete(task);
@@ -436,10 +411,10 @@ static void handle_shutdown_executor(struct agent *agent,
                                      struct instant now)
 {
     const char *executor_id = message->executor_id->value;
-    struct agent_framework *framework = map_get(&agent->frameworks, message->framework_id->value);
     struct agent_executor *executor =
-        framework == NULL ? NULL : map_get(&framework->executors, executor_id);
-    if (executor == NULL || framework->is_terminating || executor->state >= EXECUTOR_TERMINATING) {
+        agent_find_executor(agent, message->framework_id->value, executor_id);
+    if (executor == NULL || executor->framework->is_terminating ||
+        executor->state >= EXECUTOR_TERMINATING) {
         log_warning("Ignoring shutdown of executor '%s' of framework %s: it is not running",
                     executor_id, message->framework_id->value);
         return;
@@ -450,10 +425,10 @@ static void handle_shutdown_executor(struct agent *agent,
 static void handle_framework_message(struct agent *agent,
                                      const Meseta__Link__ToAgent__FrameworkMessage *message)
 {
-    struct agent_framework *framework = map_get(&agent->frameworks, message->framework_id->value);
     struct agent_executor *executor =
-        framework == NULL ? NULL : map_get(&framework->executors, message->executor_id->value);
-    if (executor == NULL || framework->is_terminating || executor->state != EXECUTOR_RUNNING) {
+        agent_find_executor(agent, message->framework_id->value, message->executor_id->value);
+    if (executor == NULL || executor->framework->is_terminating ||
+        executor->state != EXECUTOR_RUNNING) {
         log_warning("Dropping message from framework %s for executor '%s', which is not running",
                     message->framework_id->value, message->executor_id->value);
         agent->metrics.invalid_framework_messages++;
@@ -461,11 +436,7 @@ static void handle_framework_message(struct agent *agent,
     }
     Mesos__V1__Executor__Event__Message body = MESOS__V1__EXECUTOR__EVENT__MESSAGE__INIT;
     body.data = message->data;
-    Mesos__V1__Executor__Event event = MESOS__V1__EXECUTOR__EVENT__INIT;
-    event.has_type = true;
-    event.type = MESOS__V1__EXECUTOR__EVENT__TYPE__MESSAGE;
-    event.message = &body;
-    agent_executor_send(executor, &event);
+    agent_executor_send(executor, EXECUTOR_EVENT(MESSAGE, .message = &body));
     agent->metrics.valid_framework_messages++;
 }
 
@@ -523,19 +494,19 @@ static void receive_registered(struct agent *agent, const Meseta__Link__ToAgent 
 {
     struct agent_framework *framework;
     switch (message->type) {
-    case MESETA__LINK__TO_AGENT__TYPE__RUN_TASK:
+    case TYPE(RUN_TASK):
         agent_run_task(agent, message->run_task, now);
         break;
-    case MESETA__LINK__TO_AGENT__TYPE__RUN_TASK_GROUP:
+    case TYPE(RUN_TASK_GROUP):
         agent_run_task_group(agent, message->run_task_group, now);
         break;
-    case MESETA__LINK__TO_AGENT__TYPE__KILL_TASK:
+    case TYPE(KILL_TASK):
         agent_kill_task(agent, message->kill_task, now);
         break;
-    case MESETA__LINK__TO_AGENT__TYPE__ACKNOWLEDGE:
+    case TYPE(ACKNOWLEDGE):
         handle_acknowledge(agent, message->acknowledge, now);
         break;
-    case MESETA__LINK__TO_AGENT__TYPE__SHUTDOWN_FRAMEWORK:
+    case TYPE(SHUTDOWN_FRAMEWORK):
         framework = map_get(&agent->frameworks, message->shutdown_framework->framework_id->value);
         if (framework != NULL) {
             agent_shutdown_framework(agent, framework, now);
@@ -544,28 +515,28 @@ static void receive_registered(struct agent *agent, const Meseta__Link__ToAgent 
             agent_streams_drop_framework(agent, message->shutdown_framework->framework_id->value);
         }
         break;
-    case MESETA__LINK__TO_AGENT__TYPE__SHUTDOWN_EXECUTOR:
+    case TYPE(SHUTDOWN_EXECUTOR):
         handle_shutdown_executor(agent, message->shutdown_executor, now);
         break;
-    case MESETA__LINK__TO_AGENT__TYPE__FRAMEWORK_MESSAGE:
+    case TYPE(FRAMEWORK_MESSAGE):
         handle_framework_message(agent, message->framework_message);
         break;
-    case MESETA__LINK__TO_AGENT__TYPE__UPDATE_FRAMEWORK:
+    case TYPE(UPDATE_FRAMEWORK):
         handle_update_framework(agent, message->update_framework, now);
         break;
-    case MESETA__LINK__TO_AGENT__TYPE__RECONCILE:
+    case TYPE(RECONCILE):
         handle_reconcile(agent, message->reconcile, now);
         break;
-    case MESETA__LINK__TO_AGENT__TYPE__APPLY_OPERATION:
+    case TYPE(APPLY_OPERATION):
         agent_apply_operation(agent, message->apply_operation, now);
         break;
-    case MESETA__LINK__TO_AGENT__TYPE__ACKNOWLEDGE_OPERATION:
+    case TYPE(ACKNOWLEDGE_OPERATION):
         agent_acknowledge_operation(agent, message->acknowledge_operation);
         break;
-    case MESETA__LINK__TO_AGENT__TYPE__RECONCILE_OPERATIONS:
+    case TYPE(RECONCILE_OPERATIONS):
         agent_reconcile_operations(agent, message->reconcile_operations);
         break;
-    case MESETA__LINK__TO_AGENT__TYPE__DRAIN_AGENT:
+    case TYPE(DRAIN_AGENT):
         agent_drain(agent, message->drain_agent->config, now);
         break;
     default:
@@ -573,48 +544,31 @@ static void receive_registered(struct agent *agent, const Meseta__Link__ToAgent 
     }
 }
 
-// The field that `type` names.
+// Whether the message has the field that its type names.
 static bool has_body(const Meseta__Link__ToAgent *m)
 {
-    switch (m->type) {
-    case MESETA__LINK__TO_AGENT__TYPE__REGISTERED:
-    case MESETA__LINK__TO_AGENT__TYPE__REREGISTERED:
-        return m->registered != NULL;
-    case MESETA__LINK__TO_AGENT__TYPE__REFUSED:
-        return m->refused != NULL;
-    case MESETA__LINK__TO_AGENT__TYPE__SHUTDOWN:
-        return m->shutdown != NULL;
-    case MESETA__LINK__TO_AGENT__TYPE__PING:
-        return true;
-    case MESETA__LINK__TO_AGENT__TYPE__RUN_TASK:
-        return m->run_task != NULL;
-    case MESETA__LINK__TO_AGENT__TYPE__RUN_TASK_GROUP:
-        return m->run_task_group != NULL && m->run_task_group->task_group->n_tasks > 0;
-    case MESETA__LINK__TO_AGENT__TYPE__KILL_TASK:
-        return m->kill_task != NULL;
-    case MESETA__LINK__TO_AGENT__TYPE__ACKNOWLEDGE:
-        return m->acknowledge != NULL;
-    case MESETA__LINK__TO_AGENT__TYPE__SHUTDOWN_FRAMEWORK:
-        return m->shutdown_framework != NULL;
-    case MESETA__LINK__TO_AGENT__TYPE__SHUTDOWN_EXECUTOR:
-        return m->shutdown_executor != NULL;
-    case MESETA__LINK__TO_AGENT__TYPE__FRAMEWORK_MESSAGE:
-        return m->framework_message != NULL;
-    case MESETA__LINK__TO_AGENT__TYPE__UPDATE_FRAMEWORK:
-        return m->update_framework != NULL;
-    case MESETA__LINK__TO_AGENT__TYPE__RECONCILE:
-        return m->reconcile != NULL;
-    case MESETA__LINK__TO_AGENT__TYPE__APPLY_OPERATION:
-        return m->apply_operation != NULL;
-    case MESETA__LINK__TO_AGENT__TYPE__ACKNOWLEDGE_OPERATION:
-        return m->acknowledge_operation != NULL;
-    case MESETA__LINK__TO_AGENT__TYPE__RECONCILE_OPERATIONS:
-        return m->reconcile_operations != NULL;
-    case MESETA__LINK__TO_AGENT__TYPE__DRAIN_AGENT:
-        return m->drain_agent != NULL;
-    default:
-        return false;
-    }
+    const bool has[] = {
+        [TYPE(REGISTERED)] = m->registered != NULL,
+        [TYPE(REREGISTERED)] = m->registered != NULL,
+        [TYPE(REFUSED)] = m->refused != NULL,
+        [TYPE(SHUTDOWN)] = m->shutdown != NULL,
+        [TYPE(PING)] = true,
+        [TYPE(RUN_TASK)] = m->run_task != NULL,
+        [TYPE(RUN_TASK_GROUP)] =
+            m->run_task_group != NULL && m->run_task_group->task_group->n_tasks > 0,
+        [TYPE(KILL_TASK)] = m->kill_task != NULL,
+        [TYPE(ACKNOWLEDGE)] = m->acknowledge != NULL,
+        [TYPE(SHUTDOWN_FRAMEWORK)] = m->shutdown_framework != NULL,
+        [TYPE(SHUTDOWN_EXECUTOR)] = m->shutdown_executor != NULL,
+        [TYPE(FRAMEWORK_MESSAGE)] = m->framework_message != NULL,
+        [TYPE(UPDATE_FRAMEWORK)] = m->update_framework != NULL,
+        [TYPE(RECONCILE)] = m->reconcile != NULL,
+        [TYPE(APPLY_OPERATION)] = m->apply_operation != NULL,
+        [TYPE(ACKNOWLEDGE_OPERATION)] = m->acknowledge_operation != NULL,
+        [TYPE(RECONCILE_OPERATIONS)] = m->reconcile_operations != NULL,
+        [TYPE(DRAIN_AGENT)] = m->drain_agent != NULL,
+    };
+    return (size_t)m->type < ARRAY_COUNT(has) && has[m->type];
 }
 
 void agent_receive(struct agent *agent, const Meseta__Link__ToAgent *message, struct instant now)
@@ -626,20 +580,22 @@ void agent_receive(struct agent *agent, const Meseta__Link__ToAgent *message, st
     if (agent->state == AGENT_TERMINATING || agent->state == AGENT_DISCONNECTED)
         return;
     switch (message->type) {
-    case MESETA__LINK__TO_AGENT__TYPE__REGISTERED:
+    case TYPE(REGISTERED):
         handle_registered(agent, message->registered, false, now);
         break;
-    case MESETA__LINK__TO_AGENT__TYPE__REREGISTERED:
+    case TYPE(REREGISTERED):
         handle_registered(agent, message->registered, true, now);
         break;
-    case MESETA__LINK__TO_AGENT__TYPE__REFUSED:
+    case TYPE(REFUSED):
         log_error("Master refused this agent: %s", message->refused->message);
         break;
-    case MESETA__LINK__TO_AGENT__TYPE__SHUTDOWN:
+    case TYPE(SHUTDOWN):
         handle_shutdown(agent, message->shutdown, now);
         break;
-    case MESETA__LINK__TO_AGENT__TYPE__PING:
-        handle_ping(agent, now);
+    case TYPE(PING):
+        agent_send(agent, TO_MASTER(PONG));
+        if (agent->state == AGENT_REGISTERED)
+            timer_set(&agent->timers, &agent->ping, time_add(now.mono, agent->ping_timeout_ns));
         break;
     default:
         if (agent->state == AGENT_REGISTERED)
@@ -655,11 +611,8 @@ void agent_shutdown(struct agent *agent, const char *message, struct instant now
     if (agent->state == AGENT_TERMINATING)
         return;
     log_info("%s; unregistering and shutting down", message);
-    if (agent->state == AGENT_REGISTERED) {
-        Meseta__Link__ToMaster unregister = MESETA__LINK__TO_MASTER__INIT;
-        unregister.type = MESETA__LINK__TO_MASTER__TYPE__UNREGISTER;
-        agent_send(agent, &unregister);
-    }
+    if (agent->state == AGENT_REGISTERED)
+        agent_send(agent, TO_MASTER(UNREGISTER));
     timer_cancel(&agent->timers, &agent->registration);
     timer_cancel(&agent->timers, &agent->ping);
     agent->state = AGENT_TERMINATING;

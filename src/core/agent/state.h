@@ -129,7 +129,7 @@ struct agent_framework {
 };
 
 struct agent_metrics {
-    uint64_t tasks_finished, tasks_failed, tasks_killed, tasks_lost, tasks_gone, tasks_error;
+    uint64_t tasks_ended[AGENT_TASK_STATES]; // by terminal state
     uint64_t executors_terminated, executors_preempted, container_launch_errors;
     uint64_t valid_status_updates, invalid_status_updates;
     uint64_t valid_framework_messages, invalid_framework_messages;
@@ -236,6 +236,11 @@ size_t agent_executor_volumes(const struct agent_executor *executor, struct aren
 struct container_limits agent_executor_limits(const struct agent_executor *executor);
 // Its container, but for what only matters to start it.
 struct container_spec *agent_executor_describe(const struct agent_executor *executor);
+// Copies the networks into the status. Without any, the container has the agent's address.
+void agent_set_networks(const struct agent *agent, Mesos__V1__ContainerStatus *status,
+                        Mesos__V1__NetworkInfo *const *networks, size_t count, struct arena *arena);
+// The id as the containerizer writes it: "PARENT.CHILD".
+const char *agent_container_id_text(const Mesos__V1__ContainerID *id, struct arena *arena);
 // What all executors hold, as a new object.
 struct resources *agent_used_resources(const struct agent *agent);
 // The capabilities that it announces.

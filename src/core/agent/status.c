@@ -20,32 +20,6 @@ static struct agent_status *status_new(size_t size)
     return status;
 }
 
-static void count_terminal(struct agent *agent, Mesos__V1__TaskState state)
-{
-    switch (state) {
-    case MESOS__V1__TASK_STATE__TASK_FINISHED:
-        agent->metrics.tasks_finished++;
-        break;
-    case MESOS__V1__TASK_STATE__TASK_FAILED:
-        agent->metrics.tasks_failed++;
-        break;
-    case MESOS__V1__TASK_STATE__TASK_KILLED:
-        agent->metrics.tasks_killed++;
-        break;
-    case MESOS__V1__TASK_STATE__TASK_LOST:
-        agent->metrics.tasks_lost++;
-        break;
-    case MESOS__V1__TASK_STATE__TASK_GONE:
-        agent->metrics.tasks_gone++;
-        break;
-    case MESOS__V1__TASK_STATE__TASK_ERROR:
-        agent->metrics.tasks_error++;
-        break;
-    default:
-        break;
-    }
-}
-
 struct agent_status *agent_status_new(const Mesos__V1__TaskStatus *message)
 {
     struct agent_status *status = status_new(512);
@@ -72,7 +46,7 @@ void agent_task_add_status(struct agent_task *task, struct agent_status *status)
 static void task_end(struct agent_task *task)
 {
     struct agent_executor *executor = task->executor;
-    count_terminal(executor->framework->agent, task->state);
+    executor->framework->agent->metrics.tasks_ended[task->state]++;
     agent_task_set_stage(task, TASK_TERMINATED);
     // A generated executor has but this task and ends now: its limits may stay as they are.
     if (executor->is_generated ||
@@ -174,10 +148,8 @@ static struct own_update make_drop(struct agent_framework *framework, const char
         .framework = framework,
         .task_id = task_id,
         .executor_id = executor_id,
-        .state = is_unauthorized ? MESOS__V1__TASK_STATE__TASK_ERROR
-                 : agent_framework_is_partition_aware(framework)
-                     ? MESOS__V1__TASK_STATE__TASK_DROPPED
-                     : MESOS__V1__TASK_STATE__TASK_LOST,
+        .state =
+            is_unauthorized ? MESOS__V1__TASK_STATE__TASK_ERROR : STATE_OR_LOST(framework, DROPPED),
         .reason = reason,
         .message = message,
     };
@@ -204,18 +176,16 @@ void agent_status_refuse_task(struct agent *agent, struct agent_framework *frame
     body.status = make_message(agent, &update, arena, now);
     body.status->has_uuid = false;
     body.status->uuid = (ProtobufCBinaryData){0};
-    Meseta__Link__ToMaster to_master = MESETA__LINK__TO_MASTER__INIT;
-    to_master.type = MESETA__LINK__TO_MASTER__TYPE__STATUS_UPDATE;
-    to_master.status_update = &body;
-    agent_send(agent, &to_master);
+    agent_send(agent, TO_MASTER(STATUS_UPDATE, .status_update = &body));
 }
 
 // ---- updates from executors ----
 
-static const char *id_text(const Mesos__V1__ContainerID *id, struct arena *arena)
+const char *agent_container_id_text(const Mesos__V1__ContainerID *id, struct arena *arena)
 {
     return id->parent == NULL ? id->value
-                              : arena_printf(arena, "%s.%s", id_text(id->parent, arena), id->value);
+                              : arena_printf(arena, "%s.%s",
+                                             agent_container_id_text(id->parent, arena), id->value);
 }
 
 // Of a container that has gone, what was said of it before. One that is not there yet will share
@@ -229,7 +199,8 @@ static size_t find_networks(const struct agent_executor *executor, const Mesos__
     size_t count = 0;
     if (agent->ops.find_networks == NULL)
         return 0;
-    if (agent->ops.find_networks(agent->ctx, id_text(id, arena), ret_networks, &count))
+    if (agent->ops.find_networks(agent->ctx, agent_container_id_text(id, arena), ret_networks,
+                                 &count))
         return count;
     if (task != NULL && task->status_count > 0) {
         const Mesos__V1__ContainerStatus *last =
@@ -240,17 +211,15 @@ static size_t find_networks(const struct agent_executor *executor, const Mesos__
         }
     }
     while ((id = id->parent) != NULL)
-        if (agent->ops.find_networks(agent->ctx, id_text(id, arena), ret_networks, &count))
+        if (agent->ops.find_networks(agent->ctx, agent_container_id_text(id, arena), ret_networks,
+                                     &count))
             return count;
     return 0;
 }
 
-static void add_networks(const struct agent_executor *executor, const Mesos__V1__TaskStatus *s,
-                         struct arena *arena)
+void agent_set_networks(const struct agent *agent, Mesos__V1__ContainerStatus *c,
+                        Mesos__V1__NetworkInfo *const *networks, size_t count, struct arena *arena)
 {
-    Mesos__V1__ContainerStatus *c = s->container_status;
-    Mesos__V1__NetworkInfo *const *networks = NULL;
-    size_t count = find_networks(executor, s, arena, &networks);
     c->network_infos = arena_calloc(arena, count + 1, sizeof(*c->network_infos));
     for (size_t i = 0; i < count; i++)
         c->network_infos[i] = WIRE_COPY(arena, Mesos__V1__NetworkInfo, networks[i]);
@@ -259,7 +228,7 @@ static void add_networks(const struct agent_executor *executor, const Mesos__V1_
         return;
     Mesos__V1__NetworkInfo__IPAddress *address =
         WIRE_NEW(arena, Mesos__V1__NetworkInfo__IPAddress, mesos__v1__network_info__ipaddress);
-    address->ip_address = arena_strdup(arena, executor->framework->agent->ip);
+    address->ip_address = arena_strdup(arena, agent->ip);
     Mesos__V1__NetworkInfo *network =
         WIRE_NEW(arena, Mesos__V1__NetworkInfo, mesos__v1__network_info);
     network->n_ip_addresses = 1;
@@ -284,8 +253,11 @@ static void add_container_status(struct agent_executor *executor, Mesos__V1__Tas
         c->has_executor_pid = true;
         c->executor_pid = (uint32_t)executor->pid;
     }
-    if (c->n_network_infos == 0)
-        add_networks(executor, s, arena);
+    if (c->n_network_infos == 0) {
+        Mesos__V1__NetworkInfo *const *networks = NULL;
+        size_t count = find_networks(executor, s, arena, &networks);
+        agent_set_networks(executor->framework->agent, c, networks, count, arena);
+    }
 }
 
 static struct agent_status *complete_status(struct agent_executor *executor,
@@ -318,11 +290,7 @@ static void acknowledge(struct agent_executor *executor, const Mesos__V1__TaskSt
         MESOS__V1__EXECUTOR__EVENT__ACKNOWLEDGED__INIT;
     acknowledged.task_id = status->task_id;
     acknowledged.uuid = status->uuid;
-    Mesos__V1__Executor__Event event = MESOS__V1__EXECUTOR__EVENT__INIT;
-    event.has_type = true;
-    event.type = MESOS__V1__EXECUTOR__EVENT__TYPE__ACKNOWLEDGED;
-    event.acknowledged = &acknowledged;
-    agent_executor_send(executor, &event);
+    agent_executor_send(executor, EXECUTOR_EVENT(ACKNOWLEDGED, .acknowledged = &acknowledged));
 }
 
 static bool is_completed(const struct agent_executor *executor, const char *task_id)

@@ -75,13 +75,6 @@ static struct stream *stream_find(struct agent *agent, const char *framework_id,
     return group == NULL ? NULL : map_get(&group->streams, task_id);
 }
 
-static struct agent_task *stream_task(const struct stream *stream)
-{
-    struct agent_framework *framework =
-        map_get(&stream->agent->frameworks, stream->group->framework_id);
-    return framework == NULL ? NULL : map_get(&framework->tasks, stream->task_id);
-}
-
 // Sends the outstanding update and sets the timer for the next try.
 static void stream_send(struct stream *stream, struct instant now)
 {
@@ -93,16 +86,13 @@ static void stream_send(struct stream *stream, struct instant now)
     Meseta__Link__ToMaster__StatusUpdate update = MESETA__LINK__TO_MASTER__STATUS_UPDATE__INIT;
     update.framework_id = &framework_id;
     update.status = stream->pending[0]->message;
-    struct agent_task *task = stream_task(stream);
+    struct agent_task *task = agent_find_task(agent, framework_id.value, stream->task_id);
     if (task != NULL) {
         update.has_latest_state = true;
         update.latest_state = task->state;
         agent_task_note_forwarded(task, update.status);
     }
-    Meseta__Link__ToMaster message = MESETA__LINK__TO_MASTER__INIT;
-    message.type = MESETA__LINK__TO_MASTER__TYPE__STATUS_UPDATE;
-    message.status_update = &update;
-    agent_send(agent, &message);
+    agent_send(agent, TO_MASTER(STATUS_UPDATE, .status_update = &update));
     stream->last_sent = now.mono;
     stream->first_sent = stream->first_sent != 0 ? stream->first_sent : now.mono;
 
@@ -110,14 +100,16 @@ static void stream_send(struct stream *stream, struct instant now)
     stream->delay_ns = stream->delay_ns * 2 < RETRY_MAX_NS ? stream->delay_ns * 2 : RETRY_MAX_NS;
 }
 
-static void stream_abandon(struct stream *stream);
-
 static void stream_retry(struct timer *timer, struct instant now)
 {
     struct stream *stream = CONTAINER_OF(timer, struct stream, timer);
     if (!map_has(&stream->agent->frameworks, stream->group->framework_id) &&
         now.mono - stream->first_sent > ABANDON_NS) {
-        stream_abandon(stream);
+        log_warning("Giving up the status update %s for task '%s' of framework %s: nobody asks for "
+                    "it",
+                    task_state_name(stream->pending[0]->message->state), stream->task_id,
+                    stream->group->framework_id);
+        agent_stream_drop(stream->agent, stream->group->framework_id, stream->task_id);
         return;
     }
     log_warning("Resending the status update %s for task '%s' of framework %s",
@@ -156,14 +148,6 @@ static struct agent_update_place stream_place(const struct stream *stream, size_
         .task_id = stream->task_id,
         .number = stream->first + index,
     };
-}
-
-static void keep_update(struct stream *stream, size_t index)
-{
-    if (stream->is_durable) {
-        struct agent_update_place place = stream_place(stream, index);
-        agent_checkpoint_update(stream->agent, &place, stream->pending[index]->message);
-    }
 }
 
 // The first pending update was acknowledged.
@@ -207,15 +191,6 @@ static void stream_close(struct stream *stream)
     }
 }
 
-static void stream_abandon(struct stream *stream)
-{
-    log_warning("Giving up the status update %s for task '%s' of framework %s: nobody asks for it",
-                task_state_name(stream->pending[0]->message->state), stream->task_id,
-                stream->group->framework_id);
-    drop_kept(stream);
-    stream_close(stream);
-}
-
 static bool stream_has_seen(const struct stream *stream, const uint8_t *uuid)
 {
     size_t count = stream->seen_count < SEEN_MAX ? stream->seen_count : SEEN_MAX;
@@ -248,13 +223,16 @@ void agent_stream_update(struct agent *agent, const char *framework_id, struct a
     }
     memcpy(stream->seen[stream->seen_count++ % SEEN_MAX], message->uuid.data, UUID_SIZE);
     // Of a task that is not here only the master's question tells, after a restart.
-    const struct agent_task *task = stream_task(stream);
+    const struct agent_task *task = agent_find_task(agent, framework_id, stream->task_id);
     if (task != NULL && agent_framework_is_durable(task->executor->framework))
         stream->is_durable = true;
     if (stream->count == PENDING_MAX)
         agent_status_unref(stream->pending[--stream->count]);
     stream_append(stream, status);
-    keep_update(stream, stream->count - 1);
+    if (stream->is_durable) {
+        struct agent_update_place place = stream_place(stream, stream->count - 1);
+        agent_checkpoint_update(agent, &place, message);
+    }
     if (stream->count == 1) {
         stream->delay_ns = RETRY_MIN_NS;
         stream_send(stream, now);
@@ -300,19 +278,15 @@ void agent_streams_pause(struct agent *agent)
     }
 }
 
-static void group_resume(struct stream_group *group, struct instant now)
-{
-    MAP_FOREACH (&group->streams, entry) {
-        struct stream *stream = entry->value;
-        stream->delay_ns = RETRY_MIN_NS;
-        stream_send(stream, now);
-    }
-}
-
 void agent_streams_resume(struct agent *agent, struct instant now)
 {
-    MAP_FOREACH (&agent->streams, entry) {
-        group_resume(entry->value, now);
+    MAP_FOREACH (&agent->streams, group_entry) {
+        struct stream_group *group = group_entry->value;
+        MAP_FOREACH (&group->streams, entry) {
+            struct stream *stream = entry->value;
+            stream->delay_ns = RETRY_MIN_NS;
+            stream_send(stream, now);
+        }
     }
 }
 

@@ -70,21 +70,9 @@ Mesos__V1__ContainerStatus *agent_container_status(const struct agent_daemon *d,
     status->executor_pid = (uint32_t)pid;
     containerizer_status(d->containerizer, id, arena, status);
     Mesos__V1__NetworkInfo *const *networks;
-    (void)containerizer_find_networks(d->containerizer, id, &networks, &status->n_network_infos);
-    if (status->n_network_infos > 0) {
-        status->network_infos =
-            arena_dup(arena, networks, status->n_network_infos * sizeof(*networks));
-        return status;
-    }
-    Mesos__V1__NetworkInfo__IPAddress *address =
-        WIRE_NEW(arena, Mesos__V1__NetworkInfo__IPAddress, mesos__v1__network_info__ipaddress);
-    address->ip_address = d->agent->ip;
-    Mesos__V1__NetworkInfo *network =
-        WIRE_NEW(arena, Mesos__V1__NetworkInfo, mesos__v1__network_info);
-    network->n_ip_addresses = 1;
-    network->ip_addresses = arena_dup(arena, &address, sizeof(address));
-    status->n_network_infos = 1;
-    status->network_infos = arena_dup(arena, &network, sizeof(network));
+    size_t count;
+    (void)containerizer_find_networks(d->containerizer, id, &networks, &count);
+    agent_set_networks(d->agent, status, networks, count, arena);
     return status;
 }
 
@@ -135,21 +123,15 @@ static void handle_containers(void *ctx, struct http_request *r)
 
 // ---- /task-command ----
 
-static struct agent_task *find_in(const struct list *tasks, const char *id)
+// The executor's newest completed task of that id, or else `found`.
+static struct agent_task *find_completed(const struct agent_executor *executor, const char *id,
+                                         struct agent_task *found)
 {
-    struct agent_task *found = NULL; // the newest of that id
-    LIST_FOREACH (tasks, struct agent_task, link, task) {
+    LIST_FOREACH (&executor->completed, struct agent_task, link, task) {
         if (strcmp(task->info->task_id->value, id) == 0)
             found = task;
     }
     return found;
-}
-
-// A completed task of the executor.
-static struct agent_task *find_ended(const struct agent_executor *executor, const char *executor_id,
-                                     const char *id)
-{
-    return strcmp(executor->id, executor_id) == 0 ? find_in(&executor->completed, id) : NULL;
 }
 
 static struct agent_task *find_task(const struct agent_framework *framework,
@@ -159,11 +141,11 @@ static struct agent_task *find_task(const struct agent_framework *framework,
     if (task != NULL)
         return task;
     const struct agent_executor *executor = map_get(&framework->executors, executor_id);
-    if (executor != NULL && (task = find_ended(executor, executor_id, id)) != NULL)
+    if (executor != NULL && (task = find_completed(executor, id, NULL)) != NULL)
         return task;
     LIST_FOREACH (&framework->completed_executors, struct agent_executor, link, ended) {
-        struct agent_task *found = find_ended(ended, executor_id, id);
-        task = found != NULL ? found : task;
+        if (strcmp(ended->id, executor_id) == 0)
+            task = find_completed(ended, id, task);
     }
     return task;
 }

@@ -5,7 +5,6 @@
 #include "agentd/daemon.h"
 
 #include <errno.h>
-#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -101,18 +100,6 @@ static void send_to_master(void *ctx, const Meseta__Link__ToMaster *message)
     }
 }
 
-static void send_event(void *ctx, void *stream, const Mesos__V1__Executor__Event *event)
-{
-    (void)ctx;
-    executor_api_send(stream, event);
-}
-
-static void close_stream(void *ctx, void *stream)
-{
-    (void)ctx;
-    executor_api_close(stream);
-}
-
 static void run_begin(struct agent_daemon *d, struct agent_effect *effect, bool is_wanted)
 {
     if (is_wanted)
@@ -151,28 +138,6 @@ static void container_destroy(void *ctx, const char *container_id)
     buf_puts(&agent_effects_add(daemon_cast(ctx), run_destroy, NULL)->bytes, container_id);
 }
 
-static int remove_path(void *ctx, const char *path)
-{
-    agent_sandbox_remove(daemon_cast(ctx), path);
-    return 0;
-}
-
-static int volume_make(void *ctx, const char *path, bool is_mount, struct error *err)
-{
-    (void)is_mount;
-    return agent_volumes_make(daemon_cast(ctx), path, err);
-}
-
-static bool volume_prepare(void *ctx, const char *path, bool is_mount)
-{
-    return agent_volumes_prepare(daemon_cast(ctx), path, is_mount);
-}
-
-static int volume_remove(void *ctx, const char *path, bool is_mount, struct error *err)
-{
-    return agent_volumes_remove(daemon_cast(ctx), path, is_mount, err);
-}
-
 static int volumes_update(void *ctx, const char *container_id,
                           const struct container_volume *volumes, size_t count, struct error *err)
 {
@@ -199,34 +164,24 @@ static void on_shut_down(void *ctx)
     agent_daemon_touch(d);
 }
 
-static void checkpoint(void *ctx, const char *key, const ProtobufCMessage *message)
-{
-    agent_effects_keep(daemon_cast(ctx), key, message);
-}
-
-static bool is_writing(void *ctx)
-{
-    return agent_effects_is_writing(daemon_cast(ctx));
-}
-
 static void on_decided(void *ctx, const struct acls_decision *decision)
 {
     api_audit_decision(daemon_cast(ctx)->router, decision);
 }
 
 static const struct agent_ops ops = {
-    .checkpoint = checkpoint,
-    .is_writing = is_writing,
+    .checkpoint = agent_effects_keep,
+    .is_writing = agent_effects_is_writing,
     .send_to_master = send_to_master,
-    .send_event = send_event,
-    .close_stream = close_stream,
+    .send_event = executor_api_send,
+    .close_stream = executor_api_close,
     .container_launch = container_launch,
     .container_update = container_update,
     .container_destroy = container_destroy,
-    .remove_path = remove_path,
-    .volume_make = volume_make,
-    .volume_prepare = volume_prepare,
-    .volume_remove = volume_remove,
+    .remove_path = agent_sandbox_remove,
+    .volume_make = agent_volumes_make,
+    .volume_prepare = agent_volumes_prepare,
+    .volume_remove = agent_volumes_remove,
     .volumes_update = volumes_update,
     .find_networks = find_networks,
     .reconnect = reconnect,
@@ -261,37 +216,30 @@ static void run_forget(struct agent_daemon *d, struct agent_effect *effect, bool
         containerizer_forget(d->containerizer, effect->bytes.data);
 }
 
-// What is kept of a container that ended goes when its end is durable.
-static void forget_container(struct agent_daemon *d, const char *container_id)
-{
-    buf_puts(&agent_effects_add(d, run_forget, NULL)->bytes, container_id);
-}
-
 static void on_terminated(void *ctx, const char *container_id,
                           const struct container_termination *t)
 {
     struct agent_daemon *d = daemon_cast(ctx);
-    if (agent_readiness_terminated(d, container_id, t)) {
-        forget_container(d, container_id);
-        return;
-    }
-    agent_v1_container_terminated(d, container_id, t);
-    if (strchr(container_id, '.') == NULL) { // one of the core's
-        agent_container_terminated(d->agent, container_id, t, env_now(d->env));
-        agent_drivers_forget(d, container_id);
-        forget_container(d, container_id);
-        if (t->has_reason &&
-            t->reason == MESOS__V1__TASK_STATUS__REASON__REASON_CONTAINER_LAUNCH_FAILED) {
-            agent_readiness_doubt(d);
+    bool is_nested = strchr(container_id, '.') != NULL;
+    if (!agent_readiness_terminated(d, container_id, t)) {
+        agent_v1_container_terminated(d, container_id, t);
+        if (!is_nested) {
+            agent_container_terminated(d->agent, container_id, t, env_now(d->env));
+            agent_drivers_forget(d, container_id);
+            if (t->has_reason &&
+                t->reason == MESOS__V1__TASK_STATUS__REASON__REASON_CONTAINER_LAUNCH_FAILED)
+                agent_readiness_doubt(d);
         }
     }
+    if (!is_nested) // its run file goes once its end is durable
+        buf_puts(&agent_effects_add(d, run_forget, NULL)->bytes, container_id);
     agent_daemon_touch(d);
 }
 
 static void on_volumes_updated(void *ctx, const char *container_id)
 {
     struct agent_daemon *d = daemon_cast(ctx);
-    agent_volumes_updated(d->agent, container_id, env_now(d->env));
+    agent_volumes_updated(d->agent, container_id);
     agent_daemon_touch(d);
 }
 
@@ -375,12 +323,9 @@ static char *absolute_path(const char *path)
 // in PREFIX/sbin.
 static char *find_launcher_dir(void)
 {
-    char path[PATH_MAX];
-    ssize_t size = readlink("/proc/self/exe", path, sizeof(path) - 1);
-    if (size <= 0)
+    AUTO_FREE char *path = path_own_directory();
+    if (path[0] == '\0')
         return mem_strdup("/usr/libexec/mesos");
-    path[size] = '\0';
-    *strrchr(path, '/') = '\0';
     AUTO_FREE char *executor = mem_printf("%s/mesos-executor", path);
     if (access(executor, X_OK) == 0)
         return mem_strdup(path);
@@ -421,11 +366,6 @@ static const char *fetcher_cache_directory(const struct agent_daemon *d)
     return arena_printf(d->arena, "%s/%s", d->flags->container.fetcher_cache_dir, name.data + cut);
 }
 
-static void on_image_pulled(void *ctx, int64_t took_ns)
-{
-    agent_images_pulled(daemon_cast(ctx), took_ns);
-}
-
 // For helpers, which have working directories of their own. It need not be there yet.
 static const char *find_image_store(const struct agent_daemon *d)
 {
@@ -446,23 +386,15 @@ static int start_containerizer(struct agent_daemon *d, struct error *err)
     options.fetcher_cache_dir = fetcher_cache_directory(d);
     options.docker_store_dir = find_image_store(d);
     options.has_images = f->image_providers != NULL;
-    options.lacks_mesos = !agent_flags_names_containerizer(f, "mesos");
-    options.has_docker = agent_flags_names_containerizer(f, "docker");
     options.recovers = true;
     static const struct containerizer_callbacks callbacks = {
         .on_launched = on_launched,
         .on_terminated = on_terminated,
-        .on_image_pulled = on_image_pulled,
+        .on_image_pulled = agent_images_pulled,
         .on_volumes_updated = on_volumes_updated,
         .find_resources = find_resources,
     };
     return containerizer_new(d->env, &options, &callbacks, d, &d->containerizer, err);
-}
-
-static bool wants_parts(void *ctx, const struct http_request *request)
-{
-    (void)ctx;
-    return agent_v1_is_input(request);
 }
 
 static int set_gate(struct agent_daemon *d, struct error *err)
@@ -489,7 +421,7 @@ static int set_gate(struct agent_daemon *d, struct error *err)
 
 static int start_server(struct agent_daemon *d, struct error *err)
 {
-    const struct http_options options = {.wants_parts = wants_parts,
+    const struct http_options options = {.wants_parts = agent_v1_is_input,
                                          .queue_size_max = d->flags->max_event_stream_size};
     d->router = api_router_new("slave(1)");
     int r = set_gate(d, err);

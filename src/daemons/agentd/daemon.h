@@ -111,7 +111,7 @@ void agent_images_new(struct agent_daemon *daemon);
 void agent_images_start(struct agent_daemon *daemon);
 void agent_images_free(struct agent_daemon *daemon);
 void agent_images_add_routes(struct agent_daemon *daemon);
-void agent_images_pulled(struct agent_daemon *daemon, int64_t took_ns);
+void agent_images_pulled(void *ctx, int64_t took_ns);
 void agent_images_put_metrics(struct agent_daemon *daemon, struct api_metric_sink *sink);
 
 // ---- disk.c ----
@@ -126,7 +126,7 @@ void agent_disk_look(struct agent_daemon *daemon, enum env_pool pool, const char
 // ---- sandbox.c ----
 // Before a new one is made: what was asked to be removed of the folders around it stays.
 void agent_sandbox_keep(struct agent_daemon *daemon, const char *sandbox);
-void agent_sandbox_remove(struct agent_daemon *daemon, const char *path); // as the core asks
+int agent_sandbox_remove(void *ctx, const char *path); // as the core asks
 // The same after containerizer_remove. `tell` comes from the loop when it is out of the way, or was
 // not there; `err` is NULL, or why it stays.
 typedef void agent_sandbox_moved_fn(void *ctx, bool was_there, const struct error *err);
@@ -165,12 +165,11 @@ bool agent_sees_container(const struct principal *who, const struct agent_execut
 
 // ---- volumes.c ----
 // As the core asks for it. The last one is to be called when the core has heard, or will not.
-bool agent_volumes_prepare(struct agent_daemon *daemon, const char *path, bool is_mount);
-int agent_volumes_make(struct agent_daemon *daemon, const char *path, struct error *err);
+bool agent_volumes_prepare(void *ctx, const char *path, bool is_mount);
+int agent_volumes_make(void *ctx, const char *path, bool is_mount, struct error *err);
 void agent_volumes_forget(struct agent_daemon *daemon);
 // As the core asks for it.
-int agent_volumes_remove(struct agent_daemon *daemon, const char *path, bool is_mount,
-                         struct error *err);
+int agent_volumes_remove(void *ctx, const char *path, bool is_mount, struct error *err);
 void agent_volumes_drop(struct agent_daemon *daemon);
 
 // ---- held.c ----
@@ -211,10 +210,9 @@ void agent_effects_free(struct agent_daemon *daemon); // after all that an effec
 struct agent_effect *agent_effects_add(struct agent_daemon *daemon, agent_effect_fn *run,
                                        void *target);
 // The core's `checkpoint`.
-void agent_effects_keep(struct agent_daemon *daemon, const char *key,
-                        const ProtobufCMessage *message);
+void agent_effects_keep(void *ctx, const char *key, const ProtobufCMessage *message);
 // Something that was kept is not durable yet.
-bool agent_effects_is_writing(const struct agent_daemon *daemon);
+bool agent_effects_is_writing(void *ctx);
 bool agent_effects_are_done(const struct agent_daemon *daemon);
 // The disk does not answer any more. Tells so in the log, once.
 bool agent_effects_hang(struct agent_daemon *daemon);
@@ -261,8 +259,8 @@ void agent_link_stop(struct agent_link *link);
 // ---- executor.c ----
 void executor_api_add_routes(struct agent_daemon *daemon);
 // Both as effects.
-void executor_api_send(void *stream, const Mesos__V1__Executor__Event *event);
-void executor_api_close(void *stream);
+void executor_api_send(void *ctx, void *stream, const Mesos__V1__Executor__Event *event);
+void executor_api_close(void *ctx, void *stream);
 
 // ---- drivers.c ----
 void agent_drivers_new(struct agent_daemon *daemon);

@@ -88,8 +88,9 @@ static bool must_outlive_machine(const char *key, bool is_removal)
     return !(is_removal && text_starts_with(key, "update/"));
 }
 
-void agent_effects_keep(struct agent_daemon *d, const char *key, const ProtobufCMessage *message)
+void agent_effects_keep(void *ctx, const char *key, const ProtobufCMessage *message)
 {
+    struct agent_daemon *d = ctx;
     struct agent_effects *e = d->effects;
     struct buf value = BUF_INIT;
     if (message != NULL)
@@ -171,15 +172,17 @@ static void on_turn_ends(struct env_hook *hook, struct instant now)
         agent_daemon_touch(d); // it may wait for this
 }
 
-bool agent_effects_is_writing(const struct agent_daemon *d)
+bool agent_effects_is_writing(void *ctx)
 {
+    const struct agent_daemon *d = ctx;
     return d->effects->keeps || d->effects->asked != d->effects->written;
 }
 
 bool agent_effects_are_done(const struct agent_daemon *d)
 {
     const struct agent_effects *e = d->effects;
-    return list_is_empty(&e->turn) && list_is_empty(&e->waiting) && !agent_effects_is_writing(d);
+    return list_is_empty(&e->turn) && list_is_empty(&e->waiting) && !e->keeps &&
+           e->asked == e->written;
 }
 
 bool agent_effects_hang(struct agent_daemon *d)

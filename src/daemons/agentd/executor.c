@@ -54,11 +54,11 @@ static void run_send(struct agent_daemon *d, struct agent_effect *effect, bool i
     free_if_done(s);
 }
 
-void executor_api_send(void *stream, const Mesos__V1__Executor__Event *event)
+void executor_api_send(void *ctx, void *stream, const Mesos__V1__Executor__Event *event)
 {
     struct executor_stream *s = CHECK_CAST(executor_stream, STREAM_MAGIC, stream);
     s->effects++;
-    s->ways->encode(s, event, &agent_effects_add(s->daemon, run_send, s)->bytes);
+    s->ways->encode(s, event, &agent_effects_add(ctx, run_send, s)->bytes);
 }
 
 static void run_close(struct agent_daemon *d, struct agent_effect *effect, bool is_wanted)
@@ -73,11 +73,11 @@ static void run_close(struct agent_daemon *d, struct agent_effect *effect, bool 
     free_if_done(s);
 }
 
-void executor_api_close(void *stream)
+void executor_api_close(void *ctx, void *stream)
 {
     struct executor_stream *s = CHECK_CAST(executor_stream, STREAM_MAGIC, stream);
     s->effects++;
-    agent_effects_add(s->daemon, run_close, s);
+    agent_effects_add(ctx, run_close, s);
 }
 
 // ---- those that are HTTP answers ----

@@ -413,19 +413,7 @@ void agent_flags_free(struct agent_flags *flags)
     flags_free(tables, ARRAY_COUNT(tables), flags);
 }
 
-bool agent_flags_names_containerizer(const struct agent_flags *flags, const char *name)
-{
-    size_t size = strlen(name);
-    for (const char *at = flags->containerizers; *at != '\0'; at += strspn(at, ",")) {
-        size_t length = strcspn(at, ",");
-        if (length == size && strncmp(at, name, size) == 0)
-            return true;
-        at += length;
-    }
-    return false;
-}
-
-static int check_containerizers(const struct agent_flags *f, struct error *err)
+static int check_containerizers(struct agent_flags *f, struct error *err)
 {
     static const char *const known[] = {"mesos", "docker", "docker,mesos", "mesos,docker"};
     bool is_known = false;
@@ -435,12 +423,14 @@ static int check_containerizers(const struct agent_flags *f, struct error *err)
         return error_set(err, -EINVAL,
                          "Flag 'containerizers' must be 'mesos', 'docker' or 'docker,mesos'");
     }
+    f->container.has_docker = strstr(f->containerizers, "docker") != NULL;
+    f->container.lacks_mesos = strstr(f->containerizers, "mesos") == NULL;
     if (f->container.docker_stop_timeout_ns < 0 || f->container.docker_remove_delay_ns < 0) {
         return error_set(err, -EINVAL,
                          "Flags 'docker_stop_timeout' and 'docker_remove_delay' must not be "
                          "negative");
     }
-    if (f->docker_mesos_image != NULL && agent_flags_names_containerizer(f, "docker")) {
+    if (f->docker_mesos_image != NULL && f->container.has_docker) {
         return error_set(err, -ENOTSUP,
                          "Flag 'docker_mesos_image' is not supported: executors run beside their "
                          "agent. Start the agent on the host, where they outlive it");
@@ -448,7 +438,7 @@ static int check_containerizers(const struct agent_flags *f, struct error *err)
     return 0;
 }
 
-static int check_values(const struct agent_flags *f, struct error *err)
+static int check_values(struct agent_flags *f, struct error *err)
 {
     if (f->max_event_stream_size < 1024)
         return error_set(err, -EINVAL, "Flag 'max_event_stream_size' must be at least 1KB");

@@ -48,6 +48,5 @@ int agent_flags_parse(struct agent_flags *flags, int argc, char *const argv[],
 void agent_flags_free(struct agent_flags *flags);
 // Whether --image_gc_config can be used (images.c).
 int agent_images_check_config(const char *text, struct error *err);
-bool agent_flags_names_containerizer(const struct agent_flags *flags, const char *name);
 // "mesos-agent", or "mesos-slave" if it was started so: its logs bear that name, as Mesos' do.
 const char *agent_program_name(void);

@@ -6,13 +6,14 @@
 #include <errno.h>
 #include <string.h>
 
-#include "agentd/daemon.h"
+#include "agentd/v1.h"
 #include "api/timing.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "proto/image.pb-c.h"
 #include "wire/wire.h"
 
+#define NO_IMAGES "This agent has no images (--image_providers)"
 #define INTERVAL_DEFAULT_NS (3600 * NS_PER_S)
 
 struct agent_images {
@@ -68,6 +69,17 @@ static void on_pruned(void *ctx, const char *text, const struct error *err)
     wait_on(ctx);
 }
 
+static int prune(const struct agent_daemon *d, Mesos__V1__Image *const *excluded, size_t count,
+                 images_answer_fn *on_done, void *ctx)
+{
+    AUTO_FREE const char **kept = mem_calloc(count + 1, sizeof(*kept));
+    size_t kept_count = 0;
+    for (size_t i = 0; i < count; i++)
+        if (excluded[i]->docker != NULL)
+            kept[kept_count++] = excluded[i]->docker->name;
+    return containerizer_prune_images(d->containerizer, kept, kept_count, on_done, ctx);
+}
+
 static void on_disk(struct agent_daemon *d, const struct agent_disk *disk)
 {
     struct agent_images *images = d->images;
@@ -85,13 +97,7 @@ static void on_disk(struct agent_daemon *d, const struct agent_disk *disk)
     }
     log_info("Removing unused images: the disk of '%s' is %.0f%% full",
              d->flags->container.docker_store_dir, 100 * used);
-    AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    const char **kept = arena_calloc(arena, config->n_excluded_images + 1, sizeof(*kept));
-    size_t count = 0;
-    for (size_t i = 0; i < config->n_excluded_images; i++)
-        if (config->excluded_images[i]->docker != NULL)
-            kept[count++] = config->excluded_images[i]->docker->name;
-    containerizer_prune_images(d->containerizer, kept, count, on_pruned, images);
+    prune(d, config->excluded_images, config->n_excluded_images, on_pruned, images);
 }
 
 static void on_due(struct timer *timer, struct instant now)
@@ -104,8 +110,9 @@ static void on_due(struct timer *timer, struct instant now)
 
 // ---- pulls ----
 
-void agent_images_pulled(struct agent_daemon *d, int64_t took_ns)
+void agent_images_pulled(void *ctx, int64_t took_ns)
 {
+    struct agent_daemon *d = ctx;
     timing_add(&d->images->pulls, env_now(d->env).mono, took_ns);
 }
 
@@ -156,7 +163,7 @@ static void handle_images(void *ctx, struct http_request *r)
         on_listed(asked, "", NULL); // it never has any
 }
 
-static void on_brought(void *ctx, const char *text, const struct error *err)
+static void respond(void *ctx, const char *text, const struct error *err)
 {
     (void)text;
     if (err != NULL)
@@ -171,8 +178,16 @@ static void handle_pull(void *ctx, struct http_request *r)
     const char *name = http_query(r, "name");
     if (name == NULL || name[0] == '\0' || name[0] == '-')
         http_respond_text(r, 400, "Expecting 'name' in query, the name of an image");
-    else if (containerizer_pull_image(d->containerizer, name, on_brought, r) < 0)
-        http_respond_text(r, 501, "This agent has no images (--image_providers)");
+    else if (containerizer_pull_image(d->containerizer, name, respond, r) < 0)
+        http_respond_text(r, 501, NO_IMAGES);
+}
+
+void agent_v1_prune_images(struct api_v1_request *q)
+{
+    const Mesos__V1__Agent__Call__PruneImages *body = (const void *)q->body;
+    if (prune(q->ctx, body != NULL ? body->excluded_images : NULL,
+              body != NULL ? body->n_excluded_images : 0, respond, q->http) < 0)
+        http_respond_text(q->http, 501, NO_IMAGES);
 }
 
 void agent_images_add_routes(struct agent_daemon *daemon)

@@ -48,18 +48,6 @@ static int64_t time_of(const char *path, const char *name)
                : time_add(time_from_s(info.st_mtim.tv_sec), info.st_mtim.tv_nsec);
 }
 
-static void note(struct agent_leftovers *l, const char *path, int64_t changed)
-{
-    if (l->count == l->capacity) {
-        l->capacity = l->capacity > 0 ? 2 * l->capacity : 64;
-        l->found = mem_realloc_array(l->found, l->capacity, sizeof(l->found[0]));
-    }
-    l->found[l->count++] = (struct leftover){
-        .path = mem_strdup(path),
-        .changed = changed,
-    };
-}
-
 static int64_t later(int64_t a, int64_t b)
 {
     return a > b ? a : b;
@@ -103,7 +91,11 @@ static int64_t add_at(struct agent_leftovers *l, const char *path, size_t depth)
         newest = add_inner(l, folder, depth + 1);
         newest = newest > 0 ? newest : time_of(path, ".");
     }
-    note(l, path, newest);
+    if (l->count == l->capacity) {
+        l->capacity = l->capacity > 0 ? 2 * l->capacity : 64;
+        l->found = mem_realloc_array(l->found, l->capacity, sizeof(l->found[0]));
+    }
+    l->found[l->count++] = (struct leftover){mem_strdup(path), newest};
     return newest;
 }
 

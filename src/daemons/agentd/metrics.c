@@ -11,49 +11,37 @@
 
 #define NS_TO_S 1e-9
 
-// Counters, by their place in the core's struct.
-static const struct {
-    const char *name;
-    size_t offset;
-} counters[] = {
-#define COUNTER(metric_name, member) {metric_name, offsetof(struct agent_metrics, member)}
-    COUNTER("slave/tasks_finished", tasks_finished),
-    COUNTER("slave/tasks_failed", tasks_failed),
-    COUNTER("slave/tasks_killed", tasks_killed),
-    COUNTER("slave/tasks_lost", tasks_lost),
-    COUNTER("slave/tasks_gone", tasks_gone),
-    COUNTER("slave/tasks_error", tasks_error),
-    COUNTER("slave/executors_terminated", executors_terminated),
-    COUNTER("slave/executors_preempted", executors_preempted),
-    COUNTER("slave/container_launch_errors", container_launch_errors),
-    COUNTER("slave/valid_status_updates", valid_status_updates),
-    COUNTER("slave/invalid_status_updates", invalid_status_updates),
-    COUNTER("slave/valid_framework_messages", valid_framework_messages),
-    COUNTER("slave/invalid_framework_messages", invalid_framework_messages),
-    COUNTER("slave/recovery_errors", recovery_errors),
-    COUNTER("gc/path_removals_succeeded", removals_succeeded),
-    COUNTER("gc/path_removals_failed", removals_failed),
-#undef COUNTER
-};
-
-static const struct {
-    const char *name;
-    Mesos__V1__TaskState state;
-} task_states[] = {
-    {"slave/tasks_staging", MESOS__V1__TASK_STATE__TASK_STAGING},
-    {"slave/tasks_starting", MESOS__V1__TASK_STATE__TASK_STARTING},
-    {"slave/tasks_running", MESOS__V1__TASK_STATE__TASK_RUNNING},
-    {"slave/tasks_killing", MESOS__V1__TASK_STATE__TASK_KILLING},
-};
-
-static const struct {
-    const char *name;
-    enum agent_executor_state state;
-} executor_states[] = {
-    {"slave/executors_registering", EXECUTOR_REGISTERING},
-    {"slave/executors_running", EXECUTOR_RUNNING},
-    {"slave/executors_terminating", EXECUTOR_TERMINATING},
-};
+static void put_counts(struct api_metric_sink *sink, const struct agent *agent)
+{
+#define TASKS(name, counts, state)                                                                 \
+    api_metric(sink, "slave/tasks_" name,                                                          \
+               (double)agent->counts[MESOS__V1__TASK_STATE__TASK_##state])
+#define COUNTER(member) api_metric(sink, "slave/" #member, (double)agent->metrics.member)
+    TASKS("finished", metrics.tasks_ended, FINISHED);
+    TASKS("failed", metrics.tasks_ended, FAILED);
+    TASKS("killed", metrics.tasks_ended, KILLED);
+    TASKS("lost", metrics.tasks_ended, LOST);
+    TASKS("gone", metrics.tasks_ended, GONE);
+    TASKS("error", metrics.tasks_ended, ERROR);
+    COUNTER(executors_terminated);
+    COUNTER(executors_preempted);
+    COUNTER(container_launch_errors);
+    COUNTER(valid_status_updates);
+    COUNTER(invalid_status_updates);
+    COUNTER(valid_framework_messages);
+    COUNTER(invalid_framework_messages);
+    COUNTER(recovery_errors);
+    api_metric(sink, "gc/path_removals_succeeded", (double)agent->metrics.removals_succeeded);
+    api_metric(sink, "gc/path_removals_failed", (double)agent->metrics.removals_failed);
+    TASKS("staging", task_states, STAGING);
+    TASKS("starting", task_states, STARTING);
+    TASKS("running", task_states, RUNNING);
+    TASKS("killing", task_states, KILLING);
+    const size_t *executors = agent->executor_states;
+    api_metric(sink, "slave/executors_registering", (double)executors[EXECUTOR_REGISTERING]);
+    api_metric(sink, "slave/executors_running", (double)executors[EXECUTOR_RUNNING]);
+    api_metric(sink, "slave/executors_terminating", (double)executors[EXECUTOR_TERMINATING]);
+}
 
 // slave/<name><infix>_total, _used and _percent.
 static void put_use(struct api_metric_sink *sink, const char *name, const char *infix,
@@ -124,16 +112,7 @@ void agent_metrics_put(void *ctx, struct api_metric_sink *sink)
                (double)agent->gc.age_max_ns * NS_TO_S);
     api_metric(sink, "gc/path_removals_pending",
                (double)(agent->gc.by_path.count + agent->gc.removing));
-    for (size_t i = 0; i < ARRAY_COUNT(counters); i++) {
-        const char *at = (const char *)&agent->metrics + counters[i].offset;
-        api_metric(sink, counters[i].name, (double)*(const uint64_t *)(const void *)at);
-    }
-    for (size_t i = 0; i < ARRAY_COUNT(task_states); i++)
-        api_metric(sink, task_states[i].name, (double)agent->task_states[task_states[i].state]);
-    for (size_t i = 0; i < ARRAY_COUNT(executor_states); i++) {
-        api_metric(sink, executor_states[i].name,
-                   (double)agent->executor_states[executor_states[i].state]);
-    }
+    put_counts(sink, agent);
     put_resources(sink, agent);
     put_containerizer(sink, d);
 }
@@ -199,22 +178,6 @@ static bool get_number(const Mesos__V1__ResourceStatistics *statistics, const ch
     return true;
 }
 
-static size_t list_uses(struct agent_daemon *d, struct arena *arena,
-                        struct container_use **ret_uses)
-{
-    struct container_use *uses = arena_calloc(arena, d->agent->containers.count + 1, sizeof(*uses));
-    size_t count = 0;
-    MAP_FOREACH (&d->agent->containers, entry) {
-        const struct agent_executor *executor = entry->value;
-        Mesos__V1__ResourceStatistics *statistics;
-        if (containerizer_usage(d->containerizer, executor->container_id, arena, &statistics,
-                                NULL) == 0)
-            uses[count++] = (struct container_use){executor, statistics};
-    }
-    *ret_uses = uses;
-    return count;
-}
-
 void agent_metrics_put_prometheus(void *ctx, struct buf *out)
 {
     struct agent_daemon *d = ctx;
@@ -227,8 +190,13 @@ void agent_metrics_put_prometheus(void *ctx, struct buf *out)
     prometheus_put_head(out, "mesos_agent_info", PROMETHEUS_GAUGE, "Which agent this is.");
     prometheus_put_sample(out, "mesos_agent_info", labels, ARRAY_COUNT(labels), 1);
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    struct container_use *uses;
-    size_t count = list_uses(d, arena, &uses);
+    struct container_use *uses = arena_calloc(arena, agent->containers.count + 1, sizeof(*uses));
+    size_t count = 0;
+    MAP_FOREACH (&agent->containers, entry) {
+        Mesos__V1__ResourceStatistics *statistics;
+        if (containerizer_usage(d->containerizer, entry->key, arena, &statistics, NULL) == 0)
+            uses[count++] = (struct container_use){entry->value, statistics};
+    }
     for (size_t row = 0; row < ARRAY_COUNT(container_rows); row++) {
         bool has_head = false;
         for (size_t i = 0; i < count; i++) {

@@ -4,7 +4,6 @@
 // core, and the containers it names to the containerizer. From then on a thread writes
 // (effects.c).
 
-#include <dirent.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -45,12 +44,6 @@ static char *new_agent_path(const struct agent_daemon *d)
     return mem_printf("%s/meta/new_agent", d->work_dir);
 }
 
-static bool is_new_agent_wanted(const struct agent_daemon *d)
-{
-    AUTO_FREE char *path = new_agent_path(d);
-    return access(path, F_OK) == 0;
-}
-
 static void on_loaded(void *ctx, int result, const struct store_item *items, size_t count,
                       const struct error *err)
 {
@@ -68,13 +61,14 @@ static void on_loaded(void *ctx, int result, const struct store_item *items, siz
         records[record_count] = (struct agent_record){items[i].key, items[i].value, items[i].size};
         record_count += !agent_drivers_recover(d, &records[record_count]);
     }
+    AUTO_FREE char *wish = new_agent_path(d);
     struct agent_recovery recovery = {
         .records = records,
         .count = record_count,
         .is_strict = d->flags->strict,
         .is_additive = strcmp(d->flags->reconfiguration_policy, "additive") == 0,
         .is_cleanup = strcmp(d->flags->recover, "cleanup") == 0,
-        .is_new_agent = is_new_agent_wanted(d),
+        .is_new_agent = access(wish, F_OK) == 0,
         .takes_hostname = !d->is_address_known,
     };
     loaded->result =

@@ -133,15 +133,6 @@ static void removal_free(struct env_work *work)
     mem_free(removal);
 }
 
-// Tells the core how the removal ended that it had asked for.
-static void report(struct agent_daemon *d, const struct removal *removal)
-{
-    if (removal->result < 0 && removal->path == NULL && !removal->is_called_off)
-        agent_path_stays(d->agent, removal->from, env_now(d->env));
-    else
-        agent_path_removed(d->agent, removal->result == 0);
-}
-
 static void on_removed(struct env_work *work)
 {
     struct removal *removal = CONTAINER_OF(work, struct removal, work);
@@ -151,8 +142,11 @@ static void on_removed(struct env_work *work)
                     removal->path != NULL ? removal->path : removal->from,
                     removal->path != NULL ? "" : ", which stays for now", removal->err.text);
     list_remove(&removal->link);
-    if (removal->from != NULL && removal->container_id == NULL)
-        report(d, removal);
+    bool is_for_core = removal->from != NULL && removal->container_id == NULL;
+    if (is_for_core && removal->result < 0 && removal->path == NULL && !removal->is_called_off)
+        agent_path_stays(d->agent, removal->from, env_now(d->env));
+    else if (is_for_core)
+        agent_path_removed(d->agent, removal->result == 0);
     removal_free(work);
     agent_daemon_touch(d);
 }
@@ -206,12 +200,14 @@ static void start_moving(struct removal *removal)
     env_work_start(d->env, ENV_POOL_SANDBOXES, &removal->work);
 }
 
-void agent_sandbox_remove(struct agent_daemon *d, const char *path)
+int agent_sandbox_remove(void *ctx, const char *path)
 {
+    struct agent_daemon *d = ctx;
     struct removal *removal = removal_new(d);
     removal->from = mem_strdup(path);
     list_append(&d->removals, &removal->link);
     start_moving(removal);
+    return 0;
 }
 
 void agent_sandbox_remove_container(struct agent_daemon *d, const char *sandbox,
@@ -237,9 +233,8 @@ void agent_sandbox_sweep(struct agent_daemon *d)
 void agent_sandbox_keep(struct agent_daemon *d, const char *sandbox)
 {
     LIST_FOREACH (&d->removals, struct removal, link, removal) {
-        if (!text_starts_with(sandbox, removal->from) || sandbox[strlen(removal->from)] != '/')
-            continue;
-        atomic_store(&removal->is_called_off, true);
+        if (text_starts_with(sandbox, removal->from) && sandbox[strlen(removal->from)] == '/')
+            atomic_store(&removal->is_called_off, true);
     }
 }
 

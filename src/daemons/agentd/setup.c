@@ -36,12 +36,15 @@ static bool text_names(const char *text, const char *name)
     return false;
 }
 
-static bool list_names(Mesos__V1__Resource *const *list, size_t count, const char *name)
+// Whether --resources names it: `list` has the resources of a JSON text, and is NULL for plain
+// text.
+static bool flag_names(const char *text, ProtobufCMessage *const *list, size_t count,
+                       const char *name)
 {
     for (size_t i = 0; i < count; i++)
-        if (strcmp(list[i]->name, name) == 0)
+        if (strcmp(((const Mesos__V1__Resource *)(const void *)list[i])->name, name) == 0)
             return true;
-    return false;
+    return list == NULL && text_names(text, name);
 }
 
 // The machine's part, in the default role, for what --resources does not name.
@@ -49,11 +52,9 @@ static int add_machine(const struct agent_daemon *d, struct resources *total, st
 {
     struct arena *arena AUTO_ARENA = arena_new(0, 0);
     const char *text = d->flags->resources != NULL ? d->flags->resources : "";
-    size_t blank = strspn(text, " \t\r\n");
     ProtobufCMessage **messages = NULL;
     size_t count = 0;
-    bool is_json = text[blank] == '[';
-    if (is_json) {
+    if (text[strspn(text, " \t\r\n")] == '[') {
         int r = wire_json_decode_list(&mesos__v1__resource__descriptor, arena, text, strlen(text),
                                       &messages, &count, err);
         if (r < 0)
@@ -66,10 +67,7 @@ static int add_machine(const struct agent_daemon *d, struct resources *total, st
     struct buf missing AUTO_BUF = BUF_INIT;
     static const char *const names[] = {"cpus", "mem", "disk", "ports"};
     for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
-        bool is_named =
-            is_json ? list_names((Mesos__V1__Resource *const *)(void *)messages, count, names[i])
-                    : text_names(text, names[i]);
-        if (is_named)
+        if (flag_names(text, messages, count, names[i]))
             continue;
         buf_printf(&missing, "%s:", names[i]);
         if (i < 3) {
@@ -79,11 +77,8 @@ static int add_machine(const struct agent_daemon *d, struct resources *total, st
             buf_putc(&missing, ';');
         }
     }
-    bool names_gpus =
-        is_json ? list_names((Mesos__V1__Resource *const *)(void *)messages, count, "gpus")
-                : text_names(text, "gpus");
     size_t gpus = containerizer_gpu_count(d->containerizer);
-    if (!names_gpus && gpus > 0)
+    if (gpus > 0 && !flag_names(text, messages, count, "gpus"))
         buf_printf(&missing, "gpus:%zu;", gpus);
     if (missing.size == 0)
         return 0;
@@ -139,21 +134,18 @@ const char *agent_setup_ip(const struct agent_flags *flags)
     return ip != NULL && strcmp(ip, "0.0.0.0") != 0 && strcmp(ip, "::") != 0 ? ip : NULL;
 }
 
-static const char *find_hostname(struct agent_daemon *d, const char *ip)
-{
-    if (d->flags->daemon.hostname != NULL)
-        return d->flags->daemon.hostname;
-    char name[NI_MAXHOST];
-    bool is_named = d->flags->daemon.hostname_lookup && env_wait_for_name(d->env, ip, name);
-    return is_named ? arena_strdup(d->arena, name) : ip;
-}
-
 int agent_setup_info(struct agent_daemon *d, uint16_t port, Mesos__V1__AgentInfo **ret_info,
                      struct error *err)
 {
     Mesos__V1__AgentInfo *info = WIRE_NEW(d->arena, Mesos__V1__AgentInfo, mesos__v1__agent_info);
     const char *ip = agent_setup_ip(d->flags);
-    info->hostname = arena_strdup(d->arena, find_hostname(d, ip != NULL ? ip : "127.0.0.1"));
+    ip = ip != NULL ? ip : "127.0.0.1";
+    const char *hostname = d->flags->daemon.hostname;
+    char name[NI_MAXHOST];
+    if (hostname == NULL)
+        hostname =
+            d->flags->daemon.hostname_lookup && env_wait_for_name(d->env, ip, name) ? name : ip;
+    info->hostname = arena_strdup(d->arena, hostname);
     info->has_port = true;
     info->port =
         d->flags->daemon.advertise_port != 0 ? (int32_t)d->flags->daemon.advertise_port : port;

@@ -18,14 +18,6 @@ static const char *text_or_empty(const char *s)
     return s != NULL ? s : "";
 }
 
-static void put_message(struct json_writer *w, const char *key, const ProtobufCMessage *message)
-{
-    struct buf text AUTO_BUF = BUF_INIT;
-    wire_json_encode(message, &text);
-    json_key(w, key);
-    json_raw(w, text.data, text.size);
-}
-
 static const char *role_of(Mesos__V1__Resource *const *resources, size_t count)
 {
     if (count == 0 || resources[0]->allocation_info == NULL)
@@ -53,8 +45,10 @@ static void put_queued_task(struct json_writer *w, const struct agent_task *task
     }
     if (info->executor != NULL)
         json_key_string(w, "executor_id", info->executor->executor_id->value);
-    if (info->discovery != NULL)
-        put_message(w, "discovery", &info->discovery->base);
+    if (info->discovery != NULL) {
+        json_key(w, "discovery");
+        wire_json_put(w, &info->discovery->base);
+    }
     json_object_close(w);
 }
 

@@ -11,7 +11,6 @@
 // ---- v1_id.c: ContainerID messages and the ids of src/io/container ("PARENT.CHILD") ----
 // Mesos' rules for a client's ContainerID; -EINVAL with its text.
 int agent_v1_check_id(const Mesos__V1__ContainerID *id, struct error *err);
-const char *agent_v1_id_text(const Mesos__V1__ContainerID *id, struct arena *arena);
 Mesos__V1__ContainerID *agent_v1_id_message(const char *text, struct arena *arena);
 
 // ---- authorize.c: whose containers and sandboxes they are, for ACLs ----
@@ -40,10 +39,13 @@ void agent_v1_begin_output(struct api_v1_request *q, const char *container_id, b
 
 // ---- v1_input.c: what goes into sessions ----
 // A request that comes in parts (http_options.wants_parts).
-bool agent_v1_is_input(const struct http_request *r);
+bool agent_v1_is_input(void *ctx, const struct http_request *r);
 void agent_v1_take_input(struct agent_daemon *d, struct http_request *r);
 
-// ---- v1_refuse.c: resource providers and images, which there are none of ----
+// ---- images.c ----
+void agent_v1_prune_images(struct api_v1_request *q);
+
+// ---- v1_refuse.c: calls about resource providers, which this agent does not have ----
 extern const struct api_v1_row agent_v1_refuse_rows[];
 
 // ---- v1_look.c: GET_... ----

@@ -174,6 +174,11 @@ static const Mesos__V1__ContainerID *id_of(const struct api_v1_request *q)
     return *(Mesos__V1__ContainerID **)api_v1_member(q->body, "container_id");
 }
 
+static const Mesos__V1__CommandInfo *command_of(const struct api_v1_request *q)
+{
+    return *(Mesos__V1__CommandInfo **)api_v1_member(q->body, "command");
+}
+
 static int check_id(const struct api_v1_request *q, struct error *err)
 {
     const char *name = member_name(q);
@@ -189,8 +194,7 @@ static int check_id(const struct api_v1_request *q, struct error *err)
 static int check_launch_parts(const struct api_v1_request *q, struct error *err)
 {
     const char *name = member_name(q);
-    const Mesos__V1__CommandInfo *command =
-        *(Mesos__V1__CommandInfo **)api_v1_member(q->body, "command");
+    const Mesos__V1__CommandInfo *command = command_of(q);
     const Mesos__V1__ContainerInfo *container =
         *(Mesos__V1__ContainerInfo **)api_v1_member(q->body, "container");
     struct error why;
@@ -238,15 +242,11 @@ static int check_launch_amounts(const Mesos__V1__Agent__Call__LaunchContainer *b
                                 struct error *err)
 {
     const Mesos__V1__ContainerID *parent = body->container_id->parent;
-    if (parent != NULL && parent->parent != NULL && body->n_resources > 0) {
+    if (parent != NULL && parent->parent != NULL && (body->n_resources > 0 || body->n_limits > 0)) {
         return error_set(err, -EINVAL,
                          "'launch_container' is invalid: containers nested at the second level or "
-                         "greater cannot specify resources");
-    }
-    if (parent != NULL && parent->parent != NULL && body->n_limits > 0) {
-        return error_set(err, -EINVAL,
-                         "'launch_container' is invalid: containers nested at the second level or "
-                         "greater cannot specify resource limits");
+                         "greater cannot specify %s",
+                         body->n_resources > 0 ? "resources" : "resource limits");
     }
     const Mesos__V1__LinuxInfo *info = body->container != NULL ? body->container->linux_info : NULL;
     if (parent == NULL && info != NULL && info->has_share_cgroups && info->share_cgroups) {
@@ -321,8 +321,7 @@ static int read_limits(const struct api_v1_request *q, struct container_limits *
 static int describe(const struct api_v1_request *q, struct container_spec *spec, struct error *err)
 {
     const struct agent_daemon *d = q->ctx;
-    const Mesos__V1__CommandInfo *command =
-        *(Mesos__V1__CommandInfo **)api_v1_member(q->body, "command");
+    const Mesos__V1__CommandInfo *command = command_of(q);
     const Mesos__V1__ContainerInfo *info =
         *(Mesos__V1__ContainerInfo **)api_v1_member(q->body, "container");
     if ((command == NULL || command->value == NULL) && container_image_of(info) == NULL) {
@@ -346,10 +345,13 @@ static int describe(const struct api_v1_request *q, struct container_spec *spec,
     return read_limits(q, &spec->limits, err);
 }
 
-static void launch(struct api_v1_request *q, bool is_session)
+static void launch(struct api_v1_request *q)
 {
+    bool is_session = strcmp(q->name, "LAUNCH_NESTED_CONTAINER_SESSION") == 0;
+    if (!agent_v1_pass_launch(q, id_of(q), command_of(q), is_session))
+        return;
     struct agent_daemon *d = q->ctx;
-    const char *container_id = agent_v1_id_text(id_of(q), http_arena(q->http));
+    const char *container_id = agent_container_id_text(id_of(q), http_arena(q->http));
     struct error err;
     const struct container_termination *end;
     if (containerizer_nested_end(d->containerizer, container_id, &end) >= 0) {
@@ -375,17 +377,6 @@ static void launch(struct api_v1_request *q, bool is_session)
     wait_for(q, container_id, true)->is_session = is_session;
 }
 
-static const Mesos__V1__CommandInfo *command_of(const struct api_v1_request *q)
-{
-    return *(Mesos__V1__CommandInfo **)api_v1_member(q->body, "command");
-}
-
-static void launch_nested_container(struct api_v1_request *q)
-{
-    if (agent_v1_pass_launch(q, id_of(q), command_of(q), false))
-        launch(q, false);
-}
-
 static int check_launch_session(const struct api_v1_request *q, struct error *err)
 {
     int r = check_launch_nested(q, err);
@@ -398,23 +389,12 @@ static int check_launch_session(const struct api_v1_request *q, struct error *er
     return r;
 }
 
-static void launch_session(struct api_v1_request *q)
-{
-    if (agent_v1_pass_launch(q, id_of(q), command_of(q), true))
-        launch(q, true);
-}
-
-static bool pass(struct api_v1_request *q, enum action nested, enum action standalone)
-{
-    return agent_v1_pass(q, id_of(q), nested, standalone);
-}
-
 static void wait_container(struct api_v1_request *q)
 {
-    if (!pass(q, ACTION_WAIT_NESTED_CONTAINER, ACTION_WAIT_STANDALONE_CONTAINER))
+    if (!agent_v1_pass(q, id_of(q), ACTION_WAIT_NESTED_CONTAINER, ACTION_WAIT_STANDALONE_CONTAINER))
         return;
     struct agent_daemon *d = q->ctx;
-    const char *container_id = agent_v1_id_text(id_of(q), http_arena(q->http));
+    const char *container_id = agent_container_id_text(id_of(q), http_arena(q->http));
     const struct container_termination *end;
     int r = containerizer_nested_end(d->containerizer, container_id, &end);
     if (r < 0)
@@ -427,10 +407,10 @@ static void wait_container(struct api_v1_request *q)
 
 static void kill_container(struct api_v1_request *q)
 {
-    if (!pass(q, ACTION_KILL_NESTED_CONTAINER, ACTION_KILL_STANDALONE_CONTAINER))
+    if (!agent_v1_pass(q, id_of(q), ACTION_KILL_NESTED_CONTAINER, ACTION_KILL_STANDALONE_CONTAINER))
         return;
     struct agent_daemon *d = q->ctx;
-    const char *container_id = agent_v1_id_text(id_of(q), http_arena(q->http));
+    const char *container_id = agent_container_id_text(id_of(q), http_arena(q->http));
     int signal =
         api_v1_has(q->body, "signal") ? *(int32_t *)api_v1_member(q->body, "signal") : SIGKILL;
     struct error err;
@@ -454,10 +434,11 @@ static void on_sandbox_moved(void *ctx, bool was_there, const struct error *err)
 
 static void remove_container(struct api_v1_request *q)
 {
-    if (!pass(q, ACTION_REMOVE_NESTED_CONTAINER, ACTION_REMOVE_STANDALONE_CONTAINER))
+    if (!agent_v1_pass(q, id_of(q), ACTION_REMOVE_NESTED_CONTAINER,
+                       ACTION_REMOVE_STANDALONE_CONTAINER))
         return;
     struct agent_daemon *d = q->ctx;
-    const char *container_id = agent_v1_id_text(id_of(q), http_arena(q->http));
+    const char *container_id = agent_container_id_text(id_of(q), http_arena(q->http));
     AUTO_FREE char *sandbox = NULL;
     struct error err;
     if (containerizer_remove(d->containerizer, container_id, &sandbox, &err) < 0)
@@ -467,16 +448,16 @@ static void remove_container(struct api_v1_request *q)
 }
 
 const struct api_v1_row agent_v1_container_rows[] = {
-    {"LAUNCH_NESTED_CONTAINER", ACTION_LAUNCH_NESTED_CONTAINER, launch_nested_container,
-     check_launch_nested, 0},
+    {"LAUNCH_NESTED_CONTAINER", ACTION_LAUNCH_NESTED_CONTAINER, launch, check_launch_nested, 0},
     {"WAIT_NESTED_CONTAINER", ACTION_BY_CALL, wait_container, check_id, 0},
     {"KILL_NESTED_CONTAINER", ACTION_BY_CALL, kill_container, check_id, 0},
     {"REMOVE_NESTED_CONTAINER", ACTION_BY_CALL, remove_container, check_id, 0},
-    {"LAUNCH_NESTED_CONTAINER_SESSION", ACTION_LAUNCH_NESTED_CONTAINER_SESSION, launch_session,
+    {"LAUNCH_NESTED_CONTAINER_SESSION", ACTION_LAUNCH_NESTED_CONTAINER_SESSION, launch,
      check_launch_session, API_V1_STREAM},
-    {"LAUNCH_CONTAINER", ACTION_BY_CALL, launch_nested_container, check_launch, 0},
+    {"LAUNCH_CONTAINER", ACTION_BY_CALL, launch, check_launch, 0},
     {"WAIT_CONTAINER", ACTION_BY_CALL, wait_container, check_id, 0},
     {"KILL_CONTAINER", ACTION_BY_CALL, kill_container, check_id, 0},
     {"REMOVE_CONTAINER", ACTION_BY_CALL, remove_container, check_id, 0},
+    {"PRUNE_IMAGES", ACTION_PRUNE_IMAGES, agent_v1_prune_images, NULL, API_V1_BODY_OPTIONAL},
     {0},
 };

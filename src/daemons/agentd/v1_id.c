@@ -26,13 +26,6 @@ int agent_v1_check_id(const Mesos__V1__ContainerID *id, struct error *err)
     return r < 0 ? error_wrap(err, r, "'ContainerID.parent' is invalid") : 0;
 }
 
-const char *agent_v1_id_text(const Mesos__V1__ContainerID *id, struct arena *arena)
-{
-    return id->parent == NULL
-               ? id->value
-               : arena_printf(arena, "%s.%s", agent_v1_id_text(id->parent, arena), id->value);
-}
-
 Mesos__V1__ContainerID *agent_v1_id_message(const char *text, struct arena *arena)
 {
     Mesos__V1__ContainerID *outer = NULL;

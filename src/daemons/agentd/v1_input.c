@@ -107,7 +107,7 @@ static int attach(struct input *in, const Mesos__V1__Agent__Call__AttachContaine
                    "invalid");
         return refuse(in, 400, err.text);
     }
-    const char *id = agent_v1_id_text(body->container_id, in->arena);
+    const char *id = agent_container_id_text(body->container_id, in->arena);
     if (!api_allows(in->http, ACTION_ATTACH_CONTAINER_INPUT, agent_v1_user(d, body->container_id)))
         return refuse(in, 403, "403 Forbidden.");
     if (map_has(&d->v1_inputs, id))
@@ -239,8 +239,9 @@ static void on_part(void *ctx, const void *data, size_t size, bool is_last)
 
 // ---- the request ----
 
-bool agent_v1_is_input(const struct http_request *r)
+bool agent_v1_is_input(void *ctx, const struct http_request *r)
 {
+    (void)ctx;
     const char *type = http_get_header(r, "Content-Type");
     const char *path = http_path(r);
     size_t size = strlen(path);

@@ -8,30 +8,25 @@
 #include "agentd/v1.h"
 #include "base/check.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "model/secrets.h"
 #include "wire/wire.h"
 
-// A growing list of messages in an arena, and for whom.
-struct messages {
-    struct arena *arena;
-    const struct principal *who;
-    void **items;
-    size_t count;
-    size_t capacity;
-};
-
-static void messages_add(struct messages *m, void *message)
+// Makes room for one more pointer. An array's capacity is its count, rounded up to a power of two.
+static void *grow(struct arena *arena, void *items, size_t count)
 {
-    if (m->count == m->capacity) {
-        size_t capacity = m->capacity == 0 ? 16 : m->capacity * 2;
-        void **items = arena_calloc(m->arena, capacity, sizeof(items[0]));
-        if (m->count > 0)
-            memcpy(items, m->items, m->count * sizeof(items[0]));
-        m->items = items;
-        m->capacity = capacity;
-    }
-    m->items[m->count++] = message;
+    if ((count & (count - 1)) != 0)
+        return items;
+    void *grown = arena_calloc(arena, count > 0 ? 2 * count : 1, sizeof(void *));
+    return count > 0 ? memcpy(grown, items, count * sizeof(void *)) : grown;
 }
+
+// Appends to a repeated field of a message, in the request's arena.
+#define APPEND(q, message, field, item)                                                            \
+    do {                                                                                           \
+        (message)->field = grow(http_arena((q)->http), (message)->field, (message)->n_##field);    \
+        (message)->field[(message)->n_##field++] = (item);                                         \
+    } while (0)
 
 // The message in JSON, with its lists though they are empty: as Mesos writes GET_FRAMEWORKS,
 // GET_EXECUTORS, GET_TASKS and GET_STATE, whose messages hold lists, or messages that do.
@@ -57,7 +52,7 @@ static void put_lists(struct json_writer *w, const ProtobufCMessage *message)
     json_object_close(w);
 }
 
-static void respond_lists(struct api_v1_request *q, const char *name, ProtobufCMessage *body)
+static void respond_lists(struct api_v1_request *q, ProtobufCMessage *body)
 {
     if (q->type == CONTENT_PROTOBUF) {
         api_v1_respond(q, body);
@@ -68,7 +63,7 @@ static void respond_lists(struct api_v1_request *q, const char *name, ProtobufCM
     json_begin(&w, &text);
     json_object_open(&w);
     json_key_string(&w, "type", q->name);
-    json_key(&w, name);
+    json_key(&w, text_lower(arena_strdup(http_arena(q->http), q->name)));
     put_lists(&w, body);
     json_object_close(&w);
     http_respond_buf(q->http, 200, CONTENT_JSON_NAME, &text, NULL, 0);
@@ -111,162 +106,100 @@ static void get_resource_providers(struct api_v1_request *q)
     api_v1_respond(q, api_v1_make_body(q)); // there are none
 }
 
-// ---- frameworks ----
+// ---- frameworks, executors and tasks ----
 
-static void add_framework(struct messages *m, const struct agent_framework *framework)
+static void add_tasks(struct api_v1_request *q, const struct list *tasks, Mesos__V1__Task ***items,
+                      size_t *count)
 {
-    if (!agent_sees_framework(m->who, framework))
-        return;
-    Mesos__V1__Agent__Response__GetFrameworks__Framework *one =
-        WIRE_NEW(m->arena, Mesos__V1__Agent__Response__GetFrameworks__Framework,
-                 mesos__v1__agent__response__get_frameworks__framework);
-    one->framework_info = framework->info;
-    messages_add(m, one);
+    struct arena *arena = http_arena(q->http);
+    LIST_FOREACH (tasks, struct agent_task, link, task) {
+        if (agent_sees_task(api_principal(q->http), task)) {
+            *items = grow(arena, *items, *count);
+            (*items)[(*count)++] = agent_task_message(task, arena);
+        }
+    }
 }
 
-static void fill_frameworks(const struct agent *agent, const struct messages *none,
-                            Mesos__V1__Agent__Response__GetFrameworks *body)
+static void add_executor(struct api_v1_request *q, Mesos__V1__Agent__Response__GetState *state,
+                         const struct agent_executor *executor, bool is_completed)
 {
-    struct messages running = *none, completed = *none;
-    MAP_FOREACH (&agent->frameworks, entry) {
-        add_framework(&running, entry->value);
+    Mesos__V1__Agent__Response__GetTasks *tasks = state->get_tasks;
+    if (tasks != NULL) {
+        add_tasks(q, &executor->queued, &tasks->queued_tasks, &tasks->n_queued_tasks);
+        add_tasks(q, &executor->launched, &tasks->launched_tasks, &tasks->n_launched_tasks);
+        add_tasks(q, &executor->terminated, &tasks->terminated_tasks, &tasks->n_terminated_tasks);
+        add_tasks(q, &executor->completed, &tasks->completed_tasks, &tasks->n_completed_tasks);
     }
-    LIST_FOREACH (&agent->completed_frameworks, struct agent_framework, link, framework) {
-        add_framework(&completed, framework);
+    if (state->get_executors == NULL || !agent_sees_executor(api_principal(q->http), executor))
+        return;
+    Mesos__V1__Agent__Response__GetExecutors__Executor *one =
+        WIRE_NEW(http_arena(q->http), Mesos__V1__Agent__Response__GetExecutors__Executor,
+                 mesos__v1__agent__response__get_executors__executor);
+    one->executor_info = SECRETS_HIDE(executor->info, http_arena(q->http));
+    if (is_completed)
+        APPEND(q, state->get_executors, completed_executors, one);
+    else
+        APPEND(q, state->get_executors, executors, one);
+}
+
+static void add_framework(struct api_v1_request *q, Mesos__V1__Agent__Response__GetState *state,
+                          const struct agent_framework *framework, bool is_completed)
+{
+    if (!agent_sees_framework(api_principal(q->http), framework))
+        return;
+    MAP_FOREACH (&framework->executors, entry) {
+        add_executor(q, state, entry->value, false);
     }
-    body->frameworks = (void *)running.items;
-    body->n_frameworks = running.count;
-    body->completed_frameworks = (void *)completed.items;
-    body->n_completed_frameworks = completed.count;
+    LIST_FOREACH (&framework->completed_executors, struct agent_executor, link, executor) {
+        add_executor(q, state, executor, true);
+    }
+    if (state->get_frameworks == NULL)
+        return;
+    Mesos__V1__Agent__Response__GetFrameworks__Framework *one =
+        WIRE_NEW(http_arena(q->http), Mesos__V1__Agent__Response__GetFrameworks__Framework,
+                 mesos__v1__agent__response__get_frameworks__framework);
+    one->framework_info = framework->info;
+    if (is_completed)
+        APPEND(q, state->get_frameworks, completed_frameworks, one);
+    else
+        APPEND(q, state->get_frameworks, frameworks, one);
+}
+
+// Fills in those parts of `state` that are not NULL, and responds with `body`: the whole, or its
+// part.
+static void respond_state(struct api_v1_request *q, Mesos__V1__Agent__Response__GetState *state,
+                          ProtobufCMessage *body)
+{
+    const struct agent_daemon *d = q->ctx;
+    MAP_FOREACH (&d->agent->frameworks, entry) {
+        add_framework(q, state, entry->value, false);
+    }
+    LIST_FOREACH (&d->agent->completed_frameworks, struct agent_framework, link, framework) {
+        add_framework(q, state, framework, true);
+    }
+    respond_lists(q, body);
 }
 
 static void get_frameworks(struct api_v1_request *q)
 {
-    struct agent_daemon *d = q->ctx;
-    Mesos__V1__Agent__Response__GetFrameworks *body = (void *)api_v1_make_body(q);
-    fill_frameworks(d->agent,
-                    &(struct messages){.arena = http_arena(q->http), .who = api_principal(q->http)},
-                    body);
-    respond_lists(q, "get_frameworks", &body->base);
-}
-
-// ---- executors ----
-
-static void add_executor(struct messages *m, const struct agent_executor *executor)
-{
-    if (!agent_sees_executor(m->who, executor))
-        return;
-    Mesos__V1__Agent__Response__GetExecutors__Executor *one =
-        WIRE_NEW(m->arena, Mesos__V1__Agent__Response__GetExecutors__Executor,
-                 mesos__v1__agent__response__get_executors__executor);
-    one->executor_info = SECRETS_HIDE(executor->info, m->arena);
-    messages_add(m, one);
-}
-
-static void add_completed_executors(struct messages *m, const struct agent_framework *framework)
-{
-    LIST_FOREACH (&framework->completed_executors, struct agent_executor, link, executor) {
-        add_executor(m, executor);
-    }
-}
-
-static void fill_executors(const struct agent *agent, const struct messages *none,
-                           Mesos__V1__Agent__Response__GetExecutors *body)
-{
-    struct messages running = *none, completed = *none;
-    MAP_FOREACH (&agent->frameworks, entry) {
-        const struct agent_framework *framework = entry->value;
-        MAP_FOREACH (&framework->executors, inner) {
-            add_executor(&running, inner->value);
-        }
-        add_completed_executors(&completed, framework);
-    }
-    LIST_FOREACH (&agent->completed_frameworks, struct agent_framework, link, framework) {
-        add_completed_executors(&completed, framework);
-    }
-    body->executors = (void *)running.items;
-    body->n_executors = running.count;
-    body->completed_executors = (void *)completed.items;
-    body->n_completed_executors = completed.count;
+    void *body = api_v1_make_body(q);
+    respond_state(q, &(Mesos__V1__Agent__Response__GetState){.get_frameworks = body}, body);
 }
 
 static void get_executors(struct api_v1_request *q)
 {
-    struct agent_daemon *d = q->ctx;
-    Mesos__V1__Agent__Response__GetExecutors *body = (void *)api_v1_make_body(q);
-    fill_executors(d->agent,
-                   &(struct messages){.arena = http_arena(q->http), .who = api_principal(q->http)},
-                   body);
-    respond_lists(q, "get_executors", &body->base);
-}
-
-// ---- tasks ----
-
-struct task_lists {
-    struct messages queued, launched, terminated, completed;
-};
-
-static void add_tasks(struct messages *m, const struct list *tasks)
-{
-    LIST_FOREACH (tasks, struct agent_task, link, task) {
-        if (agent_sees_task(m->who, task))
-            messages_add(m, agent_task_message(task, m->arena));
-    }
-}
-
-static void add_tasks_of(struct task_lists *lists, const struct agent_executor *executor)
-{
-    add_tasks(&lists->queued, &executor->queued);
-    add_tasks(&lists->launched, &executor->launched);
-    add_tasks(&lists->terminated, &executor->terminated);
-    add_tasks(&lists->completed, &executor->completed);
-}
-
-static void add_tasks_of_completed(struct task_lists *lists,
-                                   const struct agent_framework *framework)
-{
-    LIST_FOREACH (&framework->completed_executors, struct agent_executor, link, executor) {
-        add_tasks_of(lists, executor);
-    }
-}
-
-static void fill_tasks(const struct agent *agent, const struct messages *none,
-                       Mesos__V1__Agent__Response__GetTasks *body)
-{
-    struct task_lists lists = {*none, *none, *none, *none};
-    MAP_FOREACH (&agent->frameworks, entry) {
-        const struct agent_framework *framework = entry->value;
-        MAP_FOREACH (&framework->executors, inner) {
-            add_tasks_of(&lists, inner->value);
-        }
-        add_tasks_of_completed(&lists, framework);
-    }
-    LIST_FOREACH (&agent->completed_frameworks, struct agent_framework, link, framework) {
-        add_tasks_of_completed(&lists, framework);
-    }
-    body->queued_tasks = (void *)lists.queued.items;
-    body->n_queued_tasks = lists.queued.count;
-    body->launched_tasks = (void *)lists.launched.items;
-    body->n_launched_tasks = lists.launched.count;
-    body->terminated_tasks = (void *)lists.terminated.items;
-    body->n_terminated_tasks = lists.terminated.count;
-    body->completed_tasks = (void *)lists.completed.items;
-    body->n_completed_tasks = lists.completed.count;
+    void *body = api_v1_make_body(q);
+    respond_state(q, &(Mesos__V1__Agent__Response__GetState){.get_executors = body}, body);
 }
 
 static void get_tasks(struct api_v1_request *q)
 {
-    struct agent_daemon *d = q->ctx;
-    Mesos__V1__Agent__Response__GetTasks *body = (void *)api_v1_make_body(q);
-    fill_tasks(d->agent,
-               &(struct messages){.arena = http_arena(q->http), .who = api_principal(q->http)},
-               body);
-    respond_lists(q, "get_tasks", &body->base);
+    void *body = api_v1_make_body(q);
+    respond_state(q, &(Mesos__V1__Agent__Response__GetState){.get_tasks = body}, body);
 }
 
 static void get_state(struct api_v1_request *q)
 {
-    struct agent_daemon *d = q->ctx;
     struct arena *arena = http_arena(q->http);
     Mesos__V1__Agent__Response__GetState *body = (void *)api_v1_make_body(q);
     body->get_tasks = WIRE_NEW(arena, Mesos__V1__Agent__Response__GetTasks,
@@ -275,37 +208,35 @@ static void get_state(struct api_v1_request *q)
                                    mesos__v1__agent__response__get_executors);
     body->get_frameworks = WIRE_NEW(arena, Mesos__V1__Agent__Response__GetFrameworks,
                                     mesos__v1__agent__response__get_frameworks);
-    const struct messages none = {.arena = arena, .who = api_principal(q->http)};
-    fill_tasks(d->agent, &none, body->get_tasks);
-    fill_executors(d->agent, &none, body->get_executors);
-    fill_frameworks(d->agent, &none, body->get_frameworks);
-    respond_lists(q, "get_state", &body->base);
+    respond_state(q, body, &body->base);
 }
 
 // ---- containers ----
 
 // `executor` is NULL for one that stands alone.
-static void add_container(struct agent_daemon *d, struct messages *m, const char *id,
-                          const struct agent_executor *executor)
+static void add_container(struct api_v1_request *q, Mesos__V1__Agent__Response__GetContainers *body,
+                          const char *id, const struct agent_executor *executor)
 {
+    const struct agent_daemon *d = q->ctx;
+    struct arena *arena = http_arena(q->http);
     Mesos__V1__Agent__Response__GetContainers__Container *one =
-        WIRE_NEW(m->arena, Mesos__V1__Agent__Response__GetContainers__Container,
+        WIRE_NEW(arena, Mesos__V1__Agent__Response__GetContainers__Container,
                  mesos__v1__agent__response__get_containers__container);
     if (executor != NULL) {
         one->framework_id = executor->framework->info->id;
         one->executor_id = executor->info->executor_id;
         one->executor_name =
-            executor->info->name != NULL ? executor->info->name : arena_strdup(m->arena, "");
+            executor->info->name != NULL ? executor->info->name : arena_strdup(arena, "");
     }
-    one->container_id = agent_v1_id_message(id, m->arena);
+    one->container_id = agent_v1_id_message(id, arena);
     one->container_status =
-        agent_container_status(d, id, containerizer_pid(d->containerizer, id), m->arena);
+        agent_container_status(d, id, containerizer_pid(d->containerizer, id), arena);
     // One that shares its parent's limits has no books of its own.
     if (containerizer_owns_limits(d->containerizer, id) &&
-        containerizer_usage(d->containerizer, id, m->arena, &one->resource_statistics, NULL) < 0) {
+        containerizer_usage(d->containerizer, id, arena, &one->resource_statistics, NULL) < 0) {
         one->resource_statistics = NULL;
     }
-    messages_add(m, one);
+    APPEND(q, body, containers, one);
 }
 
 static void get_containers(struct api_v1_request *q)
@@ -314,9 +245,9 @@ static void get_containers(struct api_v1_request *q)
     const Mesos__V1__Agent__Call__GetContainers *call = (const void *)q->body;
     bool nested = call != NULL && call->has_show_nested && call->show_nested;
     bool standalone = call != NULL && call->has_show_standalone && call->show_standalone;
-    struct messages m = {.arena = http_arena(q->http), .who = api_principal(q->http)};
+    Mesos__V1__Agent__Response__GetContainers *body = (void *)api_v1_make_body(q);
     const char *const *ids;
-    size_t count = containerizer_list(d->containerizer, m.arena, &ids);
+    size_t count = containerizer_list(d->containerizer, http_arena(q->http), &ids);
     for (size_t i = 0; i < count; i++) {
         // An executor's own, or within it.
         const struct agent_executor *executor =
@@ -325,27 +256,22 @@ static void get_containers(struct api_v1_request *q)
         bool is_alone = containerizer_is_standalone(d->containerizer, ids[i]);
         bool is_known = executor != NULL || is_alone || is_nested;
         if (is_known && (nested || !is_nested) && (standalone || !is_alone) &&
-            agent_sees_container(m.who, executor))
-            add_container(d, &m, ids[i], executor);
+            agent_sees_container(api_principal(q->http), executor))
+            add_container(q, body, ids[i], executor);
     }
-    Mesos__V1__Agent__Response__GetContainers *body = (void *)api_v1_make_body(q);
-    body->containers = (void *)m.items;
-    body->n_containers = m.count;
     api_v1_respond(q, &body->base);
 }
 
 static void get_operations(struct api_v1_request *q)
 {
     struct agent_daemon *d = q->ctx;
-    struct messages m = {.arena = http_arena(q->http)};
-    MAP_FOREACH (&d->agent->operations, entry) {
-        Mesos__V1__Operation *operation = agent_operation_message(entry->value, m.arena);
-        if (principal_sees_operation(api_principal(q->http), operation))
-            messages_add(&m, operation);
-    }
     Mesos__V1__Agent__Response__GetOperations *body = (void *)api_v1_make_body(q);
-    body->operations = (void *)m.items;
-    body->n_operations = m.count;
+    MAP_FOREACH (&d->agent->operations, entry) {
+        Mesos__V1__Operation *operation =
+            agent_operation_message(entry->value, http_arena(q->http));
+        if (principal_sees_operation(api_principal(q->http), operation))
+            APPEND(q, body, operations, operation);
+    }
     api_v1_respond(q, &body->base);
 }
 

@@ -49,11 +49,6 @@ static void output_free(struct output *o)
     mem_free(o);
 }
 
-static void send_io(struct output *o, const Mesos__V1__Agent__ProcessIO *io)
-{
-    api_stream_send(o->stream, o->type, &io->base);
-}
-
 static void send_data(struct output *o, enum container_output which, const void *data, size_t size)
 {
     Mesos__V1__Agent__ProcessIO__Data body = MESOS__V1__AGENT__PROCESS_IO__DATA__INIT;
@@ -67,7 +62,7 @@ static void send_data(struct output *o, enum container_output which, const void 
     io.has_type = true;
     io.type = MESOS__V1__AGENT__PROCESS_IO__TYPE__DATA;
     io.data = &body;
-    send_io(o, &io);
+    api_stream_send(o->stream, o->type, &io.base);
 }
 
 static void on_output(struct container_listener *listener, enum container_output which,
@@ -136,7 +131,7 @@ static void run_heartbeat(struct timer *timer, struct instant now)
     io.has_type = true;
     io.type = MESOS__V1__AGENT__PROCESS_IO__TYPE__CONTROL;
     io.control = &control;
-    send_io(o, &io);
+    api_stream_send(o->stream, o->type, &io.base);
     env_timer_set(o->daemon->env, timer, interval);
 }
 
@@ -199,7 +194,8 @@ static void attach_output(struct api_v1_request *q)
     if (!agent_v1_pass(q, body->container_id, ACTION_ATTACH_CONTAINER_OUTPUT,
                        ACTION_ATTACH_CONTAINER_OUTPUT))
         return;
-    agent_v1_begin_output(q, agent_v1_id_text(body->container_id, http_arena(q->http)), false);
+    agent_v1_begin_output(q, agent_container_id_text(body->container_id, http_arena(q->http)),
+                          false);
 }
 
 // Only a stream of records may say it.

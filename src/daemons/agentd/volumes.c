@@ -32,24 +32,20 @@ struct volume_making {
     struct error err;
 };
 
-static int make(const char *path, bool is_mount, struct error *err)
-{
-    struct stat there;
-    if (is_mount) {
-        if (stat(path, &there) < 0)
-            return error_errno(err, -errno, "Failed to find the MOUNT disk at '%s'", path);
-        return S_ISDIR(there.st_mode)
-                   ? 0
-                   : error_set(err, -ENOTDIR, "The MOUNT disk '%s' is not a directory", path);
-    }
-    int r = path_make_directories(path, VOLUME_MODE, err);
-    return r < 0 ? error_wrap(err, r, "Failed to create the persistent volume at '%s'", path) : 0;
-}
-
 static void make_on_thread(struct env_work *work)
 {
     struct volume_making *making = CONTAINER_OF(work, struct volume_making, work);
-    making->result = make(making->path, making->is_mount, &making->err);
+    const char *path = making->path;
+    struct error *err = &making->err;
+    struct stat there;
+    int r = making->is_mount ? 0 : path_make_directories(path, VOLUME_MODE, err);
+    if (r < 0)
+        r = error_wrap(err, r, "Failed to create the persistent volume at '%s'", path);
+    else if (making->is_mount && stat(path, &there) < 0)
+        r = error_errno(err, -errno, "Failed to find the MOUNT disk at '%s'", path);
+    else if (making->is_mount && !S_ISDIR(there.st_mode))
+        r = error_set(err, -ENOTDIR, "The MOUNT disk '%s' is not a directory", path);
+    making->result = r;
 }
 
 static void making_free(struct env_work *work)
@@ -68,8 +64,9 @@ static void on_made(struct env_work *work)
     agent_daemon_touch(d);
 }
 
-bool agent_volumes_prepare(struct agent_daemon *d, const char *path, bool is_mount)
+bool agent_volumes_prepare(void *ctx, const char *path, bool is_mount)
 {
+    struct agent_daemon *d = ctx;
     struct volume_making *making = map_get(&d->volume_makings, path);
     if (making != NULL)
         return making->is_done;
@@ -83,8 +80,10 @@ bool agent_volumes_prepare(struct agent_daemon *d, const char *path, bool is_mou
     return false;
 }
 
-int agent_volumes_make(struct agent_daemon *d, const char *path, struct error *err)
+int agent_volumes_make(void *ctx, const char *path, bool is_mount, struct error *err)
 {
+    (void)is_mount; // agent_volumes_prepare was told
+    struct agent_daemon *d = ctx;
     const struct volume_making *making = map_get(&d->volume_makings, path);
     if (making == NULL || !making->is_done) {
         return error_set(err, -ETIMEDOUT,
@@ -273,8 +272,9 @@ static void start_moving(struct agent_daemon *d, const char *path, bool is_mount
     env_work_start(d->env, ENV_POOL_VOLUMES, &removal->work);
 }
 
-int agent_volumes_remove(struct agent_daemon *d, const char *path, bool is_mount, struct error *err)
+int agent_volumes_remove(void *ctx, const char *path, bool is_mount, struct error *err)
 {
+    struct agent_daemon *d = ctx;
     struct volume_removal *removal = map_get(&d->volume_removals, path);
     if (removal == NULL)
         start_moving(d, path, is_mount);

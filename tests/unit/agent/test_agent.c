@@ -83,7 +83,7 @@ static void test_command_task_lives(void **state)
     assert_int_equal(f->agent->frameworks.count, 0);
     assert_int_equal(f->agent->streams.count, 0);
     assert_int_equal(f->agent->completed_framework_count, 1);
-    assert_int_equal(f->agent->metrics.tasks_finished, 1);
+    assert_int_equal(f->agent->metrics.tasks_ended[MESOS__V1__TASK_STATE__TASK_FINISHED], 1);
     // No ExecutorExited for what the agent made itself.
     assert_int_equal(f_last_sent(f)->type, MESETA__LINK__TO_MASTER__TYPE__STATUS_UPDATE);
     for (size_t i = 0; i < AGENT_TASK_STATES; i++)

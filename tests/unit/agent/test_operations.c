@@ -290,7 +290,7 @@ static void test_volume_that_cannot_be_shown_yet(void **state)
     assert_string_equal(f->volumes_seen, "");
     assert_string_equal(f_last_event(f)->launch->task->task_id->value, "t1");
     f->shows_slowly = false;
-    agent_volumes_updated(f->agent, f_executor(f, "ex")->container_id, f->now);
+    agent_volumes_updated(f->agent, f_executor(f, "ex")->container_id);
     assert_string_equal(f_last_event(f)->launch->task->task_id->value, "t3");
 }
 

@@ -131,13 +131,12 @@ static void test_containerizers(void **state)
     struct error err;
     assert_int_equal(
         PARSE(&f, &err, "--master=h:1", "--work_dir=/w", "--containerizers=docker,mesos"), 0);
-    assert_true(agent_flags_names_containerizer(&f, "docker"));
-    assert_true(agent_flags_names_containerizer(&f, "mesos"));
-    assert_false(agent_flags_names_containerizer(&f, "dock"));
+    assert_true(f.container.has_docker);
+    assert_false(f.container.lacks_mesos);
     agent_flags_free(&f);
     // Where there is no engine this says nothing.
     assert_int_equal(PARSE(&f, &err, "--master=h:1", "--work_dir=/w", "--docker_mesos_image=x"), 0);
-    assert_false(agent_flags_names_containerizer(&f, "docker"));
+    assert_false(f.container.has_docker);
     agent_flags_free(&f);
     assert_int_equal(PARSE(&f, &err, "--master=h:1", "--work_dir=/w", "--docker_mesos_image=x",
                            "--containerizers=docker"),

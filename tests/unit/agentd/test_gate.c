@@ -32,16 +32,10 @@ static void end_turn(struct env_hook *hook, struct instant now)
     (void)hook, (void)now;
 }
 
-static bool wants_parts(void *ctx, const struct http_request *r)
-{
-    (void)ctx;
-    return agent_v1_is_input(r);
-}
-
 static void world_init(struct world *w)
 {
     memset(w, 0, sizeof(*w));
-    harness_init(&w->h, &(struct http_options){.wants_parts = wants_parts});
+    harness_init(&w->h, &(struct http_options){.wants_parts = agent_v1_is_input});
     struct agent_daemon *d = &w->daemon;
     d->env = w->h.env;
     d->arena = arena_new(0, 0);
