@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// mesos-agent (also installed as mesos-slave). SIGUSR1: the agent unregisters, asks its executors
-// to shut down, kills those that do not within their grace period, and ends; a second one: no more
-// grace. SIGTERM and SIGINT: it ends at once, as for an upgrade; executors of frameworks that
-// checkpoint go on, and the next agent finds them. SIGHUP: log files are opened anew, and the
-// files of TLS read.
+// mesos-agent (also installed as mesos-slave). On SIGUSR1 the agent unregisters, shuts its
+// executors down within their grace period, and exits; a second SIGUSR1 kills them at once. On
+// SIGTERM and SIGINT it exits at once, as for an upgrade: executors of checkpointing frameworks
+// keep running, and the next agent recovers them. SIGHUP reopens the logs, and rereads the TLS
+// files, credentials and ACLs.
 
 #include <signal.h>
 #include <stdio.h>

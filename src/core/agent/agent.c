@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The agent as a whole: made from its options, driven by its timers, freed.
+// Creates and frees the agent, runs its timers, and sets its id and address.
 
 #include "agent/agent.h"
 
@@ -13,7 +13,7 @@
 #include "base/text.h"
 #include "wire/wire.h"
 
-// Everything of the options that points somewhere lives in the agent's arena from here on.
+// Copies the options, with their strings, into the agent's arena.
 static void copy_options(struct agent *agent, const struct agent_options *options)
 {
     struct arena *arena = agent->arena;
@@ -101,7 +101,6 @@ void agent_run_timers(struct agent *agent, struct instant now)
     timers_run(&agent->timers, now);
 }
 
-// A copy of the info, with that id.
 void agent_set_id(struct agent *agent, const char *id)
 {
     if (id == NULL)

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the agent writes down, as keys and messages (proto/checkpoint.proto). Each change of what
-// must outlive the process is told with the change itself; the shell makes a turn's changes durable
-// before anything that the turn says or starts leaves the agent.
+// The agent's checkpoints, as keys and messages (proto/checkpoint.proto). The core stores each
+// change in the turn that makes it. The shell makes these durable before any other effect of that
+// turn is visible.
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -148,7 +148,7 @@ void agent_checkpoint_stream(struct agent *agent, const struct agent_update_plac
         next->task_id);
 }
 
-// ---- what is the agent's own ----
+// ---- resources, operations and volumes ----
 
 void agent_checkpoint_resources(struct agent *agent)
 {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Whether an agent may go on under the id of an earlier one: --reconfiguration_policy.
+// Decides whether a restarted agent may keep its id after a change of configuration:
+// --reconfiguration_policy.
 
 #include <errno.h>
 #include <stdarg.h>
@@ -55,7 +56,7 @@ static int check_attributes(const Mesos__V1__AgentInfo *before, const Mesos__V1_
     return 0;
 }
 
-// What `all` has beyond `part`, as text; NULL: nothing.
+// `all` minus `part`, as text; NULL if nothing is left.
 static const char *difference(const struct resources *all, const struct resources *part,
                               struct arena *arena)
 {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// DRAIN_AGENT: every task is killed, with no more grace than the operator allows, and none is
-// started until all of them have ended and that was acknowledged. It goes on over a restart of the
-// agent; the master says it again at each reregistration. An executor that did not heed it is told
-// again: no framework would, for it did not ask for the end of these tasks.
+// DRAIN_AGENT: kills every task, within the grace period that the operator allows. No new task
+// starts until all have ended and their ends are acknowledged. A drain survives a restart of the
+// agent, and the master repeats it at each reregistration. The agent repeats kills that an executor
+// ignores, since the framework did not ask for them and will not retry.
 
 #include "agent/internal.h"
 #include "base/check.h"
@@ -78,7 +78,7 @@ void agent_drain_executor(struct agent_executor *executor, struct instant now)
         return;
     MAP_FOREACH (&framework->tasks, entry) {
         struct agent_task *task = entry->value;
-        // One of the queue may take others of its group along.
+        // Killing a queued task may already have ended the others of its group.
         if (task->executor == executor && task->stage <= TASK_LAUNCHED)
             kill_task(framework, task, now);
     }

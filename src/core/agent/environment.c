@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The environment of an executor: what it inherits, what the agent adds, and last what its command
-// asks for. A later variable replaces an earlier one of the same name.
+// Builds an executor's environment: first the inherited variables, then the agent's, then those of
+// its command. A later variable replaces an earlier one of the same name.
 
 #include <string.h>
 
@@ -49,7 +49,7 @@ static void environment_set_duration(struct environment *e, const char *name, in
     environment_set(e, name, text.data);
 }
 
-// Variables of the command. A name with a NUL or '=' cannot come here: the master checks.
+// The master has already refused names with a NUL or '='.
 static void put_command_variables(struct environment *e, const Mesos__V1__CommandInfo *command)
 {
     if (command == NULL || command->environment == NULL)
@@ -73,7 +73,7 @@ char **agent_environment_make(const struct agent_executor *executor, struct aren
     const struct agent *agent = framework->agent;
     struct environment e = {.arena = arena};
 
-    // One in an image of its own does not see the agent's domain socket.
+    // An executor with its own image cannot see the agent's domain socket.
     const Mesos__V1__ContainerInfo *container = executor->info->container;
     bool is_docker = agent_executor_is_docker(executor);
     bool has_image = is_docker ? !executor->is_generated
@@ -101,11 +101,11 @@ char **agent_environment_make(const struct agent_executor *executor, struct aren
                                  : agent->options.executor_shutdown_grace_period_ns);
     if (checkpoint) {
         environment_set_duration(&e, "MESOS_RECOVERY_TIMEOUT", agent->options.recovery_timeout_ns);
-        // It is to try several times before its time is over.
+        // The executor should retry several times before the timeout.
         environment_set_duration(&e, "MESOS_SUBSCRIPTION_BACKOFF_MAX",
                                  agent->options.executor_reregistration_timeout_ns / 5);
     }
-    // Those of a container of the Docker engine are put there, and not around the engine's program.
+    // For Docker, the command's variables go into the container, not to the program that starts it.
     if (!is_docker)
         put_command_variables(&e, executor->info->command);
     return e.variables;

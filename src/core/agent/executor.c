@@ -89,7 +89,7 @@ void agent_executor_arm_shutdown(struct agent_executor *executor, struct instant
     if (executor->info->shutdown_grace_period != NULL)
         grace = executor->info->shutdown_grace_period->nanoseconds;
     executor->was_told_to_end |= executor->stream != NULL;
-    // One that cannot be told has the time that it would have had to subscribe.
+    // An executor that never got the SHUTDOWN gets at most the registration timeout.
     if (!executor->was_told_to_end && grace > agent->options.executor_registration_timeout_ns)
         grace = agent->options.executor_registration_timeout_ns;
     executor->timer.run = on_shutdown_timeout;
@@ -98,8 +98,8 @@ void agent_executor_arm_shutdown(struct agent_executor *executor, struct instant
 
 // ---- calls ----
 
-// Tasks that were sent while the connection was breaking: the executor does not name them. False:
-// it has nothing to do any more, and waits for nothing else.
+// Drops the tasks that were sent while the connection broke, which the executor therefore does not
+// name. Returns false if the executor has no work left and can get no more.
 static bool drop_unheard_tasks(struct agent_executor *executor,
                                const Mesos__V1__Executor__Call__Subscribe *subscribe,
                                struct instant now)
@@ -151,7 +151,7 @@ void agent_subscribe(struct agent *agent, const Mesos__V1__Executor__Call *call,
                     executor->id, executor->framework->id);
         agent->ops.send_event(agent->ctx, stream, EXECUTOR_EVENT(SHUTDOWN));
         agent->ops.close_stream(agent->ctx, stream);
-        // Its time begins when it hears of it.
+        // The grace period starts when the executor gets the SHUTDOWN.
         if (!executor->was_told_to_end && timer_is_set(&executor->timer)) {
             executor->was_told_to_end = true;
             agent_executor_arm_shutdown(executor, now);
@@ -171,13 +171,13 @@ void agent_subscribe(struct agent *agent, const Mesos__V1__Executor__Call *call,
     executor->heartbeat.run = on_heartbeat_due;
     timer_set(&agent->timers, &executor->heartbeat, now.mono + HEARTBEAT_INTERVAL_NS);
 
-    // The first event of all: what it brings may be acknowledged at once.
+    // SUBSCRIBED must be the first event, before the acknowledgements of the updates below.
     bool has_work = executor->was_sent_task || !list_is_empty(&executor->queued);
     if (has_work)
         send_subscribed(executor);
     for (size_t i = 0; i < call->subscribe->n_unacknowledged_updates; i++) {
         Mesos__V1__TaskStatus status = *call->subscribe->unacknowledged_updates[i]->status;
-        status.has_source = true; // who else could have said it
+        status.has_source = true; // only the executor can have sent it
         status.source = MESOS__V1__TASK_STATUS__SOURCE__SOURCE_EXECUTOR;
         struct error err;
         if (validate_executor_status(executor->framework->id, executor->id, &status, &err) < 0) {
@@ -290,7 +290,7 @@ void agent_container_launched(struct agent *agent, const char *container_id, pid
     }
 }
 
-// What a task that still lived is told. The container's own reason wins over the agent's.
+// Ends a live task whose container is gone. The container's reason overrides the agent's.
 static void fail_task(struct agent_task *task, const struct container_termination *termination,
                       struct instant now)
 {
@@ -358,16 +358,16 @@ void agent_container_terminated(struct agent *agent, const char *container_id,
         agent->ops.close_stream(agent->ctx, TAKE_PTR(executor->stream));
     if (!executor->is_generated) {
         executor->exit_status = termination->has_status ? termination->status : -1;
-        // Where no registration is under way, the next one names it, if updates keep it, and its
-        // end is told then. What no registration names must not be told: the master may know
-        // another one by that name.
+        // If no registration was sent yet, the next one names this executor (if updates keep it
+        // that long), and its end is reported after that. Never report the end of an executor that
+        // no registration named: the master may know another one with that id.
         executor->has_unsent_exit = !agent->was_asked;
         if (!executor->has_unsent_exit) {
             agent_send_exited(agent, executor->framework->info->id, executor->info->executor_id,
                               executor->instance, executor->exit_status);
         }
     }
-    // Frameworks hear of the executor first, as from Mesos.
+    // Frameworks hear of the executor's end before that of its tasks, as in Mesos.
     end_tasks(executor, termination, now);
     agent_recovery_executor_done(executor, now);
     agent_executor_remove_if_done(executor, now);

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The executor of a command task is made by the agent: its id is the task's, its program is
-// mesos-executor, and it gets 0.1 cpus and 32 MB on top of what the task asked for. The executor of
-// task groups is the framework's to describe, but for its program.
+// The agent generates the executor of a command task. It has the task's id, runs mesos-executor,
+// and gets 0.1 cpus and 32 MB on top of the task's resources. The executor of task groups is
+// described by the framework, and the agent adds only its command.
 
 #include <string.h>
 
 #include "agent/internal.h"
 #include "wire/wire.h"
 
-// What an executor of the agent's own costs. Mesos' numbers.
+// The resources of a generated executor, as in Mesos.
 #define GENERATED_CPUS 0.1
 #define GENERATED_MEM_MB 32.0
 
@@ -18,7 +18,8 @@
 
 enum { SHOWN_MAX = 15, CUT = 12 };
 
-// Where to cut a longer text: not within a character, as the name goes out in messages.
+// Where to cut a long text. The cut must not split a UTF-8 character, since the name is sent in
+// messages.
 static int cut_at(const char *text)
 {
     int size = CUT;
@@ -50,7 +51,7 @@ static const char *describe_command(const Mesos__V1__CommandInfo *command, struc
     return arena_printf(arena, "(Command: [%s])", words.data);
 }
 
-// Starts one of the executors that lie in the launcher's directory.
+// The command that starts an executor from --launcher_dir.
 static Mesos__V1__CommandInfo *command_for(const struct agent *agent, const char *program,
                                            struct arena *arena)
 {

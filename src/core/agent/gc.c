@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// When sandboxes go. Each path is scheduled for --gc_delay ahead; as that is the same for all, the
-// schedule is a list in order of time. When the disk fills, what is older than the age that is
-// still allowed goes at once. Only so many go at a time: there may be very many.
+// Schedules the removal of sandboxes. Every path gets the same --gc_delay, so the schedule is a
+// list ordered by time. When the disk fills, paths above the allowed age are removed at once. At
+// most REMOVING_MAX removals run at a time.
 
 #include "agent/internal.h"
 #include "base/buf.h"
@@ -11,7 +11,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 
-#define RETRY_NS (60 * NS_PER_S) // after a failure, at least: --gc_delay may be 0
+#define RETRY_NS (60 * NS_PER_S) // least delay of a retry, since --gc_delay may be 0
 
 enum { REMOVING_MAX = 32 };
 
@@ -103,7 +103,7 @@ void agent_leftover_found(struct agent *agent, const char *path, int64_t age_ns,
     int64_t age = age_ns < 0 ? 0 : age_ns;
     int64_t delay = agent->options.gc_delay_ns;
     int64_t deadline = time_add(now.mono, (age < agent->gc.age_max_ns ? delay : 0) - age);
-    // Mostly it is older than all that are there.
+    // Search from the front: it is usually older than all scheduled paths.
     struct list *next = agent->gc.entries.next;
     while (next != &agent->gc.entries &&
            LIST_ENTRY(next, struct gc_entry, link)->deadline < deadline)
@@ -152,7 +152,7 @@ void agent_path_removed(struct agent *agent, bool succeeded)
 void agent_path_stays(struct agent *agent, const char *path, struct instant now)
 {
     int64_t delay = agent->options.gc_delay_ns;
-    // As the youngest; unless it was scheduled anew meanwhile.
+    // Put it at the end, unless it was scheduled again meanwhile.
     if (!map_has(&agent->gc.by_path, path))
         gc_insert(agent, &agent->gc.entries, path,
                   time_add(now.mono, delay > RETRY_NS ? delay : RETRY_NS));

@@ -46,7 +46,7 @@ static void kill_one_queued(struct agent_task *task, const char *message, struct
     agent_status_make_own(framework->agent, &update, now);
 }
 
-// With one task of a group go all of them.
+// Killing one queued task of a group kills the whole group.
 static void kill_queued(struct agent_task *task, struct instant now)
 {
     static const char alone[] = "Killed before delivery to the executor";
@@ -56,7 +56,7 @@ static void kill_queued(struct agent_task *task, struct instant now)
         kill_one_queued(task, alone, now);
         return;
     }
-    // Mesos words it so while the executor is awaited, but like a lone task's end later.
+    // Mesos uses this text only while the executor is registering.
     const char *message =
         executor->state == EXECUTOR_REGISTERING
             ? "A task within the task group was killed before delivery to the executor"
@@ -108,9 +108,9 @@ void agent_kill_task(struct agent *agent, const Meseta__Link__ToAgent__KillTask 
     }
 }
 
-// Tasks that ended and wait for their acknowledgement: none will come. With their updates goes all
-// that says of their records that they ended, so they must not be left as they are: they would live
-// again in the next process of the agent.
+// Completes the ended tasks, whose acknowledgements will never come. Their updates are about to be
+// dropped, and these are the only record of their end. Without this step, the next agent process
+// would recover the tasks as live.
 static void complete_ended(struct agent_framework *framework)
 {
     MAP_FOREACH (&framework->executors, entry) {
@@ -124,8 +124,8 @@ static void complete_ended(struct agent_framework *framework)
 void agent_shutdown_framework(struct agent *agent, struct agent_framework *framework,
                               struct instant now)
 {
-    // Nobody acknowledges for it any more. What a master asks from now on is answered, and waits
-    // for that master: it believes in the framework.
+    // The framework will not acknowledge anything more. Updates that a master asks for later do get
+    // a stream, since that master still knows the framework.
     complete_ended(framework);
     agent_streams_drop_framework(agent, framework->id);
     if (framework->is_terminating) {

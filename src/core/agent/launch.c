@@ -17,15 +17,15 @@
 struct run {
     struct agent *agent;
     struct instant now;
-    struct arena *arena; // for the time of the call
+    struct arena *arena; // scratch, for this call
     Mesos__V1__TaskInfo **tasks;
     size_t task_count; // not 0
     bool is_group;
     const Mesos__V1__ExecutorInfo *executor_info;
     bool is_generated;
-    bool books_executor;   // the master counts on a new executor,
-    uint64_t instance;     // with this number,
-    bool expects_executor; // or on one that it knows
+    bool books_executor;   // the master has booked a new executor
+    uint64_t instance;     // the master's number for that executor
+    bool expects_executor; // the master expects an executor that already runs
 };
 
 static void drop_tasks(const struct run *run, struct agent_framework *framework,
@@ -43,8 +43,8 @@ static void drop_tasks(const struct run *run, struct agent_framework *framework,
                                    run->now);
         }
     }
-    // The executor that the master booked with the tasks will never be: it may give that back. One
-    // that has no number cannot be told from another that lives here.
+    // The executor that the master booked will never start, so tell the master to free it. Without
+    // an instance number, the master could mistake that for a live executor with the same id.
     const struct agent_executor *executor = map_get(&framework->executors, executor_id);
     if (run->books_executor &&
         (run->instance != 0 || executor == NULL || executor->state == EXECUTOR_TERMINATED)) {
@@ -91,7 +91,8 @@ struct container_spec *agent_executor_describe(const struct agent_executor *exec
     return spec;
 }
 
-// The executor's container, once its first tasks are queued (whose resources it gets as well).
+// Launches the executor's container. Call after its first tasks are queued, since it gets their
+// resources too.
 static void launch_container(const struct run *run, struct agent_executor *executor)
 {
     struct agent *agent = run->agent;
@@ -116,8 +117,8 @@ static void launch_container(const struct run *run, struct agent_executor *execu
     }
 }
 
-// Whether anybody may have heard of a task of it. Where an earlier release did not write down which
-// tasks belong together, the executor of task groups cannot be sent them again.
+// Whether any task of the executor may have been sent or reported. Tasks of a group count as sent
+// if an earlier release stored them without their group, because they cannot be sent again.
 static bool has_begun(const struct agent_executor *executor)
 {
     bool takes_groups =
@@ -143,8 +144,8 @@ bool agent_executor_launch_again(struct agent_executor *executor, struct instant
     log_info("Launching executor '%s' of framework %s again, in container %s: the agent ended "
              "before it had started it",
              executor->id, executor->framework->id, executor->container_id);
-    // Whether they were sent was not known; now it is. Those of a group stand together in the
-    // queue.
+    // The recovery assumed that these tasks were sent, but they were not. Queue them again, with
+    // each group kept together.
     while (!list_is_empty(&executor->launched)) {
         uint64_t group = LIST_ENTRY(executor->launched.next, struct agent_task, link)->group;
         LIST_FOREACH (&executor->launched, struct agent_task, link, task) {
@@ -160,14 +161,14 @@ bool agent_executor_launch_again(struct agent_executor *executor, struct instant
     return true;
 }
 
-// Limits that the containers of this agent would not be held to.
+// Returns an error text if a task has a limit that this agent cannot enforce.
 static const char *find_loose_limit(const struct run *run)
 {
     const struct agent_options *options = &run->agent->options;
     for (size_t i = 0; i < run->task_count; i++) {
         const Mesos__V1__ContainerInfo *container = run->tasks[i]->container;
         if (container != NULL && container->type == MESOS__V1__CONTAINER_INFO__TYPE__DOCKER)
-            continue; // the engine has limits
+            continue; // the Docker engine enforces them
         struct hard_limits limits = hard_limits_of_task(run->tasks[i]);
         if (limits.cpus != HARD_LIMIT_UNSET && !options->limits_cpus) {
             return "CPU limits can only be set on tasks launched in Mesos containers when the "
@@ -181,10 +182,10 @@ static const char *find_loose_limit(const struct run *run)
     return NULL;
 }
 
-// The master does not know of that executor, else it would not want another one: it goes.
+// The master asks for a new executor, so it does not know the running one. That one is shut down.
 static const char one_too_many[] = "Master wants to launch executor, but one already exists";
 
-// A task that its framework may not run as that user, by the agent's own ACLs.
+// Returns an error text if the agent's ACLs forbid the framework to run a task as its user.
 static const char *find_stranger(const struct run *run, const struct agent_framework *framework,
                                  Mesos__V1__TaskStatus__Reason *ret_reason)
 {
@@ -253,8 +254,8 @@ static const char *find_obstacle(const struct run *run, const struct agent_frame
         return "The checkpointed resources being used by the executor are unknown to the agent";
     }
     if (executor == NULL) {
-        // If one is expected, it ended and the master did not know yet: nothing is booked for
-        // another one.
+        // If the master expects an executor, that one has ended and the master does not know yet.
+        // No resources are booked for a new one.
         return run->expects_executor ? "No executor is expected to launch and there is none running"
                                      : NULL;
     }
@@ -271,8 +272,8 @@ static const char *find_obstacle(const struct run *run, const struct agent_frame
     return NULL;
 }
 
-// All that the tasks use, each in an object of its own; in the run's arena. The tasks say it in the
-// new form then. False: they were dropped.
+// Parses the resources of each task into an array in the run's arena, and rewrites the tasks'
+// resources in the new form. False: they were invalid, and the tasks were dropped.
 static bool read_resources(const struct run *run, struct agent_framework *framework,
                            struct resources ***ret_resources)
 {
@@ -345,7 +346,7 @@ static struct agent_framework *find_framework(struct agent *agent,
     return framework;
 }
 
-// False, after a line in the log: the master speaks to an agent that is not there any more.
+// Whether the task is meant for this agent under its current registration. Logs the reason if not.
 static bool is_addressed(const struct agent *agent, const Mesos__V1__FrameworkInfo *info,
                          const Mesos__V1__TaskInfo *task)
 {
@@ -418,7 +419,7 @@ void agent_run_task(struct agent *agent, const Meseta__Link__ToAgent__RunTask *m
     agent_framework_remove_if_idle(framework, now);
 }
 
-// One that runs here, or one that is there twice.
+// Whether a task id of the group is already in use here, or occurs twice in the group.
 static bool has_known_task(const struct agent_framework *framework, const struct run *run)
 {
     struct map seen = MAP_INIT;
@@ -481,7 +482,7 @@ static void send_launch(struct agent_executor *executor, struct agent_task *task
     agent_executor_send(executor, EXECUTOR_EVENT(LAUNCH, .launch = &launch));
 }
 
-// All of the group, which is the first in the queue: they stand there one behind the other.
+// Sends the group at the head of the queue. Its tasks are next to each other there.
 static void send_launch_group(struct agent_executor *executor, uint64_t number)
 {
     struct arena *arena AUTO_ARENA = arena_new(512, 0);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Frameworks, executors, tasks and statuses as objects: made, moved between lists, freed. Counters
-// of states are kept here and nowhere else.
+// Creates and frees frameworks, executors, tasks and statuses, and moves them between lists. Only
+// this file changes the counts of live tasks and executors by state.
 
 #include <string.h>
 
@@ -63,8 +63,8 @@ static void task_deallocate(struct agent_task *task)
 {
     struct agent_executor *executor = task->executor;
     struct hard_limits limits = hard_limits_of_task(task->info);
-    // A damaged record may have brought back a task whose port another one has by now: what both
-    // have is in the sum but once.
+    // A damaged record may have restored a task whose port another task has since got. The sum has
+    // that port only once.
     resources_subtract_available(executor->allocated, task->resources);
     hard_limit_sum_subtract(&executor->cpus_limit, limits.cpus,
                             resources_scalar(task->resources, "cpus"));
@@ -78,7 +78,7 @@ struct container_limits agent_executor_limits(const struct agent_executor *execu
         .cpus = hard_limit_sum_total(&executor->cpus_limit, executor->own_cpus),
         .mem = hard_limit_sum_total(&executor->mem_limit, executor->own_mem),
     };
-    // Tasks without a limit may use what is idle, unless cpus are a hard limit for all.
+    // Tasks without a limit may use idle cpus, unless --cgroups_enable_cfs is set.
     if (executor->cpus_limit.request > 0 && !executor->framework->agent->options.enables_cfs)
         limits.cpus = HARD_LIMIT_UNSET;
     return container_limits_make(executor->allocated, &limits);
@@ -352,7 +352,7 @@ bool agent_framework_is_partition_aware(const struct agent_framework *framework)
     return FRAMEWORK_HAS(framework->capabilities, PARTITION_AWARE);
 }
 
-// The executors of a completed framework of that id are shown again under the new one.
+// If a completed framework has the same id, its executors move to the new one.
 static void adopt_completed(struct agent_framework *framework)
 {
     struct agent *agent = framework->agent;

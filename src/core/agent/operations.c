@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Operations on the agent's resources. An operation is applied, and its status is made, in the turn
-// in which it comes; resources and status are durable together before the master hears of it. The
-// status is sent again, with back-off, until it is acknowledged; then the record goes.
+// Operations on the agent's resources. An operation is applied in the turn in which it arrives. The
+// new resources and its status become durable together, before the master hears of them. The status
+// is resent with back-off until it is acknowledged, and then its record is removed.
 //
-// The master has applied the operation to its books before it sent it. When the agent cannot do
-// the same, the two differ: the agent says so and registers again, telling what it really has.
+// The master applies an operation to its own state before it sends it. If the agent then fails to
+// apply it, the two disagree. So the agent reports the failure and reregisters with its real
+// resources.
 
 #include <errno.h>
 #include <string.h>
@@ -120,7 +121,8 @@ Mesos__V1__Operation *agent_operation_message(const struct agent_operation *o, s
 
 // ---- applying ----
 
-// The resources follow, or stay as they were with a text of why.
+// Applies the operation to the agent's resources. On failure they are unchanged, and *ret_text says
+// why.
 static int convert(struct agent *agent, const Mesos__V1__Offer__Operation *info,
                    struct arena *arena, struct instant now, const char **ret_text)
 {
@@ -160,7 +162,7 @@ static Mesos__V1__OperationStatus *make_status(struct agent *agent,
     return status;
 }
 
-// What Mesos tells with OPERATION_FINISHED.
+// Adds the converted resources, as Mesos does for OPERATION_FINISHED.
 static void put_converted(Mesos__V1__OperationStatus *status,
                           const Mesos__V1__Offer__Operation *info, struct arena *arena)
 {
@@ -178,7 +180,7 @@ void agent_apply_operation(struct agent *agent, const Meseta__Link__ToAgent__App
 {
     struct agent_operation *o = operation_find(agent, &apply->uuid);
     if (o != NULL) {
-        operation_send(o, now); // it came twice
+        operation_send(o, now); // a duplicate
         return;
     }
     struct arena *arena AUTO_ARENA = arena_new(0, 0);
@@ -314,7 +316,7 @@ int agent_resources_recover(struct agent *agent, const ProtobufCMessage *record,
     return 0;
 }
 
-// Most tasks use nothing of the kind.
+// A quick test, since most tasks use no reservation and no volume.
 static bool may_be_checkpointed(Mesos__V1__Resource *const *messages, size_t count)
 {
     for (size_t i = 0; i < count; i++)
@@ -330,7 +332,7 @@ bool agent_knows_resources(const struct agent *agent, Mesos__V1__Resource *const
         return true;
     struct resources *all AUTO_RESOURCES = NULL;
     if (resources_from_proto(messages, count, &all, NULL) < 0)
-        return true; // which is for others to say
+        return true; // the caller reports invalid resources later
     struct resources *made AUTO_RESOURCES = resources_checkpointed(all);
     resources_unallocate(made);
     return resources_covers(agent->total, made);

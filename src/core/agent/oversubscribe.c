@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Oversubscription: the master is told how much the agent offers a second time, as revocable
-// resources; those who use such are taken down when the machine has too much to do.
+// Oversubscription: tells the master how much the agent offers a second time, as revocable
+// resources. Executors that use these are destroyed when the machine is overloaded.
 
 #include "agent/internal.h"
 #include "base/check.h"

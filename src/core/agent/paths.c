@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Where sandboxes lie. People and tools build these paths by hand, so they are Mesos' own:
+// The paths of sandboxes. People and tools build them by hand, so they are the same as in Mesos:
 // <work_dir>/slaves/ID/frameworks/ID/executors/ID/runs/CONTAINER.
 
 #include "agent/internal.h"

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Going on where an earlier process ended. First the records become frameworks, executors, tasks
-// and streams again; that part asks for no effects but to forget what made no sense. Then the agent
-// waits for its executors: each comes back with SUBSCRIBE, or its container is found to have ended,
-// or the time is over. Only then does it register, so that the master hears the whole of it.
+// Recovery after a restart. First the records become frameworks, executors, tasks and streams
+// again, and invalid records are removed. Then the agent waits until each executor has subscribed
+// again or is found to have ended, or until the timeout. Only then does it register, so that the
+// master gets the complete state.
 
 #include <errno.h>
 #include <string.h>
@@ -72,13 +72,14 @@ static int load_executor(struct loading *l, const ProtobufCMessage *message, str
     return 0;
 }
 
-// The status is one that the task had. The newest comes last.
+// Applies a stored status to the task. Call with the oldest first.
 static void replay(struct agent_task *task, struct agent_status *status)
 {
     Mesos__V1__TaskState state = status->message->state;
     agent_task_add_status(task, status);
     agent_task_set_state(task, state);
-    // An update of the agent's own says nothing of that: the task may have been killed before.
+    // Only an update from the executor proves that it got a task. The agent may have killed one in
+    // the queue.
     if (status->message->source == MESOS__V1__TASK_STATUS__SOURCE__SOURCE_EXECUTOR)
         task->executor->was_sent_task = true;
     if (task_state_is_terminal(state))
@@ -110,8 +111,9 @@ static int load_task(struct loading *l, const ProtobufCMessage *message, struct 
         agent_status_unref(status);
         agent_task_complete(task);
     } else if (!executor->is_generated) {
-        // Whether it was sent is not known. An executor of ours tells, and is sent it again;
-        // others are treated as by Mesos: what they do not name is dropped.
+        // It is not known whether the task was sent. A generated executor's task stays queued, and
+        // is sent again if needed. Other tasks count as sent, as in Mesos, and are dropped if their
+        // executor does not name them.
         agent_task_set_stage(task, TASK_LAUNCHED);
     }
     return 0;
@@ -150,8 +152,8 @@ static int load_update(struct loading *l, const ProtobufCMessage *message, struc
         agent_stream_recover_update(l->agent, m->framework_id, m->number, status, &is_first);
     if (is_next) {
         replay(task, status);
-        // The former process may have sent it: the framework may know it, and the master must not
-        // deny that.
+        // The previous process may have sent this update. The framework may know of it, so the
+        // master must too.
         if (is_first)
             agent_task_note_forwarded(task, m->status);
     }
@@ -166,7 +168,8 @@ static int load_operation(struct loading *l, const ProtobufCMessage *message, st
 
 // ---- all records ----
 
-// What its executor said of it is lost, so it must not be sent to it once more: it counts as sent.
+// A record of the task's updates is lost. Count the task as sent, so that it cannot be launched
+// twice.
 static void doubt_task(const struct loading *l, const char *key)
 {
     struct arena *arena AUTO_ARENA = arena_new(512, 0);
@@ -214,7 +217,7 @@ static const struct {
     {"operation/", &meseta__checkpoint__operation__descriptor, load_operation},
 };
 
-// Reservations and volumes are the machine's, whatever the agent is called.
+// Reservations and volumes belong to the machine, and survive a change of the agent's id.
 static bool is_machines(const char *key)
 {
     return strcmp(key, "resources") == 0 || text_starts_with(key, "doomed/");
@@ -228,7 +231,7 @@ static bool is_known(const char *key)
     return strcmp(key, "agent") == 0 || is_machines(key);
 }
 
-// What a newer agent wrote down may be what it must not forget.
+// A record of an unknown kind comes from a newer agent, and may be too important to ignore.
 static int check_known(const struct loading *l, struct error *err)
 {
     for (size_t i = 0; i < l->recovery->count; i++) {
@@ -264,7 +267,7 @@ static int load_all(struct loading *l, struct error *err)
     return 0;
 }
 
-// NULL when there is none; then nothing of the rest counts.
+// Loads the "agent" record. Without it *ret_self is NULL, and only the machine's records count.
 static int load_self(struct loading *l, Meseta__Checkpoint__Agent **ret_self, struct error *err)
 {
     *ret_self = NULL;
@@ -291,7 +294,7 @@ static int load_self(struct loading *l, Meseta__Checkpoint__Agent **ret_self, st
     return 0;
 }
 
-// ---- what comes of them ----
+// ---- taking over ----
 
 static void forget_all(struct agent *agent, const struct agent_recovery *recovery)
 {
@@ -300,8 +303,8 @@ static void forget_all(struct agent *agent, const struct agent_recovery *recover
             agent_checkpoint_forget(agent, recovery->records[i].key);
 }
 
-// Only now is it known which tasks live: one that has ended may have had what another one has, and
-// what both have, a port say, is in a sum but once.
+// Sums the resources after loading, when it is known which tasks live. An ended task may have had
+// the same port as a live one. Adding both and subtracting one would lose that port.
 static void sum_allocated(struct agent *agent)
 {
     MAP_FOREACH (&agent->containers, entry) {
@@ -319,7 +322,7 @@ static int take_over(struct loading *l, const Meseta__Checkpoint__Agent *self, s
                      struct error *err)
 {
     struct agent *agent = l->agent;
-    // What is read needs not be written.
+    // Do not write back what is being loaded.
     void (*checkpoint)(void *, const char *, const ProtobufCMessage *) = agent->ops.checkpoint;
     agent->ops.checkpoint = NULL;
     agent_set_id(agent, self->info->id->value);
@@ -344,8 +347,8 @@ static int take_over(struct loading *l, const Meseta__Checkpoint__Agent *self, s
     return 0;
 }
 
-// What operations have made of the machine. Without --strict a record that cannot be read is left
-// out; one that does not fit the flags is an error in any case, or data would be lost.
+// Loads reservations and volumes. Without --strict an unreadable record is skipped. A record that
+// does not fit --resources is always an error, because data would be lost.
 static int recover_machine(struct agent *agent, const struct agent_recovery *recovery,
                            struct instant now, struct error *err)
 {

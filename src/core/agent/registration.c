@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The agent and its master: REGISTER or REREGISTER until it is admitted, with back-off and jitter;
-// PONG for each PING; and all that the master asks for once it is.
+// The agent's side of the link protocol: REGISTER or REREGISTER with back-off and jitter until it
+// is admitted, a PONG for each PING, and the dispatch of the master's other messages.
 
 #include <string.h>
 
@@ -41,8 +41,8 @@ void agent_send(struct agent *agent, const Meseta__Link__ToMaster *message)
     agent->ops.send_to_master(agent->ctx, message);
 }
 
-// A master that does not know of the drain, since its registry was lost, would offer what is
-// refused here.
+// A drain is reported as an obstacle too. A master that lost its registry would otherwise offer the
+// agent.
 static const char *find_obstacle(const struct agent *agent)
 {
     return agent->obstacle != NULL ? agent->obstacle
@@ -129,8 +129,8 @@ static Meseta__Link__AgentDescription *describe(struct agent *agent, struct aren
     return d;
 }
 
-// The master keeps no `data` of statuses, and it may be large. What its framework has not
-// acknowledged is sent to it by itself.
+// The master does not keep the `data` of statuses, which may be large. Unacknowledged updates reach
+// the framework separately.
 static void leave_out_data(Mesos__V1__Task *task, struct arena *arena)
 {
     for (size_t i = 0; i < task->n_statuses; i++) {
@@ -155,8 +155,8 @@ static void put_tasks(Meseta__Link__FrameworkOnAgent *f, const struct list *task
     }
 }
 
-// One that has ended is named until its end is told, but holds nothing: what it had may be
-// another's.
+// An ended executor is listed until its end is reported, but without resources: others may have
+// them already.
 static Mesos__V1__ExecutorInfo *describe_executor(const struct agent_executor *executor,
                                                   struct arena *arena)
 {
@@ -232,11 +232,10 @@ static void send_registration(struct agent *agent)
     agent_send(agent, TO_MASTER(REREGISTER, .reregister = &again));
 }
 
-// ---- trying ----
+// ---- retries and timeouts ----
 
-// Between half of the back-off and all of it, so that agents that lost a master together do not
-// come back together; the first try of a link within the whole factor, but at once when the agent
-// has just started.
+// Registers, and retries after a random time between half of the back-off and all of it. The jitter
+// spreads out agents that lost their master at the same moment.
 static void on_registration_due(struct timer *timer, struct instant now)
 {
     struct agent *agent = CONTAINER_OF(timer, struct agent, registration);
@@ -300,9 +299,9 @@ void agent_link_closed(struct agent *agent, struct instant now)
     agent_operations_pause(agent);
 }
 
-// ---- what the master says ----
+// ---- messages of the master ----
 
-// Executors that ended while there was no master to tell.
+// Reports the executors that ended while the agent had no master.
 static void send_earlier_exits(struct agent *agent)
 {
     MAP_FOREACH (&agent->frameworks, entry) {
@@ -338,8 +337,8 @@ static void handle_registered(struct agent *agent,
     arena_free(agent->master_arena);
     agent->master_arena = arena_new(512, 0);
     agent->master = WIRE_COPY(agent->master_arena, Mesos__V1__MasterInfo, registered->master_info);
-    // A quarter more than the master's own patience: with --max_agent_ping_timeouts=1 the next ping
-    // would else race with this timer.
+    // Wait a quarter longer than the master does. With --max_agent_ping_timeouts=1 the next ping
+    // would otherwise race with this timer.
     agent->ping_timeout_ns =
         time_add(registered->ping_timeout_total_ns, registered->ping_timeout_total_ns / 4);
     timer_set(&agent->timers, &agent->ping, time_add(now.mono, agent->ping_timeout_ns));
@@ -373,7 +372,7 @@ static void handle_shutdown(struct agent *agent, const Meseta__Link__ToAgent__Sh
     timer_cancel(&agent->timers, &agent->ping);
     timer_cancel(&agent->timers, &agent->registration);
     if (ends) {
-        // Under this id it may not return, and that shall stay so when it is started again.
+        // Keep the id, so that the master also refuses this agent after a restart.
         agent->keeps_id = true;
         agent->state = AGENT_TERMINATING;
         agent_streams_pause(agent);
@@ -451,7 +450,8 @@ static void handle_reconcile(struct agent *agent, const Meseta__Link__ToAgent__R
     for (size_t i = 0; i < message->n_task_ids; i++) {
         const char *task_id = message->task_ids[i]->value;
         if (framework != NULL && map_has(&framework->tasks, task_id)) {
-            // Of one that is being shut down no end will be told, and its streams go with it.
+            // A framework that is being shut down gets no terminal updates, so answer the master
+            // here.
             if (framework->is_terminating) {
                 agent_status_refuse_task(agent, framework, task_id, NULL,
                                          MESOS__V1__TASK_STATUS__REASON__REASON_RECONCILIATION,
@@ -488,7 +488,7 @@ static void handle_update_framework(struct agent *agent,
     agent_streams_resume_framework(agent, info->id->value, now);
 }
 
-// What counts only from the master that admitted the agent.
+// Handles the messages that are accepted only once the agent is registered.
 static void receive_registered(struct agent *agent, const Meseta__Link__ToAgent *message,
                                struct instant now)
 {
@@ -511,7 +511,7 @@ static void receive_registered(struct agent *agent, const Meseta__Link__ToAgent 
         if (framework != NULL) {
             agent_shutdown_framework(agent, framework, now);
         } else {
-            // Updates of tasks that never had an executor: nobody will acknowledge them.
+            // Drop the updates of tasks that never had an executor: nobody will acknowledge them.
             agent_streams_drop_framework(agent, message->shutdown_framework->framework_id->value);
         }
         break;
@@ -627,7 +627,7 @@ void agent_finish_if_idle(struct agent *agent, struct instant now)
         return;
     if (agent->state == AGENT_TERMINATING) {
         if (!agent->has_ended) {
-            // Whoever starts here next is a new agent.
+            // The next process starts as a new agent.
             if (!agent->keeps_id)
                 agent_set_id(agent, NULL);
             agent->has_ended = true;

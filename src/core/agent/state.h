@@ -50,7 +50,7 @@ struct agent_task {
     Mesos__V1__TaskState state;     // the newest
     struct agent_status **statuses; // oldest first
     size_t status_count;
-    bool has_forwarded; // an update went to the master:
+    bool has_forwarded; // an update was sent to the master; the last one is:
     Mesos__V1__TaskState forwarded_state;
     uint8_t forwarded_uuid[UUID_SIZE];
 };
@@ -80,24 +80,24 @@ struct agent_executor {
     char *directory;   // its sandbox
     char *user;        // NULL: the agent's own
     pid_t pid;         // 0 while unknown
-    void *stream;      // the shell's; NULL while it is not connected
+    void *stream;      // owned by the shell; NULL while it is not connected
     bool uses_volumes; // it, or a task that it had, named a persistent volume
     bool was_sent_task;
     bool was_told_to_end; // by SHUTDOWN
-    bool is_recovering;   // taken over from a former process; neither back nor gone yet
-    bool has_unsent_exit; // ended before the agent was registered again:
+    bool is_recovering;   // recovered from a checkpoint; neither back nor gone yet
+    bool has_unsent_exit; // ended before the agent had reregistered
     int exit_status;      // as waitpid gives it, or -1
     struct list queued;   // struct agent_task, in order of arrival
     struct list launched;
     struct list terminated;
     struct list completed;
     size_t completed_count;
-    struct resources *allocated;                 // its own and its live tasks'
+    struct resources *allocated;                 // its own resources plus those of its live tasks
     int64_t own_cpus, own_mem;                   // thousandths
     struct hard_limit_sum cpus_limit, mem_limit; // of its live tasks
-    struct timer timer;                          // to register in time, then to end in time
+    struct timer timer; // registration timeout, later the shutdown grace period
     struct timer heartbeat;
-    bool has_pending_termination; // why the agent itself destroys the container:
+    bool has_pending_termination; // the agent destroys the container; its tasks get:
     Mesos__V1__TaskState pending_state;
     Mesos__V1__TaskStatus__Reason pending_reason;
     char *pending_message;
@@ -121,7 +121,7 @@ struct agent_framework {
     const char *id;        // in `info`
     unsigned capabilities; // bits, see model/framework.h
     bool is_terminating;
-    bool was_ending;                 // when an earlier process wrote it down
+    bool was_ending;                 // its checkpoint says that it was being shut down
     struct map executors;            // id -> struct agent_executor
     struct map tasks;                // id -> struct agent_task; queued, launched, terminated
     struct list completed_executors; // oldest first
@@ -137,10 +137,6 @@ struct agent_metrics {
     uint64_t recovery_errors;
 };
 
-//                  link opened            (RE)REGISTERED
-//   DISCONNECTED ---------------> CONNECTED -------------> REGISTERED
-//         ^___________________________|___________________________|      link closed
-//   From each of them agent_shutdown leads to TERMINATING.
 // An operation whose status the master has not acknowledged. The status is terminal: an operation
 // is applied, or fails, when it comes.
 struct agent_operation {
@@ -148,22 +144,26 @@ struct agent_operation {
     struct arena *arena; // owns all below
     char *key;           // the uuid as text
     uint8_t uuid[UUID_SIZE];
-    const char *framework_id; // NULL: an operator's
+    const char *framework_id; // NULL: an operator asked for it
     Mesos__V1__Offer__Operation *info;
     Mesos__V1__OperationStatus *status; // with a uuid
-    struct timer timer;                 // to send it again
+    struct timer timer;                 // resends the status
     int64_t delay_ns;
 };
 
+//                  link opened            (RE)REGISTERED
+//   DISCONNECTED ---------------> CONNECTED -------------> REGISTERED
+//         ^___________________________|___________________________|      link closed
+//   From each of them agent_shutdown leads to TERMINATING.
 enum agent_state { AGENT_DISCONNECTED, AGENT_CONNECTED, AGENT_REGISTERED, AGENT_TERMINATING };
 
-// Paths that wait for their removal, in the order of their time.
+// Paths that are scheduled for removal, ordered by deadline.
 struct agent_gc {
     struct list entries;
     struct map by_path; // -> its entry
     size_t removing;    // handed to remove_path, not yet reported
     struct timer timer;
-    int64_t age_max_ns; // how old a sandbox may get at today's disk usage
+    int64_t age_max_ns; // how old a sandbox may get at the current disk usage
 };
 
 struct agent {
@@ -184,27 +184,27 @@ struct agent {
     struct resources *total;          // with dynamic reservations and volumes
     struct map operations;            // uuid as text -> struct agent_operation
     struct map doomed;                // path -> struct doomed_volume (volumes.c)
-    struct timer doomed_turn;         // when what dooms them is durable
+    struct timer doomed_turn;         // moves their content, once that is checkpointed
 
     enum agent_state state;
-    bool is_resetting; // removed by the master: forgets its id when idle
-    char *obstacle;    // why no task can be started; NULL: it can
-    bool has_ended;    // on_shut_down was called
-    bool keeps_id;     // over its end: the master said that it is gone, or it only cleans up
+    bool is_resetting;             // removed by the master: forgets its id when idle
+    char *obstacle;                // why no task can be started; NULL: it can
+    bool has_ended;                // on_shut_down was called
+    bool keeps_id;                 // keep the id on exit: marked gone, or --recover=cleanup
     Mesos__V1__DrainConfig *drain; // NULL: it is not draining
     struct arena *drain_arena;     // owns `drain`
     double drain_start_time;       // seconds since 1970, with `drain`
-    struct timer drain_again;      // until what still runs is told again
+    struct timer drain_again;      // repeats the kills of a drain
     bool is_recovering;            // does not register yet
-    bool is_loading;               // within agent_recover: `allocated` is summed up in the end
-    bool is_cleanup;               // ends what it recovered, and then itself
+    bool is_loading;               // during agent_recover, which sums `allocated` at its end
+    bool is_cleanup;               // shuts down the recovered executors, then exits
     size_t recovering_executors;   // with is_recovering
     struct timer recovery;         // until the executors must be back
     double recovery_time_s;        // what the recovery took; negative before its end
     struct timer registration;
     int64_t registration_backoff_ns;
-    bool was_asked;    // the master was, over the link that is open, to admit the agent
-    struct list exits; // executors that ended since the master was asked to admit the agent
+    bool was_asked;    // a registration was sent on the current link
+    struct list exits; // executors that ended while that registration was pending
     uint64_t connection_count;
     struct timer ping;
     int64_t ping_timeout_ns;
@@ -224,8 +224,8 @@ struct agent {
     struct agent_metrics metrics;
 };
 
-// The Task message as the master and the operator API see it. Lives in `arena`, and points into the
-// task.
+// The Task message for the master and the operator API. It is allocated in `arena`, and points into
+// the task.
 Mesos__V1__Task *agent_task_message(const struct agent_task *task, struct arena *arena);
 // The same for an operation.
 Mesos__V1__Operation *agent_operation_message(const struct agent_operation *operation,
@@ -234,15 +234,15 @@ Mesos__V1__Operation *agent_operation_message(const struct agent_operation *oper
 size_t agent_executor_volumes(const struct agent_executor *executor, struct arena *arena,
                               struct container_volume **ret_volumes);
 struct container_limits agent_executor_limits(const struct agent_executor *executor);
-// Its container, but for what only matters to start it.
+// The spec of the executor's container, without the parts that only a launch needs.
 struct container_spec *agent_executor_describe(const struct agent_executor *executor);
 // Copies the networks into the status. Without any, the container has the agent's address.
 void agent_set_networks(const struct agent *agent, Mesos__V1__ContainerStatus *status,
                         Mesos__V1__NetworkInfo *const *networks, size_t count, struct arena *arena);
 // The id as the containerizer writes it: "PARENT.CHILD".
 const char *agent_container_id_text(const Mesos__V1__ContainerID *id, struct arena *arena);
-// What all executors hold, as a new object.
+// The resources of all executors together. The caller frees them.
 struct resources *agent_used_resources(const struct agent *agent);
-// The capabilities that it announces.
+// The capabilities that the agent announces to the master.
 size_t agent_capabilities(const Mesos__V1__AgentInfo__Capability__Type **ret_types);
 const char *agent_executor_state_name(enum agent_executor_state state); // "REGISTERING"

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A status update on its way in: from an executor or made by the agent. It is completed (who,
-// where, when), noted at its task, put into the task's stream, and acknowledged to the executor.
+// Incoming status updates, from an executor or from the agent itself. Each is completed (source,
+// container, time), recorded in its task, queued in the task's stream, and acknowledged to the
+// executor.
 
 #include <string.h>
 
@@ -27,7 +28,7 @@ struct agent_status *agent_status_new(const Mesos__V1__TaskStatus *message)
     return status;
 }
 
-// The statuses of a task: one for each stretch of the same state, the newest of it.
+// Of consecutive statuses with the same state, a task keeps only the newest.
 void agent_task_add_status(struct agent_task *task, struct agent_status *status)
 {
     if (task->status_count > 0 &&
@@ -48,7 +49,7 @@ static void task_end(struct agent_task *task)
     struct agent_executor *executor = task->executor;
     executor->framework->agent->metrics.tasks_ended[task->state]++;
     agent_task_set_stage(task, TASK_TERMINATED);
-    // A generated executor has but this task and ends now: its limits may stay as they are.
+    // A generated executor has only this task and is about to exit, so its limits need no update.
     if (executor->is_generated ||
         (executor->state != EXECUTOR_RUNNING && executor->state != EXECUTOR_TERMINATING)) {
         return;
@@ -56,7 +57,8 @@ static void task_end(struct agent_task *task)
     (void)agent_executor_refresh(executor);
 }
 
-// Notes the status at its task. False when the task may not move there: then it goes no further.
+// Records the status in its task. False if the task may not change to that state; the caller then
+// drops the update.
 static bool task_apply(struct agent_task *task, struct agent_status *status)
 {
     Mesos__V1__TaskState state = status->message->state;
@@ -125,7 +127,7 @@ void agent_status_make_own(struct agent *agent, const struct own_update *update,
         agent_drain_mark_status(framework, status->message);
     struct agent_task *task =
         framework != NULL ? map_get(&framework->tasks, update->task_id) : NULL;
-    // What the master asks for, it believes in, and needs an answer.
+    // The master believes in a task that it asks about, so it needs an answer in any case.
     bool is_asked = update->reason == MESOS__V1__TASK_STATUS__REASON__REASON_RECONCILIATION;
     bool is_ending = framework != NULL && framework->is_terminating;
     if (is_ending && !is_asked) {
@@ -188,8 +190,8 @@ const char *agent_container_id_text(const Mesos__V1__ContainerID *id, struct are
                                              agent_container_id_text(id->parent, arena), id->value);
 }
 
-// Of a container that has gone, what was said of it before. One that is not there yet will share
-// those of the container around it, if it says nothing else.
+// Finds the networks for a status. A container that is gone keeps those of its last status. One
+// that does not exist yet gets its parent's.
 static size_t find_networks(const struct agent_executor *executor, const Mesos__V1__TaskStatus *s,
                             struct arena *arena, Mesos__V1__NetworkInfo *const **ret_networks)
 {
@@ -236,7 +238,7 @@ void agent_set_networks(const struct agent *agent, Mesos__V1__ContainerStatus *c
     c->network_infos[c->n_network_infos++] = network;
 }
 
-// The container and the address, where the executor left them out. Mesos fills in the same.
+// Fills in the container id, pid and addresses if the executor left them out, as Mesos does.
 static void add_container_status(struct agent_executor *executor, Mesos__V1__TaskStatus *s,
                                  struct arena *arena)
 {
@@ -319,7 +321,8 @@ void agent_status_from_executor(struct agent_executor *executor, const Mesos__V1
         return;
     }
     if (framework->is_terminating) {
-        // Nobody wants to know, but the executor may wait for it before it ends.
+        // Nobody needs the update, but the executor may wait for the acknowledgement before it
+        // exits.
         log_debug("Ignoring status update for task '%s' of terminating framework %s", task_id,
                   framework->id);
         agent->metrics.invalid_status_updates++;
@@ -328,7 +331,7 @@ void agent_status_from_executor(struct agent_executor *executor, const Mesos__V1
     }
     struct agent_task *task = map_get(&framework->tasks, task_id);
     if (task != NULL && task->executor != executor) {
-        // Mesos would believe it. Acknowledged, so that it is not said again and again.
+        // Mesos would accept this update. Acknowledge it, so that the executor does not repeat it.
         log_warning("Ignoring status update for task '%s' from executor '%s': the task is of "
                     "executor '%s'",
                     task_id, executor->id, task->executor->id);
@@ -338,8 +341,8 @@ void agent_status_from_executor(struct agent_executor *executor, const Mesos__V1
     }
     agent->metrics.valid_status_updates++;
     struct agent_status *status = complete_status(executor, from, now);
-    // An unknown task's update goes to the master, which knows better; one of a task that is done
-    // (a repetition) is only acknowledged.
+    // Forward the update of an unknown task, since the master may know it. An update of a completed
+    // task is a repetition, and is only acknowledged.
     if (task != NULL ? task_apply(task, status) : !is_completed(executor, task_id))
         agent_stream_update(agent, framework->id, status, now);
     acknowledge(executor, status->message);

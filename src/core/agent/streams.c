@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Status-update streams, one per task. The oldest update that is not acknowledged is outstanding:
-// it is sent, and sent again with back-off, until its acknowledgement comes; then the next one
-// goes. A stream ends with the acknowledgement of its terminal update. While the agent is not
-// registered nothing is sent; then each stream sends what is outstanding again.
+// Status-update streams, one per task. The oldest unacknowledged update is the outstanding one. It
+// is resent with back-off until it is acknowledged, and then the next one is sent. A stream ends
+// when its terminal update is acknowledged. Nothing is sent while the agent is not registered;
+// after a registration each stream resends its outstanding update.
 
 #include <string.h>
 
@@ -15,15 +15,16 @@
 
 #define RETRY_MIN_NS (10 * NS_PER_S)
 #define RETRY_MAX_NS (600 * NS_PER_S)
-// A framework's news that follow our own registration ask for what was sent just then.
+// UPDATE_FRAMEWORK often comes right after a registration. An update that was just sent waits this
+// long.
 #define RESUME_AGAIN_NS (200 * NS_PER_MS)
-// How long an update is sent again for a framework that has nothing left on this agent, and that
-// the master does not know: it tells of those that it removed itself.
+// How long an update is resent for a framework that has nothing left on this agent. The master does
+// not know such a framework, or it would have acknowledged the update or removed the framework.
 #define ABANDON_NS (24 * 3600 * NS_PER_S)
 
 enum {
-    SEEN_MAX = 32,     // uuids remembered against doubles
-    PENDING_MAX = 256, // updates that wait; beyond it the newest one takes the last place
+    SEEN_MAX = 32,     // uuids remembered to detect duplicates
+    PENDING_MAX = 256, // queued updates; beyond it, a new one replaces the last
 };
 
 struct stream_group {
@@ -39,9 +40,9 @@ struct stream {
     size_t count;
     size_t capacity;
     uint8_t seen[SEEN_MAX][UUID_SIZE];
-    size_t seen_count; // ever; the ring holds the last ones
-    bool is_durable;   // its updates are written down:
-    uint64_t first;    // number of the first pending one
+    size_t seen_count; // all so far; the ring holds the last ones
+    bool is_durable;   // its updates are checkpointed
+    uint64_t first;    // checkpoint number of the first pending update
     struct timer timer;
     int64_t delay_ns;   // until the next try
     int64_t first_sent; // monotonic: the outstanding one's first try; 0: not yet
@@ -139,7 +140,7 @@ static struct stream *stream_open(struct agent *agent, const char *framework_id,
     return stream;
 }
 
-// ---- what is written down ----
+// ---- checkpoints ----
 
 static struct agent_update_place stream_place(const struct stream *stream, size_t index)
 {
@@ -150,7 +151,7 @@ static struct agent_update_place stream_place(const struct stream *stream, size_
     };
 }
 
-// The first pending update was acknowledged.
+// Checkpoints that the first pending update was acknowledged.
 static void keep_acknowledgement(struct stream *stream, bool is_last)
 {
     if (!stream->is_durable)
@@ -222,7 +223,7 @@ void agent_stream_update(struct agent *agent, const char *framework_id, struct a
         return;
     }
     memcpy(stream->seen[stream->seen_count++ % SEEN_MAX], message->uuid.data, UUID_SIZE);
-    // Of a task that is not here only the master's question tells, after a restart.
+    // Updates of an unknown task are not checkpointed: after a restart the master asks again.
     const struct agent_task *task = agent_find_task(agent, framework_id, stream->task_id);
     if (task != NULL && agent_framework_is_durable(task->executor->framework))
         stream->is_durable = true;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What is checked of an executor's call before it is acted on: Mesos' order, statuses and texts.
+// Validates an executor's call, with Mesos' order of checks, HTTP statuses and texts.
 
 #include <errno.h>
 

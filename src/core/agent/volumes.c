@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Where persistent volumes lie, which of them a container sees, and how their content goes. The
-// paths are Mesos' own: volumes/roles/ROLE/ID below <work_dir> or below a PATH disk's root; a MOUNT
-// disk is the volume.
+// Persistent volumes: their paths, which containers see them, and the removal of their content. The
+// paths are Mesos' own: volumes/roles/ROLE/ID below <work_dir> or below a PATH disk's root. A MOUNT
+// disk is itself the volume.
 //
-// A destroyed volume is *doomed*: that is written down with the destruction itself, its content is
-// moved out of the way in a later turn, and then the note goes. So no new volume of the same name
-// can show what an old one held, or lose what it holds itself, wherever the agent dies between.
-// That may take a while, as making a directory may. An operation that makes a volume waits for both
-// (agent_is_ready_for); while the content cannot be moved there is no new volume of that name.
+// A destroyed volume is *doomed*. That mark is checkpointed together with the DESTROY. A later turn
+// moves the content away, and then removes the mark. So, whenever the agent dies, a new volume of
+// the same name neither shows old data nor loses its own. Moving content and creating a directory
+// can both be slow, and a CREATE waits for both (agent_is_ready_for). If the old content cannot be
+// moved, the CREATE fails.
 
 #include <errno.h>
 #include <string.h>
@@ -22,7 +22,7 @@
 #include "wire/wire.h"
 
 #define RETRY_NS (60 * NS_PER_S)       // for content that could not be moved
-#define WRITE_WAIT_NS (10 * NS_PER_MS) // for the note to be durable
+#define WRITE_WAIT_NS (10 * NS_PER_MS) // polls until the mark is durable
 
 #define SOURCE(NAME) MESOS__V1__RESOURCE__DISK_INFO__SOURCE__TYPE__##NAME
 
@@ -34,7 +34,7 @@ struct doomed_volume {
 
 // ---- paths ----
 
-// "a/b" is one directory, "a b".
+// The role "a/b" has the single directory "a b".
 static const char *role_directory(const Mesos__V1__Resource *volume, struct arena *arena)
 {
     char *role = arena_strdup(arena, volume->n_reservations > 0
@@ -66,7 +66,7 @@ const char *agent_volume_path(const struct agent *agent, const Mesos__V1__Resour
                         role_directory(volume, arena), volume->disk->persistence->id);
 }
 
-// Whether a volume among them lies there.
+// Whether one of the resources is a volume at `path`.
 static bool lists_path(Mesos__V1__Resource *const *resources, size_t count,
                        const struct agent *agent, const char *path, struct arena *arena)
 {
@@ -90,7 +90,7 @@ static void doomed_free(struct agent *agent, struct doomed_volume *doomed)
     mem_free(doomed);
 }
 
-// As ops.volume_remove.
+// Returns what ops.volume_remove returns.
 static int remove_doomed(struct agent *agent, struct doomed_volume *doomed, struct error *err)
 {
     int r = agent->ops.volume_remove(agent->ctx, doomed->path, doomed->is_mount, err);
@@ -105,8 +105,8 @@ static int remove_doomed(struct agent *agent, struct doomed_volume *doomed, stru
     return r;
 }
 
-// An earlier release kept the note until all files were deleted, though a new volume could have
-// been made there by then: what lies there is that one's.
+// An earlier release kept the mark until all files were deleted, and a new volume may have been
+// created at that path meanwhile. Then the content is the new volume's, and must stay.
 static bool has_volume_at(const struct agent *agent, const char *path)
 {
     struct arena *arena AUTO_ARENA = arena_new(512, 0);
@@ -144,7 +144,7 @@ int agent_volume_make(struct agent *agent, const Mesos__V1__Resource *volume, st
     const char *path = agent_volume_path(agent, volume, arena, &is_mount);
     struct doomed_volume *doomed = map_get(&agent->doomed, path);
     if (doomed != NULL) {
-        // That it is doomed is durable, or becomes so with this one.
+        // The mark is durable already, or becomes so together with this operation.
         int r = remove_doomed(agent, doomed, err);
         if (r > 0) {
             r = error_set(err, -EBUSY, "%s",
@@ -157,7 +157,7 @@ int agent_volume_make(struct agent *agent, const Mesos__V1__Resource *volume, st
                                           : 0;
 }
 
-// One whose former content cannot be moved away is ready to be refused.
+// Also true if the old content cannot be moved: the operation is then ready to fail.
 static bool is_ready_to_make(const struct agent *agent, const Mesos__V1__Resource *volume,
                              struct arena *arena)
 {
@@ -274,7 +274,7 @@ static bool uses_path(const struct agent_executor *executor, const char *path, s
     return false;
 }
 
-// Whether a container of another executor has it.
+// Whether another executor's container uses the volume.
 static bool is_shared_now(const struct listing *l, const char *path)
 {
     MAP_FOREACH (&l->executor->framework->agent->containers, entry) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Whose containers and sandboxes they are. ACLs go by the user as whom an executor runs, also for
-// what is nested in its container.
+// Applies the ACLs to containers, tasks and sandboxes. The rules go by the user that an executor
+// runs as, also for containers nested in the executor's.
 
 #include <string.h>
 
@@ -21,8 +21,9 @@ const char *agent_v1_user(const struct agent_daemon *d, const Mesos__V1__Contain
     return e != NULL ? user_of(e) : NULL;
 }
 
-// An executor may do with containers within its own what it likes, and nothing else. Returns
-// whether it is one; then the request has passed or is answered, as *ret_passes says.
+// An executor may do anything with the containers nested in its own, and nothing else. Returns
+// whether the caller is an executor. If so, *ret_passes says whether the request may go on; a
+// refused one has been answered.
 static bool is_executor(struct api_v1_request *q, const Mesos__V1__ContainerID *id,
                         enum action action, bool *ret_passes)
 {
@@ -49,7 +50,8 @@ bool agent_v1_pass(struct api_v1_request *q, const Mesos__V1__ContainerID *id, e
     if (is_executor(q, id, nested, &passes))
         return passes;
     const char *user = agent_v1_user(q->ctx, id);
-    // Some actions are the same for both, and need the user's name, which may be nobody's.
+    // Some actions are the same for nested and standalone containers. These need a user, which may
+    // be NULL.
     return id->parent != NULL || user != NULL || nested == standalone
                ? api_pass_on(q->http, nested, &user, 1)
                : api_pass(q->http, standalone);
@@ -72,7 +74,7 @@ bool agent_v1_pass_launch(struct api_v1_request *q, const Mesos__V1__ContainerID
            api_pass_on(q->http, under_parent, &user, 1);
 }
 
-// ---- looking ----
+// ---- who may see what ----
 
 bool agent_sees_framework(const struct principal *who, const struct agent_framework *f)
 {

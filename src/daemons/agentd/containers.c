@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// /monitor/statistics and /containers: what runs, and what it uses. /task-command: what a task was
-// told to run.
+// /monitor/statistics and /containers: the running containers and their resource use.
+// /task-command: the command of a task.
 
 #include <string.h>
 
@@ -26,7 +26,7 @@ static void put_head(struct json_writer *w, const struct agent_executor *executo
     json_key_string(w, "source", info->source != NULL ? info->source : "");
 }
 
-// NULL when there is none (any more).
+// NULL if the container is gone, or its usage cannot be read.
 static Mesos__V1__ResourceStatistics *usage_of(struct agent_daemon *d,
                                                const struct agent_executor *executor,
                                                struct arena *arena)
@@ -150,7 +150,7 @@ static struct agent_task *find_task(const struct agent_framework *framework,
     return task;
 }
 
-// Its environment may hold secrets, and stays out.
+// Leaves the environment out, since it may hold secrets.
 static void put_command(struct json_writer *w, const char *key,
                         const Mesos__V1__CommandInfo *command)
 {
@@ -215,7 +215,8 @@ void agent_containers_add_routes(struct agent_daemon *daemon)
          "The containers, their state and use."},
         {0},
     };
-    // Not for pages of other origins: Mesos had no such endpoint that they would miss.
+    // These routes are closed to pages of other origins. Mesos does not have them, so no such page
+    // needs them.
     static const struct api_route own_routes[] = {
         {"/task-command", ACTION_LOOK, NULL, handle_task_command,
          "What a task runs: ?framework_id=, ?executor_id=, ?task_id=."},

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// --credential: how the agent logs in at the master. It is read at the start, and anew when an
-// operator asks for that: the next connection brings what it says then.
+// --credential: the agent's login at the master. The file is read at the start, and again on
+// SIGHUP. The next connection uses the new login.
 
 #include <string.h>
 
@@ -14,12 +14,12 @@
 
 enum { FILE_SIZE_MAX = 64 * 1024 };
 
-// What a thread has.
+// A reread of the file, on a thread.
 struct agent_credential {
     struct env_work work;
     struct agent_daemon *daemon;
     char *path;
-    char *header; // what the file says; NULL with `err`
+    char *header; // the Authorization header; NULL if `err` is set
     struct error err;
 };
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The agent's shell: joins the core's effects to the world, and the world's events to the core.
+// Sets the agent up and tears it down. Carries out the core's effects, and passes events to the
+// core.
 
 #include "agentd/daemon.h"
 
@@ -90,7 +91,7 @@ static void send_to_master(void *ctx, const Meseta__Link__ToMaster *message)
 {
     struct agent_daemon *d = daemon_cast(ctx);
     uint64_t connection = agent_link_connection(d->link);
-    // A pong says nothing but that the agent is there, also while its disk is slow.
+    // A pong only says that the agent is alive, so it does not wait for a slow disk.
     if (message->type == MESETA__LINK__TO_MASTER__TYPE__PONG && !agent_effects_hang(d)) {
         agent_link_send(d->link, message);
     } else if (connection != 0) {
@@ -255,7 +256,7 @@ static void on_name(void *ctx, const char *name)
     agent_daemon_touch(d);
 }
 
-// The core hears of the link once it is known who we are.
+// The core is told of the link only once the agent's own address and host name are known.
 static void on_link_open(void *ctx, const char *local_ip, const char *master, uint16_t master_port)
 {
     struct agent_daemon *d = daemon_cast(ctx);
@@ -319,8 +320,8 @@ static char *absolute_path(const char *path)
     return copy;
 }
 
-// Beside this program, as in a build directory; else where they are installed when this program is
-// in PREFIX/sbin.
+// The helpers are beside this program in a build directory, and in PREFIX/libexec/mesos when this
+// program is installed in PREFIX/sbin.
 static char *find_launcher_dir(void)
 {
     AUTO_FREE char *path = path_own_directory();
@@ -355,8 +356,8 @@ static int set_paths(struct agent_daemon *d, struct error *err)
     return 0;
 }
 
-// --fetcher_cache_dir holds one directory per agent, since an agent clears its own at the start. It
-// is named after the work directory, which is an agent's own too; of a long name the end counts.
+// Each agent has its own directory in --fetcher_cache_dir, because it empties that directory when
+// it starts. The name is the encoded work directory, or its end if that is too long.
 static const char *fetcher_cache_directory(const struct agent_daemon *d)
 {
     enum { NAME_SIZE_MAX = 200 };
@@ -366,7 +367,8 @@ static const char *fetcher_cache_directory(const struct agent_daemon *d)
     return arena_printf(d->arena, "%s/%s", d->flags->container.fetcher_cache_dir, name.data + cut);
 }
 
-// For helpers, which have working directories of their own. It need not be there yet.
+// Makes --docker_store_dir absolute, because helpers run in other directories. It need not exist
+// yet.
 static const char *find_image_store(const struct agent_daemon *d)
 {
     const char *path = d->flags->container.docker_store_dir;
@@ -430,8 +432,8 @@ static int start_server(struct agent_daemon *d, struct error *err)
     if (r < 0)
         return r;
     const char *ip = d->flags->daemon.ip != NULL ? d->flags->daemon.ip : "0.0.0.0";
-    // A former agent that was killed while it started a child: the child holds the port until it
-    // runs, which takes some milliseconds on a busy machine.
+    // Retry for a while. If the previous agent was killed between a fork and the exec, its child
+    // holds the port until that exec, which can take milliseconds on a busy machine.
     for (int tries = 0; tries < PORT_TRIES_MAX; tries++) {
         r = http_server_listen(d->server, ip, (uint16_t)d->flags->daemon.port, err);
         if (r != -EADDRINUSE)
@@ -598,7 +600,7 @@ struct agent_daemon *agent_daemon_free(struct agent_daemon *d)
     agent_images_free(d);
     agent_effects_free(d);
     agent_recovery_free(d);
-    env_hook_cancel(&d->hook); // streams that ended with the server asked for it
+    env_hook_cancel(&d->hook); // set again when the server closed its streams
     arena_free(d->arena);
     mem_free(d->attached_id);
     d->magic = 0;

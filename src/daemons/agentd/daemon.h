@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The agent's shell: the core on the loop, with its HTTP APIs, its link to the master and its
-// containers. Its parts are agent_*.c; this header is what the program and these parts share.
+// The agent's shell: runs the core on the event loop, with its HTTP APIs, its link to the master
+// and its containers. This header is shared by the program and all files of this folder. Where a
+// function takes `void *ctx`, it is a callback and `ctx` is the daemon.
 
 #pragma once
 
@@ -30,44 +31,44 @@ struct agent_daemon {
     uint32_t magic;
     struct env *env;
     const struct agent_flags *flags;
-    uint64_t slow_streams_closed; // of executors, since they did not read
+    uint64_t slow_streams_closed; // executors that did not read their events
     struct agent *agent;
     struct containerizer *containerizer;
     struct http_server *server;
     struct http_server *local_server; // on a domain socket, for executors; NULL: none
     const char *domain_socket;        // its path
     struct api_router *router;
-    struct token_key tokens; // of executors; `data` NULL: they get none
+    struct token_key tokens; // signs executors' tokens; `data` NULL: no tokens
     struct api_common *common;
     struct agent_link *link;
-    struct env_reload credential_reload; // of --credential
+    struct env_reload credential_reload; // rereads --credential on SIGHUP
     struct agent_credential *credential; // while it is being read
-    struct arena *arena;                 // texts below
+    struct arena *arena;                 // owns the strings below
     const char *work_dir;                // absolute
     const char *launcher_dir;
     const char *runtime_dir;
     bool is_address_known;
-    const char *local_ip;           // of the link to the master, where no flag says the address
-    struct env_lookup *name_lookup; // while its name is asked for
+    const char *local_ip;           // our end of the master link, if no flag gives an IP
+    struct env_lookup *name_lookup; // reverse lookup of local_ip, while it runs
     struct env_hook hook;           // at the turn's end: timers, a new agent id
     struct timer core_timer;        // the core's next deadline
     struct timer disk_timer;
     char *attached_id;          // agent id whose sandboxes are in /files
-    uint64_t trash_mark;        // in the names of what this process has moved away
+    uint64_t trash_mark;        // random; marks the trash names of this process
     uint64_t trash_count;       // paths moved away so far
     struct list removals;       // of sandboxes (sandbox.c)
     struct map volume_removals; // path -> struct volume_removal (volumes.c)
-    struct map volume_makings;  // path -> struct volume_making, of one message of the master
+    struct map volume_makings;  // path -> struct volume_making, for the current message
     struct list held;           // messages of the master (held.c)
-    struct timer held_timer;    // they wait no longer
+    struct timer held_timer;    // limits how long they wait
     bool is_stopping;
-    bool is_leaving; // stops without a word, and leaves the executors that outlive it
+    bool is_leaving; // exits without unregistering; checkpointed executors go on
     struct store *store;
     struct agent_effects *effects;
     struct agent_drivers *drivers;
     const struct api_v1 *v1; // the operator API
     struct map v1_waiters;   // container id -> struct agent_v1_waiters
-    struct map v1_inputs;    // container id -> the one request that speaks to it
+    struct map v1_inputs;    // container id -> its one ATTACH_CONTAINER_INPUT request
     struct agent_oversubscription *oversubscription;
     struct agent_readiness *readiness;
     struct agent_images *images;
@@ -81,23 +82,23 @@ void agent_oversubscribe_free(struct agent_daemon *daemon);
 // ---- daemon.c ----
 int agent_daemon_new(struct env *env, const struct agent_flags *flags,
                      struct agent_daemon **ret_daemon, struct error *err);
-// env_free is to follow, before the loop turns again: threads may hold results for us.
+// Call env_free next, before the loop runs again: threads may still hold results for the daemon.
 struct agent_daemon *agent_daemon_free(struct agent_daemon *daemon);
-// SIGUSR1: unregisters, shuts the executors down, then stops the loop. A second time: no more grace
-// for executors.
+// SIGUSR1: unregisters, shuts the executors down, then stops the loop. A second call destroys the
+// executors at once.
 void agent_daemon_shutdown(struct agent_daemon *daemon, const char *message);
-// SIGTERM: stops the loop. Executors of frameworks that checkpoint go on, and are found again by
-// the next agent with this --work_dir; others are destroyed.
+// SIGTERM: stops the loop. Executors of checkpointing frameworks keep running, and the next agent
+// with this --work_dir recovers them. All others are destroyed.
 void agent_daemon_leave(struct agent_daemon *daemon, const char *message);
-// To be called by whoever entered the core.
+// Call this after each call into the core, so that its timers are set again at the turn's end.
 void agent_daemon_touch(struct agent_daemon *daemon);
 
 // ---- setup.c: what is known before the core is made, in the daemon's arena ----
 int agent_setup_info(struct agent_daemon *daemon, uint16_t port, Mesos__V1__AgentInfo **ret_info,
                      struct error *err);
-// --ip or what takes its place; NULL while it is not known.
+// --advertise_ip, else --ip; NULL if neither names a specific address.
 const char *agent_setup_ip(const struct agent_flags *flags);
-// Executors' environment before the core adds to it.
+// The base environment of executors. The core adds its own variables to it.
 int agent_setup_environment(struct agent_daemon *daemon, const char *hostname,
                             char ***ret_environment, struct error *err);
 
@@ -119,32 +120,34 @@ struct agent_disk {
     int error; // errno, or 0
     struct statvfs fs;
 };
-// Looks at the disk that `path` is on; `tell` comes from the loop, or never if the disk hangs.
+// Runs statvfs on a thread, then calls `tell` on the loop. If the disk hangs, `tell` is never
+// called.
 void agent_disk_look(struct agent_daemon *daemon, enum env_pool pool, const char *path,
                      void (*tell)(struct agent_daemon *daemon, const struct agent_disk *disk));
 
 // ---- sandbox.c ----
-// Before a new one is made: what was asked to be removed of the folders around it stays.
+// Call before a sandbox is created: cancels pending removals of its parent directories.
 void agent_sandbox_keep(struct agent_daemon *daemon, const char *sandbox);
-int agent_sandbox_remove(void *ctx, const char *path); // as the core asks
-// The same after containerizer_remove. `tell` comes from the loop when it is out of the way, or was
-// not there; `err` is NULL, or why it stays.
+int agent_sandbox_remove(void *ctx, const char *path); // agent_ops.remove_path
+// Removes a container's sandbox after containerizer_remove. `tell` is called on the loop once the
+// sandbox was moved away or found missing. `err` is NULL, or says why it is still there.
 typedef void agent_sandbox_moved_fn(void *ctx, bool was_there, const struct error *err);
 void agent_sandbox_remove_container(struct agent_daemon *daemon, const char *sandbox,
                                     const char *container_id, agent_sandbox_moved_fn *tell,
                                     void *ctx);
-// A path for what is to be discarded; the caller frees it. Its folder may be missing. The second
-// `place`, 1, is for what lies on another file system. Then, when something is there:
+// Returns a new path in the trash; the caller frees it. The trash directory may not exist yet.
+// `place` 1 is a second trash, for sandboxes on another file system. agent_sandbox_discard deletes
+// it.
 char *agent_sandbox_name_trash(struct agent_daemon *daemon, size_t place);
 void agent_sandbox_discard(struct agent_daemon *daemon, const char *trash);
-// What an agent that ended before could not remove any more.
+// Deletes the trash that earlier agent processes left.
 void agent_sandbox_sweep(struct agent_daemon *daemon);
 void agent_sandbox_attach(struct agent_daemon *daemon, const char *agent_id);
 // Rows of /files/debug: api_common_options.put_files.
 void agent_sandbox_put_all(void *ctx, struct json_writer *w);
 
 // ---- tokens.c ----
-// The key, if there is to be one.
+// Reads or creates the signing key, if executors need tokens.
 int agent_tokens_begin(struct agent_daemon *daemon, struct error *err);
 // Adds the token to the environment of an executor's container.
 void agent_tokens_add(const struct agent_daemon *daemon, struct container_spec *spec);
@@ -154,28 +157,30 @@ int agent_credential_begin(struct agent_daemon *daemon, struct error *err);
 void agent_credential_end(struct agent_daemon *daemon);
 
 // ---- authorize.c ----
-// Of struct api_common_options.
+// api_common_options.sandbox_user: the user who owns the sandbox at `path`, or NULL.
 const char *agent_sandbox_user(void *ctx, struct arena *arena, const char *path);
-// What somebody may see, by the ACLs: of frameworks, executors and tasks those of some users.
+// Whether the ACLs let `who` see the object. They decide by the user that it runs as.
 bool agent_sees_framework(const struct principal *who, const struct agent_framework *framework);
 bool agent_sees_executor(const struct principal *who, const struct agent_executor *executor);
 bool agent_sees_task(const struct principal *who, const struct agent_task *task);
-// NULL: it is nobody's executor.
+// `executor` is NULL for a standalone container.
 bool agent_sees_container(const struct principal *who, const struct agent_executor *executor);
 
 // ---- volumes.c ----
-// As the core asks for it. The last one is to be called when the core has heard, or will not.
+// The core's volume_prepare and volume_make. agent_volumes_forget drops their results: call it when
+// the core has handled the message, or never will.
 bool agent_volumes_prepare(void *ctx, const char *path, bool is_mount);
 int agent_volumes_make(void *ctx, const char *path, bool is_mount, struct error *err);
 void agent_volumes_forget(struct agent_daemon *daemon);
-// As the core asks for it.
+// The core's volume_remove.
 int agent_volumes_remove(void *ctx, const char *path, bool is_mount, struct error *err);
 void agent_volumes_drop(struct agent_daemon *daemon);
 
 // ---- held.c ----
-// A message of the master. What the core is not ready for waits, with all that comes after it.
+// Passes a message of the master to the core. If the core is not ready for it, the message is
+// queued, and so are all later ones.
 void agent_held_receive(struct agent_daemon *daemon, const Meseta__Link__ToAgent *message);
-// To be called when the core may have become ready.
+// Call when the core may have become ready.
 void agent_held_go_on(struct agent_daemon *daemon);
 void agent_held_drop(struct agent_daemon *daemon); // the connection is gone
 
@@ -184,52 +189,52 @@ void agent_held_drop(struct agent_daemon *daemon); // the connection is gone
 int agent_predecessor_check(const struct agent_daemon *daemon, struct error *err);
 
 // ---- recovery.c ----
-// Before the loop runs, when core and containerizer are there and nothing else has entered them.
+// Call before the loop runs, as the first use of the new core and containerizer.
 int agent_recovery_run(struct agent_daemon *daemon, struct error *err);
 void agent_recovery_free(struct agent_daemon *daemon);
 const char *agent_recovery_boot_id(struct agent_daemon *daemon); // "" when unknown
 
 // ---- effects.c ----
-// One thing that others see. `run` is called once: when all that was kept before it and in its turn
-// is durable, or, with `is_wanted` false, when the agent ends before that. It calls neither the
-// core nor agent_effects_add.
+// An action that others can see, such as a message. `run` is called once, when all checkpoints up
+// to the end of its turn are durable. If the agent exits first, `is_wanted` is false. `run` must
+// not call the core or agent_effects_add.
 struct agent_effect;
 typedef void agent_effect_fn(struct agent_daemon *daemon, struct agent_effect *effect,
                              bool is_wanted);
 struct agent_effect {
     struct list link;
-    uint64_t write; // the last one that it waits for
+    uint64_t write; // number of the last write that it waits for
     agent_effect_fn *run;
-    // For `run`; `bytes` go with it.
+    // Arguments for `run`. `bytes` is freed with the effect.
     void *target;
     uint64_t number;
     struct buf bytes;
 };
 void agent_effects_new(struct agent_daemon *daemon);
-void agent_effects_free(struct agent_daemon *daemon); // after all that an effect may name
+void agent_effects_free(struct agent_daemon *daemon); // after everything that effects refer to
 struct agent_effect *agent_effects_add(struct agent_daemon *daemon, agent_effect_fn *run,
                                        void *target);
 // The core's `checkpoint`.
 void agent_effects_keep(void *ctx, const char *key, const ProtobufCMessage *message);
-// Something that was kept is not durable yet.
+// Whether some checkpoint is not durable yet.
 bool agent_effects_is_writing(void *ctx);
 bool agent_effects_are_done(const struct agent_daemon *daemon);
-// The disk does not answer any more. Tells so in the log, once.
+// Whether a write has been stuck for a minute. Logs that once.
 bool agent_effects_hang(struct agent_daemon *daemon);
 
 // ---- readiness.c ----
 void agent_readiness_new(struct agent_daemon *daemon);
-void agent_readiness_start(struct agent_daemon *daemon); // when it has its core
+void agent_readiness_start(struct agent_daemon *daemon); // once the core exists
 void agent_readiness_free(struct agent_daemon *daemon);
-// A launch failed: finds out whether every launch would.
+// Call after a failed launch: starts a probe container, to see whether every launch would fail.
 void agent_readiness_doubt(struct agent_daemon *daemon);
-// True: the container was started to find that out, and is nobody else's.
+// Both return true if the container is that probe. The caller must then not report it.
 bool agent_readiness_launched(struct agent_daemon *daemon, const char *container_id);
 bool agent_readiness_terminated(struct agent_daemon *daemon, const char *container_id,
                                 const struct container_termination *termination);
 
 // ---- leftovers.c ----
-// Before the loop runs, when the core has recovered.
+// Call before the loop runs, once the core has recovered.
 void agent_leftovers_schedule(struct agent_daemon *daemon);
 void agent_leftovers_free(struct agent_daemon *daemon);
 
@@ -239,26 +244,26 @@ struct agent_link_callbacks {
     void (*on_message)(void *ctx, const Meseta__Link__ToAgent *message);
     void (*on_close)(void *ctx);
 };
-// `master` is "host:port", or where masters are to be looked for, as election.h takes it. It
-// connects, follows to the leader, and connects again whenever it must.
+// `master` is "host:port" or an election URL (election.h). The link connects, follows redirects to
+// the leader, and reconnects after each failure.
 int agent_link_new(struct env *env, const char *master, int64_t zk_session_timeout_ns,
                    const struct agent_link_callbacks *callbacks, void *ctx,
                    struct agent_link **ret_link, struct error *err);
 struct agent_link *agent_link_free(struct agent_link *link);
-// How the agent logs in at the master with its next connection: the header `Authorization`.
+// Sets the Authorization header for the next connection to the master.
 void agent_link_set_authorization(struct agent_link *link, const char *value);
 void agent_link_send(struct agent_link *link, const Meseta__Link__ToMaster *message);
-// The same for an encoded message, in the connection of that number; dropped when it has gone.
+// Sends an encoded message on the connection with that number, or drops it if that one has closed.
 void agent_link_send_bytes(struct agent_link *link, uint64_t connection, const struct buf *message);
 uint64_t agent_link_connection(const struct agent_link *link); // the open one; 0: there is none
-// Drops the connection and starts anew with what --master says. on_close is called on a later turn.
+// Drops the connection and starts again from --master. on_close is called later.
 void agent_link_reconnect(struct agent_link *link);
-// A connection that breaks from now on is not made anew.
+// From this call on, the link does not reconnect.
 void agent_link_stop(struct agent_link *link);
 
 // ---- executor.c ----
 void executor_api_add_routes(struct agent_daemon *daemon);
-// Both as effects.
+// The core's send_event and close_stream. Both are queued as effects.
 void executor_api_send(void *ctx, void *stream, const Mesos__V1__Executor__Event *event);
 void executor_api_close(void *ctx, void *stream);
 
@@ -268,15 +273,15 @@ void agent_drivers_free(struct agent_daemon *daemon); // after the server, befor
 void agent_drivers_add_routes(struct agent_daemon *daemon);
 const char *agent_driver_principal(void *ctx, const struct http_request *r); // of api_gate_options
 void agent_drivers_forget(struct agent_daemon *daemon, const char *container_id); // it has ended
-// Of the checkpoints, before agent_recover: false when it is one of the core's. Then, when the core
-// has recovered, those that still run are asked to register again.
+// Call for each checkpoint record before agent_recover; false means that the record is the core's.
+// After the recovery, agent_drivers_reconnect asks the drivers that still run to register again.
 bool agent_drivers_recover(struct agent_daemon *daemon, const struct agent_record *record);
 void agent_drivers_reconnect(struct agent_daemon *daemon);
 
 // ---- state.c, containers.c ----
 void agent_state_add_routes(struct agent_daemon *daemon);
 void agent_containers_add_routes(struct agent_daemon *daemon);
-// What is told of a container: its id, and its addresses.
+// A container's status: its id, pid and addresses.
 Mesos__V1__ContainerStatus *agent_container_status(const struct agent_daemon *daemon,
                                                    const char *container_id, pid_t pid,
                                                    struct arena *arena);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How full a disk is, asked by a thread: a disk may hang.
+// Finds out how full a disk is. A thread does that, because the disk may hang.
 
 #include <errno.h>
 

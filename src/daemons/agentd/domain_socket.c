@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The domain socket by which executors reach the agent (--http_executor_domain_sockets). A server
-// of its own listens there, which has the executors' API and the operator API and nothing else.
+// The Unix domain socket for executors (--http_executor_domain_sockets). It has its own HTTP
+// server, which serves only the executor API and the operator API.
 
 #include <errno.h>
 #include <fcntl.h>
@@ -19,7 +19,7 @@
 
 #define SOCKET_NAME "agent.sock"
 #define FROM_SYSTEMD "systemd:"
-#define NAME_UNKNOWN "unknown" // from a systemd that does not name what it passes
+#define NAME_UNKNOWN "unknown" // used by a systemd that does not name its sockets
 
 enum {
     SOCKET_MODE = 0666, // executors run as the users of their tasks
@@ -37,7 +37,7 @@ static int make_socket(const char *path, int *ret_fd, struct error *err)
     memcpy(address.sun_path, path, strlen(path) + 1);
     struct stat found;
     if (lstat(path, &found) == 0 && S_ISSOCK(found.st_mode))
-        unlink(path); // a former agent's
+        unlink(path); // left by the previous agent
     AUTO_CLOSE int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (fd < 0 || bind(fd, (const struct sockaddr *)&address, sizeof(address)) < 0 ||
         chmod(path, SOCKET_MODE) < 0) {
@@ -47,7 +47,7 @@ static int make_socket(const char *path, int *ret_fd, struct error *err)
     return 0;
 }
 
-// How many of the descriptors that systemd passed have the name, or none; and the first of them.
+// Counts the sockets from systemd that have this name, or no name. *ret_fd is the first of them.
 static int count_passed(const char *name, int *ret_fd)
 {
     const char *pid = getenv("LISTEN_PID");
@@ -116,7 +116,7 @@ int agent_domain_socket_open(struct agent_daemon *d, const struct http_options *
         const char *path =
             location != NULL ? location : arena_printf(d->arena, "%s/" SOCKET_NAME, d->runtime_dir);
         r = make_socket(path, &fd, err);
-        char *absolute = realpath(path, NULL); // executors have working directories of their own
+        char *absolute = realpath(path, NULL); // executors run in other directories
         d->domain_socket = arena_strdup(d->arena, absolute != NULL ? absolute : path);
         free(absolute);
     }

@@ -1,16 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the core asks to keep, and what it asks to do, in one order. A thread of the store writes
-// down what a turn asked to keep; all that the same turn wants to be seen (messages to the master,
-// events and answers for executors, starts and ends of containers) waits here until that is
-// durable, and what later turns want waits behind it. A turn that asked to keep nothing, while
-// nothing waits, is not held up. One write is under way at a time; the next one has all that was
-// asked for meanwhile.
+// Keeps the core's checkpoints and its visible effects in order. A thread of the store writes the
+// checkpoints of a turn. The effects of that turn (messages to the master, events and responses for
+// executors, starts and ends of containers) wait here until the write is durable. Effects of later
+// turns queue behind them. A turn without checkpoints is not delayed if the queue is empty. One
+// write runs at a time, and the next one takes all checkpoints that came in meanwhile.
 //
 //   effect ──> turn ──its end──> waiting, behind the write of that turn ──it is durable──> run
 //
-// When a write fails, or too much waits for one, the agent ends on the spot: its executors go on,
-// and nobody was told what is not there.
+// If a write fails, or too much is waiting for one, the agent exits at once. Its executors keep
+// running, and nobody has heard of a change that was not stored.
 
 #include <stdlib.h>
 #include <unistd.h>
@@ -23,27 +22,27 @@
 #include "store/store.h"
 #include "wire/wire.h"
 
-#define SLOW_NS (2 * NS_PER_S) // a write that takes longer is told in the log
-// After so long the disk counts as broken, and the agent as well: it does not answer pings any
-// more.
+#define SLOW_NS (2 * NS_PER_S) // a longer write is logged
+// After this long the disk counts as broken, and the agent stops answering pings.
 #define HANG_NS (60 * NS_PER_S)
 
-// As much may wait for a write that is slow.
+// The most bytes that may wait behind a slow write.
 #define HELD_SIZE_MAX ((size_t)64 << 20)
 
 struct agent_effects {
     struct agent_daemon *daemon;
     struct env_hook hook; // at the turn's end, before anything is sent
     struct list turn;     // effects of this turn
-    struct list waiting;  // of earlier ones
+    struct list waiting;  // effects of earlier turns
     size_t waiting_size;  // bytes
-    bool keeps;           // this turn asked to keep something
-    bool must_sync;       // some of what is not written yet must outlive the machine, too
-    // Writes are numbered by the turns that asked for them.
+    bool keeps;           // this turn has checkpoints
+    bool must_sync;       // an unwritten checkpoint must survive a power loss
+    // Each turn with checkpoints gets a number: the last one handed out, being written, and
+    // written.
     uint64_t asked, writing, written;
-    size_t asked_size, writing_size; // bytes to keep
-    int64_t since;                   // monotonic: `writing` is under way, while it is not `written`
-    bool hangs;                      // that was told
+    size_t asked_size, writing_size; // bytes of checkpoints
+    int64_t since;                   // monotonic start of the write in progress
+    bool hangs;                      // the hang was logged
 };
 
 struct agent_effect *agent_effects_add(struct agent_daemon *d, agent_effect_fn *run, void *target)
@@ -65,7 +64,7 @@ static void run_effect(struct agent_daemon *d, struct agent_effect *effect, bool
     mem_free(effect);
 }
 
-// Ends the agent on the spot.
+// Exits at once.
 static void leave_executors(const char *why)
 {
     log_error("Failed to checkpoint, the agent ends and leaves its executors alone: %s", why);
@@ -75,10 +74,10 @@ static void leave_executors(const char *why)
 
 // ---- writing ----
 
-// Of what is lost when the machine loses its power, so is every process on it. What others were
-// told counts: an agent's id, updates on their way to the master, operations. That an executor or a
-// task was begun is told to nobody before its first update; and what is forgotten too late (an
-// acknowledgement, an end) is only found out once more.
+// Whether a checkpoint needs an fsync. A power loss also ends every process, so only what others
+// were told must survive it: the agent's id, updates on their way to the master, and operations.
+// Nobody hears of a new executor or task before its first update. A lost removal (after an
+// acknowledgement, or an end) only means that the agent finds it out again.
 static bool must_outlive_machine(const char *key, bool is_removal)
 {
     static const char *const inner[] = {"framework/", "executor/", "task/", "stream/", "driver/"};
@@ -169,7 +168,7 @@ static void on_turn_ends(struct env_hook *hook, struct instant now)
     }
     check_size(e, now);
     if (d->is_stopping || d->is_leaving)
-        agent_daemon_touch(d); // it may wait for this
+        agent_daemon_touch(d); // its exit may be waiting for these effects
 }
 
 bool agent_effects_is_writing(void *ctx)

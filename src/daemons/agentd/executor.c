@@ -80,7 +80,7 @@ void executor_api_close(void *ctx, void *stream)
     agent_effects_add(ctx, run_close, s);
 }
 
-// ---- those that are HTTP answers ----
+// ---- streams that are HTTP responses ----
 
 struct http_executor {
     struct executor_stream base;
@@ -131,7 +131,8 @@ static void on_close(void *ctx, struct http_stream *stream)
 
 // ---- answers ----
 
-// Also when the agent ends: its connections have gone then, and the answer only frees the request.
+// Also runs when the agent exits. The connection is gone by then, and responding only frees the
+// request.
 static void run_answer(struct agent_daemon *d, struct agent_effect *effect, bool is_wanted)
 {
     (void)d;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The flags of mesos-agent: one table of those that have an effect, and one of those that Mesos has
-// and that wait for their part of the agent. The latter are known, so that scripts that name them
-// with their default go on to work, and so that any other value is refused clearly.
+// The flags of mesos-agent. One table has the flags that work. The other has flags of Mesos that
+// this agent does not implement. Scripts that pass those with their defaults keep working, and
+// other values get a clear error.
 
 #include "agentd/flags.h"
 
@@ -310,25 +310,26 @@ static const struct flag rows[] = {
               "Look only at these ports, such as [31000-32000]."),
 };
 
-// What Mesos has and we have not.
+// Flags of Mesos that this agent does not implement.
 #define MISSING(...) FLAG_MISSING(struct agent_flags, __VA_ARGS__)
 #define PENDING(n, name, alias, type, text)                                                        \
     MISSING(n, name, alias, type, text, FLAG_NOT_YET, NULL, NULL)
-// Its default has another name too: in earlier versions of Mesos, or in most guides.
+// A flag whose default value has a second name, in older versions of Mesos or in most guides.
 #define PENDING_NAME(n, name, text, other)                                                         \
     MISSING(n, name, NULL, FLAG_TEXT, text, FLAG_NOT_YET, NULL, other)
 #define PENDING_TEXT(n, name, text) PENDING(n, name, NULL, FLAG_TEXT, text)
 #define PENDING_BOOL(n, name, text) PENDING(n, name, NULL, FLAG_BOOL, text)
 #define PENDING_TIME(n, name, text) PENDING(n, name, NULL, FLAG_DURATION, text)
 
-// One whose every value is right: it says what is so anyway, or it belongs to a part of Mesos that
-// cannot be asked for here. A flag that promises safety is none of these.
+// A flag that accepts every value and has no effect. It asks for what the agent does anyway, or it
+// configures a part of Mesos that cannot be turned on here. A flag that promises safety must never
+// be one.
 #define IDLE(n, name, type, text, why) MISSING(n, name, NULL, type, text, FLAG_IDLE, why ".", NULL)
 #define NO_APPC "images are those of Docker and OCI"
 #define FIRST_REQUEST "the agent logs in with its first request"
 #define SYSTEMD "tasks outlive the agent under systemd and without it"
 
-// Of Mesos' isolator network/port_mapping.
+// Flags of Mesos' isolator network/port_mapping.
 #define SHAPING(n, name, type, text)                                                               \
     MISSING(n, name, NULL, type, text, FLAG_REFUSED,                                               \
             "the CNI plugin 'bandwidth' limits what containers send and receive in a network of "  \

@@ -34,19 +34,20 @@ struct agent_flags {
     char *jwt_secret_key, *domain_socket_location;
     char *modules, *resource_estimator, *qos_controller;
     int64_t qos_correction_interval_min, oversubscribed_resources_interval;
-    // Flags of Mesos that have no effect yet. Whatever the type, a value fits into 8 bytes.
+    // Values of the flags that are not implemented. Every type of flag fits into 8 bytes.
     uint64_t missing[AGENT_FLAGS_MISSING_MAX];
 };
 
-// Its tables, for /flags and --help.
+// The flag tables, for /flags and --help.
 size_t agent_flags_tables(const struct flag_table **ret_tables);
 
-// flags_parse, then what goes beyond a single value. A flag of Mesos that has no effect yet may be
-// given only with its default value. Returns FLAGS_HELP, FLAGS_VERSION or a negative code likewise.
+// Calls flags_parse, then checks the values. A flag that is not implemented may only have its
+// default. Returns 0, FLAGS_HELP, FLAGS_VERSION or a negative code.
 int agent_flags_parse(struct agent_flags *flags, int argc, char *const argv[],
                       char *const environment[], struct error *err);
 void agent_flags_free(struct agent_flags *flags);
 // Whether --image_gc_config can be used (images.c).
 int agent_images_check_config(const char *text, struct error *err);
-// "mesos-agent", or "mesos-slave" if it was started so: its logs bear that name, as Mesos' do.
+// "mesos-agent", or "mesos-slave" if it was started under that name. Log files are named after it,
+// as in Mesos.
 const char *agent_program_name(void);

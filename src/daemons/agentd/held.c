@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Messages of the master that wait. A volume can be made only where nothing of a destroyed one is
-// left, and to move that away may take long, as may a directory on a slow disk. So the order to
-// make it waits here, and behind it all that the master said later: a task may need the volume.
+// Queues messages of the master while a volume is being prepared. A new volume needs its directory,
+// and the content of a destroyed volume of that name must be moved away first. Both can be slow. So
+// the CREATE waits here, and all later messages wait behind it, since a task may need the volume.
 // Only pings are answered meanwhile.
 
 #include "agentd/daemon.h"
@@ -11,7 +11,7 @@
 #include "base/mem.h"
 #include "wire/wire.h"
 
-// Then the volume is not made, and the master is told so.
+// After this timeout the CREATE fails, and the master is told.
 #define PATIENCE_NS (60 * NS_PER_S)
 
 struct held_message {
@@ -32,7 +32,7 @@ static void receive(struct agent_daemon *d, const Meseta__Link__ToAgent *message
     agent_volumes_forget(d);
 }
 
-// False: it waits on.
+// False: the message must keep waiting.
 static bool hand_over(struct agent_daemon *d, struct held_message *held, bool is_forced)
 {
     struct arena *arena AUTO_ARENA = arena_new(0, 0);
@@ -47,7 +47,7 @@ static bool hand_over(struct agent_daemon *d, struct held_message *held, bool is
     return true;
 }
 
-// Each that has to wait may do so for as long as the first one.
+// Passes on as many messages as possible. The next one that must wait gets the full timeout.
 static void go_on(struct agent_daemon *d, bool is_forced)
 {
     bool has_moved = false;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The store of images: it is cleared as its disk fills (--image_gc_config). And how long pulls
-// took.
+// The image store: prunes it when its disk fills (--image_gc_config), serves /images and
+// PRUNE_IMAGES, and keeps the metric of pull times.
 
 #include <errno.h>
 #include <string.h>
@@ -19,7 +19,7 @@
 struct agent_images {
     struct agent_daemon *daemon;
     struct arena *arena;
-    const Meseta__ImageGcConfig *config; // NULL: nothing is removed by itself
+    const Meseta__ImageGcConfig *config; // NULL: no automatic pruning
     struct timer timer;
     struct timing pulls;
 };
@@ -160,7 +160,7 @@ static void handle_images(void *ctx, struct http_request *r)
     struct asked *asked = arena_alloc(http_arena(r), sizeof(*asked));
     *asked = (struct asked){d, r};
     if (containerizer_list_images(d->containerizer, on_listed, asked) < 0)
-        on_listed(asked, "", NULL); // it never has any
+        on_listed(asked, "", NULL); // this agent has no image store
 }
 
 static void respond(void *ctx, const char *text, const struct error *err)
@@ -217,7 +217,7 @@ void agent_images_start(struct agent_daemon *d)
 {
     struct agent_images *images = d->images;
     const char *text = d->flags->image_gc_config;
-    // It was read before, as a flag.
+    // The text was checked when the flags were parsed.
     if (text != NULL && d->flags->image_providers != NULL &&
         read_config(text, images->arena, &images->config, NULL) == 0)
         wait_on(images);

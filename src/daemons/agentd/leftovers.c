@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Sandboxes that former agents left beneath <work_dir>/slaves: of other agent ids, and of
-// frameworks, executors and runs that are not known any more. They go to the core's collector, each
-// run with the age that its files have, and what is around it with that of the youngest one.
+// Finds the sandboxes that earlier agent processes left in <work_dir>/slaves: those of other agent
+// ids, and of frameworks, executors and runs that the core does not know. They go to the core's
+// garbage collector. A run has the age of its files, and a parent directory that of its youngest
+// run.
 //
-// There may be very many, on a slow disk. So a thread lists all that is there, and the loop hands
-// over, a few at a time, what the core does not know by then.
+// There may be very many, on a slow disk. So a thread lists them all, and the loop passes the
+// unknown ones to the core, a few at a time.
 
 #include <dirent.h>
 #include <errno.h>
@@ -17,7 +18,7 @@
 #include "base/check.h"
 #include "base/mem.h"
 
-// What lies between an agent's folder and a run, by depth.
+// The directories between an agent's directory and a run, by depth.
 static const char *const inner_folders[] = {"frameworks", "executors", "runs"};
 enum { RUN_DEPTH = ARRAY_COUNT(inner_folders) };
 
@@ -32,13 +33,13 @@ struct agent_leftovers {
     char *root; // <work_dir>/slaves
     struct leftover *found;
     size_t count, capacity;
-    size_t handed_over; // so many of them
+    size_t handed_over; // entries of `found` that are done
     struct env_hook hook;
 };
 
 // ---- on a thread ----
 
-// Nanoseconds since 1970, or 0.
+// The modification time in nanoseconds since 1970, or 0.
 static int64_t time_of(const char *path, const char *name)
 {
     AUTO_FREE char *file = mem_printf("%s/%s", path, name);
@@ -55,7 +56,8 @@ static int64_t later(int64_t a, int64_t b)
 
 static int64_t add_at(struct agent_leftovers *l, const char *path, size_t depth);
 
-// The time of the youngest of all entries. Those with a dot are being removed.
+// Adds all entries of the folder, and returns the newest time. At depth 0 a name with a leading dot
+// is trash.
 static int64_t add_inner(struct agent_leftovers *l, const char *folder, size_t depth)
 {
     DIR *stream = opendir(folder);
@@ -75,8 +77,8 @@ static int64_t add_inner(struct agent_leftovers *l, const char *folder, size_t d
     return newest;
 }
 
-// Adds all runs beneath, and what is around them; the time of the youngest. The times of the
-// folders say nothing: they change only when something is made in them.
+// Adds the path and all runs below it, and returns the time of the newest run. The times of the
+// parent directories are of no use: they change only when an entry is created.
 static int64_t add_at(struct agent_leftovers *l, const char *path, size_t depth)
 {
     struct stat info;
@@ -116,14 +118,15 @@ static void list_all(struct env_work *work)
 
 // ---- on the loop ----
 
-// "AGENT/frameworks/FRAMEWORK/executors/EXECUTOR/runs/RUN", or its beginning.
+// Whether the core knows "AGENT/frameworks/FRAMEWORK/executors/EXECUTOR/runs/RUN", or a prefix of
+// that.
 static bool is_known(const struct agent *agent, char *path)
 {
     const Mesos__V1__AgentID *id = agent->info->id;
     const char *names[RUN_DEPTH + 1] = {NULL};
     for (size_t i = 0; i < ARRAY_COUNT(names) && path != NULL; i++) {
         names[i] = strsep(&path, "/");
-        strsep(&path, "/"); // the folder between
+        strsep(&path, "/"); // skip "frameworks", "executors" or "runs"
     }
     if (id == NULL || names[0] == NULL || strcmp(id->value, names[0]) != 0)
         return false;

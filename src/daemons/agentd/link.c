@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The agent's end of the link: finds the leading master and keeps a connection to it. A master that
-// does not lead names the leader, and the link goes there; whenever it breaks, it starts anew with
-// what --master says, at once at first and then with back-off. Where --master is a ZooKeeper URL,
-// the leader of the election stands for it, and the link moves when another one leads; redirects
-// are not followed then.
+// The agent's end of the link: finds the leading master and stays connected to it. A master that
+// does not lead redirects the agent to the leader. When the connection breaks, the agent starts
+// again from --master, with back-off. If --master is a ZooKeeper URL, the agent connects to the
+// elected leader, moves when the leader changes, and ignores redirects.
 
 #include <errno.h>
 #include <string.h>
@@ -36,7 +35,7 @@ struct agent_link {
     size_t redirects;    // in a row
     struct link *link;   // NULL while waiting for the next try
     bool is_open;
-    uint64_t connection; // number of the newest that was open
+    uint64_t connection; // number of the last connection that opened
     bool is_stopping;    // no more tries
     unsigned failures;   // since the last open connection
     struct timer retry;
@@ -63,7 +62,7 @@ static int split_address(const char *text, char **ret_host, uint16_t *ret_port, 
 
 static void connect_now(struct agent_link *l);
 
-// Between half of the delay and all of it.
+// Retries after a random time between half of the delay and all of it.
 static void retry_later(struct agent_link *l)
 {
     if (l->is_stopping)
@@ -119,7 +118,7 @@ static void on_close(void *ctx, struct link *link, const struct error *err)
     link_free(link);
     l->link = NULL;
     l->is_open = false;
-    // What is known of an election is newer than what a master that does not lead yet has heard.
+    // With an election, ignore redirects: a master that does not lead may know less than ZooKeeper.
     if (err != NULL && err->code == -EREMCHG && l->election == NULL &&
         l->redirects < REDIRECTS_MAX) {
         l->redirects++;
@@ -130,7 +129,7 @@ static void on_close(void *ctx, struct link *link, const struct error *err)
         return;
     }
     l->redirects = 0;
-    // A master that stays away is told of ever more rarely.
+    // Log only when the count of failures is 0 or a power of two.
     if ((l->failures & (l->failures - 1)) == 0) {
         log_warning("No connection to the master: %s%s",
                     err != NULL && err->code == -EREMCHG ? "it takes for the leader " : "",
@@ -182,7 +181,7 @@ static void on_leader_changed(void *ctx, const Mesos__V1__MasterInfo *leader, bo
     char host[256];
     uint16_t port;
     if (leader == NULL) {
-        // The connection stays: it ends when that master does.
+        // Keep the connection: it closes when that master exits.
         log_info("No master leads");
         return;
     }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The agent's metrics, under Mesos' names; and what its containers use, for Prometheus.
+// The agent's metrics under Mesos' names, and the resource use of its containers for Prometheus.
 
 #include <stdio.h>
 
@@ -124,7 +124,7 @@ struct container_use {
     const Mesos__V1__ResourceStatistics *statistics;
 };
 
-// A field of ResourceStatistics and its family.
+// The fields of ResourceStatistics, each with its Prometheus metric family.
 static const struct {
     const char *field;
     const char *family;
@@ -158,7 +158,7 @@ static const struct {
      "What went out by them."},
 };
 
-// The number in that optional field; false when it is not set.
+// Reads the optional numeric field with that name. False if it is not set.
 static bool get_number(const Mesos__V1__ResourceStatistics *statistics, const char *name,
                        double *ret_value)
 {

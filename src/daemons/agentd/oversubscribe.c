@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Oversubscription, with what Mesos has as modules built in: an estimator that always says the
-// same, and a controller that looks at the machine's load. Their parameters come in --modules.
+// Oversubscription. Two modules of Mesos are built in: an estimator that reports a fixed amount,
+// and a QoS controller that watches the load average. --modules has their parameters.
 
 #include <errno.h>
 #include <stdlib.h>
@@ -22,7 +22,7 @@ struct agent_oversubscription {
     struct resources *estimate; // revocable; NULL: no estimator
     struct timer estimating;
     bool has_threshold_5, has_threshold_15;
-    double threshold_5, threshold_15; // of the load average; more is too much
+    double threshold_5, threshold_15; // a higher load average preempts
     struct timer correcting;
 };
 

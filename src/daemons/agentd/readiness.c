@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Whether this agent can start tasks. It cannot while its disk is full: then all old sandboxes go
-// at once. And it cannot when no container starts, whoever asks: after a launch that failed the
-// agent starts a container of its own, which does nothing, and as long as that fails it tries
-// again, less and less often. The core tells the master, which offers the agent to nobody
-// meanwhile.
+// Finds out whether this agent can start tasks. It cannot while its disk is full; then all old
+// sandboxes are removed at once. It also cannot when no container starts at all. So after a failed
+// launch the agent starts a probe container that does nothing, and retries with back-off until that
+// works. Meanwhile the core tells the master, which stops offering the agent.
 
 #include <string.h>
 
@@ -17,26 +16,27 @@
 #include "wire/wire.h"
 
 #define LOOK_INTERVAL_NS NS_PER_S
-#define SWEEP_INTERVAL_NS (3 * NS_PER_S) // what could not be removed is tried again
-#define PROBE_INTERVAL_NS NS_PER_S       // at least, between the end of one and the next
+#define SWEEP_INTERVAL_NS (3 * NS_PER_S) // between tries to remove old sandboxes
+#define PROBE_INTERVAL_NS NS_PER_S       // least pause between two probes
 #define PROBE_INTERVAL_MAX_NS (15 * NS_PER_S)
-// Below this much, or this part of a small disk, it counts as full; and until twice that is free.
+// The disk counts as full below 64 MiB free (1/50 of a small disk) or 16 free inodes. It stays so
+// until twice as much is free.
 #define FREE_BYTES_MIN (64 << 20)
 #define FREE_PART_MIN 50
 #define FREE_FILES_MIN 16
 
 struct agent_readiness {
     struct agent_daemon *daemon;
-    struct timer look;  // at the disk
-    const char *lack;   // of the disk, in the daemon's arena or static; NULL: it has room
-    int64_t next_sweep; // monotonic: old sandboxes go not before
+    struct timer look;  // checks the disk
+    const char *lack;   // what the disk lacks (static text); NULL: it has room
+    int64_t next_sweep; // monotonic: earliest next removal of old sandboxes
     struct timer probe;
     char probe_id[UUID_TEXT_SIZE]; // "": none runs
     char *probe_sandbox;
-    int64_t next_probe;   // monotonic: not before
-    int64_t probe_delay;  // after another failure
-    char *failure;        // of the newest probe; NULL: it started
-    bool was_probe_heard; // the newest one has started, or failed
+    int64_t next_probe;   // monotonic: earliest next probe
+    int64_t probe_delay;  // back-off after the next failure
+    char *failure;        // why the last probe failed; NULL: it started
+    bool was_probe_heard; // the current probe has started
 };
 
 static void tell(struct agent_readiness *r)
@@ -48,7 +48,7 @@ static void tell(struct agent_readiness *r)
 
 // ---- the disk ----
 
-// A user other than root cannot write to what is reserved for root, so that does not count as free.
+// Blocks reserved for root do not count as free, since other users cannot write to them.
 static const char *find_lack(const struct statvfs *fs, bool was_full)
 {
     uint64_t size = (uint64_t)fs->f_blocks * fs->f_frsize;
@@ -60,7 +60,7 @@ static const char *find_lack(const struct statvfs *fs, bool was_full)
     }
     if ((uint64_t)fs->f_bavail * fs->f_frsize < wanted)
         return "The disk of the agent's work directory is full";
-    // Some file systems have no fixed number of files, and say 0.
+    // File systems without a fixed number of inodes report 0.
     return fs->f_files > 0 && fs->f_favail < files
                ? "The disk of the agent's work directory can hold no more files"
                : NULL;
@@ -82,7 +82,7 @@ static void on_look(struct agent_daemon *d, const struct agent_disk *disk)
         r->next_sweep = now.mono + SWEEP_INTERVAL_NS;
     }
     if (r->lack != before) {
-        // What failed for the lack of room may work again.
+        // The probe may have failed only because the disk was full.
         if (r->lack == NULL && r->failure != NULL) {
             r->next_probe = now.mono;
             start_probe(r);
@@ -137,7 +137,7 @@ static void on_probe_due(struct timer *timer, struct instant now)
     command->n_arguments = ARRAY_COUNT(arguments);
     spec->command = command;
     spec->sandbox = arena_strdup(spec->arena, r->probe_sandbox);
-    spec->outlives_agent = true; // as most tasks do, which takes a file more
+    spec->outlives_agent = true; // like most tasks, so that it needs a run file too
     struct error err;
     if (containerizer_launch(d->containerizer, spec, &err) < 0) {
         *r->probe_id = '\0';

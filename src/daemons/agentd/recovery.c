@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The agent's checkpoints: a store in <work_dir>/meta/agent.db. At start its records go to the
-// core, and the containers it names to the containerizer. From then on a thread writes
-// (effects.c).
+// Opens the agent's checkpoints, a store in <work_dir>/meta/agent.db, at the start. The records go
+// to the core, and the containers that they name go to the containerizer. After that a thread does
+// the writing (effects.c).
 
 #include <errno.h>
 #include <stdio.h>
@@ -21,8 +21,8 @@
 #include "store/store_threaded.h"
 
 enum {
-    STORE_ROOM_MAX = 8 << 20, // set aside on the disk, twice: in the store and in its log
-    STORE_PART = 32,          // of a small disk, at most one of so many parts
+    STORE_ROOM_MAX = 8 << 20, // reserved twice: for the store and for its log
+    STORE_PART = 32,          // but at most 1/32 of a small disk
 };
 
 static char *store_path(const struct agent_daemon *d)
@@ -33,12 +33,12 @@ static char *store_path(const struct agent_daemon *d)
 struct loaded {
     struct agent_daemon *daemon;
     bool is_rebooted;
-    bool is_unreadable; // the store did not say what it holds
+    bool is_unreadable; // the store itself could not be read
     int result;
     struct error err;
 };
 
-// An operator makes this file to have the agent's id forgotten, once.
+// An operator creates this file to make the next start forget the agent's id.
 static char *new_agent_path(const struct agent_daemon *d)
 {
     return mem_printf("%s/meta/new_agent", d->work_dir);
@@ -76,7 +76,7 @@ static void on_loaded(void *ctx, int result, const struct store_item *items, siz
     mem_free(records);
 }
 
-// A store that cannot be read, and its log.
+// Renames an unreadable store and its write-ahead log to *.broken.
 static int put_aside(struct agent_daemon *d, const char *path, struct error *err)
 {
     static const char *const ends[] = {"", "-wal"};
@@ -90,7 +90,8 @@ static int put_aside(struct agent_daemon *d, const char *path, struct error *err
     return 0;
 }
 
-// A task that fills the disk must not end the agent: room for its books is taken beforehand.
+// Reserves disk space for the checkpoints, so that a task that fills the disk does not stop the
+// agent.
 static int open_with_room(struct agent_daemon *d, const char *path, struct error *err)
 {
     struct statvfs fs;
@@ -126,7 +127,7 @@ static void load(struct agent_daemon *d, struct loaded *ret_loaded)
     store_flush(d->store);
 }
 
-// The same for one that opens, but is broken further inside.
+// Also puts aside a store that opens but turns out to be damaged while it is read.
 static int open_and_load(struct agent_daemon *d, struct loaded *ret_loaded, struct error *err)
 {
     AUTO_FREE char *meta = mem_printf("%s/meta", d->work_dir);
@@ -158,7 +159,8 @@ static void recover_containers(struct agent_daemon *d, bool is_rebooted)
     mem_free(specs);
 }
 
-// What an operator can do. Nothing was ended or forgotten so far.
+// Logs what the operator can do after a failed recovery. No task was ended and no record removed so
+// far.
 static void advise(const struct agent_daemon *d, int result)
 {
     if (result == -EBADMSG) {

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Sandboxes on disk: their removal, and their places in /files. First a path is moved out of the
-// way, then it is emptied. A new executor may want the folders around it: they are made by the
-// thread that moves, so one is done behind the other. An agent that ends leaves what is still being
-// removed to the next one, which sweeps.
+// Removes sandboxes, and attaches them to /files. A path is first moved to the trash, then deleted.
+// The thread that moves paths also creates new sandboxes, so the two cannot race for a parent
+// directory. Trash that is left when the agent exits is swept by the next agent.
 
 #include <dirent.h>
 #include <errno.h>
@@ -24,8 +23,8 @@ enum { FOLDER_MODE = 0755 };
 
 // ---- removal ----
 
-// All in them that is not ours is a former agent's. The second one is for sandboxes on a file
-// system of their own.
+// Entries without this process's mark were left by an earlier agent. The second folder is for
+// sandboxes on a file system of their own.
 static const char *const trash_folders[] = {"gc", "slaves/.gc"};
 enum { TRASH_PLACES = ARRAY_COUNT(trash_folders) };
 
@@ -35,17 +34,17 @@ struct removal {
     char *path; // NULL: there was nothing to remove
     int result; // of the last step
     struct error err;
-    // From where to where.
+    // The move: its source, and a target in each trash folder.
     char *from;
     char *trash[TRASH_PLACES];
-    // Of one that the core asked for.
+    // For a removal that the core asked for.
     struct list link;          // in the daemon's `removals`
-    atomic_bool is_called_off; // somebody needs it again: it stays where it is
-    // Of a container's: `from` is the sandbox that it lies in.
+    atomic_bool is_called_off; // a new sandbox needs the path, so it stays
+    // For a nested or standalone container. `from` is the outermost sandbox.
     char *container_id;
     agent_sandbox_moved_fn *tell;
     void *ctx;
-    // Of a sweep: what bears no such mark is removed.
+    // For a sweep: trash without this mark is deleted.
     char *work_dir, *mark;
 };
 
@@ -61,7 +60,7 @@ static void remove_entries(struct removal *removal, const char *folder, const ch
             AUTO_FREE char *path = mem_printf("%s/%s", folder, name);
             int r = path_remove_tree(path, &removal->err);
             if (r < 0) {
-                // The last one is told.
+                // Only the last failure is logged.
                 removal->result = r;
                 mem_free(removal->path);
                 removal->path = TAKE_PTR(path);
@@ -79,17 +78,18 @@ static void sweep(struct removal *removal)
     }
     AUTO_FREE char *volumes = mem_printf("%s/volumes", removal->work_dir);
     remove_entries(removal, volumes, "doomed-");
-    // Earlier releases gave the folder such a name before they emptied it.
+    // Earlier releases renamed the trash folder to gc-* before they emptied it.
     remove_entries(removal, removal->work_dir, "gc-");
 }
 
-// 0: `path` is where it lies now, or NULL when there was nothing. Negative: it is still there.
+// 0: `path` is the new location, or NULL if there was nothing to move. Negative: it was not moved.
 static int move_away(struct removal *removal)
 {
     int r = -EXDEV;
     for (size_t place = 0; r == -EXDEV && place < TRASH_PLACES; place++) {
         const char *trash = removal->trash[place];
-        // Somebody may have removed the folder. Where it cannot be made, the move will say so.
+        // The trash folder may have been deleted. If it cannot be created, the move reports the
+        // error.
         AUTO_FREE char *folder = mem_strndup(trash, (size_t)(strrchr(trash, '/') - trash));
         (void)path_make_directories(folder, FOLDER_MODE, NULL);
         r = removal->container_id != NULL
@@ -176,7 +176,7 @@ static struct removal *removal_new(struct agent_daemon *d)
     return removal;
 }
 
-// A process that ended before may have had the same number: hence the mark.
+// The random mark keeps the names apart from those of earlier processes, which also count from 0.
 char *agent_sandbox_name_trash(struct agent_daemon *d, size_t place)
 {
     return mem_printf("%s/%s/%016llx-%llu", d->work_dir, trash_folders[place],
@@ -240,7 +240,7 @@ void agent_sandbox_keep(struct agent_daemon *d, const char *sandbox)
 
 // ---- /files ----
 
-// By the three paths that lead to it.
+// Lists the sandbox under each of its three paths.
 static void put_sandbox(struct json_writer *w, const struct agent_executor *executor)
 {
     const char *id = strrchr(executor->directory, '/');
@@ -274,7 +274,7 @@ void agent_sandbox_put_all(void *ctx, struct json_writer *w)
     }
 }
 
-// "frameworks/ID/executors/ID/runs/ID" has so many parts.
+// The number of parts in "frameworks/ID/executors/ID/runs/ID".
 enum { SANDBOX_DEPTH = 6 };
 
 // Two attachments serve all sandboxes: by real path, and by /frameworks/.../runs/latest.

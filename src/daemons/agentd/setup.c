@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the agent's shell works out from flags, environment and machine before the core is made:
-// resources, attributes, address, host name, and the environment of executors.
+// Derives what the core needs from the flags, the environment and the machine: resources,
+// attributes, address, host name, and the environment of executors.
 
 #include <errno.h>
 #include <netdb.h>
@@ -21,7 +21,7 @@
 
 // ---- resources ----
 
-// Whether --resources names this resource, be it with nothing of it ("cpus:0").
+// Whether the text names this resource, even with an amount of zero ("cpus:0").
 static bool text_names(const char *text, const char *name)
 {
     size_t size = strlen(name);
@@ -47,7 +47,8 @@ static bool flag_names(const char *text, ProtobufCMessage *const *list, size_t c
     return list == NULL && text_names(text, name);
 }
 
-// The machine's part, in the default role, for what --resources does not name.
+// Adds the machine's own amount, in the default role, for each resource that --resources does not
+// name.
 static int add_machine(const struct agent_daemon *d, struct resources *total, struct error *err)
 {
     struct arena *arena AUTO_ARENA = arena_new(0, 0);
@@ -89,8 +90,8 @@ static int add_machine(const struct agent_daemon *d, struct resources *total, st
     return r;
 }
 
-// A warning and no error: an agent may run with such a resource since long, and its tasks would end
-// with its next start.
+// Warns of names that look like a typo. That is no error: an agent may have run with such a
+// resource for a long time, and refusing to restart would end its tasks.
 static void warn_of_names(const struct resources *total)
 {
     for (size_t i = 0; i < resources_count(total); i++) {
@@ -163,7 +164,7 @@ int agent_setup_info(struct agent_daemon *d, uint16_t port, Mesos__V1__AgentInfo
 
 // ---- environment ----
 
-// The variables in the JSON object `text` behind those in `environment`, which has room for them.
+// Writes the variables of the JSON object `text` to `environment`, which has room for them.
 static int read_environment(struct agent_daemon *d, const char *text, char **environment,
                             struct error *err)
 {
@@ -190,8 +191,7 @@ static int read_environment(struct agent_daemon *d, const char *text, char **env
     return 0;
 }
 
-// What executors get from the agent's own environment: where libmesos is. Anything else in there
-// may be a secret.
+// Executors inherit only the location of libmesos. Any other variable of the agent may be a secret.
 static bool is_passed_on(const char *variable)
 {
     return text_starts_with(variable, "MESOS_NATIVE_LIBRARY=") ||
@@ -200,7 +200,7 @@ static bool is_passed_on(const char *variable)
 
 struct tls_variables {
     struct arena *arena;
-    char **at; // of the next one
+    char **at; // where the next variable goes
 };
 
 static void put_tls_variable(void *ctx, const char *name, const char *value)
@@ -216,15 +216,16 @@ int agent_setup_environment(struct agent_daemon *d, const char *hostname, char *
     size_t count = 0, own_count = 0;
     while (environ[own_count] != NULL)
         own_count++;
-    // No variable takes less than four letters of JSON.
+    // Each variable takes at least four characters of JSON.
     size_t capacity = own_count + (text != NULL ? strlen(text) / 4 : 0) + 6 + TLS_FLAG_COUNT;
     char **environment = arena_calloc(d->arena, capacity, sizeof(char *));
     environment[count++] = arena_strdup(d->arena, "PATH=" ORDER_PATH_DEFAULT);
     for (size_t i = 0; i < own_count; i++)
         if (is_passed_on(environ[i]))
             environment[count++] = arena_strdup(d->arena, environ[i]);
-    // Where drivers of Mesos' libmesos listen. Without it they look for the host's name in the DNS.
-    const char *ip = d->flags->daemon.ip; // LIBPROCESS_IP, where no flag says it
+    // LIBPROCESS_IP tells drivers of Mesos' libmesos where to listen. Without it they resolve the
+    // host name.
+    const char *ip = d->flags->daemon.ip; // from --ip, or else from the agent's own LIBPROCESS_IP
     if (ip != NULL && strcmp(ip, "0.0.0.0") != 0 && strcmp(ip, "::") != 0)
         environment[count++] = arena_printf(d->arena, "LIBPROCESS_IP=%s", ip);
     struct tls_variables tls = {d->arena, environment + count};

@@ -154,7 +154,8 @@ static void put_framework(struct json_writer *w, const struct principal *who,
 
 // ---- resources ----
 
-// {role: value} of what is reserved, for roles that he sees; `full` as whole messages.
+// Writes {role: resources} for the reservations of the roles that `who` may see. With `full` the
+// resources are whole messages.
 static void put_reserved(struct json_writer *w, const struct principal *who, const char *key,
                          const struct resources *resources, bool full)
 {
@@ -176,7 +177,7 @@ static void put_reserved(struct json_writer *w, const struct principal *who, con
     json_object_close(w);
 }
 
-// Sums hide nothing.
+// The totals include roles that `who` may not see.
 static void put_resources(struct json_writer *w, const struct principal *who,
                           const struct agent *agent)
 {
@@ -212,7 +213,7 @@ static void put_capabilities(struct json_writer *w)
     json_array_close(w);
 }
 
-// What the flags say, and is told to those alone who may see them.
+// Only for callers who may see the flags.
 static void put_flags(const struct agent_daemon *d, struct json_writer *w)
 {
     if (d->flags->daemon.log_dir != NULL)

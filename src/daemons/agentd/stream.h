@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How an executor hears of its events: by the HTTP answer to its SUBSCRIBE (executor.c), or by
-// messages that are sent to it (drivers.c). Each embeds this.
+// The stream that carries events to an executor. It is either the HTTP response to its SUBSCRIBE
+// (executor.c), or messages that the agent sends to its driver (drivers.c).
 
 #pragma once
 
@@ -10,21 +10,21 @@
 struct executor_stream;
 
 struct executor_stream_ways {
-    // What is sent for the event; nothing: it is passed over.
+    // Encodes the event. If `out` stays empty, the event is skipped.
     void (*encode)(struct executor_stream *s, const Mesos__V1__Executor__Event *event,
                    struct buf *out);
     void (*send)(struct executor_stream *s, const struct buf *bytes);
-    void (*close)(struct executor_stream *s); // in order
-    void (*free)(struct executor_stream *s);  // it has ended, and no effect names it
+    void (*close)(struct executor_stream *s); // after what was sent before
+    void (*free)(struct executor_stream *s);  // closed, and no effect refers to it
 };
 
-// The core holds it by `void *`; effects that wait may name it after it has ended.
+// The core holds a stream as `void *`. Queued effects may still refer to it after it has closed.
 struct executor_stream {
     uint32_t magic;
     const struct executor_stream_ways *ways;
     struct agent_daemon *daemon;
     bool is_open;
-    size_t effects; // that name it
+    size_t effects; // queued effects that refer to it
     char *framework_id;
     char *executor_id;
 };
@@ -32,13 +32,13 @@ struct executor_stream {
 void executor_stream_init(struct executor_stream *s, struct agent_daemon *daemon,
                           const struct executor_stream_ways *ways,
                           const Mesos__V1__Executor__Call *call);
-// The executor does not hear us any more. `s` may be gone after it.
+// Call when the connection to the executor is gone. May free `s`.
 void executor_stream_end(struct executor_stream *s);
 
-// Whether an executor may make that call, and now. False: it has been answered.
+// Checks the call and its sender. False: the request was refused, and has been answered.
 bool executor_api_check(struct agent_daemon *daemon, struct http_request *r,
                         const Mesos__V1__Executor__Call *call);
-// The part of that check which asks who is calling (caller.c).
+// The part of that check which is about the sender (caller.c).
 bool executor_caller_check(struct agent_daemon *daemon, struct http_request *r,
                            const Mesos__V1__Executor__Call *call);
 // Answers with 202, as an effect.

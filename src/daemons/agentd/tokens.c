@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The tokens of executors, where somebody is asked who he is: without, the executor of task groups
-// could start no container. Their key stays as long as the work directory, since executors outlive
-// the agent.
+// Gives executors tokens if the agent asks for passwords. A token identifies the executor, and lets
+// the executor of task groups start containers. The key is stored in the work directory, because
+// executors outlive the agent.
 
 #include <errno.h>
 #include <openssl/hmac.h>

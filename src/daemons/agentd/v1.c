@@ -18,7 +18,7 @@ static bool is_ready(void *ctx, struct http_request *r)
     return true;
 }
 
-// What is said of messages is for streams alone, as in Mesos.
+// The Message-* headers are allowed only on streams, as in Mesos.
 static bool check_headers(struct http_request *r)
 {
     if (http_get_header(r, "Message-Content-Type") != NULL) {
@@ -43,7 +43,7 @@ static void handle(void *ctx, struct http_request *r)
         api_v1_handle(d->v1, r);
     else if (is_ready(ctx, r) && api_pass(r, ACTION_ATTACH_CONTAINER_INPUT) &&
              api_pass_on(r, ACTION_ATTACH_CONTAINER_INPUT, NULL, 0))
-        agent_v1_take_input(d, r); // which finds out whose container it is
+        agent_v1_take_input(d, r); // checks the ACLs once it knows the container
     agent_daemon_touch(d);
 }
 

@@ -9,36 +9,40 @@
 #include "proto/agent.pb-c.h"
 
 // ---- v1_id.c: ContainerID messages and the ids of src/io/container ("PARENT.CHILD") ----
-// Mesos' rules for a client's ContainerID; -EINVAL with its text.
+// Checks a client's ContainerID by Mesos' rules. -EINVAL comes with Mesos' text.
 int agent_v1_check_id(const Mesos__V1__ContainerID *id, struct error *err);
 Mesos__V1__ContainerID *agent_v1_id_message(const char *text, struct arena *arena);
 
-// ---- authorize.c: whose containers and sandboxes they are, for ACLs ----
-// As whom the executor runs in whose container that is; NULL: it is in none.
+// ---- authorize.c: the ACLs for containers ----
+// The user of the executor whose container is, or contains, `id`. NULL if there is no such
+// executor.
 const char *agent_v1_user(const struct agent_daemon *d, const Mesos__V1__ContainerID *id);
-// Lets a call about that container pass, or answers 403. One without a parent stands alone.
+// Checks the ACLs for a call about that container, and answers 403 if they refuse it. A container
+// without a parent is standalone.
 bool agent_v1_pass(struct api_v1_request *q, const Mesos__V1__ContainerID *id, enum action nested,
                    enum action standalone);
-// The same for a new container in another one. `command` may be NULL.
+// The same for the launch of a container. `command` may be NULL.
 bool agent_v1_pass_launch(struct api_v1_request *q, const Mesos__V1__ContainerID *id,
                           const Mesos__V1__CommandInfo *command, bool is_session);
 
 // ---- v1_containers.c: LAUNCH, WAIT, KILL, REMOVE ----
 extern const struct api_v1_row agent_v1_container_rows[];
-// Answers those who wait for it. On a turn of the loop, not from within a call.
+// Both answer the requests that wait for the container. Never call them from within a request's
+// handler.
 void agent_v1_container_launched(struct agent_daemon *d, const char *container_id);
 void agent_v1_container_terminated(struct agent_daemon *d, const char *container_id,
                                    const struct container_termination *termination);
-// Forgets who waits.
+// Drops all waiting requests.
 void agent_v1_containers_free(struct agent_daemon *d);
 
-// ---- v1_session.c: what comes out of sessions ----
+// ---- v1_session.c: containers' output ----
 extern const struct api_v1_row agent_v1_session_rows[];
-// Answers with the container's output as a stream. `is_session`: it ends with the client.
+// Responds with a stream of the container's output. With `is_session` the container is destroyed
+// when the client disconnects.
 void agent_v1_begin_output(struct api_v1_request *q, const char *container_id, bool is_session);
 
-// ---- v1_input.c: what goes into sessions ----
-// A request that comes in parts (http_options.wants_parts).
+// ---- v1_input.c: containers' input ----
+// Whether the request's body is a stream, to be handled in parts (http_options.wants_parts).
 bool agent_v1_is_input(void *ctx, const struct http_request *r);
 void agent_v1_take_input(struct agent_daemon *d, struct http_request *r);
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// LAUNCH, WAIT, KILL and REMOVE of containers inside other ones, under their older names
-// (..._NESTED_CONTAINER) and the newer ones, and of those that stand alone. A launch is answered
-// when the container runs or could not be started, a wait when it has ended.
+// LAUNCH, WAIT, KILL and REMOVE of nested and standalone containers, under both the older names
+// (..._NESTED_CONTAINER) and the newer ones. A launch is answered when the container runs or has
+// failed to start. A wait is answered when it has ended.
 
 #include <errno.h>
 #include <signal.h>
@@ -49,7 +49,7 @@ static void drop_if_empty(struct agent_daemon *d, const char *container_id)
     }
 }
 
-// The client has gone: nobody wants to know any more.
+// The client has disconnected.
 static void on_abort(void *ctx, struct http_request *r)
 {
     (void)r;
@@ -105,7 +105,7 @@ void agent_v1_container_launched(struct agent_daemon *d, const char *container_i
     drop_if_empty(d, container_id);
 }
 
-// The members of both responses have the same names.
+// Serves WAIT_CONTAINER and WAIT_NESTED_CONTAINER, whose responses have fields of the same names.
 static void respond_end(struct api_v1_request *q, const struct container_termination *termination)
 {
     struct arena *arena = http_arena(q->http);
@@ -115,7 +115,8 @@ static void respond_end(struct api_v1_request *q, const struct container_termina
         *(int32_t *)api_v1_member(body, "exit_status") = termination->status;
     }
     if (termination->has_reason) {
-        // As Mesos' isolators and launcher say it: what went wrong was not the command's doing.
+        // A reason means that an isolator or the launcher failed the container. Mesos reports that
+        // as TASK_FAILED.
         api_v1_set_has(body, "state");
         *(Mesos__V1__TaskState *)api_v1_member(body, "state") = MESOS__V1__TASK_STATE__TASK_FAILED;
         api_v1_set_has(body, "reason");
@@ -163,7 +164,7 @@ void agent_v1_containers_free(struct agent_daemon *d)
 
 // ---- checks ----
 
-// "launch_container", for a text.
+// The call's field name, such as "launch_container", for error messages.
 static const char *member_name(const struct api_v1_request *q)
 {
     return text_lower(arena_strdup(http_arena(q->http), q->name));
@@ -185,7 +186,7 @@ static int check_id(const struct api_v1_request *q, struct error *err)
     int r = agent_v1_check_id(id_of(q), err);
     if (r < 0)
         return error_wrap(err, r, "'%s.container_id' is invalid", name);
-    // The newer names could also mean containers that stand alone.
+    // Only the newer calls accept standalone containers.
     if (id_of(q)->parent == NULL && strstr(name, "_nested_") != NULL)
         return error_set(err, -EINVAL, "Expecting '%s.container_id.parent' to be present", name);
     return 0;
@@ -218,7 +219,8 @@ static int check_launch_nested(const struct api_v1_request *q, struct error *err
     return r < 0 ? r : check_launch_parts(q, err);
 }
 
-// What the master books cannot be taken past it.
+// A standalone container bypasses the master, so it may not use reservations, volumes or revocable
+// resources.
 static int check_standalone_resources(Mesos__V1__Resource *const *messages, size_t count,
                                       struct error *err)
 {
@@ -278,7 +280,7 @@ static void not_found(struct api_v1_request *q, const char *container_id)
     http_respond_text(q->http, 404, "Container %s cannot be found", container_id);
 }
 
-// But for secrets, which the containerizer adds.
+// The command's variables, except secrets: the containerizer adds those.
 static char **make_environment(const Mesos__V1__CommandInfo *command, struct arena *arena)
 {
     size_t count = command->environment != NULL ? command->environment->n_variables : 0, kept = 0;
@@ -328,7 +330,7 @@ static int describe(const struct api_v1_request *q, struct container_spec *spec,
         return error_set(err, -EINVAL,
                          "A container needs a command, or an image that says what to execute");
     }
-    Mesos__V1__CommandInfo own = MESOS__V1__COMMAND_INFO__INIT; // the image's
+    Mesos__V1__CommandInfo own = MESOS__V1__COMMAND_INFO__INIT; // runs the image's entry point
     own.has_shell = true;
     own.shell = false;
     command = command != NULL ? command : &own;
@@ -355,8 +357,8 @@ static void launch(struct api_v1_request *q)
     struct error err;
     const struct container_termination *end;
     if (containerizer_nested_end(d->containerizer, container_id, &end) >= 0) {
-        // It runs, or it ended and was not removed: whoever lost the answer to the same call before
-        // may wait for it now.
+        // The container runs, or has ended and was not removed. A client that lost the response to
+        // its first call can go on to WAIT.
         http_respond_status(q->http, 202);
         return;
     }
@@ -369,7 +371,8 @@ static void launch(struct api_v1_request *q)
         container_spec_free(spec);
     if (r < 0) {
         log_warning("Failed to launch container %s: %s", container_id, err.text);
-        // What is there but not known is on its way out (its launch was cut short).
+        // -EEXIST: an interrupted launch of that id is still being cleaned up, so the client should
+        // retry.
         http_respond_text(q->http, r == -EEXIST ? 503 : 400, "%s", err.text);
         return;
     }

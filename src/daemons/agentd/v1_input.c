@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ATTACH_CONTAINER_INPUT: a request whose body is a stream of calls. The first one names the
-// container; each other one brings bytes for its input, a new size of its terminal's window, or a
-// heartbeat. It is answered when the stream ends, when something in it is wrong, or when the
-// container has ended.
+// ATTACH_CONTAINER_INPUT: a request whose body is a stream of calls. The first call names the
+// container. Each later one has bytes for its stdin, a new terminal size, or a heartbeat. The
+// response comes when the stream ends, a call is invalid, or the container has ended.
 
 #include <errno.h>
 #include <string.h>
@@ -33,7 +32,7 @@ struct input {
     struct arena *arena; // of one record
     char *container_id;  // NULL before the first record
     struct container_listener listener;
-    int status; // to answer with at once; 0: not yet
+    int status; // HTTP status of a refusal; 0: none
     struct error err;
 };
 
@@ -57,7 +56,7 @@ static void answer(struct input *in, int status, const char *text)
         http_respond_status(http, 200);
     else
         http_respond_text(http, status, "%s", text);
-    input_free(in); // `text` may lie in it
+    input_free(in); // last, since `text` may point into it
 }
 
 static void on_abort(void *ctx, struct http_request *r)

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// GET_... calls of the agent's operator API: what it is, what runs on it, what that uses; of all
-// that what the asker may see. Messages borrow from the core's objects and are encoded at once.
+// The GET_... calls of the agent's operator API: the agent, what runs on it, and the resource use.
+// Each shows only what the caller may see. Responses point into the core's objects, and are encoded
+// at once.
 
 #include <string.h>
 
@@ -28,8 +29,9 @@ static void *grow(struct arena *arena, void *items, size_t count)
         (message)->field[(message)->n_##field++] = (item);                                         \
     } while (0)
 
-// The message in JSON, with its lists though they are empty: as Mesos writes GET_FRAMEWORKS,
-// GET_EXECUTORS, GET_TASKS and GET_STATE, whose messages hold lists, or messages that do.
+// Writes the message as JSON, empty lists included, as Mesos does for GET_FRAMEWORKS,
+// GET_EXECUTORS, GET_TASKS and GET_STATE. Every field must be a list of messages, or a message of
+// this kind.
 static void put_lists(struct json_writer *w, const ProtobufCMessage *message)
 {
     const ProtobufCMessageDescriptor *descriptor = message->descriptor;
@@ -213,7 +215,7 @@ static void get_state(struct api_v1_request *q)
 
 // ---- containers ----
 
-// `executor` is NULL for one that stands alone.
+// `executor` is NULL for a standalone container.
 static void add_container(struct api_v1_request *q, Mesos__V1__Agent__Response__GetContainers *body,
                           const char *id, const struct agent_executor *executor)
 {
@@ -231,7 +233,7 @@ static void add_container(struct api_v1_request *q, Mesos__V1__Agent__Response__
     one->container_id = agent_v1_id_message(id, arena);
     one->container_status =
         agent_container_status(d, id, containerizer_pid(d->containerizer, id), arena);
-    // One that shares its parent's limits has no books of its own.
+    // A container that shares its parent's limits has no statistics of its own.
     if (containerizer_owns_limits(d->containerizer, id) &&
         containerizer_usage(d->containerizer, id, arena, &one->resource_statistics, NULL) < 0) {
         one->resource_statistics = NULL;
@@ -249,7 +251,7 @@ static void get_containers(struct api_v1_request *q)
     const char *const *ids;
     size_t count = containerizer_list(d->containerizer, http_arena(q->http), &ids);
     for (size_t i = 0; i < count; i++) {
-        // An executor's own, or within it.
+        // The executor that the outermost container belongs to, if any.
         const struct agent_executor *executor =
             map_get_n(&d->agent->containers, ids[i], strcspn(ids[i], "."));
         bool is_nested = strchr(ids[i], '.') != NULL;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Calls of the agent's operator API about images, and about resource providers, which no agent has
-// yet.
+// The operator API's calls about resource providers. This agent has none, so it refuses them.
 
 #include <errno.h>
 
@@ -26,7 +25,7 @@ static int validate_update(const struct api_v1_request *q, struct error *err)
                   "update_resource_provider_config", err);
 }
 
-// As Mesos' agent says it that was started without that flag.
+// Mesos' agent answers the same when it was started without that flag.
 static void refuse_config(struct api_v1_request *q)
 {
     http_respond_text(q->http, 500, "Missing required flag --resource_provider_config_dir");

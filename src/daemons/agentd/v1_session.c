@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What comes out of a session, as a stream of ProcessIO records: LAUNCH_NESTED_CONTAINER_SESSION,
-// which ends its container when the client goes, and ATTACH_CONTAINER_OUTPUT, which does not.
+// Streams a container's output as ProcessIO records. LAUNCH_NESTED_CONTAINER_SESSION destroys the
+// container when the client disconnects; ATTACH_CONTAINER_OUTPUT does not.
 //
-// A container waits for a client that reads slowly. It does not wait for a watcher that has stopped
-// reading: that one misses what comes meanwhile, and is told how much it was.
+// A slow client slows the container down. An attached client that stops reading does not: it misses
+// the output, and is told later how many bytes it missed.
 
 #include <errno.h>
 #include <string.h>
@@ -15,8 +15,8 @@
 #include "base/mem.h"
 #include "wire/wire.h"
 
-#define LOOK_AGAIN_NS (10 * NS_PER_MS) // whether a slow client has read
-#define PATIENCE_NS NS_PER_S           // with a watcher that reads nothing
+#define LOOK_AGAIN_NS (10 * NS_PER_MS) // polls whether a slow client has read
+#define PATIENCE_NS NS_PER_S           // then an attached client counts as stalled
 
 enum {
     OUTPUT_MAGIC = 0x4f555450,
@@ -33,9 +33,9 @@ struct output {
     bool is_session;
     struct timer heartbeat;
     struct timer look_again;
-    size_t queued;    // when it was looked at last
-    int64_t moved;    // monotonic: since when that has not become less
-    bool is_skipping; // it has stopped reading
+    size_t queued;    // unsent bytes at the last poll
+    int64_t moved;    // monotonic: when the client last made progress
+    bool is_skipping; // the client is stalled, and output is dropped
     uint64_t skipped; // bytes
 };
 
@@ -198,7 +198,7 @@ static void attach_output(struct api_v1_request *q)
                           false);
 }
 
-// Only a stream of records may say it.
+// This call is valid only in a streaming request (v1_input.c).
 static void attach_input(struct api_v1_request *q)
 {
     http_respond_text(q->http, 415,

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Directories of persistent volumes on disk. The content of one that was destroyed is moved out of
-// the way first, on the same file system, so that a new volume may take the name; then it is
-// removed, with what an agent that ended before has left there. Threads do all that, and make them.
+// Creates and deletes the directories of persistent volumes, on threads. The content of a destroyed
+// volume is first moved away within its file system, so that a new volume can take the name. Then
+// it is deleted, together with any trash that an earlier agent left there.
 
 #include <dirent.h>
 #include <errno.h>
@@ -118,15 +118,15 @@ struct volume_removal {
     bool is_mount; // the directory itself has to stay
     bool is_moved; // or not, as `result` says
     uint64_t mark, number;
-    char *base;         // where trash lies
-    const char *prefix; // how its names begin
-    char *own;          // with the number of this process
+    char *base;         // directory of the trash
+    const char *prefix; // of all trash names
+    char *own;          // prefix of this process's trash names
     char *trash;
     int result;
     struct error err;
 };
 
-// What a process that ended before has left.
+// Deletes the trash that earlier agent processes left.
 static void remove_strays(const struct volume_removal *removal)
 {
     DIR *dir = opendir(removal->base);
@@ -145,7 +145,7 @@ static void remove_strays(const struct volume_removal *removal)
 static void remove_on_thread(struct env_work *work)
 {
     struct volume_removal *removal = CONTAINER_OF(work, struct volume_removal, work);
-    // What was moved can go, even if that was not all.
+    // Delete what was moved, even if the move failed halfway.
     removal->result = path_remove_tree(removal->trash, &removal->err);
     remove_strays(removal);
 }
@@ -173,10 +173,10 @@ static void on_removed(struct env_work *work)
     agent_daemon_touch(d);
 }
 
-// Everything in the directory, but for what belongs to the file system or to us.
+// Moves all entries of `path` into `trash`, except lost+found and other trash.
 static int empty_into(const char *path, const char *prefix, const char *trash, struct error *err)
 {
-    // On a full disk there is no room for a directory; then each entry gets another name in place.
+    // A full disk has no room for the trash directory. Then each entry is renamed in place.
     bool has_trash = mkdir(trash, TRASH_MODE) == 0;
     if (!has_trash && errno != ENOSPC && errno != EDQUOT)
         return error_errno(err, -errno, "Failed to create '%s'", trash);
@@ -204,7 +204,7 @@ static int empty_into(const char *path, const char *prefix, const char *trash, s
     return r;
 }
 
-// "ROOT/volumes" of "ROOT/volumes/roles/ROLE/ID".
+// Turns "ROOT/volumes/roles/ROLE/ID" into "ROOT/volumes".
 static char *trash_place(const char *path)
 {
     char *base = mem_strdup(path);
@@ -223,7 +223,7 @@ static void name_trash(struct volume_removal *removal)
     mem_free(removal->trash);
     removal->base = removal->is_mount ? mem_strdup(removal->path) : trash_place(removal->path);
     removal->prefix = removal->is_mount ? ".doomed-" : "doomed-";
-    // A process that ended before may have had the same number.
+    // The random mark keeps the names apart from those of earlier processes.
     removal->own = mem_printf("%s%016llx-", removal->prefix, (unsigned long long)removal->mark);
     removal->trash =
         mem_printf("%s/%s%llu", removal->base, removal->own, (unsigned long long)removal->number);
@@ -238,7 +238,7 @@ static void move_on_thread(struct env_work *work)
     if (r == -ENOENT && lstat(removal->path, &there) < 0 && errno == ENOENT) {
         r = 0;
     } else if (r == -EBUSY || r == -EXDEV) {
-        // It is mounted, or something is mounted on it.
+        // The directory is a mount point, so only its entries can be moved.
         removal->is_mount = true;
         name_trash(removal);
         r = empty_into(removal->path, removal->prefix, removal->trash, &removal->err);
@@ -294,7 +294,7 @@ void agent_volumes_drop(struct agent_daemon *d)
 {
     MAP_FOREACH (&d->volume_removals, entry) {
         struct volume_removal *removal = entry->value;
-        if (removal->is_moved) // else a thread has it, or env_free
+        if (removal->is_moved) // otherwise its thread or env_free frees it
             removal_free(&removal->work);
     }
     map_free(&d->volume_removals);

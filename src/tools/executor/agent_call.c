@@ -12,7 +12,7 @@
 #include "wire/content.h"
 
 #define AGENT_TARGET "/api/v1"
-#define PATIENCE_NS (INT64_C(100) * 365 * 24 * 3600 * NS_PER_S) // a connection that broke tells
+#define PATIENCE_NS (INT64_C(100) * 365 * 24 * 3600 * NS_PER_S) // no timeout
 
 enum { AGENT_CALL_MAGIC = 0x41434c4c, ANSWER_SIZE_MAX = 1024 * 1024 };
 
@@ -25,8 +25,8 @@ struct agent_call {
     bool is_stream; // a session's output: only its end matters
     int status;
     struct buf body;
-    struct error failure; // why there is no (whole) answer
-    struct env_hook hook; // tells it, when no callback of `http` is on the stack
+    struct error failure; // why the response is missing or incomplete
+    struct env_hook hook; // runs on_answer outside the callbacks of `http`
 };
 
 static void tell(struct env_hook *hook, struct instant now)

@@ -5,7 +5,7 @@
 //              LAUNCH sent        answered, all of the group       WAIT answered
 //   (arrives) ------------> LAUNCHING ------------> WAITED_FOR -------------------> freed
 //
-// A task is being killed at the same time or not; that changes what its end is called.
+// A task may be being killed in any of these states. That changes only its final TaskState.
 
 #pragma once
 
@@ -19,14 +19,14 @@
 #include "executor/pod.h"
 
 #define POD_RETRY_NS (1 * NS_PER_S)      // after a call without an answer
-#define POD_KILL_GRACE_NS (3 * NS_PER_S) // when nobody says otherwise
+#define POD_KILL_GRACE_NS (3 * NS_PER_S) // default grace period
 
 enum { POD_MAGIC = 0x504f4421, POD_TASK_MAGIC = 0x504f4454 };
 
 struct pod_group {
     struct list tasks; // struct pod_task, by `member`; those that have not ended
     size_t unanswered; // LAUNCHes that wait for an answer
-    bool is_killed;    // with one of its tasks all others end
+    bool is_killed;    // one task failed or was killed, so the rest is killed
 };
 
 struct pod_task {
@@ -38,7 +38,7 @@ struct pod_task {
     Mesos__V1__TaskInfo *info;
     const char *id;
     char *container_name; // of the nested container
-    bool is_launched;     // and well
+    bool is_launched;     // the agent has started its container
     const char *launch_error;
     bool is_killing;
     bool is_out_of_time; // by max_completion_time
@@ -46,9 +46,9 @@ struct pod_task {
     struct task_checks *checks; // NULL: it has none
     struct list probes;         // of command checks (pod_check.c)
     int kill_signal;            // of the last KILL
-    struct timer launch_timer;  // to try it again
+    struct timer launch_timer;  // retries LAUNCH
     struct timer wait_timer;
-    struct timer kill_timer;       // SIGKILL, and again
+    struct timer kill_timer;       // sends SIGKILL, and repeats it
     struct timer completion_timer; // max_completion_time
 };
 
@@ -65,7 +65,7 @@ struct pod {
     struct map tasks;      // id -> struct pod_task
     bool is_shutting_down;
     bool is_unhealthy;      // a health check had a task killed
-    struct timer end_timer; // the last acknowledgements are not waited for any longer
+    struct timer end_timer; // limits the wait for the last acknowledgements
 };
 
 // ---- pod.c ----
@@ -79,22 +79,22 @@ struct pod_report {
 void pod_report(struct pod_task *task, const struct pod_report *report);
 // The task's nested container, in `arena`.
 Mesos__V1__ContainerID *pod_container_id(const struct pod_task *task, struct arena *arena);
-// A call to the agent's operator API, in `arena`: its type is set, its body is the caller's
-// business.
+// A new operator API call of that type, in `arena`. The caller adds the body.
 Mesos__V1__Agent__Call *pod_make_call(struct arena *arena, Mesos__V1__Agent__Call__Type type);
-// WAIT_CONTAINER, whole.
+// A complete WAIT_CONTAINER call.
 Mesos__V1__Agent__Call *pod_make_wait(struct arena *arena, Mesos__V1__ContainerID *container_id);
-// It has ended and that was told: it is freed, and the pod ends after its last one.
+// Frees a task whose terminal update was sent. After the last task the executor exits.
 void pod_task_done(struct pod_task *task);
-// Everything has ended: stops when nothing waits for an acknowledgement, at the latest in a while.
+// Call when no task is left. Stops the loop once all updates are acknowledged, or after a timeout.
 void pod_finish(struct pod *pod);
 
-// The grace period of a kill by that policy, or by the task's own, in nanoseconds.
+// The grace period in nanoseconds: from `policy`, else from the task's kill policy, else the
+// default.
 int64_t pod_grace_of(const struct pod_task *task,
                      const Mesos__V1__KillPolicy *policy /* or NULL */);
 
 // ---- pod_check.c ----
-void pod_check_new(struct pod_task *task); // looks begin with task_checks_start
+void pod_check_new(struct pod_task *task); // task_checks_start starts the checks
 void pod_check_free(struct pod_task *task);
 
 // ---- pod_launch.c ----
@@ -106,18 +106,19 @@ struct pod_end {
     bool is_killing;
     bool is_out_of_time;      // by max_completion_time
     const char *launch_error; // or NULL
-    // What the agent says of it; NULL: it does not know the container.
+    // The agent's response to WAIT; NULL if the agent does not know the container.
     const Mesos__V1__Agent__Response__WaitContainer *container;
 };
-// The report's message, if there is one, is `text`, which was empty and stays the caller's.
+// Fills in the task's terminal report. Its message, if any, points into `text`, an empty buffer of
+// the caller.
 void pod_judge(const struct pod_end *end, struct buf *text, struct pod_report *ret);
 
 // ---- pod_wait.c ----
 void pod_wait(struct pod_task *task);
 
 // ---- pod_kill.c ----
-// With its group the rest is killed when it has ended.
+// Once the task has ended, the rest of its group is killed too.
 void pod_kill(struct pod_task *task, int64_t grace_ns);
 void pod_kill_group(struct pod_group *group);
-void pod_kill_again(struct pod_task *task); // it was not there yet
+void pod_kill_again(struct pod_task *task); // repeats a SIGTERM that came before the launch
 void pod_arm_completion(struct pod_task *task);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A pod: what it is told by the agent, what it tells of its tasks, and its end.
+// A pod: the events from the agent, the status updates of its tasks, and its exit.
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,10 +15,10 @@
 #include "model/task_state.h"
 #include "wire/wire.h"
 
-#define END_PATIENCE_NS (60 * NS_PER_S)       // while the agent is there
+#define END_PATIENCE_NS (60 * NS_PER_S)       // for acknowledgements, while connected
 #define FORCED_KILL_RESERVE_NS (1 * NS_PER_S) // of the shutdown grace period
 
-// ---- telling ----
+// ---- updates and calls ----
 
 Mesos__V1__ContainerID *pod_container_id(const struct pod_task *task, struct arena *arena)
 {
@@ -117,8 +117,8 @@ void pod_task_done(struct pod_task *task)
         pod_finish(pod);
 }
 
-// A part of the grace period is kept for the forced kill, else the agent would destroy the
-// container before TASK_KILLED could be told.
+// Keeps part of the grace period for the SIGKILL. Otherwise the agent would destroy the container
+// before TASK_KILLED is sent.
 static void shut_down(struct pod *pod)
 {
     if (pod->is_shutting_down)
@@ -146,7 +146,7 @@ static void on_subscribed(struct pod *pod, const Mesos__V1__Executor__Event__Sub
     pod->capabilities = framework_capabilities(event->framework_info);
     if (event->container_id != NULL && pod->container_id == NULL)
         pod->container_id = arena_strdup(pod->arena, event->container_id->value);
-    CHECK(pod->container_id != NULL); // every agent since 1.1 tells it
+    CHECK(pod->container_id != NULL); // every agent since Mesos 1.1 sends it
     MAP_FOREACH (&pod->tasks, entry) {
         task_checks_resume(CHECK_CAST(pod_task, POD_TASK_MAGIC, entry->value)->checks);
     }
@@ -210,12 +210,13 @@ static void on_event(void *ctx, const Mesos__V1__Executor__Event *event)
     case MESOS__V1__EXECUTOR__EVENT__TYPE__ERROR:
         log_error("Error: %s", event->error != NULL ? event->error->message : "");
         break;
-    default: // MESSAGE and HEARTBEAT ask for nothing; others are from a later agent
+    default: // MESSAGE, HEARTBEAT and events of newer agents need no action
         break;
     }
 }
 
-// What fails while the agent is away says nothing of the tasks; nobody could be told, either.
+// Pauses the checks: without the agent a failure says nothing about the task, and cannot be
+// reported.
 static void on_disconnected(void *ctx)
 {
     struct pod *pod = CHECK_CAST(pod, POD_MAGIC, ctx);
@@ -226,7 +227,8 @@ static void on_disconnected(void *ctx)
     }
 }
 
-// Nobody is left who could end the tasks: the next agent destroys what it does not know.
+// The agent stayed away too long, and only it can kill the tasks. The next agent destroys them as
+// orphans.
 static void on_ended(void *ctx, const struct error *why)
 {
     struct pod *pod = CHECK_CAST(pod, POD_MAGIC, ctx);

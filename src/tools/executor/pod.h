@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The executor of task groups. It starts at once, and stops the loop of `env` when it has ended.
+// The executor of task groups. It starts in pod_new, and stops the loop of `env` when it is done.
 
 #pragma once
 
@@ -10,7 +10,7 @@
 struct pod;
 
 struct pod_options {
-    const struct executor_environment *environment; // its strings stay
+    const struct executor_environment *environment; // its strings must outlive the pod
     const char *launcher_dir;
 };
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Checks of a pod's tasks. HTTP and TCP go out from here, as the tasks share our network; a command
-// runs in a session inside the task's container, one container per look, which is removed when it
-// has ended.
+// Checks of a pod's tasks. HTTP and TCP checks run from the executor, whose network the tasks
+// share. Each run of a command check is a session nested in the task's container, which is removed
+// afterwards.
 
 #include <errno.h>
 #include <string.h>
@@ -14,13 +14,13 @@
 #include "executor/internal.h"
 #include "wire/wire.h"
 
-// One look, or what is left to do for it.
+// One run of a command check, including its cleanup.
 //
 //   RUNS --> its output's end --> WAITS --> exit status --> REMOVES --> freed
 struct pod_probe {
     struct list link; // in the task's probes
     struct pod_task *task;
-    struct checker *checker; // NULL: nobody wants to know any more
+    struct checker *checker; // NULL: the result is not wanted any more
     char name[sizeof("check-") + UUID_TEXT_SIZE];
     struct agent_call *call;
 };
@@ -90,7 +90,7 @@ static void on_waited(void *ctx, struct agent_call *call, const struct agent_cal
     } else if (end != NULL) {
         tell(probe, -EIO, 0, end->message != NULL ? end->message : "The command did not run");
     } else {
-        // The task ended, or the agent went: nothing is known.
+        // The task has ended or the agent is gone, so there is no result.
         tell(probe, -EAGAIN, 0, answer->text != NULL ? answer->text : "no answer");
         probe_free(probe);
         return;
@@ -144,7 +144,7 @@ static int start_probe(void *ctx, struct checker *checker, const Mesos__V1__Comm
     return 0;
 }
 
-// Without its connection the session ends; what is left of it is removed then.
+// Replacing the call closes its connection, which ends the session. Its container is then removed.
 static void stop_probe(void *ctx, struct checker *checker)
 {
     struct pod_task *task = CHECK_CAST(pod_task, POD_TASK_MAGIC, ctx);
@@ -156,7 +156,7 @@ static void stop_probe(void *ctx, struct checker *checker)
     }
 }
 
-// ---- what the task's checks find ----
+// ---- results of the checks ----
 
 static void on_update(void *ctx, const Mesos__V1__TaskStatus *status)
 {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the end of a task's container means: the state, reason and message of the task's last
-// update.
+// Turns the end of a task's container into the state, reason and message of the task's last update.
 
 #include <string.h>
 #include <sys/wait.h>
@@ -43,7 +42,7 @@ static void judge_missing(const struct pod_end *end, struct buf *text, struct po
                        : "Unable to retrieve command's termination information");
 }
 
-// What the agent says of the end goes before what the status alone tells.
+// A state or reason from the agent overrides what follows from the exit status.
 static void judge_known(const struct pod_end *end, struct buf *text, struct pod_report *ret)
 {
     const Mesos__V1__Agent__Response__WaitContainer *container = end->container;

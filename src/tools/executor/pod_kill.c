@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Ending tasks: SIGTERM, and SIGKILL when the grace period is over, again until WAIT has told the
+// Kills tasks: first SIGTERM, then SIGKILL after the grace period, repeated until WAIT reports the
 // end.
 
 #include <signal.h>
@@ -70,7 +70,7 @@ void pod_kill(struct pod_task *task, int64_t grace_ns)
              task->id, task->container_name, text.data);
     if (!task->is_out_of_time && FRAMEWORK_HAS(pod->capabilities, TASK_KILLING_STATE))
         pod_report(task, &(struct pod_report){.state = MESOS__V1__TASK_STATE__TASK_KILLING});
-    // One that is being launched still may not be there yet; then it is told again.
+    // The container may still be launching. Then pod_kill_again repeats the signal.
     send_kill(task, SIGTERM);
     env_timer_set(pod->env, &task->kill_timer, grace_ns);
 }

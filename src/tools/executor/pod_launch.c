@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// LAUNCH_GROUP: each task becomes a nested container. When the agent has answered for all of them,
-// those that run are told as running, and all are waited for.
+// LAUNCH_GROUP: each task becomes a nested container. Once the agent has answered all launches, the
+// started tasks are reported as running, and the executor waits for every container.
 
 #include <errno.h>
 #include <stdlib.h>
@@ -18,7 +18,7 @@
 
 static void send_launch(struct pod_task *task);
 
-// ---- what is asked for ----
+// ---- the LAUNCH call ----
 
 static void add_variable(Mesos__V1__CommandInfo *command, struct arena *arena, const char *name,
                          const char *value)
@@ -38,7 +38,7 @@ static void add_variable(Mesos__V1__CommandInfo *command, struct arena *arena, c
     environment->variables = variables;
 }
 
-// A persistent volume of the task lies in the executor's sandbox; the task sees it in its own.
+// A task's persistent volume is in the executor's sandbox. This makes it visible in the task's own.
 static void add_volume(Mesos__V1__Agent__Call__LaunchContainer *launch,
                        const Mesos__V1__Volume *of_executor, struct arena *arena)
 {
@@ -110,9 +110,10 @@ static Mesos__V1__Agent__Call *make_launch(const struct pod_task *task, struct a
     return call;
 }
 
-// ---- what comes of it ----
+// ---- its response ----
 
-// People look for a task's files by its id, and the agent does not know which container it is.
+// Links tasks/TASK_ID to the container's sandbox. Users look for files by task id, and the agent
+// does not know which container a task has.
 static void link_sandbox(const struct pod_task *task)
 {
     const struct pod *pod = task->pod;
@@ -154,7 +155,7 @@ static void on_launch_answer(void *ctx, struct agent_call *call,
     CHECK(call == task->launch);
     task->launch = NULL;
     if (answer->status == 0 || answer->status == 503) {
-        // The agent went, or has just come: what it did not do is done by asking again.
+        // The agent is gone or still recovering. Retry: a repeated launch is harmless.
         log_warning("Launching child container %s of task '%s' was not answered: %s",
                     task->container_name, task->id, answer->text);
         env_timer_set(task->pod->env, &task->launch_timer, POD_RETRY_NS);
@@ -171,7 +172,7 @@ static void on_launch_answer(void *ctx, struct agent_call *call,
         if (--group->unanswered == 0)
             all_answered(group);
         else if (task->is_killing)
-            pod_wait(task); // the others' launch is no longer its concern
+            pod_wait(task); // a task that is being killed need not wait for the rest
     }
     agent_call_free(call);
 }

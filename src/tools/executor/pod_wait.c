@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// WAIT for a nested container, again after each lost answer, and what its end means for the task
-// and for its group.
+// Waits for a nested container, and retries if the response is lost. When the container has ended,
+// reports the task's end, and after a failure or kill also kills the rest of its group.
 
 #include "base/check.h"
 #include "base/log.h"
@@ -34,7 +34,7 @@ static void ended(struct pod_task *task, const struct agent_call_answer *answer)
              text.size > 0 ? text.data : "");
     if (!task->pod->is_shutting_down &&
         (report.state == STATE(FAILED) || report.state == STATE(KILLED))) {
-        list_remove(&task->member); // the others
+        list_remove(&task->member); // so that only the others are killed
         struct pod_group *group = task->group;
         pod_kill_group(group);
         list_append(&group->tasks, &task->member);
