@@ -85,12 +85,6 @@ int contain_place(int root, const char *path, bool is_directory)
 
 // ---- the layers ----
 
-static void make_directory(const char *path)
-{
-    if (mkdir(path, 0755) < 0 && errno != EEXIST)
-        contain_fail("Failed to create", path);
-}
-
 // Overlayfs on itself can hide nothing, as in a container that has an agent.
 static bool is_overlayfs(const char *path)
 {
@@ -127,12 +121,6 @@ static void put_short_names(const struct contain_root *root, int place, char opt
         contain_fail("Failed to change to", "/proc/self/fd");
 }
 
-static void close_layers(void)
-{
-    while (layer_fd_count > 0)
-        close(layer_fds[--layer_fd_count]);
-}
-
 // False: overlayfs does not work there.
 static bool mount_layers(const struct contain_root *root, const char *target, int place)
 {
@@ -156,7 +144,8 @@ static bool mount_layers(const struct contain_root *root, const char *target, in
     int r = mount("overlay", target, "overlay", root->is_nosuid ? MS_NOSUID : 0, options);
     int code = errno;
     close(base_fd);
-    close_layers();
+    while (layer_fd_count > 0)
+        close(layer_fds[--layer_fd_count]);
     errno = code;
     if (r < 0 && errno != EINVAL && errno != ENODEV && errno != EOPNOTSUPP)
         contain_fail("Failed to mount the layers of the image", root->image);
@@ -167,7 +156,8 @@ void contain_join_layers(const struct contain_root *root)
 {
     char target[PATH_MAX];
     umask(0);
-    make_directory(root->place);
+    if (mkdir(root->place, 0755) < 0 && errno != EEXIST)
+        contain_fail("Failed to create", root->place);
     int place = open(root->place, O_PATH | O_DIRECTORY | O_CLOEXEC);
     if (place < 0 || mkdirat(place, "upper", 0755) < 0 || mkdirat(place, "work", 0755) < 0)
         contain_fail("Failed to create directories in", root->place);

@@ -7,7 +7,6 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <limits.h>
 #include <netinet/in.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -26,11 +25,7 @@ enum { LOG_TAIL_SIZE = 2000, LOG_SIZE_MAX = 64 * 1024 * 1024, ARGUMENTS_MAX_OWN 
 
 char *local_program_directory(void)
 {
-    char path[PATH_MAX];
-    ssize_t size = readlink("/proc/self/exe", path, sizeof(path) - 1);
-    path[size > 0 ? size : 0] = '\0';
-    char *slash = strrchr(path, '/');
-    AUTO_FREE char *own = mem_strndup(path, slash != NULL ? (size_t)(slash - path) : 0);
+    AUTO_FREE char *own = path_own_directory();
     AUTO_FREE char *master = mem_printf("%s/mesos-master", own);
     return mem_printf(access(master, X_OK) == 0 ? "%s" : "%s/../sbin", own);
 }

@@ -268,24 +268,6 @@ static bool take_mount_record(struct plan *plan, const struct order_record *reco
     }
 }
 
-static bool take_network_record(struct plan *plan, const struct order_record *record)
-{
-    switch (record->tag) {
-    case ORDER_NETWORK:
-        contain_join_network(record->data);
-        return true;
-    case ORDER_HOSTNAME:
-        contain_set_hostname(record->data);
-        return true;
-    case ORDER_NAMES:
-        contain_take_names(record->data, plan->names);
-        plan->has_names = true;
-        return true;
-    default:
-        return false;
-    }
-}
-
 static void begin_supervision(struct plan *plan)
 {
     plan->supervisor = supervise_fork(&plan->supervision);
@@ -302,6 +284,16 @@ static bool take_space_record(struct plan *plan, const struct order_record *reco
         // The supervisor stays outside; all that follows is done within.
         plan->supervision.processes = record->data;
         begin_supervision(plan);
+        return true;
+    case ORDER_NETWORK:
+        contain_join_network(record->data);
+        return true;
+    case ORDER_HOSTNAME:
+        contain_set_hostname(record->data);
+        return true;
+    case ORDER_NAMES:
+        contain_take_names(record->data, plan->names);
+        plan->has_names = true;
         return true;
     case ORDER_IPC:
         if (record->size > 0)
@@ -365,8 +357,7 @@ static void take_record(struct plan *plan, const struct order_record *record)
         return;
     default:
         if (!take_user_record(&plan->user, record) && !take_mount_record(plan, record) &&
-            !take_root_record(plan, record) && !take_network_record(plan, record) &&
-            !take_space_record(plan, record))
+            !take_root_record(plan, record) && !take_space_record(plan, record))
             fail_malformed();
     }
 }

@@ -23,6 +23,7 @@
 #include "container/docker/inspect.h"
 #include "container/docker/run.h"
 #include "container/process.h"
+#include "env/program.h"
 #include "model/framework.h"
 #include "one_task.h"
 #include "wire/wire.h"
@@ -32,8 +33,7 @@ enum { EXECUTOR_MAGIC = 0x44457865 };
 // A look of type COMMAND, which runs in the container.
 struct look {
     struct checker *checker;
-    struct env_child *child; // `docker exec`; NULL: none is under way
-    pid_t pid;
+    struct program *exec; // `docker exec`; NULL: none is running
 };
 
 struct docker_executor {
@@ -161,12 +161,11 @@ static void end_at_once(struct one_task *t)
 
 // ---- looks into the container ----
 
-static void on_look_exit(void *ctx, pid_t pid, int status)
+static void on_look_exit(void *ctx, struct program_result *result)
 {
-    (void)pid;
     struct look *look = ctx;
-    look->child = NULL;
-    checker_command_ended(look->checker, 0, status, NULL);
+    look->exec = NULL;
+    checker_command_ended(look->checker, 0, result->status, NULL);
 }
 
 // By this variable it is found in the container.
@@ -184,8 +183,8 @@ static int start_look(void *ctx, struct checker *checker, const Mesos__V1__Comma
                       struct error *err)
 {
     struct docker_executor *e = owner_of(ctx);
-    struct look *look = e->looks[0].child == NULL ? &e->looks[0] : &e->looks[1];
-    CHECK(look->child == NULL);
+    struct look *look = e->looks[0].exec == NULL ? &e->looks[0] : &e->looks[1];
+    CHECK(look->exec == NULL);
     look->checker = checker;
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     AUTO_FREE char **environment = command_inherited();
@@ -193,12 +192,15 @@ static int start_look(void *ctx, struct checker *checker, const Mesos__V1__Comma
     const char *const options[] = {"-e", variable, NULL};
     const struct docker_place place = {.docker = e->order->docker, .socket = e->order->socket};
     command = docker_exec_command(&place, e->order->name, options, command, arena);
-    const int fds[] = {-1, STDERR_FILENO, STDERR_FILENO};
-    struct env_spawn order = {.fds = fds, .fd_count = ARRAY_COUNT(fds), .new_session = true};
-    int r = command_prepare(command, environment, arena, &order, err);
-    return r != 0
-               ? r
-               : env_spawn(e->one.env, &order, on_look_exit, look, &look->pid, &look->child, err);
+    struct env_spawn spawn = {0};
+    int r = command_prepare(command, environment, arena, &spawn, err);
+    const struct program_order order = {
+        .file = spawn.file,
+        .arguments = (const char *const *)spawn.arguments,
+        .environment = environment,
+        PROGRAM_FDS(-1, STDERR_FILENO, STDERR_FILENO),
+    };
+    return r != 0 ? r : program_start(e->one.env, &order, on_look_exit, look, &look->exec, err);
 }
 
 // The engine lets what it has started go on, though `docker exec` has ended: looks that hang would
@@ -220,11 +222,9 @@ static void stop_look(void *ctx, struct checker *checker)
     struct docker_executor *e = owner_of(ctx);
     for (size_t i = 0; i < ARRAY_COUNT(e->looks); i++) {
         struct look *look = &e->looks[i];
-        if (look->child == NULL || look->checker != checker)
+        if (look->exec == NULL || look->checker != checker)
             continue;
-        kill(-look->pid, SIGKILL);
-        kill(look->pid, SIGKILL);
-        env_child_detach(TAKE_PTR(look->child));
+        look->exec = program_cancel(look->exec);
         AUTO_FREE char *variable = look_variable(e, look);
         end_in_container(variable);
     }

@@ -43,25 +43,17 @@ struct command_executor {
 
 // ---- the last update ----
 
-// "exited with status 1", "terminated with signal Killed (core dumped)".
-static void put_status(struct buf *out, int status)
-{
-    if (WIFEXITED(status)) {
-        buf_printf(out, "exited with status %d", WEXITSTATUS(status));
-        return;
-    }
-    buf_printf(out, "terminated with signal %s%s", strsignal(WTERMSIG(status)),
-               WCOREDUMP(status) ? " (core dumped)" : "");
-}
-
 static void report_end(struct command_executor *e)
 {
     AUTO_BUF struct buf message = BUF_INIT;
     buf_puts(&message, "Command ");
     if (e->one.phase == TASK_RUNS)
         buf_puts(&message, "runs as another user and is killed by the agent");
+    else if (WIFEXITED(e->status))
+        buf_printf(&message, "exited with status %d", WEXITSTATUS(e->status));
     else
-        put_status(&message, e->status);
+        buf_printf(&message, "terminated with signal %s%s", strsignal(WTERMSIG(e->status)),
+                   WCOREDUMP(e->status) ? " (core dumped)" : "");
     log_info("%s (pid: %d)", message.data, (int)e->pid);
     bool is_done = WIFEXITED(e->status) && WEXITSTATUS(e->status) == 0;
     Mesos__V1__TaskState state = e->one.is_out_of_time ? MESOS__V1__TASK_STATE__TASK_FAILED

@@ -187,12 +187,6 @@ static int unpack(const struct job *job, const struct item *item, enum fetch_kin
     return code < 0 ? error_wrap(err, code, "Failed to extract '%s'", item->output) : 0;
 }
 
-static int open_in_sandbox(const struct job *job, const char *path, struct error *err)
-{
-    int fd = openat(job->sandbox_fd, path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-    return fd < 0 ? error_errno(err, -errno, "Failed to open '%s'", path) : fd;
-}
-
 // The item is in the cache or in the sandbox now; makes of it what was asked for.
 static int finish(const struct job *job, const struct item *item, struct error *err)
 {
@@ -217,8 +211,10 @@ static int finish(const struct job *job, const struct item *item, struct error *
     if (code == 0 && executable)
         return fetch_make_executable(job->sandbox_fd, item->output, err);
     if (code == 0 && extract && kind != FETCH_PLAIN) {
-        if (source < 0 && (source = open_in_sandbox(job, item->output, err)) < 0)
-            return source;
+        if (source < 0)
+            source = openat(job->sandbox_fd, item->output, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+        if (source < 0)
+            return error_errno(err, -errno, "Failed to open '%s'", item->output);
         code = unpack(job, item, kind, source, err);
     }
     return code;
@@ -253,22 +249,24 @@ static int fetch(struct job *job, size_t index, struct error *err)
 
 // ---- the order ----
 
+static _Noreturn void fail_malformed(void)
+{
+    say('E', "The order is malformed");
+    exit(EXIT_FAILURE);
+}
+
 static int64_t number_of(const struct order_record *record)
 {
     int64_t number = 0;
-    if (order_number(record, 0, &number) < 0) {
-        say('E', "The order is malformed");
-        exit(EXIT_FAILURE);
-    }
+    if (order_number(record, 0, &number) < 0)
+        fail_malformed();
     return number;
 }
 
 static struct item *last_item(struct job *job)
 {
-    if (job->item_count == 0) {
-        say('E', "The order is malformed");
-        exit(EXIT_FAILURE);
-    }
+    if (job->item_count == 0)
+        fail_malformed();
     return &job->items[job->item_count - 1];
 }
 
@@ -309,8 +307,7 @@ static void take_record(struct job *job, const struct order_record *record)
         last_item(job)->cache_file = record->data;
         break;
     default:
-        say('E', "The order is malformed");
-        exit(EXIT_FAILURE);
+        fail_malformed();
     }
 }
 
@@ -351,10 +348,6 @@ static int prepare(struct job *job, struct error *err)
 static int run(struct job *job)
 {
     struct error err = {0};
-    if (job->sandbox == NULL) {
-        say('E', "The order is malformed");
-        return EXIT_FAILURE;
-    }
     if (prepare(job, &err) < 0) {
         say('E', "%s", err.text);
         return EXIT_FAILURE;
@@ -385,8 +378,8 @@ int main(void)
     int code = order_map(ORDER_FD, &reader);
     while (code >= 0 && (code = order_next(&reader, &record)) > 0)
         take_record(&job, &record);
-    if (code < 0)
-        job.sandbox = NULL;
+    if (code < 0 || job.sandbox == NULL)
+        fail_malformed();
     int status = run(&job);
     curl_global_cleanup();
     mem_free(job.items);

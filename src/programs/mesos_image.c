@@ -181,14 +181,6 @@ static const struct {
      "prune [NAME ...] removes all images but these and those that containers have"},
 };
 
-static void put_help(struct buf *out)
-{
-    flags_put_help(&table, 1, "mesos-image COMMAND", out);
-    buf_puts(out, "\nCommands:\n");
-    for (size_t i = 0; i < ARRAY_COUNT(commands); i++)
-        buf_printf(out, "  %s\n", commands[i].help);
-}
-
 static int run(const struct options *options, char *const *words, size_t count, struct error *err)
 {
     for (size_t i = 0; count > 0 && i < ARRAY_COUNT(commands); i++)
@@ -204,7 +196,10 @@ int main(int argc, char **argv)
     int r = flags_parse(&table, 1, &options, argc, argv, NULL, "MESOS_", NULL, &err);
     if (r == FLAGS_HELP) {
         AUTO_BUF struct buf help = BUF_INIT;
-        put_help(&help);
+        flags_put_help(&table, 1, "mesos-image COMMAND", &help);
+        buf_puts(&help, "\nCommands:\n");
+        for (size_t i = 0; i < ARRAY_COUNT(commands); i++)
+            buf_printf(&help, "  %s\n", commands[i].help);
         fputs(help.data, stdout);
         return EXIT_SUCCESS;
     }

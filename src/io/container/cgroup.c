@@ -294,19 +294,10 @@ struct cgroup_driver *cgroup_driver_free(struct cgroup_driver *driver)
     return NULL;
 }
 
-int cgroup_driver_version(const struct cgroup_driver *driver)
-{
-    return driver->ops->version;
-}
-
-bool cgroup_driver_is_alone(const struct cgroup_driver *driver)
-{
-    return driver->is_alone;
-}
-
 void cgroup_driver_share(struct cgroup_driver *driver)
 {
-    (void)flock(driver->bases[0].fd, LOCK_SH);
+    if (driver->is_alone)
+        (void)flock(driver->bases[0].fd, LOCK_SH);
     driver->is_alone = false;
 }
 
@@ -387,50 +378,37 @@ static int make_directory(const struct cgroup *cgroup, const struct cgroup_base 
     return 0;
 }
 
-// Of the first `count` bases: nothing is in them yet.
-static void remove_directories(const struct cgroup *cgroup, size_t count)
-{
-    for (size_t i = 0; i < count; i++)
-        if (cgroup_has_directory(cgroup, i))
-            cgroup_remove_tree(cgroup->driver->bases[i].fd, cgroup->id);
-}
-
-// All or none. One that is there already is another's.
-static int make_directories(const struct cgroup *cgroup, const char *sandbox, struct error *err)
+// Makes all of the cgroup's directories or none; one that exists already belongs to someone else.
+// Frees the cgroup if that fails.
+static int create(struct cgroup *cgroup, const char *sandbox, struct cgroup **ret_cgroup,
+                  struct error *err)
 {
     const struct cgroup_driver *driver = cgroup->driver;
-    for (size_t i = 0; i < driver->base_count; i++) {
-        int code = cgroup_has_directory(cgroup, i)
-                       ? make_directory(cgroup, &driver->bases[i], sandbox, err)
-                       : 0;
-        if (code < 0) {
-            remove_directories(cgroup, i);
-            return code;
-        }
+    size_t made = 0;
+    int code = 0;
+    while (code == 0 && made < driver->base_count) {
+        if (cgroup_has_directory(cgroup, made))
+            code = make_directory(cgroup, &driver->bases[made], sandbox, err);
+        made += code == 0;
     }
-    return 0;
-}
-
-static int create(struct cgroup *cgroup, struct error *err)
-{
-    const struct cgroup_ops *ops = cgroup->driver->ops;
-    return ops->create != NULL ? ops->create(cgroup, err) : 0;
+    if (code == 0 && cgroup->owns_limits && driver->ops->create != NULL)
+        code = driver->ops->create(cgroup, err);
+    if (code == 0) {
+        *ret_cgroup = cgroup;
+        return 0;
+    }
+    for (size_t i = 0; i < made; i++)
+        if (cgroup_has_directory(cgroup, i))
+            cgroup_remove_tree(driver->bases[i].fd, cgroup->id);
+    cgroup_free(cgroup);
+    return code;
 }
 
 int cgroup_new(struct cgroup_driver *driver, const char *id, const char *sandbox,
                struct cgroup **ret_cgroup, struct error *err)
 {
     CHECK(strlen(id) < CGROUP_NAME_SIZE / 2 && strchr(id, '/') == NULL);
-    struct cgroup *cgroup = cgroup_adopt(driver, id);
-    int code = make_directories(cgroup, sandbox, err);
-    if (code == 0 && (code = create(cgroup, err)) < 0)
-        remove_directories(cgroup, driver->base_count);
-    if (code < 0) {
-        cgroup_free(cgroup);
-        return code;
-    }
-    *ret_cgroup = cgroup;
-    return 0;
+    return create(cgroup_adopt(driver, id), sandbox, ret_cgroup, err);
 }
 
 // The folder between a container's directory and those nested in it. Two that begin at once may
@@ -448,9 +426,7 @@ static int make_nested_folder(const struct cgroup *parent, const struct cgroup *
                                driver->bases[i].path, path);
         }
     }
-    if (driver->ops->version != 2 || !cgroup->owns_limits)
-        return 0;
-    if (driver->delegated[0] == '\0')
+    if (driver->ops->version != 2 || !cgroup->owns_limits || driver->delegated[0] == '\0')
         return 0;
     AUTO_FREE char *outer = mem_printf("%s/%s", driver->bases[0].path, parent->id);
     AUTO_FREE char *inner = mem_printf("%s/" NESTED_FOLDER, outer);
@@ -473,15 +449,9 @@ int cgroup_new_nested(const struct cgroup *parent, const char *name, bool owns_l
     struct cgroup *cgroup = cgroup_adopt_nested(parent, name, owns_limits);
     int code = make_nested_folder(parent, cgroup, err);
     if (code == 0)
-        code = make_directories(cgroup, NULL, err);
-    if (code == 0 && owns_limits && (code = create(cgroup, err)) < 0)
-        remove_directories(cgroup, parent->driver->base_count);
-    if (code < 0) {
-        cgroup_free(cgroup);
-        return code;
-    }
-    *ret_cgroup = cgroup;
-    return 0;
+        return create(cgroup, NULL, ret_cgroup, err);
+    cgroup_free(cgroup);
+    return code;
 }
 
 int cgroup_open_directory(const struct cgroup *cgroup, int *ret_fd, struct error *err)
@@ -520,7 +490,7 @@ int cgroup_take_down(struct cgroup *cgroup, struct error *err)
 
 // ---- control files ----
 
-static int open_file(const struct cgroup *cgroup, int controller, const char *name, int flags)
+int cgroup_open_file(const struct cgroup *cgroup, int controller, const char *name, int flags)
 {
     int base = cgroup->driver->base_of[controller];
     CHECK(base >= 0);
@@ -534,7 +504,7 @@ static int open_file(const struct cgroup *cgroup, int controller, const char *na
 int cgroup_write_file(const struct cgroup *cgroup, int controller, const char *name,
                       const char *text, struct error *err)
 {
-    AUTO_CLOSE int fd = open_file(cgroup, controller, name, O_WRONLY);
+    AUTO_CLOSE int fd = cgroup_open_file(cgroup, controller, name, O_WRONLY);
     if (fd < 0)
         return error_errno(err, fd, "Failed to open '%s' of container %s", name, cgroup->id);
     if (write(fd, text, strlen(text)) < 0) {
@@ -555,7 +525,7 @@ int cgroup_write_number(const struct cgroup *cgroup, int controller, const char 
 ssize_t cgroup_read_file(const struct cgroup *cgroup, int controller, const char *name, char *text,
                          size_t size)
 {
-    AUTO_CLOSE int fd = open_file(cgroup, controller, name, O_RDONLY);
+    AUTO_CLOSE int fd = cgroup_open_file(cgroup, controller, name, O_RDONLY);
     if (fd < 0)
         return fd;
     size_t filled = 0;

@@ -35,10 +35,7 @@ int cgroup_driver_new(const struct containerizer_options *options, uint32_t want
                       struct cgroup_driver **ret_driver, struct error *err);
 // Also removes the root when an agent made it and nothing is left in it.
 struct cgroup_driver *cgroup_driver_free(struct cgroup_driver *driver);
-int cgroup_driver_version(const struct cgroup_driver *driver); // 1 or 2
-// True when no other agent uses this root; then the caller may clean up what it finds
-// (cgroup_driver_list), and calls cgroup_driver_share when it knows what that is.
-bool cgroup_driver_is_alone(const struct cgroup_driver *driver);
+// Lets other agents use this root; call it after cgroup_driver_list.
 void cgroup_driver_share(struct cgroup_driver *driver);
 // Ids of all containers under the root, or, while another agent uses it, of those whose sandboxes
 // are this agent's; keys of `ret_ids`, values are not NULL. Returns how many

@@ -104,6 +104,8 @@ static inline bool cgroup_driver_has(const struct cgroup_driver *driver, int con
 // Whether it has a directory of its own in that base: one that shares its parent's limits is apart
 // only where processes are told apart.
 bool cgroup_has_directory(const struct cgroup *cgroup, size_t base);
+// Returns a descriptor of a control file, or a negative errno.
+int cgroup_open_file(const struct cgroup *cgroup, int controller, const char *name, int flags);
 // Open, read or write, close a control file "<id>/<name>" of a container. Reading fills `text` with
 // a NUL at the end and returns its size, or a negative errno.
 int cgroup_write_file(const struct cgroup *cgroup, int controller, const char *name,
@@ -117,6 +119,15 @@ uint64_t cgroup_read_number(const struct cgroup *cgroup, int controller, const c
                             uint64_t fallback);
 // The number behind `key` in lines of "key number". False when it is not there.
 bool cgroup_stat_find(const char *text, const char *key, uint64_t *ret_number);
+// Sets a member of the statistics to that number divided by `divisor`, if the key is there.
+#define CGROUP_TAKE_STAT(text, key, statistics, member, divisor)                                   \
+    do {                                                                                           \
+        uint64_t number_;                                                                          \
+        if (cgroup_stat_find((text), (key), &number_)) {                                           \
+            (statistics)->has_##member = true;                                                     \
+            (statistics)->member = (__typeof__((statistics)->member))number_ / (divisor);          \
+        }                                                                                          \
+    } while (0)
 
 // Moves the processes of this cgroup into one beneath it when this process is among them. False:
 // it is not.

@@ -49,7 +49,7 @@ static bool offer(char **place, const char *mount, const char *preferred)
     return true;
 }
 
-static bool has_word(const char *words, const char *separators, const char *word)
+bool cgroup_has_word(const char *words, const char *separators, const char *word)
 {
     size_t size = strlen(word);
     for (const char *at = words; *at != '\0';) {
@@ -84,11 +84,11 @@ static void take_line(struct cgroup_mounts *mounts, char *line, const char *pref
     if (strcmp(type, "cgroup2") == 0) {
         if (offer(&mounts->v2, mount, preferred)) {
             mounts->v2_is_closed =
-                text_starts_with(root, "/..") && has_word(options, ",", "nsdelegate");
+                text_starts_with(root, "/..") && cgroup_has_word(options, ",", "nsdelegate");
         }
     } else if (strcmp(type, "cgroup") == 0) {
         for (int i = 0; i < CGROUP_CONTROLLER_COUNT; i++)
-            if (has_word(options, ",", cgroup_controller_names[i]))
+            if (cgroup_has_word(options, ",", cgroup_controller_names[i]))
                 offer(&mounts->v1[i], mount, preferred);
     }
 }
@@ -118,8 +118,8 @@ int cgroup_mounts_find(struct cgroup_mounts *mounts, const char *preferred, stru
     if (code < 0)
         return code;
     for (int i = 0; i < CGROUP_CONTROLLER_COUNT; i++)
-        mounts->v2_has[i] = has_word(controllers, " \n", cgroup_controller_names[i]);
-    mounts->v2_has[CGROUP_BLKIO] = has_word(controllers, " \n", "io");
+        mounts->v2_has[i] = cgroup_has_word(controllers, " \n", cgroup_controller_names[i]);
+    mounts->v2_has[CGROUP_BLKIO] = cgroup_has_word(controllers, " \n", "io");
     // These are no controllers there: they are always at hand.
     static const int others[] = {CGROUP_FREEZER, CGROUP_CPUACCT, CGROUP_DEVICES, CGROUP_PERF_EVENT};
     for (size_t i = 0; i < ARRAY_COUNT(others); i++)

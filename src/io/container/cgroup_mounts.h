@@ -19,6 +19,8 @@ int cgroup_mounts_find(struct cgroup_mounts *mounts, const char *preferred, stru
 // The same from a text, for tests.
 void cgroup_mounts_parse(struct cgroup_mounts *mounts, char *mountinfo, const char *preferred);
 void cgroup_mounts_free(struct cgroup_mounts *mounts);
+// Whether a list of controllers or options holds the word.
+bool cgroup_has_word(const char *words, const char *separators, const char *word);
 
 // Wants whatever the version has that is going to serve.
 void cgroup_mounts_take_all(const struct cgroup_mounts *mounts, struct cgroup_driver *driver);

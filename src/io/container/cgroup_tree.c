@@ -52,21 +52,14 @@ static const char *next_directory(DIR *stream)
     return NULL;
 }
 
-// The numbers of the processes in a cgroup, as text; NULL: it is gone.
-static FILE *open_processes(int directory_fd)
+static size_t visit_group(int directory_fd, void (*visit)(void *ctx, pid_t pid), void *ctx)
 {
     int fd = openat(directory_fd, "cgroup.procs", O_RDONLY | O_CLOEXEC);
     FILE *file = fd < 0 ? NULL : fdopen(fd, "r");
-    if (file == NULL)
+    if (file == NULL) {
         fd_close_at(&fd);
-    return file;
-}
-
-static size_t visit_group(int directory_fd, void (*visit)(void *ctx, pid_t pid), void *ctx)
-{
-    FILE *file = open_processes(directory_fd);
-    if (file == NULL)
-        return 0;
+        return 0; // the cgroup is gone
+    }
     size_t count = 0;
     long pid;
     while (fscanf(file, "%ld", &pid) == 1) {
@@ -144,22 +137,18 @@ int cgroup_remove_tree(int base_fd, const char *path)
 
 // ---- this process ----
 
-static bool is_here(const char *directory)
+static void find_self(void *ctx, pid_t pid)
 {
-    AUTO_CLOSE int fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    FILE *file = fd < 0 ? NULL : open_processes(fd);
-    bool found = false;
-    long pid;
-    while (file != NULL && !found && fscanf(file, "%ld", &pid) == 1)
-        found = pid == getpid();
-    if (file != NULL)
-        fclose(file);
-    return found;
+    *(bool *)ctx |= pid == getpid();
 }
 
 bool cgroup_make_way(const char *directory)
 {
-    if (!is_here(directory))
+    AUTO_CLOSE int fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    bool is_here = false;
+    if (fd >= 0)
+        visit_group(fd, find_self, &is_here);
+    if (!is_here)
         return false;
     AUTO_FREE char *from = mem_printf("%s/cgroup.procs", directory);
     AUTO_FREE char *inner = mem_printf("%s/mesos-agent", directory);
@@ -199,24 +188,12 @@ bool cgroup_is_marked(const char *path)
     return false;
 }
 
-// Whether a process in the tree has a variable that begins with `variable`.
-static bool holds_variable(int base_fd, const char *path, const char *variable)
+// `ctx` points to the start of a variable, and becomes NULL when a process has it.
+static void find_variable(void *ctx, pid_t pid)
 {
-    DIR *stream = open_directory(base_fd, path);
-    if (stream == NULL)
-        return false;
-    bool found = false;
-    FILE *file = open_processes(dirfd(stream));
-    long pid;
-    while (file != NULL && !found && fscanf(file, "%ld", &pid) == 1)
-        found = pid > 0 && process_has_variable((pid_t)pid, variable, true);
-    if (file != NULL)
-        fclose(file);
-    const char *name;
-    while (!found && (name = next_directory(stream)) != NULL)
-        found = holds_variable(dirfd(stream), name, variable);
-    closedir(stream);
-    return found;
+    const char **wanted = ctx;
+    if (*wanted != NULL && process_has_variable(pid, *wanted, true))
+        *wanted = NULL;
 }
 
 // Whether the mark names a sandbox in this agent's work directory, which is there. Another agent in
@@ -242,10 +219,14 @@ static bool is_lost(const struct cgroup_driver *driver, const struct cgroup_base
 {
     AUTO_FREE char *path = mem_printf("%s/%s", base->path, name);
     struct uuid uuid;
-    return !driver->is_alone ? is_of_this_agent(driver, path, name)
-                             : cgroup_is_marked(path) ||
-                                   (uuid_parse(name, &uuid) &&
-                                    holds_variable(base->fd, name, driver->sandbox_variable));
+    if (!driver->is_alone)
+        return is_of_this_agent(driver, path, name);
+    if (cgroup_is_marked(path))
+        return true;
+    const char *wanted = driver->sandbox_variable;
+    if (uuid_parse(name, &uuid))
+        cgroup_visit_tree(base->fd, name, find_variable, (void *)&wanted);
+    return wanted == NULL;
 }
 
 size_t cgroup_driver_list(const struct cgroup_driver *driver, struct map *ret_ids)

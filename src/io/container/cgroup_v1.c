@@ -20,13 +20,10 @@ enum { FREEZE_TRIES_MAX = 20 };
 
 static int v1_watch_memory(struct cgroup *cgroup, struct error *err)
 {
-    const struct cgroup_driver *driver = cgroup->driver;
-    char path[CGROUP_NAME_SIZE];
-    snprintf(path, sizeof(path), "%s/memory.oom_control", cgroup->id);
-    int base_fd = driver->bases[driver->base_of[CGROUP_MEMORY]].fd;
-    AUTO_CLOSE int control = openat(base_fd, path, O_RDONLY | O_CLOEXEC);
+    AUTO_CLOSE int control =
+        cgroup_open_file(cgroup, CGROUP_MEMORY, "memory.oom_control", O_RDONLY);
     if (control < 0) {
-        return error_errno(err, -errno, "Failed to open 'memory.oom_control' of container %s",
+        return error_errno(err, control, "Failed to open 'memory.oom_control' of container %s",
                            cgroup->id);
     }
     cgroup->oom_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
@@ -173,47 +170,21 @@ static int v1_take_down(struct cgroup *cgroup, struct error *err)
     return code < 0 ? code : CGROUP_AGAIN;
 }
 
-static void v1_cpu_usage(const struct cgroup *cgroup, Mesos__V1__ResourceStatistics *statistics)
+static void v1_cpu_usage(const struct cgroup *cgroup, Mesos__V1__ResourceStatistics *s)
 {
     char text[CGROUP_STAT_SIZE];
-    uint64_t number;
     double hertz = (double)sysconf(_SC_CLK_TCK);
     if (cgroup_read_file(cgroup, CGROUP_CPUACCT, "cpuacct.stat", text, sizeof(text)) > 0) {
-        if (cgroup_stat_find(text, "user", &number)) {
-            statistics->has_cpus_user_time_secs = true;
-            statistics->cpus_user_time_secs = (double)number / hertz;
-        }
-        if (cgroup_stat_find(text, "system", &number)) {
-            statistics->has_cpus_system_time_secs = true;
-            statistics->cpus_system_time_secs = (double)number / hertz;
-        }
+        CGROUP_TAKE_STAT(text, "user", s, cpus_user_time_secs, hertz);
+        CGROUP_TAKE_STAT(text, "system", s, cpus_system_time_secs, hertz);
     }
-    if (!cgroup->driver->options->cgroups_enable_cfs ||
-        cgroup_read_file(cgroup, CGROUP_CPU, "cpu.stat", text, sizeof(text)) <= 0) {
-        return;
-    }
-    if (cgroup_stat_find(text, "nr_periods", &number)) {
-        statistics->has_cpus_nr_periods = true;
-        statistics->cpus_nr_periods = (uint32_t)number;
-    }
-    if (cgroup_stat_find(text, "nr_throttled", &number)) {
-        statistics->has_cpus_nr_throttled = true;
-        statistics->cpus_nr_throttled = (uint32_t)number;
-    }
-    if (cgroup_stat_find(text, "throttled_time", &number)) {
-        statistics->has_cpus_throttled_time_secs = true;
-        statistics->cpus_throttled_time_secs = (double)number / 1e9;
+    if (cgroup->driver->options->cgroups_enable_cfs &&
+        cgroup_read_file(cgroup, CGROUP_CPU, "cpu.stat", text, sizeof(text)) > 0) {
+        CGROUP_TAKE_STAT(text, "nr_periods", s, cpus_nr_periods, 1);
+        CGROUP_TAKE_STAT(text, "nr_throttled", s, cpus_nr_throttled, 1);
+        CGROUP_TAKE_STAT(text, "throttled_time", s, cpus_throttled_time_secs, 1e9);
     }
 }
-
-#define TAKE_STAT(text, key, statistics, member)                                                   \
-    do {                                                                                           \
-        uint64_t number_;                                                                          \
-        if (cgroup_stat_find((text), (key), &number_)) {                                           \
-            (statistics)->has_##member = true;                                                     \
-            (statistics)->member = number_;                                                        \
-        }                                                                                          \
-    } while (0)
 
 static void take_number(const struct cgroup *cgroup, const char *name, protobuf_c_boolean *ret_has,
                         uint64_t *ret_number)
@@ -237,13 +208,13 @@ static void v1_memory_usage(const struct cgroup *cgroup, Mesos__V1__ResourceStat
     char text[CGROUP_STAT_SIZE];
     if (cgroup_read_file(cgroup, CGROUP_MEMORY, "memory.stat", text, sizeof(text)) <= 0)
         return;
-    TAKE_STAT(text, "total_cache", s, mem_file_bytes);
-    TAKE_STAT(text, "total_cache", s, mem_cache_bytes);
-    TAKE_STAT(text, "total_rss", s, mem_anon_bytes);
-    TAKE_STAT(text, "total_rss", s, mem_rss_bytes);
-    TAKE_STAT(text, "total_mapped_file", s, mem_mapped_file_bytes);
-    TAKE_STAT(text, "total_swap", s, mem_swap_bytes);
-    TAKE_STAT(text, "total_unevictable", s, mem_unevictable_bytes);
+    CGROUP_TAKE_STAT(text, "total_cache", s, mem_file_bytes, 1);
+    CGROUP_TAKE_STAT(text, "total_cache", s, mem_cache_bytes, 1);
+    CGROUP_TAKE_STAT(text, "total_rss", s, mem_anon_bytes, 1);
+    CGROUP_TAKE_STAT(text, "total_rss", s, mem_rss_bytes, 1);
+    CGROUP_TAKE_STAT(text, "total_mapped_file", s, mem_mapped_file_bytes, 1);
+    CGROUP_TAKE_STAT(text, "total_swap", s, mem_swap_bytes, 1);
+    CGROUP_TAKE_STAT(text, "total_unevictable", s, mem_unevictable_bytes, 1);
 }
 
 const struct cgroup_ops cgroup_v1_ops = {

@@ -48,11 +48,9 @@ static int v2_watch_memory(struct cgroup *cgroup, struct error *err)
     const struct cgroup_driver *driver = cgroup->driver;
     if (cgroup->is_adopted && !driver->was_alone)
         cgroup->low_bytes = cgroup_read_number(cgroup, TREE, "memory.low", 0); // in the sum already
-    char path[CGROUP_NAME_SIZE];
-    snprintf(path, sizeof(path), "%s/memory.events", cgroup->id);
-    cgroup->oom_fd = openat(driver->bases[0].fd, path, O_RDONLY | O_CLOEXEC);
+    cgroup->oom_fd = cgroup_open_file(cgroup, TREE, "memory.events", O_RDONLY);
     if (cgroup->oom_fd < 0) {
-        return error_errno(err, -errno, "Failed to open 'memory.events' of container %s",
+        return error_errno(err, cgroup->oom_fd, "Failed to open 'memory.events' of container %s",
                            cgroup->id);
     }
     if (driver->options->cgroups_limit_swap) {
@@ -160,24 +158,15 @@ static int v2_take_down(struct cgroup *cgroup, struct error *err)
     return CGROUP_AGAIN;
 }
 
-#define TAKE_STAT(text, key, statistics, member, scale)                                            \
-    do {                                                                                           \
-        uint64_t number_;                                                                          \
-        if (cgroup_stat_find((text), (key), &number_)) {                                           \
-            (statistics)->has_##member = true;                                                     \
-            (statistics)->member = (__typeof__((statistics)->member))number_ * (scale);            \
-        }                                                                                          \
-    } while (0)
-
 static void v2_cpu_usage(const struct cgroup *cgroup, Mesos__V1__ResourceStatistics *s)
 {
     char text[CGROUP_STAT_SIZE];
     if (cgroup_read_file(cgroup, TREE, "cpu.stat", text, sizeof(text)) > 0) {
-        TAKE_STAT(text, "user_usec", s, cpus_user_time_secs, 1e-6);
-        TAKE_STAT(text, "system_usec", s, cpus_system_time_secs, 1e-6);
-        TAKE_STAT(text, "nr_periods", s, cpus_nr_periods, 1);
-        TAKE_STAT(text, "nr_throttled", s, cpus_nr_throttled, 1);
-        TAKE_STAT(text, "throttled_usec", s, cpus_throttled_time_secs, 1e-6);
+        CGROUP_TAKE_STAT(text, "user_usec", s, cpus_user_time_secs, 1e6);
+        CGROUP_TAKE_STAT(text, "system_usec", s, cpus_system_time_secs, 1e6);
+        CGROUP_TAKE_STAT(text, "nr_periods", s, cpus_nr_periods, 1);
+        CGROUP_TAKE_STAT(text, "nr_throttled", s, cpus_nr_throttled, 1);
+        CGROUP_TAKE_STAT(text, "throttled_usec", s, cpus_throttled_time_secs, 1e6);
     }
 }
 
@@ -196,14 +185,14 @@ static void v2_memory_usage(const struct cgroup *cgroup, Mesos__V1__ResourceStat
         s->mem_total_memsw_bytes = s->mem_total_bytes + swap;
     }
     if (cgroup_read_file(cgroup, TREE, "memory.stat", text, sizeof(text)) > 0) {
-        TAKE_STAT(text, "kernel", s, mem_kmem_usage_bytes, 1);
-        TAKE_STAT(text, "sock", s, mem_kmem_tcp_usage_bytes, 1);
-        TAKE_STAT(text, "file", s, mem_file_bytes, 1);
-        TAKE_STAT(text, "file", s, mem_cache_bytes, 1);
-        TAKE_STAT(text, "anon", s, mem_anon_bytes, 1);
-        TAKE_STAT(text, "anon", s, mem_rss_bytes, 1);
-        TAKE_STAT(text, "file_mapped", s, mem_mapped_file_bytes, 1);
-        TAKE_STAT(text, "unevictable", s, mem_unevictable_bytes, 1);
+        CGROUP_TAKE_STAT(text, "kernel", s, mem_kmem_usage_bytes, 1);
+        CGROUP_TAKE_STAT(text, "sock", s, mem_kmem_tcp_usage_bytes, 1);
+        CGROUP_TAKE_STAT(text, "file", s, mem_file_bytes, 1);
+        CGROUP_TAKE_STAT(text, "file", s, mem_cache_bytes, 1);
+        CGROUP_TAKE_STAT(text, "anon", s, mem_anon_bytes, 1);
+        CGROUP_TAKE_STAT(text, "anon", s, mem_rss_bytes, 1);
+        CGROUP_TAKE_STAT(text, "file_mapped", s, mem_mapped_file_bytes, 1);
+        CGROUP_TAKE_STAT(text, "unevictable", s, mem_unevictable_bytes, 1);
     }
 }
 

@@ -27,8 +27,8 @@
 #include "container/images.h"
 #include "container/isolation.h"
 #include "container/network/networks.h"
-#include "container/network/ports.h"
 #include "container/order.h"
+#include "container/process.h"
 #include "container/session.h"
 #include "container/user.h"
 #include "env/program.h"
@@ -160,6 +160,14 @@ static inline bool container_is_nested(const struct container *container)
     return strchr(container->id, '.') != NULL;
 }
 
+// The outermost container that this one is nested in, or this one itself.
+static inline const struct container *container_root(const struct container *container)
+{
+    while (container->parent != NULL)
+        container = container->parent;
+    return container;
+}
+
 // The cgroup whose limits are the container's own. NULL: it has none, or they cannot be set.
 static inline struct cgroup *container_own_cgroup(const struct container *container)
 {
@@ -240,6 +248,9 @@ void container_start(struct container *container);
 void container_close_files(struct container *container);
 // The sandbox's standard output, to write more to it; -1: there is none (any more).
 int container_reopen_output(const struct container *container);
+// Sets one variable of its environment; the format gives "NAME=value".
+void container_set_variable(struct container *container, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
 
 // ---- container_images.c ----
 // Refuses what cannot be one.
@@ -278,12 +289,13 @@ int container_put_namespace(const struct container *container, const char *kind,
 bool container_is_nested_id(const char *id); // one with a dot
 // Makes it part of its parent, which must be running.
 int container_nest(struct container *container, struct error *err);
-// The nested container's directory; the second one makes it, through nothing but directories.
-int container_open_sandbox(const struct container *container, int *ret_fd, struct error *err);
-int container_open_nested_sandbox(const struct container *container, int *ret_fd,
-                                  struct error *err);
+// Opens the sandbox without following links. With `makes`, a nested one's is created if missing.
+int container_open_sandbox(const struct container *container, bool makes, int *ret_fd,
+                           struct error *err);
 // Whether a path stays within the directory that it starts from.
 bool container_is_inner_path(const char *path);
+// Refuses a volume's relative container path that leads out of the sandbox.
+int container_check_target(const char *target, struct error *err);
 // Calls for each directory on the way to `path`, and for the last part too when `whole`; leaves the
 // last directory open, and *ret_name at what remains. What is made belongs to whom the start
 // belongs to.
@@ -305,9 +317,9 @@ struct cgroup *container_adopt_cgroup(const struct containerizer *c, const char 
                                       bool shares_limits);
 
 // ---- container_destroy.c ----
-// Remembers why (the first reason stays) and destroys.
-void container_fail(struct container *container, Mesos__V1__TaskStatus__Reason reason,
-                    const char *format, ...) __attribute__((format(printf, 3, 4)));
+// Destroys a container whose launch has failed. The first reason that is given stays.
+void container_fail(struct container *container, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
 // Why it is going to end: it used `amount` ("mem:64") of what it was given less of. The first
 // reason stays.
 void container_exceed(struct container *container, Mesos__V1__TaskStatus__Reason reason,
@@ -336,8 +348,8 @@ bool container_is_left(const struct container *container);
 // In the list, with nothing done yet.
 struct container *container_new(struct containerizer *c, struct container_spec *spec);
 void container_enqueue(struct container *container);
-// Destroys what has cgroups and is not known.
-void container_destroy_orphans(struct containerizer *c);
+// Removes whatever earlier agents left of containers that were not recovered.
+void containerizer_sweep(struct containerizer *c);
 void container_watch(struct container *container, struct container_watch *watch, int fd,
                      uint32_t events, void (*run)(struct container *container));
 void container_unwatch(struct container *container, struct container_watch *watch);

@@ -14,7 +14,6 @@
 #include "base/mem.h"
 #include "container/container_io.h"
 #include "container/isolators/isolator.h"
-#include "container/secrets.h"
 
 // The take-down is repeated after 0.5 ms, then ever less often.
 static const int64_t STEP_DELAY_FIRST_NS = 500 * NS_PER_US;
@@ -23,8 +22,7 @@ static const int64_t STEP_DELAY_OVERDUE_NS = NS_PER_S;
 
 static void on_step(struct timer *timer, struct instant now);
 
-void container_fail(struct container *container, Mesos__V1__TaskStatus__Reason reason,
-                    const char *format, ...)
+void container_fail(struct container *container, const char *format, ...)
 {
     if (!container->end.has_reason) {
         AUTO_BUF struct buf text = BUF_INIT;
@@ -33,8 +31,9 @@ void container_fail(struct container *container, Mesos__V1__TaskStatus__Reason r
         buf_vprintf(&text, format, args);
         va_end(args);
         container->end.has_reason = true;
-        container->end.reason = reason;
-        container->end.message = arena_strdup(container->spec->arena, text.data);
+        container->end.reason = MESOS__V1__TASK_STATUS__REASON__REASON_CONTAINER_LAUNCH_FAILED;
+        container->end.message =
+            arena_printf(container->spec->arena, "Failed to launch container: %s", text.data);
     }
     container_begin_destroy(container);
 }
@@ -60,22 +59,26 @@ void container_exceed(struct container *container, Mesos__V1__TaskStatus__Reason
     container->end.message = arena_strdup(container->spec->arena, text);
 }
 
+// Cancels everything that the container's start is waiting for.
+static void stop_waiting(struct container *container)
+{
+    if (container->fetch != NULL)
+        fetch_cancel(TAKE_PTR(container->fetch));
+    list_remove(&container->queue_link);
+    lookup_cancel(&container->lookup);
+    container_forget_volumes(container);
+    container->resolver = program_cancel(container->resolver);
+    image_wait_cancel(&container->image_wait);
+    container_close_files(container);
+}
+
 void container_begin_destroy(struct container *container)
 {
     if (container->state == CONTAINER_DESTROYING)
         return;
-    if (container->fetch != NULL) {
-        fetch_cancel(container->fetch);
-        container->fetch = NULL;
-    }
     end_helper(container);
     container->state = CONTAINER_DESTROYING;
-    list_remove(&container->queue_link);
-    lookup_cancel(&container->lookup);
-    container_forget_volumes(container);
-    container_forget_secrets(container);
-    image_wait_cancel(&container->image_wait);
-    container_close_files(container);
+    stop_waiting(container);
     container->destroy_since = env_now(container->owner->env).mono;
     container->step_delay_ns = STEP_DELAY_FIRST_NS;
     container->step_timer.run = on_step;
@@ -107,15 +110,6 @@ void container_on_exit(void *ctx, pid_t pid, int status)
 }
 
 // ---- the take-down ----
-
-// True when there are none (any more).
-static bool children_are_gone(struct container *container)
-{
-    LIST_FOREACH (&container->children, struct container, sibling, child) {
-        container_begin_destroy(child);
-    }
-    return list_is_empty(&container->children);
-}
 
 // 0: nothing is left but the unreaped first process, if any. 1: again. CGROUP_MORE: at once.
 // Negative: cannot now.
@@ -174,10 +168,11 @@ static void on_step(struct timer *timer, struct instant now)
     struct container *container = CONTAINER_OF(timer, struct container, step_timer);
     CHECK(container->magic == CONTAINER_MAGIC && container->state == CONTAINER_DESTROYING);
     struct error err = {0};
-    bool is_last = children_are_gone(container);
+    LIST_FOREACH (&container->children, struct container, sibling, child)
+        container_begin_destroy(child);
     int code = ISOLATE(container, clean, &err);
     if (code == 0)
-        code = is_last ? take_down(container, &err) : 1;
+        code = list_is_empty(&container->children) ? take_down(container, &err) : 1;
     if (code == 0 && container->child != NULL)
         (void)kill(container->pid, SIGKILL);
     else if (code == 0)
@@ -216,15 +211,9 @@ struct container *container_free(struct container *container)
     if (container == NULL)
         return NULL;
     env_timer_cancel(container->owner->env, &container->step_timer);
-    if (container->fetch != NULL)
-        fetch_cancel(container->fetch);
+    stop_waiting(container);
     if (container->child != NULL)
         env_child_detach(container->child);
-    list_remove(&container->queue_link);
-    lookup_cancel(&container->lookup);
-    container_forget_volumes(container);
-    container_forget_secrets(container);
-    image_wait_cancel(&container->image_wait);
     ISOLATE_ALL(container, forget);
     container_release_images(container);
     list_remove(&container->sibling);
@@ -236,7 +225,6 @@ struct container *container_free(struct container *container)
     container_unwatch(container, &container->reply);
     container_unwatch(container, &container->oom);
     container_unwatch(container, &container->supervisor);
-    container_close_files(container);
     container->io = container_io_free(container->io);
     container->network = container_network_free(container->network);
     mem_free(container->foreign_ports);

@@ -14,8 +14,6 @@
 #include "container/secrets.h"
 #include "model/secrets.h"
 
-#define LAUNCH_FAILED MESOS__V1__TASK_STATUS__REASON__REASON_CONTAINER_LAUNCH_FAILED
-
 int container_add_image(struct container *container, const struct container_image *image,
                         struct error *err)
 {
@@ -71,7 +69,7 @@ static void on_image(struct image_wait *wait, struct image *image, const struct 
     struct container *container = CONTAINER_OF(wait, struct container, image_wait);
     CHECK(container->magic == CONTAINER_MAGIC && container->state == CONTAINER_QUEUED);
     if (image == NULL) {
-        container_fail(container, LAUNCH_FAILED, "Failed to launch container: %s", err->text);
+        container_fail(container, "%s", err->text);
         return;
     }
     find_missing(container)->image = image_hold(image);
@@ -126,7 +124,7 @@ bool container_keeps_images(struct container *container)
         return true;
     for (size_t i = 0; i < container->image_count; i++) {
         if (images_note(images, container->id, i, container->images[i].image, &err) < 0) {
-            container_fail(container, LAUNCH_FAILED, "Failed to launch container: %s", err.text);
+            container_fail(container, "%s", err.text);
             return false;
         }
     }

@@ -125,8 +125,6 @@ static struct saver *saver_new(struct container_io *io, int out_fd, int err_fd)
     saver->io = io;
     saver->fds[0] = out_fd;
     saver->fds[1] = err_fd;
-    for (int i = 0; i < 2; i++)
-        saver->now[i] = saver->next[i] = BUF_INIT;
     return saver;
 }
 
@@ -231,16 +229,6 @@ static void close_input(struct container_io *io)
     io->input_fd = -1;
 }
 
-static void drained(struct container_io *io)
-{
-    if (io->closes_input)
-        close_input(io);
-    LIST_FOREACH (&io->listeners, struct container_listener, link, listener) {
-        if (listener->on_drained != NULL)
-            listener->on_drained(listener);
-    }
-}
-
 static void write_pending(struct container *container);
 
 static void push(struct container_io *io)
@@ -267,37 +255,29 @@ static void write_pending(struct container *container)
 {
     struct container_io *io = container->io;
     push(io);
-    if (io->pending.size == 0)
-        drained(io);
+    if (io->pending.size > 0)
+        return;
+    if (io->closes_input)
+        close_input(io);
+    LIST_FOREACH (&io->listeners, struct container_listener, link, listener) {
+        if (listener->on_drained != NULL)
+            listener->on_drained(listener);
+    }
 }
 
 // ---- making ----
-
-static int make_pipe(int ret_fds[2], struct error *err)
-{
-    return pipe2(ret_fds, O_CLOEXEC) < 0 ? error_errno(err, -errno, "Failed to create a pipe") : 0;
-}
-
-static int set_nonblocking(int fd, struct error *err)
-{
-    int flags = fcntl(fd, F_GETFL);
-    return flags < 0 || fcntl(fd, F_SETFL, flags | O_NONBLOCK) < 0
-               ? error_errno(err, -errno, "Failed to prepare a pipe")
-               : 0;
-}
 
 static int make_pipes(struct container_io *io, int ret_fds[3], struct error *err)
 {
     for (int i = 0; i < 3; i++) {
         int ends[2];
-        int code = make_pipe(ends, err);
-        if (code < 0)
-            return code;
+        if (pipe2(ends, O_CLOEXEC) < 0)
+            return error_errno(err, -errno, "Failed to create a pipe");
         int *ours = i == 0 ? &io->input_fd : &io->output_fds[i - 1];
         *ours = ends[i == 0 ? 1 : 0];
         ret_fds[i] = ends[i == 0 ? 0 : 1];
-        if ((code = set_nonblocking(*ours, err)) < 0)
-            return code;
+        if (fcntl(*ours, F_SETFL, O_NONBLOCK) < 0)
+            return error_errno(err, -errno, "Failed to prepare a pipe");
     }
     return 0;
 }
@@ -347,7 +327,6 @@ static struct container_io *make(struct container *container, int out_fd, int er
     for (int i = 0; i < 2; i++)
         io->outputs[i].fd = io->output_fds[i] = -1;
     io->saver = saver_new(io, out_fd, err_fd);
-    buf_init(&io->pending, 0);
     list_init(&io->listeners);
     return io;
 }

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,19 +17,11 @@
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "container/container_io.h"
 #include "container/isolators/isolator.h"
 #include "container/order_write.h"
 #include "container/places.h"
 #include "container/secrets.h"
-
-#define LAUNCH_FAILED MESOS__V1__TASK_STATUS__REASON__REASON_CONTAINER_LAUNCH_FAILED
-
-static void launch_failed(struct container *container, const char *text)
-{
-    container_fail(container, LAUNCH_FAILED, "Failed to launch container: %s", text);
-}
 
 // ---- the sandbox ----
 
@@ -62,7 +55,7 @@ static int open_output(const struct container *container, int sandbox_fd, const 
 static int open_sandbox(const struct container *container, int *ret_fd, struct error *err)
 {
     if (container->parent != NULL)
-        return container_open_nested_sandbox(container, ret_fd, err);
+        return container_open_sandbox(container, true, ret_fd, err);
     int fd = open(container->spec->sandbox, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0)
         return error_errno(err, -errno, "Failed to open '%s'", container->spec->sandbox);
@@ -131,12 +124,8 @@ static void put_command(const struct container *container, struct buf *order)
 // executor sees by itself that its agent is gone, and ends in good order.
 static bool goes_on(const struct container *container)
 {
-    if (container->parent == NULL)
-        return true;
-    const struct container *root = container;
-    while (root->parent != NULL)
-        root = root->parent;
-    return root->spec->outlives_agent && !container->spec->is_session;
+    return container->parent == NULL ||
+           (container_root(container)->spec->outlives_agent && !container->spec->is_session);
 }
 
 // Whom its process becomes; NULL: it stays the agent's user. The Docker engine's socket is not for
@@ -146,18 +135,27 @@ static const struct user *process_user(const struct container *container)
     return container->spec->is_docker ? NULL : container->user;
 }
 
+void container_set_variable(struct container *container, const char *format, ...)
+{
+    struct container_spec *spec = container->spec;
+    AUTO_BUF struct buf text = BUF_INIT;
+    va_list args;
+    va_start(args, format);
+    buf_vprintf(&text, format, args);
+    va_end(args);
+    char *one[] = {arena_strdup(spec->arena, text.data), NULL};
+    spec->environment = variables_merge(spec->arena, spec->environment, one);
+}
+
 // What the container was given, and HOME, which shells and many programs ask for: that of its user.
 static void put_environment(const struct container *container, struct buf *order)
 {
-    bool has_home = false;
-    for (char **variable = container->spec->environment; variable != NULL && *variable != NULL;
-         variable++) {
-        order_put_text(order, ORDER_ENVIRONMENT, *variable);
-        has_home |= text_starts_with(*variable, "HOME=");
-    }
+    char *const *variables = container->spec->environment;
+    for (char *const *at = variables; at != NULL && *at != NULL; at++)
+        order_put_text(order, ORDER_ENVIRONMENT, *at);
     const struct user *user = process_user(container);
     const char *home = user != NULL ? user->home : getenv("HOME");
-    if (!has_home && home != NULL) {
+    if (variables_get(variables, "HOME") == NULL && home != NULL) {
         AUTO_FREE char *variable = mem_printf("HOME=%s", home);
         order_put_text(order, ORDER_ENVIRONMENT, variable);
     }
@@ -193,8 +191,7 @@ static void helper_failed(struct container *container)
     size_t head_size = offsetof(struct order_reply, text);
     int text_size =
         container->reply_size > head_size ? (int)(container->reply_size - head_size) : 0;
-    container_fail(container, LAUNCH_FAILED, "Failed to launch container: %.*s%s%s", text_size,
-                   reply.text, reply.code != 0 ? ": " : "",
+    container_fail(container, "%.*s%s%s", text_size, reply.text, reply.code != 0 ? ": " : "",
                    reply.code != 0 ? strerror(reply.code) : "");
 }
 
@@ -338,7 +335,7 @@ static void start_or_fail(struct container *container)
     int code = start_process(container, &err);
     container_close_files(container);
     if (code < 0)
-        launch_failed(container, err.text);
+        container_fail(container, "%s", err.text);
 }
 
 static void on_fetched(void *ctx, const char *failure)
@@ -347,18 +344,10 @@ static void on_fetched(void *ctx, const char *failure)
     CHECK(container->state == CONTAINER_FETCHING);
     container->fetch = NULL;
     if (failure != NULL) {
-        launch_failed(container, failure);
+        container_fail(container, "%s", failure);
         return;
     }
     start_or_fail(container);
-}
-
-static int start_fetching(struct container *container, struct error *err)
-{
-    const int output_fds[] = {container->out_fd, container->err_fd};
-    container->state = CONTAINER_FETCHING;
-    return fetcher_fetch(container->owner->fetcher, container->spec, container->user, output_fds,
-                         on_fetched, container, &container->fetch, err);
 }
 
 // It gets into the queue again, since many may have waited for the same answer.
@@ -370,7 +359,7 @@ static void on_user(struct lookup *lookup, const void *user, const struct error 
     struct error why = user == NULL ? *err : (struct error){0};
     if (user == NULL || check_user(container, &why) < 0) {
         container->end.has_no_user = true;
-        launch_failed(container, why.text);
+        container_fail(container, "%s", why.text);
         return;
     }
     container->is_user_known = true;
@@ -396,12 +385,16 @@ void container_start(struct container *container)
         return;
     if (code == 0)
         code = make_sandbox(container, &err);
-    if (code == 0 && container->spec->command->n_uris > 0)
-        code = start_fetching(container, &err);
-    else if (code == 0)
+    if (code == 0 && container->spec->command->n_uris > 0) {
+        const int output_fds[] = {container->out_fd, container->err_fd};
+        container->state = CONTAINER_FETCHING;
+        code = fetcher_fetch(container->owner->fetcher, container->spec, container->user,
+                             output_fds, on_fetched, container, &container->fetch, &err);
+    } else if (code == 0) {
         start_or_fail(container);
+    }
     if (code < 0)
-        launch_failed(container, err.text);
+        container_fail(container, "%s", err.text);
 }
 
 int container_reopen_output(const struct container *container)

@@ -125,25 +125,13 @@ static const char *inner_names(const char *id)
     return dot == NULL ? "" : dot + 1;
 }
 
-static int open_sandbox(const struct container *container, bool makes, int *ret_fd,
-                        struct error *err)
+int container_open_sandbox(const struct container *container, bool makes, int *ret_fd,
+                           struct error *err)
 {
-    const struct container *root = container;
-    while (root->parent != NULL)
-        root = root->parent;
+    const struct container *root = container_root(container);
     if (root->spec->sandbox == NULL)
         return error_set(err, -ENOENT, "The sandbox of container %s is not known", root->id);
     return walk(root->spec->sandbox, inner_names(container->id), makes, ret_fd, err);
-}
-
-int container_open_sandbox(const struct container *container, int *ret_fd, struct error *err)
-{
-    return open_sandbox(container, false, ret_fd, err);
-}
-
-int container_open_nested_sandbox(const struct container *container, int *ret_fd, struct error *err)
-{
-    return open_sandbox(container, true, ret_fd, err);
 }
 
 int container_make_way(int start_fd, const char *path, bool whole, int *ret_fd,
@@ -182,15 +170,6 @@ int container_make_way(int start_fd, const char *path, bool whole, int *ret_fd,
 
 // ---- the environment ----
 
-static bool has_variable(char *const *environment, const char *name)
-{
-    size_t size = strlen(name);
-    for (; *environment != NULL; environment++)
-        if (strncmp(*environment, name, size) == 0 && (*environment)[size] == '=')
-            return true;
-    return false;
-}
-
 // As the kernel remembers it, for a container that an earlier agent launched. NULL: it does not.
 static char **read_environment(const struct container *container, struct arena *arena)
 {
@@ -216,33 +195,19 @@ static char **read_environment(const struct container *container, struct arena *
 // The parent's (for a session), then its own, each name once; then what must not be missing.
 void container_complete_environment(struct container *container)
 {
-    struct arena *arena = container->spec->arena;
-    char *const *own = container->spec->environment;
-    char **inherited = NULL;
-    if (container->spec->is_session) {
-        inherited = container->parent->spec->environment != NULL
-                        ? container->parent->spec->environment
-                        : read_environment(container->parent, arena);
+    struct container_spec *spec = container->spec;
+    if (spec->is_session) {
+        char **inherited = container->parent->spec->environment;
+        if (inherited == NULL)
+            inherited = read_environment(container->parent, spec->arena);
+        spec->environment = variables_merge(spec->arena, inherited, spec->environment);
+        for (char **at = spec->environment; *at != NULL; at++)
+            *at = arena_strdup(spec->arena, *at); // the parent may be freed first
+    } else if (variables_get(spec->environment, "MESOS_SANDBOX") == NULL) {
+        container_set_variable(container, "MESOS_SANDBOX=%s", spec->sandbox);
     }
-    size_t capacity = 3;
-    for (char *const *v = inherited; v != NULL && *v != NULL; v++)
-        capacity++;
-    for (char *const *v = own; v != NULL && *v != NULL; v++)
-        capacity++;
-    char **all = arena_calloc(arena, capacity, sizeof(all[0]));
-    size_t count = 0;
-    for (char *const *v = inherited; v != NULL && *v != NULL; v++) {
-        AUTO_FREE char *name = mem_strndup(*v, strcspn(*v, "="));
-        if (own == NULL || !has_variable(own, name))
-            all[count++] = arena_strdup(arena, *v);
-    }
-    for (char *const *v = own; v != NULL && *v != NULL; v++)
-        all[count++] = *v;
-    if (!container->spec->is_session && !has_variable(all, "MESOS_SANDBOX"))
-        all[count++] = arena_printf(arena, "MESOS_SANDBOX=%s", container->spec->sandbox);
-    if (!has_variable(all, "PATH"))
-        all[count++] = arena_strdup(arena, "PATH=" ORDER_PATH_DEFAULT);
-    container->spec->environment = all;
+    if (variables_get(spec->environment, "PATH") == NULL)
+        container_set_variable(container, "PATH=" ORDER_PATH_DEFAULT);
 }
 
 // ---- launching ----
@@ -261,6 +226,14 @@ bool container_is_inner_path(const char *path)
     }
 }
 
+int container_check_target(const char *target, struct error *err)
+{
+    if (target[0] == '/' || container_is_inner_path(target))
+        return 0;
+    return error_set(err, -EINVAL, "The container path '%s' of a volume leads out of the sandbox",
+                     target);
+}
+
 bool container_is_nested_id(const char *id)
 {
     const char *name = strrchr(id, '.') + 1;
@@ -270,7 +243,6 @@ bool container_is_nested_id(const char *id)
     return *name != '\0' && strlen(id) <= ID_SIZE_MAX;
 }
 
-// What is known of an earlier one of that id goes.
 static void forget_end(struct container *root, const char *id);
 
 int container_nest(struct container *container, struct error *err)

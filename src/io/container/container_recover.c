@@ -238,11 +238,6 @@ static void read_lines(int fd, struct run_file *file)
     file->is_sound = knows_marks && size >= 0 && at == text + size;
 }
 
-static bool is_locked(int fd)
-{
-    return flock(fd, LOCK_EX | LOCK_NB) < 0 && errno == EWOULDBLOCK;
-}
-
 static void read_run_file(const struct containerizer *c, const char *id, struct run_file *ret)
 {
     *ret = (struct run_file){0};
@@ -252,7 +247,7 @@ static void read_run_file(const struct containerizer *c, const char *id, struct 
         return;
     ret->exists = true;
     for (int i = 0; i < PID_TRIES_MAX; i++) {
-        ret->is_alive = is_locked(fd);
+        ret->is_alive = flock(fd, LOCK_EX | LOCK_NB) < 0 && errno == EWOULDBLOCK;
         read_lines(fd, ret);
         if (!ret->is_alive || ret->pid > 0)
             return;
@@ -429,66 +424,25 @@ static void go_on_or_end(struct container *container, bool is_rebooted)
 
 // ---- nested ones ----
 
-static void recover_nested_one(struct container *parent, const char *id, bool is_rebooted)
+static void recover_nested_one(struct container *parent, const char *id,
+                               const struct run_file *file, bool is_rebooted)
 {
     struct containerizer *c = parent->owner;
-    struct run_file file;
-    read_run_file(c, id, &file);
     AUTO_FREE char *sandbox =
         parent->spec->sandbox == NULL
             ? NULL
             : mem_printf("%s/containers/%s", parent->spec->sandbox, strrchr(id, '.') + 1);
-    struct container *container = revive_from_file(c, id, &file, sandbox);
+    struct container *container = revive_from_file(c, id, file, sandbox);
     container_adopt_child(parent, container);
     // The agent ended before its process began: whoever asked for it may ask again.
-    container->is_orphan = !file.is_alive && file.pid == 0;
-    container->shares_limits = !file.owns_limits;
+    container->is_orphan = !file->is_alive && file->pid == 0;
+    container->shares_limits = !file->owns_limits;
     go_on_or_end(container, is_rebooted);
     if (container->is_orphan)
         containerizer_forget(c, id);
     // A session has lost who spoke through it.
     if (container->spec->is_session || parent->state == CONTAINER_DESTROYING)
         container_begin_destroy(container);
-}
-
-static int compare_ids(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
-// The names of all files, sorted, so that parents come first. Caller frees them and the array.
-static char **list_files(const struct containerizer *c, size_t *ret_count)
-{
-    char **names = NULL;
-    *ret_count = 0;
-    DIR *stream = opendir(c->containers_dir);
-    if (stream == NULL)
-        return NULL;
-    for (struct dirent *entry; (entry = readdir(stream)) != NULL;) {
-        if (entry->d_name[0] != '.') {
-            names = mem_realloc_array(names, *ret_count + 1, sizeof(names[0]));
-            names[(*ret_count)++] = mem_strdup(entry->d_name);
-        }
-    }
-    closedir(stream);
-    if (*ret_count > 0)
-        qsort(names, *ret_count, sizeof(names[0]), compare_ids);
-    return names;
-}
-
-static void recover_standalone(struct containerizer *c, const char *id, bool is_rebooted)
-{
-    struct run_file file;
-    read_run_file(c, id, &file);
-    AUTO_FREE char *sandbox = containerizer_standalone_sandbox(c, id);
-    go_on_or_end(revive_from_file(c, id, &file, sandbox), is_rebooted);
-}
-
-static bool is_standalone_file(const struct containerizer *c, const char *id)
-{
-    struct run_file file;
-    read_run_file(c, id, &file);
-    return file.is_standalone;
 }
 
 // A supervisor executes nothing else, so its name stays.
@@ -504,15 +458,13 @@ static bool is_supervisor(pid_t pid)
 
 // Nobody asks for it, and nothing is around it: taken down when it is alive, else forgotten. What
 // others keep in that directory, say the locked file with a daemon's pid, is theirs.
-static void recover_orphan(struct containerizer *c, const char *id)
+static void recover_orphan(struct containerizer *c, const char *id, const struct run_file *file)
 {
-    struct run_file file;
-    read_run_file(c, id, &file);
-    if (!file.is_sound || (file.is_alive && !is_supervisor(file.pid))) {
+    if (!file->is_sound || (file->is_alive && !is_supervisor(file->pid))) {
         log_warning("'%s/%s' is no container's, and is left alone", c->containers_dir, id);
         return;
     }
-    if (file.is_alive) {
+    if (file->is_alive) {
         log_info("Destroying the orphaned container %s", id);
         struct container *container = revive(c, container_spec_new(id));
         container->is_orphan = true;
@@ -523,25 +475,20 @@ static void recover_orphan(struct containerizer *c, const char *id)
     containerizer_forget(c, id);
 }
 
-static void recover_others(struct containerizer *c, bool is_rebooted)
+static void recover_other(struct containerizer *c, const char *id, bool is_rebooted)
 {
-    size_t count;
-    char **ids = list_files(c, &count);
-    for (size_t i = 0; i < count; i++) {
-        AUTO_FREE char *parent_id = container_parent_id(ids[i]);
-        struct container *parent = parent_id == NULL ? NULL : map_get(&c->containers, parent_id);
-        if (map_has(&c->containers, ids[i])) {
-            // One of those that were asked for.
-        } else if (parent != NULL && !parent->is_orphan) {
-            recover_nested_one(parent, ids[i], is_rebooted);
-        } else if (parent_id == NULL && is_standalone_file(c, ids[i])) {
-            recover_standalone(c, ids[i], is_rebooted);
-        } else {
-            recover_orphan(c, ids[i]);
-        }
-        mem_free(ids[i]);
+    AUTO_FREE char *parent_id = container_parent_id(id);
+    struct container *parent = parent_id == NULL ? NULL : map_get(&c->containers, parent_id);
+    struct run_file file;
+    read_run_file(c, id, &file);
+    if (parent != NULL && !parent->is_orphan) {
+        recover_nested_one(parent, id, &file, is_rebooted);
+    } else if (parent_id == NULL && file.is_standalone) {
+        AUTO_FREE char *sandbox = containerizer_standalone_sandbox(c, id);
+        go_on_or_end(revive_from_file(c, id, &file, sandbox), is_rebooted);
+    } else {
+        recover_orphan(c, id, &file);
     }
-    mem_free(ids);
 }
 
 void containerizer_recover(struct containerizer *c, struct container_spec *const *specs,
@@ -550,14 +497,17 @@ void containerizer_recover(struct containerizer *c, struct container_spec *const
     CHECK(c->containers.count == 0);
     for (size_t i = 0; i < count; i++)
         go_on_or_end(revive(c, specs[i]), is_rebooted);
-    recover_others(c, is_rebooted);
-    container_destroy_orphans(c);
-    isolation_sweep(c);
-    if (c->images != NULL)
-        images_sweep(c->images, &c->containers);
+    struct dirent **files = NULL;
+    int file_count = scandir(c->containers_dir, &files, NULL, alphasort); // parents come first
+    for (int i = 0; i < file_count; i++) {
+        if (files[i]->d_name[0] != '.' && !map_has(&c->containers, files[i]->d_name))
+            recover_other(c, files[i]->d_name, is_rebooted);
+        free(files[i]);
+    }
+    free(files);
+    containerizer_sweep(c);
     if (c->docker != NULL)
         docker_engine_recover(c->docker);
-    networks_recover(c);
 }
 
 void containerizer_forget(struct containerizer *c, const char *container_id)

@@ -88,17 +88,11 @@ static int begin_giving(struct container *container, const struct container_volu
 
 // ---- before a container starts ----
 
-static void fail(struct container *container, const struct error *err)
-{
-    container_fail(container, MESOS__V1__TASK_STATUS__REASON__REASON_CONTAINER_LAUNCH_FAILED,
-                   "Failed to launch container: %s", err->text);
-}
-
 static void on_given(struct lookup *lookup, const void *found, const struct error *err)
 {
     struct container *container = CONTAINER_OF(lookup, struct container, lookup);
     if (found == NULL) {
-        fail(container, err);
+        container_fail(container, "%s", err->text);
         return;
     }
     container->volumes_given++;
@@ -116,7 +110,7 @@ bool container_has_volumes(struct container *container)
     if (begin_giving(container, &spec->volumes[container->volumes_given],
                      user != NULL ? user->uid : geteuid(), user != NULL ? user->gid : getegid(),
                      &container->lookup, &err) < 0)
-        fail(container, &err);
+        container_fail(container, "%s", err.text);
     return false;
 }
 

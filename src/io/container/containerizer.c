@@ -132,14 +132,11 @@ void container_enqueue(struct container *container)
 }
 
 // Containers of agents that are no more.
-void container_destroy_orphans(struct containerizer *c)
+static void destroy_orphans(struct containerizer *c)
 {
-    if (c->driver == NULL)
-        return;
     struct map ids = MAP_INIT;
     size_t others = cgroup_driver_list(c->driver, &ids);
-    if (cgroup_driver_is_alone(c->driver))
-        cgroup_driver_share(c->driver);
+    cgroup_driver_share(c->driver);
     if (others > 0)
         log_info("%zu cgroups beneath the cgroups root are others', and are left alone", others);
     MAP_FOREACH (&ids, entry) {
@@ -152,6 +149,18 @@ void container_destroy_orphans(struct containerizer *c)
         container_begin_destroy(container);
     }
     map_free(&ids);
+}
+
+void containerizer_sweep(struct containerizer *c)
+{
+    if (c->driver != NULL)
+        destroy_orphans(c);
+    for (const struct isolator *const *at = c->isolation.isolators; *at != NULL; at++)
+        if ((*at)->sweep != NULL)
+            (*at)->sweep(c);
+    if (c->images != NULL)
+        images_sweep(c->images, &c->containers);
+    networks_recover(c);
 }
 
 static void run_queue(struct timer *timer, struct instant now)
@@ -211,9 +220,6 @@ static int prepare(struct containerizer *c, struct error *err)
         (code = isolation_check_promises(&c->options, &c->isolation, err)) < 0 ||
         (code = container_lock_files(c, err)) < 0)
         return code;
-    if (containerizer_isolates(c, "network/ports") &&
-        (code = ports_watch_new(c, &c->ports, err)) < 0)
-        return code;
     code = watch_events(c, err);
     const struct isolator *const *at = c->isolation.isolators;
     for (; code == 0 && *at != NULL; at++)
@@ -254,13 +260,8 @@ int containerizer_new(struct env *env, const struct containerizer_options *optio
         containerizer_free(c);
         return -EIO;
     }
-    if (!options->recovers) {
-        container_destroy_orphans(c);
-        isolation_sweep(c);
-        if (c->images != NULL)
-            images_sweep(c->images, &c->containers);
-        networks_recover(c);
-    }
+    if (!options->recovers)
+        containerizer_sweep(c);
     *ret_containerizer = c;
     return 0;
 }
@@ -270,7 +271,7 @@ static void on_poll_closed(uv_handle_t *handle)
     mem_free(handle);
 }
 
-static void let_go(struct containerizer *c)
+static void destroy_all_now(struct containerizer *c)
 {
     MAP_FOREACH (&c->containers, entry) {
         struct container *container = entry->value;
@@ -280,11 +281,6 @@ static void let_go(struct containerizer *c)
             container_free(container);
         }
     }
-}
-
-static void destroy_all_now(struct containerizer *c)
-{
-    let_go(c);
     for (int i = 0; i < FREE_TRIES_MAX && c->containers.count > 0; i++) {
         MAP_FOREACH (&c->containers, entry) {
             struct container *container = entry->value;
@@ -320,7 +316,6 @@ struct containerizer *containerizer_free(struct containerizer *c)
     images_free(c->images);
     docker_engine_free(c->docker);
     networks_free(c->networks);
-    ports_watch_free(c->ports);
     if (c->poll != NULL) {
         uv_poll_stop(c->poll);
         uv_close((uv_handle_t *)c->poll, on_poll_closed);
@@ -500,8 +495,6 @@ void containerizer_status(struct containerizer *c, const char *container_id, str
 
 void containerizer_get_metrics(const struct containerizer *c, struct containerizer_metrics *ret)
 {
-    struct fetcher_metrics fetcher;
-    fetcher_get_metrics(c->fetcher, &fetcher);
     uint64_t roots = 0;
     MAP_FOREACH (&c->containers, entry) {
         const struct container *container = entry->value;
@@ -511,11 +504,8 @@ void containerizer_get_metrics(const struct containerizer *c, struct containeriz
         .roots = roots,
         .root_errors = c->images != NULL ? images_errors(c->images) : 0,
         .destroy_errors = c->destroy_errors,
-        .fetches_succeeded = fetcher.succeeded,
-        .fetches_failed = fetcher.failed,
-        .cache_size_total = fetcher.cache_size_total,
-        .cache_size_used = fetcher.cache_size_used,
     };
+    fetcher_get_metrics(c->fetcher, ret);
     volume_gids_count(c, &ret->volume_gids_total, &ret->volume_gids_free);
     disk_xfs_count(c, &ret->disk_projects_total, &ret->disk_projects_free);
 }

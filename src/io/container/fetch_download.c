@@ -5,7 +5,6 @@
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/text.h"
 #include "container/fetch_steps.h"
@@ -43,15 +42,8 @@ static size_t on_body(char *data, size_t item_size, size_t count, void *user)
         return size; // the text of an error, or of a redirect: not what was asked for
     if (transfer->fd < 0 && (transfer->code = open_target(transfer)) < 0)
         return 0;
-    for (size_t written = 0; written < size;) {
-        ssize_t n = write(transfer->fd, data + written, size - written);
-        if (n < 0 && errno != EINTR) {
-            transfer->code = error_errno(transfer->err, -errno, "Failed to write");
-            return 0;
-        }
-        written += n < 0 ? 0 : (size_t)n;
-    }
-    return size;
+    transfer->code = fetch_write(transfer->fd, data, size, transfer->err);
+    return transfer->code < 0 ? 0 : size;
 }
 
 void fetch_use_certificates(void *curl)

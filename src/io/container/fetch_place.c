@@ -91,6 +91,17 @@ int fetch_copy(int from_fd, int to_fd, struct error *err)
     }
 }
 
+int fetch_write(int fd, const char *data, size_t size, struct error *err)
+{
+    for (size_t written = 0; written < size;) {
+        ssize_t n = write(fd, data + written, size - written);
+        if (n < 0 && errno != EINTR)
+            return error_errno(err, -errno, "Failed to write");
+        written += n < 0 ? 0 : (size_t)n;
+    }
+    return 0;
+}
+
 int fetch_make_executable(int sandbox_fd, const char *path, struct error *err)
 {
     AUTO_CLOSE int fd = open_beneath(sandbox_fd, path, O_RDONLY | O_NONBLOCK, 0);

@@ -20,6 +20,7 @@ int fetch_create(int sandbox_fd, const char *path, int *ret_fd, struct error *er
 // Opens a regular file for reading and tells its size.
 int fetch_open_source(const char *path, int *ret_fd, uint64_t *ret_size, struct error *err);
 int fetch_copy(int from_fd, int to_fd, struct error *err);
+int fetch_write(int fd, const char *data, size_t size, struct error *err); // all of it
 // Mode 0755.
 int fetch_make_executable(int sandbox_fd, const char *path, struct error *err);
 
@@ -41,11 +42,12 @@ void fetch_use_certificates(void *curl);
 enum fetch_kind { FETCH_PLAIN, FETCH_ARCHIVE, FETCH_GZIP };
 // By the name's suffix: .tar .tgz .tar.gz .tbz2 .tar.bz2 .txz .tar.xz .zip, and .gz alone.
 enum fetch_kind fetch_kind_of(const char *name);
-// For all who unpack: the data of an entry whose header is written; and what libarchive complains
-// of.
+// Unpacks `fd` into the current directory with libarchive's `flags`, and frees the reader. `check`
+// returns 1 to write an entry, 0 to skip it, or an error. `verb` is for error messages.
 struct archive;
-int fetch_copy_entry(struct archive *reader, struct archive *writer, struct error *err);
-int fetch_archive_fail(struct error *err, struct archive *archive, const char *what);
+struct archive_entry;
+int fetch_unpack(struct archive *reader, int fd, int flags, const char *verb,
+                 int (*check)(struct archive_entry *entry, struct error *err), struct error *err);
 // Unpacks an archive into the current directory.
 int fetch_extract(int archive_fd, struct error *err);
 // Unpacks a single compressed file.

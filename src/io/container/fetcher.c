@@ -22,6 +22,7 @@
 #include "container/fetch_cache.h"
 #include "container/fetch_talk.h"
 #include "container/order_write.h"
+#include "container/process.h"
 #include "container/uri.h"
 #include "env/program.h"
 
@@ -66,46 +67,29 @@ struct fetch {
     void *ctx;
 };
 
-static void on_timer(struct timer *timer, struct instant now);
-
 // ---- on a thread ----
 
-static void *empty_cache(const char *directory, uint64_t how, struct error *err)
+enum { CACHE_MAKE, CACHE_EMPTY };
+
+// If the directory cannot be made, fetch_cache_add reports that later.
+static void *prepare_cache(const char *directory, uint64_t how, struct error *err)
 {
-    (void)how;
     (void)err;
-    fetch_cache_empty(directory);
+    if (how == CACHE_EMPTY)
+        fetch_cache_empty(directory);
+    else
+        (void)path_make_directories(directory, 0755, NULL);
     return mem_zalloc(1);
 }
 
-// Where it cannot be made, who makes a directory in it will say so.
-static void *look_at_cache(const char *directory, uint64_t how, struct error *err)
-{
-    (void)how;
-    (void)err;
-    (void)path_make_directories(directory, 0755, NULL);
-    return mem_zalloc(1);
-}
-
-#define COMPLAINT "does not answer. Tasks with URIs that are to be cached wait"
-
-static const struct lookup_kind emptying = {
-    .pool = ENV_POOL_PLACES,
-    .find = empty_cache,
-    .free = mem_free,
-    .is_one_by_one = true,
-    .what = "The fetcher's cache",
-    .complaint = COMPLAINT,
-};
-
-// Behind the emptying.
+// One at a time, so no fetch uses the cache before it has been emptied.
 static const struct lookup_kind cache_lookup = {
     .pool = ENV_POOL_PLACES,
-    .find = look_at_cache,
+    .find = prepare_cache,
     .free = mem_free,
     .is_one_by_one = true,
     .what = "The fetcher's cache",
-    .complaint = COMPLAINT,
+    .complaint = "does not answer. Tasks with URIs that are to be cached wait",
 };
 
 // ---- the fetcher ----
@@ -125,7 +109,8 @@ struct fetcher *fetcher_new(struct env *env, const struct containerizer_options 
     fetcher->lookups = lookups;
     list_init(&fetcher->emptying.link);
     fetcher->emptying.on_found = on_emptied;
-    lookup_begin(lookups, &emptying, options->fetcher_cache_dir, 0, &fetcher->emptying);
+    lookup_begin(lookups, &cache_lookup, options->fetcher_cache_dir, CACHE_EMPTY,
+                 &fetcher->emptying);
     fetch_cache_init(&fetcher->cache, options->fetcher_cache_dir, options->fetcher_cache_size);
     fetcher->program = mem_printf("%s/mesos-fetcher", options->launcher_dir);
     fetcher->options = options;
@@ -133,14 +118,12 @@ struct fetcher *fetcher_new(struct env *env, const struct containerizer_options 
     return fetcher;
 }
 
-void fetcher_get_metrics(const struct fetcher *fetcher, struct fetcher_metrics *ret)
+void fetcher_get_metrics(const struct fetcher *fetcher, struct containerizer_metrics *metrics)
 {
-    *ret = (struct fetcher_metrics){
-        .succeeded = fetcher->succeeded,
-        .failed = fetcher->failed,
-        .cache_size_total = fetcher->cache.size_max,
-        .cache_size_used = fetcher->cache.size_used,
-    };
+    metrics->fetches_succeeded = fetcher->succeeded;
+    metrics->fetches_failed = fetcher->failed;
+    metrics->cache_size_total = fetcher->cache.size_max;
+    metrics->cache_size_used = fetcher->cache.size_used;
 }
 
 static void wake_waiting(struct fetcher *fetcher)
@@ -290,19 +273,6 @@ static bool is_for_fetching(const char *variable)
            text_ends_with(name, "_PROXY");
 }
 
-static char **make_environment(void)
-{
-    size_t count = 0;
-    while (environ[count] != NULL)
-        count++;
-    char **copy = mem_calloc(count + 1, sizeof(copy[0]));
-    size_t kept = 0;
-    for (size_t i = 0; i < count; i++)
-        if (is_for_fetching(environ[i]))
-            copy[kept++] = environ[i];
-    return copy;
-}
-
 static void put_order(const struct fetch *fetch, struct buf *order)
 {
     const struct fetcher *fetcher = fetch->fetcher;
@@ -336,7 +306,10 @@ static int spawn(struct fetch *fetch, struct error *err)
         return error_errno(err, -errno, "Failed to create a socket pair");
     AUTO_BUF struct buf input = BUF_INIT;
     put_order(fetch, &input);
-    AUTO_FREE char **environment = make_environment();
+    AUTO_FREE char **environment = mem_calloc(variables_count(environ) + 1, sizeof(*environment));
+    for (size_t i = 0, kept = 0; environ[i] != NULL; i++)
+        if (is_for_fetching(environ[i]))
+            environment[kept++] = environ[i];
     const struct program_order order = {
         .file = fetcher->program,
         .arguments = (const char *[]){"mesos-fetcher", NULL},
@@ -432,8 +405,8 @@ static bool waits_for_cache(struct fetch *fetch)
         wants = wants || wants_cache(fetch, i);
     if (!wants || fetch->has_cache)
         return false;
-    lookup_begin(fetch->fetcher->lookups, &cache_lookup, fetch->fetcher->cache.directory, 0,
-                 &fetch->lookup);
+    lookup_begin(fetch->fetcher->lookups, &cache_lookup, fetch->fetcher->cache.directory,
+                 CACHE_MAKE, &fetch->lookup);
     return true;
 }
 

@@ -21,10 +21,6 @@
 #include "container/user.h"
 #include "env/env.h"
 
-struct fetcher_metrics {
-    uint64_t succeeded, failed, cache_size_total, cache_size_used;
-};
-
 struct fetcher;
 struct fetch;
 
@@ -33,7 +29,7 @@ struct fetcher *fetcher_new(struct env *env, const struct containerizer_options 
                             struct lookups *lookups);
 // Cancels what still runs.
 struct fetcher *fetcher_free(struct fetcher *fetcher);
-void fetcher_get_metrics(const struct fetcher *fetcher, struct fetcher_metrics *ret);
+void fetcher_get_metrics(const struct fetcher *fetcher, struct containerizer_metrics *metrics);
 
 // Into the container's sandbox, what its command names, as `user` (NULL: the agent's own). Both,
 // and its two output files, must stay until it is done or cancelled. `on_done` is called once,

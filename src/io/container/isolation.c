@@ -36,7 +36,8 @@ static const struct {
     {"volume/csi", "mount the storage on the machine, and use volumes of type HOST_PATH, or the "
                    "isolator docker/volume"},
     {"appc/runtime", "images of Docker and OCI are there with --image_providers=docker"},
-    {"network/port_mapping", "use networks of CNI"},
+    {"network/port_mapping", "network/cni gives containers addresses of their own, and the CNI "
+                             "plugin bandwidth limits what they send and receive"},
 };
 
 void isolation_put_help(struct buf *out)
@@ -132,14 +133,6 @@ int isolation_check(struct container *container, struct error *err)
     return code < 0 ? code : ISOLATE(container, check, err);
 }
 
-static bool has_name(const char *const *names, size_t count, const char *name)
-{
-    for (size_t i = 0; i < count; i++)
-        if (strcmp(names[i], name) == 0)
-            return true;
-    return false;
-}
-
 int isolation_parse(const char *text, struct isolation *ret_isolation, struct error *err)
 {
     struct isolation isolation = {.named = 0};
@@ -149,20 +142,12 @@ int isolation_parse(const char *text, struct isolation *ret_isolation, struct er
     char *save = NULL;
     for (char *name = strtok_r(copy, ",", &save); name != NULL; name = strtok_r(NULL, ",", &save)) {
         uint64_t found = find(name);
-        if (strcmp(name, "network/port_mapping") == 0) {
-            return error_set(
-                err, -EINVAL,
-                "Unknown or unsupported isolator '%s': network/cni gives containers "
-                "addresses of their own, and the CNI plugin bandwidth limits what they "
-                "send and receive",
-                name);
-        }
         if (found == 0)
             return refuse(name, err);
-        if (has_name(seen, count, name)) {
-            return error_set(err, -EINVAL, "Duplicate entries found in --isolation flag '%s'",
-                             text);
-        }
+        for (size_t i = 0; i < count; i++)
+            if (strcmp(seen[i], name) == 0)
+                return error_set(err, -EINVAL, "Duplicate entries found in --isolation flag '%s'",
+                                 text);
         seen[count++] = name;
         isolation.named |= found;
         isolation.takes_all_cgroups |= strcmp(name, "cgroups/all") == 0;
@@ -173,13 +158,6 @@ int isolation_parse(const char *text, struct isolation *ret_isolation, struct er
             isolation.isolators[count++] = table[i];
     *ret_isolation = isolation;
     return 0;
-}
-
-void isolation_sweep(struct containerizer *c)
-{
-    for (const struct isolator *const *at = c->isolation.isolators; *at != NULL; at++)
-        if ((*at)->sweep != NULL)
-            (*at)->sweep(c);
 }
 
 uint32_t isolation_controllers(const struct isolation *isolation)

@@ -37,10 +37,6 @@ int isolation_check_needs(const struct isolation *isolation, bool has_cgroups, s
 int isolation_check_promises(const struct containerizer_options *options,
                              const struct isolation *isolation, struct error *err);
 
-struct containerizer;
-// All that earlier agents left is known by now.
-void isolation_sweep(struct containerizer *c);
-
 // Whether the container can have what it asks for; -ENOTSUP or -EINVAL, with a text.
 int isolation_check(struct container *container, struct error *err);
 // For what there is not: "Images are" gives "Images are not supported by this agent", -ENOTSUP.

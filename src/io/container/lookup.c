@@ -116,17 +116,6 @@ void lookups_free(struct lookups *all)
     mem_free(all);
 }
 
-// Whether another one is asked just now.
-static bool has_to_wait(struct query *query)
-{
-    if (!query->kind->is_one_by_one)
-        return false;
-    struct query *last = map_put(&query->all->turns, query->name, query);
-    if (last != NULL)
-        last->behind = query;
-    return last != NULL;
-}
-
 void lookup_begin(struct lookups *all, const struct lookup_kind *kind, const char *name,
                   uint64_t how, struct lookup *lookup)
 {
@@ -143,7 +132,10 @@ void lookup_begin(struct lookups *all, const struct lookup_kind *kind, const cha
         query->patience.run = takes_long;
         list_init(&query->waiters);
         map_put(&all->queries, query->key, query);
-        if (!has_to_wait(query))
+        struct query *last = kind->is_one_by_one ? map_put(&all->turns, query->name, query) : NULL;
+        if (last != NULL)
+            last->behind = query;
+        else
             start(query);
     }
     list_append(&query->waiters, &lookup->link);

@@ -65,7 +65,6 @@ container_lib = static_library('meseta-container', files(
     'lookup.c',
     'machine.c',
     'network/networks.c',
-    'network/ports.c',
     'order_write.c',
     'places.c',
     'seccomp_profile.c',
@@ -78,7 +77,7 @@ container_lib = static_library('meseta-container', files(
 container_dep = declare_dependency(link_with: container_lib, include_directories: inc, dependencies: [docker_dep, env_dep, model_dep])
 
 # The helper programs' own parts. mesos-containerizer compiles them anew, for its own C library.
-order_source = files('order.c', 'order_map.c')
+order_source = files('order.c')
 order_lib = static_library('meseta-order', order_source, include_directories: inc)
 order_dep = declare_dependency(link_with: order_lib, include_directories: inc)
 

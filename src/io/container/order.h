@@ -129,7 +129,7 @@ struct order_record {
     size_t size;
 };
 
-// Maps the whole order from `fd` for good (order_map.c). 0 or a negative errno.
+// Maps the whole order from `fd` for good. 0 or a negative errno.
 int order_map(int fd, struct order_reader *ret_reader);
 // 1: a record; 0: the end; -EBADMSG: not an order.
 int order_next(struct order_reader *reader, struct order_record *ret_record);

@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-static void put_record(struct buf *order, enum order_tag tag, const void *data, size_t size)
+void order_put_data(struct buf *order, enum order_tag tag, const void *data, size_t size)
 {
     uint32_t head[2] = {(uint32_t)tag, (uint32_t)size};
     buf_append(order, head, sizeof(head));
@@ -14,17 +14,12 @@ static void put_record(struct buf *order, enum order_tag tag, const void *data, 
 
 void order_put_text(struct buf *order, enum order_tag tag, const char *text)
 {
-    put_record(order, tag, text, strlen(text));
-}
-
-void order_put_data(struct buf *order, enum order_tag tag, const void *data, size_t size)
-{
-    put_record(order, tag, data, size);
+    order_put_data(order, tag, text, strlen(text));
 }
 
 void order_put_numbers(struct buf *order, enum order_tag tag, const int64_t *numbers, size_t count)
 {
-    put_record(order, tag, numbers, count * sizeof(numbers[0]));
+    order_put_data(order, tag, numbers, count * sizeof(numbers[0]));
 }
 
 void order_put_number(struct buf *order, enum order_tag tag, int64_t number)
@@ -40,4 +35,14 @@ void order_put_user(struct buf *order, const struct user *user)
     order_put_number(order, ORDER_GID, user->gid);
     for (size_t i = 0; i < user->group_count; i++)
         order_put_number(order, ORDER_GROUP, user->groups[i]);
+}
+
+void order_put_mount(struct buf *order, const char *base, const char *source, const char *sandbox,
+                     const char *target, int options)
+{
+    order_put_text(order, ORDER_MOUNT_BASE, base);
+    order_put_text(order, ORDER_MOUNT_SOURCE, source);
+    order_put_text(order, ORDER_MOUNT_SANDBOX, sandbox);
+    order_put_text(order, ORDER_MOUNT_TARGET, target);
+    order_put_number(order, ORDER_MOUNT, options);
 }

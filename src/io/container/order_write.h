@@ -17,3 +17,6 @@ void order_put_numbers(struct buf *order, enum order_tag tag, const int64_t *num
 void order_put_number(struct buf *order, enum order_tag tag, int64_t number);
 // Whom to become; nothing is written for NULL.
 void order_put_user(struct buf *order, const struct user *user);
+// The strings are those of struct contain_mount; `options` are enum order_mount_option.
+void order_put_mount(struct buf *order, const char *base, const char *source, const char *sandbox,
+                     const char *target, int options);

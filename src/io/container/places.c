@@ -126,8 +126,7 @@ static struct container *go_on(struct lookup *lookup, const void *found, const s
 {
     struct container *container = CONTAINER_OF(lookup, struct container, lookup);
     if (found == NULL) {
-        container_fail(container, MESOS__V1__TASK_STATUS__REASON__REASON_CONTAINER_LAUNCH_FAILED,
-                       "Failed to launch container: %s", err->text);
+        container_fail(container, "%s", err->text);
         return NULL;
     }
     container_enqueue(container);
@@ -163,13 +162,9 @@ bool places_are_known(struct container *container)
 
 bool places_have_sandbox(struct container *container)
 {
-    const struct container *root = container;
-    if (container->has_sandbox)
-        return true;
-    while (root->parent != NULL)
-        root = root->parent;
-    if (root->spec->sandbox == NULL)
-        return true; // not known: what needs it will say so
+    const struct container *root = container_root(container);
+    if (container->has_sandbox || root->spec->sandbox == NULL)
+        return true; // if the path is unknown, the step that needs it fails
     container->lookup.on_found = on_sandbox;
     lookup_begin(container->owner->lookups, &sandbox_lookup, root->spec->sandbox,
                  root == container && container->spec->has_latest, &container->lookup);

@@ -1,11 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What /proc tells of a process beyond its number, which may have gone to another one.
+// Environments: NULL-terminated lists of "NAME=value". NULL counts as an empty list.
 
 #pragma once
 
 #include <stdbool.h>
 #include <sys/types.h>
+
+#include "base/arena.h"
+
+size_t variables_count(char *const *variables);
+// Returns the value of a variable, or NULL.
+const char *variables_get(char *const *variables, const char *name);
+// Returns a new list: `base`, with each variable of `over` replacing the one of its name or added
+// at the end. The strings are not copied.
+char **variables_merge(struct arena *arena, char *const *base, char *const *over);
 
 // Whether its environment has the variable `text` ("NAME=value"); with `is_start`, one that begins
 // so. False when it cannot be read.

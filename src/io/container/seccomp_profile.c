@@ -177,12 +177,16 @@ static int add_rule(scmp_filter_ctx filter, const rule_t *rule, uint32_t usual, 
     return code;
 }
 
-static int add_architecture(scmp_filter_ctx filter, const char *name, struct error *err)
+// Returns 0 for an unknown name.
+static uint32_t find_architecture(const char *name)
 {
     AUTO_FREE char *own = mem_strdup(text_starts_with(name, "SCMP_ARCH_") ? name + 10 : name);
-    for (char *c = own; *c != '\0'; c++)
-        *c = (char)(*c >= 'A' && *c <= 'Z' ? *c + 32 : *c);
-    uint32_t architecture = seccomp_arch_resolve_name(own);
+    return seccomp_arch_resolve_name(text_lower(own));
+}
+
+static int add_architecture(scmp_filter_ctx filter, const char *name, struct error *err)
+{
+    uint32_t architecture = find_architecture(name);
     if (architecture == 0)
         return error_set(err, -EINVAL, "the architecture '%s' is unknown", name);
     int code = seccomp_arch_add(filter, architecture);
@@ -199,25 +203,12 @@ static int add_architectures(scmp_filter_ctx filter, const profile_t *profile, s
         code = add_architecture(filter, profile->architectures[i], err);
     for (size_t i = 0; code == 0 && i < profile->n_archmap; i++) {
         const Meseta__SeccompProfile__Architecture *one = profile->archmap[i];
-        const char *name = one->architecture != NULL ? one->architecture : "";
-        AUTO_FREE char *own = mem_strdup(text_starts_with(name, "SCMP_ARCH_") ? name + 10 : name);
-        for (char *c = own; *c != '\0'; c++)
-            *c = (char)(*c >= 'A' && *c <= 'Z' ? *c + 32 : *c);
-        if (seccomp_arch_resolve_name(own) != seccomp_arch_native())
+        if (one->architecture == NULL ||
+            find_architecture(one->architecture) != seccomp_arch_native())
             continue;
         for (size_t j = 0; code == 0 && j < one->n_subarchitectures; j++)
             code = add_architecture(filter, one->subarchitectures[j], err);
     }
-    return code;
-}
-
-static int fill(scmp_filter_ctx filter, const profile_t *profile, uint32_t usual,
-                uint64_t capabilities, struct error *err)
-{
-    int code = add_architectures(filter, profile, err);
-    for (size_t i = 0; code == 0 && i < profile->n_syscalls; i++)
-        if (counts(profile->syscalls[i], capabilities))
-            code = add_rule(filter, profile->syscalls[i], usual, err);
     return code;
 }
 
@@ -254,7 +245,10 @@ int seccomp_compile(const char *text, size_t size, uint64_t capabilities, struct
         return error_set(err, -EINVAL, "the default action '%s' cannot be", profile->defaultaction);
     // As a tree: calls cost less than with a list of hundreds.
     (void)seccomp_attr_set(filter, SCMP_FLTATR_CTL_OPTIMIZE, 2);
-    code = fill(filter, profile, usual, capabilities, err);
+    code = add_architectures(filter, profile, err);
+    for (size_t i = 0; code == 0 && i < profile->n_syscalls; i++)
+        if (counts(profile->syscalls[i], capabilities))
+            code = add_rule(filter, profile->syscalls[i], usual, err);
     if (code == 0)
         code = write_out(filter, out, err);
     seccomp_release(filter);

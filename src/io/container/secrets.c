@@ -114,9 +114,7 @@ static void on_resolver_end(void *ctx, struct program_result *result)
     const char *said = text_trim(result->errors);
     log_error("--secret_resolver failed for the secret '%s' of container %s%s%.*s", name,
               container->id, said[0] != '\0' ? ": " : "", COMPLAINT_SIZE_MAX, said);
-    container_fail(container, MESOS__V1__TASK_STATUS__REASON__REASON_CONTAINER_LAUNCH_FAILED,
-                   "Failed to launch container: the secret '%s' was not resolved: %s", name,
-                   err.text);
+    container_fail(container, "the secret '%s' was not resolved: %s", name, err.text);
 }
 
 static void look_up(struct container *container, const struct container_secret *secret)
@@ -134,39 +132,10 @@ static void look_up(struct container *container, const struct container_secret *
     struct error err = {0};
     if (program_start(container->owner->env, &order, on_resolver_end, container,
                       &container->resolver, &err) < 0)
-        container_fail(container, MESOS__V1__TASK_STATUS__REASON__REASON_CONTAINER_LAUNCH_FAILED,
-                       "Failed to launch container: --secret_resolver did not start: %s", err.text);
+        container_fail(container, "--secret_resolver did not start: %s", err.text);
 }
 
 // ---- all of them ----
-
-// Behind the other variables, of which one may have the name.
-static void add_variables(struct container *container)
-{
-    struct container_spec *spec = container->spec;
-    size_t count = 0, kept = 0;
-    while (spec->environment != NULL && spec->environment[count] != NULL)
-        count++;
-    char **all = arena_calloc(spec->arena, count + container->secret_count + 1, sizeof(all[0]));
-    for (size_t i = 0; i < count; i++) {
-        size_t size = strcspn(spec->environment[i], "=");
-        bool is_replaced = false;
-        for (size_t j = 0; j < container->secret_count; j++) {
-            const char *name = container->secrets[j].variable;
-            is_replaced |= name != NULL && strlen(name) == size &&
-                           memcmp(name, spec->environment[i], size) == 0;
-        }
-        if (!is_replaced)
-            all[kept++] = spec->environment[i];
-    }
-    for (size_t j = 0; j < container->secret_count; j++) {
-        const struct container_secret *secret = &container->secrets[j];
-        if (secret->variable != NULL)
-            all[kept++] = arena_printf(spec->arena, "%s=%.*s", secret->variable, (int)secret->size,
-                                       (const char *)secret->data);
-    }
-    spec->environment = all;
-}
 
 bool container_resolve_secrets(struct container *container)
 {
@@ -175,13 +144,12 @@ bool container_resolve_secrets(struct container *container)
         look_up(container, secret);
         return false;
     }
-    if (container->secret_count > 0 && !container->has_secrets)
-        add_variables(container);
+    for (size_t i = 0; i < container->secret_count && !container->has_secrets; i++) {
+        secret = &container->secrets[i];
+        if (secret->variable != NULL)
+            container_set_variable(container, "%s=%.*s", secret->variable, (int)secret->size,
+                                   (const char *)secret->data);
+    }
     container->has_secrets = true;
     return true;
-}
-
-void container_forget_secrets(struct container *container)
-{
-    container->resolver = program_cancel(container->resolver);
 }

@@ -42,4 +42,3 @@ int container_add_secret(struct container *container, const struct container_sec
 
 // Looks them up. False: it takes a while; then the container goes into the queue again, or fails.
 bool container_resolve_secrets(struct container *container);
-void container_forget_secrets(struct container *container); // nobody waits. Harmless otherwise

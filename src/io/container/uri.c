@@ -30,18 +30,17 @@ int uri_basename(const char *uri, const char **ret_name, struct error *err)
     return 0;
 }
 
+bool uri_stays_inside(const char *path)
+{
+    return path[0] != '/' && strcmp(path, "..") != 0 && !text_starts_with(path, "../") &&
+           strstr(path, "/../") == NULL && !text_ends_with(path, "/..");
+}
+
 int uri_check_output(const char *path, struct error *err)
 {
     if (path[0] == '\0')
         return error_set(err, -EINVAL, "URI output file path is empty");
-    bool inside = path[0] != '/' && !text_ends_with(path, "/");
-    for (const char *at = path; inside && *at != '\0';) {
-        size_t size = strcspn(at, "/");
-        inside = !(size == 2 && at[0] == '.' && at[1] == '.');
-        at += size;
-        at += *at == '/';
-    }
-    if (!inside)
+    if (!uri_stays_inside(path) || text_ends_with(path, "/"))
         return error_set(err, -EINVAL, "URI output file must be within the sandbox directory");
     return 0;
 }

@@ -12,6 +12,7 @@
 // The name of the file that a URI makes in the sandbox, within `uri`. -EINVAL for illegal
 // characters and for a URI without a path.
 int uri_basename(const char *uri, const char **ret_name, struct error *err);
+bool uri_stays_inside(const char *path); // it is relative, and has no ".." part
 // Where it goes instead: relative, without "..". -EINVAL.
 int uri_check_output(const char *path, struct error *err);
 // http, https, ftp, ftps.

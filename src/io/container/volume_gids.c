@@ -25,11 +25,6 @@ struct volume_gids {
     struct lookup lookup; // for what is gone, when the agent starts
 };
 
-static void forget(struct volume_gids *gids, const char *gid)
-{
-    mem_free(map_remove(&gids->paths, gid));
-}
-
 // The next line of such a text: the group, and the path behind it. NULL: there are no more.
 static char *next_line(char **rest, char **ret_path)
 {
@@ -85,7 +80,7 @@ static void on_gone(struct lookup *lookup, const void *found, const struct error
     (void)err;
     for (char *gid; (gid = next_line(&rest, &path)) != NULL;)
         if (text_is_equal(map_get(&gids->paths, gid), path))
-            forget(gids, gid);
+            mem_free(map_remove(&gids->paths, gid));
 }
 
 static int write_file(const struct volume_gids *gids, struct error *err)

@@ -81,14 +81,6 @@ void env_step_detail(struct env *env, const char *detail)
     }
 }
 
-// What peers sent is in it.
-static void make_printable(char *text)
-{
-    for (; *text != '\0'; text++)
-        if (*text < ' ' || *text > '~')
-            *text = '?';
-}
-
 static void tell(struct env_busy *b, int64_t now, int64_t took, int64_t computed)
 {
     if (now - b->told_at < TOLD_NS) {
@@ -100,7 +92,9 @@ static void tell(struct env_busy *b, int64_t now, int64_t took, int64_t computed
         snprintf(more, sizeof(more), " (and %u more were long since the last such line)",
                  b->untold_count);
     }
-    make_printable(b->longest_text);
+    for (char *at = b->longest_text; *at != '\0'; at++) // it may hold text that a peer sent
+        if (*at < ' ' || *at > '~')
+            *at = '?';
     log_warning("A turn of the loop took %lld ms, %lld of them on the processor; %lld ms went to "
                 "%s %s%s",
                 (long long)(took / NS_PER_MS), (long long)(computed / NS_PER_MS),

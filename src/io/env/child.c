@@ -80,18 +80,7 @@ int env_child_start(const struct env_spawn *order, pid_t *ret_pid, int *ret_pidf
     }
     for (size_t i = 0; i < order->fd_count; i++)
         fds[i] = order->fds[i];
-    struct env_child_order child = {
-        .file = order->file,
-        .arguments = order->arguments,
-        .environment = order->environment != NULL ? order->environment : environ,
-        .directory = order->directory,
-        .fds = fds,
-        .fd_count = (unsigned)order->fd_count,
-        .new_session = order->new_session,
-        .takes_terminal = order->takes_terminal,
-        .end_signal = order->end_signal,
-        .cgroup_fd = order->cgroup_fd,
-    };
+    struct env_child_order child = {.spawn = order, .fds = fds};
     int pidfd = -1;
     pid_t pid = env_child_clone(&child, &pidfd);
     if (pid < 0)

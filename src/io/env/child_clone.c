@@ -78,7 +78,7 @@ static long clone_into(struct env_child_order *order, char *stack, int *ret_pidf
         .exit_signal = SIGCHLD,
         .stack = (uint64_t)(uintptr_t)stack,
         .stack_size = CHILD_STACK_SIZE,
-        .cgroup = (uint64_t)order->cgroup_fd,
+        .cgroup = (uint64_t)order->spawn->cgroup_fd,
     };
     return clone3_and_run(&args, env_child_exec, order);
 }
@@ -110,7 +110,7 @@ pid_t env_child_clone(struct env_child_order *order, int *ret_pidfd)
     sigfillset(&all);
     CHECK(pthread_sigmask(SIG_BLOCK, &all, &before) == 0);
     long pid;
-    if (order->cgroup_fd > 0) {
+    if (order->spawn->cgroup_fd > 0) {
         pid = clone_into(order, stack, ret_pidfd);
     } else {
         pid = clone(env_child_exec, stack + CHILD_STACK_SIZE,

@@ -38,7 +38,7 @@ NO_SANITIZERS static void reset_signals(void)
 // before its turn.
 NO_SANITIZERS static int map_fds(struct env_child_order *order)
 {
-    int count = (int)order->fd_count;
+    int count = (int)order->spawn->fd_count;
     for (int i = 0; i < count; i++) {
         if (order->fds[i] >= 0 && order->fds[i] < count && order->fds[i] != i) {
             order->fds[i] = fcntl(order->fds[i], F_DUPFD, count);
@@ -59,27 +59,29 @@ NO_SANITIZERS static int map_fds(struct env_child_order *order)
         if (source != i && dup2(source, i) < 0)
             return -1;
     }
-    return close_range(order->fd_count, ~0U, 0);
+    return close_range((unsigned)count, ~0U, 0);
 }
 
 NO_SANITIZERS int env_child_exec(void *argument)
 {
     struct env_child_order *order = argument;
-    if (order->new_session && setsid() < 0)
+    const struct env_spawn *spawn = order->spawn;
+    if (spawn->new_session && setsid() < 0)
         return fail(order, "setsid");
     if (map_fds(order) < 0)
         return fail(order, "descriptors");
-    if (order->takes_terminal && ioctl(0, TIOCSCTTY, 0) < 0)
+    if (spawn->takes_terminal && ioctl(0, TIOCSCTTY, 0) < 0)
         return fail(order, "terminal");
-    if (order->directory != NULL && chdir(order->directory) < 0)
+    if (spawn->directory != NULL && chdir(spawn->directory) < 0)
         return fail(order, "chdir");
-    if (order->end_signal != 0 && prctl(PR_SET_PDEATHSIG, order->end_signal) < 0)
+    if (spawn->end_signal != 0 && prctl(PR_SET_PDEATHSIG, spawn->end_signal) < 0)
         return fail(order, "end signal");
     reset_signals();
     sigset_t none;
     sigemptyset(&none);
     if (sigprocmask(SIG_SETMASK, &none, NULL) < 0)
         return fail(order, "signal mask");
-    execve(order->file, order->arguments, order->environment);
+    execve(spawn->file, spawn->arguments,
+           spawn->environment != NULL ? spawn->environment : environ);
     return fail(order, "exec");
 }

@@ -174,15 +174,6 @@ static void on_check(uv_check_t *check)
     }
 }
 
-// A handler that is there stays, also for a moment: programs that use the library have theirs, and
-// a JVM looks after its own.
-static void keep_pipes_quiet(void)
-{
-    struct sigaction now;
-    if (sigaction(SIGPIPE, NULL, &now) == 0 && now.sa_handler == SIG_DFL)
-        signal(SIGPIPE, SIG_IGN);
-}
-
 int env_new(struct env **ret_env, struct error *err)
 {
     fd_fill_standard(O_RDWR); // libuv aborts where a socket has such a number
@@ -210,32 +201,14 @@ int env_new(struct env **ret_env, struct error *err)
     CHECK(uv_prepare_start(&env->prepare, on_prepare) == 0);
     CHECK(uv_check_start(&env->check, on_check) == 0);
     env_work_open(env);
-    keep_pipes_quiet();
+    // Keep an existing SIGPIPE handler: a program that uses the library, or a JVM, has its own.
+    struct sigaction present;
+    if (sigaction(SIGPIPE, NULL, &present) == 0 && present.sa_handler == SIG_DFL)
+        signal(SIGPIPE, SIG_IGN);
     map_seed(env_random_u64());
     env_refresh_now(env);
     *ret_env = env;
     return 0;
-}
-
-static void close_own(struct env *env)
-{
-    uv_close((uv_handle_t *)&env->prepare, NULL);
-    uv_close((uv_handle_t *)&env->check, NULL);
-    uv_close((uv_handle_t *)&env->alarm, NULL);
-    uv_close((uv_handle_t *)&env->awake, NULL);
-    uv_close((uv_handle_t *)&env->async, NULL);
-}
-
-static void unref_own(struct env *env)
-{
-    uv_unref((uv_handle_t *)&env->prepare);
-    uv_unref((uv_handle_t *)&env->check);
-    uv_unref((uv_handle_t *)&env->alarm);
-    uv_unref((uv_handle_t *)&env->awake);
-    uv_unref((uv_handle_t *)&env->async);
-    for (int i = 0; i < ENV_SIGNAL_COUNT; i++)
-        if (env->signals[i] != NULL)
-            uv_unref((uv_handle_t *)&env->signals[i]->handle);
 }
 
 static void report_open_handle(uv_handle_t *handle, void *ctx)
@@ -254,7 +227,12 @@ struct env *env_free(struct env *env)
     CHECK(env->magic == ENV_MAGIC);
     env_children_forget(env);
     env_work_close(env);
-    unref_own(env);
+    void *const own[] = {&env->prepare, &env->check, &env->alarm, &env->awake, &env->async};
+    for (size_t i = 0; i < ARRAY_COUNT(own); i++)
+        uv_unref(own[i]);
+    for (int i = 0; i < ENV_SIGNAL_COUNT; i++)
+        if (env->signals[i] != NULL)
+            uv_unref((uv_handle_t *)&env->signals[i]->handle);
     // What was closed needs turns until its memory is gone; whoever left a handle open is told,
     // instead of waiting for ever.
     int64_t deadline = env_read_clock(CLOCK_MONOTONIC) + 5 * NS_PER_S;
@@ -266,7 +244,8 @@ struct env *env_free(struct env *env)
         struct timespec pause = {.tv_nsec = 200000};
         nanosleep(&pause, NULL);
     }
-    close_own(env);
+    for (size_t i = 0; i < ARRAY_COUNT(own); i++)
+        uv_close(own[i], NULL);
     env_signals_close(env);
     CHECK(uv_loop_close(&env->loop) == 0);
     for (int i = 0; i < ENV_SIGNAL_COUNT; i++)

@@ -85,16 +85,8 @@ void env_children_forget(struct env *env);
 // What the child does between clone and exec (src/io/env/child_exec.c). The two share memory until
 // the exec, so everything is prepared by the parent and nothing is allocated.
 struct env_child_order {
-    const char *file;
-    char *const *arguments;
-    char *const *environment;
-    const char *directory; // or NULL
-    int *fds;              // scratch: fds[i] becomes i; -1: /dev/null. Changed by the child
-    unsigned fd_count;
-    bool new_session;
-    bool takes_terminal;
-    int end_signal;
-    int cgroup_fd;           // 0: none
+    const struct env_spawn *spawn;
+    int *fds;                // a copy of spawn->fds, which the child changes
     int error;               // errno of the step that failed, 0 when exec was reached
     const char *failed_step; // its name
 };

@@ -32,18 +32,6 @@ static void add(struct docker_cgroup *place, const char *mount, const char *path
     driver->bases[driver->base_count++] = (struct cgroup_base){.path = whole, .fd = fd};
 }
 
-static bool has_name(char *names, const char *name)
-{
-    size_t size = strlen(name);
-    for (const char *at = names; *at != '\0'; at += strspn(at, ",")) {
-        size_t length = strcspn(at, ",");
-        if (length == size && strncmp(at, name, size) == 0)
-            return true;
-        at += length;
-    }
-    return false;
-}
-
 // A line is "NUMBER:CONTROLLERS:PATH"; version 2 names no controllers. Limits of memory tell which
 // version serves: the other tree may be there as well.
 static void take_line(struct docker_cgroup *place, const struct cgroup_mounts *mounts, char *line)
@@ -57,7 +45,7 @@ static void take_line(struct docker_cgroup *place, const struct cgroup_mounts *m
     if (is_v2 && *names == '\0' && mounts->v2 != NULL)
         add(place, mounts->v2, path, CGROUP_FREEZER);
     for (int i = CGROUP_CPU; !is_v2 && i < CGROUP_CONTROLLER_COUNT; i++)
-        if (mounts->v1[i] != NULL && has_name(names, cgroup_controller_names[i]))
+        if (mounts->v1[i] != NULL && cgroup_has_word(names, ",", cgroup_controller_names[i]))
             add(place, mounts->v1[i], path, i);
     place->driver.ops = is_v2 ? &cgroup_v2_ops : &cgroup_v1_ops;
 }

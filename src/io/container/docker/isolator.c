@@ -15,7 +15,6 @@
 #include "base/mem.h"
 #include "container/docker/engine_internal.h"
 #include "container/isolators/isolator.h"
-#include "container/process.h"
 #include "wire/wire.h"
 
 enum { ORDER_SIZE_MAX = 120 * 1024 }; // the kernel takes 128 KiB in a variable
@@ -74,18 +73,6 @@ static void put_executor(const struct container_spec *spec, Meseta__DockerOrder 
     order->mem_bytes = spec->limits.mem_bytes;
 }
 
-static void add_variable(struct container_spec *spec, char *variable)
-{
-    size_t count = 0;
-    while (spec->environment != NULL && spec->environment[count] != NULL)
-        count++;
-    char **all = arena_calloc(spec->arena, count + 2, sizeof(*all));
-    if (count > 0)
-        memcpy(all, spec->environment, count * sizeof(*all));
-    all[count] = variable;
-    spec->environment = all;
-}
-
 // In place of the command that was asked for, its executor is started.
 static int check(struct container *container, struct error *err)
 {
@@ -102,7 +89,7 @@ static int check(struct container *container, struct error *err)
                          "The description of the executor's container is longer than %d KiB",
                          ORDER_SIZE_MAX / 1024);
     }
-    add_variable(spec, arena_printf(spec->arena, DOCKER_ORDER_VARIABLE "=%s", text.data));
+    container_set_variable(container, DOCKER_ORDER_VARIABLE "=%s", text.data);
     Mesos__V1__CommandInfo *command = WIRE_COPY(spec->arena, Mesos__V1__CommandInfo, spec->command);
     command->has_shell = true;
     command->shell = false;

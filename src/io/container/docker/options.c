@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/utf8.h"
+#include "container/process.h"
 #include "proto/network.pb-c.h"
 #include "wire/wire.h"
 
@@ -52,6 +53,7 @@ static void put_text(struct words *w, const char *text)
 }
 
 #define PUT(w, ...) put((w), arena_printf((w)->arena, __VA_ARGS__))
+#define PUT_OPTION(w, option, ...) (put_text(w, option), PUT(w, __VA_ARGS__))
 
 static void put_pair(struct words *w, const char *option, const char *value)
 {
@@ -69,20 +71,17 @@ static uint64_t at_least(uint64_t number, uint64_t least)
 static void put_cpus(struct words *w, const struct docker_options *o)
 {
     const struct container_limits *limits = &o->limits;
-    if (limits->cpus > 0) {
-        put_text(w, "--cpu-shares");
-        PUT(w, "%llu",
-            (unsigned long long)at_least((uint64_t)limits->cpus * SHARES_OF_CPU / 1000,
-                                         SHARES_MIN));
-    }
+    if (limits->cpus > 0)
+        PUT_OPTION(w, "--cpu-shares", "%llu",
+                   (unsigned long long)at_least((uint64_t)limits->cpus * SHARES_OF_CPU / 1000,
+                                                SHARES_MIN));
     int64_t most = limits->cpus_max != 0   ? limits->cpus_max
                    : o->order->enables_cfs ? limits->cpus
                                            : INT64_MAX;
-    if (most > 0 && most < INT64_MAX / QUOTA_OF_CPU_US) {
-        put_text(w, "--cpu-quota");
-        PUT(w, "%llu",
+    if (most > 0 && most < INT64_MAX / QUOTA_OF_CPU_US)
+        PUT_OPTION(
+            w, "--cpu-quota", "%llu",
             (unsigned long long)at_least((uint64_t)most * QUOTA_OF_CPU_US / 1000, QUOTA_MIN_US));
-    }
 }
 
 // What was asked for is the limit, unless there is another one: then it is what the kernel leaves
@@ -92,18 +91,13 @@ static void put_mem(struct words *w, const struct docker_options *o)
     const struct container_limits *limits = &o->limits;
     uint64_t asked = limits->mem_bytes > 0 ? at_least(limits->mem_bytes, MEM_MIN) : 0;
     uint64_t most = limits->mem_max_bytes == 0 ? asked : at_least(limits->mem_max_bytes, MEM_MIN);
-    if (limits->mem_max_bytes != 0 && asked > 0) {
-        put_text(w, "--memory-reservation");
-        PUT(w, "%llu", (unsigned long long)asked);
-    }
-    if (most > 0 && most != UINT64_MAX) {
-        put_text(w, "--memory");
-        PUT(w, "%llu", (unsigned long long)most);
-    }
-    if (limits->mem_max_bytes > limits->mem_bytes && asked > 0 && o->machine_mem_bytes > asked) {
-        put_text(w, "--oom-score-adj");
-        PUT(w, "%d", 1000 - (int)((double)asked * 1000 / (double)o->machine_mem_bytes));
-    }
+    if (limits->mem_max_bytes != 0 && asked > 0)
+        PUT_OPTION(w, "--memory-reservation", "%llu", (unsigned long long)asked);
+    if (most > 0 && most != UINT64_MAX)
+        PUT_OPTION(w, "--memory", "%llu", (unsigned long long)most);
+    if (limits->mem_max_bytes > limits->mem_bytes && asked > 0 && o->machine_mem_bytes > asked)
+        PUT_OPTION(w, "--oom-score-adj", "%d",
+                   1000 - (int)((double)asked * 1000 / (double)o->machine_mem_bytes));
 }
 
 // ---- the environment ----
@@ -124,18 +118,6 @@ void docker_options_put_file(char *const *environment, struct buf *out)
             buf_printf(out, "%s\n", *environment);
 }
 
-static void set_variable(char **all, size_t *count, char *variable)
-{
-    size_t size = strcspn(variable, "=") + 1;
-    for (size_t i = 0; i < *count; i++) {
-        if (strncmp(all[i], variable, size) == 0) {
-            all[i] = variable;
-            return;
-        }
-    }
-    all[(*count)++] = variable;
-}
-
 // What the container gets of its executor's surroundings: not the host's paths.
 static bool is_inherited(const char *variable)
 {
@@ -151,23 +133,20 @@ char **docker_options_environment(const Meseta__DockerOrder *order,
                                   struct arena *arena)
 {
     const Mesos__V1__Environment *own = command->environment;
-    size_t capacity = 3 + (own != NULL ? own->n_variables : 0), count = 0;
-    for (char *const *v = base; v != NULL && *v != NULL; v++)
-        capacity++;
+    size_t count = 0, capacity = 3 + variables_count(base) + (own != NULL ? own->n_variables : 0);
     char **all = arena_calloc(arena, capacity, sizeof(*all));
     for (char *const *v = base; v != NULL && *v != NULL; v++)
         if (is_inherited(*v))
-            set_variable(all, &count, arena_strdup(arena, *v));
+            all[count++] = arena_strdup(arena, *v);
     for (size_t i = 0; own != NULL && i < own->n_variables; i++) {
         const Mesos__V1__Environment__Variable *v = own->variables[i];
         bool is_secret = v->type == MESOS__V1__ENVIRONMENT__VARIABLE__TYPE__SECRET;
         const char *value = is_secret ? getenv(v->name) : v->value;
-        set_variable(all, &count,
-                     arena_printf(arena, "%s=%s", v->name, value != NULL ? value : ""));
+        all[count++] = arena_printf(arena, "%s=%s", v->name, value != NULL ? value : "");
     }
-    set_variable(all, &count, arena_printf(arena, "MESOS_SANDBOX=%s", order->sandbox_directory));
-    set_variable(all, &count, arena_printf(arena, "MESOS_CONTAINER_NAME=%s", order->name));
-    return all;
+    all[count++] = arena_printf(arena, "MESOS_SANDBOX=%s", order->sandbox_directory);
+    all[count++] = arena_printf(arena, "MESOS_CONTAINER_NAME=%s", order->name);
+    return variables_merge(arena, NULL, all); // of a repeated name, the last value counts
 }
 
 static void put_environment(struct words *w, const struct docker_options *o)
@@ -277,17 +256,14 @@ static int put_volumes(struct words *w, const struct docker_options *o, struct e
         const char *source = find_source(o, volume, &driver, w->arena, err);
         if (source == NULL)
             return -EINVAL;
-        put_text(w, "-v");
-        PUT(w, "%s:%s:%s", source, target,
-            volume->mode == MESOS__V1__VOLUME__MODE__RO ? "ro" : "rw");
+        PUT_OPTION(w, "-v", "%s:%s:%s", source, target,
+                   volume->mode == MESOS__V1__VOLUME__MODE__RO ? "ro" : "rw");
     }
-    put_text(w, "-v");
-    PUT(w, "%s:%s", o->order->sandbox, inside);
+    PUT_OPTION(w, "-v", "%s:%s", o->order->sandbox, inside);
     for (size_t i = 0; i < o->order->n_volumes; i++) {
         const Meseta__DockerVolume *volume = o->order->volumes[i];
-        put_text(w, "-v");
-        PUT(w, "%s:%s/%s:%s", volume->source, inside, volume->target,
-            volume->is_read_only ? "ro" : "rw");
+        PUT_OPTION(w, "-v", "%s:%s/%s:%s", volume->source, inside, volume->target,
+                   volume->is_read_only ? "ro" : "rw");
     }
     if (driver != NULL)
         PUT(w, "--volume-driver=%s", driver);
@@ -343,9 +319,8 @@ static int put_ports(struct words *w, const struct docker_options *o, struct err
                              mapping->host_port);
         }
         AUTO_FREE char *protocol = mem_strdup(mapping->protocol != NULL ? mapping->protocol : "");
-        put_text(w, "-p");
-        PUT(w, "%u:%u%s%s", mapping->host_port, mapping->container_port,
-            protocol[0] != '\0' ? "/" : "", text_lower(protocol));
+        PUT_OPTION(w, "-p", "%u:%u%s%s", mapping->host_port, mapping->container_port,
+                   protocol[0] != '\0' ? "/" : "", text_lower(protocol));
     }
     return 0;
 }
@@ -468,8 +443,7 @@ int docker_options_make(const struct docker_options *o, struct arena *arena, cha
     if (o->command->shell)
         put_pair(&w, "--entrypoint", "/bin/sh");
     put_pair(&w, "--name", o->order->name);
-    put_text(&w, "--label");
-    PUT(&w, DOCKER_LABEL "=%s", o->order->agent);
+    PUT_OPTION(&w, "--label", DOCKER_LABEL "=%s", o->order->agent);
     for (size_t i = 0; i < docker->n_parameters; i++)
         PUT(&w, "--%s=%s", docker->parameters[i]->key, docker->parameters[i]->value);
     r = put_command(&w, o, err);

@@ -415,12 +415,6 @@ static void run_stop(struct timer *timer, struct instant now)
     try_stop(CONTAINER_OF(timer, struct docker_run, stop_timer));
 }
 
-static int64_t stop_remaining(const struct docker_run *run)
-{
-    int64_t now = env_now(run->env).mono;
-    return run->stop_deadline > now ? run->stop_deadline - now : 0;
-}
-
 // The engine did not do it, though there was time enough.
 static void stop_without_engine(struct docker_run *run)
 {
@@ -452,7 +446,8 @@ static void on_stopped(void *ctx, const struct docker_answer *answer)
 
 static void try_stop(struct docker_run *run)
 {
-    int64_t remaining = stop_remaining(run);
+    int64_t now = env_now(run->env).mono;
+    int64_t remaining = run->stop_deadline > now ? run->stop_deadline - now : 0;
     char seconds[32];
     // Whole ones; the last part of a second is the engine's.
     long long whole = remaining < NS_PER_S ? remaining > 0 : remaining / NS_PER_S;

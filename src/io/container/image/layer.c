@@ -27,8 +27,6 @@
 #define WHITEOUT ".wh."
 #define WHITEOUT_ALL ".wh..wh..opq"
 
-enum { BLOCK_SIZE = 256 * 1024 };
-
 // ---- in the child: what a layer removes ----
 
 // Of the layer that this process unpacks.
@@ -55,12 +53,6 @@ static int hide(const char *path, struct error *err)
     if (errno != EEXIST || lstat(path, &there) < 0)
         return error_errno(err, -errno, "Failed to hide '%s'", path);
     return S_ISDIR(there.st_mode) ? mark_opaque(path, err) : 0;
-}
-
-static int make_note(const char *path, struct error *err)
-{
-    AUTO_CLOSE int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-    return fd < 0 ? error_errno(err, -errno, "Failed to create '%s'", path) : 0;
 }
 
 // A directory where this layer has hidden something.
@@ -116,8 +108,10 @@ static int take_whiteout(const char *path, struct error *err)
     int code = make_parents(path, err);
     if (code < 0)
         return code;
-    if (layer.is_on_overlayfs)
-        return make_note(path, err);
+    if (layer.is_on_overlayfs) {
+        AUTO_CLOSE int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+        return fd < 0 ? error_errno(err, -errno, "Failed to create '%s'", path) : 0;
+    }
     AUTO_FREE char *directory =
         slash == NULL ? mem_strdup(".") : mem_strndup(path, (size_t)(slash - path));
     if (is_whole)
@@ -143,68 +137,21 @@ static void drop_trusted_attributes(struct archive_entry *entry)
     archive_entry_free(copy);
 }
 
-// Devices of the machine are not for images to make: containers get those that they may use.
-static bool is_wanted(struct archive_entry *entry)
+static int check_entry(struct archive_entry *entry, struct error *err)
 {
+    if (archive_entry_pathname(entry) == NULL)
+        return error_set(err, -EINVAL, "It has a file whose name cannot be read");
+    int r = take_whiteout(archive_entry_pathname(entry), err);
+    if (r <= 0)
+        return r;
+    // An image may not bring device files: a container gets only the devices that it may use.
     mode_t type = archive_entry_filetype(entry);
-    return type != AE_IFCHR && type != AE_IFBLK;
-}
-
-static int copy_entry(struct archive *reader, struct archive *writer, struct archive_entry *entry,
-                      struct error *err)
-{
-    if (!is_wanted(entry))
+    if (type == AE_IFCHR || type == AE_IFBLK)
         return 0;
     if (archive_entry_xattr_count(entry) > 0)
         drop_trusted_attributes(entry);
-    if (layer.has_hidden) {
-        int r = uncover_way(archive_entry_pathname(entry),
-                            archive_entry_filetype(entry) == AE_IFDIR, err);
-        if (r < 0)
-            return r;
-    }
-    if (archive_write_header(writer, entry) < ARCHIVE_OK)
-        return fetch_archive_fail(err, writer, "unpack");
-    return fetch_copy_entry(reader, writer, err);
-}
-
-static int copy_entries(struct archive *reader, struct archive *writer, struct error *err)
-{
-    struct archive_entry *entry;
-    int code;
-    while ((code = archive_read_next_header(reader, &entry)) == ARCHIVE_OK ||
-           code == ARCHIVE_WARN) {
-        const char *path = archive_entry_pathname(entry);
-        if (path == NULL)
-            return error_set(err, -EINVAL, "It has a file whose name cannot be read");
-        int r = take_whiteout(path, err);
-        if (r > 0)
-            r = copy_entry(reader, writer, entry, err);
-        if (r < 0)
-            return r;
-    }
-    return code == ARCHIVE_EOF ? 0 : fetch_archive_fail(err, reader, "read");
-}
-
-static int unpack_here(int fd, struct error *err)
-{
-    struct archive *reader = archive_read_new();
-    struct archive *writer = archive_write_disk_new();
-    archive_read_support_format_tar(reader);
-    archive_read_support_filter_gzip(reader);
-    archive_read_support_filter_zstd(reader);
-    int flags = ARCHIVE_EXTRACT_TIME | ARCHIVE_EXTRACT_PERM | ARCHIVE_EXTRACT_ACL |
-                ARCHIVE_EXTRACT_XATTR | ARCHIVE_EXTRACT_UNLINK;
-    archive_write_disk_set_options(writer, geteuid() == 0 ? flags | ARCHIVE_EXTRACT_OWNER : flags);
-    int code = archive_read_open_fd(reader, fd, BLOCK_SIZE) == ARCHIVE_OK
-                   ? copy_entries(reader, writer, err)
-                   : fetch_archive_fail(err, reader, "open");
-    // Directory times and modes are set only now.
-    if (archive_write_close(writer) < ARCHIVE_OK && code == 0)
-        code = fetch_archive_fail(err, writer, "finish");
-    archive_write_free(writer);
-    archive_read_free(reader);
-    return code;
+    r = layer.has_hidden ? uncover_way(archive_entry_pathname(entry), type == AE_IFDIR, err) : 0;
+    return r < 0 ? r : 1;
 }
 
 static int unpack_within(int fd, const char *directory, struct error *err)
@@ -217,7 +164,14 @@ static int unpack_within(int fd, const char *directory, struct error *err)
     umask(022); // of directories that no entry is about
     struct statfs fs;
     layer.is_on_overlayfs = statfs("/", &fs) == 0 && fs.f_type == OVERLAYFS_SUPER_MAGIC;
-    return unpack_here(fd, err);
+    struct archive *reader = archive_read_new();
+    archive_read_support_format_tar(reader);
+    archive_read_support_filter_gzip(reader);
+    archive_read_support_filter_zstd(reader);
+    int flags = ARCHIVE_EXTRACT_TIME | ARCHIVE_EXTRACT_PERM | ARCHIVE_EXTRACT_ACL |
+                ARCHIVE_EXTRACT_XATTR | ARCHIVE_EXTRACT_UNLINK |
+                (geteuid() == 0 ? ARCHIVE_EXTRACT_OWNER : 0);
+    return fetch_unpack(reader, fd, flags, "unpack", check_entry, err);
 }
 
 // ---- around it ----

@@ -61,16 +61,9 @@ static int take_body(struct answer *answer, const char *data, size_t size)
                          (unsigned long long)answer->size_max);
     }
     EVP_DigestUpdate(answer->hash, data, size);
-    if (answer->body != NULL) {
-        buf_append(answer->body, data, size);
-        return 0;
-    }
-    for (size_t written = 0; written < size;) {
-        ssize_t n = write(answer->fd, data + written, size - written);
-        if (n < 0 && errno != EINTR)
-            return error_errno(answer->err, -errno, "Failed to write");
-        written += n < 0 ? 0 : (size_t)n;
-    }
+    if (answer->body == NULL)
+        return fetch_write(answer->fd, data, size, answer->err);
+    buf_append(answer->body, data, size);
     return 0;
 }
 

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "base/text.h"
 #include "container/isolators/isolator.h"
 #include "container/order_write.h"
 #include "model/image_runtime.h"
@@ -40,31 +41,15 @@ static int check(struct container *container, struct error *err)
 
 // ---- the environment ----
 
-static size_t name_size(const char *variable)
-{
-    return strcspn(variable, "=") + 1;
-}
-
 static bool is_given(const Mesos__V1__CommandInfo *command, const char *variable)
 {
     size_t count = command->environment != NULL ? command->environment->n_variables : 0;
     for (size_t i = 0; i < count; i++) {
         const char *name = command->environment->variables[i]->name;
-        if (strlen(name) + 1 == name_size(variable) && strncmp(name, variable, strlen(name)) == 0)
+        if (strlen(name) == strcspn(variable, "=") && strncmp(name, variable, strlen(name)) == 0)
             return true;
     }
     return false;
-}
-
-static void put(char **all, size_t *count, char *variable)
-{
-    for (size_t i = 0; i < *count; i++) {
-        if (strncmp(all[i], variable, name_size(variable)) == 0) {
-            all[i] = variable;
-            return;
-        }
-    }
-    all[(*count)++] = variable;
 }
 
 // The agent's, over it the image's, and over that what the command names itself.
@@ -72,46 +57,24 @@ static void complete_environment(struct container *container, const char *sandbo
 {
     struct container_spec *spec = container->spec;
     const Meseta__ImageRuntime *runtime = container->image->runtime;
-    size_t own = 0, count = 0;
-    while (spec->environment != NULL && spec->environment[own] != NULL)
-        own++;
-    char **all = arena_calloc(spec->arena, own + runtime->n_env + 6, sizeof(*all));
-    put(all, &count, arena_strdup(spec->arena, "PATH=" ORDER_PATH_DEFAULT));
-    for (size_t i = 0; i < own; i++)
-        put(all, &count, spec->environment[i]);
-    for (size_t i = 0; i < runtime->n_env; i++)
+    char **of_image = arena_calloc(spec->arena, runtime->n_env + 1, sizeof(*of_image));
+    for (size_t i = 0, count = 0; i < runtime->n_env; i++)
         if (strchr(runtime->env[i], '=') != NULL && !is_given(spec->command, runtime->env[i]))
-            put(all, &count, arena_strdup(spec->arena, runtime->env[i]));
-    put(all, &count, arena_printf(spec->arena, "MESOS_SANDBOX=%s", sandbox));
+            of_image[count++] = arena_strdup(spec->arena, runtime->env[i]);
+    spec->environment = variables_merge(spec->arena, spec->environment, of_image);
+    if (variables_get(spec->environment, "PATH") == NULL)
+        container_set_variable(container, "PATH=" ORDER_PATH_DEFAULT);
+    container_set_variable(container, "MESOS_SANDBOX=%s", sandbox);
     if (spec->is_command_task) {
         AUTO_BUF struct buf text = BUF_INIT;
         Meseta__ImageRuntime bare = *runtime;
         bare.n_labels = 0; // may be long, and nobody reads them there
         wire_json_encode(&bare.base, &text);
-        put(all, &count, arena_printf(spec->arena, IMAGE_RUNTIME_VARIABLE "=%s", text.data));
+        container_set_variable(container, IMAGE_RUNTIME_VARIABLE "=%s", text.data);
     }
-    spec->environment = all;
 }
 
 // ---- the agent's certificates ----
-
-static char **find_variable(char **environment, const char *name)
-{
-    for (; environment != NULL && *environment != NULL; environment++)
-        if (strncmp(*environment, name, strlen(name)) == 0)
-            return environment;
-    return NULL;
-}
-
-static void show(struct container *container, struct buf *order, const char *source,
-                 const char *target)
-{
-    order_put_text(order, ORDER_MOUNT_BASE, "");
-    order_put_text(order, ORDER_MOUNT_SOURCE, source);
-    order_put_text(order, ORDER_MOUNT_SANDBOX, container->spec->sandbox);
-    order_put_text(order, ORDER_MOUNT_TARGET, target);
-    order_put_number(order, ORDER_MOUNT, 1);
-}
 
 // Whom an executor is to trust lies on the agent's file system: it appears in the image, and the
 // variable says where.
@@ -119,31 +82,23 @@ static void show_authorities(struct container *container, struct buf *order)
 {
     static const struct {
         const char *variable, *target;
-    } places[] = {{TLS_EXECUTOR_PREFIX "SSL_CA_FILE=", AGENT_DIRECTORY "/ca.pem"},
-                  {TLS_EXECUTOR_PREFIX "SSL_CA_DIR=", AGENT_DIRECTORY "/ca"}};
-    struct arena *arena = container->spec->arena;
-    bool is_named = false;
-    for (size_t i = 0; i < ARRAY_COUNT(places); i++) {
-        char **found = find_variable(container->spec->environment, places[i].variable);
-        const char *path = found != NULL ? *found + strlen(places[i].variable) : "";
-        if (path[0] == '\0')
-            continue;
-        show(container, order, path, places[i].target);
-        *found = arena_printf(arena, "%s%s", places[i].variable, places[i].target);
-        is_named = true;
-    }
-    // Without either it would be those that the image trusts, which may have none.
+    } places[] = {{TLS_EXECUTOR_PREFIX "SSL_CA_FILE", AGENT_DIRECTORY "/ca.pem"},
+                  {TLS_EXECUTOR_PREFIX "SSL_CA_DIR", AGENT_DIRECTORY "/ca"}};
+    const char *paths[] = {variables_get(container->spec->environment, places[0].variable),
+                           variables_get(container->spec->environment, places[1].variable)};
+    // If neither is set, use the machine's authorities: the image may have none.
+    bool is_named =
+        (paths[0] != NULL && paths[0][0] != '\0') || (paths[1] != NULL && paths[1][0] != '\0');
     for (size_t i = 0; !is_named && i < ARRAY_COUNT(system_authorities); i++) {
-        if (access(system_authorities[i], R_OK) < 0)
+        is_named = access(system_authorities[i], R_OK) == 0;
+        paths[0] = is_named ? system_authorities[i] : NULL;
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(places); i++) {
+        if (paths[i] == NULL || paths[i][0] == '\0')
             continue;
-        show(container, order, system_authorities[i], places[0].target);
-        size_t count = 0;
-        while (container->spec->environment[count] != NULL)
-            count++;
-        // complete_environment has left room.
-        container->spec->environment[count] =
-            arena_printf(arena, "%s%s", places[0].variable, places[0].target);
-        return;
+        order_put_mount(order, "", paths[i], container->spec->sandbox, places[i].target,
+                        ORDER_MOUNT_READ_ONLY);
+        container_set_variable(container, "%s=%s", places[i].variable, places[i].target);
     }
 }
 
@@ -166,7 +121,7 @@ static int enter(struct container *container, struct buf *order, struct error *e
     order_put_text(order, ORDER_MOUNT_SANDBOX, spec->sandbox);
     order_put_text(order, ORDER_ROOT_SANDBOX, sandbox);
     order_put_text(order, ORDER_ROOT, place);
-    if (find_variable(spec->environment, TLS_EXECUTOR_PREFIX "SSL_ENABLED=true") != NULL)
+    if (text_is_equal(variables_get(spec->environment, TLS_EXECUTOR_PREFIX "SSL_ENABLED"), "true"))
         show_authorities(container, order);
     if (spec->is_command_task) {
         order_put_number(order, ORDER_FILE_OUTSIDE, 1);

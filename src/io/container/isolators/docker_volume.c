@@ -209,9 +209,8 @@ static void forget_use(struct container *container, const struct driver_volume *
 
 static void fail(struct container *container, const struct driver_volume *volume, const char *text)
 {
-    container_fail(container, MESOS__V1__TASK_STATUS__REASON__REASON_CONTAINER_LAUNCH_FAILED,
-                   "Failed to launch container: the volume '%s' of '%s' was not mounted: %s",
-                   volume->name, volume->driver, text);
+    container_fail(container, "the volume '%s' of '%s' was not mounted: %s", volume->name,
+                   volume->driver, text);
 }
 
 // It may be a file system of another machine: a thread does it. The owner is in `how`.

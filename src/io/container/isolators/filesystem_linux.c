@@ -74,12 +74,8 @@ static int add_volume(struct container *container, const Mesos__V1__Volume *volu
         return error_set(err, -EINVAL, "The source '%s' of a volume leads out of the sandbox",
                          source);
     }
-    if (mount.target[0] != '/' && !container_is_inner_path(mount.target)) {
-        return error_set(err, -EINVAL,
-                         "The container path '%s' of a volume leads out of the sandbox",
-                         mount.target);
-    }
-    return add_mount(container, &mount, err);
+    int code = container_check_target(mount.target, err);
+    return code < 0 ? code : add_mount(container, &mount, err);
 }
 
 static int read_host_path(struct container *container, const Mesos__V1__Volume *volume,
@@ -257,7 +253,7 @@ static int prepare_source(struct container *container, int sandbox_fd,
         const char *volume = find_parents_volume(container, mount->source);
         if (volume == NULL) {
             AUTO_CLOSE int fd = -1;
-            int code = container_open_sandbox(container->parent, &fd, err);
+            int code = container_open_sandbox(container->parent, false, &fd, err);
             if (code < 0)
                 return code;
             if (fstat(fd, &there) < 0)
@@ -293,7 +289,7 @@ static int make_link(struct container *container, int sandbox_fd,
 {
     AUTO_CLOSE int parent_fd = -1;
     const char *name;
-    int code = container_open_sandbox(container->parent, &parent_fd, err);
+    int code = container_open_sandbox(container->parent, false, &parent_fd, err);
     if (code < 0)
         return code;
     // What is there may also be a link out of the sandbox: a volume that the agent put there.
@@ -362,13 +358,9 @@ static int enter(struct container *container, struct buf *order, struct error *e
             CHECK(parent != NULL);
             base = parent->spec->sandbox;
         }
-        order_put_text(order, ORDER_MOUNT_BASE, base);
-        order_put_text(order, ORDER_MOUNT_SOURCE, mount->source);
-        order_put_text(order, ORDER_MOUNT_SANDBOX, container->spec->sandbox);
-        order_put_text(order, ORDER_MOUNT_TARGET, mount->target);
-        order_put_number(order, ORDER_MOUNT,
-                         (mount->is_read_only ? ORDER_MOUNT_READ_ONLY : 0) |
-                             (mount->is_shared ? ORDER_MOUNT_SHARED : 0));
+        order_put_mount(order, base, mount->source, container->spec->sandbox, mount->target,
+                        (mount->is_read_only ? ORDER_MOUNT_READ_ONLY : 0) |
+                            (mount->is_shared ? ORDER_MOUNT_SHARED : 0));
     }
     return 0;
 }

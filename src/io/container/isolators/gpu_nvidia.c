@@ -166,8 +166,7 @@ size_t containerizer_gpu_count(const struct containerizer *c)
 size_t gpus_devices(const struct container *container, struct device ret_devices[GPU_DEVICES_MAX])
 {
     const struct gpus *gpus = container->owner->gpus;
-    while (container->parent != NULL)
-        container = container->parent;
+    container = container_root(container);
     size_t count = 0;
     for (size_t i = 0; gpus != NULL && i < gpus->count; i++)
         if ((container->gpus >> i & 1) != 0)
@@ -307,10 +306,8 @@ static int enter(struct container *container, struct buf *order, struct error *e
         container_put_device(&devices[i], order);
     for (size_t i = 0; count > 0 && needs_driver(container) && i < gpus->file_count; i++) {
         AUTO_FREE char *target = mem_printf(DRIVER_DIRECTORY "/%s", gpus->files[i].name);
-        order_put_text(order, ORDER_MOUNT_BASE, "");
-        order_put_text(order, ORDER_MOUNT_SOURCE, gpus->files[i].path);
-        order_put_text(order, ORDER_MOUNT_TARGET, target);
-        order_put_number(order, ORDER_MOUNT, ORDER_MOUNT_READ_ONLY);
+        order_put_mount(order, "", gpus->files[i].path, container->spec->sandbox, target,
+                        ORDER_MOUNT_READ_ONLY);
     }
     return 0;
 }

@@ -91,21 +91,6 @@ static int check(struct container *container, struct error *err)
 
 // ---- its process ----
 
-// Drivers of Mesos' libmesos listen on the address that they find there.
-static void set_libprocess_ip(struct container_spec *spec)
-{
-    static const char name[] = "LIBPROCESS_IP=";
-    size_t count = 0, kept = 0;
-    while (spec->environment != NULL && spec->environment[count] != NULL)
-        count++;
-    char **all = arena_calloc(spec->arena, count + 2, sizeof(*all));
-    for (size_t i = 0; i < count; i++)
-        if (!text_starts_with(spec->environment[i], name))
-            all[kept++] = spec->environment[i];
-    all[kept] = arena_printf(spec->arena, "%s0.0.0.0", name);
-    spec->environment = all;
-}
-
 static int enter(struct container *container, struct buf *order, struct error *err)
 {
     const struct container_network *network = container_find_network(container);
@@ -115,7 +100,8 @@ static int enter(struct container *container, struct buf *order, struct error *e
     if (network->status->n_network_infos > 0) {
         AUTO_FREE char *ns = mem_printf("%s/ns", network->folder);
         order_put_text(order, ORDER_NETWORK, ns);
-        set_libprocess_ip(container->spec);
+        // Drivers from Mesos' libmesos listen on this address.
+        container_set_variable(container, "LIBPROCESS_IP=0.0.0.0");
     }
     order_put_text(order, ORDER_HOSTNAME, network->hostname);
     // What begins among the mounts of the container around it finds them there.

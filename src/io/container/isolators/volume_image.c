@@ -25,12 +25,9 @@ static int check(struct container *container, struct error *err)
             continue;
         if (geteuid() != 0)
             return error_set(err, -EPERM, "Volumes of images need an agent of root");
-        if (image.target[0] != '/' && !container_is_inner_path(image.target)) {
-            return error_set(err, -EINVAL,
-                             "The container path '%s' of a volume leads out of the sandbox",
-                             image.target);
-        }
-        r = container_add_image(container, &image, err);
+        r = container_check_target(image.target, err);
+        if (r == 0)
+            r = container_add_image(container, &image, err);
     }
     return r;
 }
@@ -56,11 +53,8 @@ static int enter(struct container *container, struct buf *order, struct error *e
         AUTO_FREE char *source = mem_printf("%s/" ORDER_ROOT_MADE, own);
         container_put_image(container, image->image, order);
         order_put_text(order, ORDER_ROOT_VOLUME, own);
-        order_put_text(order, ORDER_MOUNT_BASE, "");
-        order_put_text(order, ORDER_MOUNT_SOURCE, source);
-        order_put_text(order, ORDER_MOUNT_SANDBOX, container->spec->sandbox);
-        order_put_text(order, ORDER_MOUNT_TARGET, image->target);
-        order_put_number(order, ORDER_MOUNT, image->is_read_only ? 1 : 0);
+        order_put_mount(order, "", source, container->spec->sandbox, image->target,
+                        image->is_read_only ? ORDER_MOUNT_READ_ONLY : 0);
     }
     return 0;
 }

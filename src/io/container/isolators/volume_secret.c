@@ -18,10 +18,8 @@ static int add(struct container *container, const Mesos__V1__Volume *volume, str
         return error_set(err, -EINVAL, "SECRET volume is not supported for DEBUG containers");
     if (geteuid() != 0)
         return error_set(err, -EPERM, "SECRET volumes need an agent of root");
-    if (target[0] != '/' && !container_is_inner_path(target)) {
-        return error_set(err, -EINVAL,
-                         "The container path '%s' of a volume leads out of the sandbox", target);
-    }
+    if (container_check_target(target, err) < 0)
+        return -EINVAL;
     container->has_mounts = true;
     return container_add_secret(
         container,

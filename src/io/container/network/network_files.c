@@ -70,16 +70,6 @@ static void put_line(struct buf *out, const char *key, char *const *texts, size_
     buf_putc(out, '\n');
 }
 
-static void put_resolvers(const Meseta__CniDns *dns, struct buf *out)
-{
-    if (dns->domain != NULL)
-        buf_printf(out, "domain %s\n", dns->domain);
-    put_line(out, "search", dns->search, dns->n_search);
-    put_line(out, "options", dns->options, dns->n_options);
-    for (size_t i = 0; i < dns->n_nameservers; i++)
-        buf_printf(out, "nameserver %s\n", dns->nameservers[i]);
-}
-
 // Whether all name servers are on the loopback device.
 static bool is_local_only(const char *text)
 {
@@ -147,7 +137,13 @@ int network_write_files(const char *folder, const struct network_names *names, s
     put_hosts(names, &hosts);
     buf_printf(&hostname, "%s\n", names->hostname);
     if (names->dns.n_nameservers > 0) {
-        put_resolvers(&names->dns, &resolvers);
+        const Meseta__CniDns *dns = &names->dns;
+        if (dns->domain != NULL)
+            buf_printf(&resolvers, "domain %s\n", dns->domain);
+        put_line(&resolvers, "search", dns->search, dns->n_search);
+        put_line(&resolvers, "options", dns->options, dns->n_options);
+        for (size_t i = 0; i < dns->n_nameservers; i++)
+            buf_printf(&resolvers, "nameserver %s\n", dns->nameservers[i]);
     } else {
         AUTO_FREE char *host = read_host_resolvers(names->has_networks);
         buf_puts(&resolvers, host);

@@ -204,8 +204,7 @@ static void on_attached(struct container_network *network, const struct program_
         return;
     if (result->end != PROGRAM_SUCCEEDED) {
         log_warning("Container %s did not join its networks: %s", container->id, err.text);
-        container_fail(container, MESOS__V1__TASK_STATUS__REASON__REASON_CONTAINER_LAUNCH_FAILED,
-                       "Failed to launch container: %s", err.text);
+        container_fail(container, "%s", err.text);
         return;
     }
     take_status(network, result->output);
@@ -239,14 +238,6 @@ static void on_program_end(void *ctx, struct program_result *result)
         env_timer_set(container->owner->env, &container->step_timer, 0);
 }
 
-static const char *find_variable(char *const *environment, const char *name)
-{
-    for (; environment != NULL && *environment != NULL; environment++)
-        if (text_starts_with(*environment, name))
-            return *environment + strlen(name);
-    return NULL;
-}
-
 static void put_order(const struct container_network *network, struct buf *out)
 {
     const struct container *container = network->container;
@@ -269,8 +260,8 @@ static void put_order(const struct container_network *network, struct buf *out)
         if (info->network_infos[i]->name != NULL)
             order.networks[order.n_networks++] = info->network_infos[i];
     // An executor speaks to its agent.
-    if (order.n_networks > 0 && find_variable(environment, "MESOS_DOMAIN_SOCKET=") == NULL)
-        order.agent = arena_strdup(arena, find_variable(environment, "MESOS_AGENT_ENDPOINT="));
+    if (order.n_networks > 0 && variables_get(environment, "MESOS_DOMAIN_SOCKET") == NULL)
+        order.agent = arena_strdup(arena, variables_get(environment, "MESOS_AGENT_ENDPOINT"));
     wire_json_encode(&order.base, out);
 }
 
