@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Layers of an image, copied over each other: for places where overlayfs does not work. Each
-// removes what it hides of those before, and adds its own files, with their owners, modes, times,
-// attributes, and names in common. What is hidden is told as overlayfs has it, or, in a store that
-// itself lies on one, by files as archives have them (src/io/container/image/layer.h).
+// Copies an image's layers over each other, where overlayfs does not work. Each layer removes what
+// it hides and adds its own files, with their owners, modes, times, attributes and hard links.
+// Whiteouts are in the format of overlayfs, or in that of archives
+// (src/io/container/image/layer.h).
 
 #include <dirent.h>
 #include <errno.h>
@@ -26,7 +26,7 @@
 
 enum { ATTRIBUTE_SIZE_MAX = 64 * 1024, PIECE_SIZE = 64 * 1024 };
 
-// A file with several names, of which one was copied.
+// A hard-linked file that has been copied under one of its names.
 struct link {
     struct link *next;
     ino_t inode;
@@ -36,15 +36,15 @@ struct link {
 struct copy {
     int root;                // of the copy
     struct link *links[256]; // of this layer, by inode
-    char path[PATH_MAX];     // within the copy, of what is at hand
+    char path[PATH_MAX];     // the current entry, relative to the copy
     size_t path_size;
 };
 
 static void copy_directory(struct copy *copy, int from, int to);
 
-// ---- what goes ----
+// ---- removing hidden files ----
 
-// Opens a directory anew, for reading it; `fd` stays.
+// Opens a separate stream over a directory; `fd` stays open.
 static DIR *open_list(int fd)
 {
     int own = openat(fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -86,7 +86,7 @@ static void clear_directory(int fd)
     closedir(dir);
 }
 
-// What is hidden in this directory of those before.
+// Removes from `to` what the layer's directory `from` hides.
 static void take_hidden(int from, int to)
 {
     char value;
@@ -107,7 +107,7 @@ static void take_hidden(int from, int to)
     closedir(dir);
 }
 
-// ---- what comes ----
+// ---- copying files ----
 
 static void copy_attributes(int from, int to, const char *name)
 {
@@ -121,7 +121,7 @@ static void copy_attributes(int from, int to, const char *name)
     }
 }
 
-// Owner first: changing it takes rights away from the file.
+// Sets the owner first, because chown clears setuid bits and capabilities.
 static void copy_status(int from, int to, const struct stat *status, const char *name)
 {
     const struct timespec times[] = {status->st_atim, status->st_mtim};
@@ -135,7 +135,7 @@ static void copy_status(int from, int to, const struct stat *status, const char 
 static void copy_data(int from, int to, const char *name)
 {
     static char block[PIECE_SIZE];
-    if (ioctl(to, FICLONE, from) == 0) // a file system that shares the data
+    if (ioctl(to, FICLONE, from) == 0) // a reflink, if the file system can
         return;
     ssize_t size;
     while ((size = copy_file_range(from, NULL, to, NULL, SSIZE_MAX & ~4095, 0)) > 0) {
@@ -149,7 +149,7 @@ static void copy_data(int from, int to, const char *name)
         contain_fail("Failed to read", name);
 }
 
-// False: it is the first of its names, which is remembered.
+// Links to an earlier copy of this inode. If there is none, remembers this name and returns false.
 static bool make_link(struct copy *copy, const struct stat *status, int to, const char *name)
 {
     struct link **bucket = &copy->links[status->st_ino % 256];
@@ -216,7 +216,7 @@ static void copy_entry(struct copy *copy, int from, int to, const char *name)
     if (fstatat(from, name, &status, AT_SYMLINK_NOFOLLOW) < 0)
         contain_fail("Failed to look at", name);
     if (S_ISCHR(status.st_mode) || S_ISBLK(status.st_mode))
-        return; // it hid something
+        return; // a whiteout
     bool is_there = fstatat(to, name, &there, AT_SYMLINK_NOFOLLOW) == 0;
     if (is_there && !(S_ISDIR(there.st_mode) && S_ISDIR(status.st_mode)))
         remove_tree(to, name);
@@ -283,7 +283,7 @@ void contain_copy_layers(const struct contain_root *root, const char *target)
     copy = (struct copy){.root = open(target, O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
     if (store < 0 || copy.root < 0)
         contain_fail("Failed to open", target);
-    // The lowest first, which is the last one named.
+    // Copy the lowest layer first; it is the last in the list.
     for (size_t end = strlen(root->layers); end > 0;) {
         char name[NAME_MAX + 1];
         size_t start = end;
@@ -293,7 +293,7 @@ void contain_copy_layers(const struct contain_root *root, const char *target)
         copy_layer(&copy, store, name);
         end = start > 0 ? start - 1 : 0;
     }
-    // A root has to be a mount.
+    // pivot_root needs a mount point.
     contain_bind_place(copy.root, copy.root, false, target);
     close(copy.root);
     close(store);

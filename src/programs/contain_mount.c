@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Sandboxes belong to their users, who may put links there: what lies in one is reached through
-// openat2 without links, and mounted by descriptors, so that nothing is looked up twice.
+// Users own their sandboxes and may put links there. So paths in a sandbox are opened with openat2,
+// without following links, and mounted by descriptor. No path is resolved twice.
 
 #include <fcntl.h>
 #include <linux/openat2.h>
@@ -40,7 +40,7 @@ void contain_separate_mounts(void)
         contain_fail("Failed to keep mounts to the container", NULL);
 }
 
-// A descriptor that only stands for a place: `path` itself, or beneath `base` without links.
+// Opens `path` with O_PATH. If `base` is not "", it resolves below that, without following links.
 static int open_place(const char *base, const char *path)
 {
     if (base[0] == '\0')
@@ -57,7 +57,7 @@ static int open_place(const char *base, const char *path)
     return place;
 }
 
-// The mount point, which is made where it is missing in an image.
+// Opens the mount point. In an image, a missing one is created.
 static int open_target(const struct contain_mount *mount, bool is_directory)
 {
     bool is_absolute = mount->target[0] == '/';
@@ -74,9 +74,9 @@ static int open_target(const struct contain_mount *mount, bool is_directory)
     return target;
 }
 
-// Makes the file in a file system of its own, which nothing but the file's mount holds in the end.
-// To take a mount of one file from it, it has to be mounted itself: over the sandbox, for a moment,
-// where nobody else sees it.
+// Makes the file in its own ramfs, and returns a detached mount of just that file. The kernel
+// clones only attached mounts, so the ramfs is mounted over the sandbox for a moment, in our own
+// namespace.
 static int make_secret(const struct contain_mount *mount, uid_t uid, gid_t gid, const void *data,
                        size_t size)
 {
@@ -129,7 +129,7 @@ static int copy_mounts(int source, const char *name)
     return tree;
 }
 
-// Puts a copy of mounts somewhere, and closes it.
+// Attaches a cloned mount tree at `target`, and closes it.
 static void put_mounts(int tree, int target, bool is_read_only, const char *name)
 {
     struct mount_attr read_only = {.attr_set = MOUNT_ATTR_RDONLY};
@@ -147,7 +147,8 @@ void contain_bind_place(int source, int target, bool is_read_only, const char *n
     put_mounts(copy_mounts(source, name), target, is_read_only, name);
 }
 
-// A copy from outside is on a par with the original, while those in here only follow theirs.
+// Clones the mounts in the outer namespace. That clone is a peer of the original, so mounts
+// propagate both ways; in our namespace they only propagate inward.
 static int copy_outer_mounts(const char *source)
 {
     int own = open("/proc/self/ns/mnt", O_RDONLY | O_CLOEXEC);

@@ -46,13 +46,13 @@ void contain_show_names(int root, const int trees[CONTAIN_NAMES])
     for (int i = 0; i < CONTAIN_NAMES; i++) {
         char path[32];
         snprintf(path, sizeof(path), "/etc/%s", names[i]);
-        // Names and addresses are the machine's where its network is.
+        // A container in the host's network gets the host's files.
         int source = trees[i] < 0 ? open(path, O_PATH | O_CLOEXEC) : -1;
         if (source < 0 && trees[i] < 0)
             continue;
         int target = root >= 0 ? contain_place(root, path, false) : open(path, O_PATH | O_CLOEXEC);
         if (target < 0 && errno == ENOENT)
-            continue; // this machine does without
+            continue; // the host has no such file
         if (source >= 0)
             contain_bind_place(source, target, true, path);
         else if (syscall(SYS_move_mount, trees[i], "", target, "",

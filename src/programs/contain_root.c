@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A container's own root: the layers of an image, one over the other, with a directory of its own
-// on top that takes what the container writes. It is furnished as containers expect it, and then
-// becomes the root. What an image has at the places that are used may be anything, links included:
-// all is looked up within the root.
+// A container's own root: an image's layers, with a writable directory on top. It gets the usual
+// mounts and devices, and then becomes the root. An image may have anything at those paths,
+// including links, so every path is resolved inside the root.
 
 #include <errno.h>
 #include <fcntl.h>
@@ -24,11 +23,11 @@
 #include "contain.h"
 
 enum {
-    OPTIONS_SIZE = 4096, // a page, which is what the kernel takes
-    LAYERS_MAX = 500,    // the same; their descriptors have four characters at most, with a colon
+    OPTIONS_SIZE = 4096, // the kernel takes one page of mount options
+    LAYERS_MAX = 500,    // the kernel's limit; a descriptor and its colon take four bytes
 };
 
-// ---- places within the root ----
+// ---- paths inside the root ----
 
 static int find(int root, const char *path)
 {
@@ -39,8 +38,7 @@ static int find(int root, const char *path)
     return (int)syscall(SYS_openat2, root, path, &how, sizeof(how));
 }
 
-// Where a link leads that leads nowhere yet: there the place is made. Ends the process when it is
-// no link.
+// Creates the target of a dangling link. Exits if `name` is not a link.
 static int place_behind_link(int root, int parent_fd, const char *parent, const char *name,
                              bool is_directory)
 {
@@ -85,15 +83,15 @@ int contain_place(int root, const char *path, bool is_directory)
 
 // ---- the layers ----
 
-// Overlayfs on itself can hide nothing, as in a container that has an agent.
+// Overlayfs cannot store whiteouts on another overlayfs, as when the agent runs in a container.
 static bool is_overlayfs(const char *path)
 {
     struct statfs fs;
     return statfs(path, &fs) == 0 && fs.f_type == OVERLAYFS_SUPER_MAGIC;
 }
 
-// The kernel takes a page of options, too little for the names of more than 60 layers: then they
-// are opened, and named by their descriptors.
+// One page of options holds the names of about 60 layers. More layers are opened, and named by
+// their descriptors.
 static int layer_fds[LAYERS_MAX];
 static size_t layer_fd_count;
 
@@ -129,7 +127,7 @@ static bool mount_layers(const struct contain_root *root, const char *target, in
         return false;
     if (chdir(root->store) < 0)
         contain_fail("Failed to change to", root->store);
-    // By a descriptor, since commas and colons in a path would mean something.
+    // Name it by descriptor, because commas and colons in a path would be taken as separators.
     char base[32] = "";
     int base_fd = root->base != NULL ? open(root->base, O_PATH | O_DIRECTORY | O_CLOEXEC) : -1;
     if (base_fd >= 0)
@@ -184,7 +182,7 @@ int contain_make_root(const struct contain_root *root)
     return fd;
 }
 
-// ---- what containers expect ----
+// ---- /dev, /proc and /sys ----
 
 static void mount_on(int root, const char *path, const char *type, unsigned long flags,
                      const char *options)
@@ -224,7 +222,7 @@ static void make_devices(int root)
     mount_on(root, "dev/shm", "tmpfs", MS_NOSUID | MS_NODEV, "mode=1777");
 }
 
-// The machine's own matters: hidden, or only to be read.
+// Hides the parts of /proc and /sys that expose the host, or makes them read-only.
 static void guard_machine(int root)
 {
     static const char *const hidden[] = {
@@ -239,7 +237,7 @@ static void guard_machine(int root)
         int fd = find(root, hidden[i]);
         struct stat there;
         if (fd < 0 || fstat(fd, &there) < 0)
-            continue; // this kernel has none
+            continue; // this kernel does not have it
         if (S_ISDIR(there.st_mode))
             mount_on(root, hidden[i], "tmpfs", MS_RDONLY, "size=0");
         else

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A container's namespaces of System V IPC and of process numbers, and what belongs to them in its
-// file system: /dev/shm and /proc.
+// A container's IPC and pid namespaces, and their mounts: /dev/shm and /proc.
 
 #include <errno.h>
 #include <fcntl.h>
@@ -78,7 +77,7 @@ void contain_make_device(const char *path, int64_t major, int64_t minor, mode_t 
         if (mkdir(directory, 0755) < 0 && errno != EEXIST)
             contain_fail("Failed to create", directory);
     }
-    // The mask of rights may hold some back.
+    // chmod restores the bits that the umask removed.
     if ((mknod(path, mode, makedev((unsigned)major, (unsigned)minor)) < 0 && errno != EEXIST) ||
         chmod(path, mode & 07777) < 0)
         contain_fail("Failed to make the device", path);

@@ -19,7 +19,7 @@ static int drop_beyond(uint64_t bounding)
 {
     for (unsigned long i = 0; i < CAPABILITIES_MAX; i++)
         if ((bounding >> i & 1) == 0 && prctl(PR_CAPBSET_DROP, i) < 0)
-            return errno == EINVAL ? 0 : -1; // the kernel knows no more of them
+            return errno == EINVAL ? 0 : -1; // EINVAL: past the last capability
     return 0;
 }
 
@@ -41,7 +41,7 @@ static int set_capabilities(uint64_t all)
 
 void contain_filter_calls(const void *filter, size_t size)
 {
-    // Not where it lies in the order, which is not aligned.
+    // Copy the filter, because it is not aligned in the order.
     struct sock_filter *copy = malloc(size);
     struct sock_fprog program = {
         .len = (unsigned short)(size / sizeof(*copy)),

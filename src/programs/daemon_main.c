@@ -10,7 +10,7 @@
 #include "base/log.h"
 #include "first_process.h"
 
-// Somebody has moved the log files away, or changed files that were read at the start.
+// On SIGHUP, reopen the log files and reload the files that were read at start.
 static void on_hangup(void *ctx, int number)
 {
     (void)number;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The life of a daemon's process, from its command line to its exit status.
+// The common main() of the daemons: help, log, signals and exit status.
 
 #pragma once
 
@@ -9,15 +9,14 @@
 
 struct daemon_program {
     const char *name;
-    const char *log_name; // log files are called so
+    const char *log_name; // the prefix of its log files
     const struct flag_table *tables;
     size_t table_count;
-    // From the open log to the end of the loop. SIGHUP (env_on_reload) and TLS are looked
-    // after.
+    // Sets up the daemon and runs its loop. The log, SIGHUP (env_on_reload) and TLS are ready.
     int (*run)(struct env *env, struct daemon_flags *flags, struct error *err);
 };
 
-// What main() returns, and what it has to do first: it parses the flags, and hands on what came of
-// that, a FLAGS_... or an error.
+// Runs the daemon and returns its exit status. main() parses the flags first, and passes the result
+// as `parsed`: a FLAGS_... value or an error.
 int daemon_main(const struct daemon_program *program, int parsed, struct error *err,
                 struct daemon_flags *flags, int argc, char *argv[]);

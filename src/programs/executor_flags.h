@@ -6,7 +6,7 @@
 
 #include "base/flags.h"
 
-// FLAGS_DONE; or else help, version or what is wrong was printed, and `*ret_status` is what to exit
-// with. `*ret_launcher_dir`: NULL when it was not given; the caller frees it.
+// Parses the flags. Unless it returns FLAGS_DONE, it has printed help, version or an error, and the
+// caller exits with *ret_status. *ret_launcher_dir is NULL if not given; the caller frees it.
 int executor_flags_read(const char *program, int argc, char **argv, char **ret_launcher_dir,
                         int *ret_status);

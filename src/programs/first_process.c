@@ -8,13 +8,13 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-// Reaps all that have ended. When `daemon` is among them, this process ends, too.
+// Reaps all ended children. If `daemon` is among them, this process exits too.
 static void reap(pid_t daemon)
 {
     int status;
     for (pid_t pid; (pid = waitpid(-1, &status, WNOHANG)) > 0;) {
         if (pid == daemon) {
-            // No signal ends a first process from within.
+            // Pid 1 cannot kill itself with a signal, so exit with 128 plus the number.
             _exit(WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status));
         }
     }
@@ -27,7 +27,7 @@ static _Noreturn void stay(pid_t daemon, const sigset_t *signals)
         int number = sigwaitinfo(signals, &info);
         if (number == SIGCHLD)
             reap(daemon);
-        else if (number > 0 && info.si_code != SI_KERNEL) // a terminal tells all by itself
+        else if (number > 0 && info.si_code != SI_KERNEL) // a terminal signals the child itself
             (void)kill(daemon, number);
     }
 }

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A daemon as the first process of a pid namespace, as in a container image that starts nothing
-// else: the kernel makes it the parent of each orphan there.
+// Support for a daemon that is pid 1, as in a container that starts nothing else. The kernel makes
+// pid 1 the parent of every orphan.
 
 #pragma once
 
 #include "base/error.h"
 
-// Elsewhere it does nothing. There the daemon goes on in a child, while the first process reaps,
-// hands signals on, and ends as the child does. To be called before there are threads.
+// Does nothing unless this is pid 1. Then it returns in a child, while pid 1 reaps orphans,
+// forwards signals and exits with the child's status. Call it before any thread starts.
 int first_process_leave(struct error *err);

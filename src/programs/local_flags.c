@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Which of the given flags are whose. The programs themselves are asked, by --help, so that no list
-// of their flags has to be kept here.
+// Decides which flags go to the master and which to the agents. It reads their --help, so no list
+// of their flags is kept here.
 
 #include "local_flags.h"
 
@@ -37,8 +37,7 @@ static const struct flag rows[] = {
 
 static const struct flag_table table = {rows, ARRAY_COUNT(rows)};
 
-// The name of the flag in "--no-some-name=value", as the tables write it: "some_name". False when
-// the word is no flag.
+// Turns "--no-some-name=value" into the table's name, "some_name". False: the word is not a flag.
 static bool flag_name(const char *word, bool strip_no, char ret_name[FLAG_NAME_SIZE])
 {
     if (!text_starts_with(word, "--") || word[2] == '\0')
@@ -59,7 +58,7 @@ static bool is_ours(const char *word)
 {
     char name[FLAG_NAME_SIZE];
     if (!flag_name(word, false, name))
-        return true; // a stray word, skipped as everywhere
+        return true; // not a flag; every program skips these
     if (strcmp(name, "help") == 0 || strcmp(name, "version") == 0)
         return true;
     for (size_t i = 0; i < ARRAY_COUNT(rows); i++)

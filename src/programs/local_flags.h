@@ -18,16 +18,16 @@ struct local_options {
     char *work_dir; // NULL: a temporary one
     bool marathon;
     int64_t marathon_port;
-    char **passed; // flags that are not ours, as they were given ("--x=y"); owned
+    char **passed; // flags to pass on, as given ("--x=y"); owned
     size_t passed_count;
 };
 
-// Also FLAGS_HELP, as flags_parse.
+// Returns the same values as flags_parse.
 int local_options_parse(struct local_options *options, int argc, char **argv, struct error *err);
 void local_options_free(struct local_options *options);
 void local_options_put_help(struct buf *out);
 
-// The passed flags, by who knows them; one that both know goes to both. The pointers belong to the
+// The passed flags for each program; a flag that both know goes to both. The strings belong to the
 // options.
 struct local_flags {
     char **master;

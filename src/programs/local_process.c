@@ -30,8 +30,8 @@ char *local_program_directory(void)
     return mem_printf(access(master, X_OK) == 0 ? "%s" : "%s/../sbin", own);
 }
 
-// `*port` if it is free now, and for 0 one that is. Somebody may take it before the program does:
-// good enough here. Without this check another cluster there would be taken for ours.
+// Checks that *port is free, or picks a free one for 0. Otherwise another cluster on that port
+// would be taken for ours. The port could still be taken before the program binds it.
 static int find_port(const char *ip, uint16_t *port, struct error *err)
 {
     AUTO_CLOSE int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
@@ -49,7 +49,7 @@ static int find_port(const char *ip, uint16_t *port, struct error *err)
     return 0;
 }
 
-// Whether the user gave the agents this flag; one that is given twice is an error.
+// Whether the user gave the agents this flag. Passing it a second time would be an error.
 static bool is_passed(const struct local_process_order *order, const char *flag)
 {
     for (size_t i = 0; i < order->flags->agent_count; i++)
@@ -73,7 +73,7 @@ static char **make_arguments(const struct local_process *p, const struct local_p
     arguments[n++] = arena_printf(arena, "--work_dir=%s/%s", o->work_dir, p->name);
     if (is_agent) {
         arguments[n++] = arena_printf(arena, "--master=%s:%u", o->options->ip, o->master_port);
-        // What several agents on one machine must not share, and what is not to outlive us.
+        // Agents on one machine must not share these, and their files are removed with work_dir.
         if (!is_passed(o, "--runtime_dir="))
             arguments[n++] = arena_printf(arena, "--runtime_dir=%s/%s/run", o->work_dir, p->name);
         if (!is_passed(o, "--fetcher_cache_dir=")) {
@@ -86,7 +86,7 @@ static char **make_arguments(const struct local_process *p, const struct local_p
         }
     }
     for (size_t i = 0; i < passed_count; i++) {
-        // Each has its part of the one that the user names.
+        // Each agent gets its own subdirectory of the user's --runtime_dir.
         bool is_shared = is_agent && text_starts_with(passed[i], "--runtime_dir=");
         arguments[n++] = is_shared ? arena_printf(arena, "%s/%s", passed[i], p->name) : passed[i];
     }
@@ -107,12 +107,12 @@ static char **make_marathon_arguments(const struct local_process *p,
     return arguments;
 }
 
-// `death_signal` comes when mesos-local dies.
+// The child gets `death_signal` when mesos-local dies.
 static _Noreturn void run_child(char *const *arguments, int log, pid_t parent, int death_signal)
 {
     if (prctl(PR_SET_PDEATHSIG, death_signal) < 0 || getppid() != parent)
         _exit(EXIT_FAILURE);
-    // A terminal's Ctrl-C is for mesos-local, which then ends the others in order.
+    // Only mesos-local gets the terminal's Ctrl-C; it then ends the others in order.
     setpgid(0, 0);
     int null = open("/dev/null", O_RDONLY | O_CLOEXEC);
     if (null < 0 || dup2(null, STDIN_FILENO) < 0 || dup2(log, STDOUT_FILENO) < 0 ||

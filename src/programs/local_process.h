@@ -15,7 +15,7 @@
 
 struct local_process {
     pid_t pid;      // 0 once it has ended
-    int end_signal; // on which it ends in good order
+    int end_signal; // the signal that shuts it down cleanly
     int status;     // as waitpid gives it, once it has ended
     uint16_t port;
     char name[32]; // "master", "agent-1", "marathon"
@@ -25,21 +25,21 @@ struct local_process {
 struct local_process_order {
     const struct local_options *options;
     const struct local_flags *flags;
-    const char *directory; // of the programs
+    const char *directory; // holds the programs
     const char *work_dir;
     enum { LOCAL_MASTER, LOCAL_AGENT, LOCAL_MARATHON } kind;
-    size_t index;         // of an agent, from 1 on
-    uint16_t master_port; // for all others
+    size_t index;         // an agent's number, from 1
+    uint16_t master_port; // for agents and the service
 };
 
-// Where mesos-master and mesos-agent lie: beside this program, or, installed, in ../sbin from
-// there. The caller frees with mem_free.
+// Returns the directory of mesos-master and mesos-agent: this program's own, or ../sbin when
+// installed. The caller frees it with mem_free.
 char *local_program_directory(void);
 
-// Starts it with a log file for its output. When this process dies, it gets its end_signal:
-// SIGTERM, and an agent SIGUSR1, on which it takes its tasks down.
+// Starts the program with its output in a log file. When mesos-local dies, it gets SIGTERM; an
+// agent gets SIGUSR1, on which it also kills its tasks.
 int local_process_start(struct local_process *process, const struct local_process_order *order,
                         struct error *err);
 void local_process_end(const struct local_process *process);
-// How it ended, and the end of its log.
+// Prints how the program ended, and the end of its log.
 void local_process_print_end(const struct local_process *process, FILE *out);

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// mesos-containerizer: becomes a container's first process. It reads a written order (order.h) from
-// descriptor 3, enters the cgroups, drops to the user and execs. What goes wrong is told on
-// descriptor 4 (order.h: struct order_reply), which closes by itself when the exec succeeds. It
-// decides nothing: the agent resolved and checked everything beforehand. It is on the way of every
-// container, so it is linked statically with a C library that starts quickly (musl). Where a
-// container is to outlive its agent, the agent's child stays behind as supervise.h has it.
+// mesos-containerizer becomes a container's first process. It reads an order (order.h) from
+// descriptor 3, enters the cgroups, switches to the user and execs. It reports errors on descriptor
+// 4 (struct order_reply), which closes when the exec succeeds. It decides nothing: the agent has
+// resolved and checked everything. Every container starts through it, so it is linked statically
+// with musl, which starts quickly. For a supervised container it forks (supervise.h).
 
 #include <errno.h>
 #include <fcntl.h>
@@ -43,7 +42,7 @@ void contain_fail(const char *what, const char *object)
 void contain_refuse(const char *before, const char *object, const char *after)
 {
     struct order_reply reply = {.code = errno};
-    // A long object is cut, and not what is said of it.
+    // Cut a long object, not the text around it.
     int room = (int)(sizeof(reply.text) - strlen(before) - strlen(after) - sizeof(" ''"));
     snprintf(reply.text, sizeof(reply.text), "%s '%.*s'%s", before, room, object, after);
     end_with(&reply);
@@ -60,7 +59,7 @@ static _Noreturn void fail_malformed(void)
 struct plan {
     const char *directory;
     const char *file;
-    char **arguments; // [-1] is free: for the shell, where the file is a script
+    char **arguments; // [-1] is left free for the shell, in case the file is a script
     size_t argument_count;
     char **environment;
     size_t environment_count;
@@ -73,19 +72,19 @@ struct plan {
     const char *root_sandbox;
     int root_fd; // -1: the agent's root
     bool is_file_outside;
-    int file_fd; // of one outside
+    int file_fd; // the host's file, with is_file_outside
     bool has_names;
-    int names[CONTAIN_NAMES]; // -1: the machine's
+    int names[CONTAIN_NAMES]; // -1: the host's files
     bool is_supervised;
     struct supervision supervision;
-    const char *filter; // of system calls
+    const char *filter; // the seccomp filter, or NULL
     size_t filter_size;
-    pid_t supervisor; // as this process sees it
+    pid_t supervisor; // its pid in this process's namespace
     bool shows_processes, has_parents_mounts;
     int shm;          // a mount for /dev/shm; -1: none
-    int64_t shm_size; // of a new one; -1: none
+    int64_t shm_size; // of a new /dev/shm; -1: none
     bool has_terminal;
-    const char *oom_score; // NULL: as it is
+    const char *oom_score; // NULL: unchanged
 };
 
 static int64_t number_of(const struct order_record *record, size_t index)
@@ -96,7 +95,7 @@ static int64_t number_of(const struct order_record *record, size_t index)
     return number;
 }
 
-// Walks the order once for the sizes of the lists, and makes room for them.
+// Counts the entries of the order's lists, and allocates them.
 static void make_room(struct plan *plan, struct order_reader reader)
 {
     size_t arguments = 0, variables = 0, groups = 0;
@@ -138,7 +137,7 @@ static void set_rlimit(const struct order_record *record)
         contain_fail("Failed to set a resource limit", NULL);
 }
 
-// False: it is of another kind. So below.
+// This and the functions like it return false for a record that is not theirs.
 static bool take_user_record(struct contain_user *user, const struct order_record *record)
 {
     switch (record->tag) {
@@ -172,7 +171,7 @@ static void separate_mounts(struct plan *plan)
     plan->has_own_mounts = true;
 }
 
-// Once. With the parent's mounts and its processes they are shown already.
+// Mounts /proc once. It is right already if both the mounts and the pids are the parent's.
 static void show_processes(struct plan *plan)
 {
     const char *processes = plan->supervision.processes;
@@ -233,7 +232,7 @@ static bool take_mount_record(struct plan *plan, const struct order_record *reco
     case ORDER_MOUNT_NAMESPACE:
         contain_join_mounts(record->data);
         plan->has_parents_mounts = true;
-        show_processes(plan); // the /proc there does not know this process
+        show_processes(plan); // the parent's /proc may not show this process
         return true;
     case ORDER_MOUNT_BASE:
         plan->mount.base = record->data;
@@ -271,8 +270,8 @@ static bool take_mount_record(struct plan *plan, const struct order_record *reco
 static void begin_supervision(struct plan *plan)
 {
     plan->supervisor = supervise_fork(&plan->supervision);
-    // The supervisor keeps the session that the agent's spawn made: who signals his own process
-    // group, as many scripts do at their end, is not to end it.
+    // Leave the supervisor's session. Many scripts signal their own process group when they end,
+    // and that must not kill the supervisor.
     if (setsid() < 0)
         contain_fail("Failed to start a session", NULL);
 }
@@ -281,7 +280,7 @@ static bool take_space_record(struct plan *plan, const struct order_record *reco
 {
     switch (record->tag) {
     case ORDER_PROCESSES:
-        // The supervisor stays outside; all that follows is done within.
+        // The supervisor stays outside the namespace; the remaining records are handled inside.
         plan->supervision.processes = record->data;
         begin_supervision(plan);
         return true;
@@ -313,7 +312,7 @@ static bool take_space_record(struct plan *plan, const struct order_record *reco
         return true;
     case ORDER_DEVICE_PATH:
     case ORDER_DEVICE:
-        return true; // make_devices
+        return true; // handled later, by make_devices
     default:
         return false;
     }
@@ -336,7 +335,7 @@ static void take_record(struct plan *plan, const struct order_record *record)
         plan->environment[plan->environment_count++] = (char *)record->data;
         return;
     case ORDER_CGROUP:
-        write_file(record->data, "0"); // enters it
+        write_file(record->data, "0"); // enters the cgroup
         return;
     case ORDER_RLIMIT:
         set_rlimit(record);
@@ -364,12 +363,12 @@ static void take_record(struct plan *plan, const struct order_record *record)
 
 // ---- becoming the container ----
 
-// Returns only when it failed, with errno.
+// Returns only on failure, with errno set.
 static void run(const struct plan *plan, const char *file)
 {
     execve(file, plan->arguments, plan->environment);
     if (errno == ENOEXEC) {
-        // A script without a first line that names its interpreter, as execvp(3) has it.
+        // Run a script without "#!" through the shell, as execvp(3) does.
         char **arguments = plan->arguments - 1;
         arguments[0] = (char *)"/bin/sh";
         arguments[1] = (char *)file;
@@ -385,9 +384,8 @@ static const char *search_path(const struct plan *plan)
     return ORDER_PATH_DEFAULT;
 }
 
-// As glibc's execvpe(3), which musl's is not for scripts: the first directory of PATH where the
-// file may be executed. An empty one is the working directory. Returns only when it failed, with
-// errno.
+// Searches PATH and execs, like glibc's execvpe(3); musl's does not run scripts. An empty entry
+// means the working directory. Returns only on failure, with errno set.
 static void find_and_run(const struct plan *plan)
 {
     if (plan->is_file_outside) {
@@ -419,7 +417,7 @@ static void find_and_run(const struct plan *plan)
     errno = is_denied ? EACCES : ENOENT;
 }
 
-// Directories that an image lacks are made in it.
+// In an image, a missing working directory is created.
 static void enter_directory(const struct plan *plan)
 {
     if (plan->root_fd >= 0 && plan->directory[0] == '/') {
@@ -448,7 +446,7 @@ static void enter_root(struct plan *plan)
     contain_enter_root(plan->root_fd, plan->mount.sandbox, plan->root_sandbox, plan->names);
 }
 
-// What of them is seen in the file system. An image's root has a /proc of its own anyway.
+// Enters the root, and mounts /proc and /dev/shm for the namespaces. An image has its own /proc.
 static void show_spaces(struct plan *plan)
 {
     if (plan->shm_size >= 0 || plan->shm >= 0)
@@ -462,7 +460,7 @@ static void show_spaces(struct plan *plan)
         contain_put_shm(plan->shm);
 }
 
-// In the root that the container has by now.
+// Creates the order's devices in the container's final root.
 static void make_devices(struct order_reader reader)
 {
     const char *path = NULL;
@@ -512,13 +510,13 @@ int main(void)
         write_file("/proc/self/oom_score_adj", plan.oom_score);
     if (plan.has_terminal && ioctl(STDIN_FILENO, TIOCSCTTY, 0) < 0)
         contain_fail("Failed to take the terminal", NULL);
-    // What follows is what every program that becomes another user does.
+    // The filter comes before the change of user, whose system calls any usual profile allows.
     if (plan.filter != NULL)
         contain_filter_calls(plan.filter, plan.filter_size);
     contain_become_user(&plan.user);
     if (plan.is_supervised)
         supervise_bind(plan.supervisor);
-    // Signals need nothing: the agent's spawn left them by default and none blocked.
+    // Signals need no reset: the agent's spawn left them at their defaults, and unblocked.
     find_and_run(&plan);
     if (plan.is_file_outside && errno == ENOENT)
         contain_fail("Only what is linked statically can run in an image, unlike", plan.file);

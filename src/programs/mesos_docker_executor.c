@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// mesos-docker-executor runs one container of the Docker engine: a command task, whose states it
-// reports, as mesos-executor does for other tasks; or a framework's own executor, beside which it
-// does no more than wait. The agent tells it by a variable (container/docker/docker.h). It runs on
-// the host, as the agent's user, so the engine's socket is all that it needs.
+// mesos-docker-executor runs one Docker container. For a command task it reports the states, like
+// mesos-executor. For a custom executor it only waits. The agent configures it through a variable
+// (container/docker/docker.h). It runs on the host as the agent's user, and needs only the engine's
+// socket.
 
 #include <dirent.h>
 #include <errno.h>
@@ -30,7 +30,7 @@
 
 enum { EXECUTOR_MAGIC = 0x44457865 };
 
-// A look of type COMMAND, which runs in the container.
+// One run of a COMMAND check, inside the container.
 struct look {
     struct checker *checker;
     struct program *exec; // `docker exec`; NULL: none is running
@@ -60,8 +60,8 @@ static Mesos__V1__NetworkInfo__IPAddress *make_address(const char *text, bool is
     return address;
 }
 
-// Its addresses, beside what the task said of its network; in the form of 0.25, too, by which
-// mesos-dns still finds it. One in the host's network has the agent's, which the agent adds.
+// Adds the container's addresses to the task's NetworkInfo, and as the label of Mesos 0.25 that
+// mesos-dns still reads. In the host's network it has none; the agent then adds its own.
 static void add_addresses(const struct docker_executor *e, const Meseta__DockerContainer *container,
                           Mesos__V1__TaskStatus *status, struct arena *arena)
 {
@@ -136,7 +136,7 @@ static void on_end(void *ctx, const struct docker_end *end)
     one_task_report_end(&e->one, state, text.data, reason);
 }
 
-// ---- its end is asked for ----
+// ---- killing ----
 
 static void stop(struct one_task *t, int64_t grace_ns)
 {
@@ -159,7 +159,7 @@ static void end_at_once(struct one_task *t)
     docker_run_stop(CONTAINER_OF(t, struct docker_executor, one)->run, 0);
 }
 
-// ---- looks into the container ----
+// ---- command checks ----
 
 static void on_look_exit(void *ctx, struct program_result *result)
 {
@@ -168,7 +168,7 @@ static void on_look_exit(void *ctx, struct program_result *result)
     checker_command_ended(look->checker, 0, result->status, NULL);
 }
 
-// By this variable it is found in the container.
+// Returns the variable that marks the check's processes in the container.
 static char *look_variable(const struct docker_executor *e, const struct look *look)
 {
     return mem_printf("MESETA_LOOK=%s-%d", e->order->name, (int)(look - e->looks));
@@ -203,8 +203,8 @@ static int start_look(void *ctx, struct checker *checker, const Mesos__V1__Comma
     return r != 0 ? r : program_start(e->one.env, &order, on_look_exit, look, &look->exec, err);
 }
 
-// The engine lets what it has started go on, though `docker exec` has ended: looks that hang would
-// fill the container.
+// Kills a check's processes. The engine leaves them running after `docker exec` has ended, so
+// hanging checks would fill the container.
 static void end_in_container(const char *variable)
 {
     DIR *dir = opendir("/proc");

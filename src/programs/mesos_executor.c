@@ -36,7 +36,7 @@ struct command_executor {
     int status; // of the process, once it has ended
     char *launcher_dir;
     int64_t kill_start;    // monotonic
-    int64_t kill_deadline; // monotonic: SIGKILL
+    int64_t kill_deadline; // monotonic: the time of the SIGKILL
     struct timer kill_timer;
     struct timer sweep_timer;
 };
@@ -68,8 +68,8 @@ static void report_end(struct command_executor *e)
 
 // ---- the process and its end ----
 
-// Kills all that the task has. False when what still lives belongs to other users, as what sudo
-// starts: the agent ends it with the container, once this process has ended.
+// Kills all of the task's processes. False: the survivors belong to other users, as with sudo. The
+// agent kills those with the container after this process has ended.
 static bool kill_all(void)
 {
     unsigned refused;
@@ -80,9 +80,8 @@ static bool kill_all(void)
     return false;
 }
 
-// Kills what the task left behind, again and again until nothing is left: a process may fork while
-// the tree is walked. What was asked to end has its grace period, though the shell around it ended
-// at once.
+// Kills what the task left behind, repeatedly, because a process may fork during the walk. After a
+// kill request, the processes get their whole grace period even if their shell exits at once.
 static void sweep(struct command_executor *e)
 {
     task_process_reap_orphans(NULL, 0);
@@ -144,8 +143,8 @@ static void run_kill(struct timer *timer, struct instant now)
         report_end(e);
 }
 
-// What watches over others, such as a node of Kubernetes over its pods, ends them itself, in order.
-// It says so by a variable of its environment.
+// With MESOS_SIGTERM_TO=first, only the first process gets SIGTERM. That is for tasks that stop
+// their own children in order, such as a Kubernetes node.
 static bool ends_its_own(const Mesos__V1__CommandInfo *command)
 {
     const Mesos__V1__Environment *environment = command != NULL ? command->environment : NULL;
@@ -157,7 +156,7 @@ static bool ends_its_own(const Mesos__V1__CommandInfo *command)
     return false;
 }
 
-// The grace period of a kill that goes on can only become shorter.
+// A second kill can only shorten the grace period.
 static void shorten_kill(struct command_executor *e, int64_t grace_ns)
 {
     int64_t deadline = time_add(e->kill_start, grace_ns);
@@ -224,7 +223,7 @@ static char **task_environment(const Mesos__V1__TaskInfo *task, struct arena *ar
     return command_environment(own, task->command, role, arena);
 }
 
-// Of a task in an image: what the task does not say of its command, the image does.
+// For a task with an image, fills in what the command leaves out from the image's configuration.
 static int complete_command(const struct command_executor *e, struct arena *arena,
                             const Mesos__V1__CommandInfo **ret_command, struct error *err)
 {
@@ -247,7 +246,7 @@ static int start_command(struct command_executor *e, struct error *err)
     int r = complete_command(e, arena, &command, err);
     if (r < 0)
         return r;
-    // A terminal is this process's standard input; what it tells itself goes to the sandbox.
+    // The terminal, if any, is our standard input; our own output still goes to the sandbox.
     static const int files[] = {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO};
     static const int terminal[] = {STDIN_FILENO, STDIN_FILENO, STDIN_FILENO};
     bool has_terminal = e->one.task->container != NULL && e->one.task->container->tty_info != NULL;

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// mesos-fetcher: fetches the URIs of one container into its sandbox, as the container's user. It
-// gets a written order (order.h) on descriptor 3 and asks the agent about the cache over descriptor
-// 4 (fetch_talk.h). What it does stands in the sandbox's stderr. Exit: 0 when everything was
-// fetched.
+// mesos-fetcher fetches one container's URIs into its sandbox, as the container's user. It reads an
+// order (order.h) from descriptor 3, and asks the agent about the cache on descriptor 4
+// (fetch_talk.h). It logs to the sandbox's stderr, and exits with 0 if everything was fetched.
 
 #include <curl/curl.h>
 #include <errno.h>
@@ -32,7 +31,7 @@
 struct item {
     const char *uri;
     const char *output;     // path in the sandbox
-    const char *cache_file; // NULL: not by the cache
+    const char *cache_file; // NULL: not cached
     int64_t options;        // enum order_uri_option
 };
 
@@ -60,7 +59,7 @@ struct target {
 
 static void say(char level, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
-// A line in glog's form, as the rest of the agent's family writes.
+// Logs a line in glog's format, like the agent and its executors.
 static void say(char level, const char *format, ...)
 {
     struct timespec now;
@@ -134,7 +133,7 @@ static int copy_local(const char *path, struct target *target, struct error *err
     return code < 0 ? code : fetch_copy(from, to, err);
 }
 
-// Some file systems say only now that there was no room. Returns `code` when that is a failure.
+// Closes the file; some file systems report a full disk only then. An error in `code` wins.
 static int end_file(int fd, int code, struct error *err)
 {
     int r = close(fd);
@@ -165,7 +164,7 @@ static int transfer(const struct job *job, struct item *item, size_t index, stru
     return code;
 }
 
-// What is fetched is unpacked beside it; `from_fd` is at its beginning.
+// Unpacks the item into the sandbox. `from_fd` must be at its start.
 static int unpack(const struct job *job, const struct item *item, enum fetch_kind kind, int from_fd,
                   struct error *err)
 {
@@ -187,7 +186,7 @@ static int unpack(const struct job *job, const struct item *item, enum fetch_kin
     return code < 0 ? error_wrap(err, code, "Failed to extract '%s'", item->output) : 0;
 }
 
-// The item is in the cache or in the sandbox now; makes of it what was asked for.
+// The item is now in the cache or the sandbox. Copies it, unpacks it or makes it executable.
 static int finish(const struct job *job, const struct item *item, struct error *err)
 {
     bool cached = (item->options & ORDER_URI_CACHED) != 0;
@@ -220,7 +219,7 @@ static int finish(const struct job *job, const struct item *item, struct error *
     return code;
 }
 
-// The same URI may stand in the list twice: the second takes the first one's cache file.
+// If a URI is listed twice, the second item uses the first one's cache file.
 static void share_cache_file(struct job *job, size_t index)
 {
     struct item *item = &job->items[index];
@@ -338,13 +337,13 @@ static int prepare(struct job *job, struct error *err)
         }
     }
     int code = become_user(job, err);
-    // Nobody would wait for what is fetched. A change of user would have undone this.
+    // Die with the agent. This must come after the change of user, which clears the setting.
     if (code == 0 && prctl(PR_SET_PDEATHSIG, SIGKILL) < 0)
         return error_errno(err, -errno, "Failed to ask for the end with the agent");
     return code;
 }
 
-// What the order says, one after the other. Returns the exit status.
+// Fetches the items in order. Returns the exit status.
 static int run(struct job *job)
 {
     struct error err = {0};

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// mesos-gpus: lists this machine's GPUs of NVIDIA for the agent, as the driver's own library knows
-// them, and the driver's files: lines "gpu INDEX MINOR" and "file NAME PATH". Without that library
-// it says why and fails.
+// mesos-gpus lists this machine's NVIDIA GPUs and the driver's files for the agent, as lines "gpu
+// INDEX MINOR" and "file NAME PATH". It asks the driver's library; without that it prints why and
+// fails.
 
 #include <dirent.h>
 #include <dlfcn.h>
@@ -15,7 +15,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 
-// What is used of NVML, whose functions return 0 when they are done.
+// The NVML functions that we use; they return 0 on success.
 struct nvml {
     int (*init)(void);
     int (*count)(unsigned *ret_count);
@@ -64,7 +64,7 @@ static void print_file(const char *folder, const char *directory, const char *na
         printf("file %s/%s %s\n", folder, name, real);
 }
 
-// The driver's libraries lie side by side.
+// The driver's other libraries are in the same directory as this one.
 static void list_files(const char *library)
 {
     static const char *const libraries[] = {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// mesos-image: images in an agent's store. `mesos image` and the agent start it; a pull is a
-// process of its own, so that neither waits for a registry or a disk.
+// mesos-image pulls, lists and prunes the images in an agent's store. `mesos image` and the agent
+// start it as a separate process, so that neither blocks on a registry or a disk.
 
 #include <curl/curl.h>
 #include <errno.h>
@@ -53,7 +53,7 @@ static const struct flag rows[] = {
 
 static const struct flag_table table = {rows, ARRAY_COUNT(rows)};
 
-// One line, whatever stands in a name: the agent reads them.
+// Prints exactly one line, with control characters escaped: the agent parses these lines.
 static void say(const char *format, ...)
 {
     AUTO_BUF struct buf text = BUF_INIT;

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// mesos-local: a master and its agents in one command, for development; with --marathon the service
-// that keeps apps running, too. It starts the programs that lie beside it, each with a log of its
-// own, waits until the agents have registered, and ends all of them with itself: they get a signal
-// when it dies, and it adopts what they leave behind.
+// mesos-local runs a master and its agents with one command, for development; --marathon adds
+// mesos-marathon. It starts the programs next to it, each with its own log, and waits until the
+// agents have registered. They get a signal when it dies, and it adopts their orphans.
 
 #include <ctype.h>
 #include <errno.h>
@@ -52,8 +51,8 @@ struct local {
     char *work_dir;
     bool has_own_work_dir;        // made by us, so removed by us
     struct http_client *http;     // to the master
-    struct http_client *marathon; // to the service; NULL: there is none, or it is not asked yet
-    struct buf snapshot;          // the answer that is being read
+    struct http_client *marathon; // NULL until the agents are ready, or without --marathon
+    struct buf snapshot;          // the response being read
     int snapshot_status;
     struct timer poll_timer;
     struct timer deadline_timer; // LOCAL_STARTS: give up; LOCAL_ENDS: kill
@@ -62,8 +61,8 @@ struct local {
 
 // ---- ending ----
 
-// Reaps what has ended: programs of ours, and orphans of theirs. Returns a program that has ended,
-// or NULL; to be called until it does.
+// Reaps ended children, including adopted orphans. Returns one of our programs that has ended, or
+// NULL. Call it until it returns NULL.
 static struct local_process *reap_next(struct local *l)
 {
     int status;
@@ -96,7 +95,7 @@ static void begin_end(struct local *l, int status)
         return;
     l->phase = LOCAL_ENDS;
     l->status = status;
-    // Agents before the master: told so, they end their executors and leave it in good order.
+    // Signal the agents before the master, so that they can stop their executors and unregister.
     for (size_t i = l->process_count; i-- > 0;)
         local_process_end(&l->processes[i]);
     env_timer_set(l->env, &l->deadline_timer, END_TIMEOUT_NS);
@@ -129,7 +128,7 @@ static void on_signal(void *ctx, int signal)
     begin_end(l, EXIT_SUCCESS);
 }
 
-// A program that ends by itself takes the others with it: half a cluster helps nobody.
+// If one program exits by itself, stop all the others: half a cluster is of no use.
 static void on_child_signal(void *ctx, int signal)
 {
     (void)signal;
@@ -205,7 +204,7 @@ static void on_end(void *ctx, struct http_call *call, const struct error *err)
     env_timer_set(l->env, &l->poll_timer, POLL_INTERVAL_NS);
 }
 
-// The master, until the agents are there; then the service.
+// Polls the master until all agents are active, and then the service.
 static void ask(struct local *l)
 {
     static const struct http_call_callbacks callbacks = {
@@ -240,7 +239,7 @@ static int make_work_dir(struct local *l, struct error *err)
     if (mkdtemp(l->work_dir) == NULL)
         return error_errno(err, -errno, "Cannot make a directory %s", l->work_dir);
     l->has_own_work_dir = true;
-    return chmod(l->work_dir, 0755) < 0 ? -errno : 0; // tasks of other users work below it
+    return chmod(l->work_dir, 0755) < 0 ? -errno : 0; // other users' tasks run below it
 }
 
 static int start_all(struct local *l, struct error *err)
@@ -299,7 +298,8 @@ static void local_finish(struct local *l)
     env_free(l->env);
 }
 
-// Flags of the daemons about TLS hold for what we ask them, too: as variables, which all read.
+// Copies the daemons' --ssl_ flags into LIBPROCESS_ variables, so that our own requests use them
+// too.
 static void share_tls_flags(const struct local_options *options)
 {
     for (size_t i = 0; i < options->passed_count; i++) {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// mesos-network: joins a container to its networks ("attach") and takes it out of them ("detach").
-// The agent starts one for each, so that it waits for no plugin. It reads what to do from standard
-// input (struct NetworkOrder as JSON), and prints the container's status. Lines on standard error
-// begin with the first letter of their level; the last one of a failure says why.
+// mesos-network joins a container to its networks ("attach") or takes it out ("detach"). The agent
+// starts one per container, so that it never waits for a plugin. It reads a NetworkOrder as JSON
+// from standard input, and prints the container's status. Each line on standard error starts with
+// the letter of its log level; after a failure, the last line says why.
 
 #include <signal.h>
 #include <stdio.h>
@@ -69,7 +69,7 @@ int main(int argc, char **argv)
         return 2;
     }
     log_set_sink(say, NULL);
-    umask(022); // everybody reads files in /etc
+    umask(022); // every user must be able to read the files for /etc
     signal(SIGTERM, on_end);
     int r = read_order(arena, &order, &err);
     if (r == 0 && attaches) {

@@ -36,7 +36,7 @@ static void print_help(FILE *out)
 {
     AUTO_BUF struct buf help = BUF_INIT;
     flags_put_help(&table, 1, "mesos-resolve", &help);
-    const char *end = strchr(help.data, '\n'); // of the line that says how it is called
+    const char *end = strchr(help.data, '\n'); // skip the usage line
     fprintf(out,
             "Usage: mesos-resolve [flags] MASTER\n\n"
             "Prints the address of the leading master. MASTER is zk://host1:port1,.../path, "
@@ -44,7 +44,7 @@ static void print_help(FILE *out)
             end != NULL ? end + 1 : "");
 }
 
-// The only word that is no flag; NULL: there is none, or there are several.
+// Returns the only word that is not a flag; NULL if there is none, or several.
 static char *find_master(int argc, char **argv)
 {
     char *master = NULL;
@@ -58,7 +58,7 @@ static char *find_master(int argc, char **argv)
     return master;
 }
 
-// A name becomes its first IPv4 address, as in Mesos.
+// A host name is resolved to its first IPv4 address, as in Mesos.
 static int look_up(const char *master, char ret_host[256], uint16_t *ret_port, struct error *err)
 {
     struct address address;
@@ -89,7 +89,7 @@ int main(int argc, char **argv)
         fputs(VERSION_LINE, stdout);
         return EXIT_SUCCESS;
     }
-    char *shown = find_master(argc, argv); // in messages, and to who lists processes
+    char *shown = find_master(argc, argv); // appears in messages and in ps
     if (r < 0 || shown == NULL) {
         fprintf(stderr, "%s\n\n", r < 0 ? err.text : "There must be only one argument: <master>");
         print_help(stderr);

@@ -16,7 +16,7 @@
 #include "wire/wire.h"
 
 #define FORCED_KILL_RESERVE_NS (1 * NS_PER_S)      // of the shutdown grace period
-#define ACKNOWLEDGEMENT_TIMEOUT_NS (60 * NS_PER_S) // while the agent is there
+#define ACKNOWLEDGEMENT_TIMEOUT_NS (60 * NS_PER_S) // counts only while connected
 
 enum { ONE_TASK_MAGIC = 0x4f6e6554 };
 
@@ -57,7 +57,7 @@ static void run_acknowledgement(struct timer *timer, struct instant now)
     env_stop(t->env, EXIT_FAILURE);
 }
 
-// An agent that is away may come back within its recovery timeout, and hears of the end then.
+// No timeout while the agent is away: it may come back, and then gets the update.
 static void await_acknowledgement(struct one_task *t)
 {
     if (t->phase == TASK_REPORTED && executor_is_subscribed(t->client))
@@ -82,7 +82,7 @@ void one_task_report_end(struct one_task *t, Mesos__V1__TaskState state, const c
     await_acknowledgement(t);
 }
 
-// ---- its end is asked for ----
+// ---- killing ----
 
 // `override` (or NULL) wins over the task's own policy.
 static void kill_by_policy(struct one_task *t, const Mesos__V1__KillPolicy *override)
@@ -148,7 +148,7 @@ void one_task_add_checks(struct one_task *t, const char *launcher_dir,
 
 // ---- events ----
 
-// The master let it pass, but who knows which one.
+// The master has validated the task, but it may be a version with other rules.
 static int check_task(struct one_task *t, struct error *err)
 {
     const Mesos__V1__TaskInfo *task = t->task;
@@ -198,8 +198,8 @@ static void on_kill(struct one_task *t, const Mesos__V1__Executor__Event__Kill *
     }
 }
 
-// A part of the grace period is kept for the forced kill, else the agent would destroy the
-// container before TASK_KILLED could be told.
+// Keeps a part of the grace period for the forced kill. Otherwise the agent would destroy the
+// container before TASK_KILLED is sent.
 static void shut_down(struct one_task *t)
 {
     log_info("Shutting down");
@@ -248,7 +248,7 @@ static void on_event(void *ctx, const Mesos__V1__Executor__Event *event)
     case MESOS__V1__EXECUTOR__EVENT__TYPE__ERROR:
         log_error("Error: %s", event->error != NULL ? event->error->message : "");
         break;
-    default: // MESSAGE and HEARTBEAT ask for nothing; others are from a later agent
+    default: // MESSAGE and HEARTBEAT need no action; other types are from newer agents
         break;
     }
 }
@@ -267,7 +267,7 @@ static void on_ended(void *ctx, const struct error *why)
     shut_down(t);
 }
 
-// ---- life ----
+// ---- set-up and clean-up ----
 
 void one_task_begin(struct one_task *t, const struct one_task_ops *ops)
 {

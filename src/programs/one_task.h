@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What executors of one task have in common: the agent's events, the task's updates, who may end it
-// and how soon, and their own end. How a task runs is the program's part, by a table of functions.
+// Shared by the executors that run one task: handling the agent's events, sending updates, kills
+// and grace periods, and exiting. Each program supplies the functions that run the task.
 
 #pragma once
 
@@ -14,34 +14,34 @@
 #include "client/executor.h"
 #include "env/env.h"
 
-// What the one task is at; it only moves down.
+// The task's phase; it only moves forward.
 enum task_phase {
-    TASK_NONE,     // no LAUNCH came yet
+    TASK_NONE,     // no LAUNCH has arrived
     TASK_RUNS,     // its process runs
-    TASK_SWEEPS,   // its process has ended; what it left behind is being killed, or has its grace
+    TASK_SWEEPS,   // its process has ended; leftovers are being killed, or in their grace period
     TASK_REPORTED, // the terminal update waits for its acknowledgement
 };
 
 struct one_task;
 
 struct one_task_ops {
-    const char *name;                                    // "command", for texts
-    int (*check)(struct one_task *t, struct error *err); // why this program cannot run `task`, or 0
+    const char *name;                                    // "command", for messages
+    int (*check)(struct one_task *t, struct error *err); // fails if it cannot run `task`
     void (*launch)(struct one_task *t);
-    // It may have that long to end by itself. Called again when somebody asks again.
+    // Asks the task to end within `grace_ns`. Called again for each further request.
     void (*kill)(struct one_task *t, int64_t grace_ns);
-    void (*end_at_once)(struct one_task *t); // its time is up
+    void (*end_at_once)(struct one_task *t); // max_completion_time has passed
 };
 
 struct one_task {
     uint32_t magic;
     const struct one_task_ops *ops;
     struct env *env;
-    struct arena *arena; // of what lives as long as it
+    struct arena *arena; // lives as long as this struct
     struct executor_environment environment;
     struct executor *client;
     unsigned capabilities; // of the framework
-    int64_t kill_grace_ns; // where neither KILL nor the task says otherwise
+    int64_t kill_grace_ns; // the default if neither KILL nor the task sets one
     Mesos__V1__TaskInfo *task;
     enum task_phase phase;
     bool is_killed;      // by KILL or SHUTDOWN
@@ -53,18 +53,19 @@ struct one_task {
     struct timer acknowledgement_timer;
 };
 
-// With `env`, `arena`, `environment` and `kill_grace_ns` set: subscribes.
+// Subscribes with the agent. Set `env`, `arena`, `environment` and `kill_grace_ns` first.
 void one_task_begin(struct one_task *t, const struct one_task_ops *ops);
-void one_task_end(struct one_task *t); // before its `env` goes
+void one_task_end(struct one_task *t); // call it before freeing `env`
 
-// Before the first update. `launcher_dir` NULL, and the other two: as task_checks_new has them.
+// Sets up the task's checks; call it before the first update. See task_checks_new for the
+// arguments.
 void one_task_add_checks(struct one_task *t, const char *launcher_dir,
                          const struct check_command_ops *command_ops);
-// An update, but for the id and what checks have found out.
+// Sends an update, after adding the task's id and the results of its checks.
 void one_task_report(struct one_task *t, Mesos__V1__TaskStatus *status);
 void one_task_report_state(struct one_task *t, Mesos__V1__TaskState state);
-// From now on its time runs, if it has a limit.
+// Starts the timer for max_completion_time, if the task has one.
 void one_task_note_start(struct one_task *t);
-// The last update; the program ends when that is acknowledged. `reason` 0: none.
+// Sends the terminal update; the program exits when it is acknowledged. `reason` may be 0.
 void one_task_report_end(struct one_task *t, Mesos__V1__TaskState state, const char *message,
                          Mesos__V1__TaskStatus__Reason reason);

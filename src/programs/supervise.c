@@ -45,14 +45,14 @@ static _Noreturn void end_like(int status)
         _exit(WEXITSTATUS(status));
     sigset_t none;
     sigemptyset(&none);
-    sigprocmask(SIG_SETMASK, &none, NULL); // those that were watched are blocked
+    sigprocmask(SIG_SETMASK, &none, NULL); // unblock the watched signals
     setrlimit(RLIMIT_CORE, &(struct rlimit){.rlim_cur = 0});
     raise(WTERMSIG(status));
     _exit(128 + WTERMSIG(status));
 }
 
-// Asks to be told of the agent's end (SIGTERM) and of the children's (SIGCHLD) by a descriptor,
-// which it returns; negative: it cannot be had. Both signals stay pending, so that none is missed.
+// Returns a signalfd for the agent's end (SIGTERM) and the children's (SIGCHLD), or -1. Both
+// signals are blocked, so none is missed.
 static int watch(void)
 {
     sigset_t signals;
@@ -67,12 +67,12 @@ static int watch(void)
 struct stay {
     pid_t child;
     pid_t agent; // the parent that this process must not outlive, or 0
-    // Where a process in between says how the container's ended; NULL: there is none in between.
+    // The init process of a new pid namespace writes the container's status here; else NULL.
     const struct inner_end *end;
 };
 
-// A line that the disk has no room for lacks its end, so nobody takes it for more. The later lines
-// fit into the block of the first, so that a disk that fills up meanwhile does not matter.
+// On a full disk a line lacks its newline, so readers ignore it. Later lines fit into the block of
+// the first, so a disk that fills up later does no harm.
 static _Noreturn void stay(const struct stay *how)
 {
     pid_t child = how->child, agent = how->agent;
@@ -88,7 +88,7 @@ static _Noreturn void stay(const struct stay *how)
             (void)kill_children();
         pid_t pid = waitpid(-1, &status, is_watching ? WNOHANG : 0);
         if (pid == 0) {
-            // Until a child has ended, or the agent.
+            // Wait until a child or the agent has ended.
             struct signalfd_siginfo news;
             (void)read(watch_fd, &news, sizeof(news));
             continue;
@@ -105,7 +105,7 @@ static _Noreturn void stay(const struct stay *how)
             dprintf(ORDER_RUN_FD, "%d\n", child_status);
         }
         if (has_ended && !kill_children()) {
-            // Children are left where the kernel does not list them: they are the agent's to end.
+            // If the kernel does not list children, some may remain; the agent kills those.
             is_gone = waitpid(-1, NULL, WNOHANG) < 0 && errno == ECHILD;
             break;
         }
@@ -115,9 +115,9 @@ static _Noreturn void stay(const struct stay *how)
     end_like(child_status);
 }
 
-// ---- a namespace of process numbers ----
+// ---- a pid namespace ----
 
-// Takes what loses its parent. When it ends, the kernel ends all others.
+// Acts as pid 1 of the namespace and reaps orphans. When it exits, the kernel kills all others.
 static _Noreturn void be_first(pid_t child, struct inner_end *end)
 {
     for (int fd = 0; fd <= ORDER_TTY_FD; fd++)
@@ -132,7 +132,7 @@ static _Noreturn void be_first(pid_t child, struct inner_end *end)
     }
 }
 
-// The number that the agent knows this process by: its /proc is still there.
+// Returns this process's pid in the agent's namespace, whose /proc is still mounted.
 static pid_t outer_pid(void)
 {
     char text[32];
@@ -159,8 +159,8 @@ pid_t supervise_fork(const struct supervision *how)
     static const char failure[] = "Failed to start under supervision";
     pid_t agent = how->ends_with_agent ? getppid() : 0;
     pid_t parent = getpid();
-    (void)fcntl(ORDER_TTY_FD, F_SETFD, FD_CLOEXEC); // where there is one
-    // Without the line with its pid a later agent would not find it.
+    (void)fcntl(ORDER_TTY_FD, F_SETFD, FD_CLOEXEC); // if there is a terminal
+    // A later agent finds the supervisor only by this line with its pid.
     if (fcntl(ORDER_RUN_FD, F_SETFD, FD_CLOEXEC) < 0 || dprintf(ORDER_RUN_FD, "%d\n", parent) < 0 ||
         prctl(PR_SET_CHILD_SUBREAPER, 1UL) < 0)
         contain_fail(failure, NULL);
@@ -169,7 +169,7 @@ pid_t supervise_fork(const struct supervision *how)
     if (child > 0)
         stay(&(struct stay){.child = child, .agent = agent, .end = end});
     if (how->processes != NULL)
-        parent = 0; // has no number in there
+        parent = 0; // getppid() gives 0 for a parent outside the namespace
     if (child == 0 && end != NULL) {
         parent = getpid();
         if (prctl(PR_SET_PDEATHSIG, SIGKILL + 0UL) < 0)

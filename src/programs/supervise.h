@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The parent that stays with a container which is to outlive its agent. The agent's child forks;
-// the new process becomes the container, and the old one waits for it, to write down its exit
-// status for an agent that is started later. Whatever the container starts and loses comes to this
-// parent, which takes it down when the container's process has ended. It remains the agent's user,
-// out of the container's reach, and holds the lock on ORDER_RUN_FD's file while it lives. It ends
-// as the container's process did.
+// The supervisor: a parent process that stays with a container. The agent's child forks. The new
+// process becomes the container; the old one waits for it, and writes down its exit status for a
+// later agent. The supervisor adopts the container's orphans, and kills them when the container's
+// process has ended. It keeps the agent's user, out of the container's reach, and holds the lock on
+// the run file while it lives. It exits with the same status as the container.
 
 #pragma once
 
@@ -13,15 +12,14 @@
 #include <sys/types.h>
 
 struct supervision {
-    bool ends_with_agent; // when the agent's process ends, so does all that is supervised
-    // The file of a namespace of process numbers that the new process is in; "": a new one, with a
-    // process in between that takes what loses its parent in there, and ends it all in the end;
-    // NULL: the present one.
+    bool ends_with_agent; // kill the container when the agent's process ends
+    // The pid namespace for the new process. A path: join that one. "": make a new one, with an
+    // init process that reaps orphans. NULL: stay in the current one.
     const char *processes;
 };
-// Returns in the new process only: its parent's pid. A failure here and below ends the process
+// Forks, and returns only in the child, with its parent's pid. Both functions exit on failure
 // (contain.h).
 pid_t supervise_fork(const struct supervision *how);
-// Lets this process die with the supervisor; to be called after the last change of user, which
-// would undo it.
+// Makes this process die with the supervisor. Call it after the last change of user, which clears
+// the setting.
 void supervise_bind(pid_t supervisor);

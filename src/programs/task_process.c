@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Walks /proc. A tree may grow while it is walked; whoever kills repeats until nothing is left.
+// Walks /proc. The process tree may grow during the walk, so callers repeat a kill until nothing is
+// left.
 
 #include "task_process.h"
 

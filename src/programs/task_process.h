@@ -11,15 +11,15 @@
 
 #include "base/error.h"
 
-// Orphans of this process's descendants become its children from now on.
+// Makes this process a subreaper: orphans of its descendants become its children.
 int task_process_adopt_orphans(struct error *err);
 
-// Reaps each child that has ended, but not those of `keep`, for whose status somebody waits.
+// Reaps all ended children except those in `keep`, whose status someone else waits for.
 void task_process_reap_orphans(const pid_t *keep, size_t count);
 
 // True while this process has any child, ended or not.
 bool task_process_has_children(void);
 
-// Sends `signal` to every descendant of this process that lives. Returns how many got it;
-// `ret_refused` (or NULL) counts those that other users own, as sudo's.
+// Sends `signal` to every living descendant, and returns how many got it. *ret_refused (may be
+// NULL) counts those that belong to other users, as with sudo.
 unsigned task_process_signal_all(int signal, unsigned *ret_refused);

@@ -29,7 +29,7 @@ const char *const cgroup_controller_names[CGROUP_CONTROLLER_COUNT] = {
 
 enum { ROOT_TRIES_MAX = 5 };
 
-#define NESTED_FOLDER "mesos" // as Mesos has it
+#define NESTED_FOLDER "mesos" // as in Mesos
 
 // ---- the driver ----
 
@@ -57,7 +57,7 @@ static int add_base(struct cgroup_driver *driver, const char *mount, size_t *ret
     if (code < 0)
         return refuse(path, code, err);
     if (is_new)
-        (void)cgroup_mark(path, ""); // so that it is removed again
+        (void)cgroup_mark(path, ""); // only a marked root is removed later
     int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0)
         return error_errno(err, -errno, "Failed to open the cgroup '%s'", path);
@@ -68,7 +68,7 @@ static int add_base(struct cgroup_driver *driver, const char *mount, size_t *ret
     return 0;
 }
 
-// What the flags ask for must be there from the start, not fail at the first launch.
+// Checks at start that the kernel has the files that the flags need, so no launch fails on them.
 static int check_v1_files(const struct cgroup_driver *driver, struct error *err)
 {
     if (cgroup_driver_has(driver, CGROUP_CPU) && driver->options->cgroups_enable_cfs &&
@@ -85,8 +85,8 @@ static int check_v1_files(const struct cgroup_driver *driver, struct error *err)
     return 0;
 }
 
-// A new one of version 1 has no processor and no memory, so that nothing can run in it. Ours gets
-// what the one around it has, and hands that down by itself.
+// A new version 1 cpuset has no CPUs and no memory nodes, so nothing can run in it. Copy them from
+// the parent at each level, and let the root pass them on to new cgroups.
 static int share_cpuset(const char *mount, const char *path, struct error *err)
 {
     static const char *const names[] = {"cpuset.cpus", "cpuset.mems"};
@@ -137,9 +137,8 @@ static int use_v1(struct cgroup_driver *driver, const struct cgroup_mounts *moun
     return check_v1_files(driver, err);
 }
 
-// Each level on the way to the containers hands its controllers down. None may have processes
-// itself: where this agent is among them, as in a container of its own, they get a cgroup beneath
-// it.
+// Enables the controllers for the children of `directory`. The kernel refuses while that cgroup
+// holds processes. If this agent is one of them, as in a container, they move to a child cgroup.
 static int delegate(const char *directory, const char *controllers, struct error *err)
 {
     AUTO_FREE char *path = mem_printf("%s/cgroup.subtree_control", directory);
@@ -184,7 +183,7 @@ static int use_v2(struct cgroup_driver *driver, const struct cgroup_mounts *moun
     list_delegated(driver);
     if (driver->delegated[0] == '\0')
         return 0;
-    // From the tree's own root down to ours.
+    // Delegate at each level from the top of the tree down to our root.
     AUTO_FREE char *path = mem_strdup(driver->bases[index].path);
     size_t at = strlen(mounts->v2);
     for (;;) {
@@ -198,7 +197,7 @@ static int use_v2(struct cgroup_driver *driver, const struct cgroup_mounts *moun
     }
 }
 
-// What cannot be written is found out now, not by each task.
+// Fails at start if cgroups cannot be made, instead of failing every task.
 static int check_writable(const struct cgroup_driver *driver, struct error *err)
 {
     for (size_t i = 0; i < driver->base_count; i++) {
@@ -210,8 +209,8 @@ static int check_writable(const struct cgroup_driver *driver, struct error *err)
     return 0;
 }
 
-// Agents that use one root share a lock on it, so that none takes another's containers for orphans,
-// or removes a root that another uses. -ESTALE: one that ended removed it just now.
+// Agents that use the same root share a lock on it. So no agent takes another's containers for
+// orphans, or removes a root in use. -ESTALE: an exiting agent has just removed the root.
 static int find_company(struct cgroup_driver *driver, struct error *err)
 {
     int fd = driver->bases[0].fd;
@@ -258,7 +257,7 @@ static int make_driver(const struct containerizer_options *options, uint32_t wan
     if (code >= 0 && cgroup_driver_has(driver, CGROUP_MEMORY) && driver->ops->version == 2 &&
         driver->owns_root && driver->is_alone) {
         AUTO_FREE char *low = mem_printf("%s/memory.low", driver->bases[0].path);
-        (void)file_write(low, "0", 1, NULL); // containers that are found add theirs again
+        (void)file_write(low, "0", 1, NULL); // recovered containers add their share again
     }
     if (code < 0) {
         cgroup_driver_free(driver);
@@ -281,7 +280,7 @@ struct cgroup_driver *cgroup_driver_free(struct cgroup_driver *driver)
 {
     if (driver == NULL)
         return NULL;
-    // The first one holds the lock and goes last. Whoever still has containers in one keeps it.
+    // The first base holds the lock, so it is removed last. A base with containers in it stays.
     bool alone = driver->base_count > 0 && flock(driver->bases[0].fd, LOCK_EX | LOCK_NB) == 0;
     for (size_t i = driver->base_count; i-- > 0;) {
         if (alone && cgroup_is_marked(driver->bases[i].path))
@@ -411,8 +410,8 @@ int cgroup_new(struct cgroup_driver *driver, const char *id, const char *sandbox
     return create(cgroup_adopt(driver, id), sandbox, ret_cgroup, err);
 }
 
-// The folder between a container's directory and those nested in it. Two that begin at once may
-// both make it.
+// Makes the directory between a container's cgroup and those of its nested containers. It may exist
+// already.
 static int make_nested_folder(const struct cgroup *parent, const struct cgroup *cgroup,
                               struct error *err)
 {
@@ -433,7 +432,7 @@ static int make_nested_folder(const struct cgroup *parent, const struct cgroup *
     AUTO_FREE char *low = mem_printf("%s/memory.low", inner);
     int code = delegate(outer, driver->delegated, err);
     if (code == 0 && cgroup_driver_has(driver, CGROUP_MEMORY))
-        code = file_write(low, "max", strlen("max"), err); // as the container around it is
+        code = file_write(low, "max", strlen("max"), err); // inherits the parent's protection
     return code < 0 ? code : delegate(inner, driver->delegated, err);
 }
 

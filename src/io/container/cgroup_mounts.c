@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Reading of the mount table. A line is "id parent dev root mountpoint options [tags] - type source
-// superoptions"; the controllers of a version 1 hierarchy stand in its super options.
+// Parses the mount table. A line is "id parent dev root mountpoint options [tags] - type source
+// superoptions". A version 1 hierarchy lists its controllers in the super options.
 
 #include "container/cgroup_mounts.h"
 
@@ -15,7 +15,7 @@
 
 enum { MOUNTINFO_SIZE_MAX = 16 * 1024 * 1024 };
 
-// Space, tab, newline and backslash stand as \ooo; decoded in place.
+// Decodes the \ooo escapes for space, tab, newline and backslash, in place.
 static void unescape(char *text)
 {
     char *out = text;
@@ -39,7 +39,7 @@ static bool is_under(const char *path, const char *directory)
     return strncmp(path, directory, size) == 0 && (path[size] == '/' || path[size] == '\0');
 }
 
-// Whether it was taken.
+// Stores `mount` if it is the first one, or the first under `preferred`. Returns whether it did.
 static bool offer(char **place, const char *mount, const char *preferred)
 {
     if (*place != NULL && (is_under(*place, preferred) || !is_under(mount, preferred)))
@@ -120,7 +120,7 @@ int cgroup_mounts_find(struct cgroup_mounts *mounts, const char *preferred, stru
     for (int i = 0; i < CGROUP_CONTROLLER_COUNT; i++)
         mounts->v2_has[i] = cgroup_has_word(controllers, " \n", cgroup_controller_names[i]);
     mounts->v2_has[CGROUP_BLKIO] = cgroup_has_word(controllers, " \n", "io");
-    // These are no controllers there: they are always at hand.
+    // Version 2 has these functions built in, without a controller.
     static const int others[] = {CGROUP_FREEZER, CGROUP_CPUACCT, CGROUP_DEVICES, CGROUP_PERF_EVENT};
     for (size_t i = 0; i < ARRAY_COUNT(others); i++)
         mounts->v2_has[others[i]] = true;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Private to cgroup*.c: which hierarchies this machine has mounted, and which version serves.
+// Private to cgroup*.c: which hierarchies are mounted, and which cgroup version to use.
 
 #pragma once
 
@@ -9,22 +9,23 @@
 struct cgroup_mounts {
     char *v1[CGROUP_CONTROLLER_COUNT]; // mount points; NULL: not mounted
     char *v2;
-    // The tree reaches out of this process's cgroup namespace, and the kernel lets none in or out.
+    // The tree extends outside this process's cgroup namespace, and nsdelegate forbids moving
+    // there.
     bool v2_is_closed;
     bool v2_has[CGROUP_CONTROLLER_COUNT];
 };
 
-// From /proc/self/mountinfo; of several mounts the one under `preferred` counts.
+// Reads /proc/self/mountinfo. Of several mounts, the one under `preferred` wins.
 int cgroup_mounts_find(struct cgroup_mounts *mounts, const char *preferred, struct error *err);
-// The same from a text, for tests.
+// The same, from a text.
 void cgroup_mounts_parse(struct cgroup_mounts *mounts, char *mountinfo, const char *preferred);
 void cgroup_mounts_free(struct cgroup_mounts *mounts);
 // Whether a list of controllers or options holds the word.
 bool cgroup_has_word(const char *words, const char *separators, const char *word);
 
-// Wants whatever the version has that is going to serve.
+// Adds every available controller of the version that will be used to driver->wanted.
 void cgroup_mounts_take_all(const struct cgroup_mounts *mounts, struct cgroup_driver *driver);
 bool cgroup_mounts_needs(const struct cgroup_driver *driver, int controller);
-// 1 or 2, or a negative code with a text that says what is missing.
+// Returns the version to use, 1 or 2, or an error that says what is missing.
 int cgroup_mounts_choose(const struct cgroup_mounts *mounts, const struct cgroup_driver *driver,
                          struct error *err);

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Trees of cgroups: walking them, killing and removing what is in them, and telling which are ours.
-// The root may be a place that others use too: a slice of systemd with services in it, or the whole
-// tree. So what an agent makes there bears a mark, and nothing else is ever taken for a container
-// that lost its agent. Agents of the first release made no marks: theirs are told by a name that is
-// a UUID, and a process whose environment names a sandbox in this agent's work directory.
+// Trees of cgroups: walking, killing and removing them, and recognizing ours. Others may use the
+// same root, such as a systemd slice with services in it. So an agent marks the cgroups that it
+// makes, and treats only marked ones as orphans. The first release set no marks. Its cgroups have a
+// UUID as their name, and a process whose environment names a sandbox of this agent.
 
 #include <dirent.h>
 #include <errno.h>
@@ -24,10 +23,10 @@
 #include "container/cgroup_driver.h"
 #include "container/process.h"
 
-// At once: a task may have made very many.
+// The most cgroups that one call removes: a task may have made very many.
 enum { REMOVALS_MAX = 50 };
 
-// A stream over a directory beneath `base_fd`, or NULL.
+// Returns NULL on failure.
 static DIR *open_directory(int base_fd, const char *path)
 {
     int fd = openat(base_fd, path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -39,7 +38,7 @@ static DIR *open_directory(int base_fd, const char *path)
     return stream;
 }
 
-// The next subdirectory, or NULL.
+// Returns the name of the next subdirectory, or NULL.
 static const char *next_directory(DIR *stream)
 {
     struct dirent *entry;
@@ -64,7 +63,7 @@ static size_t visit_group(int directory_fd, void (*visit)(void *ctx, pid_t pid),
     long pid;
     while (fscanf(file, "%ld", &pid) == 1) {
         count++;
-        // 0 stands for a process of another pid namespace: it cannot be named from here.
+        // The kernel lists a process of another pid namespace as 0.
         if (pid > 0)
             visit(ctx, (pid_t)pid);
     }
@@ -102,7 +101,7 @@ void cgroup_visit_processes(const struct cgroup *cgroup, void (*visit)(void *ctx
     cgroup_visit_tree(cgroup->driver->bases[0].fd, cgroup->id, visit, ctx);
 }
 
-// As cgroup_remove_tree, as long as there is `room` for one more.
+// Like cgroup_remove_tree, but removes at most *room cgroups.
 static int remove_tree(int base_fd, const char *path, unsigned *room)
 {
     if (*room == 0)
@@ -169,7 +168,7 @@ bool cgroup_make_way(const char *directory)
 
 // ---- marks ----
 
-// Extended attributes; the second one for an agent that is root in a user namespace only.
+// Marks are extended attributes. An agent that is root only in a user namespace needs the second.
 static const char *const marks[] = {"trusted.mesos", "user.mesos"};
 
 bool cgroup_mark(const char *path, const char *sandbox)
@@ -196,8 +195,8 @@ static void find_variable(void *ctx, pid_t pid)
         *wanted = NULL;
 }
 
-// Whether the mark names a sandbox in this agent's work directory, which is there. Another agent in
-// a container of its own may have the same paths, but no sandbox of that UUID.
+// Whether the mark names an existing sandbox in this agent's work directory. An agent in another
+// container may use the same paths, but its sandboxes have other UUIDs.
 static bool is_of_this_agent(const struct cgroup_driver *driver, const char *path, const char *name)
 {
     const char *own = strchr(driver->sandbox_variable, '=') + 1;

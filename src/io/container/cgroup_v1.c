@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Version 1: a directory per hierarchy. Killing goes by the freezer: frozen processes cannot fork
-// away from the signal.
+// Version 1: one directory per hierarchy. Processes are frozen before they are killed, so that they
+// cannot fork to escape the signal.
 
 #include <errno.h>
 #include <fcntl.h>
@@ -15,7 +15,7 @@
 #include "base/text.h"
 #include "container/cgroup_driver.h"
 
-// How often a freeze is waited for before the signal is sent all the same.
+// After this many checks for FROZEN, the signal is sent anyway.
 enum { FREEZE_TRIES_MAX = 20 };
 
 static int v1_watch_memory(struct cgroup *cgroup, struct error *err)
@@ -56,7 +56,7 @@ static int v1_set_memory(struct cgroup *cgroup, uint64_t soft_bytes, uint64_t ha
     if (code < 0 || (cgroup->hard_limit_set && hard_bytes <= cgroup->hard_limit_bytes))
         return code;
     int64_t hard = hard_bytes == UINT64_MAX ? -1 : (int64_t)hard_bytes;
-    // The limit on memory with swap may never be the lower of the two.
+    // The limit on memory plus swap must never be below the limit on memory, so the order matters.
     bool raising = cgroup->hard_limit_set;
     bool swap = cgroup->driver->options->cgroups_limit_swap;
     if (swap && raising)
@@ -70,7 +70,7 @@ static int v1_set_memory(struct cgroup *cgroup, uint64_t soft_bytes, uint64_t ha
 
 static uint64_t v1_get_memory(const struct cgroup *cgroup)
 {
-    // "None" is the greatest number of pages.
+    // The kernel shows "no limit" as a huge number.
     uint64_t bytes = cgroup_read_number(cgroup, CGROUP_MEMORY, "memory.limit_in_bytes", 0);
     return bytes > UINT64_MAX / 4 ? UINT64_MAX : bytes;
 }
@@ -82,7 +82,7 @@ static bool v1_has_quota(const struct cgroup *cgroup)
            text[0] != '-';
 }
 
-// Whether the most that was used is as good as the limit.
+// Whether the peak usage came within 1 MiB of the limit.
 static bool was_reached(const struct cgroup *cgroup, const char *most_name, const char *limit_name)
 {
     const uint64_t slack = UINT64_C(1024) * 1024;
@@ -90,9 +90,9 @@ static bool was_reached(const struct cgroup *cgroup, const char *most_name, cons
     return most + slack >= cgroup_read_number(cgroup, CGROUP_MEMORY, limit_name, UINT64_MAX);
 }
 
-// The notice comes before the kill, and when the limit of a cgroup around this one was reached,
-// too; not when the machine's memory ran out. Of what happened under an earlier agent only the
-// number of kills is known, which has all of them.
+// The OOM event comes before the kill. It also fires for an outer cgroup's limit, so the peak usage
+// is checked too. It does not fire when the machine runs out of memory. For the time under an
+// earlier agent there is only the kill counter, which counts kills of every cause.
 static bool v1_has_oomed(struct cgroup *cgroup)
 {
     char text[256];
@@ -113,7 +113,7 @@ static uint64_t v1_memory_peak(const struct cgroup *cgroup)
     return cgroup_read_number(cgroup, CGROUP_MEMORY, "memory.max_usage_in_bytes", 0);
 }
 
-// The freezer comes first: while it holds processes, the others are left alone.
+// The freezer's directory goes first: while it holds processes, the others are not touched.
 static int remove_directories(struct cgroup *cgroup, struct error *err)
 {
     const struct cgroup_driver *driver = cgroup->driver;
@@ -125,7 +125,7 @@ static int remove_directories(struct cgroup *cgroup, struct error *err)
             return CGROUP_MORE;
         if (code == -EBUSY) {
             if (i > 0) {
-                // One that left the freezer's group, but not this one.
+                // A process has left the freezer's cgroup but is still in this one.
                 cgroup_signal_tree(driver->bases[i].fd, cgroup->id, SIGKILL);
             }
             return CGROUP_AGAIN;
@@ -152,7 +152,7 @@ static int v1_take_down(struct cgroup *cgroup, struct error *err)
         if (code != CGROUP_AGAIN)
             return code;
     }
-    // Writing it again tells the kernel to look after those that did not stop yet.
+    // Writing it again makes the kernel retry the processes that have not stopped yet.
     int code = cgroup_write_file(cgroup, CGROUP_FREEZER, "freezer.state", "FROZEN", err);
     if (code == -ENOENT) {
         cgroup->frozen_tries = 0;
@@ -220,8 +220,8 @@ static void v1_memory_usage(const struct cgroup *cgroup, Mesos__V1__ResourceStat
 const struct cgroup_ops cgroup_v1_ops = {
     .version = 1,
     .leaf = "",
-    // Moving one thread takes no lock on all processes; the first write into cgroup.procs waits 5
-    // ms and more for it.
+    // Moving one thread takes no global lock. The first write to cgroup.procs waits 5 ms or more
+    // for that lock.
     .enter_file = "tasks",
     .set_weight = v1_set_weight,
     .set_quota = v1_set_quota,

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Version 2: one tree. Limits stand on the container's directory, its processes live in the leaf
-// beneath it, so that groups of nested containers can stand beside the leaf.
+// Version 2: one tree. The limits are set on the container's directory, and its processes live in a
+// leaf below it. So the cgroups of nested containers can be siblings of the leaf.
 
 #include <errno.h>
 #include <fcntl.h>
@@ -13,11 +13,11 @@
 #include "base/fd.h"
 #include "container/cgroup_driver.h"
 
-// All controllers share one base; this one is always in use.
+// All controllers share one base. The freezer's index is always set, so it stands for all.
 enum { TREE = CGROUP_FREEZER };
 
-// What is in a cgroup is protected from the machine's lack of memory as far as the cgroup itself
-// is. So the root of all containers has the sum of theirs, where it is an agent's.
+// memory.low protects a cgroup only as far as its parent is protected. So the root gets the sum of
+// all containers' values, if an agent made that root.
 static void protect(struct cgroup *cgroup, uint64_t low_bytes)
 {
     struct cgroup root = {.driver = cgroup->driver, .id = (char *)".", .limits_id = (char *)"."};
@@ -30,8 +30,8 @@ static void protect(struct cgroup *cgroup, uint64_t low_bytes)
     (void)cgroup_write_number(&root, TREE, "memory.low", (int64_t)(sum + low_bytes), NULL);
 }
 
-// The processes' own cgroup has the controllers, for those who make cgroups of their own in it, as
-// systemd does; its memory is protected as the container's is.
+// Gives the leaf the controllers, for tasks that make their own cgroups, as systemd does. The leaf
+// inherits the container's memory protection.
 static int v2_create(struct cgroup *cgroup, struct error *err)
 {
     const struct cgroup_driver *driver = cgroup->driver;
@@ -47,7 +47,7 @@ static int v2_watch_memory(struct cgroup *cgroup, struct error *err)
 {
     const struct cgroup_driver *driver = cgroup->driver;
     if (cgroup->is_adopted && !driver->was_alone)
-        cgroup->low_bytes = cgroup_read_number(cgroup, TREE, "memory.low", 0); // in the sum already
+        cgroup->low_bytes = cgroup_read_number(cgroup, TREE, "memory.low", 0); // already in the sum
     cgroup->oom_fd = cgroup_open_file(cgroup, TREE, "memory.events", O_RDONLY);
     if (cgroup->oom_fd < 0) {
         return error_errno(err, cgroup->oom_fd, "Failed to open 'memory.events' of container %s",
@@ -100,8 +100,8 @@ static bool v2_has_quota(const struct cgroup *cgroup)
     return cgroup_read_file(cgroup, TREE, "cpu.max", text, sizeof(text)) > 0 && text[0] != 'm';
 }
 
-// A kill in a container nested in this one, at that one's own limit, is counted here as well; only
-// the local counters tell (Linux 5.2) that this one's limit was reached.
+// The kill counter includes kills at a nested container's own limit. Only the local counters (Linux
+// 5.2) show whether this container's limit was reached.
 static bool was_own_limit(const struct cgroup *cgroup)
 {
     char text[512];
@@ -123,7 +123,7 @@ static bool v2_has_oomed(struct cgroup *cgroup)
 
 static uint64_t v2_memory_peak(const struct cgroup *cgroup)
 {
-    // memory.peak is younger than version 2; without it the limit is what was reached.
+    // Older kernels have no memory.peak; then report the limit.
     return cgroup_read_number(cgroup, TREE, "memory.peak", cgroup->hard_limit_bytes);
 }
 
@@ -147,7 +147,7 @@ static int v2_take_down(struct cgroup *cgroup, struct error *err)
     }
     int code = cgroup_write_file(cgroup, TREE, "cgroup.kill", "1", err);
     if (code == -ENOENT) {
-        // Before Linux 5.14: freeze, so that nothing forks away, and kill one by one.
+        // Before Linux 5.14: freeze, so that no process can fork, and kill them one by one.
         (void)cgroup_write_file(cgroup, TREE, "cgroup.freeze", "1", NULL);
         cgroup_signal_tree(base_fd, cgroup->id, SIGKILL);
         code = 0;

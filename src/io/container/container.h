@@ -1,21 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Private to this folder: a container and the steps of its life.
+// Private to this folder: a container and its states.
 //
 //   QUEUED ---> FETCHING ---> STARTING ---> RUNNING ---> DESTROYING ---> freed
 //      |            |             |                          ^
 //      +------------+-------------+------ failure -----------+
 //
-// QUEUED    launch was accepted; a turn starts only so many, and not before their user, their
-//           secrets and their image are found.
-// FETCHING  mesos-fetcher works; skipped without uris.
-// STARTING  cgroups are there, the helper runs and has not exec'ed yet.
-// RUNNING   the exec succeeded (the reply descriptor closed without a text).
-// DESTROYING  a timer repeats the take-down until processes and cgroups are gone; then
-// on_terminated.
+// QUEUED      The launch was accepted. It waits for its user, secrets, images and disks.
+// FETCHING    mesos-fetcher runs. Skipped without URIs.
+// STARTING    The cgroups exist. The helper runs and has not exec'ed yet.
+// RUNNING     The exec succeeded: the reply descriptor closed without an error text.
+// DESTROYING  A timer repeats the take-down until no process or cgroup is left; then on_terminated.
 //
-// A container is freed in one place only (container_finish, from its timer), so that events which
-// the loop has already collected never meet a freed one.
+// Only container_finish frees a container, and it runs from a timer. So an event that the loop has
+// already collected never refers to a freed container.
 
 #pragma once
 
@@ -55,104 +53,104 @@ struct container_watch {
     int fd; // -1: not watched
 };
 
-// What a container sees at a place of its own.
+// Where the source of a container's mount is.
 enum container_mount_from {
-    CONTAINER_MOUNT_HOST,   // `source` is absolute, and there
-    CONTAINER_MOUNT_OWN,    // in the own sandbox; made as a directory where nothing is
-    CONTAINER_MOUNT_PARENT, // the same in the parent's
+    CONTAINER_MOUNT_HOST,   // `source` is an absolute path that exists
+    CONTAINER_MOUNT_OWN,    // in its own sandbox; made as a directory if missing
+    CONTAINER_MOUNT_PARENT, // the same, in the parent's sandbox
 };
 struct container_mount {
     enum container_mount_from from;
     const char *source;
-    // A driver mounts it first, and then its source is known (isolators/docker_volume.c); or NULL.
+    // A volume driver mounts this first, which gives `source` (isolators/docker_volume.c); or NULL.
     const Mesos__V1__Volume__Source__DockerVolume *docker;
-    const char *target; // in the sandbox, where it is made; or absolute, and there
-    mode_t kind;        // of the source, S_IFDIR and the like; 0: not known yet
+    const char *target; // relative to the sandbox (created), or absolute (must exist)
+    mode_t kind;        // the source's file type, such as S_IFDIR; 0: not known yet
     bool is_read_only;
-    bool is_shared; // what the container mounts in it appears on the machine, too
-    bool is_link;   // there is no more than a link
+    bool is_shared; // mounts made inside it also appear on the host
+    bool is_link;   // a symbolic link instead of a mount
 };
 
-// An image that it gets.
+// An image that a container uses, as its root or as a volume.
 struct container_image {
     const Mesos__V1__Image *wanted;
-    const char *target; // where it appears, as that of a mount; NULL: it is the container's root
+    const char *target; // as in container_mount; NULL: the image is the container's root
     bool is_read_only;
-    struct image *image; // NULL until it is there
-    bool was_removed;    // what the agent knows by that name is not there any more
+    struct image *image; // NULL until it has been pulled
+    bool was_removed;    // the cached image of that name was pruned, so pull it again
 };
 
 struct container {
     uint32_t magic;
     enum container_state state;
     struct containerizer *owner;
-    struct container_spec *spec;             // what else is asked for is read from it
-    const char *id;                          // the same as in there
-    const struct isolator *const *isolators; // that it has to do with; then NULL
+    struct container_spec *spec;             // the container's description
+    const char *id;                          // spec->id
+    const struct isolator *const *isolators; // NULL-terminated
     struct list queue_link;                  // in the owner's queue while QUEUED
 
     // Nesting (container_nested.c).
     struct container *parent; // NULL: none
-    struct list children;     // struct container; they are gone before it is taken down
+    struct list children;     // struct container; they are destroyed before this one
     struct list sibling;      // in the parent's children
-    struct map ended;         // of an outermost one: id -> struct container_end
+    struct map ended;         // outermost container only: nested id -> struct container_end
     bool shares_limits;       // with the parent
-    bool keeps_limits;        // an agent with other isolation launched it: they cannot be set
+    bool keeps_limits;        // launched under other isolation, so its limits cannot be set
     bool has_tty;
-    bool has_mounts;    // a namespace of mounts that is not the agent's
-    bool has_processes; // the same of process numbers
+    bool has_mounts;    // it has a mount namespace other than the agent's
+    bool has_processes; // the same for its pid namespace
     struct container_mount *mounts;
     size_t mount_count;
-    struct container_io *io;              // of a session, or with a terminal, that was started
-    struct container_network *network;    // of its own; NULL: where the one around it is
-    char *foreign_ports;                  // that it was seen to listen on; NULL: none
+    struct container_io *io;              // set once a session or a terminal container starts
+    struct container_network *network;    // NULL: it uses its parent's, or the host's
+    char *foreign_ports;                  // ports it listened on without holding them; or NULL
     struct arena *volume_arena;           // owns the volumes once they have changed
     struct volume_change *volume_change;  // container_volumes.c; NULL: none is under way
-    const char *directory;                // to work in
+    const char *directory;                // working directory
     struct disk_watch *disk;              // isolators/disk_du.c
     struct list volume_wait, volume_uses; // isolators/docker_volume.c
     const gid_t *extra_gids;              // volume_gids.h
     size_t extra_gid_count;
     uint32_t net_class; // isolators/cgroups_net_cls.c; 0: none
-    uint64_t gpus;      // isolators/gpu_nvidia.c: a bit each
+    uint64_t gpus;      // isolators/gpu_nvidia.c: one bit per GPU
 
-    // Secrets that it gets (secrets.h).
+    // Secrets (secrets.h).
     struct container_secret *secrets;
     size_t secret_count;
-    bool has_secrets;         // they are looked up
-    struct program *resolver; // while QUEUED: looks up the first one without data
+    bool has_secrets;         // all are resolved
+    struct program *resolver; // while QUEUED: resolves the first secret without data
 
-    struct lookup lookup; // while QUEUED, for its user or a place
+    struct lookup lookup; // while QUEUED: looks up its user or a path
     bool is_user_known;
     struct user *user;              // NULL: the agent's own
     bool has_sandbox;               // places.h
-    size_t volumes_given;           // of spec->volumes, to its user
-    int out_fd, err_fd;             // until it runs
+    size_t volumes_given;           // how many of spec->volumes belong to its user so far
+    int out_fd, err_fd;             // the sandbox's stdout and stderr, until it runs
     struct image_wait image_wait;   // while QUEUED
-    struct container_image *images; // the root's first
+    struct container_image *images; // the root image, if any, comes first
     size_t image_count;
-    bool keeps_images;         // nobody removes them from the store
-    const struct image *image; // the root's, once it is there; NULL: the agent's own root
-    bool has_root;             // of its own, from an image
+    bool keeps_images;         // they are safe from pruning
+    const struct image *image; // the root image once pulled; NULL: the host's root
+    bool has_root;             // its root comes from an image
     struct fetch *fetch;       // while FETCHING
     struct cgroup *cgroup;     // NULL without cgroups
     struct session *session;   // NULL with cgroups
     pid_t pid;
     struct env_child *child; // NULL before it was started and after it was reaped
     struct container_watch reply, oom;
-    struct container_watch supervisor; // of one that an earlier agent launched
+    struct container_watch supervisor; // a pidfd, if an earlier agent launched it
     char reply_data[sizeof(struct order_reply)];
     size_t reply_size;
 
-    struct container_termination end; // as far as it is known; its message is in the arena
-    struct timer step_timer;          // the take-down
+    struct container_termination end; // filled in as it ends; the message is in the arena
+    struct timer step_timer;          // repeats the take-down
     int64_t step_delay_ns;
     int64_t destroy_since;                 // monotonic
     bool is_supervised;                    // has a supervisor and a file, see container_recover.c
-    bool is_swept;                         // its supervisor said that nothing of it is left
-    bool is_orphan;                        // found at start: nobody is told
+    bool is_swept;                         // its supervisor reported that no process is left
+    bool is_orphan;                        // left by an earlier agent; its end is not reported
     bool is_overdue;                       // the destroy timeout was reported
-    struct container_limits docker_limits; // what the Docker engine was told
+    struct container_limits docker_limits; // the limits that the Docker engine was given
 };
 
 static inline bool container_is_nested(const struct container *container)
@@ -168,14 +166,14 @@ static inline const struct container *container_root(const struct container *con
     return container;
 }
 
-// The cgroup whose limits are the container's own. NULL: it has none, or they cannot be set.
+// The cgroup that holds the container's own limits. NULL: it has none, or they cannot be set.
 static inline struct cgroup *container_own_cgroup(const struct container *container)
 {
     return container->shares_limits || container->keeps_limits ? NULL : container->cgroup;
 }
 
-// Whether it begins in its parent's mounts. One in an image has none to share but with sessions:
-// others that have no image themselves see the agent's file system.
+// Whether it starts in its parent's mount namespace. A parent with an image shares that only with
+// sessions; its other children see the host's file system, or their own image.
 static inline bool container_joins_mounts(const struct container *container)
 {
     const struct container *parent = container->parent;
@@ -184,18 +182,18 @@ static inline bool container_joins_mounts(const struct container *container)
            (container->spec->is_session || !parent->has_root);
 }
 
-// What it asks to be its root, or NULL.
+// The image that it asks for as its root, or NULL.
 static inline const Mesos__V1__Image *container_wants_image(const struct container *container)
 {
     return container_image_of(container->spec->info);
 }
 
-// A bit each, by the kernel's numbers.
+// One bit per capability, by the kernel's numbers.
 struct capability_set {
     bool is_given;
     uint64_t bits;
 };
-// What its first process has; as far as is known before it runs.
+// The capabilities that the container's first process will have.
 uint64_t container_capabilities(const struct container *container);
 
 struct containerizer {
@@ -205,25 +203,25 @@ struct containerizer {
     void *ctx;
     struct containerizer_options options;
     char *helper_path;
-    char *containers_dir; // files of those that outlive the agent
+    char *containers_dir; // holds the run files (container_recover.c)
     int files_fd;         // holds the lock on that directory
     struct isolation isolation;
 
-    struct cgroup_driver *driver; // NULL: sessions
+    struct cgroup_driver *driver; // NULL: no cgroups; session.h finds the processes
     struct fetcher *fetcher;
     struct lookups *lookups;
-    struct images *images;        // NULL: this agent has none
+    struct images *images;        // NULL: this agent does not support images
     struct docker_engine *docker; // NULL: without containers of type DOCKER
     struct networks *networks;
-    struct ports_watch *ports; // NULL: containers may listen as they like
+    struct ports_watch *ports; // isolators/network_ports.c
     struct map containers;
     struct list queue;
     struct timer queue_timer;
     int epoll_fd;
     uv_poll_t *poll;                              // on epoll_fd; freed by its close callback
-    struct arena *arena;                          // or NULL
-    const Mesos__V1__ContainerInfo *default_info; // in there, or NULL
-    // Of single isolators, from `start` to `stop`.
+    struct arena *arena;                          // holds default_info; or NULL
+    const Mesos__V1__ContainerInfo *default_info; // --default_container_info, or NULL
+    // The state of single isolators, from their `start` to their `stop`.
     struct disk_watches *disks;                // isolators/disk_du.c
     struct perf_sampler *perf;                 // isolators/cgroups_perf_event.c
     struct xfs_quotas *xfs;                    // isolators/disk_xfs.c
@@ -236,83 +234,83 @@ struct containerizer {
     struct capability_set effective, bounding; // isolators/linux_capabilities.c
     uint64_t destroy_errors;
     bool leaves;     // containerizer_leave was called
-    bool disk_hangs; // as was found when it ended
+    bool disk_hangs; // a write to a sandbox timed out while the agent was exiting
 };
 
 // ---- machine.c ----
 uint64_t machine_memory_bytes(void); // 0: not known
 
 // ---- container_launch.c ----
-// Takes one from the queue on its way. Failures end in container_fail.
+// Advances a queued container as far as it can go. Failures end in container_fail.
 void container_start(struct container *container);
 void container_close_files(struct container *container);
-// The sandbox's standard output, to write more to it; -1: there is none (any more).
+// Opens the sandbox's stdout for appending. Returns -1 on failure.
 int container_reopen_output(const struct container *container);
 // Sets one variable of its environment; the format gives "NAME=value".
 void container_set_variable(struct container *container, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
 // ---- container_images.c ----
-// Refuses what cannot be one.
+// Adds an image to the container, or refuses an unsupported or invalid one.
 int container_add_image(struct container *container, const struct container_image *image,
                         struct error *err);
-// False: it waits for one, or has failed.
+// Pulls the missing images. False: the container is waiting for one, or has failed.
 bool container_has_images(struct container *container);
-// They stay as long as the container. False: it waits to know that, or has failed. One that was
-// removed meanwhile is brought again.
+// Protects its images from pruning, and pulls again any that were pruned meanwhile. False: the
+// container is waiting for that, or has failed.
 bool container_keeps_images(struct container *container);
-// Orders what the mounting of an image needs but its place.
+// Adds to the order everything needed to mount the image, except the directory to mount it in.
 void container_put_image(const struct container *container, const struct image *image,
                          struct buf *order);
 void container_release_images(struct container *container);
 
 // ---- container_volumes.c ----
-// False: it waits for the disk of one, or has failed.
+// Gives its persistent volumes to its user. False: it is waiting for that, or has failed.
 bool container_has_volumes(struct container *container);
-// It gets no others any more.
+// Cancels a change of its volumes that is under way.
 void container_forget_volumes(struct container *container);
 
 // ---- isolators/filesystem_posix.c ----
-// Whether it is mounted in the container, and needs no link.
+// Whether the volume is mounted in the container, and so needs no link.
 bool container_mounts_volume(const struct container *container,
                              const struct container_volume *volume);
-// The volume's link in the sandbox. On any thread.
+// Make or remove the volume's link in the sandbox. Safe on any thread.
 int container_link_volume(int sandbox_fd, const struct container_volume *volume, struct error *err);
 void container_unlink_volume(int sandbox_fd, const struct container_volume *volume);
 
 // ---- container_nested.c ----
-// Adds what must not be missing, and for a session what its parent has.
+// Adds MESOS_SANDBOX and PATH if they are missing. A session inherits its parent's variables.
 void container_complete_environment(struct container *container);
-// Orders to begin in a namespace of the parent's ("mnt", "pid").
+// Adds an order to join the parent's namespace of that kind ("mnt", "pid").
 int container_put_namespace(const struct container *container, const char *kind, enum order_tag tag,
                             struct buf *order, struct error *err);
-bool container_is_nested_id(const char *id); // one with a dot
-// Makes it part of its parent, which must be running.
+bool container_is_nested_id(const char *id); // validates an id that has a dot
+// Attaches the container to its parent, which must be running.
 int container_nest(struct container *container, struct error *err);
 // Opens the sandbox without following links. With `makes`, a nested one's is created if missing.
 int container_open_sandbox(const struct container *container, bool makes, int *ret_fd,
                            struct error *err);
-// Whether a path stays within the directory that it starts from.
+// Whether the path is relative and has no empty, "." or ".." part.
 bool container_is_inner_path(const char *path);
 // Refuses a volume's relative container path that leads out of the sandbox.
 int container_check_target(const char *target, struct error *err);
-// Calls for each directory on the way to `path`, and for the last part too when `whole`; leaves the
-// last directory open, and *ret_name at what remains. What is made belongs to whom the start
-// belongs to.
+// Makes the directories of `path`, including the last part if `whole`, without following links.
+// Returns the last one open, and the rest of the path in *ret_name. New directories get the owner
+// of `start_fd`.
 int container_make_way(int start_fd, const char *path, bool whole, int *ret_fd,
                        const char **ret_name, struct error *err);
-// A mount point in the sandbox for a directory, or for anything else. An absolute one is the
-// helper's business.
+// Makes a mount point in the sandbox: a directory, or an empty file. An absolute target is left to
+// the helper.
 int container_make_point(int sandbox_fd, const char *target, bool is_directory, struct error *err);
-// What an ended one leaves behind for containerizer_nested_end.
+// Records how a nested container ended, for containerizer_nested_end.
 void container_note_end(struct container *container);
-// Of an outermost one that is gone: its nested ones are forgotten.
+// Drops those records when the outermost container is gone.
 void container_forget_ended(struct container *container, bool with_files);
-// The outermost container that this id is in, or NULL; and the id of the one around it.
+// Finds the outermost container of an id, or returns NULL.
 struct container *container_find_root(const struct containerizer *c, const char *id);
-char *container_parent_id(const char *id); // NULL: it is not nested
+char *container_parent_id(const char *id); // NULL: not nested; the caller frees it
 void container_adopt_child(struct container *parent, struct container *child);
-// Its place among the cgroups, as found by its id alone.
+// Returns the object for an existing container's cgroup, found by the id alone.
 struct cgroup *container_adopt_cgroup(const struct containerizer *c, const char *id,
                                       bool shares_limits);
 
@@ -320,32 +318,32 @@ struct cgroup *container_adopt_cgroup(const struct containerizer *c, const char 
 // Destroys a container whose launch has failed. The first reason that is given stays.
 void container_fail(struct container *container, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
-// Why it is going to end: it used `amount` ("mem:64") of what it was given less of. The first
-// reason stays.
+// Records that the container exceeded a limit; `amount` is like "mem:64". The first reason that is
+// given stays.
 void container_exceed(struct container *container, Mesos__V1__TaskStatus__Reason reason,
                       const char *amount, const char *text);
 void container_begin_destroy(struct container *container);
 void container_on_exit(void *ctx, pid_t pid, int status);
-// Waits for nothing; used when the containerizer is freed. True when nothing is left.
+// One step of the take-down without the loop, for containerizer_free. True: nothing is left.
 bool container_take_down_now(struct container *container);
 struct container *container_free(struct container *container);
 
 // ---- container_recover.c ----
-// The files are this agent's alone from now on; another one would destroy what it does not know.
+// Locks the directory of run files. A second agent there would destroy this one's containers.
 int container_lock_files(struct containerizer *c, struct error *err);
-// Its file, with the lock on it, for the helper.
+// Creates and locks the container's run file, for the helper.
 int container_open_run_file(struct container *container, int *ret_fd, struct error *err);
-// What a later agent must know of a nested one, put into that file before all else.
+// Writes the start of the run file: what a later agent cannot learn from its checkpoints.
 int container_write_head(const struct container *container, int fd, struct error *err);
-// The process that the container's own one is, behind its supervisor; 0 when it is not known.
+// The pid of the container's first process, not of its supervisor; 0 if it is unknown.
 pid_t container_inner_pid(const struct container *container);
-// Its supervisor has ended: what it wrote last.
+// Reads the last lines of the run file after the supervisor has ended.
 void container_read_end(struct container *container);
-// It is to go on after containerizer_free.
+// Whether the container keeps running after containerizer_free.
 bool container_is_left(const struct container *container);
 
 // ---- containerizer.c ----
-// In the list, with nothing done yet.
+// Adds a container to the list, without starting it.
 struct container *container_new(struct containerizer *c, struct container_spec *spec);
 void container_enqueue(struct container *container);
 // Removes whatever earlier agents left of containers that were not recovered.
@@ -353,5 +351,5 @@ void containerizer_sweep(struct containerizer *c);
 void container_watch(struct container *container, struct container_watch *watch, int fd,
                      uint32_t events, void (*run)(struct container *container));
 void container_unwatch(struct container *container, struct container_watch *watch);
-// The same without closing the descriptor.
+// Like container_unwatch, but does not close the descriptor.
 void container_unwatch_keep(struct container *container, struct container_watch *watch);

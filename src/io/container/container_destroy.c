@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A container's end: why it ends, and the repeated take-down until nothing of it is left.
+// Destroying a container: recording why it ends, and repeating the take-down until nothing is left.
 
 #include <errno.h>
 #include <signal.h>
@@ -15,7 +15,7 @@
 #include "container/container_io.h"
 #include "container/isolators/isolator.h"
 
-// The take-down is repeated after 0.5 ms, then ever less often.
+// The take-down is repeated after 0.5 ms, then with a growing delay.
 static const int64_t STEP_DELAY_FIRST_NS = 500 * NS_PER_US;
 static const int64_t STEP_DELAY_MAX_NS = 50 * NS_PER_MS;
 static const int64_t STEP_DELAY_OVERDUE_NS = NS_PER_S;
@@ -38,8 +38,8 @@ void container_fail(struct container *container, const char *format, ...)
     container_begin_destroy(container);
 }
 
-// One that has not exec'ed yet may not be in its cgroups. (What it started since its exec, of which
-// we have not heard yet, goes with all the rest.) Without cgroups all is found through it.
+// Kills a helper that has not exec'ed yet, because it may not be in its cgroups. Without cgroups it
+// must live on: the container's processes are found through it.
 static void end_helper(const struct container *container)
 {
     if (container->state == CONTAINER_STARTING && container->child != NULL &&
@@ -99,7 +99,7 @@ void container_on_exit(void *ctx, pid_t pid, int status)
         container_read_end(container);
     }
     while (container->reply.fd >= 0 && container->state == CONTAINER_STARTING) {
-        // Nobody holds the other end any more: this ends in a text or in on_launched.
+        // The other end is closed, so this ends in an error text or in on_launched.
         container->reply.run(container);
     }
     if (container->state == CONTAINER_DESTROYING) {
@@ -111,8 +111,8 @@ void container_on_exit(void *ctx, pid_t pid, int status)
 
 // ---- the take-down ----
 
-// 0: nothing is left but the unreaped first process, if any. 1: again. CGROUP_MORE: at once.
-// Negative: cannot now.
+// Returns 0 if nothing is left but the unreaped first process, 1 to be called again later,
+// CGROUP_MORE to be called again at once, or an error.
 static int take_down(struct container *container, struct error *err)
 {
     int code = 0;
@@ -132,7 +132,7 @@ static void container_finish(struct container *container)
 {
     struct containerizer *owner = container->owner;
     CHECK(map_remove(&owner->containers, container->id) == container);
-    // What the helper said is the cause; its exit status is not the container's.
+    // After a failed launch the exit status is the helper's, not the container's.
     if (container->end.has_reason &&
         container->end.reason == MESOS__V1__TASK_STATUS__REASON__REASON_CONTAINER_LAUNCH_FAILED) {
         container->end.has_status = false;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The images of a container, as its root and as volumes: they are brought one after the other
-// before it starts, and stay in the store as long as it is there.
+// A container's images, for its root and its volumes. They are pulled one by one before it starts,
+// and stay in the store as long as it exists.
 
 #include <errno.h>
 #include <string.h>
@@ -43,7 +43,7 @@ int container_add_image(struct container *container, const struct container_imag
     return container_add_secret(container, &logins, err);
 }
 
-// Its own logins for registries, in the container's arena; or NULL.
+// Returns the image's own registry logins, in the container's arena; or NULL.
 static const char *find_logins(const struct container *container, const Mesos__V1__Image *wanted)
 {
     for (size_t i = 0; i < container->secret_count; i++) {
@@ -54,7 +54,7 @@ static const char *find_logins(const struct container *container, const Mesos__V
     return NULL;
 }
 
-// The next one that is not there yet, or NULL.
+// Returns the next image that has not been pulled yet, or NULL.
 static struct container_image *find_missing(struct container *container)
 {
     for (size_t i = 0; i < container->image_count; i++)
@@ -63,7 +63,7 @@ static struct container_image *find_missing(struct container *container)
     return NULL;
 }
 
-// It gets into the queue again, since many may have waited for the same answer.
+// Queues the container again instead of starting it: many may have waited for the same image.
 static void on_image(struct image_wait *wait, struct image *image, const struct error *err)
 {
     struct container *container = CONTAINER_OF(wait, struct container, image_wait);
@@ -133,7 +133,7 @@ bool container_keeps_images(struct container *container)
     return false;
 }
 
-// ---- what operators ask for ----
+// ---- operator requests ----
 
 int containerizer_prune_images(struct containerizer *c, const char *const *kept, size_t count,
                                images_answer_fn *on_done, void *ctx)
@@ -185,9 +185,9 @@ void containerizer_put_pulls(const struct containerizer *c, struct json_writer *
         images_put_pulls(c->images, w);
 }
 
-// ---- the order, and the end ----
+// ---- the order, and clean-up ----
 
-// As Mesos names them. What it has besides, aufs and bind, is as if nothing was said.
+// The names are Mesos'. Its other backends, aufs and bind, count as no choice.
 static enum order_backend find_backend(const char *name)
 {
     return text_is_equal(name, "overlay") ? ORDER_BACKEND_OVERLAY
@@ -203,7 +203,7 @@ void container_put_image(const struct container *container, const struct image *
     order_put_text(order, ORDER_ROOT_STORE, store);
     order_put_text(order, ORDER_ROOT_LAYERS, image->layers);
     order_put_text(order, ORDER_ROOT_IMAGE, image->name);
-    // Whoever may run tasks as a user without rights may not bring a program that makes him root.
+    // An unprivileged user must not become root through a setuid program in the image.
     if (container->user != NULL && container->user->uid != 0)
         order_put_number(order, ORDER_ROOT_NOSUID, 1);
     order_put_number(order, ORDER_ROOT_BACKEND, find_backend(options->image_backend));

@@ -18,21 +18,21 @@
 
 enum {
     READ_SIZE = 16 * 1024,
-    READS_PER_TURN = 8,            // of one descriptor
-    DRAIN_SIZE_MAX = 1024 * 1024,  // what is read at the end
-    INPUT_QUEUE_MAX = 1024 * 1024, // bytes that the container has not taken yet
-    SAVE_QUEUE_MAX = 1024 * 1024,  // bytes that the disk has not taken yet: no more is read
+    READS_PER_TURN = 8,            // per descriptor
+    DRAIN_SIZE_MAX = 1024 * 1024,  // the most that is read after the container ends
+    INPUT_QUEUE_MAX = 1024 * 1024, // bytes that the container has not read yet
+    SAVE_QUEUE_MAX = 1024 * 1024,  // bytes not yet on disk; beyond it, reading pauses
 };
 
-#define SAVE_PATIENCE_NS NS_PER_S // when the agent ends
+#define SAVE_PATIENCE_NS NS_PER_S // waited when the agent exits
 
-// Writes to the sandbox's files, on a thread: their disk may hang.
+// Writes to the sandbox's stdout and stderr on a thread, because the disk may hang.
 struct saver {
     struct env_work work;
     struct env *env;
-    struct container_io *io; // NULL: it is gone
+    struct container_io *io; // NULL: already freed
     int fds[2];              // -1: there is none
-    struct buf now[2];       // the thread's
+    struct buf now[2];       // being written by the thread
     struct buf next[2];
     bool is_at_work;
 };
@@ -40,20 +40,20 @@ struct saver {
 struct container_io {
     struct container *container;
     bool has_tty;
-    struct container_watch outputs[2]; // of standard output and error; a terminal has the first
-    int output_fds[2];                 // -1: at its end
+    struct container_watch outputs[2]; // stdout and stderr; a terminal uses only the first
+    int output_fds[2];                 // -1: end of file
     struct saver *saver;
     int input_fd;                 // -1: closed
     struct container_watch input; // while `pending` waits for room
     struct buf pending;
-    bool closes_input; // when `pending` has left
+    bool closes_input; // close it once `pending` is written
     struct list listeners;
-    unsigned pauses; // listeners that want no more for the moment
+    unsigned pauses; // number of paused listeners
 };
 
 // ---- the sandbox's files ----
 
-// A full disk shortens the file; the listeners still hear all.
+// On a full disk the file loses data, but the listeners still get all of it.
 static void save_on_thread(struct env_work *work)
 {
     struct saver *saver = CONTAINER_OF(work, struct saver, work);
@@ -128,8 +128,8 @@ static struct saver *saver_new(struct container_io *io, int out_fd, int err_fd)
     return saver;
 }
 
-// It goes on until all is written. An agent that ends waits a moment for that: where the disk
-// hangs, for one of them alone.
+// The saver outlives its container until everything is written. An exiting agent waits a moment for
+// that; after one timeout it waits for no other saver.
 static void let_go(struct saver *saver)
 {
     struct containerizer *owner = saver->io->container->owner;
@@ -159,7 +159,7 @@ static void tell(struct container_io *io, enum container_output which, const voi
     }
 }
 
-// What is there, up to `limit` bytes. False: it is at its end.
+// Reads what is available, up to `limit` bytes. Returns false at the end of file.
 static bool read_output(struct container_io *io, enum container_output which, size_t limit)
 {
     char data[READ_SIZE];
@@ -168,7 +168,7 @@ static bool read_output(struct container_io *io, enum container_output which, si
         if (size < 0 && errno == EINTR)
             continue;
         if (size <= 0) {
-            // A terminal whose other side is closed by all answers EIO.
+            // A terminal gives EIO once all processes have closed its other side.
             return size < 0 && errno == EAGAIN;
         }
         tell(io, which, data, (size_t)size);
@@ -203,8 +203,8 @@ static void on_stderr(struct container *container)
     on_output(container, CONTAINER_STDERR);
 }
 
-// Reads while somebody listens (but sessions do not wait for it), nobody asks for a pause, and the
-// disk takes it.
+// Starts or stops reading output. Reading stops while a listener is paused, while the disk is
+// behind, and while a session has no listener.
 static void arrange(struct container_io *io)
 {
     static void (*const run[])(struct container *) = {on_stdout, on_stderr};
@@ -238,7 +238,7 @@ static void push(struct container_io *io)
         if (size < 0 && errno == EINTR)
             continue;
         if (size < 0 && errno != EAGAIN) {
-            close_input(io); // nobody reads it any more
+            close_input(io); // the container has closed its input
             return;
         }
         if (size < 0) {
@@ -265,7 +265,7 @@ static void write_pending(struct container *container)
     }
 }
 
-// ---- making ----
+// ---- set-up and clean-up ----
 
 static int make_pipes(struct container_io *io, int ret_fds[3], struct error *err)
 {
@@ -282,8 +282,8 @@ static int make_pipes(struct container_io *io, int ret_fds[3], struct error *err
     return 0;
 }
 
-// A terminal is one descriptor for both directions, and each direction is watched and closed on its
-// own: so each gets one. `terminal` is taken in any case.
+// Duplicates the terminal, because input and output are watched and closed separately. Takes
+// ownership of `terminal` even on failure.
 static int take_terminal(struct container_io *io, int terminal, struct error *err)
 {
     io->output_fds[0] = terminal;
@@ -401,7 +401,7 @@ struct container_io *container_io_free(struct container_io *io)
     return NULL;
 }
 
-// ---- what the containerizer offers ----
+// ---- the public calls ----
 
 static struct container_io *find(const struct containerizer *c, const char *container_id,
                                  struct error *err)
@@ -466,7 +466,7 @@ int containerizer_write(struct containerizer *c, const char *container_id, const
         return error_set(err, -ENOBUFS, "Failed writing to stdin: too much of it was not read");
     buf_append(&io->pending, data, size);
     if (io->input.fd < 0)
-        push(io); // else it waits for room, and who waits with it is told then
+        push(io); // else write_pending does it, and calls on_drained
     return io->pending.size > 0 ? 1 : 0;
 }
 
@@ -476,7 +476,7 @@ int containerizer_close_input(struct containerizer *c, const char *container_id,
     if (io == NULL)
         return -ENOENT;
     if (io->has_tty || io->input_fd < 0)
-        return 0; // a terminal's end is a character
+        return 0; // a terminal's end of file is a character (Ctrl-D)
     io->closes_input = true;
     if (io->pending.size == 0)
         close_input(io);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A container's way from the queue to its exec: sandbox, fetching, cgroups, the helper.
+// Launching a container, from the queue to its exec: sandbox, fetching, cgroups, the helper.
 
 #include <errno.h>
 #include <fcntl.h>
@@ -25,8 +25,8 @@
 
 // ---- the sandbox ----
 
-// The sandbox is its user's, who may have put anything there: a FIFO would hold us up, and a second
-// name of somebody's file would be written to, and given away. Negative: errno's code.
+// Opens a file in the sandbox, or returns a negative errno. The user may have put anything there: a
+// FIFO would block us, and a hard link would make us write to and chown someone else's file.
 static int open_own_file(int sandbox_fd, const char *name, int flags)
 {
     flags |= O_WRONLY | O_APPEND | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC;
@@ -36,7 +36,7 @@ static int open_own_file(int sandbox_fd, const char *name, int flags)
         return -errno;
     if (!S_ISREG(file.st_mode) || file.st_nlink > 1)
         return -EEXIST;
-    // What gets it as its output wants it as usual.
+    // Clear O_NONBLOCK: programs expect their output to block.
     return fcntl(fd, F_SETFL, O_APPEND) < 0 ? -errno : TAKE_FD(fd);
 }
 
@@ -63,7 +63,7 @@ static int open_sandbox(const struct container *container, int *ret_fd, struct e
     return 0;
 }
 
-// Not for others' eyes, and handed over to the user only when all of ours is in it.
+// Closes the sandbox to other users, and gives it to its user only after our files are in it.
 static int make_sandbox(struct container *container, struct error *err)
 {
     AUTO_CLOSE int fd = -1;
@@ -89,7 +89,7 @@ static int make_sandbox(struct container *container, struct error *err)
 static int check_user(struct container *container, struct error *err)
 {
     if (container->user->uid == geteuid()) {
-        // Nothing to switch; without root it could not be done either.
+        // The user is the agent's own. Without root, even setting its groups would fail.
         if (geteuid() != 0)
             container->user = user_free(container->user);
         return 0;
@@ -120,16 +120,16 @@ static void put_command(const struct container *container, struct buf *order)
         order_put_text(order, ORDER_ARGUMENT, command->value);
 }
 
-// Without its agent. A nested one may have a supervisor only for a later agent to find it. An
-// executor sees by itself that its agent is gone, and ends in good order.
+// Whether the supervisor lets the container run on when the agent ends. An outermost one always
+// does: its executor notices that the agent is gone, and shuts down cleanly.
 static bool goes_on(const struct container *container)
 {
     return container->parent == NULL ||
            (container_root(container)->spec->outlives_agent && !container->spec->is_session);
 }
 
-// Whom its process becomes; NULL: it stays the agent's user. The Docker engine's socket is not for
-// a task's user, who has the sandbox.
+// The user that the process runs as; NULL: the agent's. A Docker executor keeps the agent's,
+// because the task's user may not use the engine's socket.
 static const struct user *process_user(const struct container *container)
 {
     return container->spec->is_docker ? NULL : container->user;
@@ -147,7 +147,7 @@ void container_set_variable(struct container *container, const char *format, ...
     spec->environment = variables_merge(spec->arena, spec->environment, one);
 }
 
-// What the container was given, and HOME, which shells and many programs ask for: that of its user.
+// Adds the container's variables, and its user's HOME if that is missing: many programs need it.
 static void put_environment(const struct container *container, struct buf *order)
 {
     char *const *variables = container->spec->environment;
@@ -280,12 +280,12 @@ static int isolate(struct container *container, struct error *err)
     const struct container *parent = container->parent;
     int code = 0;
     if (container->owner->driver == NULL) {
-        // There are no cgroups; what isolators limit otherwise they limit.
+        // This agent has no cgroups; the other isolators still run.
     } else if (parent == NULL) {
         code = cgroup_new(container->owner->driver, container->id, container->spec->sandbox,
                           &container->cgroup, err);
     } else if (parent->session != NULL) {
-        // An agent without cgroups launched it.
+        // An agent without cgroups launched the parent.
     } else if (parent->cgroup == NULL) {
         code = error_set(err, -EBUSY, "Parent container %s is being destroyed", parent->id);
     } else {
@@ -297,8 +297,8 @@ static int isolate(struct container *container, struct error *err)
 
 static int start_process(struct container *container, struct error *err)
 {
-    // Without cgroups the supervisor adopts whatever comes of the container, and ends it.
-    // The first process of a namespace of process numbers needs somebody outside.
+    // Without cgroups, a supervisor adopts the container's orphans and kills them. A pid namespace
+    // also needs a parent process outside of it.
     container->is_supervised = container->spec->outlives_agent ||
                                container->owner->driver == NULL || container->has_processes;
     int code = isolate(container, err);
@@ -350,7 +350,7 @@ static void on_fetched(void *ctx, const char *failure)
     start_or_fail(container);
 }
 
-// It gets into the queue again, since many may have waited for the same answer.
+// Queues the container again instead of starting it: many may have waited for the same user.
 static void on_user(struct lookup *lookup, const void *user, const struct error *err)
 {
     struct container *container = CONTAINER_OF(lookup, struct container, lookup);
@@ -378,7 +378,7 @@ void container_start(struct container *container)
         return;
     struct error err = {0};
     int code = ISOLATE(container, arrange, &err);
-    // What follows is done here at once: the disks have answered.
+    // Once these checks pass, the disks have responded, so the rest may run on the loop.
     if (code > 0 ||
         (code == 0 && (!container_has_volumes(container) || !places_have_sandbox(container) ||
                        !container_keeps_images(container))))

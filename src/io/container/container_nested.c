@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Containers inside containers. "ID.NAME" is inside "ID"; "ID" is the outermost one. A nested one
-// is taken down before the one around it; what it ended with is kept by the outermost one until
-// somebody removes it or the outermost one ends, and in its run file for a later agent.
+// Nested containers: "ID.NAME" is inside "ID". A nested container is destroyed before its parent.
+// The outermost container remembers how it ended, until it is removed or the outermost one ends.
+// Its run file keeps the same for a later agent.
 //
-// The parent's sandbox belongs to its user, who may put anything there at any moment: whatever is
-// made in it is reached step by step, through directories alone.
+// The parent's sandbox belongs to its user, who may change it at any moment. So paths in it are
+// opened one directory at a time, without following links.
 
 #include <errno.h>
 #include <fcntl.h>
@@ -26,14 +26,14 @@
 #include "model/validate.h"
 
 enum {
-    ID_SIZE_MAX = 250, // it names a file
+    ID_SIZE_MAX = 250, // the id is a file name
     ENVIRONMENT_SIZE_MAX = 1024 * 1024,
-    ENDED_MAX = 10000, // per outermost container; the oldest goes
+    ENDED_MAX = 10000, // per outermost container; the oldest is dropped
 };
 
-// How one ended.
+// How a nested container ended.
 struct container_end {
-    struct container_termination termination; // owns what was limited
+    struct container_termination termination; // owns its `limited`
     char message[];
 };
 
@@ -82,7 +82,7 @@ static int open_directory(int fd, const char *name, int *ret_fd, struct error *e
     return 0;
 }
 
-// The directory `name` in `fd`, made when it is not there. Never through a link.
+// Opens the directory `name` in `fd`, and creates it if missing. Never follows a link.
 static int enter_directory(int fd, const char *name, mode_t mode, bool *ret_made, int *ret_fd,
                            struct error *err)
 {
@@ -92,8 +92,8 @@ static int enter_directory(int fd, const char *name, mode_t mode, bool *ret_made
     return open_directory(fd, name, ret_fd, err);
 }
 
-// The directory at the end of `names` ("a.b"), each in "containers" of the one before, from the
-// outermost container's sandbox on.
+// Opens a nested container's sandbox. For the names "a.b" that is
+// SANDBOX/containers/a/containers/b.
 static int walk(const char *sandbox, const char *names, bool makes, int *ret_fd, struct error *err)
 {
     AUTO_CLOSE int fd = open(sandbox, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
@@ -118,7 +118,7 @@ static int walk(const char *sandbox, const char *names, bool makes, int *ret_fd,
     return 0;
 }
 
-// The names in an id behind the outermost one's.
+// Returns the part of an id after the outermost container's name.
 static const char *inner_names(const char *id)
 {
     const char *dot = strchr(id, '.');
@@ -170,7 +170,7 @@ int container_make_way(int start_fd, const char *path, bool whole, int *ret_fd,
 
 // ---- the environment ----
 
-// As the kernel remembers it, for a container that an earlier agent launched. NULL: it does not.
+// Reads the environment of a recovered container from /proc. Returns NULL on failure.
 static char **read_environment(const struct container *container, struct arena *arena)
 {
     char path[64];
@@ -192,7 +192,6 @@ static char **read_environment(const struct container *container, struct arena *
     return environment;
 }
 
-// The parent's (for a session), then its own, each name once; then what must not be missing.
 void container_complete_environment(struct container *container)
 {
     struct container_spec *spec = container->spec;
@@ -260,11 +259,11 @@ int container_nest(struct container *container, struct error *err)
     }
     if (parent->spec->sandbox == NULL)
         return error_set(err, -EBUSY, "The sandbox of container %s is not known", parent_id);
-    forget_end(container_find_root(c, spec->id), spec->id); // an earlier one's
+    forget_end(container_find_root(c, spec->id), spec->id); // of a reused id
     container_adopt_child(parent, container);
     spec->sandbox = arena_printf(spec->arena, "%s/containers/%s", parent->spec->sandbox,
                                  strrchr(spec->id, '.') + 1);
-    spec->outlives_agent = true; // so that a later agent finds it, if only to end it
+    spec->outlives_agent = true; // so that a later agent finds it, even just to kill it
     if (spec->user == NULL)
         spec->user = arena_strdup(spec->arena, parent->spec->user);
     container->directory =
@@ -288,7 +287,7 @@ int container_put_namespace(const struct container *container, const char *kind,
     return 0;
 }
 
-// ---- how they end ----
+// ---- ended containers ----
 
 static struct container_end *end_free(struct container_end *end)
 {

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Containers that outlive their agent. Each has a file <runtime_dir>/containers/<id>, on which its
-// supervising helper (see order.h, ORDER_SUPERVISE) holds a lock as long as it lives, and into
-// which it writes its pid and in the end the exit status. The lock passes from the agent to the
-// helper with the fork itself, so at no moment can a later agent take the one for the other: a lock
-// that is held means a supervisor that lives, under the pid that the file names; a lock that is
-// free means that it ended, whoever has its number now.
+// Containers that outlive their agent. Each has a run file, <runtime_dir>/containers/<id>. Its
+// supervisor (ORDER_SUPERVISE in order.h) locks the file while it lives, and writes its own pid and
+// later the exit status there. The supervisor inherits the lock from the agent by the fork, so
+// there is no gap. A held lock means that the supervisor lives under that pid. A free lock means
+// that it has ended, even if the pid has been reused.
 
 #include <dirent.h>
 #include <errno.h>
@@ -33,8 +32,8 @@
 enum {
     FILE_SIZE_MAX = 1024,
     USER_SIZE_MAX = 257,
-    PID_TRIES_MAX = 2000,  // of a millisecond each: a helper writes its pid as the first thing
-    LOCK_TRIES_MAX = 1000, // of a millisecond each: a former agent may be about to end
+    PID_TRIES_MAX = 2000,  // 1 ms each; a helper writes its pid right after it starts
+    LOCK_TRIES_MAX = 1000, // 1 ms each; the previous agent may be about to exit
 };
 
 static char *run_path(const struct containerizer *c, const char *id)
@@ -42,7 +41,7 @@ static char *run_path(const struct containerizer *c, const char *id)
     return mem_printf("%s/%s", c->containers_dir, id);
 }
 
-// A child holds the lock, too, until it has exec'ed.
+// Retries, because a child of the previous agent also holds the lock until it has exec'ed.
 int container_lock_files(struct containerizer *c, struct error *err)
 {
     int code = path_make_private_directory(c->containers_dir, err);
@@ -80,18 +79,18 @@ int container_open_run_file(struct container *container, int *ret_fd, struct err
     return 0;
 }
 
-// ---- what the file says ----
+// ---- the run file ----
 
 struct run_file {
     bool exists;
-    bool is_sound; // nothing else stands in it
+    bool is_sound; // every line is valid
     bool is_alive; // the lock is held
     pid_t pid;     // 0: not written
     pid_t inner;   // 0: not written
     bool has_status;
     int status;
-    bool is_gone; // nothing of it was left when its supervisor ended
-    // Of nested ones, and of those that stand alone.
+    bool is_gone; // no process was left when the supervisor ended
+    // For nested and standalone containers only.
     bool is_standalone;
     char user[USER_SIZE_MAX]; // "": the agent's own
     bool is_session;
@@ -100,7 +99,7 @@ struct run_file {
     struct container_limits limits;
 };
 
-// A line counts when it is whole.
+// Parses a line that holds a number. A line without its newline does not count.
 static bool parse_line(const char **at, long *ret_number)
 {
     char *end;
@@ -112,7 +111,7 @@ static bool parse_line(const char **at, long *ret_number)
     return true;
 }
 
-// What stands on lines that begin with a letter.
+// The first letters of the lines that are not plain numbers.
 enum run_mark {
     RUN_USER = 'u',
     RUN_SESSION = 's',
@@ -122,7 +121,7 @@ enum run_mark {
     RUN_MOUNTS = 'm'
 };
 
-// What nobody else remembers of one that stands alone, or of a nested one.
+// Writes what only the run file remembers of a standalone or nested container.
 static void put_identity(const struct container *container, struct buf *head)
 {
     if (container->spec->is_standalone)
@@ -177,7 +176,7 @@ static void read_limits(struct container_limits *limits, const char *text, size_
     CONTAINER_LIMITS(READ_LIMIT)
 }
 
-// False: there is no such mark.
+// Returns false for an unknown letter.
 static bool read_mark(const char *line, size_t size, struct run_file *file)
 {
     switch (line[0]) {
@@ -255,13 +254,13 @@ static void read_run_file(const struct containerizer *c, const char *id, struct 
     }
 }
 
-// A descriptor of the process that holds the lock; -1 when it has ended meanwhile.
+// Returns a pidfd of the supervisor, or -1 if it has ended meanwhile.
 static int open_supervisor(const struct containerizer *c, const char *id, pid_t pid)
 {
     AUTO_CLOSE int pidfd = (int)syscall(SYS_pidfd_open, pid, 0);
     struct run_file again;
     read_run_file(c, id, &again);
-    // Who holds the lock still was alive when the descriptor was opened, so that is what it names.
+    // If the lock is still held, the supervisor was alive at pidfd_open, so the pid was its own.
     return pidfd >= 0 && again.is_alive && again.pid == pid ? TAKE_FD(pidfd) : -1;
 }
 
@@ -274,7 +273,7 @@ static struct container *revive(struct containerizer *c, struct container_spec *
     return container;
 }
 
-// One that only its run file tells of.
+// Revives a container that is known only from its run file.
 static struct container *revive_from_file(struct containerizer *c, const char *id,
                                           const struct run_file *file, const char *sandbox)
 {
@@ -293,7 +292,7 @@ pid_t container_inner_pid(const struct container *container)
         return container->pid;
     struct run_file file;
     read_run_file(container->owner, container->id, &file);
-    // Its number may be another's once it has ended.
+    // Once the process has ended, its pid may be reused.
     return file.is_alive && file.pid == container->pid && !file.has_status ? file.inner : 0;
 }
 
@@ -346,8 +345,8 @@ static void take_over_limits(struct container *container)
     }
 }
 
-// What is left of it beside its first process: cgroups, or what `supervisor` has adopted. Of one
-// that has ended (0) the number says nothing: it may be another's, and so may its session's.
+// Finds the container's cgroup, or else its session. `supervisor` is 0 if that has ended, because
+// its pid and its session id may have been reused.
 static void find_processes(struct container *container, pid_t supervisor)
 {
     if (container->owner->driver != NULL) {
@@ -360,7 +359,7 @@ static void find_processes(struct container *container, pid_t supervisor)
         container->session = session_new(supervisor, container->spec->sandbox);
 }
 
-// The supervisor has kept it.
+// Takes the terminal from the supervisor, which has kept it open.
 static void take_over_terminal(struct container *container, int pidfd)
 {
     int terminal = (int)syscall(SYS_pidfd_getfd, pidfd, ORDER_TTY_FD, 0);
@@ -372,7 +371,7 @@ static void take_over_terminal(struct container *container, int pidfd)
     container_io_adopt(container, terminal, container_reopen_output(container));
 }
 
-// A session in it begins where its first process is.
+// Finds out whether the container has an image, and the working directory that sessions start in.
 static void find_root(struct container *container)
 {
     struct containerizer *c = container->owner;
@@ -415,14 +414,14 @@ static void go_on_or_end(struct container *container, bool is_rebooted)
     read_run_file(c, id, &file);
     log_info("Container %s is not running any more", id);
     note_status(container, &file);
-    // A supervisor writes its number down before it does anything else.
+    // A supervisor writes its pid before it does anything else.
     container->end.never_began = !is_rebooted && !file.is_alive && file.pid == 0;
     container->is_swept = file.is_gone;
     (void)ISOLATE(container, recover, NULL); // did its memory run out?
     container_begin_destroy(container);
 }
 
-// ---- nested ones ----
+// ---- nested, standalone and orphaned containers ----
 
 static void recover_nested_one(struct container *parent, const char *id,
                                const struct run_file *file, bool is_rebooted)
@@ -434,18 +433,18 @@ static void recover_nested_one(struct container *parent, const char *id,
             : mem_printf("%s/containers/%s", parent->spec->sandbox, strrchr(id, '.') + 1);
     struct container *container = revive_from_file(c, id, file, sandbox);
     container_adopt_child(parent, container);
-    // The agent ended before its process began: whoever asked for it may ask again.
+    // The agent ended before the process started, so the caller may launch it again.
     container->is_orphan = !file->is_alive && file->pid == 0;
     container->shares_limits = !file->owns_limits;
     go_on_or_end(container, is_rebooted);
     if (container->is_orphan)
         containerizer_forget(c, id);
-    // A session has lost who spoke through it.
+    // A session has lost its client.
     if (container->spec->is_session || parent->state == CONTAINER_DESTROYING)
         container_begin_destroy(container);
 }
 
-// A supervisor executes nothing else, so its name stays.
+// A supervisor never execs, so its process name stays.
 static bool is_supervisor(pid_t pid)
 {
     char path[64];
@@ -456,8 +455,8 @@ static bool is_supervisor(pid_t pid)
            text_starts_with(name, "mesos-container");
 }
 
-// Nobody asks for it, and nothing is around it: taken down when it is alive, else forgotten. What
-// others keep in that directory, say the locked file with a daemon's pid, is theirs.
+// Destroys an unclaimed container if it is alive, and removes its run file. Other files in that
+// directory, such as a daemon's locked pid file, are left alone.
 static void recover_orphan(struct containerizer *c, const char *id, const struct run_file *file)
 {
     if (!file->is_sound || (file->is_alive && !is_supervisor(file->pid))) {

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Persistent volumes in containers. Each belongs to the container's user, unless others use it at
-// the same time, and is seen in the sandbox by a symbolic link (isolators/filesystem_posix.c).
-// Threads give them to their users, since their disks may hang: a container waits for that before
-// it starts, and one that runs and gets others goes on meanwhile:
+// Persistent volumes in containers. A volume is chowned to the container's user unless others are
+// using it, and appears in the sandbox as a symbolic link (isolators/filesystem_posix.c). Threads
+// do this, because the disks may hang. A new container waits for it. A running container keeps
+// running while its volumes change:
 //
-//   LOOKS ──all new ones are given──> LINKS ──the sandbox shows them──> DONE ──asked again──> freed
-//     └──────────── one of them cannot be had ────────────────────────────┘
+//   LOOKS (chown the new volumes) --> LINKS (update the sandbox) --> DONE --> freed
+//
+// An error in LOOKS goes straight to DONE.
 
 #include <errno.h>
 #include <fcntl.h>
@@ -21,7 +22,7 @@
 #include "container/volume_gids.h"
 #include "wire/wire.h"
 
-// ---- whose they are: on a thread ----
+// ---- changing the owner, on a thread ----
 
 static int give(const char *path, uint64_t how, bool is_shared, struct error *err)
 {
@@ -60,7 +61,7 @@ static const struct lookup_kind giving_alone = {
     .complaint = COMPLAINT,
 };
 
-// To a user, and to a group of --volume_gid_range.
+// Gives a volume to a user, and to a group of --volume_gid_range.
 static const struct lookup_kind giving_shared = {
     .pool = ENV_POOL_PLACES,
     .find = give_shared,
@@ -78,7 +79,7 @@ static int begin_giving(struct container *container, const struct container_volu
     int code = is_shared ? volume_gids_join(container, volume->source, &group, err) : 0;
     if (code < 0)
         return code;
-    // The agent's own user needs no change: it is root, or owns all that is here.
+    // The agent's own user needs no chown: it is root, or owns all volumes already.
     if (volume->keeps_owner || uid == geteuid())
         uid = gid = (uid_t)-1;
     lookup_begin(container->owner->lookups, group != 0 ? &giving_shared : &giving_alone,
@@ -114,24 +115,24 @@ bool container_has_volumes(struct container *container)
     return false;
 }
 
-// ---- others for one that runs ----
+// ---- changing a running container's volumes ----
 
 struct volume_change {
-    struct env_work work; // LINKS
-    struct lookup lookup; // LOOKS
+    struct env_work work; // in CHANGE_LINKS
+    struct lookup lookup; // in CHANGE_LOOKS
     enum { CHANGE_LOOKS, CHANGE_LINKS, CHANGE_DONE } state;
     struct container *container;
-    struct arena *arena; // of what it points to, or NULL: the container has taken it over
+    struct arena *arena; // owns the lists below; NULL once the container has taken it
     const char *sandbox;
     bool is_owner_known;
-    uid_t uid; // the sandbox's
+    uid_t uid; // the sandbox's owner
     gid_t gid;
-    struct container_volume *volumes; // all that are wanted
+    struct container_volume *volumes; // the complete new list
     size_t count;
-    size_t given;                  // so many of them were looked at
-    struct container_volume *gone; // their links go
+    size_t given;                  // how many of them are done
+    struct container_volume *gone; // old volumes whose links are removed
     size_t gone_count;
-    const struct container_volume **links; // of `volumes`, that get one
+    const struct container_volume **links; // those of `volumes` that get a link
     size_t link_count;
     int result;
     struct error err;
@@ -247,7 +248,7 @@ static const struct lookup_kind owner_lookup = {
     .complaint = "does not answer, so no more volumes are shown in it",
 };
 
-// One after the other.
+// Starts the next step: find the sandbox's owner, give each new volume to it, then make the links.
 static void look_on(struct volume_change *change)
 {
     struct container *container = change->container;
@@ -323,7 +324,7 @@ int containerizer_update_volumes(struct containerizer *c, const char *container_
     if (container == NULL || container->is_orphan || container->spec->sandbox == NULL)
         return error_set(err, -ENOENT, "Unknown container %s", container_id);
     if (container->state != CONTAINER_STARTING && container->state != CONTAINER_RUNNING)
-        return 0; // it will not see any of them
+        return 0; // no process would see them
     const struct volume_change *change = container->volume_change;
     bool is_under_way = change != NULL && change->state != CHANGE_DONE;
     if (is_under_way &&
@@ -332,7 +333,7 @@ int containerizer_update_volumes(struct containerizer *c, const char *container_
     int result = change != NULL && !is_under_way ? change->result : 0;
     if (result < 0)
         *err = change->err;
-    // What is wanted now may be something else, for which nobody has to wait for a dead disk.
+    // Drop the old change: it may be waiting for a dead disk that the new list does not need.
     container_forget_volumes(container);
     if (result < 0 || (!is_under_way && are_same(container->spec->volumes,
                                                  container->spec->volume_count, volumes, count)))

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The containerizer itself: its options, the list of containers, and the descriptors it watches. A
-// container's way is in container_launch.c, its end in container_destroy.c (states: container.h).
+// The containerizer: its options, the list of containers, and the descriptors that it watches.
+// Launching is in container_launch.c, destroying in container_destroy.c, the states in container.h.
 
 #include "container/containerizer.h"
 
@@ -24,8 +24,8 @@
 enum {
     STARTS_PER_TURN = 8,
     EVENTS_PER_TURN = 64,
-    ID_SIZE_MAX = 242,     // Mesos' number; it names files
-    FREE_TRIES_MAX = 5000, // of a millisecond each
+    ID_SIZE_MAX = 242,     // as in Mesos; the id is a file name
+    FREE_TRIES_MAX = 5000, // 1 ms each
 };
 
 // ---- watching ----
@@ -52,7 +52,7 @@ void container_unwatch(struct container *container, struct container_watch *watc
     int fd = watch->fd;
     container_unwatch_keep(container, watch);
     if (fd >= 0 && watch != &container->oom)
-        close(fd); // that one belongs to the cgroup
+        close(fd); // the cgroup owns the OOM descriptor
 }
 
 static void on_epoll(uv_poll_t *poll, int status, int events)
@@ -131,7 +131,7 @@ void container_enqueue(struct container *container)
         env_timer_set(c->env, &c->queue_timer, 0);
 }
 
-// Containers of agents that are no more.
+// Destroys the containers that have a cgroup but are not in the list.
 static void destroy_orphans(struct containerizer *c)
 {
     struct map ids = MAP_INIT;
@@ -340,7 +340,7 @@ static bool is_id_sound(const char *id)
     if (id[0] == '\0' || strlen(id) > ID_SIZE_MAX)
         return false;
     for (const char *at = id; *at != '\0'; at++) {
-        // A dot would be between the names of nested ones.
+        // A dot separates the names of nested containers.
         if (*at == '/' || *at == '.' || (unsigned char)*at <= ' ' || *at == 0x7f)
             return false;
     }
@@ -392,7 +392,7 @@ int containerizer_launch(struct containerizer *c, struct container_spec *spec, s
     return 0;
 }
 
-// NULL, with a text, when it is not there.
+// Returns NULL, with an error, for an unknown container.
 static struct container *find(const struct containerizer *c, const char *id, struct error *err)
 {
     struct container *container = map_get(&c->containers, id);
@@ -441,7 +441,7 @@ bool containerizer_find_networks(const struct containerizer *c, const char *cont
     return container != NULL;
 }
 
-// An infinite limit is told as what the machine has, as in Mesos.
+// An infinite limit is reported as the size of the machine, as in Mesos.
 static void put_limits(const struct containerizer *c, const struct container_limits *limits,
                        Mesos__V1__ResourceStatistics *statistics)
 {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Launches and isolates containers: launcher, cgroups v1 and v2, fetcher, the helper program
-// mesos-containerizer. The agent's shell drives it; it knows containers, not tasks. All on the loop
-// of `env`; callbacks never run inside the call that asked for them.
+// Launches and isolates containers, with cgroups v1 and v2, the fetcher and the helper program
+// mesos-containerizer. The agent drives it. It knows containers, not tasks. Everything runs on the
+// loop of `env`; a callback never runs inside the call that asked for it.
 
 #pragma once
 
@@ -38,33 +38,33 @@ struct containerizer_options {
     int64_t fetcher_stall_timeout_ns;
     const char *frameworks_home; // prefix for relative URIs, or NULL
     const char *secret_resolver; // a program's absolute path (secrets.h); NULL: none
-    bool has_images;             // those below count with it only
+    bool has_images;             // the options below apply only with it
     const char *docker_registry, *docker_store_dir;
     const char *docker_config; // JSON, or the path of a file with it; or NULL
     bool ignores_image_runtime;
-    const char *image_backend;     // "overlay", "copy"; others and NULL: what works
-    const char *sandbox_directory; // where it appears in an image
-    bool lacks_mesos;              // only containers of type DOCKER are taken
-    bool has_docker;               // those below count with it only
+    const char *image_backend;     // "overlay", "copy"; anything else: whichever works
+    const char *sandbox_directory; // where the sandbox appears inside an image
+    bool lacks_mesos;              // only containers of type DOCKER are accepted
+    bool has_docker;               // the options below apply only with it
     const char *docker, *docker_socket;
     int64_t docker_remove_delay_ns, docker_stop_timeout_ns;
     bool docker_kill_orphans;
-    // Folders of configurations and plugins; NULL: no container has networks of its own.
+    // Directories of CNI configurations and plugins; NULL: containers cannot join networks.
     const char *network_cni_config_dir, *network_cni_plugins_dir;
-    int64_t network_cni_timeout_ns; // for one plugin
+    int64_t network_cni_timeout_ns; // per plugin call
     bool network_cni_root_dir_persist;
     bool network_cni_metrics;
     const char *default_container_dns; // JSON, or NULL
-    // With network/ports: only a range is looked at, the agent's own or this one; NULL: all.
+    // network/ports: check only the agent's ports, or only the given range; with neither, all.
     bool check_agent_port_range_only;
     const char *container_ports_isolated_range;
-    bool enforce_container_ports; // else the log alone tells
+    bool enforce_container_ports; // else violations are only logged
     int64_t container_ports_watch_interval_ns;
     // disk/du
     int64_t container_disk_watch_interval_ns;
     bool enforce_container_disk_quota;
     // namespaces/ipc, namespaces/pid
-    uint64_t default_container_shm_size; // 0: as the kernel has it
+    uint64_t default_container_shm_size; // 0: the kernel's default
     bool disallow_sharing_agent_ipc_namespace, disallow_sharing_agent_pid_namespace;
     // cgroups/net_cls, cgroups/devices, linux/devices
     const char *cgroups_net_cls_primary_handle, *cgroups_net_cls_secondary_handles; // or NULL
@@ -83,17 +83,16 @@ struct containerizer_options {
     const char *docker_volume_checkpoint_dir; // docker/volume; NULL: in runtime_dir
     bool docker_volume_chown;
     const char *volume_gid_range; // "[10000-20000]", or NULL (volume_gids.h)
-    // Volumes of the host that lack their directory get one beneath these, with colons between
-    // them; or NULL.
+    // Colon-separated directories. A missing host path below one of them is created. Or NULL.
     const char *host_path_volume_force_creation;
-    // Of outermost containers that come without one: JSON, or NULL.
+    // The ContainerInfo for outermost containers that have none: JSON, or NULL.
     const char *default_container_info;
-    // containerizer_recover will be called. Without: what an earlier agent left is destroyed.
+    // containerizer_recover will be called. If false, containers of earlier agents are destroyed.
     bool recovers;
 };
 
 struct containerizer_callbacks {
-    // Fetching done, the process runs (pid), its isolation stands.
+    // The URIs are fetched, the isolation is set up, and the process runs.
     void (*on_launched)(void *ctx, const char *container_id, pid_t pid);
     // The container is gone: every process of it is dead and its cgroups are removed. Called once
     // for each launch that was accepted, also when it failed on the way (then has_status is false
@@ -103,8 +102,8 @@ struct containerizer_callbacks {
     void (*on_image_pulled)(void *ctx, int64_t took_ns); // may be NULL
     // After containerizer_update_volumes. May be NULL.
     void (*on_volumes_updated)(void *ctx, const char *container_id);
-    // A question, unlike these: what an executor's container has, or the agent (NULL). NULL: it is
-    // no executor's. May be left out.
+    // Returns the resources of an executor's container, or of the agent for a NULL id. Returns NULL
+    // if the container is no executor's. May be NULL.
     const struct resources *(*find_resources)(void *ctx, const char *container_id);
 };
 
@@ -113,87 +112,85 @@ int containerizer_new(struct env *env, const struct containerizer_options *optio
                       struct containerizer **ret_containerizer, struct error *err);
 struct containerizer *containerizer_free(struct containerizer *c); // kills what still runs
 
-// Takes over the containers that were launched to outlive their agent, once and before the first
-// launch, and their descriptions, which need neither a command nor an environment. Each ends in
-// on_launched (it runs) or on_terminated (it ended; with its status when that is known). All others
-// that are found are destroyed. After a start of the machine (`is_rebooted`) none can be alive.
+// Takes over the containers that outlived the previous agent. Call it once, before the first
+// launch. It takes ownership of the specs, which need no command and no environment. Each leads to
+// on_launched if it still runs, or else to on_terminated, with the status if known. Other
+// containers that it finds are destroyed. `is_rebooted`: the machine has restarted since.
 void containerizer_recover(struct containerizer *c, struct container_spec *const *specs,
                            size_t count, bool is_rebooted);
-// What is kept of a container that ended: to be called when its end was written down.
+// Removes an ended container's run file. Call it once the end has been checkpointed.
 void containerizer_forget(struct containerizer *c, const char *container_id);
-// From now on containerizer_free leaves those alone that outlive the agent.
+// Makes containerizer_free keep the containers running that may outlive the agent.
 void containerizer_leave(struct containerizer *c);
 
-// Takes the description. 0: accepted, on_terminated will be called some day. Negative, with a text:
-// refused, since it asks for what there is not (-ENOTSUP), or makes no sense (-EINVAL), or is there
-// already (-EEXIST).
+// Takes ownership of the spec. After 0, on_terminated will be called eventually. -ENOTSUP: it asks
+// for something that this agent lacks. -EINVAL: it is invalid. -EEXIST: the id is in use.
 //
-// One whose id has a dot is nested: it ends with its parent, and outlives the agent exactly when
-// the outermost one does. Its sandbox lies in the parent's ("containers/NAME"); MESOS_SANDBOX and
-// PATH are added to its environment, as to that of one that stands alone. -ENOENT: there is no
-// parent; -EBUSY: it is not running.
+// An id with a dot means a nested container. It ends with its parent, and outlives the agent if the
+// outermost container does. Its sandbox is "containers/NAME" in the parent's. Nested and standalone
+// containers get MESOS_SANDBOX and PATH. -ENOENT: no such parent. -EBUSY: the parent is not
+// running.
 int containerizer_launch(struct containerizer *c, struct container_spec *spec, struct error *err);
-// Lets a container go on that was launched with `is_held`. Harmless for others, and unknown ids.
+// Starts a container that was launched with `is_held`. Does nothing for any other id.
 void containerizer_begin(struct containerizer *c, const char *container_id);
-// How a nested container ended, as long as its outermost one lives and it was not removed. 0: here
-// it is (it points into the containerizer). 1: it is alive. -ENOENT: no such container.
+// Finds how a nested container ended. That is kept until it is removed or the outermost one ends.
+// 0: found; the result points into the containerizer. 1: it is alive. -ENOENT: unknown.
 int containerizer_nested_end(const struct containerizer *c, const char *container_id,
                              const struct container_termination **ret_termination);
-// A signal to the first process of a container. -ENOENT: it does not run.
+// Sends a signal to a container's first process. -ENOENT: no such container.
 int containerizer_kill(struct containerizer *c, const char *container_id, int signal,
                        struct error *err);
-// Forgets a nested container that ended, or one that stood alone. *ret_sandbox is the outermost
-// one's, which the caller frees. -EBUSY: it has not ended yet. -ENOENT: the outermost container is
-// not there.
+// Forgets an ended nested or standalone container. *ret_sandbox is the outermost container's
+// sandbox; the caller frees it. -EBUSY: it has not ended. -ENOENT: the outermost one is unknown.
 int containerizer_remove(struct containerizer *c, const char *container_id, char **ret_sandbox,
                          struct error *err);
-// The rest of that, on any thread: moves its own sandbox to `trash`. -ENOENT: there is none.
-// -EXDEV: that path is on another file system.
+// Then moves the container's own sandbox to `trash`; safe on any thread. -ENOENT: it has none.
+// -EXDEV: `trash` is on another file system.
 int containerizer_move_sandbox(const char *sandbox, const char *container_id, const char *trash);
-// ---- input and output of a session, or of what has a terminal ----
+// ---- input and output of a session or a terminal ----
 struct container_io;
 enum container_output { CONTAINER_STDOUT, CONTAINER_STDERR };
-// Somebody who listens; the caller's, detached before it goes. Output is read from the first one
-// on. All run from the loop; a listener may be detached from within, but no other.
+// Receives a container's output. The caller owns the struct and detaches it before freeing it.
+// Callbacks run from the loop, and may detach their own listener but no other.
 struct container_listener {
     struct list link;
     struct container_io *io; // NULL: not attached
     bool is_paused;
     void (*on_output)(struct container_listener *listener, enum container_output which,
                       const void *data, size_t size);
-    // No more will come: the container is gone. It is detached.
+    // The container is gone, and the listener has been detached.
     void (*on_end)(struct container_listener *listener);
-    // What containerizer_write took has left. May be NULL.
+    // All input from containerizer_write has been written. May be NULL.
     void (*on_drained)(struct container_listener *listener);
 };
 // -ENOENT: no such container. -ENOTSUP: it is no session, and has no terminal.
 int containerizer_attach(struct containerizer *c, const char *container_id,
                          struct container_listener *listener, struct error *err);
 void containerizer_detach(struct container_listener *listener);
-// As long as one listener is paused, no output is read, so that the container has to wait.
+// While any listener is paused, no output is read, so the container blocks on writing.
 void containerizer_pause_output(struct container_listener *listener, bool is_paused);
-// 0: all of it is with the container. 1: it waits for the container to read; on_drained tells.
+// 0: everything was written. 1: some is queued until the container reads; on_drained follows.
 int containerizer_write(struct containerizer *c, const char *container_id, const void *data,
                         size_t size, struct error *err);
-// After what waits. A terminal has no such end.
+// Closes the input once the queued data is written. Does nothing for a terminal.
 int containerizer_close_input(struct containerizer *c, const char *container_id, struct error *err);
 int containerizer_resize(struct containerizer *c, const char *container_id, uint16_t rows,
                          uint16_t columns, struct error *err);
 
-// The ids of all that run, parents first, in the arena.
+// Lists the ids of all containers, parents first, in the arena.
 size_t containerizer_list(const struct containerizer *c, struct arena *arena,
                           const char *const **ret_ids);
 bool containerizer_owns_limits(const struct containerizer *c, const char *container_id);
 bool containerizer_is_standalone(const struct containerizer *c, const char *container_id);
-// Where one that stands alone has its sandbox; the caller frees it.
+// Returns the sandbox path of a standalone container; the caller frees it.
 char *containerizer_standalone_sandbox(const struct containerizer *c, const char *container_id);
 pid_t containerizer_pid(const struct containerizer *c, const char *container_id); // 0: none
 
-// New limits (an executor got another task, or one ended).
+// Sets new limits, for example when an executor gets another task or one ends.
 int containerizer_update(struct containerizer *c, const char *container_id,
                          const struct container_limits *limits, struct error *err);
-// Other volumes: those that are not in the list go out of its sandbox. 1: that takes a while, and
-// is to be asked for again after on_volumes_updated.
+// Replaces the container's persistent volumes with this list. 1: in progress; call it again after
+// on_volumes_updated.
 int containerizer_update_volumes(struct containerizer *c, const char *container_id,
                                  const struct container_volume *volumes, size_t count,
                                  struct error *err);
@@ -204,26 +201,26 @@ void containerizer_destroy(struct containerizer *c, const char *container_id);
 int containerizer_usage(struct containerizer *c, const char *container_id, struct arena *arena,
                         Mesos__V1__ResourceStatistics **ret_statistics, struct error *err);
 
-// Adds to a status what isolators know of the container.
+// Adds what the isolators know about the container to `status`.
 void containerizer_status(struct containerizer *c, const char *container_id, struct arena *arena,
                           Mesos__V1__ContainerStatus *status);
 
 // ---- images; -ENOTSUP: this agent has none ----
-// `text` is what was asked for; `err` is NULL, or says why it was not done.
+// `text` is the result; `err` is NULL on success.
 typedef void images_answer_fn(void *ctx, const char *text, const struct error *err);
-// Removes all but those that are named, or that a container has.
+// Removes all images except those in `kept` and those that a container uses.
 int containerizer_prune_images(struct containerizer *c, const char *const *kept, size_t count,
                                images_answer_fn *on_done, void *ctx);
-// Those in the store, a line of JSON each.
+// Lists the images in the store, one line of JSON each.
 int containerizer_list_images(struct containerizer *c, images_answer_fn *on_done, void *ctx);
 int containerizer_pull_image(struct containerizer *c, const char *name, images_answer_fn *on_done,
                              void *ctx);
-// Those that are being pulled.
+// Writes a JSON object for each image that is being pulled.
 struct json_writer;
 void containerizer_put_pulls(const struct containerizer *c, struct json_writer *w);
 
-// The networks that a container is in, with its addresses there; they point into the containerizer.
-// None: the host's. False: there is no such container.
+// Finds a container's networks and its addresses in them; the result points into the containerizer.
+// An empty list means the host's network. False: no such container.
 bool containerizer_find_networks(const struct containerizer *c, const char *container_id,
                                  Mesos__V1__NetworkInfo *const **ret_networks, size_t *ret_count);
 
@@ -231,14 +228,14 @@ bool containerizer_find_networks(const struct containerizer *c, const char *cont
 bool containerizer_isolates(const struct containerizer *c, const char *isolator);
 
 size_t containerizer_gpu_count(const struct containerizer *c);
-// What this machine has: cpus, mem (MB), disk (MB of work_dir), ports 31000-32000, gpus 0. Mesos'
-// rules for what is left for the system (src/slave/containerizer/containerizer.cpp).
+// Detects this machine's resources: cpus, mem (MB), disk (MB of work_dir) and ports 31000-32000. It
+// leaves some for the system, by Mesos' rules (src/slave/containerizer/containerizer.cpp).
 int containerizer_machine_resources(const char *work_dir, struct resources **ret_resources,
                                     struct error *err);
 
 struct containerizer_metrics {
-    uint64_t roots;       // containers that have one of their own
-    uint64_t root_errors; // places of those that could not be removed
+    uint64_t roots;       // containers whose root is an image
+    uint64_t root_errors; // their directories that could not be removed
     uint64_t destroy_errors, fetches_succeeded, fetches_failed, cache_size_total, cache_size_used;
     uint64_t volume_gids_total, volume_gids_free;     // 0 without --volume_gid_range
     uint64_t disk_projects_total, disk_projects_free; // 0 without disk/xfs

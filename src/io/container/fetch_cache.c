@@ -16,7 +16,8 @@
 #include "base/mem.h"
 #include "container/uri.h"
 
-// "c<serial>-<part of the name>": found again after a restart, and never somebody else's file.
+// Cache files are named "c<serial>-<part of the name>". Only such files are removed after a
+// restart.
 static bool is_cache_name(const char *name)
 {
     if (name[0] != 'c' || !isdigit((unsigned char)name[1]))
@@ -147,7 +148,8 @@ int fetch_cache_add(struct fetch_cache *cache, const char *user_name, const stru
         code = make_directory(cache, user_name, user, &directory, err);
     if (code < 0)
         return code;
-    // Enough of the name for those who look at the cache; its end holds the suffix.
+    // Keep the start and the end of a long name, so that people can recognize the file and its
+    // type.
     size_t size = strlen(name);
     struct fetch_entry *entry = mem_zalloc(sizeof(*entry));
     unsigned long long serial = ++cache->next_serial;
@@ -166,7 +168,7 @@ bool fetch_cache_reserve(struct fetch_cache *cache, struct fetch_entry *entry, u
 {
     if (size > cache->size_max)
         return false;
-    // First see whether it would do, so that nothing is evicted for nothing.
+    // Evict nothing unless eviction can free enough room.
     uint64_t evictable = 0;
     LIST_FOREACH (&cache->by_use, struct fetch_entry, use_link, other) {
         evictable += other->references == 0 && !other->is_pending ? other->size : 0;

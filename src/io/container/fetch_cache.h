@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The books of the fetcher's cache: entries by user and URI, their space, and which may be evicted.
-// It removes files, but starts nothing and waits for nothing.
+// The bookkeeping of the fetcher's cache: entries by user and URI, their sizes, and eviction. It
+// removes files, but starts no process and waits for nothing.
 
 #pragma once
 
@@ -26,25 +26,24 @@ struct fetch_entry {
     char *key;
     char *path;          // of its file
     uint64_t size;       // reserved or occupied
-    unsigned references; // fetches that use it: not to be evicted
+    unsigned references; // fetches using it; prevents eviction
     bool is_pending;     // is being downloaded
     struct list use_link;
 };
 
-// Removes what an earlier run left: files of our own naming in the directories beneath. On any
-// thread, before a new one is there.
+// Removes the cache files of an earlier run. Safe on any thread, before the first entry is added.
 void fetch_cache_empty(const char *directory);
 void fetch_cache_init(struct fetch_cache *cache, const char *directory, uint64_t size_max);
 void fetch_cache_free(struct fetch_cache *cache);
 
-// The entry, most recently used now, or NULL. One whose file is gone or has another size is
-// dropped.
+// Returns the entry and marks it as recently used, or returns NULL. An entry whose file is gone or
+// has changed size is dropped.
 struct fetch_entry *fetch_cache_get(struct fetch_cache *cache, const char *user, const char *uri);
-// A new pending one; also makes the user's directory.
+// Adds a pending entry, and makes the user's directory.
 int fetch_cache_add(struct fetch_cache *cache, const char *user_name, const struct user *user,
                     const char *uri, struct fetch_entry **ret_entry, struct error *err);
-// Makes room by evicting and takes it. False: there is not so much room.
+// Reserves space for the entry, evicting others if needed. False: there is not enough room.
 bool fetch_cache_reserve(struct fetch_cache *cache, struct fetch_entry *entry, uint64_t size);
-// The download is there: its true size counts. A negative code: it is not usable and was dropped.
+// Completes a download and records the file's real size. On an error the entry is dropped.
 int fetch_cache_settle(struct fetch_cache *cache, struct fetch_entry *entry);
 void fetch_cache_drop(struct fetch_cache *cache, struct fetch_entry *entry);

@@ -78,7 +78,7 @@ static int check_entry(struct archive_entry *entry, struct error *err)
     return 1;
 }
 
-// libarchive gives names in the encoding of the locale, and none that it has no characters for.
+// libarchive converts names to the locale's encoding and drops those that do not fit, so use UTF-8.
 int fetch_extract(int archive_fd, struct error *err)
 {
     locale_t utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0);

@@ -63,7 +63,7 @@ int fetch_create(int sandbox_fd, const char *path, int *ret_fd, struct error *er
 
 int fetch_open_source(const char *path, int *ret_fd, uint64_t *ret_size, struct error *err)
 {
-    // Not blocking: a FIFO without a writer would hold us for ever.
+    // O_NONBLOCK: opening a FIFO without a writer would block forever.
     AUTO_CLOSE int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
     struct stat info;
     if (fd < 0 || fstat(fd, &info) < 0)
@@ -79,7 +79,7 @@ int fetch_copy(int from_fd, int to_fd, struct error *err)
 {
     struct stat info;
     if (fstat(from_fd, &info) == 0) {
-        // As cp does: what may be executed there may be executed here.
+        // Keep the execute bits, as cp does.
         (void)fchmod(to_fd, (info.st_mode & 0755) | 0600);
     }
     for (;;) {

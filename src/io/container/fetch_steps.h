@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The steps of mesos-fetcher, in the child: opening files in the sandbox, copying, downloading,
-// extracting. Everything is blocking. Nothing is ever written outside of the sandbox, whatever
-// symbolic links an archive or another URI has put there.
+// The steps of mesos-fetcher: opening files in the sandbox, copying, downloading, extracting. All
+// of them block. Nothing is written outside the sandbox, whatever symbolic links an archive or
+// another URI has put there.
 
 #pragma once
 
@@ -12,30 +12,30 @@
 #include "base/error.h"
 
 // ---- fetch_place.c ----
-// Makes the directories on the way to `path`.
+// Makes the parent directories of `path`.
 int fetch_make_parents(int sandbox_fd, const char *path, struct error *err);
 // Creates or empties the file `path` beneath the directory `sandbox_fd`, with the directories on
 // the way. The caller closes *ret_fd.
 int fetch_create(int sandbox_fd, const char *path, int *ret_fd, struct error *err);
-// Opens a regular file for reading and tells its size.
+// Opens a regular file for reading and returns its size.
 int fetch_open_source(const char *path, int *ret_fd, uint64_t *ret_size, struct error *err);
 int fetch_copy(int from_fd, int to_fd, struct error *err);
 int fetch_write(int fd, const char *data, size_t size, struct error *err); // all of it
-// Mode 0755.
+// Sets the mode to 0755.
 int fetch_make_executable(int sandbox_fd, const char *path, struct error *err);
 
 // ---- fetch_download.c ----
-// Asked once, when the head of the answer is there: which descriptor takes the body? `size` is -1
-// when the server does not say it. A negative code ends the transfer.
+// Called once after the response's headers; returns the descriptor for the body. `size` is -1 if
+// the server gave none. An error aborts the transfer.
 typedef int fetch_target_fn(void *ctx, int64_t size, int *ret_fd, struct error *err);
 
-// http, https, ftp, ftps; follows redirects. Fails when nothing moves for `stall_timeout_s`, and
-// for an answer that is not a success.
+// Downloads by http, https, ftp or ftps, and follows redirects. Fails on an error response, or when
+// no data arrives for `stall_timeout_s`.
 int fetch_download(const char *uri, int64_t stall_timeout_s, fetch_target_fn *target, void *ctx,
                    struct error *err);
 
-// Trusts whom CURL_CA_BUNDLE, SSL_CERT_FILE and SSL_CERT_DIR name. libcurl itself looks at none of
-// them; its command line tool does, and so do people. `curl` is a CURL.
+// Makes the CURL handle trust CURL_CA_BUNDLE, SSL_CERT_FILE and SSL_CERT_DIR. The curl tool reads
+// these variables, but libcurl does not.
 void fetch_use_certificates(void *curl);
 
 // ---- fetch_extract.c ----

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What mesos-fetcher and the agent say to each other over a socket pair of packets (descriptor
-// ORDER_REPLY_FD of the child), one struct a packet.
+// The messages between mesos-fetcher and the agent: one struct per packet, over the socket that the
+// child has as ORDER_REPLY_FD.
 
 #pragma once
 

@@ -2,8 +2,8 @@
 //
 // Runs mesos-fetcher for each container that has URIs, and answers its questions about the cache.
 //
-// A fetch that finds one of its URIs being downloaded by another waits with nothing claimed, and
-// looks again when that is settled: so no two fetches can wait for each other.
+// If another fetch is downloading one of its URIs, a fetch waits without claiming any cache entry,
+// and then tries again. So two fetches can never wait for each other.
 
 #include "container/fetcher.h"
 
@@ -41,10 +41,10 @@ struct fetcher {
 
 // One URI of a fetch.
 struct fetch_item {
-    struct fetch_entry *entry; // referenced; NULL: not by the cache
+    struct fetch_entry *entry; // holds a reference; NULL: not cached
     bool is_owner;             // this fetch downloads the entry
-    bool waited;               // for another's download of it
-    bool bypass;               // that failed, or found no room: not by the cache
+    bool waited;               // it has waited for another fetch's download
+    bool bypass;               // that download failed or did not fit: skip the cache
 };
 
 struct fetch {
@@ -56,13 +56,13 @@ struct fetch {
     const char *user_name; // names the cache's directory; NULL: the agent's own
     int output_fds[2];
     struct fetch_item *items;
-    struct lookup lookup; // at the cache
-    bool has_cache;       // it answers
-    bool is_waiting;      // for another's download
+    struct lookup lookup; // checks that the cache's disk responds
+    bool has_cache;       // that check has passed
+    bool is_waiting;      // for another fetch's download
     struct program *program;
     int socket;
     uv_poll_t *poll;
-    struct timer timer; // to begin, and to look again
+    struct timer timer; // starts the fetch, or retries it
     void (*on_done)(void *ctx, const char *failure);
     void *ctx;
 };
@@ -134,7 +134,7 @@ static void wake_waiting(struct fetcher *fetcher)
     }
 }
 
-// Lets go of an entry; one that this fetch did not finish is dropped.
+// Releases an item's entry, and drops the entry if this fetch left it unfinished.
 static void release_item(struct fetch *fetch, size_t index)
 {
     struct fetch_item *item = &fetch->items[index];
@@ -144,7 +144,7 @@ static void release_item(struct fetch *fetch, size_t index)
     item->entry = NULL;
     entry->references--;
     if (item->is_owner && entry->is_pending) {
-        // Others of this same fetch may name it too.
+        // Other items of this fetch may point to it too.
         for (size_t i = 0; i < fetch->spec->command->n_uris; i++)
             if (fetch->items[i].entry == entry)
                 fetch->items[i].entry = NULL;
@@ -200,7 +200,7 @@ static void finish(struct fetch *fetch, const char *why)
     on_done(ctx, failure);
 }
 
-// ---- the child's words ----
+// ---- messages from mesos-fetcher ----
 
 static void answer(struct fetch *fetch, const struct fetch_packet *packet)
 {
@@ -257,10 +257,10 @@ static void on_fetcher_end(void *ctx, struct program_result *result)
     finish(fetch, result->end == PROGRAM_SUCCEEDED ? NULL : how);
 }
 
-// ---- starting it ----
+// ---- starting mesos-fetcher ----
 
-// Whether libcurl and the programs that unpack read it. All else in the agent's environment may be
-// a secret: the fetcher runs as the task's user, who can read the environment of his processes.
+// Whether libcurl or libarchive needs this variable. Any other may be a secret, and the task's user
+// could read it, because the fetcher runs as that user.
 static bool is_for_fetching(const char *variable)
 {
     static const char *const names[] = {
@@ -373,7 +373,7 @@ static void claim(struct fetch *fetch)
         struct error err = {0};
         struct fetch_entry *entry = fetch_cache_get(cache, fetch->user_name, uri);
         if (entry != NULL && entry->is_pending && is_owned_here(fetch, entry)) {
-            // Named twice: the child takes it from where it put it the first time.
+            // The URI is listed twice; the child reuses its first download.
             continue;
         }
         if (entry == NULL) {

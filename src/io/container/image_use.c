@@ -39,7 +39,7 @@ int image_use_note(const char *place, size_t index, const char *id, const char *
         return error_errno(err, -errno, "Failed to create '%s'", place);
     if (symlink(target, link) == 0)
         return 0;
-    // It was noted already, and then looked for again.
+    // The link exists if the image was noted before and has been pulled again.
     if (errno != EEXIST || unlink(link) < 0 || symlink(target, link) < 0)
         return error_errno(err, -errno, "Failed to create '%s'", link);
     return 0;

@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Which images containers have. An agent has a directory of places, one for each container with
-// images. In there links say what it has, each "<id>/<name>": the state of the image, and its name.
-// Whoever removes images reads the links of all agents that use the store.
+// Records which images containers use. An agent has a directory of "places", one per container with
+// images. A place holds a link per image, with the target "<version id>/<name>". A prune reads the
+// links of all agents that use the store.
 //
-// A removal first makes the store's mark anew, then reads the links. Who uses an image makes the
-// link first, then looks at the mark: as long as that is the one from before the image was looked
-// for, it is there, and stays.
+// A prune first renews the store's mark, then reads the links. An agent first makes its link, then
+// reads the mark. If the mark has not changed since the pull, the image is there and will stay.
 
 #pragma once
 
@@ -22,16 +21,16 @@ struct image_mark {
     uint64_t file;
     int64_t time_ns;
 };
-// All zero: nothing was ever removed.
+// The mark is all zero if the store was never pruned.
 struct image_mark image_use_read_mark(const char *store);
 bool image_use_is_same(struct image_mark a, struct image_mark b);
 
-// Notes in the place, which is made, that its container has this image. `index`: 0 for the
-// container's root, others for its volumes.
+// Makes the place, and notes the image in it. `index` is 0 for the container's root, and higher for
+// its volumes.
 int image_use_note(const char *place, size_t index, const char *id, const char *name,
                    struct error *err);
 // Whether the container has a root from an image.
 bool image_use_has_root(const char *place);
-// Calls for each link of all places. -ENOENT: there is no such directory.
+// Calls `found` for each link in all places. -ENOENT: there is no such directory.
 int image_use_list(const char *places, void (*found)(void *ctx, const char *id, const char *name),
                    void *ctx);

@@ -17,7 +17,7 @@
 #include "env/program.h"
 #include "wire/wire.h"
 
-enum { PULLS_MAX = 32 }; // at a time; others wait
+enum { PULLS_MAX = 32 }; // concurrent pulls; others are queued
 
 #define PROGRESS_INTERVAL_NS NS_PER_S
 
@@ -28,17 +28,16 @@ struct images {
     void *ctx;
     char *base;
     struct map known; // name -> struct image
-    struct map pulls; // name, and logins of its own -> struct pull
+    struct map pulls; // name, is_cached and logins -> struct pull
     uint64_t errors;  // places that could not be removed
     size_t running;
     struct list queue;           // pull.queue_link
-    struct timer progress_timer; // while some run
-    // Who wants to know what is in the store. One process at a time looks, for all who asked
-    // before.
+    struct timer progress_timer; // set while pulls run
+    // Callers of images_list. One process runs at a time, for all who asked before it started.
     struct list askers;
     struct list next_askers;
     bool is_looking;
-    uint64_t look_count; // at the store's mark
+    uint64_t look_count; // reads of the store's mark so far
 };
 
 struct asker {
@@ -75,11 +74,11 @@ struct image *image_hold(struct image *image)
 struct image *image_release(struct image *image)
 {
     if (image != NULL && --image->holders == 0)
-        arena_free(image->arena); // it lies in there itself
+        arena_free(image->arena); // the struct itself is in the arena
     return NULL;
 }
 
-// What is missing of it is made by each container.
+// Errors are ignored: each container makes what is missing here.
 static void make_base(const char *base, const char *sandbox_directory)
 {
     static const char *const directories[] = {"proc", "sys", "dev", "etc"};
@@ -113,9 +112,9 @@ struct images *images_new(struct env *env, const struct containerizer_options *o
     list_init(&images->queue);
     list_init(&images->askers);
     list_init(&images->next_askers);
-    // Where it cannot be made, the containers that need it will say so.
+    // If this fails, the containers that need the directory report it.
     AUTO_FREE char *places = mem_printf("%s/provisioner", options->work_dir);
-    // Copies of images may have programs that other users must not reach.
+    // Copies of images may hold setuid programs that other users must not reach.
     (void)path_make_private_directory(places, NULL);
     images->base = mem_printf("%s/image_base", options->work_dir);
     make_base(images->base, options->sandbox_directory);
@@ -144,7 +143,7 @@ struct images *images_free(struct images *images)
     if (images == NULL)
         return NULL;
     env_timer_cancel(images->env, &images->progress_timer);
-    // What is being pulled may go on: the next agent finds it.
+    // Pulls keep running, so the next agent finds their images.
     MAP_FOREACH (&images->pulls, entry) {
         struct pull *pull = entry->value;
         program_detach(pull->program);
@@ -187,7 +186,7 @@ static void *read_mark(const char *store, uint64_t how, struct error *err)
     return mark;
 }
 
-// One at a time, so that a store on a dead disk keeps one thread.
+// One at a time, so that a store on a dead disk blocks only one thread.
 static const struct lookup_kind mark_lookup = {
     .pool = ENV_POOL_PLACES,
     .find = read_mark,
@@ -199,12 +198,12 @@ static const struct lookup_kind mark_lookup = {
 
 void images_look(struct images *images, struct lookups *lookups, struct lookup *lookup)
 {
-    // What others asked for may be the answer from before the note.
+    // A new `how` each time: sharing a running lookup could give the mark from before the note.
     lookup_begin(lookups, &mark_lookup, images->options->docker_store_dir, ++images->look_count,
                  lookup);
 }
 
-// ---- what mesos-image says ----
+// ---- mesos-image's output ----
 
 // Logs the complete lines that are new. If `err` is given, the last line goes there instead.
 static void take_lines(struct progress *progress, const char *errors, struct error *err)
@@ -260,8 +259,7 @@ static struct image *read_image(const struct pull *pull, const char *report)
     }
     const Meseta__BroughtImage *brought = (const void *)message;
     AUTO_BUF struct buf layers = BUF_INIT;
-    // Of one that comes several times, as empty ones do, the topmost says it all; and overlayfs
-    // takes none twice.
+    // Overlayfs refuses a layer that is listed twice, as empty ones often are. Keep the topmost.
     for (size_t i = brought->n_layers; i > 0; i--)
         if (layers.data == NULL || strstr(layers.data, brought->layers[i - 1]) == NULL)
             buf_printf(&layers, "%s%s", layers.size > 0 ? ":" : "", brought->layers[i - 1]);
@@ -322,7 +320,7 @@ static void on_pulled(void *ctx, struct program_result *result)
     start_next(images);
 }
 
-// ---- starting it ----
+// ---- starting pulls ----
 
 static int start_pull(struct pull *pull, struct error *err)
 {
@@ -330,7 +328,7 @@ static int start_pull(struct pull *pull, struct error *err)
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     AUTO_CLOSE int config_fd = -1;
     AUTO_CLOSE int own_config_fd = -1;
-    // The agent's own may be a file, which is read for each pull.
+    // The agent's --docker_config may be a file, which each pull reads again.
     const char *config = o->docker_config;
     const char *file =
         config != NULL && text_starts_with(config, "file://") ? config + strlen("file://") : config;
@@ -386,7 +384,7 @@ static void start_next(struct images *images)
 void images_bring(struct images *images, const char *name, bool is_cached, const char *config,
                   struct image_wait *wait)
 {
-    // Whose login is refused must not fail others.
+    // The logins are part of the key, so that one task's bad login does not fail other tasks.
     AUTO_FREE char *key = mem_printf("%s\n%d%s", name, is_cached, config != NULL ? config : "");
     struct pull *pull = map_get(&images->pulls, key);
     if (pull == NULL) {
@@ -501,7 +499,7 @@ struct leaving {
     struct env_work work;
     struct images *images;
     char *path;
-    char *gone; // where it is moved to first: a new container may have the same id
+    char *gone; // it is renamed to this first, as a new container may reuse the id
     bool has_failed;
 };
 
@@ -557,8 +555,8 @@ char *images_place(const struct images *images, const char *container_id)
     return mem_printf("%s/provisioner/%s", images->options->work_dir, container_id);
 }
 
-// On the thread that makes sandboxes: so it is done before a new container of the same id notes its
-// images there.
+// The rename runs on the thread that makes sandboxes. So it happens before a new container with the
+// same id notes its images there.
 void images_leave(struct images *images, const char *container_id)
 {
     struct leaving *leaving = mem_zalloc(sizeof(*leaving));
@@ -577,7 +575,7 @@ void images_sweep(struct images *images, const struct map *containers)
     DIR *dir = opendir(folder);
     if (dir == NULL)
         return;
-    struct map found = MAP_INIT; // what is moved away stays in the directory for a while
+    struct map found = MAP_INIT; // list first: renamed places stay here for a while
     for (struct dirent *entry; (entry = readdir(dir)) != NULL;)
         if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0 &&
             !map_has(containers, entry->d_name))

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The agent's side of images: mesos-image brings them, a process for each name at a time, and all
-// who want the same one wait for it. What was brought is remembered, and not asked for again.
+// The agent's side of images. It runs one mesos-image per name, and all containers that want that
+// image wait for it. Pulled images are cached and not requested again.
 
 #pragma once
 
@@ -15,15 +15,15 @@
 #include "proto/image.pb-c.h"
 #include "wire/json.h"
 
-// An image that is in the store. Counted.
+// An image in the store; reference-counted.
 struct image {
     unsigned holders;
     struct arena *arena;
     const char *name;
-    const char *id;     // of what the name meant when it was brought
-    const char *layers; // directories in the store's `layers`, the topmost first, colons between
+    const char *id;     // identifies the version that was pulled
+    const char *layers; // directories in the store's `layers`, colon-separated, top first
     const Meseta__ImageRuntime *runtime;
-    struct image_mark mark; // the store's while it was there
+    struct image_mark mark; // the store's mark at the time of the pull
 };
 struct image *image_hold(struct image *image);
 struct image *image_release(struct image *image); // NULL is fine; returns NULL
@@ -32,47 +32,46 @@ struct images;
 // `on_pulled` is told how long each pull took.
 struct images *images_new(struct env *env, const struct containerizer_options *options,
                           void (*on_pulled)(void *ctx, int64_t took_ns), void *ctx);
-struct images *images_free(struct images *images); // nobody waits any more. NULL is fine
+struct images *images_free(struct images *images); // accepts NULL; no container may be waiting
 
-// One that was there, for the caller to hold; or NULL.
+// Returns a cached image, or NULL. Call image_hold to keep it.
 struct image *images_find(const struct images *images, const char *name);
-// Notes that the container has it. `index`: 0 for its root, others for its volumes. When that is
-// done with all of them, the store's mark tells whether they are still there, and then they stay as
-// long as the container: those that have the same one. A thread looks; a struct image_mark is
-// found.
+// images_note records that the container uses the image; `index` is 0 for its root. After noting
+// all of them, call images_look, which reads the store's struct image_mark on a thread. An image
+// whose mark equals that one is still there, and stays as long as the container (image_use.h).
 int images_note(const struct images *images, const char *container_id, size_t index,
                 const struct image *image, struct error *err);
 void images_look(struct images *images, struct lookups *lookups, struct lookup *lookup);
 
-// Who waits. The caller's struct.
+// A wait for a pull. The caller owns the struct.
 struct image_wait {
-    struct list link; // unlinked while it does not wait; list_init it first
-    // From the loop, once. `image` is for the callee to hold; NULL with `err`.
+    struct list link; // unlinked while not waiting; call list_init first
+    // Runs once, from the loop. `image` is NULL on an error; call image_hold to keep it.
     void (*on_brought)(struct image_wait *wait, struct image *image, const struct error *err);
 };
-// Unless `is_cached`, the name is asked for anew, though it may be there. `config` has logins for
-// registries that count before the agent's, as JSON; or NULL.
+// Pulls an image. With `is_cached`, one that is in the store is not requested again. `config` is
+// JSON with registry logins that win over the agent's, or NULL.
 void images_bring(struct images *images, const char *name, bool is_cached, const char *config,
                   struct image_wait *wait);
-void image_wait_cancel(struct image_wait *wait); // harmless when it does not wait
-// Those that are being brought, an object each: {"name","progress"}.
+void image_wait_cancel(struct image_wait *wait); // harmless if it is not waiting
+// Writes {"name","progress"} for each pull.
 void images_put_pulls(const struct images *images, struct json_writer *w);
 
-// Removes all but those that are named, or that a container has.
+// Removes all images except those in `kept` and those that a container uses.
 void images_prune(struct images *images, const char *const *kept, size_t count,
                   images_answer_fn *on_done, void *ctx);
-// Those in the store, a line of JSON each.
+// Lists the images in the store, one line of JSON each.
 void images_list(struct images *images, images_answer_fn *on_done, void *ctx);
 
-// A directory that lies below the layers of a container's root. It has the places where all roots
-// have mounts, so that not each container has to make them.
+// Returns a directory that serves as the lowest layer of every root. It holds the usual mount
+// points, so that containers need not make them.
 const char *images_base(const struct images *images);
 
-// ---- what containers write over their images ----
-// The directory of a container's own; the caller frees it. images_note makes it.
+// ---- places: each container's directory for its notes and writable layers ----
+// Returns the path of a container's place, which images_note makes. The caller frees it.
 char *images_place(const struct images *images, const char *container_id);
-// Removes it on threads, where there is one.
+// Removes the place, if it exists, on threads.
 void images_leave(struct images *images, const char *container_id);
-uint64_t images_errors(const struct images *images); // how many could not be removed
-// The same for containers of former agents, all but those in the map.
+uint64_t images_errors(const struct images *images); // places that could not be removed
+// Removes the places of all containers that are not in the map.
 void images_sweep(struct images *images, const struct map *containers);

@@ -15,7 +15,7 @@ static const struct isolator *const table[] = {ISOLATORS(POINTER)};
 static const char *const helps[] = {ISOLATORS(HELP)};
 _Static_assert(ARRAY_COUNT(table) <= ISOLATION_MAX, "more isolators than ISOLATION_MAX");
 
-// Other names of Mesos, which stand for one or two of the table.
+// Aliases from Mesos; each stands for one or two isolators of the table.
 static const struct {
     const char *name;
     const char *meant[2];
@@ -28,7 +28,7 @@ static const struct {
     {"volume/sandbox_path", {"filesystem/posix", NULL}},
 };
 
-// Those that there will not be, and what serves instead.
+// Isolators of Mesos that are not supported, and what to use instead.
 static const struct {
     const char *name;
     const char *instead;
@@ -61,7 +61,7 @@ static int refuse(const char *name, struct error *err)
     return error_set(err, -EINVAL, "Unknown or unsupported isolator '%s'", name);
 }
 
-// As bits; 0: there is no such name.
+// Returns the isolators of that name as bits; 0 for an unknown name.
 static uint64_t find(const char *name)
 {
     uint64_t all = 0;
@@ -84,7 +84,7 @@ int isolation_lacks(struct error *err, const char *what)
     return error_set(err, -ENOTSUP, "%s not supported by this agent", what);
 }
 
-// What no isolator gives is refused by name, rather than left out.
+// Refuses a request that needs an isolator that is not enabled, instead of ignoring it.
 static int refuse_rest(const struct containerizer *owner, const Mesos__V1__ContainerInfo *info,
                        struct error *err)
 {
@@ -106,7 +106,7 @@ static int refuse_rest(const struct containerizer *owner, const Mesos__V1__Conta
     return 0;
 }
 
-// Whether --containerizers names who takes containers of that type.
+// Checks that --containerizers enables the container's type.
 static int check_type(const struct container *container, struct error *err)
 {
     const struct containerizer_options *options = &container->owner->options;

@@ -17,27 +17,27 @@ struct containerizer_options;
 struct isolator;
 
 struct isolation {
-    const struct isolator *isolators[ISOLATION_MAX + 1]; // that this agent has; then NULL
-    uint64_t named;                                      // those that the flag named, as bits
-    bool takes_all_cgroups; // it named cgroups/all: what this machine has
+    const struct isolator *isolators[ISOLATION_MAX + 1]; // enabled ones, NULL-terminated
+    uint64_t named;         // one bit for each isolator that the flag names
+    bool takes_all_cgroups; // cgroups/all: use every controller that the machine has
 };
 
-// A list with commas. Unknown names, names that this agent has not got, and doubles are refused.
+// Parses a comma-separated list. Refuses unknown, unsupported and repeated names.
 int isolation_parse(const char *text, struct isolation *ret_isolation, struct error *err);
 // Appends a line for each name that the flag takes: "name: What it does."
 void isolation_put_help(struct buf *out);
-// Whether the flag named it, by that name or an older one.
+// Whether the flag names this isolator, directly or by an alias.
 bool isolation_names(const struct isolation *isolation, const char *name);
 
-// The controllers of cgroups that those need, as bits (CGROUP_BIT).
+// Returns the cgroup controllers that the named isolators require, as CGROUP_BITs.
 uint32_t isolation_controllers(const struct isolation *isolation);
-// Whether the agent has what those need that the flag named.
+// Checks that the agent has what the named isolators need: root, cgroups, mounts.
 int isolation_check_needs(const struct isolation *isolation, bool has_cgroups, struct error *err);
-// Refuses flags that would promise something and keep nothing, for want of their isolator.
+// Refuses flags that would have no effect because their isolator is not enabled.
 int isolation_check_promises(const struct containerizer_options *options,
                              const struct isolation *isolation, struct error *err);
 
-// Whether the container can have what it asks for; -ENOTSUP or -EINVAL, with a text.
+// Checks that the container can have what it asks for. Fails with -ENOTSUP or -EINVAL.
 int isolation_check(struct container *container, struct error *err);
-// For what there is not: "Images are" gives "Images are not supported by this agent", -ENOTSUP.
+// Returns -ENOTSUP. "Images are" gives the text "Images are not supported by this agent".
 int isolation_lacks(struct error *err, const char *what);

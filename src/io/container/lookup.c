@@ -8,12 +8,12 @@
 #include "base/map.h"
 #include "base/mem.h"
 
-#define LONG_NS (5 * NS_PER_S) // then the log says what is waited for
+#define LONG_NS (5 * NS_PER_S) // a lookup that takes longer is logged
 
 struct lookups {
     struct env *env;
     struct map queries; // kind, how, name -> struct query
-    struct map turns;   // name -> the last struct query of those that are asked one by one
+    struct map turns;   // name -> its newest struct query, for is_one_by_one
 };
 
 struct query {
@@ -23,11 +23,11 @@ struct query {
     char *key;
     char *name;
     uint64_t how;
-    void *found; // NULL with `err`
+    void *found; // NULL on an error
     struct error err;
     struct list waiters; // lookup.link
     struct timer patience;
-    struct query *behind; // the next one of that name, where they are asked one by one
+    struct query *behind; // the next query for this name, for is_one_by_one
     bool is_started;
 };
 
@@ -55,7 +55,7 @@ static void start(struct query *query)
     env_work_start(env, query->kind->pool, &query->work);
 }
 
-// The next one of that name, unless nobody waits for it any more.
+// Starts the next query for this name, and drops those that have no waiters left.
 static void start_next(struct query *last)
 {
     struct query *next = last->behind;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a container needs to know before it starts, and what may take long to find out, or for ever:
-// a name service or a network file system that is dead. Threads ask, and all who want to know the
-// same wait for one answer.
+// Runs lookups that a container needs before it starts and that may hang, such as a user in a name
+// service or a path on a network file system. Threads do them. All callers with the same question
+// share one answer.
 
 #pragma once
 
@@ -10,26 +10,26 @@
 
 struct lookup_kind {
     enum env_pool pool;
-    // On a thread. `how` says more of what is asked. NULL with `err`.
+    // Runs on a thread. `how` is a parameter of the question. Returns NULL on an error.
     void *(*find)(const char *name, uint64_t how, struct error *err);
     void (*free)(void *found);
-    // Of one name one is asked at a time, in the order of asking: so of changes the last one
-    // counts.
+    // Lookups of the same name run one at a time, in order. So if they change something, the last
+    // one wins.
     bool is_one_by_one;
-    const char *what; // for the log, before the name; and behind it, when the answer takes long
+    const char *what; // a slow lookup is logged as: what 'name' complaint
     const char *complaint;
 };
 
 struct lookups;
 struct lookups *lookups_new(struct env *env);
-void lookups_free(struct lookups *all); // nobody waits any more. NULL is fine
+void lookups_free(struct lookups *all); // accepts NULL; no lookup may be waiting
 
-// Who waits. The caller's struct.
+// A wait for an answer. The caller owns the struct.
 struct lookup {
-    struct list link; // unlinked while it does not wait; list_init it first
-    // From the loop, once. What was found is for this call alone; NULL with `err`.
+    struct list link; // unlinked while not waiting; call list_init first
+    // Runs once, from the loop. `found` is valid only during the call, and NULL on an error.
     void (*on_found)(struct lookup *lookup, const void *found, const struct error *err);
 };
 void lookup_begin(struct lookups *all, const struct lookup_kind *kind, const char *name,
                   uint64_t how, struct lookup *lookup);
-void lookup_cancel(struct lookup *lookup); // harmless when it does not wait
+void lookup_cancel(struct lookup *lookup); // harmless if it is not waiting

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What this machine has to offer, less what is left for the system.
+// Detects this machine's resources, minus a share for the system.
 
 #include <errno.h>
 #include <sys/statvfs.h>
@@ -13,7 +13,7 @@
 static const uint64_t MEGABYTE = UINT64_C(1) << 20;
 static const uint64_t GIGABYTE = UINT64_C(1) << 30;
 
-// Leaves a fixed amount from a certain size on, and half below it.
+// Subtracts `left` from a total of at least `large`, and halves a smaller total.
 static uint64_t leave(uint64_t total, uint64_t large, uint64_t left)
 {
     return total >= large ? total - left : total / 2;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Reading of orders (order.h).
+// Reads orders (order.h).
 
 #include "container/order.h"
 

@@ -1,24 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The written order that the agent hands to its helper programs on an inherited descriptor: a
-// sequence of records, each a tag, a size and that many bytes ending in NUL. The agent resolves and
-// checks everything; the helper only carries it out. Both sides are of one build, so the format has
-// no versions.
+// An "order" is the list of instructions that the agent passes to a helper program on an inherited
+// descriptor. Each record is a tag, a size, that many bytes and a NUL. The agent resolves and
+// checks everything; the helper only carries it out. Both are from one build, so the format has no
+// versions.
 
 #pragma once
 
 #include <stddef.h>
 #include <stdint.h>
 
-// Descriptors of the helper programs, beside 0, 1 and 2.
-// ORDER_RUN_FD is there with ORDER_SUPERVISE only. With a terminal the supervisor also keeps the
-// master's side of it (ORDER_TTY_FD), for a later agent to take over.
+// The helpers' descriptors after 0, 1 and 2. ORDER_RUN_FD exists only with ORDER_SUPERVISE.
+// ORDER_TTY_FD is a terminal's master side, which the supervisor keeps for a later agent.
 enum { ORDER_FD = 3, ORDER_REPLY_FD = 4, ORDER_FD_COUNT = 5, ORDER_RUN_FD = 5, ORDER_TTY_FD = 6 };
 
-// What containers get that are given no PATH.
+// The PATH of containers that are given none.
 #define ORDER_PATH_DEFAULT "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
-// What stands in a record. Numbers are int64_t in memory order.
+// The kinds of records. Numbers are int64_t in the machine's byte order.
 enum order_tag {
     ORDER_DIRECTORY = 1,   // text: working directory; for the fetcher the sandbox
     ORDER_FILE,            // text: what to exec, looked up in PATH when it has no slash
@@ -36,59 +35,58 @@ enum order_tag {
     ORDER_URI_OUTPUT,      // text: relative path in the sandbox
     ORDER_URI_OPTIONS,     // number: enum order_uri_option, or-ed
     ORDER_URI_CACHE_FILE,  // text: absolute path of its file in the cache
-    // Number: stay as the parent of what is run, and write to ORDER_RUN_FD, a line each: the own
-    // pid; and in the end the status of what was run, as waitpid gives it. With 1 what is run goes
-    // on when the agent ends; with 0 it is ended then.
+    // Number: stay as the command's parent, and write two lines to ORDER_RUN_FD: the own pid, and
+    // later the command's status from waitpid. 1: the command outlives the agent. 0: it is killed
+    // when the agent ends.
     ORDER_SUPERVISE,
-    // Number, not read: a session of its own, whose terminal is what standard input is.
+    // Number, ignored: make standard input the controlling terminal of the new session.
     ORDER_TERMINAL,
     ORDER_OOM_SCORE,       // text: for /proc/self/oom_score_adj
-    ORDER_MOUNT_NAMESPACE, // text: the file of a namespace of mounts to begin in
-    // Texts that say of the next mount what contain.h's struct contain_mount has.
+    ORDER_MOUNT_NAMESPACE, // text: the file of a mount namespace to join
+    // Texts: the members of struct contain_mount (contain.h) for the next mount.
     ORDER_MOUNT_BASE,
     ORDER_MOUNT_SOURCE,
     ORDER_MOUNT_SANDBOX,
     ORDER_MOUNT_TARGET,
-    // Number: enum order_mount_option, or-ed; mounts it. Before the first one the mounts become
-    // own.
+    // Number: enum order_mount_option, or-ed. Performs the mount, in a new mount namespace.
     ORDER_MOUNT,
     ORDER_BOUNDING,  // number: capabilities as bits, as contain.h has them
     ORDER_EFFECTIVE, // number: the same
-    // Three numbers: 1 for read-only, the owner's uid and gid. Of the next ORDER_SECRET.
+    // Three numbers for the next ORDER_SECRET: 1 if read-only, the owner's uid, the gid.
     ORDER_SECRET_OWNER,
     ORDER_SECRET, // bytes: the content of a file in memory, mounted like ORDER_MOUNT
-    // Texts that say of the container's root what contain.h's struct contain_root has. The last one
-    // mounts it; mounts that follow are made in it.
+    // Texts: the members of struct contain_root (contain.h). ORDER_ROOT mounts the root; later
+    // mounts are made inside it.
     ORDER_ROOT_STORE,
     ORDER_ROOT_LAYERS,
     ORDER_ROOT_IMAGE,
     ORDER_ROOT_BASE,
     ORDER_ROOT_BACKEND, // number: enum order_backend
-    ORDER_ROOT_NOSUID,  // number, not read: programs in it get no other user's rights
-    ORDER_ROOT_VOLUME,  // text: only makes it in that place, for a mount from ORDER_ROOT_MADE there
+    ORDER_ROOT_NOSUID,  // number, ignored: mount the root nosuid
+    ORDER_ROOT_VOLUME,  // text: only join the layers there, to mount ORDER_ROOT_MADE later
     ORDER_ROOT,
-    ORDER_ROOT_SANDBOX, // text: where the sandbox (ORDER_MOUNT_SANDBOX) appears in it
-    ORDER_FILE_OUTSIDE, // number, not read: ORDER_FILE is the agent's, not the image's
-    ORDER_NETWORK,      // text: the file of a namespace of networks to begin in
-    ORDER_HOSTNAME,     // text: of its own
+    ORDER_ROOT_SANDBOX, // text: where the sandbox (ORDER_MOUNT_SANDBOX) appears in the root
+    ORDER_FILE_OUTSIDE, // number, ignored: ORDER_FILE is on the host, not in the image
+    ORDER_NETWORK,      // text: the file of a network namespace to join
+    ORDER_HOSTNAME,     // text: the container's host name
     ORDER_NAMES,        // text: a folder with `hosts`, `hostname` and `resolv.conf` for its /etc
-    // Text: the file of a namespace of process numbers to run in, or "" for a new one. Behind
-    // ORDER_SUPERVISE; what follows is done in there.
+    // Text: the file of a pid namespace to join, or "" for a new one. It comes after
+    // ORDER_SUPERVISE; the records after it are carried out inside that namespace.
     ORDER_PROCESSES,
-    ORDER_IPC,       // text: the same of IPC
-    ORDER_SHM_SIZE,  // number: bytes of a new /dev/shm; 0: as the kernel has it
-    ORDER_SHM_SHARE, // text: the file of the namespace of mounts whose /dev/shm appears; or "": own
-    // Text, and three numbers: a device's place, and its major, minor and mode. In an image only.
+    ORDER_IPC,       // text: the same for an IPC namespace
+    ORDER_SHM_SIZE,  // number: bytes of a new /dev/shm; 0: the kernel's default
+    ORDER_SHM_SHARE, // text: the mount namespace whose /dev/shm to share; "": the current one
+    // A text, then three numbers: a device's path, and its major, minor and mode. For images only.
     ORDER_DEVICE_PATH,
     ORDER_DEVICE,
     ORDER_SECCOMP, // bytes: struct sock_filter, repeated
 };
 
-// In ORDER_RUN_FD's file, before the pid of the process that is run behind its supervisor: a line
-// of its own, there before that process executes anything.
+// In the run file, this letter starts the line with the pid of the supervised process. The line is
+// written before that process execs.
 #define ORDER_RUN_INNER 'i'
-// There, with some number, when the supervisor ended with nothing left of what it adopted: all that
-// came of the container is gone.
+// This letter starts a line that the supervisor writes last, if no process of the container is
+// left. The number after it means nothing.
 #define ORDER_RUN_GONE 'g'
 
 enum order_mount_option {
@@ -102,19 +100,19 @@ enum order_uri_option {
     ORDER_URI_CACHED = 4, // the cache file is there and complete: take it
 };
 
-#define ORDER_ROOT_MADE "upper" // beneath a place: the layers as one directory
+#define ORDER_ROOT_MADE "upper" // the joined layers, inside a container's place
 
-// How they become that.
+// How the layers are joined into that directory.
 enum order_backend {
-    ORDER_BACKEND_ANY,     // by overlayfs if that works there, else by copying
-    ORDER_BACKEND_OVERLAY, // only so
+    ORDER_BACKEND_ANY,     // overlayfs if it works there, else copying
+    ORDER_BACKEND_OVERLAY, // overlayfs only
     ORDER_BACKEND_COPY,
 };
 
-// What mesos-containerizer writes to ORDER_REPLY_FD when it fails, in one piece: `text` as far as
-// it goes, without a NUL.
+// mesos-containerizer writes this to ORDER_REPLY_FD in one piece when it fails. `text` is cut to
+// its length, without a NUL.
 struct order_reply {
-    int32_t code; // errno's, 0 when there is none
+    int32_t code; // errno, or 0
     char text[508];
 };
 
@@ -129,9 +127,9 @@ struct order_record {
     size_t size;
 };
 
-// Maps the whole order from `fd` for good. 0 or a negative errno.
+// Maps the whole order into memory, and never unmaps it. Returns 0 or a negative errno.
 int order_map(int fd, struct order_reader *ret_reader);
-// 1: a record; 0: the end; -EBADMSG: not an order.
+// Returns 1 for a record, 0 at the end, and -EBADMSG for a malformed order.
 int order_next(struct order_reader *reader, struct order_record *ret_record);
-// Number `index` of a record of numbers. -EBADMSG when it is not there.
+// Reads number `index` of a record. -EBADMSG: the record is too short.
 int order_number(const struct order_record *record, size_t index, int64_t *ret_number);

@@ -14,13 +14,13 @@
 
 enum {
     MOUNTINFO_SIZE_MAX = 16 << 20,
-    PLACE_IS_MADE = 1, // as a directory, where it is missing
+    PLACE_IS_MADE = 1, // create it as a directory if it is missing
     PLACE_IS_SHARED = 2,
 };
 
 // ---- on a thread ----
 
-// Mounts of a mount that the machine does not share stay in the container.
+// Bidirectional propagation works only if the path is on a shared mount of the host.
 static int check_shared(const char *path, struct error *err)
 {
     AUTO_FREE char *text = NULL;
@@ -112,7 +112,7 @@ static bool may_create(const struct container *container, const char *path)
     return false;
 }
 
-// The first mount whose source nobody has looked at yet, or NULL.
+// Returns the first mount whose host path has not been checked yet, or NULL.
 static struct container_mount *find_unknown(const struct container *container)
 {
     for (size_t i = 0; i < container->mount_count; i++)
@@ -121,7 +121,7 @@ static struct container_mount *find_unknown(const struct container *container)
     return NULL;
 }
 
-// NULL: the container has failed.
+// Queues the container again and returns it; after an error it fails it and returns NULL.
 static struct container *go_on(struct lookup *lookup, const void *found, const struct error *err)
 {
     struct container *container = CONTAINER_OF(lookup, struct container, lookup);

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Places of the machine that a container uses. A thread looks at them, since their file systems may
-// hang, or lie on another machine that is gone: only who names one waits for it.
+// Checks the host paths that a container uses. A thread does it, because their file systems may
+// hang. So only containers that name such a path wait for it.
 
 #pragma once
 
 #include "container/container.h"
 
-// What kind each is. False: the container waits for that, and then goes into the queue again, or
-// has failed.
+// Finds the file type of each host path. False: the container is waiting, and will be queued again
+// or fail.
 bool places_are_known(struct container *container);
-// The same of the directory that is to be its sandbox. That of a nested container is made later in
-// the outermost one's, which answered then.
+// The same for creating its sandbox. For a nested container this only checks that the outermost
+// sandbox responds; its own is made later.
 bool places_have_sandbox(struct container *container);

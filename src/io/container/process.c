@@ -12,7 +12,7 @@
 
 enum {
     ENVIRONMENT_STEP = 16 * 1024,
-    ENVIRONMENT_SIZE_MAX = 256 * 1024, // what lies beyond it of an environment is not looked at
+    ENVIRONMENT_SIZE_MAX = 256 * 1024, // the rest of a longer environment is ignored
 };
 
 size_t variables_count(char *const *variables)

@@ -16,6 +16,6 @@ const char *variables_get(char *const *variables, const char *name);
 // at the end. The strings are not copied.
 char **variables_merge(struct arena *arena, char *const *base, char *const *over);
 
-// Whether its environment has the variable `text` ("NAME=value"); with `is_start`, one that begins
-// so. False when it cannot be read.
+// Whether the process's environment has `text` ("NAME=value"), or with `is_start` a variable that
+// begins with it. False if the environment cannot be read.
 bool process_has_variable(pid_t pid, const char *text, bool is_start);

@@ -56,9 +56,9 @@ static int find_action(const char *name, uint32_t errno_value, uint32_t *ret_act
     return find_word(actions, ARRAY_COUNT(actions), name, ret_action, err);
 }
 
-// ---- which rules count ----
+// ---- conditions of rules ----
 
-// As Docker's profiles call this machine.
+// Returns this machine's architecture by its name in Docker's profiles.
 static const char *own_architecture(void)
 {
     static const char *const names[][2] = {
@@ -147,7 +147,7 @@ static int add_name(scmp_filter_ctx filter, const char *name, uint32_t action, c
         log_warning("The seccomp library knows no system call '%s': its rule is left out", name);
         return 0;
     }
-    // Several comparisons of one argument cannot stand in one rule; then each is one of its own, as
+    // A rule cannot compare the same argument twice. Then each comparison becomes its own rule, as
     // in Docker.
     bool has_double = false;
     for (size_t i = 0; i < rule->n_args; i++)
@@ -195,7 +195,7 @@ static int add_architecture(scmp_filter_ctx filter, const char *name, struct err
                : 0;
 }
 
-// Those that this machine's processor knows beside its own.
+// Adds the architectures that the profile lists, and the subarchitectures of this machine's.
 static int add_architectures(scmp_filter_ctx filter, const profile_t *profile, struct error *err)
 {
     int code = 0;
@@ -243,7 +243,7 @@ int seccomp_compile(const char *text, size_t size, uint64_t capabilities, struct
     scmp_filter_ctx filter = seccomp_init(usual);
     if (filter == NULL)
         return error_set(err, -EINVAL, "the default action '%s' cannot be", profile->defaultaction);
-    // As a tree: calls cost less than with a list of hundreds.
+    // Build a binary tree: it is faster per system call than a list of hundreds.
     (void)seccomp_attr_set(filter, SCMP_FLTATR_CTL_OPTIMIZE, 2);
     code = add_architectures(filter, profile, err);
     for (size_t i = 0; code == 0 && i < profile->n_syscalls; i++)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Profiles of seccomp (proto/seccomp.proto) made into what the kernel takes.
+// Compiles a seccomp profile (proto/seccomp.proto) into a filter for the kernel.
 
 #pragma once
 
@@ -10,6 +10,6 @@
 #include "base/buf.h"
 #include "base/error.h"
 
-// Appends the filter (struct sock_filter) for a process with these capabilities, a bit each.
+// Appends the filter (struct sock_filter) for a process with these capabilities, one bit each.
 int seccomp_compile(const char *text, size_t size, uint64_t capabilities, struct buf *out,
                     struct error *err);

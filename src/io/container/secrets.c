@@ -22,7 +22,7 @@ enum {
     COMPLAINT_SIZE_MAX = 500,
 };
 
-// ---- which there are ----
+// ---- collecting secrets ----
 
 int container_add_secret(struct container *container, const struct container_secret *secret,
                          struct error *err)
@@ -62,7 +62,7 @@ int container_list_secrets(struct container *container, struct error *err)
     return r;
 }
 
-// ---- looking one up ----
+// ---- resolving one secret ----
 
 static struct container_secret *next_unresolved(const struct container *container)
 {
@@ -85,7 +85,7 @@ static int take_answer(struct container *container, struct container_secret *sec
                          WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status));
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     ProtobufCMessage *message;
-    // Its text may hold a part of the answer.
+    // The parser's error is dropped, because it could quote a part of the secret.
     if (wire_json_decode(&mesos__v1__secret__value__descriptor, arena, result->output,
                          result->output_size, &message, NULL) < 0)
         return error_set(err, -EBADMSG, "its answer is not {\"data\":\"BASE64\"}");
@@ -135,7 +135,7 @@ static void look_up(struct container *container, const struct container_secret *
         container_fail(container, "--secret_resolver did not start: %s", err.text);
 }
 
-// ---- all of them ----
+// ---- resolving all secrets ----
 
 bool container_resolve_secrets(struct container *container)
 {

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Secrets that a container gets: in its environment, and as files (isolators/volume_secret.c). They
-// are looked up before it starts. One of type VALUE is there already; for one of type REFERENCE the
-// program of --secret_resolver is run. It reads the secret as JSON, a line:
+// A container's secrets, as variables and as files (isolators/volume_secret.c). They are resolved
+// before it starts. A secret of type VALUE needs nothing; for type REFERENCE the --secret_resolver
+// program is run. It reads one line of JSON:
 //     {"type":"REFERENCE","reference":{"name":"db","key":"password"}}
-// and answers with the value as JSON, {"data":"..."} in base64, and status 0. What it says on
-// standard error goes to the agent's log when it fails.
+// It prints the value as {"data":"BASE64"} and exits with 0. If it fails, its standard error goes
+// to the agent's log.
 //
-// Values live in the container's description and in its order, both in memory.
+// Values stay in memory: in the container's spec and in its order.
 
 #pragma once
 
@@ -21,24 +21,24 @@ struct container;
 
 enum {
     SECRET_SIZE_MAX = 1 << 20,
-    SECRETS_MAX = 256, // of a container
+    SECRETS_MAX = 256, // per container
 };
 
-// In the description's arena.
+// Lives in the spec's arena. One of `logins_of`, `variable` and `target` is set.
 struct container_secret {
     const Mesos__V1__Secret *from;
-    const Mesos__V1__Image *logins_of; // that is pulled with it; else
-    const char *variable;              // that gets it; NULL: it is a file:
-    const char *target;                // in the sandbox, or absolute
+    const Mesos__V1__Image *logins_of; // the image whose registry logins it holds
+    const char *variable;              // the name of the variable that gets it
+    const char *target;                // the file that gets it: in the sandbox, or absolute
     bool is_read_only;
-    const void *data; // NULL: it was not looked up yet
+    const void *data; // NULL: not resolved yet
     size_t size;
 };
 
-// Adds those of the container's environment. -ENOTSUP: a reference, and nobody resolves it.
+// Adds the secrets in the container's environment. -ENOTSUP: a reference, but no --secret_resolver.
 int container_list_secrets(struct container *container, struct error *err);
 int container_add_secret(struct container *container, const struct container_secret *secret,
                          struct error *err);
 
-// Looks them up. False: it takes a while; then the container goes into the queue again, or fails.
+// Resolves the secrets. False: the container is waiting, and will be queued again or fail.
 bool container_resolve_secrets(struct container *container);

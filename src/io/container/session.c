@@ -19,7 +19,7 @@
 enum {
     STOP_ROUNDS_MAX = 16,
     EMPTY_LOOKS_MAX = 2,
-    NAME_ROOM = 40, // bytes for one process in a directory's list, not for two
+    NAME_ROOM = 40, // room for one process's directory entry, but not for two
     NAMES_ROOM = 1024,
 };
 
@@ -34,22 +34,22 @@ struct process {
     uint64_t user_ticks;
     uint64_t system_ticks;
     uint64_t rss_pages;
-    uint64_t start_ticks; // since the machine's start
+    uint64_t start_ticks; // since boot
     bool named;           // its environment names the container
     bool member;
 };
 
 struct known_session {
     pid_t sid;
-    unsigned empty_looks; // in a row that found no member
+    unsigned empty_looks; // consecutive scans that found no member
 };
 
 struct session {
-    char *mark; // a variable that its processes have; NULL: not known
+    char *mark; // the container's MESOS_SANDBOX variable; NULL: not known
     pid_t leader;
     bool leader_gone;
-    uint64_t start_ticks;        // the leader's; 0: unknown. Nothing older belongs to it.
-    struct known_session *known; // the leader's, and each that was seen among its descendants
+    uint64_t start_ticks;        // the leader's, or 0; an older process cannot be a member
+    struct known_session *known; // the leader's session, and those of its descendants
     size_t known_count;
     struct process *processes; // the last scan
     size_t process_count;
@@ -106,7 +106,8 @@ static bool parse_stat(char *text, struct process *process)
     return true;
 }
 
-// 0: here it is. 1: it has ended, or is not to be seen. Negative: it cannot be looked at now.
+// Returns 0 on success, 1 if the process has ended or is hidden, or a negative errno if it cannot
+// be read right now.
 static int read_process(int proc_fd, const char *name, struct process *process)
 {
     char path[64], text[1024];
@@ -146,7 +147,7 @@ struct session *session_new(pid_t leader, const char *sandbox)
     return session;
 }
 
-// As long as it does, all descend from it. One that ended may not be reaped yet.
+// While the leader lives, all members descend from it. A zombie does not count as alive.
 static bool does_leader_live(const struct session *session)
 {
     for (size_t i = 0; i < session->process_count && !session->leader_gone; i++) {
@@ -179,18 +180,18 @@ static void keep_process(struct session *session, size_t *capacity, const struct
     session->processes[session->process_count++] = *process;
 }
 
-// The next names in /proc: one, when it is a process. Returns the bytes used of `room`; 0: the end.
+// Reads the next entries of /proc, but only one process at a time. Returns the bytes used in
+// `room`; 0 at the end.
 static long list_names(int fd, char *room, size_t size)
 {
     long n = syscall(SYS_getdents64, fd, room, (size_t)NAME_ROOM);
-    // A name that is too long is no process.
+    // An entry that needs more room is not a process.
     return n < 0 && errno == EINVAL ? syscall(SYS_getdents64, fd, room, size) : n;
 }
 
-// The kernel lists processes in the order of their numbers, and each is looked at before the next
-// is asked for. Who starts another and ends is therefore either seen alive, or the other one, whose
-// number is higher, is still to come. (readdir(3) asks for a thousand at once: one of them could
-// start another and end before it was looked at, and neither was seen.)
+// Reads each process before asking for the next; the kernel lists them by rising pid. So if a
+// process forks and exits, either it is seen alive or its child is still to come. readdir(3) lists
+// a thousand at once, and could miss both.
 static int scan(struct session *session, struct error *err)
 {
     AUTO_CLOSE int fd = open("/proc", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -236,8 +237,8 @@ static bool belongs(const struct session *session, const struct process *process
     return knows_sid(session, process->sid) || is_member_pid(session, process->parent);
 }
 
-// A session without members has ended: its number may go to a stranger. A member may be missed by
-// one look when the numbers begin anew from the lowest, not by two.
+// Forgets sessions without members, because their ids may be reused. One scan can miss a member
+// when pids wrap around, so it takes two.
 static void forget_empty_sessions(struct session *session)
 {
     size_t kept = 0;
@@ -247,7 +248,7 @@ static void forget_empty_sessions(struct session *session)
         for (size_t j = 0; j < session->process_count; j++) {
             if (session->processes[j].sid == known->sid)
                 known->empty_looks = 0;
-            // While a session has members, its number is not given to a new process.
+            // The kernel does not reuse a session's id as a pid while the session has members.
             if (session->leader_gone && known->sid == session->leader &&
                 session->processes[j].pid == known->sid) {
                 known->empty_looks = EMPTY_LOOKS_MAX;
@@ -275,7 +276,7 @@ static size_t mark_members(struct session *session)
             process->member = true;
             found = true;
             alive += process->state != 'Z' && process->state != 'X';
-            // A session counts as ours only by a leader that descends from ours.
+            // A session is ours only if its leader is one of our members.
             if (process->pid == process->sid && !knows_sid(session, process->sid))
                 learn_session(session, process->sid);
         }
@@ -283,8 +284,8 @@ static size_t mark_members(struct session *session)
     return alive;
 }
 
-// By their groups where these are ours: the kernel lets no member start another one meanwhile that
-// the signal would miss.
+// Signals whole process groups where they are ours. The kernel makes that atomic, so a member
+// cannot fork a child that misses the signal.
 static void signal_members(const struct session *session, int signal)
 {
     for (size_t i = 0; i < session->process_count; i++) {
@@ -296,8 +297,7 @@ static void signal_members(const struct session *session, int signal)
     }
 }
 
-// How many are alive. "None" is looked at twice, since the numbers may have begun anew from the
-// lowest one meanwhile.
+// Counts the living members. A result of 0 is checked twice, because pids may have wrapped around.
 static int count_living(struct session *session, size_t *ret_alive, struct error *err)
 {
     *ret_alive = 0;
@@ -323,7 +323,7 @@ int session_take_down(struct session *session, struct error *err)
             return 0;
         if (alive == before)
             break;
-        // Stopped ones start no others. When a round finds no more than the last, all are stopped.
+        // Stopped processes cannot fork. When a round finds no new ones, all are stopped.
         signal_members(session, SIGSTOP);
         before = alive;
     }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What can be read off a URI of a command, by Mesos' rules: everything behind the last slash is the
-// file's name, a query included.
+// Parses a command's URIs by Mesos' rules: the file name is everything after the last slash,
+// including a query.
 
 #pragma once
 
@@ -9,13 +9,13 @@
 
 #include "base/error.h"
 
-// The name of the file that a URI makes in the sandbox, within `uri`. -EINVAL for illegal
-// characters and for a URI without a path.
+// Finds the name of the file that a URI makes in the sandbox; it points into `uri`. -EINVAL for
+// illegal characters, and for a URI without a path.
 int uri_basename(const char *uri, const char **ret_name, struct error *err);
 bool uri_stays_inside(const char *path); // it is relative, and has no ".." part
-// Where it goes instead: relative, without "..". -EINVAL.
+// Checks a URI's output_file: it must be relative, without "..". Fails with -EINVAL.
 int uri_check_output(const char *path, struct error *err);
-// http, https, ftp, ftps.
+// Whether the scheme is http, https, ftp or ftps.
 bool uri_is_net(const char *uri);
 enum uri_local { URI_LOCAL = 0, URI_NOT_LOCAL = 1 };
 // The local path of a file:// URI or of a plain path. Relative ones need `home` (may be NULL). The

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Whom a container runs as, looked up by the agent so that its helpers need no user database.
+// The user that a container runs as. The agent looks it up, so its helpers need no user database.
 
 #pragma once
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Which group is whose is in a file of the work directory, "GID PATH" a line. Groups of volumes
-// that are gone are given again.
+// The assignments are saved in a file in the work directory, one "GID PATH" per line. The group of
+// a deleted volume is reused.
 
 #include "container/volume_gids.h"
 
@@ -22,10 +22,10 @@ struct volume_gids {
     gid_t first, last;
     char *file;
     struct map paths;     // GID as text -> path
-    struct lookup lookup; // for what is gone, when the agent starts
+    struct lookup lookup; // finds deleted volumes when the agent starts
 };
 
-// The next line of such a text: the group, and the path behind it. NULL: there are no more.
+// Splits the next line into the group, which it returns, and the path. NULL at the end.
 static char *next_line(char **rest, char **ret_path)
 {
     for (char *line; (line = strsep(rest, "\n")) != NULL;) {
@@ -49,7 +49,7 @@ static void read_file(struct volume_gids *gids)
         mem_free(map_put(&gids->paths, gid, mem_strdup(path)));
 }
 
-// On a thread, since a volume's disk may hang: lines of the file whose volumes are gone.
+// Returns the lines whose volumes no longer exist. Runs on a thread, because their disks may hang.
 static void *find_gone(const char *file, uint64_t how, struct error *err)
 {
     AUTO_FREE char *text = NULL;
@@ -130,8 +130,8 @@ void volume_gids_stop(struct containerizer *c)
     c->volume_gids = NULL;
 }
 
-// One that nobody has; of a volume that is gone only when there is no other, since that takes a
-// look at disks. 0: none.
+// Returns an unused group, or 0. Groups of deleted volumes come last, because finding them touches
+// the disks.
 static gid_t find_free(struct volume_gids *gids)
 {
     char name[16];
@@ -146,13 +146,13 @@ static gid_t find_free(struct volume_gids *gids)
     return 0;
 }
 
-// The path's own, or a new one.
+// Finds the path's group, or assigns a new one.
 static int find(struct volume_gids *gids, const char *path, gid_t *ret_gid, struct error *err)
 {
     char name[16];
     MAP_FOREACH (&gids->paths, entry) {
         if (strcmp(entry->value, path) == 0) {
-            lookup_cancel(&gids->lookup); // which may have found it gone, before it was made again
+            lookup_cancel(&gids->lookup); // its "deleted" could be out of date
             *ret_gid = (gid_t)strtoul(entry->key, NULL, 10);
             return 0;
         }
@@ -190,7 +190,7 @@ int volume_gids_give(int fd, const char *path, gid_t gid, struct error *err)
     struct stat there;
     if (fstat(fd, &there) < 0)
         return error_errno(err, -errno, "Failed to look at the volume '%s'", path);
-    // What is made in it belongs to the same group.
+    // With setgid, new files inherit the group.
     mode_t mode = (there.st_mode & 07777) | S_ISGID | 070;
     if ((there.st_gid != gid && fchown(fd, (uid_t)-1, gid) < 0) ||
         ((there.st_mode & 07777) != mode && fchmod(fd, mode) < 0))

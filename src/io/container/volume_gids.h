@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// --volume_gid_range: groups of users through which tasks of different users share a volume. A
-// volume's directory gets one of them, and so does each process that may use it.
+// --volume_gid_range: groups through which tasks of different users share a volume. The volume's
+// directory gets one of the groups, and so does each process that may use it.
 
 #pragma once
 
 #include "container/container.h"
 
-// Reads the flag, and what an earlier agent gave.
+// Parses the flag, and loads the assignments of an earlier agent.
 int volume_gids_start(struct containerizer *c, struct error *err);
 void volume_gids_stop(struct containerizer *c);
-// The group of the directory at `path`, in which the container's process will be. 0: it needs none,
-// as root does not.
+// Finds the group of the directory at `path`, and adds it to the container's groups. Gives 0 if the
+// container needs none, as with root.
 int volume_gids_join(struct container *container, const char *path, gid_t *ret_gid,
                      struct error *err);
-// Gives it the directory, open as `fd`. On any thread.
+// Gives the open directory `fd` to that group. Safe on any thread.
 int volume_gids_give(int fd, const char *path, gid_t gid, struct error *err);
 void volume_gids_count(const struct containerizer *c, uint64_t *ret_total, uint64_t *ret_free);

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The loop tells on itself: how long its turns were, and what the longest step was. A turn is all
-// that is done between two sleeps. It is made of steps: whoever calls into the daemon says what
-// for (env_step), and a step ends when the next one begins. A turn without an end in sight is only
-// told of when it is over.
+// Measures how long the loop's turns take, and their longest step. A turn is everything between two
+// sleeps. Each call into the daemon begins a step (env_step), which ends when the next begins. A
+// long turn is logged only after it has ended.
 
 #include <stdio.h>
 #include <string.h>
@@ -13,8 +12,8 @@
 #include "base/log.h"
 #include "env/env_internal.h"
 
-#define LONG_NS (100 * NS_PER_MS) // a turn that the log tells of
-#define TOLD_NS (1 * NS_PER_S)    // and how often at most
+#define LONG_NS (100 * NS_PER_MS) // longer turns are logged
+#define TOLD_NS (1 * NS_PER_S)    // at most one such line in this time
 #define WINDOW_NS (60 * NS_PER_S)
 
 static const char *const kinds[ENV_STEP_COUNT] = {
@@ -32,7 +31,7 @@ static void raise_to(int64_t *most, int64_t value)
         *most = value;
 }
 
-// The first step of a turn seems to begin before the sleep.
+// A turn's first step was stamped before the sleep, so the sleep is subtracted from it.
 static void end_step(struct env *env, int64_t now)
 {
     struct env_busy *b = env->busy;

@@ -57,7 +57,7 @@ static void on_pidfd(uv_poll_t *poll, int poll_status, int events)
         return;
     if (r < 0 && child->on_exit != NULL) {
         log_error("waiting for process %d failed: %s", (int)child->pid, strerror(errno));
-        status = SIGKILL; // its real status is lost; it did not end well as far as we know
+        status = SIGKILL; // the real status is lost, so report a failure
     }
     void (*on_exit_run)(void *, pid_t, int) = child->on_exit;
     void *ctx = child->ctx;

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Makes the child process. It runs env_child_exec on a stack of its own in the parent's memory, and
-// the parent waits until it has exec'ed or ended. clone3 alone can put a child into a version 2
-// cgroup from the start; moving it there afterwards would wait for all processes (5 ms and more).
-// The C library has no clone3 for us: it is called from here, on the processors that we know.
+// Creates the child process. It runs env_child_exec on its own stack in the parent's memory, while
+// the parent waits for the exec. Only clone3 can start a child inside a version 2 cgroup; moving it
+// later waits 5 ms or more for a global lock. The C library has no wrapper for clone3, so it is
+// called in assembly on the processors that we know.
 
 #include <errno.h>
 #include <limits.h>
@@ -21,7 +21,7 @@ enum { CHILD_STACK_SIZE = 64 * 1024 };
 
 #if (defined(__x86_64__) || defined(__aarch64__)) && defined(CLONE_INTO_CGROUP)
 
-// The child never comes back from run(argument). A negative errno when there is no child.
+// The child never returns from run(argument). Returns the pid, or a negative errno.
 static long clone3_and_run(struct clone_args *args, int (*run)(void *), void *argument)
 {
 #if defined(__x86_64__)
@@ -62,7 +62,7 @@ static long clone3_and_run(struct clone_args *args, int (*run)(void *), void *ar
 
 bool env_can_spawn_into_cgroup(void)
 {
-    // A kernel that knows the flag looks at the descriptor, and finds none.
+    // A kernel that knows the flag rejects this invalid descriptor with EBADF.
     struct clone_args args = {
         .flags = CLONE_INTO_CGROUP, .exit_signal = SIGCHLD, .cgroup = (uint64_t)INT_MAX};
     long result = syscall(SYS_clone3, &args, sizeof(args));

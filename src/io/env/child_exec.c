@@ -24,9 +24,9 @@ NO_SANITIZERS static int fail(struct env_child_order *order, const char *step)
     _exit(127);
 }
 
-// Ignored signals would stay ignored over exec, and a handler of the parent must not run here once
-// signals are unblocked. The kernel is called directly: make and others leave the C library's own
-// signals (32, 33) ignored in what they start, and the library does not let us touch those.
+// Resets all signals: ignored ones would stay ignored across exec, and the parent's handlers must
+// not run here. This calls the kernel directly, because the C library refuses to touch its own
+// signals (32, 33), which make and others leave ignored.
 NO_SANITIZERS static void reset_signals(void)
 {
     unsigned long by_default[4] = {(unsigned long)SIG_DFL}; // the kernel's struct sigaction

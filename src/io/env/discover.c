@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// --ip_discovery_command: what a command prints, as Mesos asks for it before it listens.
+// --ip_discovery_command: a daemon runs it before it listens, and uses the address that it prints.
 
 #include <arpa/inet.h>
 #include <errno.h>

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The loop and its turn. libuv's order within one iteration is: timers, pending callbacks, prepare,
-// poll (where sockets, processes and signals call back), check, closing callbacks. We hang the
-// turn's end on prepare, the last moment before the loop sleeps: whatever ran since the last sleep
-// has queued its hooks by then, and they run once. Deadlines live in our own heap; one uv_timer
-// only bounds the sleep, and the check phase runs what is due.
+// The loop and its turn. One libuv iteration runs timers, pending callbacks, prepare, poll
+// (sockets, processes, signals), check and close callbacks. Our turn ends in prepare, just before
+// the loop sleeps: all hooks queued since the last sleep run there once. Deadlines are in our own
+// heap. One uv_timer only bounds the sleep, and the check phase runs the timers that are due.
 
 #include "env/env.h"
 
@@ -23,7 +22,7 @@
 #include "base/mem.h"
 #include "env/env_internal.h"
 
-// ---- clocks and chance ----
+// ---- clocks and randomness ----
 
 int64_t env_read_clock(clockid_t clock)
 {
@@ -43,7 +42,7 @@ struct instant env_refresh_now(struct env *env)
 struct instant env_now(const struct env *env)
 {
     if (env->now_is_stale) {
-        // The moment is a cache: reading it does not change what the caller sees of `env`.
+        // The time is a cache, so refreshing it does not break the promise of const.
         return env_refresh_now((struct env *)(uintptr_t)env);
     }
     return env->now;
@@ -119,14 +118,14 @@ static void stay_awake(uv_idle_t *awake)
 
 #define PIECE_NS (1 * NS_PER_MS)
 
-static _Thread_local int64_t piece_end; // a thread has one loop
+static _Thread_local int64_t piece_end; // each thread has at most one loop
 
 bool env_piece_is_over(void)
 {
     return env_read_clock(CLOCK_MONOTONIC) >= piece_end;
 }
 
-// What the turn has to say has left by now; pieces of longer work, and what they have to say.
+// Runs pieces of background work after the turn's own hooks, each followed by the hooks it queued.
 static void run_background(struct env *env)
 {
     piece_end = env_read_clock(CLOCK_MONOTONIC) + PIECE_NS;
@@ -157,7 +156,7 @@ static void on_prepare(uv_prepare_t *prepare)
 
 #define ENV_TIMERS_NS (10 * NS_PER_MS)
 
-// Many that are due at once, each with some work, do not keep others waiting: those have sockets.
+// Stops running timers after ENV_TIMERS_NS, so that many due timers do not starve the sockets.
 static bool is_enough(const struct timers *timers)
 {
     const struct env *env = CONTAINER_OF(timers, struct env, timers);
@@ -176,7 +175,7 @@ static void on_check(uv_check_t *check)
 
 int env_new(struct env **ret_env, struct error *err)
 {
-    fd_fill_standard(O_RDWR); // libuv aborts where a socket has such a number
+    fd_fill_standard(O_RDWR); // libuv aborts if a socket gets descriptor 0, 1 or 2
     struct env *env = mem_zalloc(sizeof(*env));
     env->magic = ENV_MAGIC;
     int r = uv_loop_init(&env->loop);
@@ -233,8 +232,8 @@ struct env *env_free(struct env *env)
     for (int i = 0; i < ENV_SIGNAL_COUNT; i++)
         if (env->signals[i] != NULL)
             uv_unref((uv_handle_t *)&env->signals[i]->handle);
-    // What was closed needs turns until its memory is gone; whoever left a handle open is told,
-    // instead of waiting for ever.
+    // Closed handles need more turns to be freed. A handle left open is reported after a timeout,
+    // instead of hanging here.
     int64_t deadline = env_read_clock(CLOCK_MONOTONIC) + 5 * NS_PER_S;
     while (run_hooks(env), uv_run(&env->loop, UV_RUN_NOWAIT) != 0) {
         if (env_read_clock(CLOCK_MONOTONIC) > deadline) {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the files of src/io/env/ share; nobody else includes it.
+// Private to src/io/env/.
 
 #pragma once
 
@@ -17,12 +17,12 @@ struct env_signal {
     void *ctx;
 };
 
-// What env_watch_turns keeps (src/io/env/busy.c). Times are monotonic.
+// The state of env_watch_turns (busy.c). Times are monotonic.
 struct env_busy {
     int64_t turn_began, step_began;
-    bool has_woken;   // the sleep before this turn was taken off
-    int64_t slept;    // in all turns
-    int64_t computed; // processor time up to this turn
+    bool has_woken;   // the sleep before this turn has been subtracted
+    int64_t slept;    // total idle time so far
+    int64_t computed; // CPU time before this turn
     enum env_step kind;
     char text[128];
     size_t text_size;
@@ -30,9 +30,9 @@ struct env_busy {
     int64_t longest_ns;
     enum env_step longest_kind;
     char longest_text[128];
-    int64_t told_at; // the log's last line about this
+    int64_t told_at; // when a long turn was last logged
     unsigned untold_count;
-    struct env_longest recent, former; // of this minute, of the one before
+    struct env_longest recent, former; // this minute, and the one before
     int64_t window_began;
 };
 
@@ -42,17 +42,17 @@ struct env {
     uv_prepare_t prepare;  // the turn's end: hooks, then the next deadline
     uv_check_t check;      // after the poll: timers that are due
     uv_timer_t alarm;      // bounds the sleep; runs nothing itself
-    uv_idle_t awake;       // while there is work in the background: no sleep; runs nothing itself
+    uv_idle_t awake;       // prevents sleeping during background work; runs nothing itself
     uint64_t alarm_due_ms; // what the alarm is set to, UINT64_MAX while it is not set
     struct timers timers;
-    int64_t timers_end;     // no more of those that are due in this turn, from then on
-    struct list hooks;      // env_hook.link, in order of asking
-    struct list background; // the same, of those that share a part of each turn
-    struct env_busy *busy;  // NULL: nobody asked for it
-    uintptr_t heap_from;    // the part in huge pages; 0: nobody asked for them
-    uintptr_t heap_end;     // when they were asked for last
+    int64_t timers_end;     // no more timers run in this turn after this time
+    struct list hooks;      // env_hook.link, in the order of queueing
+    struct list background; // the same, for background work
+    struct env_busy *busy;  // NULL: turns are not measured
+    uintptr_t heap_from;    // start of the huge-page part of the heap; 0: not enabled
+    uintptr_t heap_end;     // the heap's end at the last madvise
     struct instant now;
-    bool now_is_stale; // the clocks are read again when somebody asks
+    bool now_is_stale; // env_now must read the clocks again
     bool is_running;   // env_run is on the stack
     bool stopped;
     int status;
@@ -60,19 +60,19 @@ struct env {
     struct list reloads;       // env_reload.link
     struct list children;      // env_child.link
     struct env_pools *pools;   // NULL once env_free has begun
-    uv_async_t async;          // threads have done something
-    struct timer thread_retry; // set while the system gives no thread
+    uv_async_t async;          // signalled when a thread has finished work
+    struct timer thread_retry; // set while creating a thread fails
 };
 
 int64_t env_read_clock(clockid_t clock); // ns
-void env_signals_close(struct env *env); // turns the loop until all that is closed has gone
+void env_signals_close(struct env *env); // runs the loop until all closed handles are freed
 void env_busy_begin(struct env *env);    // the loop is about to run
 void env_busy_end_turn(struct env *env);
-void env_busy_forget_sleep(struct env *env); // a signal cut it short: libuv does not count it
+void env_busy_forget_sleep(struct env *env); // after a signal, which libuv does not time
 
 void env_heap_end_turn(struct env *env);
 
-// The threads (src/io/env/work.c). env_work_close waits for none that is at work.
+// The threads (work.c). env_work_close does not wait for a thread that may hang.
 void env_work_open(struct env *env);
 void env_work_close(struct env *env);
 
@@ -82,8 +82,8 @@ int env_child_start(const struct env_spawn *order, pid_t *ret_pid, int *ret_pidf
 // Drops the watches of the children that still run (src/io/env/child.c).
 void env_children_forget(struct env *env);
 
-// What the child does between clone and exec (src/io/env/child_exec.c). The two share memory until
-// the exec, so everything is prepared by the parent and nothing is allocated.
+// The child's instructions between clone and exec (child_exec.c). It shares the parent's memory
+// until the exec, so the parent prepares everything and the child allocates nothing.
 struct env_child_order {
     const struct env_spawn *spawn;
     int *fds;                // a copy of spawn->fds, which the child changes

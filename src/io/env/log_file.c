@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The log sink of programs: glog's line form on standard error and, with a directory, in files
-// named as glog names them: <program>.<host>.<user>.log.<SEVERITY>.<date>-<time>.<pid>, each with a
-// link <program>.<SEVERITY> to the newest. A file holds its own severity and all above it.
-// Or, instead of glog's form, one JSON object a line. Files can be opened anew by their names, for
-// whoever moves them away (logrotate). A line that cannot be written (the disk is full) is lost; as
-// soon as writing works again, a line in its place says how many were. Clients' calls make lines,
-// tens of thousands a second if they want: LINES_A_SECOND of each kind are written, and no more.
+// Writes the log to standard error and, given a directory, to files. Lines have glog's format, or
+// are JSON objects. Files have glog's names,
+// <program>.<host>.<user>.log.<SEVERITY>.<date>-<time>.<pid>, with a link <program>.<SEVERITY> to
+// the newest. A file holds its severity and all higher ones, and can be reopened for logrotate. A
+// line that cannot be written is lost; when writing works again, a line says how many were. Clients
+// can cause floods, so each place in the code writes at most LINES_A_SECOND.
 
 #include <dirent.h>
 #include <errno.h>
@@ -27,17 +26,17 @@
 #include "base/text.h"
 #include "env/env.h"
 
-// Each start makes new files; LOGS_KEPT of each severity stay.
+// Each start makes new files; the newest LOGS_KEPT of each severity are kept.
 enum { SEVERITY_COUNT = 3, LOG_LINE_SIZE = 8192, LOG_NAME_SIZE = 256, LOGS_KEPT = 100 };
 enum { LINES_A_SECOND = 1000, PLACES_COUNTED = 256 };
 
 static const char *const severity_names[SEVERITY_COUNT] = {"INFO", "WARNING", "ERROR"};
 
-// What could not be written to one place. Threads write, too.
+// Lines lost for one destination. Atomic, because threads log too.
 struct loss {
     atomic_uint line_count;
     atomic_int error;   // of the last write that failed
-    atomic_bool is_cut; // the last line has no end
+    atomic_bool is_cut; // the last line was written only in part
 };
 
 static struct {
@@ -54,7 +53,7 @@ static int severity_of(enum log_level level)
     return level >= LOG_LEVEL_ERROR ? 2 : level == LOG_LEVEL_WARNING ? 1 : 0;
 }
 
-// False when not all of it was written: a full disk or a closed pipe must not stop the daemon.
+// Returns false if the write failed. A full disk or a closed pipe must not stop the daemon.
 static bool write_whole(int fd, const char *data, size_t size, struct loss *loss)
 {
     while (size > 0) {
@@ -79,8 +78,8 @@ static char *put_digits(char *at, unsigned value, unsigned count)
     return at + count;
 }
 
-// "1123 11:58:31.123456 <thread id> ". What changes once a second is made once a second: a master
-// that launches thousands of tasks says so thousands of times.
+// Writes "1123 11:58:31.123456 <thread id> ". The date and time are formatted only once a second,
+// because a master may log thousands of lines in one.
 static char *put_stamp(char *at)
 {
     static _Thread_local struct {
@@ -114,11 +113,11 @@ static const char *name_of(const char *file)
     return slash != NULL ? slash + 1 : file;
 }
 
-// "accept.c:248] ". It is made when the line comes from another place than the one before.
+// Writes "accept.c:248] ". The text is cached for repeated lines from the same place.
 static char *put_place(char *at, const char *file, int line)
 {
     static _Thread_local struct {
-        const char *file; // a constant
+        const char *file; // a string literal
         int line;
         int size;
         char text[LOG_NAME_SIZE + 16];
@@ -133,7 +132,7 @@ static char *put_place(char *at, const char *file, int line)
     return at + last.size;
 }
 
-// As a string of JSON; bytes that are no UTF-8 become U+FFFD.
+// Appends a JSON string. Bytes that are not UTF-8 become U+FFFD.
 static void put_json_text(struct buf *out, const char *text)
 {
     const char *s = text;
@@ -183,8 +182,8 @@ static bool is_plain(const char *text, size_t size)
     return true;
 }
 
-// Glog's form, into LOG_LINE_SIZE bytes. Returns how many of them. A line is one line, whatever
-// names frameworks have.
+// Formats a glog line into LOG_LINE_SIZE bytes and returns its size. Control characters are
+// escaped, so a framework's name cannot forge a second line.
 static size_t put_text(char *out, enum log_level level, const char *file, int line,
                        const char *text, size_t size)
 {
@@ -206,7 +205,7 @@ static size_t put_text(char *out, enum log_level level, const char *file, int li
     return (size_t)(at - out);
 }
 
-// Says how many lines are missing here. False: that cannot be written either.
+// Writes a line that says how many lines were lost. False: that write failed too.
 static bool tell_loss(int fd, enum log_level level, struct loss *loss)
 {
     unsigned count = atomic_exchange(&loss->line_count, 0);
@@ -243,11 +242,11 @@ static void write_line(int severity, const char *line, size_t size)
         write_to(log_file.fds[i], i, &log_file.lost[i], line, size);
 }
 
-// How many lines this thread has written from that place in this second, with this one.
+// Counts this thread's lines from that place in the current second, including this one.
 static unsigned count_line(const char *file, int line)
 {
     static _Thread_local struct {
-        const char *file; // a constant
+        const char *file; // a string literal
         int line;
         time_t second;
         unsigned count;
@@ -298,14 +297,14 @@ static bool is_log(const char *name, const char *program, int severity)
     return strncmp(name, program, size) == 0 && name[size] == '.' && strstr(name, mark) != NULL;
 }
 
-// The time of the start stands behind the severity, which all of them share.
+// Sorts by start time, which follows the severity in the name; all names have the same severity.
 static int compare_starts(const void *a, const void *b)
 {
     const char *one = *(char *const *)a, *other = *(char *const *)b;
     return strcmp(strstr(one, ".log."), strstr(other, ".log."));
 }
 
-// Several agents may share a directory. The number of the process that writes it ends a log's name.
+// Several agents may share the directory. A log's name ends with the pid of its writer.
 static bool is_in_use(const char *name)
 {
     int pid = atoi(strrchr(name, '.') + 1);

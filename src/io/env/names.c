@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Names of hosts and their addresses, asked of the machine's resolver on threads: it may take as
-// long as it likes, or for ever.
+// Resolves host names and addresses on threads, because the resolver may hang.
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -17,15 +16,15 @@
 
 struct env_lookup {
     struct env_work work;
-    char *host; // a name, or an address whose name is wanted
+    char *host; // a name to resolve, or an address to find the name of
     uint16_t port;
-    int code; // getaddrinfo's
+    int code; // from getaddrinfo
     struct addrinfo *found;
     char name[NI_MAXHOST]; // "": none
     env_addresses_fn *on_addresses;
     env_name_fn *on_name;
     void *ctx;
-    struct timer patience; // for a name; nobody waits when it is over
+    struct timer patience; // the timeout of a reverse lookup
 };
 
 static void drop(struct env_work *work)

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Signals on the loop, and an end that comes in any case. A thread that waits in the kernel, for a
-// disk perhaps, runs no signal's handler, and the loop may be that thread. So another one takes the
-// signal that is to end the program, tells the loop, and ends the program if that does not.
+// Signal handlers on the loop, and a forced exit. The loop may be stuck in the kernel, for example
+// on a dead disk, and then runs no handler. So a separate thread receives the signal that ends the
+// program. It passes the signal to the loop, and exits the process if the loop does not.
 
 #include <signal.h>
 #include <unistd.h>
@@ -17,7 +17,7 @@ enum { END_PATIENCE_S = 15 };
 static void on_signal(uv_signal_t *handle, int number)
 {
     struct env_signal *entry = handle->data;
-    // Later, `ctx` may be gone: a second SIGTERM finds a program that is ending already.
+    // After env_run, `ctx` may be freed; a second SIGTERM can arrive during shutdown.
     if (entry->env->is_running) {
         env_busy_forget_sleep(entry->env);
         env_step(entry->env, ENV_STEP_OTHER, "a signal");
@@ -41,7 +41,7 @@ void env_on_signal(struct env *env, int number, void (*run)(void *ctx, int signa
     entry->ctx = ctx;
 }
 
-// ---- files that are read anew ----
+// ---- reloading files ----
 
 void env_on_reload(struct env *env, struct env_reload *reload)
 {
@@ -60,7 +60,7 @@ void env_reload_all(struct env *env)
         reload->run(reload);
 }
 
-// ---- the end ----
+// ---- shutdown ----
 
 static struct sigaction to_loop[ENV_SIGNAL_COUNT]; // libuv's handlers
 
@@ -86,7 +86,7 @@ void env_on_end_signal(struct env *env, int number, void (*run)(void *ctx, int s
     CHECK(sigaction(number, NULL, &to_loop[number]) == 0);
     pthread_t thread;
     if (env_thread_new(&thread, end_in_any_case, (void *)(intptr_t)number) != 0)
-        return; // the loop alone takes it
+        return; // no thread: only the loop handles the signal
     pthread_detach(thread);
     sigset_t taken;
     sigemptyset(&taken);
@@ -94,8 +94,8 @@ void env_on_end_signal(struct env *env, int number, void (*run)(void *ctx, int s
     CHECK(pthread_sigmask(SIG_BLOCK, &taken, NULL) == 0);
 }
 
-// libuv gives a signal back to the kernel when its watch is closed, which would then end the
-// program in the midst of its last steps: so they are ignored from here on.
+// Closing a libuv signal handle restores the default action, which could kill the program during
+// its last steps. So these signals are ignored from here on.
 void env_signals_close(struct env *env)
 {
     sigset_t ours, before;

@@ -4,5 +4,5 @@
 
 #include <pthread.h>
 
-// pthread_create for a thread that gets no signals: those are the loop's.
+// pthread_create with all signals blocked in the new thread; signals are for the loop.
 int env_thread_new(pthread_t *ret_thread, void *(*run)(void *ctx), void *ctx);

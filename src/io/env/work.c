@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Work on threads. Each kind has a queue and a few threads of its own, which are made when there is
-// something to do. They share `struct env_pools` with the loop; whoever leaves last frees it, so a
-// thread that is stuck in a disk or a name service holds up neither env_free nor the program's end.
+// Work on threads. Each pool has a queue and a few threads, created on demand. The threads and the
+// loop share `struct env_pools`, and the last to leave frees it. So a thread stuck on a disk or a
+// name service blocks neither env_free nor the program's exit.
 //
 //   WAITING ──a thread is free──> RUNNING ──run() returned──> RUN ──the loop──> done()
 //      └────── env_work_forget, env_free ──────┴───────────────┴──────────────> drop()
@@ -21,7 +21,8 @@
 
 #define THREAD_RETRY_NS (100 * NS_PER_MS)
 
-// Each task may name a place of its own on a file system that is dead, and keep a thread there.
+// ENV_POOL_PLACES is large because each task may name a path on a dead file system, and block a
+// thread there.
 static const unsigned thread_count_max[ENV_POOL_COUNT] = {
     [ENV_POOL_NAMES] = 8,    [ENV_POOL_USERS] = 4,      [ENV_POOL_FILES] = 4,
     [ENV_POOL_DISKS] = 1,    [ENV_POOL_REMOVALS] = 2,   [ENV_POOL_PACKING] = 2,
@@ -42,9 +43,9 @@ struct pool {
 struct env_pools {
     pthread_mutex_t lock; // guards all that follows
     struct pool pools[ENV_POOL_COUNT];
-    struct list done;    // env_work.link: for the loop to tell
-    uv_async_t *async;   // wakes it
-    bool is_ending;      // the loop takes nothing more
+    struct list done;    // env_work.link: finished work for the loop
+    uv_async_t *async;   // wakes the loop
+    bool is_ending;      // env_free has begun
     unsigned idle_count; // threads that wait, in all pools
     pthread_cond_t thread_left;
     pthread_cond_t is_run; // for env_work_wait
@@ -53,7 +54,7 @@ struct env_pools {
 
 // ---- threads ----
 
-// Called with the lock held, which goes with it.
+// Drops one reference. Call it with the lock held; it unlocks.
 static void release(struct env_pools *all)
 {
     bool is_last = --all->holders == 0;
@@ -68,7 +69,7 @@ static void release(struct env_pools *all)
     mem_free(all);
 }
 
-// The next work of the pool, or NULL at the end. Called with the lock held.
+// Waits for the pool's next work; returns NULL at shutdown. Call it with the lock held.
 static struct env_work *take(struct pool *pool)
 {
     struct env_pools *all = pool->all;
@@ -123,7 +124,7 @@ int env_thread_new(pthread_t *ret_thread, void *(*run)(void *ctx), void *ctx)
     return r;
 }
 
-// One more thread, if there is work for it. False: the system gives none.
+// Starts another thread if work is waiting. False: that failed, and the pool has no thread.
 static bool add_thread(struct pool *pool, unsigned count_max)
 {
     if (pool->waiting_count <= pool->idle_count || pool->thread_count >= count_max)
@@ -240,7 +241,7 @@ bool env_work_await(struct env *env, struct env_work *work, int64_t patience_ns)
     return is_run;
 }
 
-// ---- life ----
+// ---- set-up and clean-up ----
 
 void env_work_open(struct env *env)
 {
@@ -283,7 +284,7 @@ void env_work_close(struct env *env)
         move_all(&all->pools[i].waiting, &dropped);
         pthread_cond_broadcast(&all->pools[i].is_asked);
     }
-    // Computing ends by itself, and may look at what the loop shares with it.
+    // Wait for the pools that only compute: they always finish, and may use the loop's data.
     while (all->idle_count > 0 || all->pools[ENV_POOL_PACKING].thread_count > 0 ||
            all->pools[ENV_POOL_HANDSHAKES].thread_count > 0)
         pthread_cond_wait(&all->thread_left, &all->lock);

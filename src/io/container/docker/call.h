@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A short call of the engine's program, whose output is wanted: `docker inspect`, `docker stop`.
-// The engine may hang, so each has its patience.
+// Runs a short command of the engine and collects its output: `docker inspect`, `docker stop`. The
+// engine may hang, so a call can have a timeout.
 
 #pragma once
 
@@ -15,23 +15,23 @@
 struct docker_call;
 
 struct docker_answer {
-    bool is_done; // with status 0
-    bool is_late; // the engine did not answer, and was not waited for any longer
+    bool is_done; // it exited with status 0
+    bool is_late; // it timed out
     const char *output;
     size_t size;
-    struct error why; // where it is not done: what the program complained of
+    struct error why; // unless is_done: the error that it printed
 };
 
-// `words` are what follows after those of docker_put_words, NULL-terminated. No patience: 0. The
-// answer comes from the loop, once, unless the call is cancelled before; then the call is gone.
-// Negative: the program does not start, and no answer comes.
+// `words` are the arguments after those of docker_put_words, NULL-terminated. A timeout of 0 means
+// none. `on_answer` runs once from the loop, unless the call is cancelled; then the call is freed.
+// If the program does not start, this fails and `on_answer` does not run.
 int docker_call_start(struct env *env, const struct docker_place *place, const char *const *words,
                       int64_t timeout_ns,
                       void (*on_answer)(void *ctx, const struct docker_answer *answer), void *ctx,
                       struct docker_call **ret_call, struct error *err);
-// Ends the program. NULL is fine; returns NULL.
+// Kills the program. Accepts NULL; returns NULL.
 struct docker_call *docker_call_cancel(struct docker_call *call);
-// The program goes on, and nobody hears of it.
+// Lets the program run on, without a callback.
 struct docker_call *docker_call_let_go(struct docker_call *call);
 
 // Fills in the file, arguments and environment for these `words`, in the arena. The environment is

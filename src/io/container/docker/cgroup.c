@@ -32,8 +32,8 @@ static void add(struct docker_cgroup *place, const char *mount, const char *path
     driver->bases[driver->base_count++] = (struct cgroup_base){.path = whole, .fd = fd};
 }
 
-// A line is "NUMBER:CONTROLLERS:PATH"; version 2 names no controllers. Limits of memory tell which
-// version serves: the other tree may be there as well.
+// A line is "NUMBER:CONTROLLERS:PATH"; version 2 names no controllers. Both versions may be
+// mounted; use the one that has the memory controller.
 static void take_line(struct docker_cgroup *place, const struct cgroup_mounts *mounts, char *line)
 {
     char *names = strchr(line, ':');

@@ -16,19 +16,19 @@
 
 #define PATIENCE_NS (60 * NS_PER_S)
 #define RETRY_NS (60 * NS_PER_S)
-// Orphans may have been about to start a container when they were looked for.
+// Sweep twice: an orphaned executor may have been about to start a container the first time.
 #define SECOND_SWEEP_NS (30 * NS_PER_S)
 
-enum { CALLS_MAX = 4 }; // removals at a time: each is a process
+enum { CALLS_MAX = 4 }; // concurrent removals; each is a process
 
-// A container that is to go, now or some time after its end.
+// A container to remove, now or after a delay.
 struct removal {
     struct docker_engine *engine;
     char *id;
-    struct list link; // in the queue, when its time has come
+    struct list link; // in engine->queue once it is due
     struct timer timer;
     struct docker_call *call;
-    bool is_urgent; // it may still run
+    bool is_urgent; // the container may still be running
     bool has_failed;
 };
 
@@ -92,7 +92,7 @@ static void start_next(struct docker_engine *engine)
         struct removal *removal = LIST_ENTRY(engine->queue.next, struct removal, link);
         list_remove(&removal->link);
         AUTO_FREE char *name = mem_printf(DOCKER_NAME_PREFIX "%s", removal->id);
-        // Podman would ask it to end, and wait.
+        // Without this, Podman would send SIGTERM and wait.
         const char *const at_once = docker_is_podman(engine->place.docker) ? "--time=0" : NULL;
         const char *const words[] = {"rm", "-f", "-v", name, at_once, NULL};
         struct error err;
@@ -111,7 +111,7 @@ static void run_removal(struct timer *timer, struct instant now)
     (void)now;
     struct removal *removal = CONTAINER_OF(timer, struct removal, timer);
     env_timer_cancel(removal->engine->owner->env, timer);
-    list_remove(&removal->link); // it may wait there already
+    list_remove(&removal->link); // it may be queued already
     list_append(&removal->engine->queue, &removal->link);
     start_next(removal->engine);
 }
@@ -132,7 +132,7 @@ void docker_remove_in(struct docker_engine *engine, const char *container_id, in
     removal->is_urgent = delay_ns == 0;
     if (removal->call != NULL)
         return;
-    if (removal->is_urgent) // the loop may turn no more
+    if (removal->is_urgent) // no timer: the loop may have stopped
         run_removal(&removal->timer, env_now(engine->owner->env));
     else
         env_timer_set(engine->owner->env, &removal->timer, delay_ns);
@@ -144,7 +144,7 @@ void docker_engine_hurry(struct docker_engine *engine)
         engine->is_ending = true;
 }
 
-// ---- what an earlier agent left ----
+// ---- orphans of an earlier agent ----
 
 static void sweep(struct docker_engine *engine);
 
@@ -209,9 +209,10 @@ void docker_engine_recover(struct docker_engine *engine)
     sweep(engine);
 }
 
-// ---- the whole ----
+// ---- set-up and clean-up ----
 
-// A HOME in which the engine's program finds the agent's logins. They may change in their file.
+// Makes a HOME in which the engine's program finds the agent's logins. A file is linked, not
+// copied, so changes to it take effect.
 static int make_home(struct docker_engine *engine, struct error *err)
 {
     const char *config = engine->owner->options.docker_config;

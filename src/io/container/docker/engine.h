@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The agent's side of the Docker engine. A container of type DOCKER is, to the agent, a process on
-// the host: mesos-docker-executor, which outlives the agent as other executors do. The engine is
-// asked by the agent itself for little: to remove containers, and to change limits.
+// The agent's side of the Docker engine. To the agent, a container of type DOCKER is a process on
+// the host: mesos-docker-executor, which outlives the agent like other executors. The agent calls
+// the engine itself only to list and remove containers, and to change limits.
 //
-// <runtime_dir>/docker/ID is there while the engine may run the container of that id, with the
-// number of its first process in it (0: not known); the executor writes it.
+// The file <runtime_dir>/docker/ID exists while the engine may be running that container. The
+// executor writes the pid of the container's first process into it (0: not known).
 
 #pragma once
 
@@ -15,17 +15,17 @@ struct docker_engine;
 
 struct docker_engine *docker_engine_new(struct containerizer *c, struct error *err);
 struct docker_engine *docker_engine_free(struct docker_engine *engine);
-// The agent ends: removals are all started, and nobody hears of them. NULL is fine.
+// The agent is exiting: start every removal at once, without waiting for results. Accepts NULL.
 void docker_engine_hurry(struct docker_engine *engine);
 
-// An earlier agent ended: what of its containers nobody knows any more is removed
-// (--docker_kill_orphans). Once its others are known.
+// Removes the containers of an earlier agent that were not recovered (--docker_kill_orphans). Call
+// it after the recovery.
 void docker_engine_recover(struct docker_engine *engine);
 
-// What such a container has of isolators, and what a session in one has; both end with NULL.
+// The isolators of a Docker container, and of a session in one; both are NULL-terminated.
 extern const struct isolator *const docker_isolators[];
 extern const struct isolator *const docker_session_isolators[];
 
-// Makes a container that is about to be nested in one of the engine a call of `docker exec`.
-// -ENOTSUP: it is no session.
+// Turns a container that is nested in a Docker container into a `docker exec`. -ENOTSUP: it is not
+// a session.
 int docker_enter(struct container *container, struct error *err);

@@ -11,20 +11,20 @@
 struct docker_engine {
     struct containerizer *owner;
     char *runs_dir;
-    char *home; // with the agent's logins; NULL: that of the agent's user
+    char *home; // holds the agent's logins; NULL: the HOME of the agent's user
     struct docker_place place;
     struct cgroup_mounts mounts;
     struct map removals; // container id -> struct removal
-    struct list queue;   // of those whose time has come
+    struct list queue;   // removals that are due
     unsigned call_count;
     struct docker_call *sweep_call;
     struct timer sweep_timer;
     bool has_swept;
-    bool is_ending; // no answers come any more
+    bool is_ending; // the agent is exiting, so no callback will run
 };
 
 char *docker_run_path(const struct docker_engine *engine, const char *container_id);
-// False: the engine does not run it. 0: it is not known under which number.
+// Returns false if the engine does not run the container. A pid of 0 means not known.
 bool docker_read_pid(const struct docker_engine *engine, const char *container_id, pid_t *ret_pid);
-// Removes the container, by force if it runs. Asked for again, only sooner.
+// Removes the container after a delay, by force if it runs. Another call can only make it sooner.
 void docker_remove_in(struct docker_engine *engine, const char *container_id, int64_t delay_ns);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What `docker inspect CONTAINER` prints, for Docker and podman.
+// Parses the output of `docker inspect CONTAINER`, for Docker and Podman.
 
 #pragma once
 
@@ -11,14 +11,14 @@
 #include "base/error.h"
 #include "proto/docker.pb-c.h"
 
-// The only container of the list, in the arena. -EBADMSG: it is no such text.
+// Parses a list of exactly one container, in the arena. -EBADMSG: the text is anything else.
 int docker_inspect_read(const char *text, size_t size, struct arena *arena,
                         const Meseta__DockerContainer **ret_container, struct error *err);
 
-// Whether it ran, or does.
+// Whether the container is running or has run.
 bool docker_inspect_has_started(const Meseta__DockerContainer *container);
 
-// Its address, of IPv4 or IPv6, in the network of that name, or, where it has none there, the first
-// that it has. NULL: it has none of its own.
+// Returns its IPv4 or IPv6 address in that network, or else its first one. NULL: it has no address
+// of its own.
 const char *docker_inspect_address(const Meseta__DockerContainer *container, const char *network,
                                    bool is_ip6);

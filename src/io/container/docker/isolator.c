@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The steps in the life of a container of type DOCKER, as isolators have them, and of a session in
-// one. The engine holds the container to its limits; the executor on the host has none.
+// The isolator steps for a container of type DOCKER, and for a session in one. The engine enforces
+// the container's limits; the executor on the host has none.
 
 #include <errno.h>
 #include <fcntl.h>
@@ -62,7 +62,7 @@ static Meseta__DockerOrder *make_order(const struct container *container)
     return order;
 }
 
-// What a framework's own executor is to run, but for its URIs, which are fetched before.
+// Passes on the container and command of a custom executor. The agent fetches its URIs itself.
 static void put_executor(const struct container_spec *spec, Meseta__DockerOrder *order)
 {
     order->container = WIRE_COPY(spec->arena, Mesos__V1__ContainerInfo, spec->info);
@@ -73,7 +73,7 @@ static void put_executor(const struct container_spec *spec, Meseta__DockerOrder 
     order->mem_bytes = spec->limits.mem_bytes;
 }
 
-// In place of the command that was asked for, its executor is started.
+// Replaces the requested command with mesos-docker-executor.
 static int check(struct container *container, struct error *err)
 {
     struct container_spec *spec = container->spec;
@@ -110,7 +110,7 @@ static void on_updated(void *ctx, const struct docker_answer *answer)
         log_warning("Failed to change the limits of a Docker container: %s", answer->why.text);
 }
 
-// A framework's own executor got another task, or one has ended. Memory that it has it keeps.
+// Changes the limits when a custom executor gets a task or one ends. Memory is never lowered.
 static int update(struct container *container, struct error *err)
 {
     const struct container_limits *limits = &container->spec->limits;
@@ -134,7 +134,7 @@ static int update(struct container *container, struct error *err)
                              on_updated, NULL, &call, err);
 }
 
-// An earlier agent told the engine.
+// The earlier agent has already given these limits to the engine.
 static int recover(struct container *container, struct error *err)
 {
     (void)err;
@@ -160,8 +160,8 @@ static int usage(struct container *container, struct arena *arena,
 
 // ---- the end ----
 
-// An executor that ended in good order has seen its container's end. Else the engine is to kill it,
-// and is waited for as long as something of it lives.
+// An executor that exited cleanly has seen its container end. Otherwise have the engine kill the
+// container, and wait while its first process lives.
 static int release(struct container *container, struct error *err)
 {
     struct docker_engine *engine = container->owner->docker;
@@ -204,13 +204,13 @@ int docker_enter(struct container *container, struct error *err)
                                    container->has_tty ? "-t" : NULL, NULL};
     AUTO_FREE char *name = mem_printf(DOCKER_NAME_PREFIX "%s", parent->id);
     Mesos__V1__CommandInfo inner = *spec->command;
-    if (!inner.shell && inner.n_arguments > 0) { // the first one is the program's own name
+    if (!inner.shell && inner.n_arguments > 0) { // argv[0] is the program's name
         inner.arguments++;
         inner.n_arguments--;
     }
     spec->command =
         docker_exec_command(&parent->owner->docker->place, name, options, &inner, spec->arena);
-    spec->user = NULL; // who may speak to the engine
+    spec->user = NULL; // the agent's user, who may call the engine
     container->isolators = docker_session_isolators;
     return 0;
 }
@@ -221,7 +221,7 @@ static void kill_member(void *ctx, pid_t pid)
         (void)kill(pid, SIGKILL);
 }
 
-// The engine lets go on what a session has started, though nobody speaks to it any more.
+// Kills the session's processes: the engine leaves them running after `docker exec` has ended.
 static int release_session(struct container *container, struct error *err)
 {
     (void)err;

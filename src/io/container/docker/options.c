@@ -19,7 +19,7 @@ enum {
     SHARES_MIN = 2,
     QUOTA_OF_CPU_US = 100 * 1000, // in the kernel's period of 100 ms
     QUOTA_MIN_US = 1000,
-    LINE_SIZE_MAX = 32 * 1024, // of a file of variables; Docker reads 64 KiB
+    LINE_SIZE_MAX = 32 * 1024, // in an --env-file; Docker reads up to 64 KiB
 };
 #define MEM_MIN (UINT64_C(32) << 20)
 
@@ -84,8 +84,8 @@ static void put_cpus(struct words *w, const struct docker_options *o)
             (unsigned long long)at_least((uint64_t)most * QUOTA_OF_CPU_US / 1000, QUOTA_MIN_US));
 }
 
-// What was asked for is the limit, unless there is another one: then it is what the kernel leaves
-// the container when memory is scarce.
+// The request is the limit, unless a separate limit is given. Then the request becomes a
+// reservation, which the kernel protects when memory is scarce.
 static void put_mem(struct words *w, const struct docker_options *o)
 {
     const struct container_limits *limits = &o->limits;
@@ -102,7 +102,7 @@ static void put_mem(struct words *w, const struct docker_options *o)
 
 // ---- the environment ----
 
-// Whether a file can hold it: a line ends with it, and its name begins that line.
+// Whether the variable can be written as one line of an --env-file.
 static bool fits_file(const char *variable)
 {
     size_t name_size = strcspn(variable, "=");
@@ -118,7 +118,7 @@ void docker_options_put_file(char *const *environment, struct buf *out)
             buf_printf(out, "%s\n", *environment);
 }
 
-// What the container gets of its executor's surroundings: not the host's paths.
+// Whether the container inherits this variable from the executor. The host's paths are not passed.
 static bool is_inherited(const char *variable)
 {
     static const char *const own[] = {DOCKER_ORDER_VARIABLE "=", "HOME=", "PATH="};
@@ -160,7 +160,7 @@ static void put_environment(struct words *w, const struct docker_options *o)
 
 // ---- volumes ----
 
-// Of its source, as the engine is to see it. NULL, with a text: there is none.
+// Returns the volume's source as the engine needs it, or NULL with an error.
 static const char *find_source(const struct docker_options *o, const Mesos__V1__Volume *volume,
                                const char **driver, struct arena *arena, struct error *err)
 {
@@ -202,12 +202,12 @@ static const char *find_source(const struct docker_options *o, const Mesos__V1__
                   volume->container_path);
         return NULL;
     }
-    // With a driver it is the volume's name.
+    // With a volume driver, a relative path is the volume's name.
     bool is_inner = path[0] != '/' && o->container->docker->volume_driver == NULL;
     return is_inner ? arena_printf(arena, "%s/%s", o->order->sandbox, path) : path;
 }
 
-// A field of `--mount`, which are lines of CSV.
+// Appends a field to the value of `--mount`, which is a line of CSV.
 static void put_field(struct buf *out, const char *name, const char *key, const char *value)
 {
     buf_printf(out, "%s\"%s=%s%s", out->size > 0 ? "," : "", name, key, *key != '\0' ? "=" : "");
@@ -219,7 +219,7 @@ static void put_field(struct buf *out, const char *name, const char *key, const 
     buf_putc(out, '"');
 }
 
-// A volume whose driver has options of its own. False: `-v` will do.
+// Adds `--mount` for a volume with driver options. Returns false if `-v` is enough.
 static bool put_mount(struct words *w, const Mesos__V1__Volume *volume, const char *target)
 {
     const Mesos__V1__Volume__Source__DockerVolume *of =
@@ -294,7 +294,7 @@ static const char *find_network(const Mesos__V1__ContainerInfo *info, struct err
     }
 }
 
-// Whether the task has that port of the host.
+// Whether that host port is among the task's resources.
 static bool has_port(const Mesos__V1__TaskInfo *task, uint64_t port)
 {
     for (size_t i = 0; i < task->n_resources; i++) {
@@ -337,7 +337,7 @@ static bool names_dns(const DockerInfo *docker)
     return false;
 }
 
-// The entry for that network, else the one for all others of its kind.
+// Returns the entry for that network, or else the default entry for its mode.
 static const Meseta__CniDns *find_dns(const Meseta__ContainerDns *dns, const char *network,
                                       bool is_bridge)
 {
@@ -400,9 +400,9 @@ static int put_network(struct words *w, const struct docker_options *o, struct e
     return r != 0 ? r : put_ports(w, o, err);
 }
 
-// ---- all of it ----
+// ---- the command line ----
 
-// The engine's own program takes a single word as entry point.
+// Docker's --entrypoint takes only one word, so the shell's "-c" goes after the image.
 static int put_command(struct words *w, const struct docker_options *o, struct error *err)
 {
     const Mesos__V1__CommandInfo *command = o->command;

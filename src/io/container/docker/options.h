@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// From a task's ContainerInfo to the words of `docker run`, as Mesos has them: pure text.
+// Translates a task's ContainerInfo into the arguments of `docker run`, as Mesos does. No I/O.
 
 #pragma once
 
@@ -19,22 +19,22 @@ struct docker_options {
     struct container_limits limits;
     uint64_t machine_mem_bytes;      // 0: not known
     const Mesos__V1__TaskInfo *task; // only its ports may be mapped; NULL: all
-    // Variables of the container, "NAME=value", NULL-terminated. Those that a file can hold are in
-    // `environment_file` (docker_options_put_file); NULL: there is none.
+    // The container's variables, NULL-terminated. Those that fit into a file are read from
+    // `environment_file` (docker_options_put_file), unless that is NULL.
     char *const *environment;
     const char *environment_file;
 };
 
-// What follows after the words of docker_put_words, NULL-terminated, in the arena. -EINVAL: the
-// container cannot be as its description has it.
+// Makes the arguments that follow those of docker_put_words, NULL-terminated, in the arena.
+// -EINVAL: the container's description is invalid.
 int docker_options_make(const struct docker_options *options, struct arena *arena,
                         char ***ret_words, struct error *err);
 
-// The file of variables for `docker run --env-file`: everybody may read a program's words.
+// Writes the content for `docker run --env-file`. Every user could read the command line.
 void docker_options_put_file(char *const *environment, struct buf *out);
 
-// The variables of such a container: `base` (or NULL), then the command's own, of which secrets are
-// in this process's environment, and what Mesos adds.
+// Returns the container's variables: `base` (or NULL), the command's own, then those that Mesos
+// adds. The values of secrets come from this process's environment.
 char **docker_options_environment(const Meseta__DockerOrder *order,
                                   const Mesos__V1__CommandInfo *command, char *const *base,
                                   struct arena *arena);

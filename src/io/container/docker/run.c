@@ -25,16 +25,16 @@
 #include "container/docker/options.h"
 #include "env/program.h"
 
-#define ANSWER_PATIENCE_NS (60 * NS_PER_S) // of what takes an engine a moment
-#define FIRST_LOOK_NS (150 * NS_PER_MS)    // whether it runs
+#define ANSWER_PATIENCE_NS (60 * NS_PER_S) // timeout of quick calls
+#define FIRST_LOOK_NS (150 * NS_PER_MS)    // until the first `docker inspect`
 #define LOOK_INTERVAL_NS (500 * NS_PER_MS)
-#define AWAY_INTERVAL_NS NS_PER_S        // an engine that is being started anew
-#define AWAY_PATIENCE_NS (60 * NS_PER_S) // where it is not known whether the container runs
-#define STOP_RESERVE_NS (10 * NS_PER_S)  // for the engine to kill, beyond the time that it has
+#define AWAY_INTERVAL_NS NS_PER_S        // between retries while the engine restarts
+#define AWAY_PATIENCE_NS (60 * NS_PER_S) // then an unreachable container is given up
+#define STOP_RESERVE_NS (10 * NS_PER_S)  // time for the kill, after the grace period
 
 enum {
     RUN_MAGIC = 0x4472556e,
-    STATUS_ENGINE_FAILED = 125, // of `docker run`: the container did not come about
+    STATUS_ENGINE_FAILED = 125, // of `docker run`: it could not make the container
     COMPLAINT_SIZE_MAX = 600,
 };
 
@@ -48,10 +48,10 @@ struct docker_run {
     void *ctx;
     struct docker_place place;
     enum run_state state;
-    struct docker_call *call; // LOOKING, PULLING; else it looks at the container
+    struct docker_call *call; // the pull, or an inspect of the image or the container
     struct timer look_timer;
     int environment_fd;
-    // `docker run`, or `docker attach`, which shows what the container writes.
+    // `docker run` or `docker attach`; it passes on the container's output.
     struct env_child *client;
     int client_status;
     bool is_attached;
@@ -59,14 +59,14 @@ struct docker_run {
     pid_t pid;
     int pidfd; // of the container's first process; -1: not known
     off_t complaint_start;
-    int64_t away_since; // monotonic; 0: the engine answered
-    // The stop.
+    int64_t away_since; // monotonic; 0: the engine is responding
+    // Stopping.
     bool is_stopping;
-    int64_t stop_deadline; // monotonic: it is killed
+    int64_t stop_deadline; // monotonic: the time of the SIGKILL
     struct docker_call *stop_call;
     struct timer stop_timer; // the next try
     struct docker_end end;
-    struct arena *arena; // texts of the end
+    struct arena *arena; // holds the strings of `end`
     struct timer end_timer;
 };
 
@@ -84,7 +84,8 @@ static void run_end(struct timer *timer, struct instant now)
     run->callbacks.on_end(run->ctx, &run->end);
 }
 
-// Told on a turn of its own. The agent kills what it finds a run file for.
+// Reports the end in a later turn. With `is_left` the run file stays, so the agent kills the
+// container.
 static void finish(struct docker_run *run, bool is_left)
 {
     CHECK(run->state != RUN_OVER);
@@ -111,7 +112,7 @@ static void fail(struct docker_run *run, const char *format, ...)
     finish(run, false);
 }
 
-// ---- is it there, and does it run ----
+// ---- inspecting the container ----
 
 static void look(struct docker_run *run);
 
@@ -128,7 +129,7 @@ static void look_again(struct docker_run *run, int64_t delay_ns)
 
 static void attach(struct docker_run *run);
 
-// Whether its first process lives, as the kernel knows without an engine.
+// Whether the container's first process is alive. Asks the kernel, not the engine.
 static bool is_alive(const struct docker_run *run)
 {
     struct pollfd ended = {.fd = run->pidfd, .events = POLLIN};
@@ -158,7 +159,7 @@ static void note_up(struct docker_run *run, const Meseta__DockerContainer *conta
     }
 }
 
-// What `docker run` wrote last: where there is no container, nothing else tells why.
+// Returns the last errors of `docker run`. If no container was made, they are the only explanation.
 static const char *read_complaint(const struct docker_run *run)
 {
     AUTO_CLOSE int fd = open("/proc/self/fd/2", O_RDONLY | O_NONBLOCK | O_CLOEXEC);
@@ -178,7 +179,8 @@ static const char *read_complaint(const struct docker_run *run)
     return arena_strdup(run->arena, *shown != '\0' ? shown : "the engine refused it");
 }
 
-// `docker run` has ended, and the engine knows more. One that ended at once was up, too.
+// Handles the inspect result after `docker run` has ended. A container that started and exited at
+// once is still reported as up first.
 static void take_end(struct docker_run *run, const Meseta__DockerContainer *container,
                      const char *text)
 {
@@ -190,7 +192,7 @@ static void take_end(struct docker_run *run, const Meseta__DockerContainer *cont
         attach(run);
         return;
     }
-    // A client that lost its engine has a status of its own.
+    // Prefer the engine's exit code: a client that lost the engine exits with its own.
     run->end.has_status = run->was_up;
     run->end.status = state->has_exitcode ? (int)state->exitcode : run->client_status;
     run->end.is_out_of_memory = state->oomkilled && run->end.status != 0;
@@ -201,7 +203,7 @@ static void take_end(struct docker_run *run, const Meseta__DockerContainer *cont
     finish(run, false);
 }
 
-// The engine does not know it (any more), or does not answer.
+// The engine does not know the container, or does not respond.
 static void take_end_without_engine(struct docker_run *run, const struct docker_answer *answer)
 {
     bool is_unknown = !answer->is_late && strcasestr(answer->why.text, "no such") != NULL;
@@ -269,7 +271,7 @@ static void on_client_exit(void *ctx, pid_t pid, int status)
     run->call = docker_call_cancel(run->call);
     env_timer_cancel(run->env, &run->look_timer);
     if (run->is_attached)
-        look_again(run, AWAY_INTERVAL_NS); // it may not get there
+        look_again(run, AWAY_INTERVAL_NS); // the engine may be away; do not spin
     else
         look(run);
 }
@@ -277,7 +279,7 @@ static void on_client_exit(void *ctx, pid_t pid, int status)
 static int start_client(struct docker_run *run, const char *const *words, struct error *err)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    // A terminal is this process's standard input; what it tells itself goes to the sandbox.
+    // The terminal, if any, is our standard input; our own output still goes to the sandbox.
     bool has_terminal = run->wish.container->tty_info != NULL;
     const int fds[] = {has_terminal ? STDIN_FILENO : -1,
                        has_terminal ? STDIN_FILENO : STDOUT_FILENO,
@@ -292,7 +294,7 @@ static int start_client(struct docker_run *run, const char *const *words, struct
     return r != 0 ? r : env_spawn(run->env, &order, on_client_exit, run, NULL, &run->client, err);
 }
 
-// What is written from now on; what came in between is in the engine's own log.
+// Resumes passing on the container's output. The output in between is only in the engine's log.
 static void attach(struct docker_run *run)
 {
     const char *words[] = {"attach", "--no-stdin", "--sig-proxy=false", run->wish.order->name,
@@ -331,7 +333,7 @@ static int start(struct docker_run *run, struct error *err)
     };
     char **words;
     r = docker_options_make(&options, arena, &words, err);
-    // From now on there may be a container.
+    // From here on a container may exist, so write the run file first.
     if (r == 0)
         r = file_write(wish->order->run_file, "0\n", 2, err);
     struct stat there;
@@ -405,7 +407,7 @@ static void run_begin(struct timer *timer, struct instant now)
         fail(run, "Failed to look for the image '%s': %s", image_of(run), err.text);
 }
 
-// ---- the stop ----
+// ---- stopping ----
 
 static void try_stop(struct docker_run *run);
 
@@ -415,7 +417,7 @@ static void run_stop(struct timer *timer, struct instant now)
     try_stop(CONTAINER_OF(timer, struct docker_run, stop_timer));
 }
 
-// The engine did not do it, though there was time enough.
+// Kills the container directly, because the engine has not stopped it in time.
 static void stop_without_engine(struct docker_run *run)
 {
     if (is_alive(run)) {
@@ -440,7 +442,7 @@ static void on_stopped(void *ctx, const struct docker_answer *answer)
     int64_t over = env_now(run->env).mono - run->stop_deadline;
     if (!answer->is_done && over > STOP_RESERVE_NS / 2)
         stop_without_engine(run);
-    else // `docker run` will end now; or it had not started the container yet
+    else // retry, in case `docker run` had not started the container yet
         env_timer_set(run->env, &run->stop_timer, answer->is_done ? NS_PER_S : LOOK_INTERVAL_NS);
 }
 
@@ -449,7 +451,7 @@ static void try_stop(struct docker_run *run)
     int64_t now = env_now(run->env).mono;
     int64_t remaining = run->stop_deadline > now ? run->stop_deadline - now : 0;
     char seconds[32];
-    // Whole ones; the last part of a second is the engine's.
+    // `docker stop` takes whole seconds. Round down, but give at least one if any time is left.
     long long whole = remaining < NS_PER_S ? remaining > 0 : remaining / NS_PER_S;
     snprintf(seconds, sizeof(seconds), "%lld", whole);
     const char *const words[] = {"stop", "-t", seconds, run->wish.order->name, NULL};
@@ -477,14 +479,14 @@ void docker_run_stop(struct docker_run *run, int64_t grace_ns)
     }
 }
 
-// ---- the whole ----
+// ---- set-up and clean-up ----
 
 pid_t docker_run_pid(const struct docker_run *run)
 {
     return run->pid;
 }
 
-// Logins that the task's URIs brought come first.
+// Logins that were fetched into the sandbox win over the agent's.
 static const char *find_home(const Meseta__DockerOrder *order, struct arena *arena)
 {
     static const char *const files[] = {".docker/config.json", ".dockercfg"};

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// One container of the Docker engine, from its image to its end, for who runs beside it and
-// outlives it. The engine may be away or hang at any moment; it may be started anew while its
-// containers go on.
+// Runs one Docker container for its executor, from pulling the image to the exit. The engine may
+// hang or be unreachable at any moment, and may restart while its containers keep running.
 //
 //   LOOKING ──> PULLING ──> STARTING ──> UP ──> ASKING ──> OVER
 //   (the image is there)                  ^        │ it still runs: only `docker run` has ended
@@ -22,20 +21,20 @@ struct docker_run;
 
 struct docker_end {
     bool has_status; // it ran
-    int status;      // its exit status; 128 and a signal's number for one that was killed
+    int status;      // the exit status, or 128 plus the signal that killed it
     bool is_out_of_memory;
-    const char *why; // it did not run, or how it ended is not known; else NULL
+    const char *why; // set if it did not run or its exit status is unknown
 };
 
-// All from the loop.
+// Both run from the loop.
 struct docker_run_callbacks {
-    // It runs. The text is what `docker inspect` prints of it. Once.
+    // Called once when the container runs. `text` is the output of `docker inspect`.
     void (*on_up)(void *ctx, const Meseta__DockerContainer *container, const char *text);
-    // Nothing of it runs any more, or it is left to the agent. Once, and last.
+    // Called once, last: the container has ended, or is left for the agent to kill.
     void (*on_end)(void *ctx, const struct docker_end *end);
 };
 
-// What it is to be; all of it stays as long as the run.
+// What to run. Everything it points to must outlive the run.
 struct docker_wish {
     const Meseta__DockerOrder *order;
     const Mesos__V1__ContainerInfo *container;
@@ -44,12 +43,12 @@ struct docker_wish {
     struct container_limits limits;
 };
 
-// Writes to this process's standard output and error, as the container does.
+// The container's output goes to this process's standard output and error.
 struct docker_run *docker_run_new(struct env *env, const struct docker_wish *wish,
                                   const struct docker_run_callbacks *callbacks, void *ctx);
 struct docker_run *docker_run_free(struct docker_run *run);
 
-// SIGTERM, and SIGKILL when the time is over. Called again, it can only make the time shorter.
+// Sends SIGTERM, and SIGKILL after the grace period. Another call can only shorten that period.
 void docker_run_stop(struct docker_run *run, int64_t grace_ns);
-// Its first process; 0 while there is none.
+// The pid of the container's first process; 0 until it runs.
 pid_t docker_run_pid(const struct docker_run *run);

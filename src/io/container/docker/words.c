@@ -18,7 +18,7 @@ size_t docker_put_words(const struct docker_place *place, struct arena *arena,
 {
     size_t count = 0;
     words[count++] = arena_strdup(arena, place->docker);
-    // Podman has no daemon that would have to be found.
+    // Podman has no daemon, so it needs no socket.
     if (!docker_is_podman(place->docker)) {
         words[count++] = arena_strdup(arena, "-H");
         words[count++] =

@@ -16,7 +16,7 @@
 
 enum { MANIFEST_SIZE_MAX = 4 << 20 };
 
-// A name in the archive, which must not lead out of it.
+// Whether a path from the manifest stays inside the archive.
 static bool is_inside(const char *path)
 {
     return path[0] != '/' && path[0] != '\0' && strstr(path, "..") == NULL;

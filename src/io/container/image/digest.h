@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Digests, by which all that belongs to an image is known: "sha256:" and 64 digits.
+// Digests, which identify every part of an image: "sha256:" and 64 hex digits.
 
 #pragma once
 
@@ -12,7 +12,7 @@
 enum { DIGEST_SIZE = 7 + 64 + 1 };
 
 bool digest_is_valid(const char *digest);
-// Ends the hash.
+// Finishes the hash and writes its digest.
 void digest_put(EVP_MD_CTX *hash, char ret_digest[DIGEST_SIZE]);
-// Of a whole file, which is read from its beginning.
+// Computes the digest of a whole file, from its start.
 int digest_of_file(int fd, char ret_digest[DIGEST_SIZE], struct error *err);

@@ -27,12 +27,12 @@
 #define WHITEOUT ".wh."
 #define WHITEOUT_ALL ".wh..wh..opq"
 
-// ---- in the child: what a layer removes ----
+// ---- in the child: whiteouts ----
 
-// Of the layer that this process unpacks.
+// The state of the layer that this process unpacks.
 static struct {
     bool is_on_overlayfs;
-    bool has_hidden; // something, so far
+    bool has_hidden; // a whiteout has been made
 } layer;
 
 static int mark_opaque(const char *directory, struct error *err)
@@ -42,8 +42,8 @@ static int mark_opaque(const char *directory, struct error *err)
     return error_errno(err, -errno, "Failed to mark the directory '%s'", directory);
 }
 
-// Archives may name the removed before or behind what comes in its place, which then stays, and
-// hides all that was there if it is a directory.
+// Makes a whiteout for `path`. The same layer may also bring a new file of that name, before or
+// after the whiteout. The new file then stays; a new directory is marked opaque.
 static int hide(const char *path, struct error *err)
 {
     struct stat there;
@@ -55,7 +55,7 @@ static int hide(const char *path, struct error *err)
     return S_ISDIR(there.st_mode) ? mark_opaque(path, err) : 0;
 }
 
-// A directory where this layer has hidden something.
+// Replaces a whiteout of this layer at `path` with an opaque directory.
 static int uncover(const char *path, struct error *err)
 {
     struct stat there;
@@ -66,7 +66,7 @@ static int uncover(const char *path, struct error *err)
     return mark_opaque(path, err);
 }
 
-// The same for all on the way to `path`, and for itself if it is a directory.
+// Does that for each parent of `path`, and for `path` itself if it is a directory.
 static int uncover_way(const char *path, bool is_directory, struct error *err)
 {
     AUTO_FREE char *way = mem_strdup(path);
@@ -94,7 +94,7 @@ static int make_parents(const char *path, struct error *err)
     return r < 0 || parents[0] == '\0' ? r : path_make_directories(parents, 0755, err);
 }
 
-// 1: the entry says nothing of that kind.
+// Handles a whiteout entry. Returns 1 if the entry is not one.
 static int take_whiteout(const char *path, struct error *err)
 {
     const char *slash = strrchr(path, '/');
@@ -102,7 +102,7 @@ static int take_whiteout(const char *path, struct error *err)
     bool is_whole = strcmp(name, WHITEOUT_ALL) == 0;
     if (!is_whole &&
         (text_starts_with(path, WHITEOUT WHITEOUT) || strstr(path, "/" WHITEOUT WHITEOUT) != NULL))
-        return 0; // notes of older storage drivers, files and directories
+        return 0; // skip the metadata of older storage drivers
     if (!text_starts_with(name, WHITEOUT))
         return 1;
     int code = make_parents(path, err);
@@ -120,9 +120,9 @@ static int take_whiteout(const char *path, struct error *err)
     return hide(hidden, err);
 }
 
-// ---- in the child: the rest ----
+// ---- in the child: unpacking ----
 
-// Attributes by which the kernel knows layers are ours to set.
+// Overlayfs believes "trusted." attributes, so an archive may not set them.
 static void drop_trusted_attributes(struct archive_entry *entry)
 {
     struct archive_entry *copy = archive_entry_clone(entry);
@@ -156,12 +156,12 @@ static int check_entry(struct archive_entry *entry, struct error *err)
 
 static int unpack_within(int fd, const char *directory, struct error *err)
 {
-    // libarchive gives names in the encoding of the locale, and none that it has no characters for.
+    // libarchive converts names to the locale's encoding and drops those that do not fit.
     if (setlocale(LC_CTYPE, "C.UTF-8") == NULL)
         setlocale(LC_CTYPE, "en_US.UTF-8");
     if (chroot(directory) < 0 || chdir("/") < 0)
         return error_errno(err, -errno, "Failed to go into '%s'", directory);
-    umask(022); // of directories that no entry is about
+    umask(022); // for directories that have no entry in the archive
     struct statfs fs;
     layer.is_on_overlayfs = statfs("/", &fs) == 0 && fs.f_type == OVERLAYFS_SUPER_MAGIC;
     struct archive *reader = archive_read_new();
@@ -174,7 +174,7 @@ static int unpack_within(int fd, const char *directory, struct error *err)
     return fetch_unpack(reader, fd, flags, "unpack", check_entry, err);
 }
 
-// ---- around it ----
+// ---- in the parent ----
 
 int layer_begin(int fd, const char *directory, pid_t *ret_pid, int *ret_reply_fd, struct error *err)
 {

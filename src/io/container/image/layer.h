@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Layers of images on disk, in the form of overlayfs: what a layer removes from those below it is a
-// device file 0/0, and a directory that hides theirs says so in an attribute. On an overlayfs
-// itself there can be neither: there the files stay by which archives say the same (".wh.NAME",
-// ".wh..wh..opq"), and mesos-containerizer copies such layers (src/programs/contain_copy.c).
+// Image layers on disk, in the format of overlayfs. A removed file is a whiteout: a device file
+// 0/0. A directory that hides the lower layers has the "opaque" attribute. A store that is itself
+// on overlayfs supports neither. There the archive's marker files stay (".wh.NAME",
+// ".wh..wh..opq"), and mesos-containerizer copies the layers (src/programs/contain_copy.c).
 
 #pragma once
 
@@ -11,8 +11,8 @@
 
 #include "base/error.h"
 
-// Unpacks the archive `fd` into the empty directory, in a child process whose root it is: nothing
-// in the archive leads out of it. Takes `fd` over. layer_wait tells how it went.
+// Unpacks the archive `fd` into the empty directory. A child does it under chroot, so no entry can
+// escape. Takes ownership of `fd`. layer_wait returns the result.
 int layer_begin(int fd, const char *directory, pid_t *ret_pid, int *ret_reply_fd,
                 struct error *err);
 int layer_wait(pid_t pid, int reply_fd, struct error *err);

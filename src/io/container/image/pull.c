@@ -24,9 +24,9 @@
 enum { CONFIG_SIZE_MAX = 8 << 20, LAYERS_MAX = 500 };
 #define LAYER_SIZE_MAX (UINT64_C(1) << 40)
 
-// ---- which platform ----
+// ---- choosing the platform ----
 
-// As Go names this machine's architecture.
+// Returns this machine's architecture by its name in Go, which images use.
 static const char *own_architecture(void)
 {
     static const char *const names[][2] = {
@@ -151,7 +151,7 @@ static int finish(struct unpacking *u, struct error *err)
     return r;
 }
 
-// Takes `fd` over.
+// Takes ownership of `fd`.
 static int unpack(const struct image_store *store, int fd, const char *digest, struct arena *arena,
                   struct unpacking *u, struct error *err)
 {
@@ -179,7 +179,7 @@ static int pull_layer(const struct image_store *store, struct registry *registry
     int r = stage_file(store, arena, &packed, &fd, err);
     if (r < 0)
         return r;
-    unlink(packed); // it goes with its last reader
+    unlink(packed); // the open descriptor keeps it until it is unpacked
     r = registry_get_blob(registry, digest, LAYER_SIZE_MAX, fd, err);
     if (r == 0)
         r = finish(u, err);
@@ -263,12 +263,12 @@ static int pull_from_registry(const struct image_store *store, const struct imag
 
 // ---- from an archive ----
 
-// Opens a file of it, through links that stay within, and tells its digest.
+// Opens a file of the unpacked archive and computes its digest. Links may not lead outside.
 static int open_part(const char *path, struct arena *arena, int *ret_fd, const char **ret_digest,
                      struct error *err)
 {
     struct open_how how = {
-        .flags = O_RDONLY | O_NONBLOCK | O_CLOEXEC, // it may be a FIFO, too
+        .flags = O_RDONLY | O_NONBLOCK | O_CLOEXEC, // it could be a FIFO
         .resolve = RESOLVE_BENEATH | RESOLVE_NO_MAGICLINKS,
     };
     AUTO_CLOSE int fd = (int)syscall(SYS_openat2, AT_FDCWD, path, &how, sizeof(how));

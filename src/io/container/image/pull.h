@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Brings an image into a store: from a registry, or from an archive as `docker save` writes it. It
-// waits: it is for a process of its own (src/programs/mesos_image.c).
+// Pulls an image into a store, from a registry or from a `docker save` archive. It blocks, so it
+// runs in its own process (src/programs/mesos_image.c).
 
 #pragma once
 
@@ -11,8 +11,8 @@
 
 struct image_pull {
     const char *name;     // as the user wrote it
-    const char *registry; // for names without one: a URL; or a folder with archives
-    // Docker's configurations with logins, as JSON; NULL: none. What the first one has counts.
+    const char *registry; // the default registry's URL, or a directory of archives
+    // Docker configurations with logins, as JSON, or NULL. A login in the first one wins.
     const char *configs[2];
     int64_t stall_timeout_s;
     void (*say)(const char *format, ...) __attribute__((format(printf, 1, 2))); // progress

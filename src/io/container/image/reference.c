@@ -23,7 +23,7 @@ static bool consists_of(const char *text, const char *also, bool has_capitals)
     return true;
 }
 
-// The first part is a registry when it looks like a host, which a repository's never does.
+// The first part of a name is a registry if it looks like a host; a repository never does.
 static bool is_host(const char *part)
 {
     return strpbrk(part, ".:") != NULL || strcmp(part, "localhost") == 0;
@@ -61,7 +61,7 @@ static int read_registry(const char *url, struct arena *arena, struct image_refe
     return 0;
 }
 
-// Cuts tag and digest off. A colon before a slash is a port's.
+// Cuts off the tag and the digest. A colon before the last slash belongs to a port.
 static int take_version(char *name, struct image_reference *reference, struct error *err)
 {
     char *digest = strchr(name, '@');

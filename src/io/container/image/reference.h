@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Names of images as people write them: [registry/]repository[:tag][@digest].
+// Parses image names: [registry/]repository[:tag][@digest].
 
 #pragma once
 
@@ -12,12 +12,12 @@
 struct image_reference {
     const char *registry;   // "registry-1.docker.io", "localhost:5000"
     const char *repository; // "library/busybox"
-    const char *version;    // the digest, where there is one, else the tag
-    bool is_plain;          // spoken to by http
+    const char *version;    // the digest if given, else the tag
+    bool is_plain;          // use http instead of https
 };
 
-// `registry` is the one for names that have none: a URL like "https://registry-1.docker.io". What
-// is written lies in `arena`. -EINVAL: the text says which part makes no sense.
+// `registry` is the default for names without one, such as "https://registry-1.docker.io". The
+// result's strings are in `arena`. -EINVAL: the text says which part is invalid.
 int image_reference_parse(const char *name, const char *registry, struct arena *arena,
                           struct image_reference *ret_reference, struct error *err);
 // Whether the host is docker.io or lies in that domain.

@@ -25,9 +25,9 @@ enum {
     TOKEN_SIZE_MAX = 1 << 20,
     ERROR_BODY_SIZE_MAX = 4096,
     CONNECT_TIMEOUT_S = 30,
-    SPEED_MIN = 1000,     // bytes a second: less is no answer
-    TRIES_MAX = 5,        // where the registry is busy
-    TRIES_BROKEN_MAX = 3, // where it cannot be reached, or a connection breaks
+    SPEED_MIN = 1000,     // bytes per second; anything slower counts as stalled
+    TRIES_MAX = 5,        // when the registry is busy
+    TRIES_BROKEN_MAX = 3, // when it is unreachable, or the connection breaks
     PAUSE_MAX_S = 30,
 };
 
@@ -39,7 +39,7 @@ struct registry {
     char *authorization; // the whole header, NULL: none yet
 };
 
-// One answer. Its body goes to `body`, or to `fd`; that of a refusal to `refusal`.
+// One response. The body goes to `body` or to `fd`; an error's body goes to `refusal`.
 struct answer {
     CURL *curl;
     struct buf *body;
@@ -47,7 +47,7 @@ struct answer {
     uint64_t size, size_max;
     EVP_MD_CTX *hash;
     struct buf refusal;
-    int code; // why we ended it ourselves
+    int code; // our own reason for aborting, or 0
     struct error *err;
 };
 
@@ -74,7 +74,7 @@ static size_t on_body(char *data, size_t item_size, size_t count, void *user)
     long status = 0;
     curl_easy_getinfo(answer->curl, CURLINFO_RESPONSE_CODE, &status);
     if (status != 200) {
-        buf_append(&answer->refusal, data, size); // as far as there is room
+        buf_append(&answer->refusal, data, size); // up to its limit
         return size;
     }
     answer->code = take_body(answer, data, size);
@@ -83,7 +83,7 @@ static size_t on_body(char *data, size_t item_size, size_t count, void *user)
 
 static void set_options(struct registry *r, const char *url, struct answer *answer, char *text)
 {
-    curl_easy_reset(r->curl); // connections stay
+    curl_easy_reset(r->curl); // keeps open connections
     curl_easy_setopt(r->curl, CURLOPT_URL, url);
     curl_easy_setopt(r->curl, CURLOPT_ERRORBUFFER, text);
     curl_easy_setopt(r->curl, CURLOPT_NOSIGNAL, 1L);
@@ -113,8 +113,8 @@ static void answer_reset(struct answer *answer)
     EVP_DigestInit_ex(answer->hash, EVP_sha256(), NULL);
 }
 
-// The status, or negative: there was none. An Authorization header does not follow a redirect to
-// another host: libcurl sees to that.
+// Sends a GET and returns the HTTP status, or a negative error. libcurl drops the Authorization
+// header on a redirect to another host, port or scheme.
 static long ask(struct registry *r, const char *url, const char *accept, const char *authorization,
                 struct answer *answer, struct error *err)
 {
@@ -180,7 +180,7 @@ static char *find_challenge(struct registry *r, const char *url)
     return NULL;
 }
 
-// The value of NAME="..." in a challenge, in the arena; or NULL.
+// Returns the value of NAME="..." in a challenge, in the arena; or NULL.
 static char *find_parameter(const char *challenge, const char *name, struct arena *arena)
 {
     size_t size = strlen(name);
@@ -241,9 +241,9 @@ static int get_token(struct registry *r, const char *challenge, struct error *er
     return 0;
 }
 
-// ---- what people ask for ----
+// ---- manifests and blobs ----
 
-// {"errors":[{"code":"...","message":"..."}]}, or any text: its first line.
+// Appends the message from an error body: {"errors":[{"code":"...","message":"..."}]}.
 static void put_refusal(struct buf *out, const struct buf *refusal)
 {
     const char *text = refusal->size > 0 ? strstr(refusal->data, "\"message\"") : NULL;
@@ -317,7 +317,7 @@ static int get(struct registry *r, const char *path, const char *accept, struct 
     }
 }
 
-// `digest` is what it must have, or NULL.
+// Gets `path` and checks that the body has `digest`, unless that is NULL.
 static int get_checked(struct registry *r, const char *path, const char *accept, const char *digest,
                        struct answer *answer, struct error *err)
 {
@@ -409,7 +409,7 @@ int registry_find_login(const char *config, const char *registry, struct arena *
     return 0;
 }
 
-// ---- life ----
+// ---- clean-up ----
 
 struct registry *registry_close(struct registry *r)
 {

@@ -24,23 +24,23 @@
 enum {
     RECORD_SIZE_MAX = 1 << 20,
     CONFIG_SIZE_MAX = 8 << 20,
-    RECORD_NAME_MAX = 180, // with an id behind it a file's name has 255 bytes at most
-    ID_SIZE = 16,          // short links take no block on the disk
+    RECORD_NAME_MAX = 180, // leaves room for "@<id>" within 255 bytes
+    ID_SIZE = 16,          // keeps links short enough to need no disk block
     LOCK_PAUSE_MS = 10,
     LOCK_PATIENCE_MS = 60 * 1000,
 };
 
-#define CLAIMS "claims-" // how the names of such files begin, in staging/
+#define CLAIMS "claims-" // the prefix of the files of claims in staging/
 
 static const char *const folders[] = {"layers", "configs", "images", "agents", "staging"};
 
-// Of this process.
+// The state of this process.
 static unsigned staged_count;
-static char *claims; // its file; NULL: it has not claimed anything
+static char *claims; // its file of claims; NULL: nothing claimed yet
 static int claims_fd = -1;
 
-// Whoever can put another folder in the place of the store's has his files run as tasks of root.
-// (In /tmp everybody can make folders, and only their owner can move them.)
+// Refuses a store that another user could replace: that user's files would run as root. A sticky
+// directory like /tmp is safe, because only an entry's owner can move it.
 static int check_place(const char *path, struct error *err)
 {
     char *real = realpath(path, NULL);
@@ -62,7 +62,7 @@ static int check_place(const char *path, struct error *err)
     return 0;
 }
 
-// What processes left that were killed. Nobody else is at work.
+// Removes the leftovers of killed processes. The caller holds the exclusive lock.
 static void clear_staging(const char *path)
 {
     AUTO_FREE char *folder = mem_printf("%s/staging", path);
@@ -102,7 +102,7 @@ int image_store_open(struct image_store *store, const char *path, struct error *
     int r = check_place(path, err);
     if (r < 0)
         return r;
-    // Images may hold what is not for every user of the machine.
+    // Images may hold data that other users of the machine must not read.
     AUTO_CLOSE int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0 || fchmod(fd, 0700) < 0)
         return error_errno(err, -errno, "Failed to open the image store '%s'", path);
@@ -112,7 +112,7 @@ int image_store_open(struct image_store *store, const char *path, struct error *
                    : error_set(err, -EAGAIN,
                                "Images are removed from the image store '%s' just now", path);
     }
-    char *absolute = realpath(path, NULL); // who unpacks an archive works elsewhere
+    char *absolute = realpath(path, NULL); // unpacking an archive changes directory
     if (absolute == NULL)
         return error_errno(err, -errno, "Failed to open the image store '%s'", path);
     *store = (struct image_store){.path = mem_strdup(absolute), .lock_fd = TAKE_FD(fd)};
@@ -136,10 +136,10 @@ void image_store_close(struct image_store *store)
     mem_free(TAKE_PTR(store->path));
 }
 
-// ---- removal and pulls beside each other ----
+// ---- pruning during pulls ----
 
-// Held for moments alone: by who removes while he finds out what goes and moves it away, by others
-// (`how` LOCK_SH) while nothing may go.
+// A lock that is held only briefly. A prune holds it exclusively while it chooses what to remove
+// and moves that away. Others hold it shared while nothing may be removed.
 static int lock_removal(const struct image_store *store, int how, int *ret_fd, struct error *err)
 {
     AUTO_FREE char *folder = mem_printf("%s/layers", store->path);
@@ -153,7 +153,7 @@ static int lock_removal(const struct image_store *store, int how, int *ret_fd, s
     return 0;
 }
 
-// The lock on the file says that this process lives.
+// Creates this process's file of claims. The lock on it shows that the process is alive.
 static int open_claims(const struct image_store *store, struct error *err)
 {
     if (claims_fd >= 0)
@@ -166,7 +166,7 @@ static int open_claims(const struct image_store *store, struct error *err)
     return 0;
 }
 
-// A file's name in images/, layers/ or configs/.
+// Protects a file in images/, layers/ or configs/ from pruning.
 static int claim(const struct image_store *store, const char *name, struct error *err)
 {
     AUTO_CLOSE int removal_fd = -1;
@@ -178,9 +178,9 @@ static int claim(const struct image_store *store, const char *name, struct error
     return r;
 }
 
-// ---- places ----
+// ---- paths ----
 
-// The digits alone: a colon would part lower layers from each other where they are mounted.
+// Drops "sha256:", because overlayfs separates layer names with colons.
 static const char *digits_of(const char *digest)
 {
     const char *colon = strchr(digest, ':');
@@ -228,7 +228,7 @@ static void hash_text(EVP_MD_CTX *hash, const char *text)
     EVP_DigestUpdate(hash, text, strlen(text) + 1);
 }
 
-// A name that is too long for a file is cut, and told from others by its digest.
+// A name that is too long for a file is shortened, and its digest is appended to keep it unique.
 static char *record_path(const struct image_store *store, const char *name)
 {
     AUTO_BUF struct buf encoded = BUF_INIT;
@@ -244,7 +244,7 @@ static char *record_path(const struct image_store *store, const char *name)
     return mem_printf("%s/images/%.100s~%s", store->path, encoded.data, digits_of(digest));
 }
 
-// Tells states of an image from each other, which may have one name.
+// Returns an id that distinguishes versions of an image with the same name.
 static const char *id_of(const Meseta__StoredImage *image, struct arena *arena)
 {
     char digest[DIGEST_SIZE];
@@ -272,7 +272,7 @@ static int read_record(const char *path, struct arena *arena, Meseta__StoredImag
     return r;
 }
 
-// Containers may have what the name meant so far.
+// Keeps the old record as NAME@ID, because containers may still use that version.
 static int keep_former(const char *path, const Meseta__StoredImage *image, struct error *err)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
@@ -378,7 +378,8 @@ int image_store_list(const struct image_store *store, struct arena *arena,
     for (struct dirent *entry; (entry = readdir(dir)) != NULL;) {
         AUTO_FREE char *path = mem_printf("%s/%s", folder, entry->d_name);
         Meseta__StoredImage *image = NULL;
-        // What is no record, as one that was being written in a crash, is no image.
+        // Skip old versions, and files that are not valid records, such as one cut short by a
+        // crash.
         if (entry->d_name[0] == '.' || strchr(entry->d_name, '@') != NULL ||
             read_record(path, arena, &image, NULL) != 0)
             continue;
@@ -394,7 +395,7 @@ int image_store_list(const struct image_store *store, struct arena *arena,
     return 0;
 }
 
-// ---- what containers have ----
+// ---- images in use ----
 
 int image_store_add_agent(const struct image_store *store, const char *places, struct error *err)
 {
@@ -410,7 +411,7 @@ int image_store_add_agent(const struct image_store *store, const char *places, s
     if (strcmp(target, places) == 0)
         return 0;
     if (size > 0)
-        unlink(link); // of a directory that is no more
+        unlink(link); // it points to an old directory
     return symlink(places, link) < 0 && errno != EEXIST
                ? error_errno(err, -errno, "Failed to create '%s'", link)
                : 0;
@@ -425,7 +426,7 @@ static void walk_uses(const struct image_store *store, use_fn *found, void *ctx)
     for (struct dirent *entry; dir != NULL && (entry = readdir(dir)) != NULL;) {
         AUTO_FREE char *places = mem_printf("%s/%s", folder, entry->d_name);
         if (entry->d_name[0] != '.' && image_use_list(places, found, ctx) == -ENOENT)
-            unlink(places); // the agent's work directory is no more
+            unlink(places); // that agent's work directory is gone
     }
     if (dir != NULL)
         closedir(dir);
@@ -452,14 +453,14 @@ size_t image_store_count_uses(const struct image_store *store, const Meseta__Sto
 
 // ---- removal ----
 
-// What stays: files' names in images/, and in layers/ and configs/.
+// The file names that a prune keeps: `names` in images/, `parts` in layers/ and configs/.
 struct kept {
     const struct image_store *store;
     struct arena *arena;
     struct map names, parts;
 };
 
-// The record of a name, or of the state `id` that it had.
+// Keeps an image with its layers and configuration. `id` selects an older version, or is NULL.
 static void keep(void *ctx, const char *id, const char *name)
 {
     struct kept *kept = ctx;
@@ -475,7 +476,7 @@ static void keep(void *ctx, const char *id, const char *name)
         map_put(&kept->parts, digits_of(image->layers[i]), image);
 }
 
-// What others pull just now.
+// Keeps everything that running pulls have claimed.
 static void keep_claims(struct kept *kept)
 {
     AUTO_FREE char *folder = mem_printf("%s/staging", kept->store->path);
@@ -488,7 +489,7 @@ static void keep_claims(struct kept *kept)
             continue;
         AUTO_CLOSE int fd = open(path, O_RDONLY | O_CLOEXEC);
         if (fd < 0 || flock(fd, LOCK_SH | LOCK_NB) == 0) {
-            unlink(path); // it was killed
+            unlink(path); // its process was killed
             continue;
         }
         if (file_read(path, RECORD_SIZE_MAX, &text, &size, NULL) < 0)
@@ -503,7 +504,7 @@ static void keep_claims(struct kept *kept)
         closedir(dir);
 }
 
-// Moves it away, which is quick.
+// Moves everything that is not kept to staging/, which is quicker than deleting it.
 static void take_others(const struct image_store *store, const char *folder, const struct map *kept,
                         int *result, struct error *err)
 {
@@ -527,7 +528,7 @@ int image_store_prune(const struct image_store *store, const char *const *names,
                       struct error *err)
 {
     struct kept kept = {.store = store, .arena = arena_new(0, 0)};
-    // First, so that who notes later what he has sees it (image_use.h).
+    // Renew the mark first, so that an agent that notes a use later sees the change (image_use.h).
     AUTO_FREE char *mark = mem_printf("%s/" IMAGE_USE_MARK, store->path);
     AUTO_CLOSE int removal_fd = -1;
     int result = lock_removal(store, LOCK_EX, &removal_fd, err);
@@ -546,5 +547,5 @@ int image_store_prune(const struct image_store *store, const char *const *names,
     map_free(&kept.names);
     map_free(&kept.parts);
     arena_free(kept.arena);
-    return result; // image_store_close does the rest
+    return result; // image_store_close deletes what was moved
 }

@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Images on an agent's disk. All in a store is whole or absent: it is made beside, synced and moved
-// to its name.
+// Images on an agent's disk. Each part is complete or absent: it is made in staging/, synced, and
+// then renamed.
 //
 //   layers/<digest>/    a layer, as layer.h unpacks it
-//   configs/<digest>    an image's configuration, as it came
-//   images/<name>       which of them an image has (StoredImage as JSON); the name percent-encoded
-//   images/<name>@<id>  the same of a former state of it, which containers may still have
-//   agents/<id>         a link to where an agent notes what its containers have (image_use.h)
-//   pruned              a new file at each removal
-//   staging/            what is being made, or goes; and what processes claim that pull
+//   configs/<digest>    an image's configuration, as it was downloaded
+//   images/<name>       an image's configuration and layers (StoredImage as JSON); percent-encoded
+//   images/<name>@<id>  the same for an older version that containers may still use
+//   agents/<id>         a link to an agent's notes of the images in use (image_use.h)
+//   pruned              the store's mark; each prune replaces it
+//   staging/            parts being made or deleted, and the claims of running pulls
 //
-// All who are at work share the store's lock, and who finds that he is alone clears staging/.
-// Images are removed while others are pulled: a pull claims what it finds or makes.
+// All processes share the store's lock; one that finds itself alone clears staging/. A prune may
+// run during a pull, so a pull claims every part that it finds or makes.
 
 #pragma once
 
@@ -27,44 +27,44 @@ struct image_store {
     int lock_fd;
 };
 
-// -EAGAIN: an earlier release removes images, and lets nobody in meanwhile.
+// -EAGAIN: a prune of an earlier release holds the store's lock exclusively.
 int image_store_open(struct image_store *store, const char *path, struct error *err);
 // Removes what this process has left in staging/.
 void image_store_close(struct image_store *store);
-// From now on what the containers noted below `places` have is not removed.
+// Registers an agent's directory of notes (image_use.h); images noted there are not pruned.
 int image_store_add_agent(const struct image_store *store, const char *places, struct error *err);
 
-// A layer or configuration that this process is about to look for: nobody removes it until
-// image_store_close.
+// Protects a layer or configuration from pruning until image_store_close. Call it before checking
+// whether that exists.
 int image_store_claim(const struct image_store *store, const char *digest, struct error *err);
-// Paths in the arena.
+// These two return paths in the arena.
 const char *image_store_layer(const struct image_store *store, const char *digest,
                               struct arena *arena);
 const char *image_store_config(const struct image_store *store, const char *digest,
                                struct arena *arena);
-// A new name in staging/.
+// Returns a new path in staging/.
 const char *image_store_stage(const struct image_store *store, struct arena *arena);
 
-// Moves what was staged to its place for good. That it is there already is fine: then this one
-// goes.
+// Syncs a staged file or directory and renames it to `place`. If that exists already, the staged
+// copy is discarded.
 int image_store_put(const char *staged, const char *place, struct error *err);
 
 int image_store_write(const struct image_store *store, const Meseta__StoredImage *image,
                       struct error *err);
-// -ENOENT: there is none of that name, or a part of it is gone.
+// -ENOENT: no image has that name, or a part of it is missing.
 int image_store_read(const struct image_store *store, const char *name, struct arena *arena,
                      Meseta__StoredImage **ret_image, struct error *err);
-// The same, as an agent needs to know it.
+// The same, in the form that the agent needs.
 int image_store_describe(const struct image_store *store, const char *name, struct arena *arena,
                          Meseta__BroughtImage **ret_image, struct error *err);
-// All of them, by name.
+// Lists all images, sorted by name.
 int image_store_list(const struct image_store *store, struct arena *arena,
                      Meseta__StoredImage ***ret_images, size_t *ret_count, struct error *err);
 
-// How often containers have just this one.
+// Counts how often containers use this version of the image.
 size_t image_store_count_uses(const struct image_store *store, const Meseta__StoredImage *image);
 
-// Removes all images but those that are named, that containers have or that are being pulled, and
-// what only they had.
+// Removes all images except those that are named, used by a container, or being pulled. Also
+// removes the layers that no remaining image needs.
 int image_store_prune(const struct image_store *store, const char *const *kept, size_t kept_count,
                       struct error *err);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a container reads from disks and writes to them, for each disk. Nothing is limited.
+// Measures a container's reads and writes per disk. Limits nothing.
 //
 // Version 1 has a file for each kind of number, with lines "8:0 Read 4096" and a last one "Total
 // 4096"; version 2 a line for each disk, "8:0 rbytes=4096 wbytes=0 rios=1 wios=0 dbytes=0 dios=0".
@@ -26,7 +26,7 @@ struct disks {
     size_t count;
 };
 
-// The disk of that number, which is there from then on; NULL: there are too many.
+// Finds or adds the disk with that device number. NULL: there are too many.
 static disk_t *find_disk(struct disks *disks, uint64_t major, uint64_t minor)
 {
     for (size_t i = 0; i < disks->count; i++)

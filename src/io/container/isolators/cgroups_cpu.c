@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Cpus by control groups, by Mesos' rules: the weight follows what was asked for; a hard limit is
-// there where one was asked for, or with --cgroups_enable_cfs.
+// CPU limits by cgroups, with Mesos' rules. The weight follows the requested cpus. There is a hard
+// limit only if the task sets one, or with --cgroups_enable_cfs.
 
 #include "container/cgroup_driver.h"
 #include "container/isolators/isolator.h"

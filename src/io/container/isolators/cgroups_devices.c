@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Containers may use no devices but those that every program needs, --allowed_devices, and their
-// GPUs. They may make nodes of any, and not open them.
+// Restricts containers to the basic devices, --allowed_devices and their GPUs. A container may
+// create a node for any other device, but not open it.
 //
-// Version 1 has a list in files; in version 2 a program in the kernel decides, which is written
-// here from the same list.
+// Version 1 takes the list through files. Version 2 needs a BPF program, which is generated here
+// from the same list.
 
 #include <errno.h>
 #include <fcntl.h>
@@ -88,7 +88,7 @@ static int limit_v1(const struct container *container, struct error *err)
 
 enum { REQUEST_TYPE = BPF_REG_2, REQUEST_ACCESS, REQUEST_MAJOR, REQUEST_MINOR, SCRATCH };
 
-// What each device takes at most, beside the beginning and the end.
+// The most instructions per device, and for the program's start and end together.
 enum { INSTRUCTIONS_PER_DEVICE = 8, INSTRUCTIONS_AROUND = 8, ATTACHED_MAX = 8 };
 
 struct program {
@@ -101,7 +101,7 @@ static void add(struct program *program, struct bpf_insn instruction)
     program->all[program->count++] = instruction;
 }
 
-// The request lies at register 1: a type and an access in one number, then the device's two.
+// Loads the request that register 1 points to: type and access in one word, then major and minor.
 static void add_beginning(struct program *p)
 {
     enum { LOAD = BPF_LDX | BPF_MEM | BPF_W };
@@ -119,7 +119,7 @@ static void add_answer(struct program *p, int answer)
     add(p, INSTRUCTION(.code = BPF_JMP | BPF_EXIT));
 }
 
-// Says yes, or goes on behind this device's instructions.
+// Adds instructions that allow the request if it matches this device, and else fall through.
 static void add_device(struct program *p, const struct device *device)
 {
     size_t first = p->count;
@@ -153,7 +153,7 @@ static int load(const struct program *program)
     return (int)syscall(SYS_bpf, BPF_PROG_LOAD, &order, sizeof(order));
 }
 
-// Programs that decide for the cgroup already: 0 where the kernel does not tell.
+// Lists the programs already attached to the cgroup. Returns 0 if the query fails.
 static size_t list_attached(int cgroup_fd, uint32_t ids[ATTACHED_MAX])
 {
     union bpf_attr query = {.query = {.target_fd = (uint32_t)cgroup_fd,
@@ -176,7 +176,7 @@ static void detach(int cgroup_fd, uint32_t id)
         (void)syscall(SYS_bpf, BPF_PROG_DETACH, &detached, sizeof(detached));
 }
 
-// All programs of a cgroup have to agree; so the former one goes when the new one is there.
+// Every attached program must allow a device, so the old ones are detached after the new one is in.
 static int attach(const struct cgroup *cgroup, const struct program *program, struct error *err)
 {
     AUTO_CLOSE int program_fd = load(program);
@@ -247,7 +247,7 @@ static int start(struct containerizer *c, struct error *err)
                        "'cgroups/devices' needs it with cgroup version 2");
     if (!c->isolation.takes_all_cgroups)
         return code;
-    c->driver->base_of[CGROUP_DEVICES] = -1; // it is none of those that there are
+    c->driver->base_of[CGROUP_DEVICES] = -1; // cgroups/all goes on without it
     return 0;
 }
 

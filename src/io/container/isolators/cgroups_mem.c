@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Memory by control groups, by Mesos' rules: the soft limit follows what was asked for, the hard
-// one is only ever raised after it was first set. Who goes beyond it is killed by the kernel; then
-// the container ends, and says why.
+// Memory limits by cgroups, with Mesos' rules. The soft limit follows the request. The hard limit
+// is only ever raised. If the kernel kills a process at that limit, the container ends with that
+// reason.
 
 #include <stdio.h>
 #include <string.h>
@@ -42,7 +42,7 @@ static int usage(struct container *container, struct arena *arena,
         return 0;
     cgroup->driver->ops->memory_usage(cgroup, statistics);
     if (!container->shares_limits && cgroup->hard_limit_set && cgroup->hard_limit_bytes > 0) {
-        // What it once got it keeps.
+        // Report the cgroup's limit, which stays when the request shrinks.
         statistics->has_mem_limit_bytes = true;
         statistics->mem_limit_bytes = cgroup->hard_limit_bytes == UINT64_MAX
                                           ? machine_memory_bytes()
@@ -51,9 +51,9 @@ static int usage(struct container *container, struct arena *arena,
     return 0;
 }
 
-// ---- memory that ran out ----
+// ---- out of memory ----
 
-// Whether the limit killed a process, or left one waiting. Clears the descriptor's readiness.
+// Whether the limit has killed or stalled a process. Also clears the event on oom_fd.
 static bool has_run_out(struct cgroup *cgroup)
 {
     if (!cgroup->oomed && cgroup->oom_fd >= 0)
@@ -114,8 +114,8 @@ static int watch(struct container *container, struct error *err)
 
 // ---- the process ----
 
-// The more of the machine's memory it asked for, the later it is killed when that runs out. One
-// that may use more than it asked for is among the first.
+// Sets the OOM score of a container that may use more than it requested. The kernel kills such
+// containers early when the machine runs out of memory, small requests first.
 static void put_oom_score(const struct container *container, struct buf *order)
 {
     const struct container_limits *limits = &container->spec->limits;

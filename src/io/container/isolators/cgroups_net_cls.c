@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Marks what a container sends with a class of its own, by which the operator's rules (tc,
-// iptables) tell containers apart: 0xAAAABBBB, of which AAAA is --cgroups_net_cls_primary_handle
-// and BBBB the first free one of --cgroups_net_cls_secondary_handles. Without the first flag
-// containers get a cgroup and no class.
+// Tags a container's outgoing packets with a class id, for the operator's tc or iptables rules. The
+// id is 0xAAAABBBB: AAAA is --cgroups_net_cls_primary_handle, and BBBB is the first free one of
+// --cgroups_net_cls_secondary_handles. Without the first flag, containers get a cgroup but no id.
 
 #include <errno.h>
 #include <stdlib.h>
@@ -21,7 +20,7 @@ struct net_classes {
     bool is_taken[HANDLES];
 };
 
-// "0xAAAA", and what stands behind it.
+// Parses a handle like "0xAAAA"; *ret_end points behind it.
 static int read_handle(const char *text, char **ret_end, uint32_t *ret_handle)
 {
     unsigned long number = strtoul(text, ret_end, 0);

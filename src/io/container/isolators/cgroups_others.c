@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Isolators that give containers a cgroup of their own in another controller, and limit nothing
-// there: what is set by hand, or by a program of the operator's, holds for a container.
+// Isolators that only give each container a cgroup in one more controller. They set no limit; the
+// operator or the operator's tools can set one there.
 
 #include "container/cgroup_driver.h"
 #include "container/isolators/isolator.h"

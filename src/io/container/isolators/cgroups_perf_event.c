@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Counters of the processor and the kernel (--perf_events) for each container: every
-// --perf_interval perf(1) counts for --perf_duration, in all containers at once. Its lines are
-// "VALUE,UNIT,EVENT,CGROUP,..."; the last ones are kept, and read by who asks.
+// Counts --perf_events for each container. Every --perf_interval, one perf(1) counts in all
+// containers for --perf_duration. It prints lines of "VALUE,UNIT,EVENT,CGROUP,..."; the latest
+// output is kept for usage requests.
 
 #include <errno.h>
 #include <stdlib.h>
@@ -22,7 +22,7 @@ struct perf_sampler {
     struct containerizer *owner;
     struct timer timer;
     struct program *perf; // NULL: none is running
-    char *report;         // the last one; NULL: none
+    char *report;         // the latest output, or NULL
     double began, timestamp;
 };
 
@@ -37,7 +37,7 @@ static void on_counted(void *ctx, struct program_result *result)
         log_warning("perf failed: %.*s", (int)strcspn(sampler->report, "\n"), sampler->report);
 }
 
-// Where a container's cgroup lies beneath the mount.
+// Returns the container's cgroup path relative to the mount.
 static char *path_of(const struct container *container)
 {
     return mem_printf("%s/%s", container->owner->options.cgroups_root, container->cgroup->id);
@@ -53,7 +53,7 @@ static int count(struct perf_sampler *sampler, struct error *err)
 {
     const struct containerizer *c = sampler->owner;
     AUTO_BUF struct buf events = BUF_INIT, groups = BUF_INIT;
-    // An event for each container, in two lists that go together.
+    // perf pairs the two lists by position, so each event is repeated for each container.
     MAP_FOREACH (&c->containers, entry) {
         const struct container *container = entry->value;
         if (!is_counted(container))
@@ -121,7 +121,7 @@ static void stop(struct containerizer *c)
     c->perf = NULL;
 }
 
-// "L1-dcache-loads" is the field l1_dcache_loads. What has no field is left out.
+// "L1-dcache-loads" sets the field l1_dcache_loads. An event without a field is ignored.
 static void put_value(Mesos__V1__PerfStatistics *statistics, const char *event, const char *value)
 {
     char name[64];

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The machine's devices that containers may use beside those that every program needs: the flag
-// --allowed_devices.
+// The host's devices that containers may use in addition to the basic ones: --allowed_devices.
 
 #pragma once
 
@@ -15,7 +14,7 @@
 
 struct containerizer;
 
-enum { DEVICE_MKNOD = 1, DEVICE_READ = 2, DEVICE_WRITE = 4 }; // as the kernel has it
+enum { DEVICE_MKNOD = 1, DEVICE_READ = 2, DEVICE_WRITE = 4 }; // the kernel's values
 enum { DEVICE_ANY = -1 };
 
 struct device {
@@ -31,13 +30,13 @@ struct devices {
     size_t count;
 };
 
-// Reads the flag into c->devices, unless that is done already. Each must be there.
+// Parses the flag into c->devices, unless that is done already. Every device must exist.
 int devices_start(struct containerizer *c, struct error *err);
 void devices_stop(struct containerizer *c);
 struct container;
-// The GPUs of one that runs have changed.
+// Updates a running container's allowed devices after its GPUs have changed.
 int container_change_devices(struct container *container, struct error *err);
-// Orders that it appears in the container's root.
+// Adds an order to create the device in the container's root.
 void container_put_device(const struct device *device, struct buf *order);
-// What is at that path.
+// Looks up the device file at `path`.
 int device_find(const char *path, unsigned access, struct device *ret_device, struct error *err);

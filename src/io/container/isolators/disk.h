@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the isolators of disks have in common: a container's places on disk, which are its sandbox
-// and its persistent volumes, each with a limit.
+// Shared by the disk isolators. A container's "places" are its sandbox and its persistent volumes;
+// each has its own limit.
 
 #pragma once
 
@@ -9,18 +9,18 @@
 
 struct disk_place {
     const char *path;
-    uint64_t limit_bytes; // 0: it asked for none
+    uint64_t limit_bytes; // 0: no limit
     const Mesos__V1__Resource__DiskInfo *disk;
 };
-// The first one is the sandbox; then come the volumes, as many as container->spec has.
+// Place 0 is the sandbox; places 1 to spec->volume_count are the volumes.
 struct disk_place disk_find_place(const struct container *container, size_t i);
 
-// How much a place holds, as far as that is known.
+// Finds how many bytes a place holds. Returns false if that is not known.
 typedef bool disk_used_fn(const struct container *container, const char *path, uint64_t *ret_bytes);
 
 void disk_put_statistics(const struct container *container, disk_used_fn *find_used,
                          struct arena *arena, Mesos__V1__ResourceStatistics *statistics);
-// Projects of --xfs_project_range; 0 without disk/xfs.
+// Counts the project ids of --xfs_project_range; 0 without disk/xfs.
 void disk_xfs_count(const struct containerizer *c, uint64_t *ret_total, uint64_t *ret_free);
-// Ends the container when a place holds more than its limit. What lies on a disk of its own cannot.
+// Destroys the container if a place exceeds its limit. Volumes on a MOUNT disk are not checked.
 void disk_enforce(struct container *container, disk_used_fn *find_used);

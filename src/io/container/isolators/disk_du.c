@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a container has in its sandbox and its persistent volumes, as du(1) sums it up every
-// --container_disk_watch_interval. With --enforce_container_disk_quota one that has more than it
-// asked for ends. What is nested in it lies in its sandbox.
+// Measures a container's sandbox and persistent volumes with du(1) every
+// --container_disk_watch_interval. With --enforce_container_disk_quota, a container that exceeds
+// its request is destroyed. Nested containers count as part of the sandbox.
 //
-// A large directory takes long to sum up. So that is a process of its own, one for a container at a
-// time and a few for all; the next look waits for the end of the last one. One on a disk that hangs
-// takes for ever: after a while others get its turn.
+// A large directory takes long to measure. So at most one du runs per container, and only a few in
+// all. One on a hanging disk never ends, so after a while it stops counting against that limit.
 
 #include <errno.h>
 #include <stdlib.h>
@@ -25,7 +24,7 @@ enum { WORKERS_MAX = 4 };
 static const char program[] = "/usr/bin/du";
 
 struct disk_watches {
-    unsigned workers;    // but for those that take long
+    unsigned workers;    // running du processes, not counting slow ones
     struct list waiting; // struct disk_watch
 };
 
@@ -35,12 +34,12 @@ struct disk_watch {
     struct list link;   // while it waits for a worker
     struct program *du; // NULL: none is running
     bool is_slow;       // that du is taking long
-    // What the last one said, "BYTES\tPATH" with a NUL behind each; NULL: nothing yet.
+    // The latest output: a NUL-terminated "BYTES\tPATH" per place. NULL: none yet.
     char *report;
     size_t report_size;
 };
 
-// ---- what is known ----
+// ---- the latest result ----
 
 static bool find_used(const struct container *container, const char *path, uint64_t *ret_bytes)
 {
@@ -59,7 +58,7 @@ static bool find_used(const struct container *container, const char *path, uint6
     return false;
 }
 
-// ---- looking ----
+// ---- running du ----
 
 static void start_waiting(struct disk_watches *all);
 
@@ -91,7 +90,7 @@ static void on_summed_up(void *ctx, struct program_result *result)
 static int start_summing_up(struct disk_watch *watch, struct error *err)
 {
     const struct container_spec *spec = watch->container->spec;
-    // Bytes, file systems that are mounted there left out, but volumes may be links to theirs.
+    // Count bytes and skip other mounted file systems, but follow a volume that is a link.
     const char *const options[] = {program, "-s", "-0", "-x", "-D", "-B1", "--"};
     size_t count = ARRAY_COUNT(options);
     AUTO_FREE const char **arguments =

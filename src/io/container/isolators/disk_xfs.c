@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Disk quotas by projects of XFS: a container's sandbox and each of its persistent volumes are a
-// project each, of which the file system itself knows what is in it. With
-// --enforce_container_disk_quota it takes no more than was asked for; with --xfs_kill_containers it
-// takes a little more, and then the container ends.
+// Disk quotas by XFS projects. The sandbox and each persistent volume is a project, whose usage XFS
+// tracks. With --enforce_container_disk_quota, writes beyond the request fail. With
+// --xfs_kill_containers a little more is allowed, and then the container is destroyed.
 //
-// A project's number is free when nothing on the disk belongs to it. So nobody has to remember
-// whose it is: the directory knows.
+// A project id is free when no inode belongs to it. Each directory stores its own id, so the agent
+// keeps no list.
 
 #include <errno.h>
 #include <fcntl.h>
@@ -26,13 +25,13 @@
 #include "container/isolators/disk.h"
 #include "container/isolators/isolator.h"
 
-enum { QUOTA_BLOCK = 512 }; // of what quotas are counted in
+enum { QUOTA_BLOCK = 512 }; // the unit of quotas, in bytes
 
 struct xfs_quotas {
     struct containerizer *owner;
     struct timer timer; // with --xfs_kill_containers
     uint32_t first, last;
-    uint32_t next; // tried first
+    uint32_t next; // the project id to try first
 };
 
 static int ask(int fd, int command, uint32_t project, void *data)
@@ -49,7 +48,7 @@ static bool is_free(int fd, uint32_t project)
     return code == -ENOENT || (code == 0 && quota.d_icount == 0);
 }
 
-// The project of a directory, which it gets when it has none; 0: it is on another file system.
+// Returns a directory's project id, and assigns one if it has none. 0: the directory is not on XFS.
 static int find_project(struct xfs_quotas *xfs, int fd, uint32_t *ret_project, struct error *err)
 {
     struct fsxattr attributes;
@@ -115,7 +114,7 @@ static int set_limit(const struct containerizer *c, int fd, uint32_t project, ui
     const struct containerizer_options *options = &c->options;
     uint64_t most = bytes + (options->xfs_kill_containers ? options->xfs_quota_headroom : 0);
     if (!options->enforce_container_disk_quota || bytes == 0)
-        bytes = most = 0; // none
+        bytes = most = 0; // no limit
     struct fs_disk_quota quota = {
         .d_version = FS_DQUOT_VERSION,
         .d_flags = FS_PROJ_QUOTA,
@@ -189,7 +188,7 @@ static void stop(struct containerizer *c)
     c->xfs = NULL;
 }
 
-// Before there is anything in it: what is made in it belongs to the project as well.
+// Assigns the project while the sandbox is empty, so that all new files inherit it.
 static int prepare(struct container *container, int sandbox_fd, struct error *err)
 {
     uint32_t project;

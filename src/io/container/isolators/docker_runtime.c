@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Containers with images: the image's layers are their root, its entry point, environment and
-// working directory hold where the command says nothing else. The sandbox appears at
-// --sandbox_directory.
+// Containers with an image. Its layers become the root. Its entry point, environment and working
+// directory apply unless the command overrides them. The sandbox appears at --sandbox_directory.
 //
-// A command task's executor is not in the image: it is executed from the agent's own file, within
+// A command task's executor is not part of the image. It is executed from the host's file inside
 // the image's root, and completes the task's command itself (src/core/model/image_runtime.h).
 
 #include <errno.h>
@@ -19,10 +18,10 @@
 #include "net/tls.h"
 #include "wire/wire.h"
 
-// Where a container with an image finds what it needs of the agent's own file system.
+// Files of the host that the container needs are mounted here.
 #define AGENT_DIRECTORY "/mnt/mesos/agent"
 
-// Where distributions have the certificates that they trust.
+// The CA bundles of common distributions.
 static const char *const system_authorities[] = {
     "/etc/ssl/certs/ca-certificates.crt",
     "/etc/pki/tls/certs/ca-bundle.crt",
@@ -52,7 +51,7 @@ static bool is_given(const Mesos__V1__CommandInfo *command, const char *variable
     return false;
 }
 
-// The agent's, over it the image's, and over that what the command names itself.
+// The image's variables override the agent's, and the command's own override both.
 static void complete_environment(struct container *container, const char *sandbox)
 {
     struct container_spec *spec = container->spec;
@@ -68,7 +67,7 @@ static void complete_environment(struct container *container, const char *sandbo
     if (spec->is_command_task) {
         AUTO_BUF struct buf text = BUF_INIT;
         Meseta__ImageRuntime bare = *runtime;
-        bare.n_labels = 0; // may be long, and nobody reads them there
+        bare.n_labels = 0; // labels may be long, and the executor does not read them
         wire_json_encode(&bare.base, &text);
         container_set_variable(container, IMAGE_RUNTIME_VARIABLE "=%s", text.data);
     }
@@ -76,8 +75,7 @@ static void complete_environment(struct container *container, const char *sandbo
 
 // ---- the agent's certificates ----
 
-// Whom an executor is to trust lies on the agent's file system: it appears in the image, and the
-// variable says where.
+// Mounts the CA certificates for the executor's TLS into the image, and points the variables there.
 static void show_authorities(struct container *container, struct buf *order)
 {
     static const struct {

@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Volumes of type DOCKER_VOLUME: a driver of Docker's (RexRay and others) mounts them on this
-// machine, and dvdcli(1) speaks to it. Containers see the place where it did so.
+// Volumes of type DOCKER_VOLUME. dvdcli(1) asks a Docker volume driver, such as RexRay, to mount
+// one on the host. That directory is then mounted into the container.
 //
-// A volume stays mounted as long as a container uses it. One dvdcli at a time works for a volume;
-// who wants it meanwhile waits in the containerizer's queue. What a container uses is written down
-// before it is mounted, <docker_volume_checkpoint_dir>/CONTAINER/NUMBER, so that a later agent
-// unmounts what is left.
+// A volume stays mounted while any container uses it. One dvdcli runs per volume at a time; other
+// containers wait. Each use is recorded before the mount, in
+// <docker_volume_checkpoint_dir>/CONTAINER/NUMBER, so that a later agent can unmount what is left.
 
 #include <dirent.h>
 #include <errno.h>
@@ -39,14 +38,14 @@ struct driver_volume {
     char *driver, *name;
     unsigned users;
     struct list waiting; // container.volume_wait
-    // The dvdcli that works for it.
+    // The running mount or unmount.
     struct program *dvdcli;      // NULL: none
-    struct container *container; // that it is mounted for; NULL: it is unmounted, or nobody waits
+    struct container *container; // waits for the mount; NULL: unmounting, or it is gone
     struct container_mount *mount;
-    char *record; // goes when it is unmounted; or NULL
+    char *record; // a file to delete after the unmount, or NULL
 };
 
-// That a container uses one.
+// One container's use of one volume.
 struct volume_use {
     struct list link; // container.volume_uses
     struct driver_volume *volume;
@@ -134,7 +133,7 @@ static void unmount(struct driver_volume *volume)
         log_error("Failed to run dvdcli: %s", err.text);
 }
 
-// Nobody works for it: lets those go on who wait for it, or forgets it.
+// After a dvdcli has ended: queues the waiting containers again, or frees an unused volume.
 static void work_next(struct driver_volume *volume)
 {
     bool is_wanted = !list_is_empty(&volume->waiting);
@@ -150,7 +149,7 @@ static void work_next(struct driver_volume *volume)
     }
 }
 
-// ---- using one ----
+// ---- a container's volumes ----
 
 static void drop(struct volume_use *use)
 {
@@ -192,7 +191,7 @@ static void use_volume(struct container *container, struct driver_volume *volume
     list_append(&container->volume_uses, &use->link);
 }
 
-// It was not mounted: there is nothing to take back.
+// Drops the use of a volume whose mount has failed; no unmount is needed.
 static void forget_use(struct container *container, const struct driver_volume *volume)
 {
     LIST_FOREACH (&container->volume_uses, struct volume_use, link, use) {
@@ -213,7 +212,7 @@ static void fail(struct container *container, const struct driver_volume *volume
                    volume->driver, text);
 }
 
-// It may be a file system of another machine: a thread does it. The owner is in `how`.
+// Runs on a thread, because the volume may be remote. `how` holds the uid and the gid.
 static void *give(const char *place, uint64_t how, struct error *err)
 {
     if (chown(place, (uid_t)(how >> 32), (gid_t)how) == 0)
@@ -238,7 +237,7 @@ static void on_given(struct lookup *lookup, const void *found, const struct erro
     container_enqueue(CONTAINER_OF(lookup, struct container, lookup));
 }
 
-// The last line that it writes is the place.
+// The last line of dvdcli's output is the mount point.
 static void on_mounted(void *ctx, struct program_result *result)
 {
     struct driver_volume *volume = ctx;
@@ -265,7 +264,7 @@ static void on_mounted(void *ctx, struct program_result *result)
         fail(container, volume, why[0] != '\0' ? why : "dvdcli named no place");
     }
     if (volume->users == 0 && is_done)
-        unmount(volume); // who wanted it has gone meanwhile
+        unmount(volume); // the container has ended meanwhile
     else
         work_next(volume);
 }
@@ -323,7 +322,7 @@ static int start(struct containerizer *c, struct error *err)
     const char *folder = c->options.docker_volume_checkpoint_dir;
     struct driver_volumes *all = c->driver_volumes = mem_zalloc(sizeof(*all));
     all->known = MAP_INIT;
-    // Several agents on a machine have each their own.
+    // The default is in runtime_dir, so that several agents on a machine do not share it.
     all->folder = folder == NULL || strcmp(folder, usual) == 0
                       ? mem_printf("%s/isolators/docker/volume", c->options.runtime_dir)
                       : mem_strdup(folder);
@@ -362,7 +361,7 @@ static docker_volume_t *read_record(struct arena *arena, const char *path)
                : NULL;
 }
 
-// What `id` used, as far as it is written down; without a container nobody does any more.
+// Restores the recorded uses of container `id`. If `container` is NULL, unmounts unused volumes.
 static void take_over(struct containerizer *c, const char *id, struct container *container)
 {
     AUTO_FREE char *folder = mem_printf("%s/%s", c->driver_volumes->folder, id);
@@ -398,7 +397,7 @@ static void sweep(struct containerizer *c)
     DIR *stream = opendir(c->driver_volumes->folder);
     for (struct dirent *entry; stream != NULL && (entry = readdir(stream)) != NULL;)
         if (entry->d_name[0] != '.') {
-            // One that lost its agent is there, too, until it has ended.
+            // An orphan is in the list too, until it has ended.
             struct container *container = map_get(&c->containers, entry->d_name);
             if (container == NULL || list_is_empty(&container->volume_uses))
                 take_over(c, entry->d_name, container);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Variables of type SECRET. They join the container's others once they are known (secrets.c).
+// Variables of type SECRET. secrets.c adds them to the environment once they are resolved.
 
 #include "container/isolators/isolator.h"
 #include "container/secrets.h"

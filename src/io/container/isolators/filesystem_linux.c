@@ -1,16 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ContainerInfo.volumes: places of the host, of the own sandbox and of the parent's, as mounts of
-// the container's own. Without --isolation=filesystem/linux there are none of the host, and a place
-// of the parent's is a link, unless it is to be read only. Persistent volumes that are to be read
-// only are mounted as well.
+// ContainerInfo.volumes: mounts paths of the host, of the container's sandbox and of its parent's.
+// Without --isolation=filesystem/linux, host paths are refused, and a writable path of the parent's
+// becomes a link. Read-only persistent volumes are mounted here too.
 //
-// Sources and mount points are made here, before the process starts; mounting is the business of
-// the helper (src/programs/contain_mount.c), in a namespace of mounts that ends with the container.
-// What is nested in it, or a session, starts from there. Places of the host are for places.c.
+// This file makes the sources and mount points before the process starts; places.c checks host
+// paths. The helper (src/programs/contain_mount.c) mounts them in a mount namespace that ends with
+// the container. Nested containers and sessions start from that namespace.
 //
-// The sandboxes are their users': they are walked without following links. A persistent volume is
-// such a link too, made by the agent: it is told by its name, not by what lies there.
+// Users own their sandboxes, so paths in them are opened without following links. A persistent
+// volume is a link too; it is recognized by its name, not by reading the link.
 
 #include <errno.h>
 #include <fcntl.h>
@@ -30,7 +29,7 @@
 #define SOURCE(name) MESOS__V1__VOLUME__SOURCE__TYPE__##name
 #define SANDBOX_PATH(name) MESOS__V1__VOLUME__SOURCE__SANDBOX_PATH__TYPE__##name
 
-// ---- what is asked for ----
+// ---- checking the request ----
 
 static bool mounts_all(const struct container *container)
 {
@@ -93,7 +92,7 @@ static int read_host_path(struct container *container, const Mesos__V1__Volume *
     return strcmp(path, volume->container_path) == 0 && !is_bidirectional(volume) &&
                    volume->mode != MESOS__V1__VOLUME__MODE__RO &&
                    container_wants_image(container) == NULL
-               ? 0 // it is there already
+               ? 0 // it is visible at that path already
                : add_volume(container, volume, CONTAINER_MOUNT_HOST, path, err);
 }
 
@@ -147,7 +146,7 @@ static int read_volume(struct container *container, const Mesos__V1__Volume *vol
     if (volume->image != NULL)
         return 0; // isolators/volume_image.c
     if (volume->host_path != NULL) {
-        // Its older meaning: a relative one is of the sandbox.
+        // In the older `host_path` field, a relative path is in the sandbox.
         return volume->host_path[0] == '/'
                    ? read_host_path(container, volume, volume->host_path, err)
                    : read_sandbox_path(container, volume, true, volume->host_path, err);
@@ -190,7 +189,7 @@ static int check(struct container *container, struct error *err)
             .kind = S_IFDIR,
             .is_read_only = spec->volumes[i].is_read_only,
         };
-        // A link to it would lead nowhere in an image.
+        // Inside an image, a link to the host's path would lead nowhere.
         if (spec->volumes[i].is_read_only || container_wants_image(container) != NULL)
             code = add_mount(container, &mount, err);
     }
@@ -199,7 +198,7 @@ static int check(struct container *container, struct error *err)
 
 // ---- sources and mount points ----
 
-// A volume of the container around this one that appears under that name in its sandbox, or NULL.
+// Returns the source of the parent's persistent volume at `path` in its sandbox, or NULL.
 static const char *find_parents_volume(const struct container *container, const char *path)
 {
     const struct container *parent = container->parent;
@@ -209,7 +208,7 @@ static const char *find_parents_volume(const struct container *container, const 
     return NULL;
 }
 
-// The source, a directory when there is nothing yet.
+// Finds the source's file type, and creates it as a directory if it is missing.
 static int prepare_beneath(int base_fd, struct container_mount *mount, uid_t uid, gid_t gid,
                            struct error *err)
 {
@@ -230,7 +229,7 @@ static int prepare_beneath(int base_fd, struct container_mount *mount, uid_t uid
     return 0;
 }
 
-// A place of the parent's, for a user who is another one.
+// Lets the container's user write to a directory of the parent's, through a shared group.
 static int share(struct container *container, int parent_fd, const char *path, struct error *err)
 {
     AUTO_CLOSE int fd =
@@ -263,12 +262,11 @@ static int prepare_source(struct container *container, int sandbox_fd,
         }
         mount->from = CONTAINER_MOUNT_HOST;
         mount->kind = S_IFDIR;
-        mount->source = arena_strdup(container->spec->arena, volume); // the parent's may change
+        mount->source = arena_strdup(container->spec->arena, volume); // the list may change
     }
     return 0;
 }
 
-// A directory, or a file for anything else.
 int container_make_point(int sandbox_fd, const char *target, bool is_directory, struct error *err)
 {
     AUTO_CLOSE int fd = -1;
@@ -292,7 +290,7 @@ static int make_link(struct container *container, int sandbox_fd,
     int code = container_open_sandbox(container->parent, false, &parent_fd, err);
     if (code < 0)
         return code;
-    // What is there may also be a link out of the sandbox: a volume that the agent put there.
+    // Follow links here: the source may be a persistent volume, which the agent has linked.
     if (faccessat(parent_fd, link->source, F_OK, 0) < 0) {
         AUTO_CLOSE int made_fd = -1;
         code = container_make_way(parent_fd, link->source, true, &made_fd, &name, err);

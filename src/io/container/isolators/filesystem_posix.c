@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Persistent volumes in a sandbox: a symbolic link each, as Mesos' posix isolation of file systems
-// makes them. What is behind the link is not looked at here: its disk may hang
-// (container_volumes.c).
+// Persistent volumes appear in the sandbox as symbolic links, as with Mesos' posix file system
+// isolator. This file never touches a link's target, whose disk may hang (container_volumes.c).
 //
-// The sandbox is its user's: it is walked without following links.
+// The user owns the sandbox, so paths in it are opened without following links.
 
 #include <errno.h>
 #include <fcntl.h>
@@ -28,7 +27,7 @@ static int check(const struct container_volume *volume, struct error *err)
     return 0;
 }
 
-// Whether that name is a link to there.
+// Whether `name` is a symbolic link to `target`.
 static bool is_link_to(int fd, const char *name, const char *target)
 {
     char text[PATH_MAX];
@@ -63,7 +62,7 @@ int container_link_volume(int sandbox_fd, const struct container_volume *volume,
     return 0;
 }
 
-// What the user has put in its place stays.
+// If the user has replaced the link with something else, that stays.
 void container_unlink_volume(int sandbox_fd, const struct container_volume *volume)
 {
     AUTO_CLOSE int fd = -1;

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Whole GPUs of NVIDIA for containers that have `gpus` among their resources: their devices, in the
-// cgroup's rules and in the /dev of an image, and for images with the label
-// com.nvidia.volumes.needed the driver's files at /usr/local/nvidia.
+// Gives whole NVIDIA GPUs to containers with the resource `gpus`: it allows the devices in the
+// cgroup, and creates them in an image's /dev. An image with the label com.nvidia.volumes.needed
+// also gets the driver's files at /usr/local/nvidia.
 //
-// Which there are, mesos-gpus says at the start, a program of its own: the driver's library may
-// hang, or crash. Which GPU is whose is in a file for each container, for a later agent.
+// mesos-gpus lists the GPUs at start, in its own process because the driver's library may hang or
+// crash. A file per container records its GPUs, for a later agent.
 
 #include <dirent.h>
 #include <errno.h>
@@ -37,15 +37,15 @@ struct gpus {
     struct arena *arena;
     struct device all[GPUS_MAX];
     size_t count;
-    uint64_t taken;          // a bit each
-    struct device others[8]; // that come with any
+    uint64_t taken;          // one bit per GPU
+    struct device others[8]; // control devices that come with any GPU
     size_t other_count;
     struct driver_file *files;
     size_t file_count;
-    char *folder; // where it is written down whose they are
+    char *folder; // holds each container's file
 };
 
-// ---- which there are ----
+// ---- finding the GPUs ----
 
 // "gpu INDEX MINOR" or "file NAME PATH".
 static int take_line(struct gpus *gpus, char *line, const bool *is_chosen, struct error *err)
@@ -161,7 +161,7 @@ size_t containerizer_gpu_count(const struct containerizer *c)
     return c->gpus != NULL ? c->gpus->count : 0;
 }
 
-// ---- whose they are ----
+// ---- assigning GPUs ----
 
 size_t gpus_devices(const struct container *container, struct device ret_devices[GPU_DEVICES_MAX])
 {
@@ -253,7 +253,7 @@ static int recover(struct container *container, struct error *err)
     return 0;
 }
 
-// Containers that lost their agent have theirs until they have ended.
+// Orphans keep their GPUs until they have ended.
 static void sweep(struct containerizer *c)
 {
     DIR *stream = opendir(c->gpus->folder);

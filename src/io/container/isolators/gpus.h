@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The GPUs of this machine, and whose they are (isolators/gpu_nvidia.c).
+// Which GPUs a container has (isolators/gpu_nvidia.c).
 
 #pragma once
 
@@ -9,9 +9,9 @@
 
 enum { GPUS_MAX = 64, GPU_DEVICES_MAX = GPUS_MAX + 8 };
 
-// The devices of a container's GPUs, and those that come with any: as many as it returns. What is
-// nested in a container has its GPUs.
+// Lists the devices of a container's GPUs and the driver's control devices, and returns their
+// number. A nested container has the GPUs of the outermost one.
 size_t gpus_devices(const struct container *container, struct device ret_devices[GPU_DEVICES_MAX]);
-// The GPUs that it has not.
+// Lists the GPUs that the container does not have.
 size_t gpus_of_others(const struct container *container,
                       struct device ret_devices[GPU_DEVICES_MAX]);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// An isolator is a file here and a row in the table below. It reads what it gives a container from
-// the container's description (container->spec).
+// An isolator is a file here and a row in the table below. It reads what a container asks for from
+// container->spec.
 
 #pragma once
 
@@ -48,52 +48,53 @@ enum {
     ISOLATOR_NEEDS_MOUNTS = 4,  // the isolator filesystem/linux
 };
 
-// What it does in a container's life, each step as far as it needs it. None may wait. 0 is done, a
-// negative value comes with a text, 1 is "once more" where that is said.
+// The steps of an isolator; each may be NULL, and none may block. A step returns 0 when done, a
+// negative value with an error text, or 1 where its comment says so.
 struct isolator {
     const char *name;     // in --isolation
-    bool is_given;        // works also where --isolation does not name it
-    unsigned needs;       // of an agent whose --isolation names it: ISOLATOR_NEEDS_...
-    uint32_t controllers; // of cgroups that it needs, as bits (CGROUP_BIT)
-    bool is_basic;        // with cgroups/all these have to be there, others may
-    // The agent starts: refuses flags that make no sense, and what this machine lacks.
+    bool is_given;        // always on, even if --isolation does not name it
+    unsigned needs;       // ISOLATOR_NEEDS_...; checked if --isolation names it
+    uint32_t controllers; // the cgroup controllers it needs, as CGROUP_BITs
+    bool is_basic;        // cgroups/all requires its controllers; others are optional
+    // Runs when the agent starts. Refuses invalid flags, and a machine that lacks something.
     int (*start)(struct containerizer *c, struct error *err);
-    void (*stop)(struct containerizer *c); // also when `start` failed, or was not called
-    // The container was asked for. Refuses what it cannot have.
+    void (*stop)(struct containerizer *c); // also if `start` failed or did not run
+    // Runs when a launch is requested. Refuses what the container cannot have.
     int (*check)(struct container *container, struct error *err);
-    // Has done for it what takes a while, before there is a sandbox. 1: it goes into the queue
-    // again (container_enqueue) when that is done, or fails.
+    // Starts slow work, before the sandbox exists. After returning 1, the isolator must call
+    // container_enqueue when that is done, or container_fail.
     int (*arrange)(struct container *container, struct error *err);
-    // Its sandbox is made, but still the agent's; its user is known.
+    // The sandbox exists but still belongs to the agent. The user is known.
     int (*prepare)(struct container *container, int sandbox_fd, struct error *err);
-    // It is about to start, its cgroup is there: orders what its process does before the command.
+    // The cgroup exists. Adds to the order what the process must do before it runs the command.
     int (*enter)(struct container *container, struct buf *order, struct error *err);
-    // Its limits (container->spec->limits) are new: before `enter`, and whenever they change.
+    // Applies container->spec->limits: before `enter`, and whenever they change.
     int (*update)(struct container *container, struct error *err);
-    // Adds what it uses; what is made for that lies in the arena.
+    // Adds the container's usage, allocating in the arena.
     int (*usage)(struct container *container, struct arena *arena,
                  Mesos__V1__ResourceStatistics *statistics, struct error *err);
-    // Adds what others may know of it.
+    // Adds to the container's status.
     void (*status)(struct container *container, struct arena *arena,
                    Mesos__V1__ContainerStatus *status);
-    // An earlier agent started it. `update` follows if it still runs.
+    // An earlier agent launched the container. `update` follows if it still runs.
     int (*recover)(struct container *container, struct error *err);
-    // All that earlier agents left is known: what else there is of their containers goes.
+    // Runs after the recovery. Removes what is left of containers that are gone.
     void (*sweep)(struct containerizer *c);
-    // It ends: called again until nothing is left of it, each time before its processes and its
-    // cgroup are taken down. 1: once more.
+    // Runs before each attempt to kill the container's processes and remove its cgroup. 1: not done
+    // yet, call it again.
     int (*clean)(struct container *container, struct error *err);
-    // Nothing of it runs any more: undoes what was arranged. Called again until that is done, 1:
-    // once more; also in turns that are not the loop's, when the agent ends.
+    // Undoes `arrange` once no process is left. 1: not done yet, call it again. It is also called
+    // without a running loop, when the agent exits.
     int (*release)(struct container *container, struct error *err);
-    // The agent forgets it, whether it has ended or goes on without this agent.
+    // The container is being freed; it has ended, or keeps running without this agent.
     void (*forget)(struct container *container);
 };
 
 #define ISOLATOR_DECLARE(name, help) extern const struct isolator isolator_##name;
 ISOLATORS(ISOLATOR_DECLARE)
 
-// A step of all isolators that the container has, until one fails: ISOLATE(container, check, err).
+// Runs a step of the container's isolators until one returns nonzero: ISOLATE(container, check,
+// err).
 #define ISOLATE(container, step, ...)                                                              \
     ({                                                                                             \
         int code_ = 0;                                                                             \

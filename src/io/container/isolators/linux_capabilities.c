@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// LinuxInfo's capabilities: the most that a container can have, and what it has. Without them it
-// has its user's; or, where --isolation names linux/capabilities, what --effective_capabilities and
-// --bounding_capabilities say.
+// Sets the bounding and effective capabilities from LinuxInfo. The defaults are
+// --bounding_capabilities and --effective_capabilities, which need linux/capabilities in
+// --isolation. Without any of these, a container has the capabilities of its user.
 
 #include <errno.h>
 #include <string.h>
@@ -12,7 +12,7 @@
 #include "container/order_write.h"
 #include "wire/wire.h"
 
-#define CAPABILITY_FIRST MESOS__V1__CAPABILITY_INFO__CAPABILITY__CHOWN // Linux' number 0
+#define CAPABILITY_FIRST MESOS__V1__CAPABILITY_INFO__CAPABILITY__CHOWN // capability 0 in Linux
 
 static int read_set(const Mesos__V1__CapabilityInfo *info, struct capability_set *ret_set,
                     struct error *err)
@@ -61,7 +61,7 @@ static int start(struct containerizer *c, struct error *err)
                : 0;
 }
 
-// Mesos' rules: without a bounding set the effective one is the most as well.
+// Follows Mesos' rules: without a bounding set, the effective set is also the bound.
 static int choose(const struct container *container, struct capability_set *ret_effective,
                   struct capability_set *ret_bounding, struct error *err)
 {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// --allowed_devices appear in the /dev of containers with images, for root and, as far as they may
-// be read and written, for all users. Others see the machine's /dev anyway.
+// Creates --allowed_devices in the /dev of containers with an image, with the allowed read and
+// write access for all users. Other containers see the host's /dev anyway.
 
 #include <sys/stat.h>
 

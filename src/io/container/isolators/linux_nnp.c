@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// no_new_privs for every container: a program that it executes gets no rights from its file, say
-// setuid ones or capabilities.
+// Sets no_new_privs in every container, so setuid bits and file capabilities have no effect.
 
 #include <sys/prctl.h>
 

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Which system calls a container may make: a profile in Docker's form, a file of
-// --seccomp_config_dir. LinuxInfo.seccomp names it, or --seccomp_profile_name does for all others;
+// Restricts a container's system calls with a profile in Docker's format, from
+// --seccomp_config_dir. LinuxInfo.seccomp names the file; the default is --seccomp_profile_name.
 // `unconfined` containers have none.
 //
-// What a profile came to is kept, as long as its file stays as it is.
+// A compiled filter is cached until its file changes.
 
 #include <errno.h>
 #include <inttypes.h>
@@ -108,7 +108,7 @@ static void stop(struct containerizer *c)
     c->seccomp = NULL;
 }
 
-// A session is held to what holds for the container that it is in.
+// A session gets the profile of its parent.
 static int find_name(const struct container *container, const char **ret_name, struct error *err)
 {
     const struct container *asked =

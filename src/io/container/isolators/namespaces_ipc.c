@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Shared memory, semaphores and message queues, of System V and of POSIX: LinuxInfo's ipc_mode and
-// shm_size. PRIVATE: the container has its own, and a /dev/shm of its own. SHARE_PARENT: it has
-// those of the container around it, or of the agent. Neither: its own when it is an outermost one,
-// else its parent's; and its own /dev/shm where it has an image.
+// IPC namespaces and /dev/shm, by LinuxInfo's ipc_mode and shm_size. PRIVATE: the container gets
+// its own of both. SHARE_PARENT: it shares its parent's, or the agent's. No mode: an outermost
+// container gets its own namespace and a nested one its parent's; only an image brings its own
+// /dev/shm.
 
 #include <errno.h>
 

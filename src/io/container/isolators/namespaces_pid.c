@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A container sees its own processes only, numbered from 1, and ends as a whole when its first one
-// has ended. With linux_info.share_pid_namespace it shares the processes of the container around
-// it, or of the machine. Its supervisor stays outside (src/programs/supervise.c).
+// Gives a container its own pid namespace, so it sees only its own processes, and all of them die
+// with the first. With linux_info.share_pid_namespace it shares its parent's, or the host's. The
+// supervisor stays outside (src/programs/supervise.c).
 
 #include <errno.h>
 
@@ -24,7 +24,7 @@ static int check(struct container *container, struct error *err)
                          "Sharing agent pid namespace with top level container is not allowed");
     }
     container->has_processes = container_is_nested(container) || !shares(container);
-    container->has_mounts |= container->has_processes; // its /proc
+    container->has_mounts |= container->has_processes; // it needs its own /proc
     return 0;
 }
 

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Networks of a container's own, by plugins of the Container Network Interface. It joins them
-// before its sandbox is made (network/networks.c), and its first process begins in their namespace.
-// What is nested in it is in there too, unless it names networks itself. Without networks a
-// container may still have a host name of its own.
+// Joins a container to CNI networks before its sandbox is made (network/networks.c); its first
+// process starts in their namespace. Nested containers share it unless they name networks
+// themselves. A container without networks may still have its own host name.
 
 #include <errno.h>
 #include <stdio.h>
@@ -18,11 +17,11 @@
 #include "container/order_write.h"
 
 enum {
-    HOSTNAME_SIZE_MAX = 64, // the kernel's
+    HOSTNAME_SIZE_MAX = 64, // the kernel's limit
     DEVICES_SIZE_MAX = 64 * 1024,
 };
 
-// ---- what is asked for ----
+// ---- checking the request ----
 
 static int check_hostname(const char *name, struct error *err)
 {
@@ -44,7 +43,7 @@ static int check_networks(const struct container *container, size_t *ret_count, 
     for (size_t i = 0; i < info->n_network_infos; i++) {
         const char *name = info->network_infos[i]->name;
         if (name == NULL)
-            continue; // the host's
+            continue; // the host's network
         for (size_t j = 0; j < i; j++) {
             if (text_is_equal(info->network_infos[j]->name, name)) {
                 return error_set(err, -EINVAL, "Attempted to join CNI network '%s' multiple times",
@@ -66,7 +65,7 @@ static int check(struct container *container, struct error *err)
     const struct container_spec *spec = container->spec;
     size_t count;
     if (spec->info == NULL || spec->is_session)
-        return 0; // a session is where its container is
+        return 0; // a session uses its parent's network
     const char *hostname = spec->info->hostname;
     hostname = hostname != NULL && hostname[0] != '\0' ? hostname : NULL;
     int r = check_networks(container, &count, err);
@@ -89,7 +88,7 @@ static int check(struct container *container, struct error *err)
     return 0;
 }
 
-// ---- its process ----
+// ---- the order ----
 
 static int enter(struct container *container, struct buf *order, struct error *err)
 {
@@ -104,13 +103,13 @@ static int enter(struct container *container, struct buf *order, struct error *e
         container_set_variable(container, "LIBPROCESS_IP=0.0.0.0");
     }
     order_put_text(order, ORDER_HOSTNAME, network->hostname);
-    // What begins among the mounts of the container around it finds them there.
+    // A container that joins its parent's mounts already has these files in /etc.
     if (network->container == container || !container_joins_mounts(container))
         order_put_text(order, ORDER_NAMES, network->folder);
     return 0;
 }
 
-// ---- what went through its interfaces ----
+// ---- traffic statistics ----
 
 static void add_device(const char *line, Mesos__V1__ResourceStatistics *s)
 {
@@ -144,7 +143,7 @@ static int usage(struct container *container, struct arena *arena,
     if (network == NULL || network->status->n_network_infos == 0 ||
         !container->owner->options.network_cni_metrics || container->pid <= 0)
         return 0;
-    // Every process sees those of its own namespace.
+    // /proc/PID/net shows the devices of that process's namespace.
     snprintf(path, sizeof(path), "/proc/%d/net/dev", (int)container->pid);
     if (file_read(path, DEVICES_SIZE_MAX, &devices, &size, NULL) < 0)
         return 0;

@@ -22,17 +22,17 @@
 #include "container/network/ports.h"
 
 enum {
-    LISTEN_STATE = 10, // as /proc/net/tcp has it
-    TOLD_MAX = 16,     // ports in a message
+    LISTEN_STATE = 10, // in /proc/net/tcp
+    TOLD_MAX = 16,     // port ranges listed in a message
 };
 
-#define AGAIN_NS NS_PER_S // the second look comes soon
+#define AGAIN_NS NS_PER_S // until the second scan after a violation
 
 struct ports_watch {
     struct containerizer *owner;
     struct timer timer;
-    struct ports_look *look; // under way; NULL: none
-    struct port_set range;   // the only ones that matter
+    struct ports_look *look; // the running scan, or NULL
+    struct port_set range;   // only these ports are checked
     bool has_range;
 };
 
@@ -79,18 +79,18 @@ struct listener {
 struct looked_at {
     char *id;
     char *cgroup;
-    struct port_set *ports; // that it listens on; NULL: none
+    struct port_set *ports; // the ports it listens on, or NULL
 };
 
 struct ports_look {
     struct env_work work;
     struct ports_watch *watch;
-    int cgroups_fd; // beneath which the containers' lie
+    int cgroups_fd; // the root of the containers' cgroups
     struct looked_at *containers;
     size_t count;
     struct listener *listeners;
     size_t listener_count;
-    struct looked_at *at; // while it is looked at
+    struct looked_at *at; // the container being scanned
 };
 
 static int compare_listeners(const void *a, const void *b)
@@ -176,7 +176,7 @@ static void drop(struct env_work *work)
 
 // ---- on the loop ----
 
-// What `id` has (NULL: the agent) of ports. False: it is nobody's executor.
+// Reads the ports that container `id` holds, or the agent for NULL. False: it is no executor's.
 static bool read_ports(const struct containerizer *c, const char *id, struct port_set *ret_set)
 {
     AUTO_BUF struct buf text = BUF_INIT;
@@ -188,7 +188,7 @@ static bool read_ports(const struct containerizer *c, const char *id, struct por
     return resources != NULL;
 }
 
-// "[8080-8080, 9000-9001]"; false: there are none.
+// Appends the used ports that are not held, like "[8080-8080, 9000-9001]". False: there are none.
 static bool put_foreign_ports(const struct port_set *used, const struct port_set *own,
                               const struct port_set *range, struct buf *out)
 {
@@ -270,7 +270,7 @@ static void on_due(struct timer *timer, struct instant now)
     look->containers = mem_calloc(c->containers.count + 1, sizeof(*look->containers));
     MAP_FOREACH (&c->containers, entry) {
         const struct container *container = entry->value;
-        // What is nested lies within its outermost one's cgroup.
+        // Nested containers are inside the outermost one's cgroup.
         if (container->parent == NULL && container->cgroup != NULL &&
             container->state == CONTAINER_RUNNING) {
             look->containers[look->count++] = (struct looked_at){

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ContainerInfo.rlimit_info: limits of each process.
+// Sets the rlimits of ContainerInfo.rlimit_info.
 
 #include <errno.h>
 #include <sys/resource.h>
@@ -11,7 +11,7 @@
 
 #define LIMIT(name) [MESOS__V1__RLIMIT_INFO__RLIMIT__TYPE__RLMT_##name] = RLIMIT_##name + 1
 
-// `order` may be NULL.
+// With a NULL `order`, this only validates.
 static int put_limit(const Mesos__V1__RLimitInfo__RLimit *limit, struct buf *order,
                      struct error *err)
 {

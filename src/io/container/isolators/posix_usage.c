@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// posix/cpu and posix/mem limit nothing: they look at the container's processes in /proc. One walk
-// serves both.
+// posix/cpu and posix/mem limit nothing; they read the usage of the container's processes from
+// /proc. If both are on, one walk serves both.
 
 #include "container/isolators/isolator.h"
 

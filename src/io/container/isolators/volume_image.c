@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Volumes that are the root of another image: its layers, and over them what the container writes
-// there, which goes with it.
+// Mounts another image as a volume: its layers, and a writable layer on top that is removed with
+// the container.
 
 #include <errno.h>
 #include <unistd.h>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Volumes whose source is a secret: a file of the container's user, with the secret in it. It lies
-// in memory that is never written to a disk, in the container's own mounts, and goes with them.
+// Mounts a secret as a file that belongs to the container's user. The file is in memory that is
+// never swapped, and disappears with the container's mount namespace.
 
 #include <errno.h>
 #include <unistd.h>

@@ -16,13 +16,13 @@
 
 #define MESOS_KEY "org.apache.mesos"
 
-// Of what stands for Mesos' port mapper: `prevResult` is told since 0.3.
+// The version for the `portmap` that replaces Mesos' port mapper; it needs `prevResult` (0.3).
 #define PORTMAP_VERSION "0.4.0"
 
-// In what is kept of a network: where its plugins were.
+// A saved configuration has the plugin directories under this key.
 #define PATH_KEY "org.apache.mesos.path"
 
-enum { VERSION_MAX = CNI_VERSION(1, 1) }; // the newest that is spoken here
+enum { VERSION_MAX = CNI_VERSION(1, 1) }; // the newest supported version
 
 // Limits of an object. A saved configuration has our additions, and must still be readable.
 struct room {
@@ -180,7 +180,7 @@ static int take_plugin(struct cni_network *network, struct json_tree *object, co
                                   : add_plugin(network, object, version, err);
 }
 
-// It names a folder, beside files of ours.
+// A network's name becomes a directory next to our own files, so it must not clash with them.
 static bool is_name(const char *name)
 {
     static const char *const taken[] = {"",      ".",        "..",          "ns",
@@ -227,7 +227,7 @@ int cni_config_read(const char *text, size_t size, struct arena *arena,
     return r;
 }
 
-// ---- what a container adds ----
+// ---- adding a container's request ----
 
 static struct json_tree *make_mappings(const Mesos__V1__NetworkInfo *info, struct arena *arena)
 {
@@ -282,7 +282,7 @@ int cni_config_complete(struct cni_network *network, const Mesos__V1__NetworkInf
         struct json_tree *object = plugin->object;
         bool can_map = json_tree_is_true(json_tree_get(object, "capabilities"), "portMappings");
         if (plugin->is_translated && info->n_port_mappings == 0)
-            continue; // without ports that plugin need not even be there
+            continue; // without port mappings, portmap need not be installed
         int r = set_args(object, info, arena, err);
         if (r < 0)
             return error_wrap(err, r, "The plugin '%s'", plugin->type);

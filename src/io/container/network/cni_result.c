@@ -11,7 +11,7 @@
 #include "wire/json.h"
 #include "wire/wire.h"
 
-// "10.1.0.5/16": without what is behind the slash. NULL: it is no address.
+// Returns "10.1.0.5" for "10.1.0.5/16", or NULL if that is not an IP address.
 static char *bare_address(const char *text, struct arena *arena, bool *ret_is_ip6)
 {
     char *bare = arena_strndup(arena, text, strcspn(text, "/"));
@@ -20,7 +20,7 @@ static char *bare_address(const char *text, struct arena *arena, bool *ret_is_ip
     return inet_pton(*ret_is_ip6 ? AF_INET6 : AF_INET, bare, &address) == 1 ? bare : NULL;
 }
 
-// One of the host's end is not the container's.
+// An address on a host-side interface does not belong to the container.
 static bool is_inside(const Meseta__CniResult *result, const Meseta__CniAddress *ip)
 {
     if (!ip->has_interface || ip->interface < 0 || (size_t)ip->interface >= result->n_interfaces)
@@ -29,7 +29,7 @@ static bool is_inside(const Meseta__CniResult *result, const Meseta__CniAddress 
     return sandbox != NULL && sandbox[0] != '\0';
 }
 
-// The addresses of the container with their lengths of networks; the old form has two at most.
+// Lists the container's addresses with their prefix lengths. The old format has at most two.
 static size_t list_addresses(const Meseta__CniResult *result, struct arena *arena,
                              const char ***ret_addresses)
 {

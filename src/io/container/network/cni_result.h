@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What plugins answer, in all versions of the Container Network Interface.
+// Parses the results of CNI plugins, in all versions.
 
 #pragma once
 
@@ -14,14 +14,14 @@
 
 enum { CNI_ANSWER_SIZE_MAX = 1 << 20 }; // bytes
 
-// The answer to an ADD. -EBADMSG: it is none, or an address in it is none.
+// Parses the result of an ADD. -EBADMSG: it is malformed, or has an invalid address.
 int cni_result_read(const char *text, size_t size, struct arena *arena,
                     Meseta__CniResult **ret_result, struct error *err);
-// Puts its addresses in place of those that `info` asked for.
+// Replaces the addresses that `info` asked for with those of the result.
 void cni_result_take_addresses(const Meseta__CniResult *result, Mesos__V1__NetworkInfo *info,
                                struct arena *arena);
-// The same in version 0.4.0, for a plugin that speaks another one than the plugin before it.
+// Writes the result in version 0.4.0, for a plugin whose version differs from the previous one's.
 void cni_result_put(const Meseta__CniResult *result, const char *interface, const char *ns,
                     struct buf *out);
-// What a plugin says of its failure: "MESSAGE; DETAILS (code 11)". False: it says nothing.
+// Appends a plugin's error as "MESSAGE; DETAILS (code 11)". False: the text is no error object.
 bool cni_error_put(const char *text, size_t size, struct buf *out);

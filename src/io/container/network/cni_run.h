@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Runs plugins, one at a time, and waits for them: for mesos-network, not for a daemon.
+// Runs one CNI plugin and waits for it. It blocks, so it is for mesos-network, not for a daemon.
 
 #pragma once
 
@@ -11,13 +11,13 @@
 struct cni_call {
     const char *command; // "ADD", "DEL"
     const char *container_id;
-    const char *ns;        // the file of the network's namespace; NULL: it is gone
-    const char *interface; // within
-    const char *path;      // folders with plugins, colons between them
-    int64_t patience_ms;   // then the plugin is killed, with all that it started
+    const char *ns;        // the network namespace's file; NULL: it is gone
+    const char *interface; // its name inside the container
+    const char *path;      // colon-separated plugin directories
+    int64_t patience_ms;   // timeout; then the plugin and its children are killed
 };
 
-// `previous` is the result of the plugin before this one, or NULL. What it prints goes to
-// `answer`. It fails when the plugin does, does not end, or prints too much; the text says which.
+// `previous` is the previous plugin's result, or NULL. The plugin's output is appended to `answer`.
+// Fails if the plugin fails, times out or prints too much.
 int cni_run(const struct cni_call *call, const struct cni_plugin *plugin, const char *previous,
             struct buf *answer, struct error *err);

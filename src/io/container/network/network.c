@@ -25,12 +25,12 @@
 
 enum {
     NSFS_MAGIC_NUMBER = 0x6e736673,
-    KEPT_SIZE_MAX = 64 << 20, // of a file that is ours
-    DELETE_TRIES = 3,         // since somebody else may hold the firewall's lock
+    KEPT_SIZE_MAX = 64 << 20, // for a file that we saved
+    DELETE_TRIES = 3,         // another process may hold the iptables lock
     DELETE_PAUSE_MS = 500,
 };
 
-// -ENOENT: another one has removed the folder meanwhile.
+// -ENOENT: another process has removed the folder meanwhile.
 static int lock_folder(const char *folder, int *ret_fd, struct error *err)
 {
     struct stat locked;
@@ -49,7 +49,7 @@ struct config_search {
     const char *wanted;
     struct arena *arena;
     struct cni_network *found;
-    struct buf problem; // the first one
+    struct buf problem; // the first error
 };
 
 static void look_into(struct config_search *search, const char *path)
@@ -79,7 +79,7 @@ static void look_into(struct config_search *search, const char *path)
                     network->name);
 }
 
-// In the order of their names; whatever their endings.
+// Reads the files in the order of their names, whatever their suffixes.
 static int find_config(const char *folder, const char *name, struct arena *arena,
                        struct cni_network **ret_network, struct error *err)
 {
@@ -107,7 +107,7 @@ static int find_config(const char *folder, const char *name, struct arena *arena
 
 // ---- joining ----
 
-// One network on the way.
+// The state while joining one network.
 struct joining {
     const Meseta__NetworkOrder *order;
     struct arena *arena;
@@ -115,8 +115,8 @@ struct joining {
     char interface[24];
     struct cni_network *network;
     Meseta__CniResult *result; // of the last plugin
-    const char *answer;        // the same as text
-    const char *version;       // that it speaks
+    const char *answer;        // that result as text
+    const char *version;       // that plugin's CNI version
 };
 
 static int add_plugin(struct joining *j, const struct cni_plugin *plugin, struct error *err)
@@ -146,8 +146,7 @@ static int add_plugin(struct joining *j, const struct cni_plugin *plugin, struct
                   : 0;
 }
 
-// Whole or not at all, whoever is killed meanwhile. (Nobody waits for a disk: it need not outlive
-// the machine.)
+// Writes the file atomically. It is not synced, because it need not survive a reboot.
 static int write_file(const char *folder, const char *name, const char *text, struct error *err)
 {
     AUTO_FREE char *path = mem_printf("%s/%s", folder, name);
@@ -172,7 +171,7 @@ static int call_plugins(struct joining *j, struct error *err)
     return r == 0 ? write_file(inner, "network.info", j->answer, err) : r;
 }
 
-// Puts its addresses into `info`.
+// Joins one network, and puts the container's addresses into `info`.
 static int join(const Meseta__NetworkOrder *order, size_t number, const char *ns,
                 Mesos__V1__NetworkInfo *info, struct network_names *names, struct arena *arena,
                 struct error *err)
@@ -230,7 +229,7 @@ static int join_all(const Meseta__NetworkOrder *order, Mesos__V1__ContainerStatu
     return r;
 }
 
-// What a container of that id may have left, too.
+// network_attach calls this first, in case an earlier container with the same id left something.
 static int leave_all(const Meseta__NetworkOrder *order, struct error *err);
 
 int network_attach(const Meseta__NetworkOrder *order, struct arena *arena,
@@ -279,7 +278,7 @@ static char *read_kept(const char *folder, const char *name, size_t size_max)
 static int delete_plugin(const struct cni_call *call, const struct cni_plugin *plugin,
                          const char *result, struct error *err)
 {
-    // They are told since 0.4.
+    // A DEL gets the result of the ADD only since version 0.4.
     bool is_told = cni_version_number(plugin->version) >= CNI_VERSION(0, 4);
     int r = -EIO;
     for (int i = 0; i < DELETE_TRIES && r == -EIO; i++) {
@@ -291,8 +290,8 @@ static int delete_plugin(const struct cni_call *call, const struct cni_plugin *p
     return r;
 }
 
-// The plugins of one network in reverse order, each whatever became of the others. What was never
-// called needs nothing.
+// Runs DEL on a network's plugins in reverse order, even if some fail. Without a saved
+// configuration no plugin was called, so there is nothing to undo.
 static int leave(const Meseta__NetworkOrder *order, const char *folder, const char *interface,
                  struct error *err)
 {
@@ -333,7 +332,7 @@ static int leave(const Meseta__NetworkOrder *order, const char *folder, const ch
     return r;
 }
 
-// The folders in `folder`; entries and list are from malloc.
+// Lists the subdirectories of `folder`. The caller frees the entries and the list with free.
 static int list_folders(const char *folder, struct dirent ***ret_entries)
 {
     struct dirent **entries;
@@ -380,7 +379,7 @@ static int leave_all(const Meseta__NetworkOrder *order, struct error *err)
     free(networks);
     AUTO_FREE char *ns = mem_printf("%s/ns", order->folder);
     (void)umount2(ns, MNT_DETACH);
-    // Where other namespaces of mounts have a copy of it, this takes it from there as well.
+    // Unlinking also removes the mount from other mount namespaces that have a copy of it.
     if (unlink(ns) < 0 && errno != ENOENT)
         r = error_errno(err, -errno, "Failed to remove '%s'", ns);
     return r;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Names of hosts in a container: its /etc/hosts, /etc/hostname and /etc/resolv.conf.
+// Writes a container's /etc/hosts, /etc/hostname and /etc/resolv.conf.
 
 #include <stdio.h>
 #include <string.h>
@@ -13,13 +13,13 @@
 
 enum { FILE_SIZE_MAX = 1 << 20 };
 
-// A resolver of the host's own, which is not reached from a network; this one names those behind
-// it.
+// A container's network cannot reach systemd's resolver on the host's loopback. This file lists the
+// name servers behind it.
 #define SYSTEMD_FILE "/run/systemd/resolve/resolv.conf"
 
 // ---- resolv.conf ----
 
-// Only texts that leave the file's lines as they are.
+// Appends strings to a list, skipping empty ones and those with a line break.
 static void add_texts(char ***all, size_t *count, char *const *more, size_t more_count,
                       struct arena *arena)
 {
@@ -87,7 +87,7 @@ static bool is_local_only(const char *text)
     return servers > 0;
 }
 
-// The host's own; "" where it has none.
+// Returns the host's resolv.conf, or "" if it has none.
 static char *read_host_resolvers(bool has_networks)
 {
     char *text = NULL;

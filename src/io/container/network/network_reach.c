@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Namespaces of networks: how one is made, and what is reached from within. This program goes into
-// one for a moment, since plugins are to run in the host's.
+// Makes a network namespace, and checks what is reachable from it. This process enters the
+// namespace only briefly, because plugins must run in the host's.
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -61,7 +61,7 @@ int network_make_namespace(const char *file, struct error *err)
     return r;
 }
 
-// 0, or errno's code, negative.
+// Returns 0 or a negative errno.
 static int try_once(const struct sockaddr_in *address)
 {
     AUTO_CLOSE int fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
@@ -85,7 +85,7 @@ int network_reach(const char *ns, const char *address, struct error *err)
     const char *colon = strrchr(address, ':');
     AUTO_FREE char *ip = colon != NULL ? mem_strndup(address, (size_t)(colon - address)) : NULL;
     if (ip == NULL || inet_pton(AF_INET, ip, &to.sin_addr) != 1)
-        return 0; // it will be found out
+        return 0; // not IPv4: skip the check
     to.sin_port = htons((uint16_t)strtoul(colon + 1, NULL, 10));
     if (text_starts_with(ip, "127."))
         return error_set(err, -EHOSTUNREACH, "that address is the machine's own alone");

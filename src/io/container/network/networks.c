@@ -20,7 +20,7 @@
 
 enum {
     REPORT_SIZE_MAX = 16 << 20,
-    PROGRAMS_MAX = 16, // at a time, that join; and as many that leave
+    PROGRAMS_MAX = 16, // concurrent joins, and as many concurrent leaves
 };
 
 // ---- flags ----
@@ -59,7 +59,7 @@ static int read_dns(struct networks *networks, struct error *err)
     return 0;
 }
 
-// Both or none.
+// The two CNI directories must be given together or not at all.
 static int check_folders(const struct containerizer_options *o, struct error *err)
 {
     struct stat there;
@@ -112,7 +112,7 @@ struct networks *networks_free(struct networks *networks)
     return NULL;
 }
 
-// ---- a container's ----
+// ---- a container's networks ----
 
 void container_network_new(struct container *container, const char *hostname)
 {
@@ -127,7 +127,7 @@ void container_network_new(struct container *container, const char *hostname)
     container->network = network;
 }
 
-// The program has ended, or counts no more: the next one may join.
+// Frees this container's slot among the running programs, and lets the next one join.
 static void end_program(struct container_network *network)
 {
     struct networks *networks = network->container->owner->networks;
@@ -152,7 +152,7 @@ struct container_network *container_network_free(struct container_network *netwo
         return NULL;
     list_remove(&network->link);
     end_program(network);
-    // A program that still runs goes on: what it leaves the next agent finds.
+    // A running program goes on; the next agent finds what it leaves behind.
     program_detach(network->program);
     mem_free(network->folder);
     arena_free(network->arena);
@@ -170,7 +170,7 @@ const struct container_network *container_find_network(const struct container *c
 
 // ---- mesos-network ----
 
-// Logs its lines. The last error is in `err`.
+// Logs mesos-network's lines by their level. The last error goes to `err`.
 static void take_lines(const char *errors, struct error *err)
 {
     AUTO_FREE char *lines = mem_strdup(errors);
@@ -259,7 +259,7 @@ static void put_order(const struct container_network *network, struct buf *out)
     for (size_t i = 0; info != NULL && i < info->n_network_infos; i++)
         if (info->network_infos[i]->name != NULL)
             order.networks[order.n_networks++] = info->network_infos[i];
-    // An executor speaks to its agent.
+    // An executor without a domain socket must be able to reach the agent from its network.
     if (order.n_networks > 0 && variables_get(environment, "MESOS_DOMAIN_SOCKET") == NULL)
         order.agent = arena_strdup(arena, variables_get(environment, "MESOS_AGENT_ENDPOINT"));
     wire_json_encode(&order.base, out);
@@ -291,7 +291,7 @@ static int start(struct container_network *network, const char *what, size_t *co
 int container_join_networks(struct container *container, struct error *err)
 {
     struct container_network *network = container->network;
-    container->has_mounts |= container_find_network(container) != NULL; // in /etc
+    container->has_mounts |= container_find_network(container) != NULL; // for the files in /etc
     if (network == NULL || network->state != NETWORK_WANTED)
         return network != NULL && network->state == NETWORK_ATTACHING;
     struct networks *networks = container->owner->networks;
@@ -299,7 +299,7 @@ int container_join_networks(struct container *container, struct error *err)
         list_append(&networks->waiting, &network->link);
         return 1;
     }
-    // The folder is there before the program, so that a later agent knows of both.
+    // Make the folder before the program starts, so that a later agent finds the container.
     int r = path_make_directories(network->folder, 0700, err);
     if (r < 0)
         return r;
@@ -310,7 +310,7 @@ int container_join_networks(struct container *container, struct error *err)
     return r < 0 ? r : 1;
 }
 
-// Also where no loop turns any more. Leaves it to be reaped.
+// Whether the program has ended. Works without the loop, and does not reap it.
 static bool has_ended(const struct container_network *network)
 {
     siginfo_t info = {.si_pid = 0};

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The agent's side of networks: a mesos-network for each container that joins some, and another one
-// when nothing of the container runs any more. Also one that has no more than a host name of its
-// own goes this way, for the files in /etc that belong to it.
+// The agent's side of networks. It runs one mesos-network when a container joins its networks, and
+// another after the container has ended. A container with only its own host name goes this way too,
+// for its files in /etc.
 
 #pragma once
 
@@ -14,25 +14,25 @@
 
 struct container;
 
-// What all containers have in common.
+// The state shared by all containers.
 struct networks {
     const struct containerizer_options *options;
-    char *folder;       // beneath which each has one (network.h)
-    char *other_folder; // the same with the other --network_cni_root_dir_persist
+    char *folder;       // holds one folder per container (network.h)
+    char *other_folder; // the same for the other value of --network_cni_root_dir_persist
     struct arena *arena;
     const Meseta__ContainerDns *dns; // --default_container_dns; or NULL
-    // Only so many programs run at a time: plugins wait for each other, and have their time.
+    // Running programs. They are limited, because plugins wait for each other and have a timeout.
     size_t joining, leaving;
-    struct list waiting; // container_network.link, to join
+    struct list waiting; // container_network.link; waiting to join
 };
-// -EINVAL: the flags make no sense.
+// -EINVAL: the flags are invalid.
 int networks_new(const struct containerizer_options *options, struct networks **ret_networks,
                  struct error *err);
 struct networks *networks_free(struct networks *networks); // NULL is fine
-// Gives those that are known their networks back, and takes all others out of theirs.
+// Restores the networks of recovered containers, and takes all other containers out of theirs.
 void networks_recover(struct containerizer *c);
 
-// Of one container.
+// The networks of one container.
 struct container_network {
     struct container *container;
     const char *hostname;
@@ -40,21 +40,21 @@ struct container_network {
     enum {
         NETWORK_WANTED,
         NETWORK_ATTACHING,
-        NETWORK_ATTACHED, // or as far as it came
+        NETWORK_ATTACHED, // also after a failed attach
         NETWORK_DETACHING,
         NETWORK_LEFT,
     } state;
     bool is_told_to_end;
     struct list link; // while it waits to join
-    // Of the program that runs.
-    size_t *count; // that it counts in; NULL: none runs
+    // The running mesos-network.
+    size_t *count; // points to `joining` or `leaving`; NULL: none is running
     struct program *program;
     struct arena *arena; // owns `status`
     const Mesos__V1__ContainerStatus *status;
 };
 void container_network_new(struct container *container, const char *hostname);
 struct container_network *container_network_free(struct container_network *network);
-// The one that a container is in: its own, or that of the nearest container around it. NULL: the
+// Returns the container's own network, or that of its nearest ancestor with one. NULL: it is in the
 // host's.
 const struct container_network *container_find_network(const struct container *container);
 

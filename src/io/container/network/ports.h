@@ -6,7 +6,7 @@
 
 #include "base/error.h"
 
-// Ports as text: "[31000-31009, 8080-8080]", with blanks or without. -EINVAL: it is none.
+// port_set_read parses "[31000-31009, 8080-8080]"; blanks are optional. -EINVAL: malformed.
 enum { PORT_COUNT = 65536 };
 struct port_set {
     unsigned char bits[PORT_COUNT / 8];
