@@ -49,9 +49,9 @@ void api_metric_sink_free(struct api_metric_sink *sink); // NULL is fine
 const struct api_metric *api_metric_sink_list(struct api_metric_sink *sink, size_t *ret_count);
 // The same as a JSON object.
 void api_metric_sink_put(struct api_metric_sink *sink, struct json_writer *w);
-// Sorted by name.
-// False when the daemon leaves that to the common endpoints (api_common_options.answer_metrics).
+// Lets the daemon respond. Returns false if it has no api_common_options.answer_metrics.
 bool api_answer_metrics(struct api_common *common, struct http_request *r, enum metrics_form form);
+// Sorted by name.
 size_t api_list_metrics(struct api_common *common, struct arena *arena,
                         Mesos__V1__Metric ***ret_metrics);
 int api_get_verbosity(const struct api_common *common);

@@ -254,19 +254,14 @@ void api_let(struct http_request *r, enum action action, const char *object)
 
 // ---- files ----
 
-// A path may come as file://.
-static const char *path_of(const char *flag)
-{
-    return text_starts_with(flag, "file://") ? flag + strlen("file://") : flag;
-}
-
 // `flag`: JSON, or a path.
 static int read_acls(const char *flag, struct acls **ret_acls, struct error *err)
 {
     AUTO_FREE char *text = NULL;
+    const char *path = text_starts_with(flag, "file://") ? flag + strlen("file://") : flag;
     int r = 0;
     if (flag[strspn(flag, " \t\r\n")] != '{')
-        r = text_file_read(path_of(flag), FILE_SIZE_MAX, &text, err);
+        r = text_file_read(path, FILE_SIZE_MAX, &text, err);
     const char *json = text != NULL ? text : flag;
     if (r == 0)
         r = acls_parse(json, strlen(json), ret_acls, err);

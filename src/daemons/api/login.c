@@ -101,8 +101,7 @@ int login_file_read(const char *path, struct login_file *ret_file, struct error 
 
 void login_file_free(struct login_file *file)
 {
-    if (file->arena != NULL)
-        arena_free(file->arena);
+    arena_free(file->arena);
     *file = (struct login_file){0};
 }
 

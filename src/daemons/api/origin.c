@@ -25,19 +25,14 @@
 
 enum { NAME_SIZE = 256, FILE_SIZE_MAX = 16 << 20 };
 
-static bool is_blank(char c)
-{
-    return isspace((unsigned char)c);
-}
-
 // The next word of a line, moved over; NULL at its end.
 static char *take_word(char **at)
 {
     char *word = *at;
-    while (*word != '\0' && is_blank(*word))
+    while (isspace((unsigned char)*word))
         word++;
     char *end = word;
-    while (*end != '\0' && !is_blank(*end))
+    while (*end != '\0' && !isspace((unsigned char)*end))
         end++;
     *at = *end != '\0' ? end + 1 : end;
     *end = '\0';

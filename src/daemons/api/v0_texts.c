@@ -30,21 +30,18 @@ struct v0_texts *v0_texts_new(void)
     return mem_zalloc(sizeof(struct v0_texts));
 }
 
-static void slot_free(struct slot *slot)
-{
-    for (size_t i = 0; i < PLACES; i++) {
-        resources_free(slot->places[i].resources);
-        buf_free(&slot->places[i].text);
-        buf_free(&slot->places[i].full);
-    }
-}
-
 struct v0_texts *v0_texts_free(struct v0_texts *texts)
 {
     if (texts == NULL)
         return NULL;
-    for (size_t i = 0; i < SLOTS; i++)
-        slot_free(&texts->slots[i]);
+    for (size_t i = 0; i < SLOTS; i++) {
+        for (size_t k = 0; k < PLACES; k++) {
+            struct remembered *place = &texts->slots[i].places[k];
+            resources_free(place->resources);
+            buf_free(&place->text);
+            buf_free(&place->full);
+        }
+    }
     mem_free(texts);
     return NULL;
 }

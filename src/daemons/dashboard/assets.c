@@ -16,6 +16,7 @@
 #define HEADERS                                                                                    \
     {"Cache-Control", "no-cache"}, {"X-Content-Type-Options", "nosniff"},                          \
         {"Referrer-Policy", "no-referrer"}
+
 static bool has_parent_step(const char *path)
 {
     for (const char *at = strstr(path, "/.."); at != NULL; at = strstr(at + 1, "/.."))

@@ -60,23 +60,16 @@ struct master_dashboard {
 
 // ---- figures ----
 
-struct amounts {
-    int64_t used, offered;
-};
-
-static void add_framework(const struct framework *f, struct amounts amounts[])
-{
-    for (size_t i = 0; i < ARRAY_COUNT(resource_names); i++) {
-        amounts[i].used += resources_scalar(f->used, resource_names[i]);
-        amounts[i].offered += resources_scalar(f->offered, resource_names[i]);
-    }
-}
-
 static void put_resources(struct json_writer *w, const struct master *m)
 {
-    struct amounts amounts[ARRAY_COUNT(resource_names)] = {0};
-    MAP_FOREACH (&m->frameworks, entry)
-        add_framework(entry->value, amounts);
+    int64_t used[ARRAY_COUNT(resource_names)] = {0}, offered[ARRAY_COUNT(resource_names)] = {0};
+    MAP_FOREACH (&m->frameworks, entry) {
+        const struct framework *f = entry->value;
+        for (size_t i = 0; i < ARRAY_COUNT(resource_names); i++) {
+            used[i] += resources_scalar(f->used, resource_names[i]);
+            offered[i] += resources_scalar(f->offered, resource_names[i]);
+        }
+    }
     json_key(w, "resources");
     json_object_open(w);
     for (size_t i = 0; i < ARRAY_COUNT(resource_names); i++) {
@@ -85,19 +78,11 @@ static void put_resources(struct json_writer *w, const struct master *m)
         json_key(w, resource_names[i]);
         json_object_open(w);
         json_key_double(w, "total", (double)total / 1000);
-        json_key_double(w, "used", (double)amounts[i].used / 1000);
-        json_key_double(w, "offered", (double)amounts[i].offered / 1000);
+        json_key_double(w, "used", (double)used[i] / 1000);
+        json_key_double(w, "offered", (double)offered[i] / 1000);
         json_object_close(w);
     }
     json_object_close(w);
-}
-
-static size_t count_active_agents(const struct master *m)
-{
-    size_t active = 0;
-    MAP_FOREACH (&m->agents, entry)
-        active += ((const struct agent *)entry->value)->active;
-    return active;
 }
 
 static void put_agents(struct json_writer *w, const struct master *m, size_t active)
@@ -271,26 +256,23 @@ static void put_master(void *ctx, const char *address)
     json_string(ctx, address);
 }
 
-// All that contend, so that a page whose master died knows whom to ask.
-static void put_masters(struct json_writer *w, const struct master_server *server)
-{
-    json_key(w, "masters");
-    json_array_open(w);
-    election_walk_peers(server->election, put_master, w);
-    json_array_close(w);
-}
-
 static void put_overview(struct buf *out, const struct master_dashboard *d,
                          const struct principal *who)
 {
     const struct master *m = d->server->core;
-    size_t active = count_active_agents(m);
+    size_t active = 0;
+    MAP_FOREACH (&m->agents, entry)
+        active += ((const struct agent *)entry->value)->active;
     struct json_writer w;
     json_begin(&w, out);
     json_object_open(&w);
     put_self(&w, d->server);
     json_key_bool(&w, "guarded", d->server->is_guarded);
-    put_masters(&w, d->server);
+    // All that contend, so that a page whose master died knows whom to ask.
+    json_key(&w, "masters");
+    json_array_open(&w);
+    election_walk_peers(d->server->election, put_master, &w);
+    json_array_close(&w);
     put_resources(&w, m);
     put_agents(&w, m, active);
     put_frameworks(&w, m, who);

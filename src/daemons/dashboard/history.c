@@ -91,15 +91,6 @@ static void add_by_role(struct dashboard_history *h, const struct framework *f)
     }
 }
 
-static void add_framework(struct sample *s, const struct framework *f)
-{
-    for (size_t i = 0; i < RESOURCE_COUNT; i++) {
-        s->used[i] += (float)resources_scalar(f->used, resource_names[i]) / 1000;
-        s->offered[i] += (float)resources_scalar(f->offered, resource_names[i]) / 1000;
-    }
-    s->tasks += (uint32_t)f->tasks.count;
-}
-
 static void clear_place(struct dashboard_history *h)
 {
     size_t at = h->count % SAMPLE_COUNT;
@@ -125,8 +116,13 @@ void dashboard_history_take(struct dashboard_history *h, const struct master *m,
         s->total[i] = (float)total / 1000;
     }
     MAP_FOREACH (&m->frameworks, entry) {
-        add_framework(s, entry->value);
-        add_by_role(h, entry->value);
+        const struct framework *f = entry->value;
+        for (size_t i = 0; i < RESOURCE_COUNT; i++) {
+            s->used[i] += (float)resources_scalar(f->used, resource_names[i]) / 1000;
+            s->offered[i] += (float)resources_scalar(f->offered, resource_names[i]) / 1000;
+        }
+        s->tasks += (uint32_t)f->tasks.count;
+        add_by_role(h, f);
     }
     h->count++;
     h->newest = wall_ns;

@@ -9,33 +9,12 @@
 #include "masterd/sight.h"
 #include "proto/master.pb-c.h"
 
-static void append(struct arena *arena, const struct task *t, Mesos__V1__Task ***list,
+// Adds the task to a list that has room for it, if it exists and the client may see it.
+static void append(struct http_request *r, const struct task *t, Mesos__V1__Task **list,
                    size_t *count)
 {
-    // Room for a power of two.
-    if ((*count & (*count - 1)) == 0) {
-        Mesos__V1__Task **larger =
-            arena_calloc(arena, *count == 0 ? 1 : 2 * *count, sizeof(Mesos__V1__Task *));
-        for (size_t i = 0; i < *count; i++)
-            larger[i] = (*list)[i];
-        *list = larger;
-    }
-    (*list)[(*count)++] = master_v0_task(arena, t);
-}
-
-static void find_task(const struct principal *who, struct arena *arena, const struct framework *f,
-                      const char *id, Mesos__V1__Master__Response__GetTasks *ret)
-{
-    const struct task *t = map_get(&f->tasks, id);
-    if (t != NULL && master_sees(who, RECORD_TASK, t))
-        append(arena, t, &ret->tasks, &ret->n_tasks);
-    t = map_get(&f->unreachable, id);
-    if (t != NULL && master_sees(who, RECORD_TASK, t))
-        append(arena, t, &ret->unreachable_tasks, &ret->n_unreachable_tasks);
-    LIST_FOREACH ((struct list *)(uintptr_t)&f->completed_tasks, struct task, by_place, ended) {
-        if (strcmp(ended->id, id) == 0 && master_sees(who, RECORD_TASK, ended))
-            append(arena, ended, &ret->completed_tasks, &ret->n_completed_tasks);
-    }
+    if (t != NULL && master_sees(api_principal(r), RECORD_TASK, t))
+        list[(*count)++] = master_v0_task(http_arena(r), t);
 }
 
 void dashboard_task(void *ctx, struct http_request *r)
@@ -49,12 +28,19 @@ void dashboard_task(void *ctx, struct http_request *r)
         return;
     }
     Mesos__V1__Master__Response__GetTasks found = MESOS__V1__MASTER__RESPONSE__GET_TASKS__INIT;
-    const struct framework *f = map_get(&server->core->frameworks, framework_id);
-    if (f != NULL)
-        find_task(api_principal(r), http_arena(r), f, id, &found);
-    LIST_FOREACH (&server->core->completed, struct framework, in_completed, ended) {
-        if (strcmp(ended->id, framework_id) == 0)
-            find_task(api_principal(r), http_arena(r), ended, id, &found);
+    Mesos__V1__Task *active, *unreachable;
+    struct framework *f = master_any_framework(server->core, framework_id);
+    if (f != NULL) {
+        found.tasks = &active;
+        found.unreachable_tasks = &unreachable;
+        found.completed_tasks =
+            arena_calloc(http_arena(r), f->completed_count + 1, sizeof(*found.completed_tasks));
+        append(r, map_get(&f->tasks, id), found.tasks, &found.n_tasks);
+        append(r, map_get(&f->unreachable, id), found.unreachable_tasks,
+               &found.n_unreachable_tasks);
+        LIST_FOREACH (&f->completed_tasks, struct task, by_place, t)
+            if (strcmp(t->id, id) == 0)
+                append(r, t, found.completed_tasks, &found.n_completed_tasks);
     }
     if (found.n_tasks + found.n_unreachable_tasks + found.n_completed_tasks == 0) {
         http_respond_text(r, 404,

@@ -190,31 +190,27 @@ static void put_sentence(struct answer *answer, const struct group *group)
                         ? "nothing on the agents' side is in the way"
                         : reason_texts[group->reason]);
     if (group->detail[0] != '\0')
-        buf_puts(&text, arena_printf(answer->arena, " (%s)", group->detail));
+        buf_printf(&text, " (%s)", group->detail);
     if (group->first_until_ns > 0) {
         double first =
             (double)(group->first_until_ns - answer->master->now.mono) / (double)NS_PER_S;
         double last = (double)(group->last_until_ns - answer->master->now.mono) / (double)NS_PER_S;
-        buf_puts(&text, arena_printf(answer->arena, ", for %.1f s more", first > 0 ? first : 0));
+        buf_printf(&text, ", for %.1f s more", first > 0 ? first : 0);
         if (last > first)
-            buf_puts(&text, arena_printf(answer->arena, " to %.1f s", last));
+            buf_printf(&text, " to %.1f s", last);
     }
     if (group->offered_to_others > 0)
-        buf_puts(&text, arena_printf(answer->arena,
-                                     "; %zu of these agents stand in offers to other frameworks%s",
-                                     group->offered_to_others,
-                                     group->other == NULL
-                                         ? ""
-                                         : arena_printf(answer->arena, ", as to %s (%s)",
-                                                        group->other, group->other_name)));
+        buf_printf(&text, "; %zu of these agents stand in offers to other frameworks",
+                   group->offered_to_others);
+    if (group->other != NULL)
+        buf_printf(&text, ", as to %s (%s)", group->other, group->other_name);
     if (group->offered_to_it > 0)
-        buf_puts(&text, arena_printf(answer->arena, "; %zu of them in offers to this framework",
-                                     group->offered_to_it));
+        buf_printf(&text, "; %zu of them in offers to this framework", group->offered_to_it);
     if (group->in_maintenance > 0)
-        buf_puts(&text, arena_printf(answer->arena,
-                                     "; %zu of them are to be unavailable for maintenance, which "
-                                     "offers say, and keeps nothing back",
-                                     group->in_maintenance));
+        buf_printf(&text,
+                   "; %zu of them are to be unavailable for maintenance, which "
+                   "offers say, and keeps nothing back",
+                   group->in_maintenance);
     json_key_string(&answer->w, "text", text.data);
 }
 
@@ -248,14 +244,6 @@ static void put_group(struct answer *answer, const struct group *group)
     json_object_close(w);
 }
 
-static const char *held_back(const struct answer *answer, const struct allocator_standing *standing)
-{
-    return !standing->is_active                                ? "FRAMEWORK_INACTIVE"
-           : standing->is_suppressed                           ? "SUPPRESSED"
-           : standing->paused_until > answer->master->now.mono ? "PAUSED"
-                                                               : NULL;
-}
-
 static const char *standing_text(const struct answer *answer,
                                  const struct allocator_standing *standing)
 {
@@ -286,7 +274,10 @@ static void put_role(struct answer *answer, const char *role, const struct map *
     struct allocator_standing standing;
     if (!allocator_get_standing(answer->master->allocator, answer->framework->id, role, &standing))
         return;
-    answer->held_back = held_back(answer, &standing);
+    answer->held_back = !standing.is_active                                ? "FRAMEWORK_INACTIVE"
+                        : standing.is_suppressed                           ? "SUPPRESSED"
+                        : standing.paused_until > answer->master->now.mono ? "PAUSED"
+                                                                           : NULL;
     json_object_open(w);
     json_key_string(w, "role", role);
     json_key_string(w, "text", standing_text(answer, &standing));

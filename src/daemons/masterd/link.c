@@ -141,18 +141,14 @@ void master_link_close(void *ctx, struct master_channel *channel)
     link_drop(l);
 }
 
-static bool is_registration(const Meseta__Link__ToMaster *message)
-{
-    return message->type == MESETA__LINK__TO_MASTER__TYPE__REGISTER ||
-           message->type == MESETA__LINK__TO_MASTER__TYPE__REREGISTER;
-}
-
 // The channel's record, made now if this is how an agent begins; NULL: it is closed.
 static struct agent_channel *channel_get(struct agent_link *l, uint32_t number,
                                          const Meseta__Link__ToMaster *message)
 {
     struct agent_channel *c = channel_find(l, number);
-    if (c != NULL || !is_registration(message) || l->channel_count >= CHANNEL_COUNT_MAX)
+    bool is_registration = message->type == MESETA__LINK__TO_MASTER__TYPE__REGISTER ||
+                           message->type == MESETA__LINK__TO_MASTER__TYPE__REREGISTER;
+    if (c != NULL || !is_registration || l->channel_count >= CHANNEL_COUNT_MAX)
         return c;
     c = mem_zalloc(sizeof(*c));
     c->owner = l;

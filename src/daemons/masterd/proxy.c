@@ -93,10 +93,7 @@ static const char *sandbox_user(const struct master_server *server, struct http_
     const char *path = http_query(r, "path"), *framework_id, *executor_id;
     if (path == NULL || !api_files_owner(http_arena(r), path, &framework_id, &executor_id))
         return NULL;
-    const struct master *m = server->core;
-    const struct framework *f = map_get(&m->frameworks, framework_id);
-    if (f == NULL)
-        f = map_get(&m->completed_ids, framework_id);
+    const struct framework *f = master_any_framework(server->core, framework_id);
     if (f == NULL)
         return NULL;
     const struct task *t = map_get(&f->tasks, executor_id);
@@ -110,10 +107,7 @@ static const char *task_user(const struct master_server *server, struct http_req
     const char *framework_id = http_query(r, "framework_id"), *id = http_query(r, "task_id");
     if (framework_id == NULL || id == NULL)
         return NULL;
-    const struct master *m = server->core;
-    const struct framework *f = map_get(&m->frameworks, framework_id);
-    if (f == NULL)
-        f = map_get(&m->completed_ids, framework_id);
+    const struct framework *f = master_any_framework(server->core, framework_id);
     if (f == NULL || !master_sees(api_principal(r), RECORD_FRAMEWORK, f))
         return NULL;
     const struct task *t = map_get(&f->tasks, id);

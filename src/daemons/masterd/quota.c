@@ -223,12 +223,10 @@ static void delete_quota(struct master_server *server, struct http_request *r)
 {
     const char *path = http_path(r);
     const char *rest = text_starts_with(path, "/master/") ? path + strlen("/master") : path;
+    const char *whole = arena_printf(http_arena(r), "/master%s", rest);
     rest += strlen("/quota");
     while (*rest == '/')
         rest++;
-    const char *whole =
-        arena_printf(http_arena(r), "/master%s",
-                     text_starts_with(path, "/master/") ? path + strlen("/master") : path);
     if (*rest == '\0') {
         http_respond_text(r, 400,
                           "Failed to parse remove quota request for path '%s': expected 3 tokens, "

@@ -22,16 +22,13 @@ static void put_message(struct json_writer *w, const char *key, const ProtobufCM
     wire_json_put(w, message);
 }
 
-static void put_value(struct json_writer *w, const char *key, const char *value)
+// The members that unreachable and gone agents share.
+static void put_id_and_time(struct json_writer *w, const char *id, int64_t wall_ns)
 {
-    json_key(w, key);
+    json_key(w, "id");
     json_object_open(w);
-    json_key_string(w, "value", value);
+    json_key_string(w, "value", id);
     json_object_close(w);
-}
-
-static void put_time(struct json_writer *w, int64_t wall_ns)
-{
     json_key(w, "timestamp");
     json_object_open(w);
     json_key_i64(w, "nanoseconds", wall_ns);
@@ -69,8 +66,7 @@ static void put_lost_agents(struct json_writer *w, const struct master *m)
     MAP_FOREACH (&m->unreachable, entry) {
         const struct unreachable_agent *u = entry->value;
         json_object_open(w);
-        put_value(w, "id", u->id);
-        put_time(w, u->since_ns);
+        put_id_and_time(w, u->id, u->since_ns);
         put_deactivation(w, m, u->id);
         json_object_close(w);
     }
@@ -78,8 +74,7 @@ static void put_lost_agents(struct json_writer *w, const struct master *m)
     open_agents(w, "gone", "slaves");
     MAP_FOREACH (&m->gone, entry) {
         json_object_open(w);
-        put_value(w, "id", entry->key);
-        put_time(w, *(const int64_t *)entry->value);
+        put_id_and_time(w, entry->key, *(const int64_t *)entry->value);
         json_object_close(w);
     }
     close_agents(w);

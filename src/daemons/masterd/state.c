@@ -129,17 +129,6 @@ static void visit_framework(struct framework_part *part, const struct framework 
     master_v0_put_framework_last_members(&w, f);
 }
 
-static void visit_task(struct shown *shown, const struct task *t)
-{
-    struct framework_part *part = part_of(shown, t->framework);
-    struct rope *rope = t->place == TASK_ON_AGENT      ? &part->tasks
-                        : t->place == TASK_UNREACHABLE ? &part->unreachable
-                                                       : &part->completed;
-    struct json_writer w = rope_put_begin(rope);
-    master_v0_put_task(&w, shown->texts, shown->arena, t);
-    rope_put_end(rope);
-}
-
 static void visit_recovered(struct shown *shown, const struct recovered_agent *r)
 {
     struct json_writer w = rope_put_begin(&shown->recovered);
@@ -147,19 +136,28 @@ static void visit_recovered(struct shown *shown, const struct recovered_agent *r
     rope_put_end(&shown->recovered);
 }
 
-static void visit_offer(struct shown *shown, const struct offer *o)
+// Tasks, executors and offers each go into a list of their framework.
+static void visit_listed(struct shown *shown, enum master_record kind, const void *record)
 {
-    struct rope *rope = &part_of(shown, o->framework)->offers;
-    struct json_writer w = rope_put_begin(rope);
-    master_v0_put_offer(&w, shown->arena, o);
-    rope_put_end(rope);
-}
-
-static void visit_executor(struct shown *shown, const struct executor *e)
-{
-    struct rope *rope = &part_of(shown, e->framework)->executors;
-    struct json_writer w = rope_put_begin(rope);
-    master_v0_put_executor(&w, shown->arena, e);
+    struct rope *rope;
+    struct json_writer w;
+    if (kind == RECORD_TASK) {
+        const struct task *t = record;
+        struct framework_part *part = part_of(shown, t->framework);
+        rope = t->place == TASK_ON_AGENT      ? &part->tasks
+               : t->place == TASK_UNREACHABLE ? &part->unreachable
+                                              : &part->completed;
+        w = rope_put_begin(rope);
+        master_v0_put_task(&w, shown->texts, shown->arena, t);
+    } else if (kind == RECORD_EXECUTOR) {
+        rope = &part_of(shown, ((const struct executor *)record)->framework)->executors;
+        w = rope_put_begin(rope);
+        master_v0_put_executor(&w, shown->arena, record);
+    } else {
+        rope = &part_of(shown, ((const struct offer *)record)->framework)->offers;
+        w = rope_put_begin(rope);
+        master_v0_put_offer(&w, shown->arena, record);
+    }
     rope_put_end(rope);
 }
 
@@ -177,13 +175,9 @@ static void visit_record(void *made, enum master_record kind, void *record)
         visit_framework(part_of(shown, record), record);
         return;
     case RECORD_TASK:
-        visit_task(shown, record);
-        return;
     case RECORD_EXECUTOR:
-        visit_executor(shown, record);
-        return;
     case RECORD_OFFER:
-        visit_offer(shown, record);
+        visit_listed(shown, kind, record);
         return;
     }
 }
@@ -251,13 +245,6 @@ static bool put_frameworks(struct shown *shown)
 
 // ---- /state ----
 
-static void put_leader(struct json_writer *w, const struct master *m)
-{
-    json_key_string(w, "leader", m->info->pid);
-    json_key(w, "leader_info");
-    v0_put_master_info(w, m->info);
-}
-
 static void put_self(struct json_writer *w, const struct master_server *server)
 {
     const struct master *m = server->core;
@@ -274,19 +261,15 @@ static void put_self(struct json_writer *w, const struct master_server *server)
     json_array_close(w);
 }
 
-static void put_agent_counts(struct json_writer *w, const struct shown *shown)
-{
-    json_key_double(w, "activated_slaves", (double)shown->active);
-    json_key_double(w, "deactivated_slaves", (double)shown->inactive);
-}
-
 // `tells_flags`: with what the flags say.
 static void put_self_last(struct json_writer *w, const struct master_server *server,
                           bool tells_flags)
 {
     const struct master *m = server->core;
     json_key_double(w, "unreachable_slaves", (double)m->unreachable.count);
-    put_leader(w, m);
+    json_key_string(w, "leader", m->info->pid);
+    json_key(w, "leader_info");
+    v0_put_master_info(w, m->info);
     if (tells_flags && server->cluster != NULL)
         json_key_string(w, "cluster", server->cluster);
     if (m->info->domain != NULL) {
@@ -303,7 +286,8 @@ static void put_before_frameworks(struct shown *shown)
 {
     struct rope *out = &shown->out;
     struct json_writer w = rope_put_begin(&shown->self);
-    put_agent_counts(&w, shown);
+    json_key_double(&w, "activated_slaves", (double)shown->active);
+    json_key_double(&w, "deactivated_slaves", (double)shown->inactive);
     put_text(out, "{");
     rope_join(out, &shown->self);
     put_text(out, ",");

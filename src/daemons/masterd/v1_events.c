@@ -199,16 +199,6 @@ static void call_subscribe(struct api_v1_request *q)
 
 // ---- changes ----
 
-static void put_task_updated(struct arena *arena, event_t *event,
-                             const struct master_notice *notice)
-{
-    event->task_updated = WIRE_NEW(arena, Mesos__V1__Master__Event__TaskUpdated,
-                                   mesos__v1__master__event__task_updated);
-    event->task_updated->framework_id = notice->framework->info->id;
-    event->task_updated->status = (Mesos__V1__TaskStatus *)(uintptr_t)notice->status;
-    event->task_updated->state = notice->task->state;
-}
-
 static event_t *make_framework_event(struct arena *arena, const struct master_notice *notice)
 {
     event_t *event;
@@ -243,7 +233,11 @@ static event_t *make_notice_event(struct arena *arena, const struct master_notic
         return event;
     case NOTICE_TASK_UPDATED:
         event = make_event(arena, EVENT(TASK_UPDATED));
-        put_task_updated(arena, event, notice);
+        event->task_updated = WIRE_NEW(arena, Mesos__V1__Master__Event__TaskUpdated,
+                                       mesos__v1__master__event__task_updated);
+        event->task_updated->framework_id = notice->framework->info->id;
+        event->task_updated->status = (Mesos__V1__TaskStatus *)(uintptr_t)notice->status;
+        event->task_updated->state = notice->task->state;
         return event;
     case NOTICE_AGENT_ADDED:
         event = make_event(arena, EVENT(AGENT_ADDED));

@@ -217,21 +217,18 @@ static Mesos__V1__AgentInfo *make_info(struct arena *arena, const Mesos__V1__Age
     return info;
 }
 
-static void visit_agent(struct lists *lists, const struct agent *a)
-{
-    Mesos__V1__Master__Response__GetAgents__Agent *agent = master_v1_agent(lists->arena, a);
-    agent->agent_info = make_info(lists->arena, agent->agent_info);
-    add(lists, LIST_AGENTS, &agent->base);
-}
-
 static void visit(void *made, enum master_record kind, void *record)
 {
     struct lists *lists = made;
     arena_reset(lists->arena);
     switch (kind) {
-    case RECORD_AGENT:
-        visit_agent(lists, record);
+    case RECORD_AGENT: {
+        Mesos__V1__Master__Response__GetAgents__Agent *agent =
+            master_v1_agent(lists->arena, record);
+        agent->agent_info = make_info(lists->arena, agent->agent_info);
+        add(lists, LIST_AGENTS, &agent->base);
         return;
+    }
     case RECORD_RECOVERED_AGENT:
         add(lists, LIST_RECOVERED_AGENTS,
             &make_info(lists->arena, ((struct recovered_agent *)record)->info)->base);

@@ -180,16 +180,11 @@ static void fetch_ahead(const struct map *tasks, size_t at)
     if (at + FETCH_RECORD >= tasks->used)
         return;
     const char *record = tasks->entries[at + FETCH_RECORD].value;
-    if (record != NULL) {
-        __builtin_prefetch(record);
-        __builtin_prefetch(record + 64);
-        __builtin_prefetch(record + 128);
-        __builtin_prefetch(record + 192);
-    }
+    if (record != NULL)
+        fetch_lines(record, 4);
     const struct task *t = tasks->entries[at + FETCH_PARTS].value;
     if (t != NULL) {
-        __builtin_prefetch(t->resources);
-        __builtin_prefetch((const char *)t->resources + 64);
+        fetch_lines(t->resources, 2);
         __builtin_prefetch(t->statuses);
     }
     t = tasks->entries[at + FETCH_STATUS].value;

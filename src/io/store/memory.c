@@ -2,8 +2,6 @@
 //
 // The store that survives nothing: --registry=in_memory and tests.
 
-#include <stdint.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/map.h"
@@ -40,26 +38,16 @@ static int memory_commit(void *place, const struct store_batch *batches, size_t 
     return 0;
 }
 
-static int compare_items(const void *a, const void *b)
-{
-    return strcmp(((const struct store_item *)a)->key, ((const struct store_item *)b)->key);
-}
-
 static int memory_walk(void *place, void (*item)(void *ctx, const struct store_item *item),
                        void *ctx, struct error *err)
 {
     (void)err;
     struct memory *memory = place;
-    AUTO_FREE struct store_item *items = mem_calloc(memory->values.count + 1, sizeof(*items));
-    size_t count = 0;
     MAP_FOREACH (&memory->values, entry) {
         const struct value *value = entry->value;
-        items[count++] =
-            (struct store_item){.key = entry->key, .value = value->data, .size = value->size};
+        item(ctx,
+             &(struct store_item){.key = entry->key, .value = value->data, .size = value->size});
     }
-    qsort(items, count, sizeof(*items), compare_items);
-    for (size_t i = 0; i < count; i++)
-        item(ctx, &items[i]);
     return 0;
 }
 

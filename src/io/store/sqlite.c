@@ -378,18 +378,6 @@ int store_sqlite_open(const char *path, struct store **ret_store, struct error *
 
 // ---- room that is set aside ----
 
-static int64_t read_number(struct place *place, const char *sql)
-{
-    sqlite3_stmt *statement = NULL;
-    int64_t number = 0;
-    if (sqlite3_prepare_v2(place->db, sql, -1, &statement, NULL) == SQLITE_OK &&
-        sqlite3_step(statement) == SQLITE_ROW) {
-        number = sqlite3_column_int64(statement, 0);
-    }
-    sqlite3_finalize(statement);
-    return number;
-}
-
 static int64_t log_size(struct place *place)
 {
     sqlite3_file *log = NULL;
@@ -425,13 +413,14 @@ int store_sqlite_open_with_room(const char *path, size_t room, struct store **re
         return r;
     struct place *place = opened;
     *ret_store = store_new(backend, place);
-    int64_t page_size = read_number(place, "PRAGMA page_size");
+    int page_size = 4096, free_pages = 0; // if they cannot be read
+    ask(place, "PRAGMA page_size", &page_size, NULL);
+    ask(place, "PRAGMA freelist_count", &free_pages, NULL);
     // The log begins anew when half of its room is used, and outlives the process.
     int keeps_log = 1;
     sqlite3_file_control(place->db, "main", SQLITE_FCNTL_PERSIST_WAL, &keeps_log);
-    int64_t pages = (int64_t)room / (page_size > 0 ? page_size : 4096) / 2;
+    int64_t pages = (int64_t)room / page_size / 2;
     sqlite3_wal_autocheckpoint(place->db, pages > 1000 ? 1000 : (int)pages + 1);
-    bool is_there =
-        read_number(place, "PRAGMA freelist_count") >= pages && log_size(place) >= (int64_t)room;
+    bool is_there = free_pages >= pages && log_size(place) >= (int64_t)room;
     return is_there || set_aside(place, (int64_t)room, err) == 0 ? 0 : STORE_NO_ROOM;
 }

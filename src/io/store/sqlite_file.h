@@ -15,9 +15,10 @@ int sqlite_file_keep_private(const char *path, struct error *err);
 
 // What SQLite would leave out of the -wal because that is damaged.
 struct sqlite_loss {
-    size_t transactions; // One may be: a loss of power came while it was written. More were
-                         // durable, if each was synced. 0: none, or there is no log.
-    size_t sound_size;   // of the log, up to the damage
+    // A power loss during a write explains one. If every commit was synced, more than one means
+    // that durable data is lost. 0: none, or there is no log.
+    size_t transactions;
+    size_t sound_size; // of the log, up to the damage
 };
 
 int sqlite_file_find_loss(const char *path, struct sqlite_loss *ret_loss, struct error *err);

@@ -332,22 +332,17 @@ void store_flush(struct store *store)
     store->is_flushing = false;
 }
 
-static void go_on(struct store *store)
-{
-    CHECK(store->is_busy && !store->is_flushing);
-    store->is_flushing = true;
-    report(store);
-    proceed(store);
-    store->is_flushing = false;
-}
-
 void store_backend_done(struct store *store, int result, const struct error *err)
 {
     if (result < 0) {
         store->failure = *err;
         store->failure.code = result;
     }
-    go_on(store);
+    CHECK(store->is_busy && !store->is_flushing);
+    store->is_flushing = true;
+    report(store);
+    proceed(store);
+    store->is_flushing = false;
 }
 
 void store_backend_copied(struct store *store, int result, void *data, size_t size,

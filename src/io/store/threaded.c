@@ -413,13 +413,16 @@ static void free_place(void *place)
     mem_free(p);
 }
 
-// Takes `inner` over, but not when it fails.
-static int make_place(struct env *env, const struct store_backend *inner_backend, void *inner,
-                      const char *name, struct place **ret_place, struct error *err)
+int store_give_thread(struct env *env, struct store *store, const char *name, const char *path,
+                      struct error *err)
 {
+    static const struct store_backend backend = {.begin_commit = begin_commit,
+                                                 .begin_walk = begin_walk,
+                                                 .begin_copy = begin_copy,
+                                                 .set_synced = set_synced,
+                                                 .free = free_place};
     struct worker *w = mem_zalloc(sizeof(*w));
-    w->backend = inner_backend;
-    w->inner = inner;
+    w->inner = store_place(store, &w->backend);
     w->arena = arena_new(0, 0);
     int r = start_worker(w, err);
     if (r < 0) {
@@ -432,8 +435,10 @@ static int make_place(struct env *env, const struct store_backend *inner_backend
     struct place *p = mem_zalloc(sizeof(*p));
     p->magic = PLACE_MAGIC;
     p->env = env;
+    p->store = store;
     p->worker = w;
     p->name = mem_strdup(name);
+    p->path = mem_strdup(path);
     p->is_synced = true;
     p->patience.run = on_patience_over;
     p->retry.run = on_retry_due;
@@ -441,50 +446,28 @@ static int make_place(struct env *env, const struct store_backend *inner_backend
     p->poll->data = p;
     CHECK(uv_poll_init(env_loop(env), p->poll, w->wake) == 0);
     CHECK(uv_poll_start(p->poll, UV_READABLE, on_wake) == 0);
-    *ret_place = p;
+    store_set_place(store, &backend, p);
     return 0;
 }
-
-static const struct store_backend backend = {.begin_commit = begin_commit,
-                                             .begin_walk = begin_walk,
-                                             .begin_copy = begin_copy,
-                                             .set_synced = set_synced,
-                                             .free = free_place};
 
 int store_threaded_open(struct env *env, const struct store_threaded_options *options,
                         struct store **ret_store, struct error *err)
 {
-    const struct store_backend *inner_backend;
+    const struct store_backend *backend;
     void *inner;
-    struct place *p;
-    int r = sqlite_place_open(options->path, true, &inner, &inner_backend, err);
+    int r = sqlite_place_open(options->path, true, &inner, &backend, err);
     if (r < 0)
         return r;
-    r = make_place(env, inner_backend, inner, "registry", &p, err);
+    struct store *store = store_new(backend, inner);
+    r = store_give_thread(env, store, "registry", options->path, err);
     if (r < 0) {
-        inner_backend->free(inner);
+        store_free(store);
         return r;
     }
-    p->worker->folds = true; // the thread looks at it with its first order
-    p->path = mem_strdup(options->path);
+    struct place *p = store_place(store, &backend);
+    p->worker->folds = true; // the thread reads it with its first order
     p->fetch_timeout_ns = options->fetch_timeout_ns;
     p->store_timeout_ns = options->store_timeout_ns;
-    p->store = store_new(&backend, p);
-    *ret_store = p->store;
-    return 0;
-}
-
-int store_give_thread(struct env *env, struct store *store, const char *name, const char *path,
-                      struct error *err)
-{
-    const struct store_backend *inner_backend;
-    void *inner = store_place(store, &inner_backend);
-    struct place *p;
-    int r = make_place(env, inner_backend, inner, name, &p, err);
-    if (r < 0)
-        return r;
-    p->path = mem_strdup(path);
-    p->store = store;
-    store_set_place(store, &backend, p);
+    *ret_store = store;
     return 0;
 }

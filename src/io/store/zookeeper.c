@@ -84,10 +84,9 @@ struct place {
     struct Stat taken;  // of epoch, filled in by the multi that takes it
     // LISTING
     struct arena *found_arena;
-    struct store_item *found;
-    size_t found_count, found_capacity;
-    const char **names; // "entries/NN/..." to be read
-    size_t name_count, name_capacity, name_next;
+    struct buf found;  // an array of struct store_item
+    struct buf names;  // "NN/key" of each listed entry, each ending in NUL
+    size_t name_next;  // offset of the next one to read
     size_t lists_left; // buckets not yet listed
     size_t reads;      // requests under way
     bool is_broken;    // one of them failed: all anew
@@ -238,7 +237,7 @@ static void layout_is_made(int rc, const char *value, const void *data)
         fail_rc(p, rc, "make the registry's place in ZooKeeper");
 }
 
-static void ignore_create(int rc, const char *value, const void *data)
+static void ignore_result(int rc, const char *value, const void *data)
 {
     (void)rc;
     (void)value;
@@ -256,10 +255,10 @@ static void make_layout(struct place *p)
         return;
     }
     AUTO_FREE char *entries = mem_printf("%s/entries", p->root);
-    int rc = zoo_acreate(handle, entries, "", 0, acl, 0, ignore_create, NULL);
+    int rc = zoo_acreate(handle, entries, "", 0, acl, 0, ignore_result, NULL);
     for (unsigned i = 0; i < BUCKETS && rc == ZOK; i++) {
         AUTO_FREE char *bucket = mem_printf("%s/%02u", entries, i);
-        rc = zoo_acreate(handle, bucket, "", 0, acl, 0, ignore_create, NULL);
+        rc = zoo_acreate(handle, bucket, "", 0, acl, 0, ignore_result, NULL);
     }
     if (rc == ZOK)
         rc = zoo_acreate(handle, p->epoch_path, "", 0, acl, 0, layout_is_made, p);
@@ -344,17 +343,10 @@ static void epoch_was_read(int rc, const char *value, int size, const struct Sta
     take_epoch(p, stat->version);
 }
 
-static void ignore_sync(int rc, const char *value, const void *data)
-{
-    (void)rc;
-    (void)value;
-    (void)data;
-}
-
 // Reads the epoch as it is now, not as a server that lags behind remembers it.
 static void read_epoch(struct place *p, data_completion_t on_read)
 {
-    int rc = zoo_async(zk_handle(p->zk), p->epoch_path, ignore_sync, NULL);
+    int rc = zoo_async(zk_handle(p->zk), p->epoch_path, ignore_result, NULL);
     if (rc == ZOK)
         rc = zoo_aget(zk_handle(p->zk), p->epoch_path, 0, on_read, p);
     asked(p, rc);
@@ -369,30 +361,16 @@ struct read {
 
 static void end_listing(struct place *p)
 {
+    const struct store_item *found = (const void *)p->found.data;
     map_free(&p->keys);
-    for (size_t i = 0; i < p->found_count; i++) {
-        map_put(&p->keys, p->found[i].key, p);
-        store_backend_item(p->store, &p->found[i]);
+    for (size_t i = 0; i < p->found.size / sizeof(*found); i++) {
+        map_put(&p->keys, found[i].key, p);
+        store_backend_item(p->store, &found[i]);
     }
-    mem_free(p->found);
-    p->found = NULL;
-    p->found_count = p->found_capacity = 0;
-    mem_free(p->names);
-    p->names = NULL;
-    p->name_count = p->name_capacity = 0;
+    buf_free(&p->found);
+    buf_free(&p->names);
     p->found_arena = arena_free(p->found_arena);
     finish(p, 0, NULL);
-}
-
-static void begin_listing(struct place *p)
-{
-    arena_free(p->found_arena);
-    p->found_arena = arena_new(0, 0);
-    p->found_count = 0;
-    p->name_count = 0;
-    p->name_next = 0;
-    p->is_broken = false;
-    p->lists_left = BUCKETS;
 }
 
 // False when the state has changed meanwhile.
@@ -424,15 +402,12 @@ static void entry_was_read(int rc, const char *value, int size, const struct Sta
     struct read *read = (struct read *)(uintptr_t)data;
     struct place *p = read->place;
     if (end_read(p, rc, "read an entry of the registry in ZooKeeper")) {
-        if (p->found_count == p->found_capacity) {
-            p->found_capacity = p->found_capacity * 2 + 64;
-            p->found = mem_realloc_array(p->found, p->found_capacity, sizeof(*p->found));
-        }
         size_t bytes = size > 0 ? (size_t)size : 0;
         void *copy = arena_alloc(p->found_arena, bytes + 1);
         memcpy(copy, value != NULL ? value : "", bytes);
-        p->found[p->found_count++] = (struct store_item){
+        const struct store_item item = {
             .key = arena_strdup(p->found_arena, read->key), .value = copy, .size = bytes};
+        buf_append(&p->found, &item, sizeof(item));
         touch(p);
     }
     mem_free(read->key);
@@ -460,11 +435,8 @@ static void bucket_was_listed(int rc, const struct String_vector *names, const v
     if (!end_read(p, rc, "list the registry in ZooKeeper"))
         return;
     for (int32_t i = 0; i < names->count; i++) {
-        if (p->name_count == p->name_capacity) {
-            p->name_capacity = p->name_capacity * 2 + 64;
-            p->names = mem_realloc_array(p->names, p->name_capacity, sizeof(*p->names));
-        }
-        p->names[p->name_count++] = arena_printf(p->found_arena, "%02u/%s", number, names->data[i]);
+        buf_printf(&p->names, "%02u/%s", number, names->data[i]);
+        buf_putc(&p->names, '\0');
     }
     touch(p);
 }
@@ -485,7 +457,8 @@ static void list_bucket(struct place *p)
 
 static void read_entry(struct place *p)
 {
-    const char *name = p->names[p->name_next++];
+    const char *name = p->names.data + p->name_next;
+    p->name_next += strlen(name) + 1;
     char *key;
     const char *escaped = strchr(name, '/') + 1;
     if (text_percent_decode(escaped, strlen(escaped), false, &key) < 0) {
@@ -507,8 +480,14 @@ static void read_entry(struct place *p)
 
 static void advance_listing(struct place *p)
 {
-    if (p->found_arena == NULL)
-        begin_listing(p);
+    if (p->found_arena == NULL) {
+        p->found_arena = arena_new(0, 0);
+        buf_clear(&p->found);
+        buf_clear(&p->names);
+        p->name_next = 0;
+        p->is_broken = false;
+        p->lists_left = BUCKETS;
+    }
     if (p->is_broken) {
         if (p->reads > 0)
             return;
@@ -521,13 +500,13 @@ static void advance_listing(struct place *p)
     while (p->state == LISTING && !p->is_broken && p->reads < READS_MAX)
         if (p->lists_left > 0)
             list_bucket(p);
-        else if (p->name_next < p->name_count)
+        else if (p->name_next < p->names.size)
             read_entry(p);
         else
             break;
     zk_touch(p->zk);
     if (p->state == LISTING && !p->is_broken && p->reads == 0 && p->lists_left == 0 &&
-        p->name_next == p->name_count)
+        p->name_next == p->names.size)
         end_listing(p);
 }
 
@@ -772,8 +751,8 @@ static void free_place(void *place)
     mem_free(p->root);
     mem_free(p->epoch_path);
     mem_free(p->leader_path);
-    mem_free(p->found);
-    mem_free(p->names);
+    buf_free(&p->found);
+    buf_free(&p->names);
     arena_free(p->found_arena);
     arena_free(p->piece_arena);
     p->magic = 0;
