@@ -26,7 +26,7 @@
 
 // ---- who we are ----
 
-// The address to tell: the one given, else the one that our own name has, else the loopback's.
+// The address to advertise: the one in the flags, else that of the host's name, else 127.0.0.1.
 static void find_ip(struct env *env, const struct master_flags *flags, char ret_ip[INET_ADDRSTRLEN])
 {
     const char *given =
@@ -145,7 +145,7 @@ static void fill_core_options(const struct master_flags *flags, const struct nam
     core->agent_ping_timeout_ns = flags->agent_ping_timeout;
     core->max_agent_ping_timeouts = flags->max_agent_ping_timeouts;
     core->agent_reregister_timeout_ns = flags->agent_reregister_timeout;
-    // Both were looked at with all the flags.
+    // master_flags_parse has validated both.
     CHECK(master_flags_removal_limit(flags, &core->recovery_agent_removal_limit, NULL) == 0);
     CHECK(master_flags_removal_interval(flags, &core->agent_removal_interval_ns, NULL) == 0);
     core->registry_gc_interval_ns = flags->registry_gc_interval;

@@ -20,7 +20,7 @@
 #include "wire/content.h"
 #include "wire/json.h"
 
-// The version that clients compare is Mesos'; our own stands beside it.
+// Clients compare Mesos' version, so we report that one, and our own beside it.
 #define MESOS_VERSION "1.11.0"
 #define MESETA_VERSION "0.1.0"
 // What --version prints.
@@ -29,7 +29,7 @@
 // ---- routing ----
 struct api_route {
     const char *path;    // "/state"; without the process' prefix
-    enum action action;  // that it needs
+    enum action action;  // required to use it
     const char *methods; // "GET", "GET,POST"; NULL: any
     http_handler_fn *handler;
     const char *help; // one sentence, for /help and docs/compatibility.md
@@ -42,50 +42,52 @@ struct api_router *api_router_new(const char *process);
 struct api_router *api_router_free(struct api_router *router);
 // A table of routes, which ends with {0}.
 void api_router_add(struct api_router *router, const struct api_route *routes, void *ctx);
-// Likewise, for what pages of other origins may read if they are a master's, or are named in
-// --allowed_origins: answers to them carry Access-Control-Allow-Origin. ?jsonp= is for the same.
+// The same, for routes that pages of other origins may read: a master's page, or one in
+// --allowed_origins. Responses to these carry Access-Control-Allow-Origin, and they may use
+// ?jsonp=.
 void api_router_add_open(struct api_router *router, const struct api_route *routes, void *ctx);
-// Likewise, for what changes something whatever the method is.
+// The same, for routes that change something with any method, even GET.
 void api_router_add_changing(struct api_router *router, const struct api_route *routes, void *ctx);
-// What changes something is refused (403) when it comes from a page in a browser that is not our
-// own (api/origin.h). A name by which this daemon is known; NULL is fine.
+// Adds a name by which this daemon is known; NULL is fine. A request that changes something gets
+// 403 if it comes from a browser page that is not our own (api/origin.h).
 void api_router_add_name(struct api_router *router, const char *name);
-// A master of the cluster, whose pages may read; `host` may be NULL.
+// Adds a master of the cluster, whose pages may read from this daemon. `host` may be NULL.
 void api_router_add_master(struct api_router *router, const char *host, uint16_t port);
-// --allowed_origins: others' pages that may do both. NULL: none.
+// Sets --allowed_origins: foreign pages that may both read and change. NULL: none.
 int api_router_allow_origins(struct api_router *router, const char *list, struct error *err);
-// Answers 403 to that path: in any of its forms when it is a route's, else as it is written.
+// Makes the path respond with 403. A route is disabled in all its spellings, any other path only as
+// written.
 void api_router_disable(struct api_router *router, const char *path);
-// The calls that a route takes, for /help: `list` tells the one of number `i`, or that there are no
-// more.
+// The calls that a route accepts, for /help. `list` returns call number `i`, or false after the
+// last.
 struct api_call {
     const char *name;
-    enum action action; // that it needs
+    enum action action; // required to use it
 };
 typedef bool api_list_calls_fn(const void *ctx, size_t i, struct api_call *ret_call);
 void api_router_add_calls(struct api_router *router, const char *path, api_list_calls_fn *list,
                           const void *ctx);
-// The same for those that are the values of an enum of messages, but for UNKNOWN; they all need
-// what their route does.
+// A `list` for the values of a protobuf enum, except UNKNOWN. They need no action beyond their
+// route's.
 bool api_list_enum(const void *descriptor, size_t i, struct api_call *ret_call);
-// Which of them a request is, once that is known: for the log and the audit log. A constant.
+// Records which call a request is, for the log and the audit log. `name` must be a constant.
 void api_tell_call(struct http_request *request, const char *name);
-// The same for each path in the rules of --firewall_rules, JSON; NULL: there are none.
+// Disables each path in the JSON of --firewall_rules. NULL: there are no rules.
 int api_router_set_firewall(struct api_router *router, const char *rules, struct error *err);
 // The handler of the daemon's http_server; ctx is the router.
 void api_router_dispatch(void *ctx, struct http_request *request);
 
 // ---- negotiation ----
-// Each answers the request itself when it returns false; texts are Mesos'.
+// Each of these responds itself when it returns false. The error texts are Mesos'.
 
 // 405 with `Allow` unless the method is one of `methods` ("POST", "GET,POST").
 bool api_require_method(struct http_request *r, const char *methods);
 bool api_is_get(const struct http_request *r);
-// A call is POSTed, or it gets 405; its Content-Type is exactly one of the two: else 400 (missing)
-// or 415. Heads that repeat are looked at once.
+// Requires POST (else 405), and JSON or protobuf as the Content-Type (400 if missing, else 415).
+// The result is cached for later requests with the same head.
 bool api_call_type(struct http_request *r, enum content_type *ret_type);
-// The body as a message in the request's arena: else 400 with the reason. Use api_call_type, then
-// this, then validate.
+// Parses the body into a message in the request's arena, or responds with 400. Call api_call_type
+// first, and validate the message afterwards.
 bool api_request_message(struct http_request *r, enum content_type type,
                          const ProtobufCMessageDescriptor *descriptor,
                          ProtobufCMessage **ret_message);
@@ -94,10 +96,9 @@ bool api_request_message_pinned(struct http_request *r, enum content_type type,
                                 const ProtobufCMessageDescriptor *descriptor,
                                 const ProtobufCMessageDescriptor *pinned,
                                 ProtobufCMessage **ret_message);
-// What to answer in. Accept given: JSON when it allows that, else protobuf; not given: the
-// request's own type. 406 and false when neither is allowed. With `stream` application/recordio is
-// allowed as well: `*ret_recordio` says so, and `*ret_type` is then the inner type by
-// Message-Accept.
+// Chooses the response's type. With an Accept header that is JSON if allowed, else protobuf, else
+// 406. Without one it is `request_type`. With `stream`, application/recordio is allowed too: then
+// `*ret_recordio` is true, and `*ret_type` is the inner type from Message-Accept.
 bool api_response_type(struct http_request *r, enum content_type request_type, bool stream,
                        enum content_type *ret_type, bool *ret_recordio);
 // Whether the request's header `name` ("Accept") allows that media type, by RFC 7231's rules
@@ -125,7 +126,8 @@ void api_stream_send_bytes(struct http_stream *s, const void *event, size_t size
 
 // ---- common endpoints ----
 struct api_metric_sink;
-// `name` is copied. A name that is given twice: the last counts. NaN and infinities are left out.
+// Adds a metric; `name` is copied. If a name is added twice, the last value counts. NaN and
+// infinities are left out.
 void api_metric(struct api_metric_sink *sink, const char *name, double value);
 
 // system/...: load, processors and memory of the machine.
@@ -144,14 +146,14 @@ struct api_common_options {
     size_t flag_table_count;
     const void *flag_values;
     void (*put_metrics)(void *ctx, struct api_metric_sink *sink); // all metrics of the daemon
-    // More of them for Prometheus, in its text format. NULL: none.
+    // Appends further metrics in Prometheus' text format. May be NULL.
     void (*put_prometheus)(void *ctx, struct buf *out);
-    // Answers who asks for metrics itself. NULL: answers are made of the two above, at once.
+    // Responds to requests for metrics. If NULL, the two callbacks above make the response at once.
     void (*answer_metrics)(void *ctx, struct http_request *r, enum metrics_form form);
     // More rows of /files/debug, {"path": "real path"}. NULL: none.
     void (*put_files)(void *ctx, struct json_writer *w);
-    // As whom the tasks run whose sandbox holds that path, for ACLs; in the arena. NULL, or NULL
-    // returned: it is not known.
+    // Returns the user of the sandbox that holds the path, in the arena, for the ACLs. NULL:
+    // unknown. May be NULL itself.
     const char *(*sandbox_user)(void *ctx, struct arena *arena, const char *path);
     void *ctx;
     // /health answers 200 while this is NULL or says true, else 503.
@@ -169,16 +171,18 @@ void api_put_version(struct json_writer *w);
 void api_set_verbosity(struct api_common *common, int level, int64_t duration_ns);
 
 // ---- files ----
-// The framework and the executor whose sandbox holds that path, in the arena. False: none does.
+// Finds the framework and executor whose sandbox holds the path; the ids go into the arena. Returns
+// false if the path is in no sandbox.
 bool api_files_owner(struct arena *arena, const char *path, const char **ret_framework_id,
                      const char **ret_executor_id);
-// The virtual tree of /files/*: a path that was attached, and everything beneath it; symbolic links
-// beneath it work as long as they stay beneath it (".../runs/latest"). Attaching fails when the
-// real path does not exist or cannot be read; attaching anew replaces.
+// Attaches a path, with everything beneath it, to the virtual tree of /files/*. Symbolic links work
+// as long as they stay beneath it (".../runs/latest"). Fails if the real path does not exist or is
+// unreadable. Attaching a virtual path again replaces it.
 int api_files_attach(struct api_common *common, const char *virtual_path, const char *real_path,
                      struct error *err);
-// Likewise, a directory of units: a path that begins in one may not lead out of it, by ".." or by a
-// link. `depth`: how many parts of a path name one ("FRAMEWORK/executors/..." has 5).
+// The same for a directory of units, such as sandboxes. A path that starts in a unit may not leave
+// it, by ".." or by a link. `depth` is the number of path parts that name a unit
+// ("FRAMEWORK/executors/..." has 5).
 int api_files_attach_units(struct api_common *common, const char *virtual_path,
                            const char *real_path, unsigned depth, struct error *err);
 void api_files_detach(struct api_common *common, const char *virtual_path);

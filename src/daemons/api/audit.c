@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Lines gather in `waiting` until the turn ends. Then a batch takes them, and the file with them,
-// to a thread; what comes meanwhile is the next batch. So the file is always one side's alone.
+// Lines collect in `waiting` until the turn ends. Then a batch takes them and the file descriptor
+// to a thread. Lines that come meanwhile form the next batch. So only one thread uses the file at a
+// time.
 
 #include "api/audit.h"
 
@@ -19,16 +20,16 @@
 
 #define END_PATIENCE_NS (5 * NS_PER_S)
 
-// What the thread has.
+// Owned by the thread while it runs.
 struct batch {
     struct env_work work;
     struct audit *audit;
     int fd;
-    char *path; // to be opened anew before; NULL: no
+    char *path; // reopen this file first; NULL: do not
     struct buf lines;
     bool is_cut;   // the last line in the file has no end
     unsigned lost; // lines that could not be written
-    int error;     // why; errno's
+    int error;     // errno of the failed write
     int reopen_error;
 };
 
@@ -37,10 +38,10 @@ struct audit {
     char *path;
     bool with_looks;
     struct buf waiting;
-    unsigned lost; // lines that are missing before those
+    unsigned lost; // lines lost before those in `waiting`
     bool is_cut;
     bool wants_reopen;
-    bool has_told;       // that lines are lost, in the log
+    bool has_told;       // the loss of lines has been logged
     int fd;              // -1: the batch has it
     struct batch *batch; // NULL: none is under way
     struct env_hook hook;

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// --audit_log: who asked what of which object, and what allowed or refused it, a line of JSON each.
-// A thread writes them, all of a while at a time. A slow disk holds up nobody: what goes beyond
-// AUDIT_WAITING_MAX is counted, and a line in its place says how many lines are missing. The same
-// goes for lines that could not be written. On SIGHUP the file is opened anew by its name.
+// --audit_log: one line of JSON per decision, with the principal, the action, the object and the
+// deciding rule. A thread writes the lines in batches, so a slow disk blocks nothing. Lines beyond
+// AUDIT_WAITING_MAX, and lines that could not be written, are replaced by one line with their
+// count. SIGHUP reopens the file.
 
 #pragma once
 
@@ -17,24 +17,26 @@ enum { AUDIT_WAITING_MAX = 16 << 20 }; // bytes
 
 struct audit;
 
-// `with_looks`: also what only reads. The file is there from now on, for its owner alone.
+// Opens the file, and creates it for its owner only. `with_looks`: also log requests that only
+// read.
 int audit_new(struct env *env, const char *path, bool with_looks, struct audit **ret_audit,
               struct error *err);
-// Writes what waits, for five seconds at most. After the loop; NULL is fine; returns NULL.
+// Writes the waiting lines, with a timeout of five seconds. Call it after the loop has ended. NULL
+// is fine; returns NULL.
 struct audit *audit_free(struct audit *audit);
 
-// What is told of one decision. Texts may be NULL, and are users' own.
+// One decision. Its texts may be NULL, and come from clients.
 struct audit_entry {
     const char *from;   // the peer's address
     const char *method; // of the request
     const char *path;
     const char *call;              // which of the path's calls it is
-    const char *executor;          // its container: it has shown its token
-    const char *refused;           // by something else than a rule: why
-    bool is_change;                // whatever the action says
+    const char *executor;          // the container of an executor that showed a token
+    const char *refused;           // the reason, if no ACL refused it
+    bool is_change;                // log it even if the action only reads
     struct acls_decision decision; // its action may be one that no rule is about
 };
-// `audit` may be NULL: nobody wants to know.
+// Does nothing if `audit` is NULL.
 void audit_note(struct audit *audit, const struct audit_entry *entry);
-// Whether it would be written, for who has to look for its texts.
+// Whether audit_note would write the entry, so that a caller can skip collecting its texts.
 bool audit_wants(const struct audit *audit, const struct audit_entry *entry);

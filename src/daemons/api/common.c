@@ -25,8 +25,8 @@ struct api_common *api_common_cast(void *ctx)
 
 // ---- version ----
 
-// "Jan  2 2026" and "03:04:05" of the compiler to "2026-01-02 03:04:05" and seconds since 1970.
-// Both are UTC where SOURCE_DATE_EPOCH is set.
+// Converts the compiler's "Jan 2 2026" and "03:04:05" to "2026-01-02 03:04:05", and to seconds
+// since 1970. Both are UTC if SOURCE_DATE_EPOCH is set.
 static time_t build_time(char *ret_text, size_t size)
 {
     static const char months[] = "JanFebMarAprMayJunJulAugSepOctNovDec";

@@ -17,7 +17,7 @@ struct api_common {
     const struct api_router *router; // whose routes /help lists
     struct map files;                // virtual path without outer slashes -> struct attached *
     int verbosity;                   // of /logging/toggle; 0: as the flags say
-    int log_level;                   // enum log_level to come back to
+    int log_level;                   // the enum log_level to restore
     struct timer verbosity_timer;
 };
 
@@ -34,18 +34,18 @@ void api_help(void *ctx, struct http_request *r);
 
 void api_files_clear(struct api_common *common);
 
-// ---- what the v1 calls need of the same; all in the arena ----
+// ---- the same data for the v1 calls; all in the arena ----
 bool api_is_healthy(const struct api_common *common);
 size_t api_list_flags(struct api_common *common, struct arena *arena, Mesos__V1__Flag ***ret_flags);
 Mesos__V1__VersionInfo *api_make_version(struct arena *arena);
 struct api_metric {
     const char *name;
     double value;
-    size_t order; // in which it was put in
+    size_t order; // of insertion
 };
 struct api_metric_sink *api_metric_sink_new(void);
 void api_metric_sink_free(struct api_metric_sink *sink); // NULL is fine
-// What was put into it so far: sorted by name, each once. The sink's, until more is put into it.
+// The metrics so far, sorted by name and without duplicates. Valid until the next one is added.
 const struct api_metric *api_metric_sink_list(struct api_metric_sink *sink, size_t *ret_count);
 // The same as a JSON object.
 void api_metric_sink_put(struct api_metric_sink *sink, struct json_writer *w);
@@ -56,13 +56,13 @@ size_t api_list_metrics(struct api_common *common, struct arena *arena,
                         Mesos__V1__Metric ***ret_metrics);
 int api_get_verbosity(const struct api_common *common);
 
-// A look at a file or a directory, by a thread. It lives in the request's arena; that and the
-// request are the thread's until `tell` runs, which answers.
+// One access to a file or directory, made by a thread. It lives in the request's arena. The thread
+// owns the arena and the request until `tell` runs on the loop and responds.
 struct api_file_look {
     struct env_work work;
     struct http_request *http;
     void *ctx;  // the caller's
-    int status; // 0: found; else the one to answer with the text of `err`
+    int status; // 0: found; else the HTTP status for the text in `err`
     struct error err;
     // Of api_files_list.
     Mesos__V1__FileInfo **files;
@@ -82,8 +82,8 @@ struct api_file_look {
 };
 void api_files_list(struct api_common *common, struct http_request *r, const char *path,
                     void (*tell)(struct api_file_look *l), void *ctx);
-// Up to `length` bytes (-1: to the end; never more than one answer may hold) at `offset` (-1: none,
-// only the size is asked for).
+// Reads up to `length` bytes at `offset`, but no more than one response may hold. A length of -1
+// reads to the end. An offset of -1 reads nothing, and only finds the size.
 void api_files_read_piece(struct api_common *common, struct http_request *r, const char *path,
                           int64_t offset, int64_t length, void (*tell)(struct api_file_look *l),
                           void *ctx);

@@ -88,7 +88,7 @@ static void take_ip(char *const environment[], const char *variable, char **ip)
         *ip = mem_strdup(text);
 }
 
-// 0 says nothing: every task has it in its environment.
+// A port of 0 is ignored, since every task has that value in its environment.
 static int take_port(char *const environment[], const char *variable, bool is_given, int64_t *port,
                      struct error *err)
 {

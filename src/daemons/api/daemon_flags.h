@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the command lines of both daemons share: where they listen, what they are called, who may
-// ask, and their log.
+// The flags that master and agent share: address, host name, authentication and logging.
 
 #pragma once
 
@@ -20,7 +19,7 @@
 struct daemon_flags {
     struct tls_settings tls; // first: its rows are tls_flag_rows
     char *ip;
-    int64_t port; // its row is the daemon's own, since the default is
+    int64_t port; // each daemon has its own row, for its own default
     char *advertise_ip;
     int64_t advertise_port; // 0: the port itself
     char *hostname;
@@ -29,7 +28,7 @@ struct daemon_flags {
     int64_t zk_session_timeout;
     char *allowed_origins;
     char *firewall_rules;
-    char *credentials; // a path; the row is the daemon's own, as that of the next one
+    char *credentials; // a path; each daemon has its own row for this and `acls`
     char *acls;        // JSON, or a path
     char *audit_log;   // a path; NULL: none
     bool audit_looks;
@@ -44,7 +43,7 @@ struct daemon_flags {
     char *external_log_file;
 };
 
-// A daemon's tables: this one, its own, that of what Mesos has and the daemon has not, and TLS.
+// A daemon's flag tables: the shared one, its own, Mesos' flags that it lacks, and TLS.
 enum {
     DAEMON_TABLE_SHARED,
     DAEMON_TABLE_OWN,
@@ -61,9 +60,9 @@ extern const struct flag daemon_flag_rows[19];
         {tls_flag_rows, TLS_FLAG_COUNT},                                                           \
     }
 
-// flags_parse, then what holds for both: LIBPROCESS_IP, _PORT, _ADVERTISE_IP, _ADVERTISE_PORT and
-// _SSL_... stand in for flags that are not given. `size` is that of the daemon's struct, which
-// begins with `flags`. After an error it owns nothing.
+// Calls flags_parse, and makes the checks that both daemons share. LIBPROCESS_IP, _PORT,
+// _ADVERTISE_IP, _ADVERTISE_PORT and _SSL_... stand in for flags that are not given. `size` is that
+// of the daemon's struct, which begins with `flags`. After an error there is nothing to free.
 int daemon_flags_parse(const struct flag_table tables[DAEMON_TABLE_COUNT],
                        struct daemon_flags *flags, size_t size, int argc, char *const argv[],
                        char *const environment[], bool **ret_given, struct error *err);

@@ -3,13 +3,13 @@
 // /files/browse, read, download and debug: a virtual tree over the directories and files that were
 // attached.
 //
-// Whoever writes into an attached directory (a task into its sandbox) must not lead a reader out of
-// it. A path is made canonical first; what lies outside of the attached directory, or of the unit
-// in it that the path began in (a sandbox), is refused; and then it is opened part by part without
-// following any symbolic link, so that a link that was put in its place meanwhile leads nowhere.
+// A task that writes into its sandbox must not be able to lead a reader out of it. So a path is
+// first made canonical. It is refused if it lies outside the attached directory, or outside the
+// unit (a sandbox) in which it began. Then it is opened part by part without following symbolic
+// links, so that a link planted meanwhile leads nowhere.
 //
-// All that looks at disks, or asks who an owner is, is done by threads: on the loop a look is made
-// (look_new) and its outcome told.
+// Threads do all disk access and all lookups of owners' names. The loop only prepares a look
+// (look_new) and responds with its result.
 
 #include <dirent.h>
 #include <errno.h>
@@ -38,7 +38,7 @@ struct attached {
     char *virtual_path; // as it was attached, for /files/debug
     char *real_path;    // canonical
     bool is_directory;
-    unsigned unit_depth; // how many parts of a path beneath it name a unit; 0: it is one itself
+    unsigned unit_depth; // path parts that name a unit; 0: the whole is one unit
 };
 
 // ---- attaching ----
@@ -110,11 +110,11 @@ void api_files_clear(struct api_common *common)
 // An error's text, and the HTTP status that goes with it.
 #define refuse(err, status, ...) (error_set((err), -EINVAL, __VA_ARGS__), (status))
 
-// Answers, and returns false, when the look has failed. Errors of the v0 endpoints end with a full
-// stop and a line.
+// Responds with the error and returns false if the look has failed. Errors of the v0 endpoints end
+// with a full stop and a newline.
 static bool has_found(struct api_file_look *l)
 {
-    int status = l->status; // the look goes with its request, when that is answered
+    int status = l->status; // responding frees the look
     if (status > 0)
         http_respond_text(l->http, status, "%s.\n", l->err.text);
     return status == 0;
@@ -133,7 +133,7 @@ static const struct attached *find_attached(const struct api_common *common, con
                                             const char **ret_rest)
 {
     for (size_t size = strlen(key); size > 0;) {
-        // Longer ones are no real paths, and are not looked up part by part.
+        // Skip the lookup for prefixes that are too long to be real paths.
         const struct attached *a = size < PATH_MAX ? map_get_n(&common->files, key, size) : NULL;
         if (a != NULL) {
             *ret_rest = key[size] == '/' ? key + size + 1 : key + size;
@@ -146,8 +146,8 @@ static const struct attached *find_attached(const struct api_common *common, con
     return NULL;
 }
 
-// What a path that begins with `rest` beneath `a` must stay in, canonical: the unit that it names,
-// or all of `a` when it names none.
+// Finds the canonical directory that `rest` must stay in: the unit that it names, or else all of
+// `a`.
 static void find_root(const struct attached *a, const char *rest, char ret_root[PATH_MAX])
 {
     size_t size = 0;
@@ -166,8 +166,8 @@ static void find_root(const struct attached *a, const char *rest, char ret_root[
         snprintf(ret_root, PATH_MAX, "%s", a->real_path);
 }
 
-// The canonical path that is looked for, and the root it must stay beneath, each of PATH_MAX bytes.
-// 0, or the status to answer with the look's error.
+// Finds the look's canonical path and the root that it must stay beneath, each of PATH_MAX bytes.
+// Returns 0, or an HTTP status for the look's error.
 static int resolve(struct api_file_look *l, char *ret_path, char *ret_root)
 {
     const char *virtual_path = l->path, *rest = l->rest;
@@ -222,8 +222,8 @@ static const char *take_path(struct http_request *r)
     return path;
 }
 
-// Opens the regular file that is looked for. `verb` is for the text ("read", "download"). 0, or the
-// status to answer with the look's error.
+// Opens the look's regular file. `verb` ("read", "download") is for error texts. Returns 0, or an
+// HTTP status for the look's error.
 static int open_file(struct api_file_look *l, const char *verb, int *ret_fd, char *ret_real,
                      struct stat *ret_stat)
 {
@@ -257,7 +257,7 @@ static void tell_look(struct env_work *work)
     l->tell(l);
 }
 
-// The daemon ends, and the connection has gone.
+// Called when the daemon shuts down; the connection is already closed.
 static void drop_look(struct env_work *work)
 {
     struct api_file_look *l = CONTAINER_OF(work, struct api_file_look, work);
@@ -290,7 +290,7 @@ static struct api_file_look *look_new(struct api_common *common, struct http_req
     return l;
 }
 
-// The next part of a path, without what says nothing in it; NULL at its end.
+// The next part of a path, skipping "." and empty parts; NULL at the end.
 static const char *next_part(struct arena *arena, const char **at)
 {
     for (;;) {
@@ -320,7 +320,7 @@ bool api_files_owner(struct arena *arena, const char *path, const char **ret_fra
     return false;
 }
 
-// What is attached as a file is a log.
+// Passes the gate and starts the look. A single attached file is always a daemon's log.
 static void look_begin(struct api_common *common, struct api_file_look *l, enum env_pool pool)
 {
     const struct attached *a = l->attached;
@@ -425,7 +425,7 @@ static void put_file(struct json_writer *w, const Mesos__V1__FileInfo *file)
     json_object_close(w);
 }
 
-// What a link leads to, where that lies within the root; else of the link itself.
+// Stats a link's target if that lies within the root, and otherwise the link itself.
 static int stat_entry(int directory, const char *directory_path, const char *root, const char *name,
                       struct stat *ret_stat)
 {
@@ -482,7 +482,7 @@ static int list(struct api_file_look *l)
     int status = resolve(l, real, root);
     if (status > 0)
         return status;
-    // What is no directory lists as empty.
+    // Anything but a directory lists as empty.
     AUTO_CLOSE int directory = open_canonical(real, O_RDONLY | O_DIRECTORY);
     char **names = NULL;
     size_t count = directory < 0 ? 0 : list_names(directory, &names);
@@ -551,8 +551,7 @@ static bool take_number(struct http_request *r, const char *name, int64_t *ret_v
     return true;
 }
 
-// Leaves out a character that the end of the piece cuts in two: who asks for the next piece gets it
-// whole.
+// Drops a UTF-8 character that the piece's end cuts in two, so that the next piece has it whole.
 static size_t cut_at_character(const unsigned char *data, size_t size)
 {
     size_t back = 1;
@@ -700,8 +699,8 @@ static int open_for_download(struct api_file_look *l)
     return 0;
 }
 
-// Under which name it is saved: as Mesos writes it, if nothing in the name has a meaning in a
-// header; else by RFC 6266, with something alike for who does not know that.
+// Builds Content-Disposition. A plain name is written as Mesos does. Any other is encoded by RFC
+// 6266, with an ASCII fallback for older clients.
 static const char *make_disposition(struct arena *arena, const char *name)
 {
     AUTO_BUF struct buf encoded = BUF_INIT;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Who may do what, what the audit log hears of it, and the files that say so. See gate.h.
+// The gate (gate.h): checks requests against the ACLs, audits the decisions, and reloads the files
+// of ACLs and credentials.
 
 #include "api/gate.h"
 
@@ -19,7 +20,7 @@ enum { FILE_SIZE_MAX = 16 << 20 };
 
 // ---- what somebody sees ----
 
-// What answers show of a cluster.
+// The actions that decide what a response may show.
 static const enum action views[] = {
     ACTION_GET_MAINTENANCE_SCHEDULE,
     ACTION_GET_MAINTENANCE_STATUS,
@@ -149,13 +150,13 @@ const struct principal *api_principal(const struct http_request *r)
     return http_memo((struct http_request *)(uintptr_t)r)->principal;
 }
 
-// Whether the handler names the objects, one after the other.
+// Whether the handler goes on to check the action's objects one by one.
 static bool is_about_objects(enum action action)
 {
     return acls_has_objects(action) && !is_view(action) && action != ACTION_GET_ENDPOINT_WITH_PATH;
 }
 
-// `is_all`: whatever objects there are, since none is named.
+// `is_all`: no object is named, so a viewing action must be allowed for all of them.
 static bool may(const struct http_request *r, enum action action, const char *object, bool is_all,
                 struct acls_reason *ret_reason)
 {
@@ -211,7 +212,7 @@ bool api_pass(struct http_request *r, enum action action)
     struct acls_reason reason = {0};
     bool is_allowed = action == ACTION_ANYBODY ||
                       (action != ACTION_MISSING && may(r, action, object, true, &reason));
-    // Objects follow, which rules may tell apart.
+    // The handler checks the objects next, so the request stays guarded.
     bool is_later = is_about_objects(action);
     if (is_later && entry_of(r)->router->judge == NULL) {
         http_guard(r, true);
@@ -275,7 +276,7 @@ static void warn_of_unknown_key(const struct acls *acls)
         log_warning("--acls: there is no kind of rules called '%s', so it has no effect", unknown);
 }
 
-// What a thread reads anew.
+// The files that a thread reloads.
 struct gate_files {
     struct env_work work;
     struct api_router *router;
@@ -339,7 +340,7 @@ static void reload(struct env_reload *reload)
 {
     struct api_router *router = CONTAINER_OF(reload, struct api_router, reload);
     if (router->files != NULL)
-        env_work_forget(&router->files->work); // it may have read half of an older one
+        env_work_forget(&router->files->work); // it may have read a half-written file
     struct gate_files *f = mem_zalloc(sizeof(*f));
     f->work = (struct env_work){.run = read_files, .done = on_files, .drop = drop_files};
     f->router = router;

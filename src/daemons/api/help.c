@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// /help: the routes, as plain text or, with format=json, in the form that Mesos' generator of
-// endpoint pages reads: {"processes":[{"id":..,"endpoints":[{"name":..,"text":..}]}]}. There each
-// endpoint has more: the rules of --acls that decide about it ("rules": "view_flags"), if it is one
-// kind; and the calls that it takes ("calls"), with the same of each.
+// /help: the routes as plain text. With format=json they have the form that Mesos' generator of
+// endpoint pages reads: {"processes":[{"id":..,"endpoints":[{"name":..,"text":..}]}]}. We add two
+// keys to an endpoint. "rules" names the kind of ACL that covers it ("view_flags"), if there is
+// exactly one. "calls" lists the calls that it accepts, each with its "rules".
 
 #include <string.h>
 
@@ -98,8 +98,8 @@ static void respond_json(struct api_common *common, struct http_request *r)
     api_respond_json(r, &out);
 }
 
-// Whether what stands behind "/help" in the path selects the endpoint: nothing, its process, or
-// process and name.
+// Whether the path after "/help" selects the endpoint. It may be empty, a process, or a process and
+// a name.
 static bool is_selected(const char *selection, const struct endpoint *endpoint)
 {
     while (*selection == '/')

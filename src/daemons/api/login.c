@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A secret that stands in the file as it is, is compared at once. A hashed one is hashed by a
-// thread, and known from then on. Whoever brings a wrong one gets his answer a second later, so
-// that guessing takes long and tells nothing: neither whether a principal is there, nor how much of
-// a secret was right.
+// A plain secret is compared at once. A hashed one is verified by a thread, and then cached. A
+// wrong secret is refused after one second. That slows down guessing, and hides whether the
+// principal exists and how much of the secret was right.
 //
-// A user stays as long as the router, since requests and streams name him. One whose secret changed
-// is another user.
+// A user lives as long as the router, since requests and streams point to it. A changed secret
+// makes a new user.
 
 #include "api/login.h"
 
@@ -32,12 +31,12 @@ enum { FILE_SIZE_MAX = 16 << 20 };
 struct user {
     struct principal base;
     struct list link; // login->users
-    unsigned number;  // of what he may see
+    unsigned number;  // its view, if the ACLs hide anything
     char *name;
     char *secret;
     bool is_hashed;
-    bool is_listed; // in the file that is being taken
-    char *known;    // the secret itself, once it was right; only of a hashed one
+    bool is_listed; // in the file that is being loaded
+    char *known;    // for a hashed secret: the plain one, once verified
 };
 
 struct login {
@@ -67,7 +66,7 @@ struct waiter {
     struct comparison *comparison; // under way; NULL: the secret is wrong
 };
 
-// What the thread has.
+// The check of a hashed secret, owned by the thread while it runs.
 struct comparison {
     struct env_work work;
     struct waiter *waiter;
@@ -75,7 +74,7 @@ struct comparison {
     char *hash;
     char *secret;
     bool is_right;
-    bool is_broken; // what stands in the file is no hash
+    bool is_broken; // the file's entry is not a valid hash
 };
 
 // ---- setting up ----
@@ -108,7 +107,7 @@ void login_file_free(struct login_file *file)
 static void add_user(struct login *login, const struct credential *from, const struct acls *acls)
 {
     struct user *user = mem_zalloc(sizeof(*user));
-    user->number = ++login->user_count + 1; // 1 is nobody
+    user->number = ++login->user_count + 1; // 1 is the anonymous principal
     user->name = mem_strdup(from->principal);
     user->secret = mem_strdup(from->secret);
     user->is_hashed = from->is_hashed;
@@ -217,7 +216,7 @@ struct login *login_free(struct login *login)
 
 // ---- refusing ----
 
-// `principal`: who he says to be; NULL: he does not say.
+// `principal`: the name that the client claims, or NULL.
 static void note_refusal(const struct login *login, const struct http_request *r,
                          const char *principal, const char *why)
 {
@@ -356,7 +355,7 @@ static void compare_later(struct waiter *w, struct user *user, const char *secre
     env_work_start(w->login->env, ENV_POOL_SECRETS, &c->work);
 }
 
-// What an executor shows. False: it is none that counts.
+// Checks an executor's bearer token. Returns false if there is no valid one.
 static bool take_token(const struct login *login, struct http_request *r,
                        const struct principal **ret_principal)
 {
@@ -393,7 +392,7 @@ const char *login_secret(const struct login *login, const char *principal, bool 
     return user != NULL ? user->secret : NULL;
 }
 
-// Who has logged in before, by other means.
+// Accepts a client that logged in earlier by other means, such as CRAM-MD5.
 static bool take_principal(const struct login *login, struct http_request *r, enum api_realm realm,
                            const struct principal **ret_principal)
 {

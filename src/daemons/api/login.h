@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Who asks: HTTP Basic against a file of credentials. For router.c.
+// Authentication by HTTP Basic against a file of credentials. Used by router.c.
 
 #pragma once
 
@@ -11,20 +11,21 @@ struct login;
 
 struct audit;
 
-// What he may see by the rules. `number` tells those apart who may not see all.
+// Sets the principal's view from the ACLs. `number` becomes the view if they hide anything from it.
 void api_set_view(struct principal *who, const struct acls *acls, unsigned number);
 
-// `realms` begin with that: "mesos-master-". Hands requests that had to wait on to `go_on`.
+// `realms` is the prefix of the realms' names: "mesos-master-". A request that had to wait is
+// passed to `go_on`.
 int login_new(const struct api_gate_options *options, const struct acls *acls, struct audit *audit,
               const char *realms, http_handler_fn *go_on, void *ctx, struct login **ret_login,
               struct error *err);
-// Before the server that its requests are of, or after it. NULL is fine; returns NULL.
+// May be called before or after the HTTP server is freed. NULL is fine; returns NULL.
 struct login *login_free(struct login *login);
 
 bool login_is_closed(const struct login *login, enum api_realm realm);
-// As of api_router_secret.
+// See api_router_secret.
 const char *login_secret(const struct login *login, const char *principal, bool *ret_is_hashed);
-// A file of credentials, which any thread may read; empty ones are all zero.
+// A parsed file of credentials; any thread may read one. A zeroed struct is an empty file.
 struct login_file {
     struct arena *arena;
     struct credential *list;
@@ -32,12 +33,12 @@ struct login_file {
 };
 int login_file_read(const char *path, struct login_file *ret_file, struct error *err);
 void login_file_free(struct login_file *file);
-// These, and no others, can log in from now on. Who has the same secret as before notices nothing.
+// Replaces the set of principals that can log in. Those whose secret is unchanged are not affected.
 void login_take_file(struct login *login, const struct login_file *file, const struct acls *acls);
-// The rules have changed.
+// Recomputes all views after the ACLs have changed.
 void login_set_views(struct login *login, const struct acls *acls);
 
-// Whether that is known, or need not be; *ret_principal is NULL in the latter case. False: the
-// request is answered, or will be, or is handed to `go_on` when its secret has been compared.
+// Returns true if the client has logged in, or need not (then *ret_principal is NULL). After false
+// the request is refused, now or later, or passed to `go_on` once its secret has been verified.
 bool login_check(struct login *login, struct http_request *r, enum api_realm realm,
                  const struct principal **ret_principal);

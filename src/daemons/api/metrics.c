@@ -190,7 +190,7 @@ void api_metrics_snapshot(void *ctx, struct http_request *r)
     const char *timeout = http_query(r, "timeout");
     struct error err;
     int64_t ns;
-    // All metrics are at hand, so that no timeout can be exceeded; a bad one is refused.
+    // The timeout is only validated, since no metric has to be waited for.
     if (timeout != NULL && text_parse_duration(timeout, &ns, &err) < 0) {
         http_respond_text(r, 400, "Invalid timeout '%s': %s.\n", timeout, err.text);
         return;

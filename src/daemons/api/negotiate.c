@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a request is written in, what its answer is to be written in, and the answers.
+// Content negotiation: parsing a request's method, type and body, choosing the response's type, and
+// sending responses and streams.
 
 #include <errno.h>
 #include <stdio.h>
@@ -106,7 +107,8 @@ static bool is_blank(char c)
     return c == ' ' || c == '\t';
 }
 
-// One element of a list of media ranges, "type/subtype;q=0.5": its range, and whether q allows it.
+// Parses the next element of a list of media ranges, "type/subtype;q=0.5". `ret_allowed` is false
+// for q=0.
 static bool take_range(const char **at, char *range, size_t range_size, bool *ret_allowed)
 {
     if (**at == '\0')
@@ -196,7 +198,7 @@ bool api_response_type(struct http_request *r, enum content_type request_type, b
 
 // ---- answers ----
 
-// A callback's name may hold what names in JavaScript hold, and nothing that would be a script.
+// Allows only characters of JavaScript names, so that the name cannot carry a script.
 static bool is_callback_name(const char *name)
 {
     static const char allowed[] =

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Two ways lead from a page of a stranger, in the browser of somebody who reaches this daemon, to
-// its API, and both are closed here:
+// A stranger's page could reach this daemon's API through an operator's browser in two ways. Both
+// are closed here:
 //   - the page posts a form to our address. The browser then says whose page it is (Origin), or at
 //     least that it is another site's (Sec-Fetch-Site).
 //   - the page's own name is pointed at our address after it was loaded (DNS rebinding). To the
@@ -25,7 +25,7 @@
 
 enum { NAME_SIZE = 256, FILE_SIZE_MAX = 16 << 20 };
 
-// The next word of a line, moved over; NULL at its end.
+// Returns the next word of a line and advances past it; NULL at the line's end.
 static char *take_word(char **at)
 {
     char *word = *at;
@@ -39,7 +39,7 @@ static char *take_word(char **at)
     return *word != '\0' ? word : NULL;
 }
 
-// In small letters, without the dot at the end. False: it is too long for a name.
+// Copies the name in lower case, without a trailing dot. Returns false if it is empty or too long.
 static bool normalize(const char *name, size_t size, char ret_name[NAME_SIZE])
 {
     if (size > 0 && name[size - 1] == '.')
@@ -145,7 +145,7 @@ void api_origins_free(struct api_origins *o)
 
 // ---- the flag ----
 
-// "http://" or "https://" and then something without a path; what follows the scheme, or NULL.
+// Returns what follows "http://" or "https://", or NULL if the text is not such an origin.
 static const char *find_authority(const char *origin)
 {
     const char *at = strstr(origin, "://");
@@ -184,7 +184,8 @@ static bool is_address(const char *host)
     return host[0] == '[' || inet_pton(AF_INET, host, &v4) == 1;
 }
 
-// Domains that nobody on the Internet can have: RFC 6761, RFC 6762 and ICANN's for private use.
+// Domains that nobody can own on the Internet: those of RFC 6761 and RFC 6762, and ICANN's for
+// private use.
 static bool is_private(const char *name)
 {
     static const char *const ends[] = {".localhost", ".local", ".internal", ".home.arpa"};
@@ -205,7 +206,7 @@ static bool is_ours(const struct api_origins *o, const char *authority)
            map_has(&o->domains, dot + 1);
 }
 
-// Whether the host there can only be this daemon, or a proxy before it.
+// Whether the host in `authority` can only be this daemon, or a proxy in front of it.
 static bool is_own(const struct api_origins *o, const char *authority)
 {
     char address[NAME_SIZE];
@@ -242,8 +243,8 @@ int api_origins_check(const struct api_origins *o, const char *host, const char 
                      authority, origin);
 }
 
-// A master's page shows agents, which it asks itself in Mesos: it is known by the master's address,
-// or by its port at a name that a stranger cannot have.
+// Mesos' page fetches data straight from agents. Such a page is recognized by a master's address,
+// or by a master's port on a name that no stranger can own.
 static bool is_master(const struct api_origins *o, const char *authority)
 {
     char normal[NAME_SIZE];
@@ -260,7 +261,7 @@ int api_origins_check_reader(const struct api_origins *o, const struct api_page 
         return 0;
     if (page->origin != NULL || page->fetch_site != NULL)
         return api_origins_check(o, page->host, page->origin, page->fetch_site, err);
-    // Any browser says whose page it is, unless the page forbade it.
+    // Browsers name the requesting page, unless that page forbids it.
     bool is_browser = page->program != NULL && text_starts_with(page->program, "Mozilla/");
     return is_browser || is_logged_in ? error_set(err, -EPERM, "It is not said whose page asks")
                                       : 0;

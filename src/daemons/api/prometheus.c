@@ -13,7 +13,7 @@
 
 enum { CAPTURE_COUNT_MAX = 4 };
 
-// What no row fits has its name as a label.
+// A metric that matches no row goes into this family, with its name as a label.
 #define OTHER_FAMILY "mesos_other"
 
 struct capture {
@@ -50,7 +50,7 @@ static bool match(const char *pattern, const char *name, struct captures *captur
     bool any = may_have_slash(label, label_size);
     CHECK(captures->count < CAPTURE_COUNT_MAX); // no row has more
     size_t place = captures->count++, size = 1;
-    // A part of its own: there is one way to read it.
+    // The label is a whole part of the name, so only one length can match.
     if (!any && (end[1] == '/' || end[1] == '\0') && name[0] != '\0' && name[0] != '/')
         size = strcspn(name, "/");
     for (; name[size - 1] != '\0' && (any || name[size - 1] != '/'); size++) {
@@ -162,7 +162,7 @@ static void put_mapped(struct buf *out, const struct prometheus_row *row,
 
 // ---- families ----
 
-// One more for what no row fits.
+// There is one more family than rows, for metrics that match no row.
 struct prometheus_text {
     struct rope *families; // by their first row
 };

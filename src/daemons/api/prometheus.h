@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// GET /metrics: all metrics in Prometheus' text format. Each name of /metrics/snapshot is mapped by
-// a row of the table in prometheus_rows.c; what only labels can say (containers, versions) is
-// added by the daemon.
+// GET /metrics: all metrics in Prometheus' text format. A row in prometheus_rows.c maps each name
+// of /metrics/snapshot. The daemon adds the metrics that exist only with labels (containers,
+// versions).
 
 #pragma once
 
@@ -16,17 +16,17 @@
 enum prometheus_kind {
     PROMETHEUS_GAUGE,
     PROMETHEUS_COUNTER,
-    PROMETHEUS_NONE, // a sum of others, which labels make needless
+    PROMETHEUS_NONE, // left out: a sum that Prometheus can compute from labels
 };
 
 struct prometheus_row {
-    // The name of a metric; "{label}" stands for a part of it without a slash, "{role}" and
-    // "{principal}" for one with or without. The first row that fits counts.
+    // The name of a metric. "{label}" matches a part without a slash; "{role}" and "{principal}"
+    // may also match slashes. The first matching row is used.
     const char *pattern;
     const char *family; // rows of one family stand one after another
     enum prometheus_kind kind;
     double scale;       // 0: 1
-    const char *labels; // more of them, as they are written; NULL: none
+    const char *labels; // further labels, already formatted; NULL: none
     const char *help;   // of the family's first row
 };
 
@@ -44,7 +44,7 @@ void prometheus_put_head(struct buf *out, const char *family, enum prometheus_ki
 void prometheus_put_sample(struct buf *out, const char *family,
                            const struct prometheus_label *labels, size_t count, double value);
 
-// Samples, each put into its family as it comes.
+// Collects samples, grouped by family.
 struct prometheus_text;
 struct prometheus_text *prometheus_text_new(void);
 void prometheus_text_free(struct prometheus_text *t); // NULL is fine

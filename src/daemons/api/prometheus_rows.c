@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How metrics are called in Prometheus' world: base units, counters that end in _total, agents
-// instead of slaves, and labels where Mesos puts what varies into the name.
+// The metrics' names for Prometheus. They use base units, end counters in _total, say agent instead
+// of slave, and have labels where Mesos puts a variable part into the name.
 
 #include "api/prometheus.h"
 #include "base/mem.h"
@@ -11,7 +11,7 @@
 #define NONE(pattern) {pattern, "", PROMETHEUS_NONE, 0, NULL, ""}
 #define LABELLED(pattern, family, kind, labels, help) {pattern, family, kind, 0, labels, help}
 
-// "x_ms" and what is beneath it, of the newest samples.
+// The rows for a timer: "x_ms" and the statistics beneath it.
 #define TIMING(name, family, what)                                                                   \
     {name "_ms", family "_last_seconds", PROMETHEUS_GAUGE, 1e-3, NULL, what ": the newest one."},    \
         GAUGE(name "_ms/count", family "_recent_count", what ": how many the quantiles are of."),    \

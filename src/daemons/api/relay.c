@@ -17,10 +17,10 @@
 
 enum {
     RELAY_COUNT_MAX = 200,       // requests at a time
-    QUEUE_SIZE = 256 * 1024,     // waiting for the client: from here on the peer waits
-    ERROR_SIZE_MAX = 64 * 1024,  // of an answer other than 200, which is held whole
-    PASSED_HEADER_COUNT_MAX = 4, // of the peer's
-    ASKING_HEADER_COUNT_MAX = 5, // of the client's
+    QUEUE_SIZE = 256 * 1024,     // bytes queued for the client before the peer is paused
+    ERROR_SIZE_MAX = 64 * 1024,  // bytes kept of a response other than 200
+    PASSED_HEADER_COUNT_MAX = 4, // headers passed to the client
+    ASKING_HEADER_COUNT_MAX = 5, // headers passed to the peer
 };
 
 struct relay {
@@ -28,18 +28,18 @@ struct relay {
     bool is_paused;
     bool has_logged_in;
     struct relays *all;
-    struct relay *next; // of all
+    struct relay *next; // in all->first
     struct relay_order order;
     struct http_client *client;
     struct http_request *request; // until it is answered
-    struct http_stream *stream;   // then, while an answer goes through
-    struct timer timer;           // without progress
-    int status;                   // of an answer that is held whole
-    struct buf body;              // likewise
-    bool is_cut;                  // likewise: there was more of it
-    char *type;                   // likewise
-    char *encoding;               // likewise: its Content-Encoding
-    char *challenge;              // likewise: its WWW-Authenticate
+    struct http_stream *stream;   // afterwards, while the response is streamed
+    struct timer timer;           // fires after IDLE_NS without progress
+    int status;                   // this and the rest: a buffered response, not 200
+    struct buf body;
+    bool is_cut; // the body was longer than ERROR_SIZE_MAX
+    char *type;
+    char *encoding;  // Content-Encoding
+    char *challenge; // WWW-Authenticate
 };
 
 static void drop_answer(struct relay *p)
@@ -73,7 +73,7 @@ static void note_progress(struct relay *p)
     env_timer_set(p->all->env, &p->timer, IDLE_NS);
 }
 
-// Ends it with an error, as far as the client can still be told. It is gone after it.
+// Sends an error, or breaks the stream if the response has begun. Frees the relay.
 static void fail(struct relay *p, int status, const char *text)
 {
     if (p->stream != NULL)
@@ -126,7 +126,7 @@ static void put_header(struct arena *arena, const struct http_call *call, const 
         headers[(*count)++] = (struct http_header){name, arena_strdup(arena, value)};
 }
 
-// Opens the answer of a 200. Nothing in it is to be taken for a page of ours.
+// Starts streaming a 200 response. Its headers keep browsers from running it as a page of ours.
 static void open_stream(struct relay *p, struct http_call *call)
 {
     struct http_request *r = TAKE_PTR(p->request);
@@ -189,7 +189,7 @@ static bool may_log_in(const struct relay *p)
            strstr(p->challenge, p->order.own_realm) != NULL;
 }
 
-// An answer that is held whole, and is an error.
+// Passes on a buffered response, whose status is not 200.
 static void respond_held(struct relay *p)
 {
     struct http_header headers[2];
@@ -204,7 +204,7 @@ static void respond_held(struct relay *p)
     else if (p->status == 401 && p->order.own_realm != NULL)
         http_respond_text(p->request, 403, "%s: it asks for a login that this service lacks\n",
                           p->order.name);
-    else if (p->is_cut && p->encoding != NULL) // nobody could unpack it
+    else if (p->is_cut && p->encoding != NULL) // a truncated body cannot be unpacked
         http_respond_text(p->request, p->status,
                           "%s: it answered with status %d, and a long text\n", p->order.name,
                           p->status);
@@ -268,7 +268,7 @@ static void ask(struct relay *p)
     http_client_send(p->client, &options, &callbacks, p);
 }
 
-// Those that it has not begun to answer.
+// Counts the requests that the peer has not begun to answer.
 static size_t count_at_peer(const struct relays *relays, const struct relay_order *order)
 {
     size_t count = 0;

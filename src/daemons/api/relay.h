@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Hands a request on to another daemon, and the answer back as it comes: what the one side has not
-// read yet waits with the other, in the kernel, but for a bounded queue. Without progress both are
-// given up; an answer that ends early is cut here too, and never looks whole.
+// Forwards a request to another daemon, and streams the response back. Only a bounded amount is
+// queued here; a slow client makes the peer wait. Without progress, both connections are closed. A
+// truncated response is truncated here too, and never looks complete.
 //
-// What is answered appears on our own origin: browsers are told to run nothing of it. Few headers
-// go either way.
+// The response appears under our own origin, so browsers are told to run nothing in it. Only a few
+// headers are passed in either direction.
 
 #pragma once
 
@@ -15,10 +15,10 @@
 #include "env/env.h"
 #include "net/http.h"
 
-// What a daemon has handed on. Nothing is under way once its http_server was freed.
+// A daemon's forwarded requests. None is left once its http_server is freed.
 struct relays {
     struct env *env;
-    size_t peer_max; // requests at one peer, so that one that hangs leaves room for others; 0: all
+    size_t peer_max; // limit per peer, so that a hanging one blocks no others; 0: none
     size_t count;
     struct relay *first;
 };
@@ -27,13 +27,13 @@ struct relays {
 struct relay_order {
     const char *host;
     uint16_t port;
-    const char *name;          // of whom is asked, for error texts: "Agent X"
+    const char *name;          // the peer, for error texts: "Agent X"
     const char *target;        // "/files/read?path=..."
     const char *authorization; // a header's value; NULL: none
-    // The daemon logs in by itself, in this realm, and only if it is asked to: then `authorization`
-    // is its own. Who asked for something gets a 403 then where the peer says 401.
+    // If set, `authorization` is the daemon's own login, and is sent only when the peer asks for
+    // this realm. A 401 from the peer then reaches the client as 403.
     const char *own_realm;
 };
 
-// Answers the request, now or later: with 503 when too many are under way.
+// Responds now or later; with 503 if too many requests are being forwarded.
 void relay_request(struct relays *relays, struct http_request *r, const struct relay_order *order);

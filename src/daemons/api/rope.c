@@ -10,8 +10,8 @@
 #include "wire/wire.h"
 
 enum {
-    BLOCK_SIZE = 32 * 1024,   // then it is handed on; HTTP_BLOCK_SIZE leaves room for a last value
-    JOIN_COPY_MAX = 8 * 1024, // what is smaller is copied, not kept as a block of its own
+    BLOCK_SIZE = 32 * 1024,   // ends a block; HTTP_BLOCK_SIZE has room for one more value
+    JOIN_COPY_MAX = 8 * 1024, // smaller parts are copied, not kept as blocks
 };
 
 struct json_writer rope_put_begin(struct rope *r)
@@ -38,8 +38,8 @@ static void begin_block(struct rope *r)
     buf_clear(&r->buf);
 }
 
-// Where there are many lists, most of what they hold is in their first blocks: those are to be used
-// again, too, as soon as they are large.
+// A rope moves into a reusable block as soon as it is large. With many lists, most data is in their
+// first blocks, and those should be reused too.
 void rope_put_end(struct rope *r)
 {
     if (r->buf.size >= BLOCK_SIZE) {

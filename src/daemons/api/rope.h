@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A list of JSON values or protobuf fields that is written bit by bit and handed on without a copy:
-// what is written is kept in blocks.
+// A list of JSON values or protobuf fields that is written piece by piece. It is kept in blocks, so
+// that it can be joined and sent without copying.
 
 #pragma once
 
@@ -15,11 +15,11 @@ struct rope {
     size_t count;           // elements begun
 };
 
-// A writer that puts one more value of a JSON list at the end, behind a comma if need be. Then
-// rope_put_end.
+// Returns a writer that appends one value to a JSON list, after a comma if needed. Call
+// rope_put_end afterwards.
 struct json_writer rope_put_begin(struct rope *r);
 void rope_put_end(struct rope *r);
-// The message as one more value of a list: of JSON, or of a repeated protobuf field with that
+// Appends the message to a JSON list, or as an element of the repeated protobuf field with that
 // number.
 void rope_put_message(struct rope *r, enum content_type type, unsigned field,
                       const ProtobufCMessage *message);

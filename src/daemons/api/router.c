@@ -14,7 +14,7 @@
 #include "base/check.h"
 #include "base/mem.h"
 
-// Longer ones are no route's: a path of many parts is not to be looked up once for each.
+// No route has a longer path. The limit saves a lookup for each part of a very long path.
 enum { PATH_SIZE_MAX = 100 };
 
 struct api_router *api_router_new(const char *process)
@@ -140,7 +140,7 @@ static const struct entry *find(const struct api_router *router, const char *pat
     return entry;
 }
 
-// `ret_is_exact`: it is the path's own, and not that of a parent.
+// `ret_is_exact`: the route matches the path itself, not one of its parents.
 static const struct entry *find_longest(const struct api_router *router, const char *path,
                                         bool *ret_is_exact)
 {
@@ -180,7 +180,7 @@ void api_router_disable(struct api_router *router, const char *path)
         map_put(&router->disabled, path, router);
 }
 
-// Answers 403 when a page in a browser sends what it may not.
+// Responds with 403 if a foreign page in a browser tries to change something.
 static bool require_own_page(const struct api_router *router, const struct entry *entry,
                              struct http_request *r)
 {
@@ -200,7 +200,7 @@ static bool require_own_page(const struct api_router *router, const struct entry
     return false;
 }
 
-// The realm that a route belongs to in Mesos, which follows from what it needs.
+// The route's realm in Mesos, which follows from its action.
 static enum api_realm realm_of(const struct entry *entry, const struct http_request *r)
 {
     switch (entry->route->action) {
@@ -243,7 +243,7 @@ static int check_reader(const struct api_router *router, struct http_request *r,
     return api_origins_check_reader(&router->origins, &page, api_principal(r)->name != NULL, err);
 }
 
-// Any page could read what comes as ?jsonp=, with the login that its browser sends by itself.
+// Any page could read a ?jsonp= response, using the login that the browser adds by itself.
 static bool require_own_reader(const struct api_router *router, struct http_request *r)
 {
     struct error err;
@@ -266,18 +266,19 @@ static void allow_reader(const struct api_router *router, struct http_request *r
     http_add_answer_header(r, "Vary", "Origin");
 }
 
-// False: nobody comes in who does not say it, or he must wait.
+// Returns false if the login was refused, or is still being verified.
 static bool find_principal(struct api_router *router, const struct entry *entry,
                            struct http_request *r)
 {
     const struct principal *principal = NULL;
     if (router->login != NULL && !login_check(router->login, r, realm_of(entry, r), &principal))
-        return false; // it may be gone
+        return false; // the request may be gone
     http_memo(r)->principal = principal != NULL ? principal : &router->nobody;
     return true;
 }
 
-// What the head alone decides. NULL: it has been answered, or waits.
+// Makes the checks that depend only on the request's head. Returns NULL if the request was
+// answered, or has to wait.
 static const struct entry *admit(struct api_router *router, struct http_request *r)
 {
     const char *path = http_path(r);

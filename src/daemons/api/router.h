@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The router's own data, which the files of this folder share: router.c finds the handler, gate.c
-// decides who gets there, help.c lists what there is.
+// The router's internals. router.c finds the handler, gate.c decides who may reach it, and help.c
+// lists the routes.
 
 #pragma once
 
@@ -18,7 +18,7 @@ struct entry {
     const struct api_route *route;
     void *ctx;
     bool is_open;     // to pages of other origins
-    bool is_changing; // whatever the method
+    bool is_changing; // changes something with any method
     bool is_disabled;
     api_list_calls_fn *list_calls; // NULL: it takes none
     const void *calls_ctx;
@@ -31,17 +31,17 @@ struct api_router {
     struct map disabled; // paths of no route that are disabled -> the router
     struct api_origins origins;
     struct env *env;
-    struct audit *audit; // NULL: nobody keeps books
-    struct login *login; // NULL: nobody has to say who he is
+    struct audit *audit; // NULL: no audit log
+    struct login *login; // NULL: no login is required
     struct acls *acls;   // NULL: everybody may do everything
     struct principal nobody;
     api_judge_fn *judge; // NULL: the ACLs
     void *judge_ctx;
-    // Files that are read anew.
+    // The files to reload.
     char *acls_path;        // NULL: there is none
-    char *credentials_path; // likewise
+    char *credentials_path; // NULL: there is none
     struct env_reload reload;
-    struct gate_files *files; // that are being read
+    struct gate_files *files; // the reload in progress, or NULL
 };
 
 const char *api_router_process(const struct api_router *router);
@@ -53,5 +53,5 @@ bool api_router_call(const struct api_router *router, const struct api_route *ro
 
 // gate.c
 void api_gate_free(struct api_router *router);
-// Tells the audit log that a request was refused before anybody asked for a right.
+// Audits a request that was refused before any ACL was checked.
 void api_gate_refused(const struct api_router *router, struct http_request *r, const char *why);

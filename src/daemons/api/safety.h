@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a daemon says when it is less safe than its user may think.
+// The warning of a daemon that requires no password.
 
 #pragma once
 

@@ -32,7 +32,7 @@ static int compare_doubles(const void *left, const void *right)
     return (*a > *b) - (*a < *b);
 }
 
-// Between the two samples on either side of that place.
+// Interpolates between the two nearest samples.
 static double percentile(const double *sorted, size_t count, double share)
 {
     double place = share * (double)(count - 1);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How long something took, over the last while, as Mesos' timers tell it: the newest value, and
-// from the second one on the number, the least, the greatest and percentiles.
+// Recent durations of something, reported like Mesos' timers: the newest value and, given two or
+// more samples, their count, minimum, maximum and percentiles.
 
 #pragma once
 
@@ -26,7 +26,7 @@ struct timing {
 
 void timing_free(struct timing *timing);
 void timing_add(struct timing *timing, int64_t now_ns, int64_t took_ns);
-// `name` ("registrar/state_store_ms") and what is beneath it. Samples older than `window_ns` are
-// forgotten.
+// Adds the metric `name` ("registrar/state_store_ms") and its statistics. Drops samples older than
+// `window_ns`.
 void timing_put(struct timing *timing, const char *name, int64_t now_ns, int64_t window_ns,
                 struct api_metric_sink *sink);

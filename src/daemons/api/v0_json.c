@@ -126,8 +126,7 @@ void v0_put_resources(struct json_writer *w, const struct resources *resources)
 void v0_put_resource_messages(struct json_writer *w, Mesos__V1__Resource *const *messages,
                               size_t count)
 {
-    // Tasks have cpus, mem and disk as a rule: those are added up here. Anything else goes the long
-    // way.
+    // Fast path: most tasks have only cpus, mem and disk, which are added up here.
     int64_t amounts[ARRAY_COUNT(always)] = {0};
     for (size_t i = 0; i < count; i++) {
         const Mesos__V1__Resource *m = messages[i];
@@ -333,7 +332,7 @@ static const char *name_state(Mesos__V1__TaskState state)
     return wire_enum_name(&mesos__v1__task_state__descriptor, (int)state);
 }
 
-// The names are looked up once: each task has several.
+// Caches the names of states, since each task shows several.
 static void put_state(struct json_writer *w, Mesos__V1__TaskState state)
 {
     static _Thread_local struct {
@@ -383,7 +382,7 @@ struct v0_status v0_status_of(const Mesos__V1__TaskStatus *status)
     };
 }
 
-// The role that resources are allocated to: a task's or executor's are all of one.
+// The role to which the resources are allocated. Those of one task or executor all have the same.
 static const char *role_of(Mesos__V1__Resource *const *resources, size_t count)
 {
     bool has_role = count > 0 && resources[0]->allocation_info != NULL &&

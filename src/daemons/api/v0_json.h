@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The objects of the v0 endpoints (/state and its kin) that master and agent share, written from
-// the v1 messages: keys are v0's (`slave_id`), and what is shortened there is shortened here. Each
-// function writes the writer's next value, unless its name ends in `_members`: those write keys
-// into an object that the caller opened, so that he can add his own.
+// Writes the JSON objects that the v0 endpoints (/state and similar) of master and agent share,
+// from v1 messages. Keys and short forms are v0's (`slave_id`). Each function writes one value.
+// Those ending in `_members` instead write keys into an object that the caller has opened, so that
+// it can add more.
 
 #pragma once
 
@@ -16,7 +16,7 @@
 // {"cpus":4.0,"disk":0.0,"gpus":0.0,"mem":1024.0,"ports":"[31000-32000]"}: cpus, disk, gpus and mem
 // always; revocable ones as "<name>_revocable". Amounts of one name are summed up.
 void v0_put_resources(struct json_writer *w, const struct resources *resources);
-// The same of messages, as a task or an executor carries them.
+// The same from Resource messages, as a task or an executor carries them.
 void v0_put_resource_messages(struct json_writer *w, Mesos__V1__Resource *const *messages,
                               size_t count);
 // The "..._full" arrays: whole Resource objects with `role` and `reservations` side by side
@@ -39,8 +39,8 @@ void v0_put_framework_capabilities(struct json_writer *w, const Mesos__V1__Frame
 
 void v0_put_container_status(struct json_writer *w, const Mesos__V1__ContainerStatus *status);
 
-// A task and its statuses as both daemons show them: what is shown of a task is written by
-// v0_put_task, and nowhere else. `more` has what few tasks have, and only that is read of it.
+// A task and its statuses as both daemons show them; only v0_put_task writes a task. `more` holds
+// the fields that few tasks have, and only those are read from it.
 struct v0_status {
     Mesos__V1__TaskState state;
     double timestamp;
@@ -57,7 +57,7 @@ struct v0_task {
 };
 void v0_put_status(struct json_writer *w, const struct v0_status *status);
 void v0_put_task(struct json_writer *w, const struct v0_task *t);
-// Of messages, which have to stay.
+// Fill these structs from messages, which must outlive them.
 struct v0_status v0_status_of(const Mesos__V1__TaskStatus *status);
 struct v0_task v0_task_of(const Mesos__V1__Task *task, struct arena *arena);
 // executor_id, name, framework_id, command, resources, role?, labels?, type?. The role is that of

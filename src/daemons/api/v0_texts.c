@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// See v0_texts.h. A table by hash, of two places each: who comes later takes the one that was not
-// taken last.
+// A hash table with two places per slot. A new entry replaces the older of the two.
 
 #include "api/v0_texts.h"
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How resources look in the v0 endpoints, remembered: in an answer that shows all tasks and agents
-// most of them have the same few. Bounded, and thrown away with the answer.
+// A cache of resources as v0 JSON, since most tasks and agents in a large response have the same
+// few sets. It has a fixed size, and lives as long as one response.
 
 #pragma once
 

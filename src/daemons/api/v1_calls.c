@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The calls of /api/v1 that both daemons have, by the names of their members.
+// The calls of /api/v1 that both daemons have. They access the messages' members by name.
 
 #include <errno.h>
 
@@ -35,7 +35,7 @@ static void get_version(struct api_v1_request *q)
     api_v1_respond(q, body);
 }
 
-// All metrics are at hand at once, so that no timeout can be exceeded; a negative one is refused.
+// The timeout is only validated, since no metric has to be waited for.
 static int check_get_metrics(const struct api_v1_request *q, struct error *err)
 {
     const Mesos__V1__DurationInfo *timeout =

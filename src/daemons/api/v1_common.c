@@ -109,7 +109,7 @@ static int find_type(struct api_v1_request *q, const struct api_v1_row **ret_row
     if (!api_v1_has(q->call, "type"))
         return error_set(err, -EINVAL, "Expecting 'type' to be present");
     q->name = wire_enum_name(type_enum(q->api->call), *(int *)api_v1_member(q->call, "type"));
-    CHECK(q->name != NULL); // the decoder lets none pass that it does not know
+    CHECK(q->name != NULL); // the decoder drops unknown values
     api_tell_call(q->http, q->name);
     *ret_row = find_row(q->api, q->name);
     return 0;
@@ -150,7 +150,7 @@ void api_v1_handle(const struct api_v1 *api, struct http_request *r)
         http_respond_text(r, 400, "Failed to validate %s: %s", api->call_name, err.text);
         return;
     }
-    // Without `Accept` an answer is JSON, whatever the call was written in.
+    // Without `Accept` the response is JSON, whatever the call's encoding.
     if (!api_response_type(r, CONTENT_JSON, (row->flags & API_V1_STREAM) != 0, &q->type,
                            &q->recordio))
         return;

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // POST /api/v1 of both daemons: the checks in Mesos' order, the dispatch by a table with one row
-// per call, and the calls that both have. Calls and responses of the two are different types with
-// the same shape: `type` (optional, an enum), and for each call that carries something a member
-// called like the type in small letters. Whatever is done here for both goes by these names.
+// per call, and the calls that both have. Their Call and Response messages are different types of
+// the same shape: an optional enum `type`, and for each call with arguments a member named like the
+// type in lower case. The shared code finds members by these names.
 
 #pragma once
 
@@ -14,7 +14,7 @@ struct api_v1;
 // A call that passed the checks. Lives as long as the HTTP request, in its arena.
 struct api_v1_request {
     const struct api_v1 *api;
-    void *ctx; // the daemon's, as of struct api_v1
+    void *ctx; // the `ctx` of struct api_v1
     struct http_request *http;
     const char *name;       // "GET_HEALTH"
     ProtobufCMessage *call; // whole
@@ -25,10 +25,10 @@ struct api_v1_request {
 
 struct api_v1_row {
     const char *name;   // of the type
-    enum action action; // that it needs
+    enum action action; // required to make the call
     // Answers the request, now or later.
     void (*handle)(struct api_v1_request *q);
-    // What is demanded beyond the presence of the member. NULL: nothing.
+    // Further validation, after the call's member was found present. May be NULL.
     int (*validate)(const struct api_v1_request *q, struct error *err);
     unsigned flags;
 };
@@ -44,14 +44,14 @@ struct api_v1 {
     const ProtobufCMessageDescriptor *response;
     const struct api_v1_row *const *tables; // ended by NULL; each ends with {0}
     struct api_common *common;
-    // Answers itself when it returns false (no leader, no recovery). NULL: always ready.
+    // Responds itself when it returns false (no leader, still recovering). NULL: always ready.
     bool (*is_ready)(void *ctx, struct http_request *r);
-    // The same once the call's Content-Type is known to be right. NULL: nothing else is asked.
+    // The same, called after the Content-Type has been checked. May be NULL.
     bool (*check_headers)(struct http_request *r);
     void *ctx;
 };
 
-// Of api_router_add_calls; `api` is a struct api_v1.
+// For api_router_add_calls; `api` is a struct api_v1.
 bool api_v1_list(const void *api, size_t i, struct api_call *ret_call);
 
 // Handles a request to /api/v1.
@@ -67,14 +67,14 @@ void api_v1_respond_ok(struct api_v1_request *q);
 void api_v1_refuse(struct api_v1_request *q, int status, const struct error *err);
 
 // ---- members by name, for what is written once for both daemons ----
-// Where the member's value lies (for texts and messages: the pointer to it). Aborts when the type
-// has no such member.
+// The address of the member; for strings and messages, of the pointer. Aborts if the type has no
+// such member.
 void *api_v1_member(const ProtobufCMessage *message, const char *name);
 // Whether an optional scalar is set.
 bool api_v1_has(const ProtobufCMessage *message, const char *name);
 // Marks it as set.
 void api_v1_set_has(ProtobufCMessage *message, const char *name);
-// Sets a message or a list to what another message has under the same name.
+// Copies a message or list member, without its content, from the member of the same name in `from`.
 void api_v1_copy_member(ProtobufCMessage *message, const ProtobufCMessage *from, const char *name);
 // Puts `count` pointers to messages into a repeated member.
 void api_v1_set_list(ProtobufCMessage *message, const char *name, void *values, size_t count);

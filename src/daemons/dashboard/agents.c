@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Agents for the dashboard: the table (also of those that are unreachable, or awaited after a
-// failover), and one agent with who uses it. The table is made in pieces (masterd/answers.h): each
-// agent is looked at once, and the rows that a page may show are kept in order meanwhile.
+// Agents for the dashboard: the table, and one agent with the frameworks that use it. Both include
+// agents that are unreachable, or awaited after a failover. The table is made in pieces
+// (masterd/answers.h).
 
 #include <string.h>
 
@@ -29,7 +29,7 @@ static const struct dashboard_column columns[] = {
     {0},
 };
 
-// One of the three.
+// An agent in any of its three states. The other pointers are NULL.
 struct any_agent {
     const struct agent *here;
     const struct recovered_agent *awaited;

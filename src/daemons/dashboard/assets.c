@@ -25,8 +25,8 @@ static bool has_parent_step(const char *path)
     return false;
 }
 
-// From --webui_dir. What its page may do is its own affair: that of Mesos evaluates text, and loads
-// scripts from agents.
+// Serves a file from --webui_dir. It gets no content security policy, since Mesos' own page
+// evaluates text and loads scripts from agents.
 static void respond_file(struct http_request *r, const char *directory, const char *path)
 {
     AUTO_FREE char *name = mem_printf("%s%s", directory, path);
@@ -34,7 +34,7 @@ static void respond_file(struct http_request *r, const char *directory, const ch
     static const struct http_header headers[] = {HEADERS};
     struct stat stat;
     if (fd < 0 || fstat(fd, &stat) < 0 || !S_ISREG(stat.st_mode)) {
-        // Libraries and documents are no part of our own page's sources.
+        // Libraries and documents are not in web/, so fall back to the built-in ones.
         if (text_starts_with(path, "/assets/vendor/") || text_starts_with(path, "/assets/docs/"))
             asset_respond(r, path);
         else
@@ -63,7 +63,7 @@ static void asset(void *ctx, struct http_request *r)
     respond(ctx, r, path);
 }
 
-// Parts of Mesos' page, which lie beside its assets.
+// Mesos' own page has files under /app, next to /assets.
 static void app(void *ctx, struct http_request *r)
 {
     const struct master_server *server = ctx;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Files of pages that are built in. They are packed already, and named by their content: a browser
-// that has one gets 304.
+// Serves the built-in files. They are gzipped at build time and have an ETag, so a browser that has
+// cached one gets 304.
 
 #include <string.h>
 
@@ -48,7 +48,7 @@ const char *asset_type(const char *path)
      "connect-src http: https:; base-uri 'none'; form-action 'none'; frame-ancestors "             \
      "'self'"}
 
-// Whether the browser has it already, by If-None-Match: a list of tags, maybe weak ones, or "*".
+// Whether If-None-Match names the tag. The header is a list of tags, possibly weak ones, or "*".
 static bool is_known(const struct http_request *r, const char *tag)
 {
     const char *known = http_get_header(r, "If-None-Match");

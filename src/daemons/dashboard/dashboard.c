@@ -3,11 +3,11 @@
 // The dashboard's data: /dashboard/overview (the cluster in figures), /dashboard/stream (the same
 // whenever it changed, as server-sent events), and the routes of its tables.
 //
-// The stream is the page's clock. It carries figures and a version for each table, so that a page
-// asks again only for what it shows and what changed. It is looked at on a timer while somebody
-// listens, and written only when it differs from before: a quiet cluster sends nothing, a busy one
-// at most one event per TICK to each, and the look itself is spread out when it takes long. Those
-// who may see the same are an audience, for which it is made once.
+// The stream drives the page. It carries the figures and a version of each table, so the page
+// reloads only tables that it shows and that changed. While there are listeners, a timer builds the
+// overview and sends it if it differs from the last one. So a quiet cluster sends nothing, and a
+// busy one at most one event per TICK_NS. The timer slows down if building takes long. Listeners
+// that may see the same form an audience, which shares one overview.
 
 #include "dashboard/dashboard.h"
 #include "dashboard/history.h"
@@ -24,7 +24,7 @@
 #define TICK_NS (NS_PER_S / 2)
 #define TICK_MAX_NS (10 * NS_PER_S)
 #define BEAT_NS (15 * NS_PER_S)
-// A look may take this part of the time at most.
+// Building overviews may take at most 1 / TICK_SHARE of the time.
 enum { TICK_SHARE = 300 };
 enum { LISTENERS_MAX = 1000, WAITING_SIZE_MAX = 256 * 1024 };
 
@@ -125,7 +125,7 @@ static void put_frameworks(struct json_writer *w, const struct master *m,
     json_object_close(w);
 }
 
-// Whether tasks are seen is asked for once, by the framework's user: they are counted, not shown.
+// Checks the ACLs once, with the framework's user, since tasks are only counted here.
 static void add_tasks(const struct principal *who, const struct framework *f, uint64_t now[],
                       uint64_t ended[], size_t kept[3])
 {
@@ -268,7 +268,7 @@ static void put_overview(struct buf *out, const struct master_dashboard *d,
     json_object_open(&w);
     put_self(&w, d->server);
     json_key_bool(&w, "guarded", d->server->is_guarded);
-    // All that contend, so that a page whose master died knows whom to ask.
+    // List all masters, so that a page whose master has died knows where to ask.
     json_key(&w, "masters");
     json_array_open(&w);
     election_walk_peers(d->server->election, put_master, &w);
@@ -327,7 +327,7 @@ static void history(void *ctx, struct http_request *r)
 
 // ---- who leads ----
 
-// Any master answers, and to pages of other masters, too: so an open page finds the leader.
+// Every master answers this, also to pages of other masters, so that an open page finds the leader.
 static void leader(void *ctx, struct http_request *r)
 {
     static const struct http_header headers[] = {{"Access-Control-Allow-Origin", "*"},
@@ -416,7 +416,7 @@ static void send_event(struct listener *l, const char *name, const struct buf *d
     http_stream_send(l->http, event.data, event.size);
 }
 
-// Who he is that reads, so that the page can say it.
+// Sends the listener's principal, for the page to show.
 static void send_reader(struct listener *l)
 {
     AUTO_BUF struct buf out = BUF_INIT;
@@ -434,7 +434,7 @@ static void send_all(struct master_dashboard *d, const struct audience *to, cons
                      const struct buf *data)
 {
     LIST_FOREACH (&d->listeners, struct listener, link, l) {
-        // Who does not keep up misses events, and gets the newest when it reads again.
+        // A slow listener skips events, and gets a newer one when it has caught up.
         if (l->audience == to && http_stream_queued(l->http) == 0)
             send_event(l, name, data);
     }
@@ -445,7 +445,7 @@ static bool is_equal(const struct buf *a, const struct buf *b)
     return a->size == b->size && (a->size == 0 || memcmp(a->data, b->data, a->size) == 0);
 }
 
-// A listener that missed an event while it was slow sees the beat, whose data is the same.
+// The beat carries the overview too, so a listener that skipped an event catches up.
 static void look_for(struct master_dashboard *d, struct audience *audience, struct instant now)
 {
     struct buf body = BUF_INIT;
@@ -459,7 +459,7 @@ static void look_for(struct master_dashboard *d, struct audience *audience, stru
     audience->last = body;
 }
 
-// The rules, and who may log in, may have changed since the last look.
+// Regroups the listeners, since ACLs and credentials may have been reloaded.
 static void sort_listeners(struct master_dashboard *d)
 {
     LIST_FOREACH (&d->listeners, struct listener, link, l) {
@@ -529,8 +529,8 @@ static void stream(void *ctx, struct http_request *r)
 
 // ---- signing out ----
 
-// A browser keeps a login until another one takes its place, in each realm. So the page logs in
-// here as LOGIN_SIGNED_OUT, whom everything else refuses: this asks all others who they are.
+// A browser keeps a realm's login until another one replaces it. So the page logs in here as
+// LOGIN_SIGNED_OUT, which all other endpoints refuse. Any other login gets a 401.
 static void sign_out(void *ctx, struct http_request *r)
 {
     (void)ctx;

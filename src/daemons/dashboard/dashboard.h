@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The dashboard: its files, and the data that they draw.
+// The dashboard: the files of the web page, and the endpoints that supply its data.
 
 #pragma once
 

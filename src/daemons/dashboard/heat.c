@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The dashboard's heat map: how full each agent is, a character per agent and resource, by host.
-// Pages ask for it whenever something changed, so it is made in pieces (masterd/answers.h), and one
-// is for all who ask meanwhile.
+// The dashboard's heat map: how full each agent is, as one character per agent and resource, sorted
+// by host. Pages ask for it after every change, so it is made in pieces and shared
+// (masterd/answers.h).
 
 #include <string.h>
 
@@ -15,7 +15,7 @@
 enum { RESOURCE_COUNT = 4 };
 static const char *const resource_names[RESOURCE_COUNT] = {"cpus", "mem", "disk", "gpus"};
 
-// What is told of an agent.
+// One agent in the map.
 struct square {
     struct tree_node node;
     const char *host, *id;
@@ -26,10 +26,10 @@ struct square {
 struct heat {
     struct arena *arena;
     struct dashboard_cost cost;
-    const char *set; // which agents there are
+    const char *set; // identifies the current set of agents
     bool has_names;
     struct tree squares;
-    const struct tree_node *at; // the next that is put
+    const struct tree_node *at; // the next square to write
     bool is_begun;
     struct rope names;
     struct buf states, used[RESOURCE_COUNT], offered[RESOURCE_COUNT];
@@ -49,7 +49,7 @@ static char step_of(double share)
     static const char steps[] = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz+";
     if (share < 0)
         return '-';
-    // What is used at all shows, and only what is full looks full.
+    // Any use gets at least step 1, and only full use gets the last step.
     int step = share <= 0 ? 0 : share >= 1 ? 62 : 1 + (int)(share * 61);
     return steps[step < 62 || share >= 1 ? step : 61];
 }
@@ -65,7 +65,7 @@ static char state_letter(const struct agent *a)
     return strcmp(state, "disconnected") == 0 ? 'x' : 'o';
 }
 
-// `parameter`: the set whose names are known.
+// `parameter`: the set of agents whose names the page has already.
 static void *begin_heat(struct master_server *server, const char *parameter)
 {
     struct heat *heat = mem_zalloc(sizeof(*heat));
@@ -112,7 +112,7 @@ static void put_square(struct heat *heat, const struct square *square)
     rope_put_end(&heat->names);
 }
 
-// Puts a piece of the lists; true when they are whole.
+// Writes a piece of the lists. Returns true when they are complete.
 static bool put_squares(struct heat *heat)
 {
     if (!heat->is_begun)

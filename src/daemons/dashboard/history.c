@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How much of the cluster was used over the last hour, so that a chart is there when a page is
-// opened: a ring of samples, one every ten seconds, in total and by role. It begins when this
-// master is elected, and goes with it.
+// The cluster's use over the last hour, so that a page can show a chart as soon as it opens. A ring
+// holds one sample per ten seconds, in total and by role. Sampling starts when this master is
+// elected; nothing is stored on disk.
 
 #include "dashboard/history.h"
 
@@ -18,17 +18,17 @@ static const char *const resource_names[RESOURCE_COUNT] = {"cpus", "mem", "disk"
 
 struct sample {
     float total[RESOURCE_COUNT], used[RESOURCE_COUNT], offered[RESOURCE_COUNT];
-    uint32_t tasks; // that run, or begin to
+    uint32_t tasks; // running or starting
 };
 
 struct role_samples {
     float used[SAMPLE_COUNT][RESOURCE_COUNT];
-    uint64_t last; // number of the newest sample with something in it
+    uint64_t last; // number of the newest sample in which the role was in use
 };
 
 struct dashboard_history {
     struct sample samples[SAMPLE_COUNT]; // number n is at n % SAMPLE_COUNT
-    uint64_t count;                      // that were taken
+    uint64_t count;                      // samples taken so far
     int64_t newest;                      // wall clock, ns
     struct map roles;                    // name -> struct role_samples
 };
@@ -51,7 +51,7 @@ struct dashboard_history *dashboard_history_free(struct dashboard_history *h)
 
 // ---- taking ----
 
-// Beyond ROLES_MAX roles the others are not told apart.
+// Returns NULL for roles beyond the first ROLES_MAX.
 static float *role_sample(struct dashboard_history *h, const char *name)
 {
     struct role_samples *role = map_get(&h->roles, name);
@@ -132,7 +132,7 @@ void dashboard_history_take(struct dashboard_history *h, const struct master *m,
 
 static void put_number(struct json_writer *w, double value)
 {
-    // As far as a chart can show it.
+    // Round to the precision that a chart can show.
     double step = fabs(value) >= 1000 ? 1 : fabs(value) >= 10 ? 100 : 1000;
     double rounded = round(value * step) / step;
     if (rounded == floor(rounded) && fabs(rounded) < 1e15)

@@ -10,12 +10,12 @@ struct dashboard_history;
 
 struct dashboard_history *dashboard_history_new(void);
 struct dashboard_history *dashboard_history_free(struct dashboard_history *h);
-// One more sample; to be called every dashboard_history_interval_ns. Takes time in proportion to
-// the frameworks.
+// Takes a sample; call it every dashboard_history_interval_ns(). Its cost is linear in the number
+// of frameworks.
 void dashboard_history_take(struct dashboard_history *h, const struct master *m, int64_t wall_ns);
-// As a value: {"interval", "newest", "samples", "resources": {"cpus": {"total": [...], "used",
-// "offered"}, ...}, "tasks": [...], "roles": {NAME: {"cpus": [...], ...}}}, the oldest first.
-// Of roles those that `who` may see.
+// Writes {"interval", "newest", "samples", "resources": {"cpus": {"total": [...], "used",
+// "offered"}, ...}, "tasks": [...], "roles": {NAME: {"cpus": [...], ...}}}, oldest sample first.
+// Leaves out the roles that `who` may not see.
 void dashboard_history_put(const struct dashboard_history *h, const struct principal *who,
                            struct json_writer *w);
 int64_t dashboard_history_interval_ns(void);

@@ -90,5 +90,5 @@ double dashboard_agent_share(const struct agent *a, const char *name);
 // ---- dashboard.c ----
 // A text that changes whenever an agent registers or goes; in the arena.
 const char *dashboard_agent_set(const struct master_server *server, struct arena *arena);
-// The leader alone answers, and only once it knows its registry.
+// Requires GET, and a leader that has read its registry. Responds when it returns false.
 bool dashboard_begin(struct master_server *server, struct http_request *r);

@@ -18,7 +18,7 @@ int64_t dashboard_cpu_ns(void)
     return (int64_t)time.tv_sec * NS_PER_S + time.tv_nsec;
 }
 
-enum { TIMED_STEP = 16 }; // one in so many: to read that clock costs as much as a step
+enum { TIMED_STEP = 16 }; // time one step in 16: reading the clock costs as much as a step
 
 void dashboard_cost_begin(struct dashboard_cost *cost)
 {

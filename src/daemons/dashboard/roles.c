@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Roles for the dashboard, each with what it has itself: the page adds up the tree. Made in pieces
-// (masterd/answers.h).
+// Roles for the dashboard, each with only its own resources; the page adds up the tree. Made in
+// pieces (masterd/answers.h).
 
 #include "api/rope.h"
 #include "base/mem.h"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// GET /dashboard/task: all that the master knows of one task, as the operator API tells it: a
-// framework may have had a task of that id more than once.
+// GET /dashboard/task: one task, in the operator API's format. The response has lists, since a
+// framework may have used the same task id more than once.
 
 #include <string.h>
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// GET /dashboard/tasks: tasks of all places in one table, searched, sorted and paged here, so that
-// a page need not hold 100,000 of them. It is made in pieces (masterd/answers.h): each task is
-// looked at once, and only those asked for are written.
+// GET /dashboard/tasks: active, unreachable and completed tasks in one table. The master searches,
+// sorts and pages it, so that the browser need not hold 100,000 tasks. It is made in pieces
+// (masterd/answers.h), and only the tasks on the page are written.
 
 #include <string.h>
 

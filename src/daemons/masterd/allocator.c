@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// GET /master/allocator?framework=ID, and the call MESETA_EXPLAIN_OFFERS of the operator API: what
-// a framework was offered of late, and why each group of agents is not offered to it now, in words
-// and figures. It looks at every agent, so it is for people who ask, not for polling; and it does
-// so in pieces, since others want something of the master, too. What changes meanwhile may be told
-// as it was or as it is.
+// GET /master/allocator?framework=ID, and the operator API's MESETA_EXPLAIN_OFFERS. They show a
+// framework's recent offers, and why each group of agents is not offered to it now. This visits
+// every agent, so it is meant for people and not for polling. It runs in pieces and takes no
+// snapshot: changes made meanwhile may or may not show.
 
 #include <stdio.h>
 #include <string.h>
@@ -21,20 +20,20 @@
 
 enum { AGENTS_NAMED = 10, AMOUNTS_NAMED = 16 };
 
-// Agents with one reason in one role.
+// The agents that are not offered for the same reason, in one role.
 struct group {
     enum allocator_reason reason;
     char *detail;
     size_t count;
-    const char *agent_ids[AGENTS_NAMED]; // NULL: it is not here
+    const char *agent_ids[AGENTS_NAMED]; // NULL: the agent is not registered
     const char *names[AMOUNTS_NAMED];
     int64_t amounts[AMOUNTS_NAMED]; // free on all of them, in thousandths
     size_t name_count;
-    int64_t first_until_ns, last_until_ns; // of filters
+    int64_t first_until_ns, last_until_ns; // when the first and the last filter expire
     size_t offered_to_others;              // agents with offers to other frameworks
     size_t offered_to_it;
     size_t in_maintenance; // agents whose machines are in the maintenance schedule
-    const char *other;     // one of those; its id
+    const char *other;     // the id of one of those other frameworks
     const char *other_name;
 };
 
@@ -46,14 +45,14 @@ struct answer {
     struct api_v1_request *call; // NULL: it was no call of the operator API
     const struct principal *who;
     const char *framework_id;
-    const char **agent_ids; // as they were when it was asked
+    const char **agent_ids; // copied when the request came
     size_t agent_count;
-    size_t next; // the first of them that was not looked at
+    size_t next; // index of the next agent to examine
     const struct master *master;
-    const struct framework *framework; // in this piece
+    const struct framework *framework; // looked up again for each piece
     struct arena *arena;
     struct map roles;      // role -> struct map: reason and detail -> struct group
-    const char *held_back; // why the role that is told gets no offer, whatever the agents have
+    const char *held_back; // why the current role gets no offers at all, or NULL
     struct json_writer w;
 };
 
@@ -223,7 +222,7 @@ static void put_group(struct answer *answer, const struct group *group)
     put_sentence(answer, group);
     json_key_string(w, "detail", group->detail);
     json_key_u64(w, "agents", group->count);
-    json_key(w, "agent_ids"); // of the first few
+    json_key(w, "agent_ids"); // only the first few
     json_array_open(w);
     for (size_t i = 0; i < group->count && i < AGENTS_NAMED; i++)
         if (group->agent_ids[i] != NULL)
@@ -384,7 +383,7 @@ static void refuse(struct http_request *r, const char *framework_id)
     http_respond_text(r, 404, "No framework found with ID %s", framework_id);
 }
 
-// The message is read from what the endpoint says, so that the two cannot differ.
+// Parses the endpoint's JSON into the call's message, so that the two cannot differ.
 static void respond_call(struct api_v1_request *q, const struct buf *out)
 {
     ProtobufCMessage *message;
@@ -432,7 +431,7 @@ static void look_on(struct env_hook *hook, struct instant now)
     respond(answer);
 }
 
-// `call`: NULL, or what `r` is.
+// `call` is the operator API's view of `r`, or NULL for the endpoint.
 static void explain(struct master_server *server, struct http_request *r,
                     struct api_v1_request *call, const char *framework_id)
 {

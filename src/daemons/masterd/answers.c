@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// See answers.h. One answer is made at a time, the others wait: there is one snapshot. Those
-// that are being sent are counted, and while they are more than --max_answers_size the next is not
-// begun; if that lasts, the oldest of them is cut off, since its readers do not read. The blocks of
-// those that were sent are used again: a quarter of that size is kept until nobody has asked for
-// ten seconds. What was made for an answer is given back before the next is begun, in pieces too.
+// One answer is made at a time, since the core has one snapshot. No new answer starts while more
+// than --max_answers_size waits to be sent. If that lasts ten seconds, the readers of the oldest
+// answer are disconnected. Blocks of sent answers are reused: a quarter of that size is kept until
+// ten seconds pass without a request. An answer's state is freed, also in pieces, before the next
+// one starts.
 
 #include "masterd/answers.h"
 
@@ -21,7 +21,7 @@
 
 enum {
     SMALL_SIZE = 64 * 1024,
-    KEEP_PART = 4,   // of --max_answers_size
+    KEEP_PART = 4,   // keep blocks for 1 / KEEP_PART of --max_answers_size
     DROP_BLOCKS = 2, // in one piece of work
 };
 
@@ -34,7 +34,7 @@ struct answer {
     void *made;
 };
 
-// A blob that somebody still sends.
+// A blob that is still being sent.
 struct sent_blob {
     struct list link; // answers->sent, the oldest first
     struct master_answers *answers;
@@ -43,19 +43,19 @@ struct sent_blob {
 
 struct master_answers {
     struct master_server *server;
-    struct list waiting;      // those that did not begin
-    struct answer *current;   // that is being made
-    struct list ended;        // what was made for them is given back
+    struct list waiting;      // answers that have not started
+    struct answer *current;   // the one being made
+    struct list ended;        // answers whose state is being freed
     struct master_walk *walk; // NULL: all was visited
     struct env_hook hook;
     struct list sent;
     size_t sent_size;
     struct timer patience; // set while too much is being sent
     struct timer idle;     // set while blocks are kept for the next answer
-    struct env_hook drop;  // gives them back
+    struct env_hook drop;  // frees those blocks
 };
 
-// Frees a piece of it; true at the end.
+// Frees a piece of the answer. Returns true when it is gone.
 static bool answer_free(struct answer *a)
 {
     if (a->made != NULL) {
@@ -109,7 +109,7 @@ static void cut_oldest(struct timer *timer, struct instant now)
     env_timer_set(answers->server->env, &answers->patience, PATIENCE_NS);
 }
 
-// False: the next answer has to wait until some of the others were read.
+// Returns false if the next answer must wait until others have been read.
 static bool has_room(struct master_answers *answers)
 {
     struct env *env = answers->server->env;
@@ -142,7 +142,7 @@ static void drop_blocks(struct env_hook *hook, struct instant now)
         env_in_background(answers->server->env, &answers->drop);
 }
 
-// Nobody has asked for a while.
+// No request came for KEEP_NS.
 static void on_idle(struct timer *timer, struct instant now)
 {
     (void)now;
@@ -167,7 +167,7 @@ const struct principal *master_answers_reader(const struct master_server *server
     return server->answers->current->who;
 }
 
-// What the readers may see.
+// Passes on only what the readers may see.
 static void visit_seen(void *ctx, enum master_record kind, void *record)
 {
     const struct answer *a = ctx;
@@ -210,7 +210,7 @@ static void hand_out(struct master_answers *answers, struct answer *a, struct ht
     http_blob_release(blob);
 }
 
-// Nobody wants more of it.
+// Stops making the current answer, and queues it for freeing.
 static void end(struct master_answers *answers)
 {
     answers->walk = master_walk_free(answers->walk);
@@ -291,7 +291,7 @@ struct request_reader {
     struct http_packing *packing;
 };
 
-// The request has gone, and its memory with it.
+// The client has disconnected. The reader lives in the request's arena, which is about to be freed.
 static void on_request_gone(void *ctx, struct http_request *r)
 {
     (void)r;

@@ -1,49 +1,47 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Answers that show all of the master's records (/state and its kin, GET_STATE, the first event of
-// SUBSCRIBE). Each shows one moment; it is made in pieces, in the background, while the master goes
-// on (walk.h), and is then shared by all who asked for it before that moment and may see the same
-// (struct principal). Who asks while it is made gets the next one, so that each answer is as new as
-// the question. It is sent in pieces too (http_blob).
+// Responses that show all of the master's records: /state and similar, GET_STATE, and the first
+// event of SUBSCRIBE. Each answer shows one moment. It is made in pieces in the background
+// (walk.h), and sent in pieces (http_blob). All readers share it who asked before that moment and
+// may see the same records (struct principal). A reader that asks while it is being made gets the
+// next one, so an answer is never older than its request.
 
 #pragma once
 
 #include "masterd/internal.h"
 
-// How a kind of answer is made. `made` is what it keeps meanwhile.
+// The callbacks that make one kind of answer. `made` is their state, as returned by `begin`.
 struct answer_kind {
     unsigned records; // bits of 1 << enum master_record
-    // The moment has come. `parameter`: as of master_answers_ask.
+    // Called at the moment that the answer shows. `parameter` is that of master_answers_ask.
     void *(*begin)(struct master_server *server, const char *parameter);
     void (*visit)(void *made, enum master_record kind, void *record);
-    // All was visited. The blob is the caller's. NULL: env_piece_is_over(), and it is called
-    // again for the next piece. Records may have changed or gone by then.
+    // Called after the last visit; the caller owns the blob. Returns NULL when env_piece_is_over(),
+    // and is then called again. Records may have changed or gone by then.
     struct http_blob *(*finish)(void *made);
-    // Gives back a piece of what was made, as `finish` makes it; false: there is more. Then `free`
-    // gives back the rest. NULL: that does not take long.
+    // Frees a piece of `made`, and returns false while there is more. Then `free` frees the rest.
+    // May be NULL if freeing is quick.
     bool (*free_piece)(void *made);
     void (*free)(void *made);
-    // The id of a framework: only what belongs to it is visited. NULL, and where there is no such
-    // function: all.
+    // Returns a framework's id to visit only its records, or NULL for all. May be NULL.
     const char *(*framework)(const void *made);
-    // It visits also what its readers may not see, and tells them nothing of that.
+    // True: also visit records that the readers may not see. The callbacks must not reveal them.
     bool visits_all;
 };
 
-// For whom the answer is that is being made: from `begin`, `visit` and `finish`.
+// The principal for whom the current answer is made. Valid in `begin`, `visit` and `finish`.
 const struct principal *master_answers_reader(const struct master_server *server);
 
-// Who wants one; in the record of whoever that is, which stays until `ready` or
-// master_answers_leave.
+// A reader that waits for an answer. It must stay alive until `ready` or master_answers_leave.
 struct answer_reader {
     struct list link; // of the answer
-    // The moment has come: what changes from now on is not in the answer. May be NULL.
+    // Called at the answer's moment: later changes are not in it. May be NULL.
     void (*begins)(struct answer_reader *reader);
-    // Hold the blob to keep it. NULL: the master ends.
+    // Take a reference to keep the blob. The blob is NULL if the master is shutting down.
     void (*ready)(struct answer_reader *reader, struct http_blob *blob);
 };
 
-// `parameter`: what tells one answer of a kind from another; copied.
+// `parameter` distinguishes answers of one kind; it is copied.
 void master_answers_ask(struct master_server *server, const struct answer_kind *kind,
                         const char *parameter, const struct principal *who,
                         struct answer_reader *reader);
@@ -60,8 +58,8 @@ static inline void master_answers_respond(struct master_server *server, struct h
 // Responds with a copy of a small JSON blob, wrapped in jsonp if the request asks for that.
 void master_respond_json(struct http_request *r, struct http_blob *blob);
 
-// For a large answer that is made elsewhere: whether there is room for one more, and counts it
-// until all have read it.
+// For a large response that is made elsewhere: the first checks that there is room for it, and the
+// second counts it until it has been sent.
 bool master_answers_have_room(struct master_server *server);
 void master_answers_count(struct master_server *server, struct http_blob *blob);
 

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How drivers of Apache Mesos' libmesos log in, by CRAM-MD5 (RFC 2195): the secret itself never
-// goes over the wire. A process beside the driver does it, and then the driver is that principal
-// for the gate, as long as it connects from the same address.
+// Login for drivers of Apache Mesos' libmesos, by CRAM-MD5 (RFC 2195), which never sends the
+// secret. A separate libprocess actor logs in for the driver. The gate then takes the driver for
+// that principal as long as it connects from the same address.
 //
 //   AuthenticateMessage ──> mechanisms ──> AuthenticationStartMessage ──> challenge
 //                            ──> AuthenticationStepMessage ──> completed, or failed
 //
-// Where nobody has to log in, whoever wants to is told that he has, as with a password over HTTP
-// that is not asked for.
+// If no login is required, every attempt succeeds, just as an unneeded HTTP password is ignored.
 
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
@@ -25,11 +24,11 @@
 #include "wire/wire.h"
 
 #define SESSION_NS (15 * NS_PER_S)
-#define FAILURE_NS NS_PER_S // so that guessing takes long
+#define FAILURE_NS NS_PER_S // delay of a refusal, to slow down guessing
 
 enum {
     SESSION_COUNT_MAX = 10 * 1000,
-    SESSION_COUNT_OF_IP_MAX = 100, // so that nobody keeps others out
+    SESSION_COUNT_OF_IP_MAX = 100, // so that one host cannot lock others out
     LOGIN_COUNT_MAX = 10 * 1000,
     CHALLENGE_SIZE = 80,
     MD5_SIZE = 16,
@@ -37,12 +36,12 @@ enum {
 
 struct session {
     struct master_server *server;
-    struct libprocess_route route; // to who does it
+    struct libprocess_route route; // to the actor that logs in
     struct libprocess_address driver;
-    char ip[LIBPROCESS_IP_MAX + 1]; // where he is answered
+    char ip[LIBPROCESS_IP_MAX + 1]; // where replies go
     char peer_ip[LIBPROCESS_IP_MAX + 1];
     char challenge[CHALLENGE_SIZE]; // "": none was sent
-    bool has_failed;                // and is told so when the time is over
+    bool has_failed;                // the timer sends the refusal
     struct timer timer;
 };
 
@@ -115,7 +114,7 @@ const char *master_driver_principal(void *ctx, const struct http_request *r)
     return NULL;
 }
 
-// Beyond the limit the oldest go whose drivers are not connected.
+// At the limit, drops the oldest logins whose drivers are not connected.
 static void make_room(struct master_drivers *drivers)
 {
     MAP_FOREACH (&drivers->logins, entry) {
@@ -128,7 +127,7 @@ static void make_room(struct master_drivers *drivers)
     }
 }
 
-// Not for a driver that is connected from another address.
+// Stores the login. Returns false if that driver is connected from another address.
 static bool remember(const struct session *s, const char *principal)
 {
     struct master_drivers *drivers = s->server->drivers;
@@ -215,7 +214,7 @@ static void challenge(struct session *s)
     send_to(s, &answer.base);
 }
 
-// "principal hmac", where the former may have spaces. False: it is not so.
+// Checks an answer "principal hmac", and cuts it down to the principal, which may contain spaces.
 static bool is_right(const struct session *s, char *answer)
 {
     char *space = strrchr(answer, ' ');
@@ -230,7 +229,7 @@ static bool is_right(const struct session *s, char *answer)
                   s->driver.text, answer);
     unsigned char mac[EVP_MAX_MD_SIZE];
     unsigned size = 0;
-    const char *key = secret != NULL ? secret : ""; // as long for one that is not there
+    const char *key = secret != NULL ? secret : ""; // an unknown principal takes as long
     if (HMAC(EVP_md5(), key, (int)strlen(key), (const unsigned char *)s->challenge,
              strlen(s->challenge), mac, &size) == NULL ||
         size != MD5_SIZE)
@@ -244,7 +243,7 @@ static bool is_right(const struct session *s, char *answer)
 static void check(struct session *s, const ProtobufCBinaryData *data)
 {
     AUTO_FREE char *answer = mem_strndup((const char *)data->data, data->len);
-    if (is_right(s, answer) && remember(s, answer)) { // it is the principal alone now
+    if (is_right(s, answer) && remember(s, answer)) { // `answer` is only the principal by now
         log_info("The driver %s has logged in as '%s'", s->driver.text, answer);
         complete(s);
         return;

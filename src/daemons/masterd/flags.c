@@ -163,19 +163,19 @@ static const struct flag rows[] = {
     ROW(webui_dir, FLAG_TEXT, NULL, 0, "The dashboard's files. Not given: those built in."),
 };
 
-// What Mesos has and we have not.
+// Flags of Mesos that are not implemented here.
 #define MISSING(...) FLAG_MISSING(struct master_flags, __VA_ARGS__)
 #define PENDING(n, name, alias, type, text)                                                        \
     MISSING(n, name, alias, type, text, FLAG_NOT_YET, NULL, NULL)
-// One that will never have an effect, with the reason.
+// A flag that will never have an effect, with the reason.
 #define REFUSED(n, name, why) MISSING(n, name, NULL, FLAG_TEXT, NULL, FLAG_REFUSED, why, NULL)
 #define NO_MODULES                                                                                 \
     "it names a class of a C++ module, which cannot be loaded here; masters elect their leader "   \
     "through ZooKeeper (--zk)"
-// One whose every value is right: it says what is so anyway, or it belongs to a part of Mesos that
-// cannot be asked for here. A flag that promises safety is none of these.
+// A flag that accepts any value, because it cannot matter here. Never use this for a flag that
+// promises safety.
 #define IDLE(n, name, type, text, why) MISSING(n, name, NULL, type, text, FLAG_IDLE, why ".", NULL)
-// Its default has another name too: in earlier versions of Mesos, or in most guides.
+// A flag whose default has a second name, in earlier versions of Mesos or in most guides.
 #define PENDING_NAME(n, name, text, other)                                                         \
     MISSING(n, name, NULL, FLAG_TEXT, text, FLAG_NOT_YET, NULL, other)
 #define PENDING_TEXT(n, name, text) PENDING(n, name, NULL, FLAG_TEXT, text)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The flags of mesos-master: Mesos' names, all of them. One that has no effect yet is accepted with
-// its default only.
+// The flags of mesos-master, which include all of Mesos'. A flag that has no effect yet is accepted
+// only with its default value.
 
 #pragma once
 
@@ -44,7 +44,7 @@ struct master_flags {
     int64_t agent_ping_timeout;
     uint64_t max_agent_ping_timeouts;
     int64_t agent_reregister_timeout;
-    int64_t min_agent_reregister_timeout; // the least that it may be: a flag of ours
+    int64_t min_agent_reregister_timeout; // lower limit of the previous one; not in Mesos
     char *recovery_agent_removal_limit;   // "50%"
     char *agent_removal_rate_limit;       // "1/10mins", or NULL
     bool registry_strict;
@@ -75,12 +75,12 @@ struct master_flags {
 int master_flags_parse(struct master_flags *flags, int argc, char *const argv[],
                        char *const environment[], struct error *err);
 void master_flags_free(struct master_flags *flags);
-// recovery_agent_removal_limit as a part of 1.
+// Parses recovery_agent_removal_limit as a fraction of 1.
 int master_flags_removal_limit(const struct master_flags *flags, double *ret_part,
                                struct error *err);
-// The time between two removals that agent_removal_rate_limit leaves; 0: as many as there are.
+// Parses agent_removal_rate_limit as the time between two removals; 0 means no limit.
 int master_flags_removal_interval(const struct master_flags *flags, int64_t *ret_ns,
                                   struct error *err);
-// Who has to log in.
+// The flags about logins, ACLs and the audit log.
 struct api_gate_options master_flags_gate(const struct master_flags *flags);
 size_t master_flags_tables(const struct flag_table **ret_tables);

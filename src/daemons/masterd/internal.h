@@ -16,13 +16,13 @@
 
 #define MASTER_SERVER_MAGIC 0x6d737276u
 
-// How a framework hears of its events: by the HTTP answer to its SUBSCRIBE (scheduler.c), or by
-// messages that are sent to it (drivers.c). Each embeds this, zeroed but for `ways`.
+// Delivers events to a framework: through the HTTP response to its SUBSCRIBE (scheduler.c), or as
+// libprocess messages (drivers.c). Both embed this struct, zeroed apart from `ways`.
 struct master_listener {
     struct master_subscriber base;
     const struct master_listener_ways *ways;
 };
-struct master_listener_ways { // as of struct master_ops
+struct master_listener_ways { // see struct master_ops
     void (*send)(struct master_listener *listener, const Mesos__V1__Scheduler__Event *event);
     size_t (*count_waiting)(const struct master_listener *listener);
     void (*close)(struct master_listener *listener);
@@ -45,17 +45,17 @@ struct master_server {
     struct master_drivers *drivers;
     struct list watchers; // of the operator API: watcher.link, the oldest first
     size_t watcher_count, watcher_count_max;
-    struct master_answers *answers; // that are being made, or sent
+    struct master_answers *answers; // being made or sent
     size_t answers_size_max;
-    struct list backups; // who waits for the one that is being made: backup_reader.link
+    struct list backups; // backup_reader.link: requests waiting for the current backup
     size_t event_stream_size_max;
-    uint64_t slow_streams_closed; // since more waited on them than that
-    uint64_t answers_cut;         // connections that did not read theirs
+    uint64_t slow_streams_closed; // for exceeding that size
+    uint64_t answers_cut;         // connections closed for not reading an answer
     struct list links;            // agent_link.link
     struct arena *frame_arena;    // of the frame that is being handled
     struct list writes;           // pending_write.link
-    struct list durable;          // those that are durable, until the core has gone on with them
-    struct env_hook go_on;        // set while there are such
+    struct list durable;          // durable writes that the core has not handled yet
+    struct env_hook go_on;        // set while that list is not empty
     struct election *election;
     const Mesos__V1__MasterInfo *leader; // NULL: none is known
     bool leads;                          // elected; `leader` is ourselves
@@ -68,30 +68,30 @@ struct master_server {
     char *external_log_file;
     char *webui_dir;
     const struct master_page *page;
-    struct master_dashboard *dashboard; // the page's own
+    struct master_dashboard *dashboard; // state of the page
     struct timing rounds;               // of the allocator
-    struct timing round_waits;          // from the turn's moment until one began
+    struct timing round_waits;          // from the turn's start to a round's start
     struct timing writes_took;          // until a batch of the registry was durable
     int64_t round_began;                // monotonic, ns
     int64_t load_began;
     double load_took_ms;       // negative: the registry is not loaded
     struct map registry_sizes; // key -> bytes of key and value, as uintptr_t
     uint64_t registry_size;
-    size_t write_count;   // of `writes`
-    struct relays relays; // requests that are with an agent
-    bool knows_agents;    // they have to log in
-    bool is_guarded;      // operators and frameworks have to
+    size_t write_count;   // entries in `writes` and `durable`
+    struct relays relays; // requests forwarded to agents
+    bool knows_agents;    // agents must log in
+    bool is_guarded;      // operators and frameworks must log in
     struct map strangers; // address -> how often it tried to register, as uintptr_t
 };
 
-// Runs the turn's end for the core. After every input to it.
+// Schedules a step of the core at the end of this turn. Call it after every input to the core.
 void master_server_touch(struct master_server *server);
 
 // Ends a leader beside which masters of Apache Mesos contend, unless it has agents of its own and
 // none of theirs has tried to register. `ctx` is the server.
 void master_server_yield_to_mesos(void *ctx);
 
-// What only the leader answers: another master redirects to it, or says 503 while there is none.
+// Returns true on the leader. Otherwise redirects to the leader, or responds 503 if there is none.
 bool master_require_leader(struct master_server *server, struct http_request *r);
 // The same, and 503 until the registry was read.
 bool master_require_recovery(struct master_server *server, struct http_request *r);
@@ -103,16 +103,17 @@ static inline struct framework *master_any_framework(const struct master *m, con
     return f != NULL ? f : map_get(&m->completed_ids, id);
 }
 
-// Ends a framework for an operator, and answers him.
+// Tears a framework down for an operator, and responds.
 void master_teardown_for(struct master_server *server, struct http_request *r, const char *id);
 
 // scheduler.c
 void master_scheduler_free_all(struct master_server *server);
-// What is to be looked at before the core gets a call: that it is sound, that who asks is who the
-// framework says, and, of SUBSCRIBE and UPDATE_FRAMEWORK, the gate. False: it has been answered.
+// Checks a call before the core gets it: validates it, compares the client's principal with the
+// framework's, and passes the gate for SUBSCRIBE and UPDATE_FRAMEWORK. Responds when it returns
+// false.
 bool master_scheduler_check(struct master_server *server, struct http_request *r,
                             Mesos__V1__Scheduler__Call *call);
-// Hands it to the core (master_call), and tells the audit log what it ends.
+// Passes the call to master_call. Calls that end something are written to the audit log.
 int master_scheduler_call(struct master_server *server, struct http_request *r,
                           Mesos__V1__Scheduler__Call *call, const char *stream_id,
                           struct error *err);
@@ -124,7 +125,7 @@ void master_drivers_free(struct master_server *server);
 void master_drivers_put_metrics(const struct master_server *server, struct api_metric_sink *sink);
 // "scheduler-1@ip:port"; NULL: the framework speaks HTTP, or is not connected.
 const char *master_driver_address(const struct framework *f);
-// driver_login.c; of struct api_gate_options
+// driver_login.c: for struct api_gate_options
 const char *master_driver_principal(void *ctx, const struct http_request *r);
 
 // link.c
@@ -142,14 +143,14 @@ extern const struct api_route master_allocator_routes[], master_driver_login_rou
     master_tasks_routes[];
 
 // roles.c, metrics.c, v1.c
-// What a role's quota guarantees and allows, and how much of it is in use.
+// Adds the metrics of a role's quota: guarantees, limits and use.
 struct role_node;
 void master_role_put_metrics(const struct role_node *role, struct api_metric_sink *sink);
-// Of struct api_common_options; ctx is the server.
+// For struct api_common_options; ctx is the server.
 void master_metrics_answer(void *ctx, struct http_request *r, enum metrics_form form);
 void master_v1_add_routes(struct master_server *server);
 // v1_events.c
 void master_v1_notice(void *ctx, const struct master_notice *notice);
 void master_v1_free_watchers(struct master_server *server);
-// The core's answer to a call that waited for the registry: `waiter` is its http_request.
+// Responds to a call that waited for the registry. `waiter` is its http_request.
 void master_v1_answer(void *ctx, void *waiter, int status, const char *text);

@@ -3,9 +3,9 @@
 // The master's end of the agent link. One connection may carry many agents, each on a channel of
 // its own; the record of a channel is made when an agent registers on it.
 //
-// A frame without a payload closes its channel, in both directions. When the core lets go of an
-// agent, its connection is closed if no other agent uses it; otherwise such a frame tells the agent
-// to begin anew. What else it had sent by then is dropped.
+// A frame without a payload closes its channel, in either direction. When the core drops an agent,
+// its connection is closed if no other agent uses it. Otherwise such a frame tells the agent to
+// register again. Its other pending messages are dropped.
 
 #include <string.h>
 
@@ -16,10 +16,10 @@
 #include "net/link.h"
 #include "wire/wire.h"
 
-// No machine has as many agents behind one connection.
+// Far more agents than any machine puts behind one connection.
 enum { CHANNEL_COUNT_MAX = 256 * 1024 };
 
-// Channels with lower numbers, as all should be, are found by their number.
+// Channels below this number, normally all, are kept in an array. The others are in a map.
 enum { NEAR_MAX = 4096 };
 
 struct agent_link {
@@ -27,7 +27,7 @@ struct agent_link {
     struct link *net;
     struct list link;            // server->links
     uint64_t age;                // master_number_link
-    const char *principal;       // that it logged in as; NULL: none
+    const char *principal;       // its login; NULL: none
     struct agent_channel **near; // by number
     uint32_t near_size;
     uint32_t channel_count; // all
@@ -40,7 +40,7 @@ struct agent_channel {
     uint32_t number;
 };
 
-// Six bits a letter.
+// Encodes the number as a map key, six bits per character.
 static const char *channel_key(char text[16], uint32_t number)
 {
     size_t size = 0;
@@ -141,7 +141,7 @@ void master_link_close(void *ctx, struct master_channel *channel)
     link_drop(l);
 }
 
-// The channel's record, made now if this is how an agent begins; NULL: it is closed.
+// Finds the channel, or creates it if the message is a registration. NULL: the channel is closed.
 static struct agent_channel *channel_get(struct agent_link *l, uint32_t number,
                                          const Meseta__Link__ToMaster *message)
 {

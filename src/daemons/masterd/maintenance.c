@@ -12,7 +12,7 @@
 
 // ---- schedule ----
 
-// Without machines for who may not see them.
+// Returns an empty schedule to a client that may not see it.
 static const Mesos__V1__Maintenance__Schedule *schedule_for(const struct master_server *server,
                                                             const struct http_request *r)
 {
@@ -86,7 +86,8 @@ static Mesos__V1__Allocator__InverseOfferStatus *make_answer(struct arena *arena
     return status;
 }
 
-// What frameworks answered about the agents of each machine that drains: `by_number` has them.
+// Adds the frameworks' answers to inverse offers to each draining machine. `by_number` is indexed
+// by the machine's number.
 static void put_answers(struct arena *arena, const struct master *m, draining_t **by_number)
 {
     size_t *most = arena_calloc(arena, m->maintenance->machines.count + 1, sizeof(*most));

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The master's metrics. Each framework has a hundred of its own, each quota a dozen, so that with
-// thousands of them /metrics/snapshot, /metrics and GET_METRICS are as large as /state of a small
-// cluster: they are made in pieces (answers.h).
+// The master's metrics. Each framework has a hundred of its own, and each quota a dozen. With
+// thousands of those, /metrics/snapshot, /metrics and GET_METRICS get large, so they are made in
+// pieces (answers.h).
 
 #include <stdlib.h>
 #include <string.h>
@@ -25,14 +25,14 @@ static void put_timings(struct master_server *server, struct api_metric_sink *si
     timing_put(&server->writes_took, "registrar/state_store_ms", now, 24 * hour, sink);
     if (server->load_took_ms >= 0)
         api_metric(sink, "registrar/state_fetch_ms", server->load_took_ms);
-    // Where Mesos has a replicated log: whether what it holds is known.
+    // In Mesos this is about the replicated log; here it says whether the registry was read.
     api_metric(sink, "registrar/log/recovered", server->recovered ? 1 : 0);
     api_metric(sink, "registrar/queued_operations", (double)server->write_count);
     api_metric(sink, "registrar/registry_size_bytes", (double)server->registry_size);
 }
 
-// Frames and requests are handled as they are read: nothing stands between. What waits is the
-// continuation of each registry write, and a round of the allocator until the turn's end.
+// Frames and requests are never queued. Only registry writes wait, and a round of the allocator
+// until the end of the turn.
 static void put_queues(struct master_server *server, struct api_metric_sink *sink)
 {
     double rounds = master_round_is_due(server->core, env_now(server->env));
@@ -43,7 +43,7 @@ static void put_queues(struct master_server *server, struct api_metric_sink *sin
     api_metric(sink, "allocator/mesos/event_queue_dispatches", rounds);
 }
 
-// All but what the core and quotas tell.
+// The shell's own metrics, as opposed to those of the core and of quotas.
 static void put_own(struct master_server *server, struct api_metric_sink *sink)
 {
     api_metric(sink, "master/operator_event_stream_subscribers", (double)server->watcher_count);
@@ -82,10 +82,10 @@ struct metrics {
     struct agent_sums agents;
     struct owners frameworks;
     struct owners quotas;
-    struct role_tree *roles;      // what they hold; NULL: there are no quotas
-    struct api_metric_sink *sink; // what has no owner; NULL: nothing was written yet
+    struct role_tree *roles;      // sums for the quotas; NULL: there are no quotas
+    struct api_metric_sink *sink; // metrics without an owner; NULL before the first piece
     const struct api_metric *others;
-    size_t other_count, next_other; // of those
+    size_t other_count, next_other; // index into `others`
     struct rope list;               // members of the JSON object, or of the Response
     struct prometheus_text *text;   // METRICS_PROMETHEUS
 };
@@ -172,7 +172,7 @@ static void put(void *ctx, const char *name, double value)
     }
 }
 
-// Those that have no owner, up to that name (NULL: all the rest).
+// Writes the metrics without an owner whose names sort up to `end` (NULL: all the rest).
 static void put_others(struct metrics *m, const char *end)
 {
     for (; m->next_other < m->other_count; m->next_other++) {
@@ -248,7 +248,7 @@ static struct http_blob *put_last(struct metrics *m)
     return NULL;
 }
 
-// A quota is a piece, and so is a framework.
+// Each call writes one quota or one framework.
 static struct http_blob *finish(void *made)
 {
     struct metrics *m = made;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Operations on agents' resources by operators: the calls of the v1 API, and /reserve, /unreserve,
-// /create-volumes and /destroy-volumes; and which operations there are.
+// Operators' operations on agents' resources: the calls of the v1 API including GET_OPERATIONS, and
+// /reserve, /unreserve, /create-volumes and /destroy-volumes.
 
 #include <errno.h>
 #include <string.h>
@@ -13,7 +13,7 @@
 typedef Mesos__V1__Offer__Operation operation_t;
 #define OPERATION(NAME) MESOS__V1__OFFER__OPERATION__TYPE__##NAME
 
-// An operation of that type. Its body's members are for the caller to fill in.
+// Creates an operation of that type. The caller fills in its body.
 static operation_t *make_operation(struct arena *arena, Mesos__V1__Offer__Operation__Type type,
                                    ProtobufCMessage **ret_body)
 {
@@ -32,12 +32,12 @@ static operation_t *make_operation(struct arena *arena, Mesos__V1__Offer__Operat
     return operation;
 }
 
-// Answers with what the core says of it.
+// Passes the operation to the core, and responds with the result.
 static void operate(struct master_server *server, struct http_request *r, const char *agent_id,
                     operation_t *operation)
 {
     const char *text = NULL;
-    // The core asks the ACLs, once it knows that the operation makes sense.
+    // The core checks the ACLs after it has validated the operation.
     if (!api_pass(r, ACTION_ANY_PRINCIPAL))
         return;
     int status = master_operate(server->core, agent_id, operation, api_principal(r)->name,
@@ -62,7 +62,7 @@ static int check_agent_id(const struct api_v1_request *q, struct error *err)
                            "supported right now");
 }
 
-// The calls have the operations' members, and the agent's id.
+// Each of these calls has the members of its operation, plus the agent's id.
 static void call_operate(struct api_v1_request *q)
 {
     static const struct {

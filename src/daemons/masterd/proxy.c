@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// GET /agent/AGENT_ID/...: sandboxes and other views of an agent for whoever reaches only the
-// master. The request goes to that agent, with its query unchanged, and the answer comes back
-// (api/relay.h). Only the paths in the table are forwarded.
+// GET /agent/AGENT_ID/...: an agent's sandboxes and other views, for clients that reach only the
+// master. The request is forwarded with its query unchanged (api/relay.h). Only the paths in the
+// table are forwarded.
 //
-// POST /agent/AGENT_ID/api/v1 takes one call, KILL_CONTAINER: no call of the master's ends a task,
-// and the agent takes none from a page of the master's. The router has asked whose page it is.
+// POST /agent/AGENT_ID/api/v1 forwards only KILL_CONTAINER. The dashboard needs it: the master has
+// no call that kills a task, and the agent refuses calls from the master's page. The router has
+// already checked the page's origin.
 
 #include <stdio.h>
 #include <string.h>
@@ -65,7 +66,7 @@ static bool find_address(struct arena *arena, const char *pid, const char **ret_
     return true;
 }
 
-// Where that agent is; or answers why that is not known.
+// Finds the agent's address. Responds with the reason when it returns false.
 static bool locate(struct master_server *server, struct http_request *r, const char *id,
                    const char **ret_host, uint16_t *ret_port)
 {
@@ -101,7 +102,7 @@ static const char *sandbox_user(const struct master_server *server, struct http_
     return user != NULL ? arena_strdup(http_arena(r), user) : f->info->user;
 }
 
-// As whom the task runs; NULL: it is not known, or he who asks is not to know of its framework.
+// The user as whom the task runs. NULL if the task is unknown, or its framework is hidden.
 static const char *task_user(const struct master_server *server, struct http_request *r)
 {
     const char *framework_id = http_query(r, "framework_id"), *id = http_query(r, "task_id");
@@ -133,7 +134,7 @@ static bool may_look(const struct master_server *server, struct http_request *r,
     return api_pass_on(r, target->action, &object, 1);
 }
 
-// Whether it is the one call that is forwarded, and may be; else it is answered.
+// Checks that the call is KILL_CONTAINER and is allowed. Responds when it returns false.
 static bool may_kill(struct http_request *r)
 {
     enum content_type type;
@@ -144,7 +145,7 @@ static bool may_kill(struct http_request *r)
     const Mesos__V1__Agent__Call *call = (const void *)message;
     const Mesos__V1__Agent__Call__KillContainer *kill = call->kill_container;
     if (call->type == MESOS__V1__AGENT__CALL__TYPE__KILL_CONTAINER) {
-        // Whose container it is, the agent knows, and asks its own ACLs.
+        // Only the agent knows the container's user; it checks its own ACLs.
         bool is_nested = kill != NULL && kill->container_id->parent != NULL;
         return is_nested ? api_pass_on(r, ACTION_KILL_NESTED_CONTAINER, (const char *[]){NULL}, 1)
                          : api_pass(r, ACTION_KILL_STANDALONE_CONTAINER);
@@ -153,8 +154,8 @@ static bool may_kill(struct http_request *r)
     return false;
 }
 
-// Who says at the master who he is, says it to agents only where these log in: else everybody could
-// add one, and collect secrets. What the master did not ask for is meant for the agent.
+// Forward a login only if agents must log in to this master. Otherwise anybody could add an agent
+// and collect passwords. A login that the master did not ask for is meant for the agent.
 static const char *authorization_for_agent(const struct master_server *server,
                                            const struct http_request *r)
 {

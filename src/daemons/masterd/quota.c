@@ -11,7 +11,7 @@
 #include "masterd/v1.h"
 #include "wire/wire.h"
 
-// The body as text, for the errors that repeat it.
+// The start of the body, for error messages that quote it.
 static const char *body_text(struct http_request *r)
 {
     size_t size;

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// GET /registrar(1)/registry: what the registry holds, in the shape of Mesos' one big message. Read
-// from what the core knows to be durable: agents in pieces (answers.h), what else there is
-// when the moment comes.
+// GET /registrar(1)/registry: the registry's content, in the shape of Mesos' Registry message. It
+// is taken from the core's durable state. Agents are written in pieces (answers.h), the rest at
+// once.
 //
-// GET /registry/backup: a file that can stand in the place of registry.db.
+// GET /registry/backup: a file that can replace registry.db.
 
 #include <errno.h>
 #include <string.h>
@@ -227,8 +227,8 @@ static void registry_endpoint(void *ctx, struct http_request *r)
 
 // ---- the backup ----
 
-// Who waits for the copy. The request stays until it is answered, since nobody wants to know when
-// its connection goes.
+// A request that waits for the copy. It has no abort callback, so it stays valid until it is
+// answered.
 struct backup_reader {
     struct list link; // server->backups
     struct http_request *request;
@@ -259,8 +259,8 @@ static void on_copied(void *ctx, int result, void *data, size_t size, const stru
     http_blob_release(blob);
 }
 
-// What a client was told to be durable before it asks is in it, also when others asked before: so
-// all who ask until the copy is there share it.
+// The copy contains every write that was reported durable before the copy is finished. So all
+// requests that arrive until then can share it.
 static void backup_endpoint(void *ctx, struct http_request *r)
 {
     struct master_server *server = ctx;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// See role_tree.h. All is in one arena.
+// Nodes, names and sums all live in the tree's arena.
 
 #include "masterd/role_tree.h"
 
@@ -16,7 +16,7 @@ enum { NAMES_MAX = 64 }; // of resources in one sum; others are left out
 struct role_tree {
     struct arena *arena;
     struct map nodes;         // name -> struct role_node
-    struct role_node *recent; // that was looked for last; mostly it is the next, too
+    struct role_node *recent; // the last one looked up, which is usually the next too
     struct role_node **list;  // the known ones, sorted; NULL: role_tree_next was not called yet
     size_t count, next;       // of `list`
     bool is_fixed;            // by --roles: no more become known
@@ -63,7 +63,7 @@ int64_t role_amounts_get(const struct role_amounts *amounts, const char *name)
 
 // ---- roles ----
 
-// `name` is the arena's.
+// `name` must live in the arena.
 static struct role_node *add_node(struct role_tree *tree, const char *name)
 {
     struct role_node *node = arena_zalloc(tree->arena, sizeof(*node));
@@ -73,7 +73,7 @@ static struct role_node *add_node(struct role_tree *tree, const char *name)
     return node;
 }
 
-// The role, made with all above it if need be.
+// Finds the role, or creates it along with its ancestors.
 static struct role_node *get_node(struct role_tree *tree, const char *role)
 {
     if (tree->recent != NULL && strcmp(tree->recent->name, role) == 0)
@@ -100,7 +100,7 @@ static void make_known(struct role_node *node)
         node->is_known = true;
 }
 
-// Somebody uses it.
+// As get_node, and lists the role unless --roles fixes the list.
 static struct role_node *use_role(struct role_tree *tree, const char *role)
 {
     struct role_node *node = get_node(tree, role);
@@ -231,7 +231,7 @@ static void add_reserved(struct role_tree *tree, const struct resources *r, enum
 
 void role_tree_add_agent(struct role_tree *tree, const struct agent *a)
 {
-    // Nearly none reserves anything, and then nobody holds such a thing there.
+    // Most agents have no reservations, so nothing reserved can be used or offered there.
     if (!resources_has_reserved(a->total))
         return;
     add_reserved(tree, a->total, ROLE_RESERVED);

@@ -70,7 +70,7 @@ static void put_quota(struct json_writer *w, struct arena *arena, const struct r
     for (size_t i = 0; quota != NULL && i < quota->n_limits; i++)
         json_key_double(w, quota->limits[i]->key, quota->limits[i]->value->value);
     json_object_close(w);
-    // What is reserved counts, and was counted already where it is held.
+    // Reservations count as consumed. Their allocated part must not count twice.
     struct role_amounts consumed = {0};
     role_amounts_add(&consumed, arena, &role->sums[ROLE_ALLOCATED], 1);
     role_amounts_add(&consumed, arena, &role->sums[ROLE_RESERVED], 1);
@@ -105,7 +105,8 @@ static void put_role(struct json_writer *w, const struct roles_answer *answer,
 
 // ---- GET_ROLES ----
 
-// What the role and those below it hold, or are offered; of these kinds only, as in Mesos.
+// Sums what the role and its descendants hold or are offered. Mesos shows only these four
+// resources.
 static void put_sums(struct arena *arena, Mesos__V1__Role *role, const struct role_node *node)
 {
     static const char *const names[] = {"cpus", "disk", "gpus", "mem"};

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// POST /api/v1/scheduler. The checks that need no cluster are here, in Mesos' order; the rest is
-// the core's. A SUBSCRIBE's answer is the stream of events; each event is one record in one chunk.
+// POST /api/v1/scheduler. The checks that need no cluster state are made here, in Mesos' order; the
+// core makes the others. The response to SUBSCRIBE is the event stream, with one record per chunk.
 
 #include <errno.h>
 #include <string.h>
@@ -89,7 +89,8 @@ static void subscribe(struct master_server *server, struct http_request *r,
 {
     enum content_type type;
     bool recordio;
-    // Mesos knows two types here and names them in its own order; RecordIO is taken as well.
+    // Mesos accepts JSON and protobuf here, and its error text names only those. We accept RecordIO
+    // too.
     if (!api_accepts(r, "Accept", CONTENT_RECORDIO_NAME) &&
         !api_response_type(r, request_type, false, &type, &recordio))
         return;
@@ -113,7 +114,7 @@ static void subscribe(struct master_server *server, struct http_request *r,
     master_server_touch(server);
 }
 
-// A framework that has logged in is that principal in all that it does. Returns 0 or -EINVAL.
+// A framework that has logged in must use that principal in every call. Returns 0 or -EINVAL.
 static int check_principal(const struct master_server *server, const struct http_request *r,
                            const Mesos__V1__Scheduler__Call *call, struct error *err)
 {
@@ -140,7 +141,7 @@ static int check_principal(const struct master_server *server, const struct http
     return 0;
 }
 
-// What a call ends, for the audit log: rules are not about it. NULL: it ends nothing.
+// The id of what the call ends, or NULL. No ACL covers these calls, so they are audited here.
 static const char *ended_by(const Mesos__V1__Scheduler__Call *call)
 {
     switch (call->type) {
@@ -218,7 +219,7 @@ static void scheduler(void *ctx, struct http_request *r)
     int status = master_scheduler_call(server, r, call, stream_id, &err);
     master_server_touch(server);
     if (status == 0)
-        return; // its rate limit holds it up; the core answers
+        return; // delayed by its rate limit; the core responds later
     if (status >= 400)
         http_respond_text(r, status, "%s", err.text);
     else

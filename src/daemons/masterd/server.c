@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The frame of the master's shell: makes the parts, steps the core at each turn's end, writes its
-// registry, and answers the endpoints that need nothing but the frame.
+// The frame of the master's shell. It creates the parts, steps the core at the end of each turn,
+// writes the registry, follows the election, and serves a few small endpoints.
 
 #include <errno.h>
 #include <stdlib.h>
@@ -14,12 +14,12 @@
 #include "masterd/answers.h"
 #include "masterd/internal.h"
 
-enum { REQUESTS_AT_AGENT_MAX = 50 }; // that went through the master
+enum { REQUESTS_AT_AGENT_MAX = 50 }; // forwarded to one agent at a time
 
 // ---- the turn ----
 
-// Lets the core do what is due, and asks to be called when there is more: in this turn still, or
-// when the timer says so. Most turns do not change when that is.
+// Runs what is due in the core, and schedules the next step: in this turn, or by the timer. Most
+// turns leave the timer as it is.
 static void step_core(struct master_server *server, struct instant now)
 {
     int64_t next = master_next(server->core);
@@ -43,7 +43,7 @@ static void end_turn(struct env_hook *hook, struct instant now)
         return;
     if (server->recovered)
         step_core(server, now);
-    // What becomes durable here may give the core more to do: whoever is told of it touches anew.
+    // A write that becomes durable here may give the core more work; its callback schedules a step.
     store_flush(server->store);
     if (!server->failed && store_is_pending(server->store))
         master_server_touch(server);
@@ -60,14 +60,13 @@ static void on_timer_due(struct timer *timer, struct instant now)
     master_server_touch(CONTAINER_OF(timer, struct master_server, timer));
 }
 
-// Reads the clock itself: a turn's moment does not pass within the turn.
+// Reads the real clock, since env_now() stands still during a turn.
 static int64_t clock_ns(void)
 {
     return (int64_t)uv_hrtime();
 }
 
-// A round waits for the end of the turn whose input made it due; one that a timer made due hardly
-// waits: the turn begins with it.
+// Times a round of the allocator, and how long after the turn's start it began.
 static void note_round(void *ctx, bool begins)
 {
     struct master_server *server = ctx;
@@ -82,7 +81,7 @@ static void note_round(void *ctx, bool begins)
 
 // ---- the registry ----
 
-// The program ends with this turn; nothing is decided any more.
+// Ends the program after this turn. The core is not stepped again.
 static void give_up(struct master_server *server)
 {
     server->failed = true;
@@ -97,7 +96,7 @@ static void core_gives_up(void *ctx, const char *why)
     give_up(server);
 }
 
-#define DURABLE_NS (10 * NS_PER_MS) // of a turn, after which the rest waits for the next ones
+#define DURABLE_NS (10 * NS_PER_MS) // later in a turn, durable writes are deferred
 
 struct pending_write {
     struct list link;
@@ -124,8 +123,8 @@ static void go_on_with(struct pending_write *write)
     master_server_touch(server);
 }
 
-// Hundreds of agents may be in one transaction, each with thousands of tasks: they are admitted in
-// several turns, in the order of the writes.
+// Reports durable writes to the core in order, over several turns. One transaction may admit
+// hundreds of agents, each with thousands of tasks.
 static void go_on(struct env_hook *hook, struct instant now)
 {
     (void)now;
@@ -146,7 +145,7 @@ static void on_write_durable(void *ctx, int result, const struct error *err)
     list_remove(&write->link);
     if (result < 0) {
         server->write_count--;
-        // What is stored is unknown now: nothing more may be decided here.
+        // The stored state is unknown, so the master must not decide anything more.
         if (!server->failed)
             log_error("Failed to write the registry: %s", err->text);
         mem_free(write);

@@ -17,7 +17,7 @@
 
 struct master_server;
 
-// What a master shows to people, beside its APIs (src/daemons/dashboard).
+// The master's web page (src/daemons/dashboard).
 struct master_page {
     void (*open)(struct master_server *server); // adds its routes
     void (*close)(struct master_server *server);
@@ -33,10 +33,10 @@ struct master_server_options {
     struct master_options master;   // `port` is filled in
     bool is_advertised;             // others reach us at master.ip, which need not be ours
     bool trusts_driver_addresses;   // --trust_driver_addresses
-    const char *zk;                 // where masters contend, as election.h takes it; NULL: we lead
+    const char *zk;                 // the election's URL (election.h); NULL: none
     int64_t zk_session_timeout_ns;  // with zk
     const char *cluster;            // shown by /state; NULL: none
-    const char *log_dir;            // likewise; its log is readable as /master/log
+    const char *log_dir;            // also shown; its log is readable as /master/log
     const char *external_log_file;  // readable as /master/log instead; NULL: none
     size_t event_stream_count_max;  // of the operator API; 0: 1000
     size_t event_stream_size_max;   // bytes that wait on one stream of events; 0: 64 MiB
@@ -54,7 +54,7 @@ struct master_server_options {
 int master_server_new(const struct master_server_options *options,
                       struct master_server **ret_server, struct error *err);
 struct master_server *master_server_free(struct master_server *server);
-// Only agents on these hosts are offered. NULL: all.
+// Only agents on these hosts are offered to frameworks. NULL: all.
 void master_server_set_whitelist(struct master_server *server, const char *const *hosts,
                                  size_t count);
 struct master *master_server_core(struct master_server *server);

@@ -1,26 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What somebody may see of the master's records, by the ACLs: of frameworks, tasks and executors
-// those of some users, of resources those of some roles.
+// Applies the ACLs to the master's records. They hide frameworks, tasks and executors by user, and
+// resources by role.
 
 #pragma once
 
 #include "masterd/internal.h"
 
-// As whom it runs. The caller frees it.
+// The user as whom the task runs. The caller frees it.
 char *master_task_user(const struct task *t);
 
-// Whether he sees the record at all. Agents are seen by everybody.
+// Whether the principal may see the record. Everybody may see agents.
 bool master_sees(const struct principal *who, enum master_record kind, const void *record);
 
-// The same for a framework by its id; one that is not known any more is not seen.
+// The same for a framework's id. Under ACLs, a framework that is no longer registered is hidden.
 bool master_sees_framework_id(const struct master *m, const struct principal *who, const char *id);
 
-// An agent with what he sees of its resources: a copy, but for its lists, which are empty there;
-// or `a` itself.
+// master_agent_sight returns `a` itself if the principal may see all roles. Otherwise it returns a
+// copy that has only the visible resources, and empty lists.
 struct agent_sight {
     struct agent copy;
-    struct arena *arena; // NULL: it is none
+    struct arena *arena; // NULL: no copy was made
 };
 const struct agent *master_agent_sight(struct agent_sight *sight, const struct principal *who,
                                        const struct agent *a);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The v0 endpoints that show the cluster: /state, /slaves, /frameworks. Keys and their order are
-// Mesos'. All three are made of the same lists, each of which is written on its own (rope.h) while
-// the records are visited (answers.h), and put together in the end.
+// The v0 endpoints that show the cluster: /state, /slaves and /frameworks. Keys and their order are
+// Mesos'. All three consist of the same lists. Each list is written into its own rope (rope.h)
+// while the records are visited (answers.h), and the ropes are joined at the end.
 
 #include <stdlib.h>
 #include <string.h>
@@ -18,11 +18,11 @@
 
 // ---- lists that several endpoints have ----
 
-// What a framework's object is made of.
+// The parts of one framework's JSON object.
 struct framework_part {
     const struct framework *record; // only to be compared: it may be gone
     bool is_completed;
-    struct rope members; // those before the lists; empty while only its tasks were seen
+    struct rope members; // before the lists; empty until the framework is visited
     struct rope tasks, unreachable, completed, offers, executors;
     struct rope last; // members behind them
 };
@@ -31,17 +31,17 @@ struct shown {
     struct master_server *server;
     struct arena *arena;
     struct v0_texts *texts;
-    char *framework_id;          // of the only one that is shown; NULL: all
-    struct rope self, self_last; // what /state says of the master; between them stand
-    size_t active, inactive;     // agents
+    char *framework_id;          // show only this framework; NULL: all
+    struct rope self, self_last; // the master's own members in /state
+    size_t active, inactive;     // agent counts, which stand between those two
     struct rope agents, recovered;
     struct map by_id;            // framework id -> struct framework_part
-    struct framework_part *last; // found
-    // The end, made in pieces.
+    struct framework_part *last; // the last one that part_of returned
+    // The joined result, made in pieces.
     struct rope out;
     enum { AT_START, AT_FRAMEWORKS, AT_COMPLETED, AT_END } stage;
     size_t position; // in by_id
-    bool is_behind;  // another framework in the list
+    bool is_behind;  // the list has an entry already
 };
 
 static void *begin_shown(struct master_server *server, const char *parameter)
@@ -187,7 +187,7 @@ static void put_text(struct rope *out, const char *text)
     buf_puts(&out->buf, text);
 }
 
-// `key` with what has to stand before it: ",\"tasks\":[".
+// `key` includes the text around it: ",\"tasks\":[".
 static void put_list(struct rope *out, const char *key, struct rope *list)
 {
     put_text(out, key);
@@ -216,7 +216,7 @@ static void put_framework(struct rope *out, struct framework_part *part)
     rope_put_end(out);
 }
 
-// Puts a piece of the lists of frameworks; true when they are whole.
+// Writes a piece of the lists of frameworks. Returns true when they are complete.
 static bool put_frameworks(struct shown *shown)
 {
     struct rope *out = &shown->out;
@@ -261,7 +261,7 @@ static void put_self(struct json_writer *w, const struct master_server *server)
     json_array_close(w);
 }
 
-// `tells_flags`: with what the flags say.
+// `tells_flags`: include the members that reveal values of flags.
 static void put_self_last(struct json_writer *w, const struct master_server *server,
                           bool tells_flags)
 {
@@ -368,7 +368,7 @@ static const struct answer_kind slaves_kind = {
     .free = free_shown,
 };
 
-// One agent is shown at once.
+// A single agent needs no walk, and is sent in this turn.
 static void respond_slave(struct master_server *server, struct http_request *r, const char *id)
 {
     struct shown *shown = begin_shown(server, "");

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Agents of Apache Mesos that take this master for one of theirs. They send messages of libprocess,
-// pass over the answer and try again for ever, so the log tells who they are and what helps. (Its
-// frameworks' drivers are taken: see drivers.c.)
+// Agents of Apache Mesos that try to register with this master. They send libprocess messages,
+// ignore the response and retry for ever, so the log names them and says what helps. Frameworks on
+// Mesos' drivers are accepted: see drivers.c.
 
 #include <stdio.h>
 #include <string.h>
@@ -26,7 +26,7 @@ static void read_sender(struct http_request *r, char ret_sender[SENDER_SIZE])
     snprintf(ret_sender, SENDER_SIZE, "%s", from != NULL ? from : peer);
 }
 
-// The first time, the second, the fourth and so on: they try for ever.
+// True for a sender's first, second, fourth, eighth ... attempt.
 static bool is_worth_a_line(struct map *known, const char *sender)
 {
     if (known->count >= KNOWN_COUNT_MAX)

@@ -13,11 +13,11 @@
 #include "masterd/v0.h"
 #include "wire/wire.h"
 
-// A framework or an agent: its object without what tasks count for it and without its end, numbers
-// of tasks by state, and those of the other side that share tasks with it. In the arena.
+// A framework or an agent: the start of its JSON object, its task counts by state, and the agents
+// or frameworks with which it shares tasks. Lives in the arena.
 struct summary {
     struct summary *next; // in the order of the answer
-    const char *text;     // NULL: only tasks of it were seen, so that it is not shown
+    const char *text;     // NULL: only its tasks were visited; it is not shown
     size_t text_size;
     uint32_t states[TASK_STATE_COUNT];
     uint32_t other_count, other_capacity;
@@ -25,20 +25,20 @@ struct summary {
     char id[];
 };
 
-// A list of the answer, which is put into it in pieces.
+// One of the answer's two lists. It is written in pieces.
 struct summary_list {
     const char *key, *others_key;
     struct map by_id;
     struct summary *first, *last;
     bool is_begun;
-    struct summary *at; // the first that was not put wholly
-    uint32_t other;     // and of that one's others
+    struct summary *at; // the first entry that is not completely written
+    uint32_t other;     // the next of its `others` to write
 };
 
 struct summaries {
     struct master_server *server;
     struct v0_texts *texts;
-    struct arena *arena; // one, since to free so many one by one would take milliseconds
+    struct arena *arena; // freeing the summaries one by one would take milliseconds
     struct buf text;     // of the object that is written
     struct summary_list agents, frameworks;
     struct rope out;
@@ -80,7 +80,7 @@ static void add_other(struct arena *arena, struct summary *s, struct summary *ot
     s->others[s->other_count++] = other;
 }
 
-// An agent has few frameworks, and mostly the tasks of one come together.
+// Searches backwards: an agent has few frameworks, and the tasks of one usually come together.
 static bool has_other(const struct summary *agent, const struct summary *framework)
 {
     for (uint32_t i = agent->other_count; i > 0; i--)
@@ -101,7 +101,7 @@ static void count_task(struct summaries *s, const struct task *t)
     }
 }
 
-// Shows the record whose members are in s->text.
+// Adds the record whose members are in s->text to the list.
 static void show(struct summaries *s, struct summary_list *list, const char *id)
 {
     struct summary *shown = summary_of(s, list, id);
@@ -158,8 +158,8 @@ static void put_summary(struct rope *out, const struct summary *s, const char *o
     json_array_open(&w);
 }
 
-// Puts one object, or a piece of it: a framework may have tasks on all agents. False: there is
-// more.
+// Writes one object, or a piece of it, since a framework may have tasks on all agents. Returns
+// false if there is more of it.
 static bool put_next(struct rope *out, struct summary_list *list)
 {
     enum { CLOCK_EVERY = 64 };
@@ -182,7 +182,7 @@ static bool put_next(struct rope *out, struct summary_list *list)
     return true;
 }
 
-// Puts a piece of the list; true when it is whole.
+// Writes a piece of the list. Returns true when it is complete.
 static bool put_list(struct rope *out, struct summary_list *list)
 {
     if (!list->is_begun) {

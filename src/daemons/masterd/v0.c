@@ -46,8 +46,8 @@ double master_v0_status_time(const struct packed *status)
     return time;
 }
 
-// A status as v0 shows it has a state, a time, and maybe a word about health: where there is no
-// more to show, those are picked out of the bytes. False: it has to be decoded.
+// Reads state, time and health straight from an encoded status. Returns false if it has more that
+// v0 shows; then it must be decoded.
 static bool pick_status(const struct packed *packed, struct v0_status *status)
 {
     const uint8_t *at = packed->data, *end = at + packed->size;
@@ -75,7 +75,7 @@ static bool pick_status(const struct packed *packed, struct v0_status *status)
     return true;
 }
 
-// `executor_id`: of the task's own executor, which for a command task bears the task's id.
+// `executor_id` names the task's executor. For a command task that is the task's id.
 static Mesos__V1__TaskStatus *decode_status(struct arena *arena, const Mesos__V1__Task *task,
                                             Mesos__V1__ExecutorID *executor_id,
                                             const struct packed *packed)
@@ -89,7 +89,7 @@ static Mesos__V1__TaskStatus *decode_status(struct arena *arena, const Mesos__V1
     return status;
 }
 
-// What the record keeps encoded, and nothing else.
+// A Task with only the fields that the record keeps encoded.
 static Mesos__V1__Task *make_details(struct arena *arena, const struct task *t)
 {
     Mesos__V1__Task *task = WIRE_NEW(arena, Mesos__V1__Task, mesos__v1__task);
@@ -101,7 +101,7 @@ static Mesos__V1__Task *make_details(struct arena *arena, const struct task *t)
     return task;
 }
 
-// Without its resources.
+// A Task without its resources.
 static Mesos__V1__Task *make_task(struct arena *arena, const struct task *t)
 {
     Mesos__V1__Task *task = make_details(arena, t);
@@ -201,7 +201,7 @@ static void put_full(struct json_writer *w, struct v0_texts *texts, const struct
     put_text(w, v0_texts_resources_full(texts, a->offered));
 }
 
-// Not only what Mesos shows, but also when the agent becomes unavailable.
+// Unlike Mesos, this also shows when the agent becomes unavailable.
 static void put_drain(struct json_writer *w, const struct agent *a, struct arena *arena)
 {
     const struct deactivation *d = map_get(&a->master->deactivations, a->id);

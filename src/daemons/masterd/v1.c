@@ -77,7 +77,7 @@ static void reactivate_agent(struct api_v1_request *q)
     change_agent(q, master_reactivate_agent);
 }
 
-// What no duration in nanoseconds can hold is no grace period either.
+// The grace period must fit into 64 bits of nanoseconds.
 static int check_drain_agent(const struct api_v1_request *q, struct error *err)
 {
     const Mesos__V1__Master__Call__DrainAgent *body =

@@ -8,8 +8,8 @@
 #include "masterd/internal.h"
 #include "proto/master.pb-c.h"
 
-// What a call of the core gave: nothing (0: the answer comes later), or a status with its text.
-// Steps the core at the turn's end.
+// Responds with the status that the core returned; with 0, the core responds later. Schedules a
+// step of the core.
 void master_v1_finish(struct master_server *server, struct http_request *r, int status,
                       const struct error *err);
 
@@ -18,7 +18,8 @@ Mesos__V1__Master__Response__GetAgents__Agent *master_v1_agent(struct arena *are
                                                                const struct agent *a);
 Mesos__V1__Master__Response__GetFrameworks__Framework *master_v1_framework(
     struct arena *arena, const struct framework *f);
-// A Response of that type with the fields in `body`, which is emptied, as its member `field`.
+// Builds a Response of that type, whose member `field` has the encoded fields in `body`. Empties
+// `body`.
 struct rope;
 struct http_blob *master_v1_put_response(struct rope *body, enum content_type content,
                                          const char *field, Mesos__V1__Master__Response__Type type);

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// SUBSCRIBE of the operator API: the state, and then each change as it comes. An event is made once
-// for all watchers that read the same encoding. The state is made and sent in pieces
-// (answers.h); what changes after its moment waits behind it. A watcher that does not keep
-// up is closed when more than --max_event_stream_size bytes wait for it; of too many the oldest
-// goes.
+// SUBSCRIBE of the operator API: first the state, then an event for each change. An event is
+// encoded once per content type. The state is made and sent in pieces (answers.h), and later events
+// queue behind it. A watcher is closed when more than --max_event_stream_size bytes wait for it.
+// When there are too many watchers, the oldest is closed.
 //
 //   WAITING --its state's moment has come--> QUEUEING --the state was sent--> LIVE
 
@@ -24,8 +23,8 @@
 #define HEARTBEAT_NS ((int64_t)(MASTER_V1_HEARTBEAT_S * (double)NS_PER_S))
 
 enum watcher_stage {
-    WATCHER_WAITING,  // what changes will be in its state
-    WATCHER_QUEUEING, // what changes waits behind its state
+    WATCHER_WAITING,  // changes will be part of its state
+    WATCHER_QUEUEING, // events queue behind its state
     WATCHER_LIVE,
 };
 
@@ -41,7 +40,7 @@ struct watcher {
     enum watcher_stage stage;
     struct answer_reader reader; // of its first event
     struct buf queue;            // records, while QUEUEING
-    bool is_closing;             // too much is in it
+    bool is_closing;             // the queue has overflowed
     struct env_hook hook;        // closes it then
 };
 
@@ -270,7 +269,7 @@ static bool sees_notice(const struct principal *who, const struct master_notice 
     }
 }
 
-// For one who does not see all.
+// For a watcher from which the ACLs hide something.
 static void send_seen(struct watcher *w, struct arena *arena, const struct master_notice *notice)
 {
     if (!sees_notice(w->who, notice))

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the master's operator API tells of the cluster.
+// The operator API's view of the cluster: GET_STATE, the calls for its parts, and the first event
+// of SUBSCRIBE. Records are encoded one by one into lists, which are joined at the end.
 
 #include <string.h>
 
@@ -108,7 +109,7 @@ Mesos__V1__Master__Response__GetFrameworks__Framework *master_v1_framework(
 
 // ---- all of it, and its parts ----
 
-// The lists that the answers are made of, in the order in which they stand there.
+// The lists that make up the answers, in the order in which they appear.
 enum list_name {
     LIST_TASKS,
     LIST_UNREACHABLE_TASKS,
@@ -209,7 +210,7 @@ static void visit_executor(struct lists *lists, const struct executor *e)
     add(lists, LIST_EXECUTORS, &executor.base);
 }
 
-// As Mesos writes it here, but not in events.
+// Mesos sets `checkpoint` in these responses, but not in events.
 static Mesos__V1__AgentInfo *make_info(struct arena *arena, const Mesos__V1__AgentInfo *from)
 {
     Mesos__V1__AgentInfo *info = arena_dup(arena, from, sizeof(*from));
@@ -301,7 +302,7 @@ static void put_state(struct rope *out, struct lists *lists)
     }
 }
 
-// The whole of a Response or an Event around the one field that is in `body`, with its type.
+// Builds a Response or an Event from `empty`, which has only its type, and the field in `body`.
 static struct http_blob *put_whole(struct rope *body, enum content_type type,
                                    const ProtobufCMessage *empty)
 {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// See walk.h. Which records were seen is written in the records. In a map the position is
-// kept, until its entries have moved. Of completed tasks the next one is kept: it was not seen yet,
-// so this walk is told before it goes. An agent's executors and offers are few, and are walked
-// whole.
+// Each record notes whether it was visited. The walk keeps its position in a map, and restarts that
+// map if its entries have moved. In the list of completed tasks it keeps a pointer to the next
+// task. That is safe, because the walk is told before an unvisited task is freed. An agent's
+// executors and offers are few, and are visited in one go.
 
 #include "masterd/walk.h"
 
@@ -13,10 +13,10 @@
 
 enum {
     CLOCK_EVERY = 8,   // records between two looks at the clock
-    FETCH_RECORD = 16, // so far ahead a task's record is asked for from memory,
-    FETCH_PARTS = 8,   // what it points at,
+    FETCH_RECORD = 16, // how many entries ahead to prefetch a task's record,
+    FETCH_PARTS = 8,   // the data it points at,
     FETCH_STATUS = 4,  // and its newest status;
-    FETCH_AGENT = 6,   // and likewise an agent's record,
+    FETCH_AGENT = 6,   // the same for agents
     FETCH_AGENT_PARTS = 4,
     FETCH_AGENT_TEXTS = 2,
 };
@@ -37,13 +37,13 @@ struct master_walk {
     void *ctx;
     enum stage stage;
     struct place outer;   // in the map of the stage
-    char *framework_id;   // whose tasks are walked; NULL: none
+    char *framework_id;   // of the framework being walked; NULL: none
     struct place running; // in its tasks, and its unreachable ones
     struct place unreachable;
-    bool is_at_completed;   // tasks of that framework,
-    struct task *completed; // of which this is the next; NULL: all were seen
+    bool is_at_completed;   // the walk has reached its completed tasks
+    struct task *completed; // the next of those; NULL: all were visited
     struct map done;        // ids of frameworks that were walked
-    char *last_completed;   // the id of the last completed one of them
+    char *last_completed;   // id of the last completed framework that was walked
     size_t visited;
 };
 
@@ -70,7 +70,7 @@ static void show(struct master_walk *w, enum master_record kind, void *record)
         w->visit(w->ctx, kind, record);
 }
 
-// The first that was not seen, from there on.
+// The first unvisited task from `at` on.
 static struct task *next_completed_task(const struct master_walk *w, const struct framework *f,
                                         const struct list *at)
 {
@@ -124,7 +124,7 @@ static void fetch_lines(const void *start, size_t count)
         __builtin_prefetch((const char *)start + 64 * i);
 }
 
-// As for tasks (below): first the record, then what it points at, then what that points at.
+// Prefetches in three steps: the record, the data it points at, and the data that points at.
 static void fetch_agents_ahead(const struct map *agents, size_t at)
 {
     if (at + FETCH_AGENT >= agents->used)
@@ -174,7 +174,7 @@ static bool walk_recovered(struct master_walk *w)
 
 // ---- tasks ----
 
-// Tasks lie all over the memory, and each in several pieces.
+// Prefetches, since tasks are scattered in memory and each has several allocations.
 static void fetch_ahead(const struct map *tasks, size_t at)
 {
     if (at + FETCH_RECORD >= tasks->used)
@@ -236,8 +236,7 @@ static void begin_framework(struct master_walk *w, struct framework *f)
     w->is_at_completed = false;
 }
 
-// Goes on with the one that is being walked, if it is still there: if not, all that it had was
-// seen.
+// Continues with the current framework. If it is gone, all its tasks were visited before they went.
 static bool go_on_with_framework(struct master_walk *w)
 {
     if (w->framework_id == NULL)
@@ -265,8 +264,8 @@ static bool walk_frameworks(struct master_walk *w)
     return true;
 }
 
-// The one behind the last. Completed frameworks go from the oldest on: when the last has gone, so
-// have all before it.
+// The next completed framework. They are dropped oldest first, so if the last one walked is gone,
+// all before it are gone too.
 static struct framework *next_completed(struct master_walk *w)
 {
     const struct framework *last =

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The file of --whitelist, watched. A thread reads it: it may lie on another machine's file system,
-// for several masters.
+// Watches the file of --whitelist. A thread reads it, since it may be on a network file system that
+// several masters share.
 
 #include "masterd/whitelist.h"
 
@@ -22,12 +22,12 @@ struct whitelist {
     struct master_server *server;
     char *path;
     struct timer timer;
-    char *last;              // what the file had; NULL: it was never read
+    char *last;              // the file's last content; NULL: never read
     struct reading *reading; // under way
-    bool is_late;            // which the log says
+    bool is_late;            // the delay has been logged
 };
 
-// What the thread has.
+// One reading of the file, owned by the thread while it runs.
 struct reading {
     struct env_work work;
     struct whitelist *whitelist;
@@ -124,7 +124,7 @@ struct whitelist *whitelist_new(struct env *env, struct master_server *server, c
     w->path = mem_strdup(text_starts_with(path, "file://") ? path + strlen("file://") : path);
     w->timer.run = look;
     env_timer_set(env, &w->timer, WATCH_INTERVAL_NS);
-    // Before anybody is offered anything, if it can be.
+    // Try to read it before the first offers are made.
     struct reading *first = make_reading(w);
     if (env_work_wait(env, ENV_POOL_FILES, &first->work, START_PATIENCE_NS))
         on_read(&first->work);

@@ -64,15 +64,15 @@ struct election {
     struct buf candidate_json;
     size_t path_done;  // bytes of url.path that are known to exist
     char *own_name;    // of our znode; NULL: none yet
-    char *lowest_name; // whom we told of last, or NULL
+    char *lowest_name; // the leader's znode as last reported, or NULL
     struct Stat lowest_stat;
-    char *asked_name; // whose znode is being read
-    bool is_self;     // that one is ours
+    char *asked_name; // the lowest znode, while it is read
+    bool is_self;     // the leader's znode is ours
     bool is_pending;  // an answer is awaited
     bool list_wanted;
     bool failed;
     void (*on_mesos_master)(void *ctx); // NULL unless the candidate is a master
-    struct map peers;                   // of a master: see peers.h
+    struct map peers;                   // see peers.h; empty unless we are a master
     char *asked_peer;                   // the znode that is being read, or NULL
     enum mesos_state mesos;
     char *mesos_address;       // of a master of Apache Mesos that contends; NULL: none
@@ -81,12 +81,12 @@ struct election {
     zoo_op_result_t withdrawn; // filled in by the request that deletes our znode
     struct arena *leader_arena;
     struct timer retry;
-    int64_t asked_at;       // monotonic; the request that is under way, or was last
-    int64_t parted_at;      // the connection was lost then
-    int64_t lived_at;       // while we lead: the last moment at which our session is known to live
-    struct timer renewal;   // asks whether it does
-    struct timer lease;     // it may have ended since then
-    struct timer complaint; // of a watcher that is connected and finds no leader
+    int64_t asked_at;       // monotonic; when the latest request was sent
+    int64_t parted_at;      // when the connection was lost
+    int64_t lived_at;       // while we lead: when our session was last known to live
+    struct timer renewal;   // checks that it still lives
+    struct timer lease;     // fires when it may have expired
+    struct timer complaint; // a connected watcher warns that there is no leader
     int64_t complaint_ns;
     struct env_hook hook;
 };
@@ -183,7 +183,8 @@ static void fail(struct election *e, const struct error *why)
 
 // ---- leading ----
 
-// What was sent then has arrived. Others may lead when a session's time has passed since.
+// ZooKeeper has received a request that was sent at `since`. So no other candidate can lead until
+// one session timeout after that.
 static void extend_lease(struct election *e, int64_t since)
 {
     int64_t end = since + zoo_recv_timeout(zk_handle(e->zk)) * NS_PER_MS;
@@ -208,9 +209,9 @@ static void session_lives(int rc, const char *value, const void *data)
     mem_free(question);
 }
 
-// Asks the ensemble's leader, four times in a session's length. Pings do not tell: a server that
-// has lost the others goes on answering them for a while. Nor does anything else that arrives: our
-// own words may be lost.
+// Sends a sync to the ensemble's leader, four times per session timeout. Pings prove nothing: a
+// server that is cut off from the others answers them for a while. Nor do other messages that
+// arrive, since ours may still be lost.
 static void renew(struct timer *timer, struct instant now)
 {
     struct election *e = CONTAINER_OF(timer, struct election, renewal);
@@ -256,7 +257,7 @@ static void tell(struct election *e, const char *name, const Mesos__V1__MasterIn
     e->callbacks.on_leader(e->ctx, leader, is_self);
 }
 
-// Something went wrong that a later try may find better. A lost connection brings its own event.
+// Schedules a retry. A lost connection is not logged here, since zk.c reports it.
 static void try_later(struct election *e, int rc, const char *what)
 {
     if (rc != ZCONNECTIONLOSS && rc != ZOPERATIONTIMEOUT && rc != ZSESSIONEXPIRED) {
@@ -267,7 +268,7 @@ static void try_later(struct election *e, int rc, const char *what)
     env_timer_set(e->env, &e->retry, RETRY_NS);
 }
 
-// Begins the handling of an answer: false when there is nothing to handle.
+// Every completion callback starts with this. Returns false if the session is being closed.
 static bool take_answer(int rc, const void *data, struct election **ret_election)
 {
     if (rc == ZCLOSING)
@@ -279,7 +280,7 @@ static bool take_answer(int rc, const void *data, struct election **ret_election
     return true;
 }
 
-// After zoo_a...: `rc` is not ZOK when the request was not even queued.
+// Takes the result of a zoo_a... call, which is not ZOK if the request was not even queued.
 static void asked(struct election *e, int rc)
 {
     e->is_pending = rc == ZOK;
@@ -311,7 +312,7 @@ static void path_part_is_there(int rc, const char *value, const void *data)
     try_later(e, rc, "create the path of --zk in ZooKeeper");
 }
 
-// The first part of the path that is not known to exist; mem_free.
+// The shortest prefix of the path that is not known to exist. The caller frees it.
 static char *next_part(const struct election *e)
 {
     const char *next = strchr(e->url.path + e->path_done + 1, '/');
@@ -379,7 +380,7 @@ static void candidates_changed(zhandle_t *handle, int type, int state, const cha
     (void)state;
     (void)path;
     if (type == ZOO_SESSION_EVENT)
-        return; // told by zk.h as well
+        return; // on_zk_event gets these too
     struct election *e = CHECK_CAST(election, ELECTION_MAGIC, ctx);
     e->list_wanted = true;
     touch(e);
@@ -545,7 +546,7 @@ static void note_list(struct election *e, const struct String_vector *names)
         log_warning("Our candidate %s was removed from ZooKeeper", e->own_name);
         mem_free(e->own_name);
         e->own_name = NULL;
-        // Others may lead before the next candidate of ours does: what we knew as leader is old.
+        // Another candidate may lead before our next znode does, so our state as leader is stale.
         if (e->is_self)
             tell(e, NULL, NULL, false);
     }
@@ -579,7 +580,7 @@ static void candidates_were_listed(int rc, const struct String_vector *names, co
         return;
     }
     if (rc == ZNONODE) {
-        // No master ever was here; masters make the path.
+        // Only masters create the path, so none has run yet.
         e->path_done = 0;
         if (e->lowest_name != NULL)
             tell(e, NULL, NULL, false);
@@ -674,7 +675,7 @@ static void on_zk_event(void *ctx, enum zk_event event)
     } else if (event == ZK_CONNECTED) {
         env_timer_cancel(e->env, &e->retry);
         if (e->is_self)
-            extend_lease(e, e->parted_at); // we were heard again after that
+            extend_lease(e, e->parted_at); // the session outlived that moment
         if (e->lowest_name == NULL)
             complain_later(e, COMPLAINT_NS);
         touch(e);

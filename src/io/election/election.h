@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Who leads. One interface for masters, which contend, and for everybody else, who only watches:
-// standalone (the candidate leads, at once and for ever) and ZooKeeper, with Mesos' znodes: each
-// candidate has an ephemeral sequential `json.info_NNNNNNNNNN` beneath the URL's path, with its
-// MasterInfo as JSON; the lowest number leads.
+// Leader election. Masters contend; everybody else only watches. In standalone mode the candidate
+// leads at once and for ever. With ZooKeeper the znodes are Mesos': each candidate has an ephemeral
+// sequential `json.info_NNNNNNNNNN` beneath the URL's path, with its MasterInfo as JSON. The lowest
+// number leads.
 //
-// Watchers keep the leader that they know while ZooKeeper is away: it is told anew only when it
-// changed. A candidate that led and whose session expired leads no more, whatever comes: the
-// program should end.
+// Watchers keep the last known leader while ZooKeeper is unreachable, and are called only when the
+// leader changes. A leader whose session has expired never leads again: its program should end.
 
 #pragma once
 
@@ -25,7 +24,7 @@ struct election_callbacks {
     // The leader changed. NULL: there is none. `is_self`: the candidate of this election leads.
     // The message is valid until the next call of this callback.
     void (*on_leader)(void *ctx, const Mesos__V1__MasterInfo *leader, bool is_self);
-    // It can never work: wrong credentials, say. The last callback.
+    // The election has failed for good, for instance on wrong credentials. No callback follows.
     void (*on_failed)(void *ctx, const struct error *why);
 };
 
@@ -39,8 +38,8 @@ struct election_options {
     void (*on_mesos_master)(void *ctx);
 };
 
-// Callbacks come from the loop, never from within a call here; election_free may not be called from
-// a callback. -EINVAL: the URL cannot be read.
+// Callbacks run from the loop, never inside these functions. Do not call election_free from a
+// callback. -EINVAL: the URL cannot be parsed.
 int election_new(struct env *env, const struct election_options *options,
                  const struct election_callbacks *callbacks, void *ctx,
                  struct election **ret_election, struct error *err);
@@ -58,16 +57,16 @@ void election_walk_peers(const struct election *election,
 // leads without ZooKeeper.
 bool election_put_znode(const struct election *election, struct buf *out);
 
-// Why no leader is known, while none is: "no connection to ZooKeeper at ...". The log says the
-// same, less and less often, for those who only watch.
+// Appends why no leader is known: "no connection to ZooKeeper at ...". Watchers also log this, at
+// growing intervals.
 void election_put_obstacle(const struct election *election, struct buf *out);
 
-// For programs without a loop: waits for the leader's address. -ETIMEDOUT after `wait_ns`, with
-// what stood in the way.
+// For programs without a loop: waits for the leader's address. After `wait_ns` it returns
+// -ETIMEDOUT, with the reason.
 int election_find(const char *url, int64_t wait_ns, char ret_host[256], uint16_t *ret_port,
                   struct error *err);
 
-// Whether `text` (of --master, --zk) names a place where masters are to be looked for.
+// Whether `text` (of --master or --zk) is a ZooKeeper URL, or a file that holds one.
 bool election_is_url(const char *text);
 // Where to reach a master: its address as ip and port. False when the message has none.
 bool election_address(const Mesos__V1__MasterInfo *master, char ret_host[256], uint16_t *ret_port);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Who leads, for programs that ask once and have no loop of their own.
+// Finds the leader, for programs that ask once and have no loop of their own.
 
 #include <errno.h>
 #include <signal.h>

@@ -4,9 +4,9 @@
 // unless the owner says otherwise. The file belongs to one process at a time; a second one is
 // refused.
 //
-// Commits leave the log to us (synchronous=NORMAL: SQLite syncs it only before it is moved to the
-// database), and we sync it behind those that are to be durable, with all commits before them. That
-// is what synchronous=FULL does, but it can be chosen for each commit without a statement.
+// With synchronous=NORMAL, SQLite syncs the log only before a checkpoint. We sync it ourselves
+// after each commit that must be durable, which covers all earlier commits too. synchronous=FULL
+// would do the same, but this way it can be chosen per commit without a statement.
 
 #include <errno.h>
 #include <sqlite3.h>
@@ -18,10 +18,10 @@
 #include "store/backend.h"
 #include "store/sqlite_file.h"
 
-// The number that SQLite keeps for us in the file (user_version). The first release left it at 0.
+// Our format number, kept in the file's user_version. The first release left it at 0.
 enum { FORMAT = 1 };
 
-enum { COPY_PAGES = 16 }; // in a piece: commits wait for no more
+enum { COPY_PAGES = 16 }; // pages per piece of a copy; commits wait for one piece at most
 
 struct place {
     sqlite3 *db;
@@ -68,7 +68,7 @@ static int execute(struct place *place, const char *sql, const char *what, struc
     return result == SQLITE_OK ? 0 : fail(place, result, what, err);
 }
 
-// A statement that gives no rows and takes nothing.
+// Runs a statement that has no parameters and returns no rows.
 static int run(struct place *place, sqlite3_stmt *statement, const char *what, struct error *err)
 {
     int result = sqlite3_step(statement);
@@ -96,7 +96,7 @@ static int sync_log(struct place *place, struct error *err)
     sqlite3_file *log = NULL;
     int result = sqlite3_file_control(place->db, "main", SQLITE_FCNTL_JOURNAL_POINTER, &log);
     if (result == SQLITE_OK) {
-        CHECK(log != NULL && log->pMethods != NULL); // it is open, as a commit went before
+        CHECK(log != NULL && log->pMethods != NULL); // the preceding commit has opened it
         result = log->pMethods->xSync(log, SQLITE_SYNC_NORMAL);
     }
     return result == SQLITE_OK
@@ -208,7 +208,7 @@ static void end_copy(struct place *place)
     place->copy = NULL;
 }
 
-// SQLite itself writes into the copy what is committed between two pieces.
+// SQLite itself adds to the copy what is committed between two pieces.
 static int copy(void *place_, void **ret_data, size_t *ret_size, struct error *err)
 {
     struct place *place = place_;
@@ -247,7 +247,7 @@ static int prepare(struct place *place, const char *sql, sqlite3_stmt **statemen
     return result == SQLITE_OK ? 0 : fail(place, result, "prepare the store", err);
 }
 
-// Of one value that is a number.
+// Runs a query whose result is one number.
 static int ask(struct place *place, const char *sql, int *ret_value, struct error *err)
 {
     sqlite3_stmt *statement = NULL;
@@ -261,7 +261,8 @@ static int ask(struct place *place, const char *sql, int *ret_value, struct erro
     return r;
 }
 
-// What SQLite would take as it is: the file of a newer release; one without the log that held all.
+// Refuses two kinds of files that SQLite would accept: one from a newer release, and one whose
+// content was all in a log that is missing.
 static int check_content(struct place *place, struct error *err)
 {
     int pages = 0, format = 0, tables = 0;
@@ -289,7 +290,7 @@ static int check_log(const char *path, bool is_synced, struct error *err)
     struct sqlite_loss loss;
     int r = sqlite_file_find_loss(path, &loss, err);
     if (r < 0 || loss.transactions == 0 ||
-        (is_synced && loss.transactions == 1)) // of a loss of power: nobody was told
+        (is_synced && loss.transactions == 1)) // a power loss cut it; never acknowledged
         return r;
     if (is_synced)
         return error_set(err, -EBADMSG,
@@ -316,7 +317,7 @@ static int open_place(struct place *place, const char *path, bool is_synced, str
     r = execute(place, "PRAGMA locking_mode=EXCLUSIVE", "set up the store", err);
     if (r == 0)
         r = check_content(place, err);
-    // The table is there before there is a log, so that no file is without it.
+    // Create the table before switching to WAL, so that every database file contains it.
     if (r == 0)
         r = execute(place,
                     "CREATE TABLE IF NOT EXISTS entries "
@@ -388,9 +389,8 @@ static int64_t log_size(struct place *place)
     return size;
 }
 
-// A filler is written, moved from the log to the database, and dropped: the database has free pages
-// then, and the log stays as long as it was. Both are written over later, so that neither needs
-// room of the disk.
+// Writes a filler, checkpoints it into the database, and drops it. The database then has free
+// pages, and the log keeps its length. Later writes reuse both, so they need no new disk space.
 static int set_aside(struct place *place, int64_t size, struct error *err)
 {
     AUTO_FREE char *sql = mem_printf("CREATE TABLE IF NOT EXISTS filler (bytes BLOB); "
@@ -416,7 +416,7 @@ int store_sqlite_open_with_room(const char *path, size_t room, struct store **re
     int page_size = 4096, free_pages = 0; // if they cannot be read
     ask(place, "PRAGMA page_size", &page_size, NULL);
     ask(place, "PRAGMA freelist_count", &free_pages, NULL);
-    // The log begins anew when half of its room is used, and outlives the process.
+    // The log restarts when half of its room is used, and its file is kept when the process ends.
     int keeps_log = 1;
     sqlite3_file_control(place->db, "main", SQLITE_FCNTL_PERSIST_WAL, &keeps_log);
     int64_t pages = (int64_t)room / page_size / 2;

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The log is a header and frames, one page each; a frame whose second word is not 0 ends a
-// transaction (https://www.sqlite.org/fileformat2.html#the_write_ahead_log). Checksums run through
-// the whole log, so SQLite stops at the first one that is wrong, and takes what follows for
-// leftovers. Those bear the salts of an older log, what is lost bears the present ones.
+// The log is a header followed by frames of one page each. A frame whose second word is not 0 ends
+// a transaction (https://www.sqlite.org/fileformat2.html#the_write_ahead_log). Checksums chain
+// through the whole log, so SQLite stops at the first wrong one and takes the rest for leftovers.
+// Real leftovers have the salts of an older log, whereas lost frames have the current salts.
 
 #include "store/sqlite_file.h"
 
@@ -34,7 +34,7 @@ static int restrict_mode(int fd, const char *path, struct error *err)
     struct stat info;
     if (fstat(fd, &info) < 0)
         return error_errno(err, -errno, "Failed to look at '%s'", path);
-    // Somebody else's file is his to change.
+    // Leave a file of another user as it is.
     if ((info.st_mode & 077) != 0 && info.st_uid == geteuid() && fchmod(fd, OWNER_ONLY) < 0)
         return error_errno(err, -errno, "Failed to keep '%s' from others", path);
     return 0;
@@ -91,7 +91,7 @@ static bool is_sum(const struct log *log, const uint8_t *at)
     return word(at) == log->sums[0] && word(at + 4) == log->sums[1];
 }
 
-// False: SQLite does not take it for a log.
+// Returns false if SQLite would not accept the header.
 static bool read_header(struct log *log)
 {
     uint8_t header[HEADER_SIZE];
@@ -105,7 +105,7 @@ static bool read_header(struct log *log)
     return is_sum(log, header + 24) && log->page_size >= 512 && log->page_size <= PAGE_SIZE_MAX;
 }
 
-// What a broken header would have said, from the database and the first frame.
+// Reconstructs a broken header from the database and the first frame.
 static bool guess_header(struct log *log, const char *path)
 {
     uint8_t size[2], frame[FRAME_HEADER_SIZE];
@@ -120,7 +120,7 @@ static bool guess_header(struct log *log, const char *path)
     return log->page_size >= 512;
 }
 
-// Counts the ends of transactions from the first frame on that does not fit.
+// Counts the transactions that end at or after the first bad frame.
 static struct sqlite_loss find_loss(struct log *log, bool is_broken)
 {
     size_t frame_size = FRAME_HEADER_SIZE + log->page_size;

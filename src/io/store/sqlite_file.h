@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The files of a store in SQLite (the database and its -wal), looked at before SQLite opens them:
-// they are their owner's alone, and what SQLite would pass over in silence is found.
+// Checks on a store's files (the database and its -wal) before SQLite opens them: only their owner
+// may read them, and damage that SQLite would silently skip is found.
 
 #pragma once
 
@@ -9,11 +9,11 @@
 
 #include "base/error.h"
 
-// Makes an absent database as an empty file. Takes from others what an earlier version let them
-// read.
+// Creates the database as an empty file if it is absent. Removes other users' access to all its
+// files.
 int sqlite_file_keep_private(const char *path, struct error *err);
 
-// What SQLite would leave out of the -wal because that is damaged.
+// The part of a damaged -wal that SQLite would skip.
 struct sqlite_loss {
     // A power loss during a write explains one. If every commit was synced, more than one means
     // that durable data is lost. 0: none, or there is no log.

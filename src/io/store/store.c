@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The queue in front of a backend: what was asked for, in order, until the next flush. A run of
-// batches without a load between them is one transaction.
+// The queue in front of a backend. It keeps requests in order until the next flush. Consecutive
+// batches with no load between them form one transaction.
 //
 //   asked ──store_flush──> flushed ──(the place is free)──> running ──answer──> callbacks
 
@@ -225,8 +225,8 @@ static void move_all(struct list *from, struct list *to)
     }
 }
 
-// Moves what stands at the front of `flushed` to `running`: one load (true), or the batches up to
-// the next one.
+// Moves requests from `flushed` to `running`: either one load (returns true), or all batches up to
+// the next load.
 static bool take_front(struct store *store)
 {
     while (!list_is_empty(&store->flushed)) {
@@ -245,7 +245,7 @@ static bool take_front(struct store *store)
     return false;
 }
 
-// Reports what is running; `store->failure` says how it went.
+// Runs the callbacks of the running requests, with `store->failure` as their result.
 static void report(struct store *store)
 {
     int r = store->failure.code;
@@ -290,7 +290,7 @@ static void run(struct store *store, bool is_load)
     }
 }
 
-// Runs what was flushed, until a place does not answer at once.
+// Runs the flushed requests, until the backend is busy with an asynchronous one.
 static void proceed(struct store *store)
 {
     while (!store->is_busy && !list_is_empty(&store->flushed))
@@ -306,7 +306,7 @@ static void end_copy(struct store *store, int result, void *data, size_t size,
     mem_free(copy);
 }
 
-// Begins the next copy, behind what was flushed before it.
+// Starts the next copy, after the requests that were flushed before it.
 static void begin_copy(struct store *store)
 {
     while (!list_is_empty(&store->copies) && !store->is_copying) {

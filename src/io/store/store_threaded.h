@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The store in an SQLite file, for a daemon that must not stand still while its disk does: a thread
-// of its own reads and writes. Apart from store.h since it needs the loop.
+// A store in an SQLite file whose reads and writes run on their own thread, so that a slow disk
+// does not block the daemon. It is not in store.h because it needs the loop.
 
 #pragma once
 
@@ -13,16 +13,16 @@
 struct store_threaded_options {
     const char *path;
     int64_t fetch_timeout_ns; // for a load; 0: as long as it takes
-    // For what one flush writes. While the disk is full it is tried again and again, so long.
-    // 0: as long as it takes.
+    // For the writes of one flush, which are retried this long while the disk is full. 0: no limit.
     int64_t store_timeout_ns;
 };
 
-// As store_sqlite_open, which it does on the caller's thread. -ETIMEDOUT: the disk took too long.
+// Opens the file on the calling thread, as store_sqlite_open does. Later loads and writes fail with
+// -ETIMEDOUT if the disk takes too long.
 int store_threaded_open(struct env *env, const struct store_threaded_options *options,
                         struct store **ret_store, struct error *err);
-// Gives a thread to a store that was opened by store_sqlite_open or .._with_room, and that waits
-// for nothing: from now on it answers later. Its log is not folded in when it is quiet, so that the
-// room that was set aside stays. For the log, `name` is what it holds ("checkpoints").
+// Makes an idle store from store_sqlite_open or store_sqlite_open_with_room asynchronous. Its
+// write-ahead log is never truncated, so the reserved room stays. `name` says in log messages what
+// the store holds ("checkpoints").
 int store_give_thread(struct env *env, struct store *store, const char *name, const char *path,
                       struct error *err);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The store in ZooKeeper, apart from store.h since it needs the loop. What it means to be its owner
-// is said in zookeeper.c.
+// The store in ZooKeeper. It is not in store.h because it needs the loop. zookeeper.c explains how
+// one process at a time owns it.
 
 #pragma once
 
@@ -15,14 +15,13 @@ struct store_zookeeper_options {
     const char *url; // "zk://...", "file://..."
     int64_t session_timeout_ns;
     int64_t fetch_timeout_ns; // for each answer while it loads
-    int64_t store_timeout_ns; // likewise while it writes
+    int64_t store_timeout_ns; // for each answer while it writes
     bool must_exist;          // a load fails with -ENOENT where no store ever was
 };
 
-// Connects at once. The first load takes the store over from whoever had it, if the znode that
-// store_set_leader named is there at that moment: else it fails with -ESTALE. It may not be asked
-// for before store_set_leader, nor may anything be applied before it. When somebody else takes it
-// over later, the next write fails with -ESTALE, as nothing of it was written. -ETIMEDOUT: no
-// answer in time. -EINVAL: the URL cannot be read.
+// Connects at once. Call store_set_leader, then store_load, and only then store_apply. The first
+// load takes the store over from its previous owner, or fails with -ESTALE if the leader's znode is
+// gone. After another process has taken over, the next write fails with -ESTALE and writes nothing.
+// -ETIMEDOUT: ZooKeeper did not respond in time. -EINVAL: the URL cannot be parsed.
 int store_zookeeper_new(struct env *env, const struct store_zookeeper_options *options,
                         struct store **ret_store, struct error *err);

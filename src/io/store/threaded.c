@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// SQLite behind a thread, so that a disk that is slow or full does not stop the loop. The thread is
-// handed copies and gives back copies; it knows nothing of the store and of the loop, and says by
-// an eventfd that it is done. One order is under way at a time. After a quiet second, or ten busy
-// ones, it folds the log in, so that the one file holds all that people look for in it. A copy for
-// a backup is no order: it is made in pieces, whenever there is none, and may take its time.
+// Runs SQLite on a thread, so that a slow or full disk does not block the loop. The thread gets
+// copies and returns copies. It knows neither the store nor the loop, and signals an eventfd when
+// it is done. One order (a commit or a walk) runs at a time. After one idle second, or ten busy
+// ones, the thread folds the log into the database, so that the database file alone is complete. A
+// backup copy is made in pieces between orders, and has no timeout.
 //
 //   IDLE ──begin_…──> WORKING ──done──> IDLE
 //                      │   ^ └─the disk is full──> WAITING ──after a moment──> WORKING
@@ -37,7 +37,7 @@ enum { QUIET_S = 1, BUSY_S = 10, END_S = 3 };
 
 enum order { NOTHING, COMMIT, WALK, QUIT };
 
-// What a thread copies whenever it has no order. It belongs to the thread while `is_wanted`.
+// The backup copy that the thread makes between orders. The thread owns it while `is_wanted`.
 struct copying {
     bool is_wanted;
     bool is_done;
@@ -47,8 +47,8 @@ struct copying {
     struct error err;
 };
 
-// The thread's part. `lock` guards `order`, `is_done`, both flags of `copying`, and the order's
-// content, which belongs to the thread from the order until it is done.
+// The thread's state. `lock` guards `order`, `is_done` and both flags of `copying`. The thread owns
+// an order's data until the order is done.
 struct worker {
     pthread_t thread;
     pthread_mutex_t lock;
@@ -59,7 +59,7 @@ struct worker {
     const struct store_backend *backend;
     void *inner;
     bool folds;          // the log is folded in when it is quiet
-    bool is_synced;      // the batches are to outlive the machine
+    bool is_synced;      // the batches must survive a power loss
     struct arena *arena; // of batches and found
     struct store_batch *batches;
     size_t batch_count;
@@ -68,9 +68,9 @@ struct worker {
     struct copying copying;
     int result;
     struct error err;
-    // The thread's alone.
-    time_t fold_by;          // monotonic: something was committed since the log was folded in; or 0
-    struct error fold_error; // it cannot be: the next order fails so; code is 0 otherwise
+    // Only the thread uses these.
+    time_t fold_by;          // monotonic deadline for the next fold; 0: nothing to fold
+    struct error fold_error; // why a fold failed; the next order reports it
 };
 
 enum place_state { IDLE, WORKING, WAITING, LEFT };
@@ -79,16 +79,16 @@ struct place {
     uint32_t magic;
     enum place_state state;
     enum order order;
-    bool was_full; // told once per order
+    bool was_full; // so that a full disk is logged once per order
     struct error full;
     struct env *env;
     struct store *store;
     struct worker *worker;
     uv_poll_t *poll;
-    char *name; // of what it holds: "registry"
+    char *name; // for the log: "registry"
     char *path;
-    bool is_synced; // what is flushed from now on is to outlive the machine
-    bool must_sync; // so is some of what was flushed and has not begun yet
+    bool is_synced; // later flushes must survive a power loss
+    bool must_sync; // so must a flush that has not started yet
     int64_t fetch_timeout_ns, store_timeout_ns;
     struct timer patience;
     struct timer retry;
@@ -153,7 +153,8 @@ static void copy_piece(struct worker *w)
     wake_loop(w);
 }
 
-// Returns, with the lock held as before, when there may be an order, or nothing more to fold.
+// Waits for an order, and folds the log in if none comes in time. The lock is held before and
+// after.
 static void wait_for_order(struct worker *w)
 {
     if (w->fold_by == 0) {
@@ -166,7 +167,7 @@ static void wait_for_order(struct worker *w)
     if (pthread_cond_clockwait(&w->ordered, &w->lock, CLOCK_MONOTONIC, &until) != ETIMEDOUT)
         return;
     pthread_mutex_unlock(&w->lock);
-    // On a full disk all stays in the log until there is room.
+    // On a full disk the data stays in the log until there is room.
     struct error err = {0};
     int r = w->backend->fold(w->inner, &err);
     w->fold_by = r == -ENOSPC ? seconds_now() + BUSY_S : 0;
@@ -212,7 +213,7 @@ static void give_order(struct worker *w, enum order order)
     pthread_mutex_unlock(&w->lock);
 }
 
-// A thread that is stuck in the kernel is left behind, with its part: the process ends soon.
+// A thread that is stuck in the kernel is abandoned with its state, since the process ends soon.
 static void end_worker(struct worker *w, const char *name)
 {
     give_order(w, QUIT);
@@ -293,7 +294,7 @@ static void on_wake(uv_poll_t *poll, int status, int events)
         w->copying = (struct copying){0};
     }
     pthread_mutex_unlock(&w->lock);
-    // First, since a commit that is done as well may not be in it.
+    // Report the copy first, since it may lack a commit that has also just finished.
     if (copied.is_done)
         store_backend_copied(p->store, copied.result, copied.data, copied.size, &copied.err);
     if (is_done && p->state == WORKING)
@@ -316,7 +317,7 @@ static void on_patience_over(struct timer *timer, struct instant now)
     AUTO_BUF struct buf duration = BUF_INIT;
     text_put_duration(&duration, p->order == COMMIT ? p->store_timeout_ns : p->fetch_timeout_ns);
     struct error err;
-    // What is still being written may or may not get there.
+    // A write that is still running may or may not reach the disk.
     error_set(&err, -ETIMEDOUT, "%s was not %s within %s%s%s", p->path,
               p->order == COMMIT ? "written" : "read", duration.data, p->was_full ? ": " : "",
               p->was_full ? p->full.text : "");

@@ -1,18 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// libzookeeper on the loop. The library owns the socket and says by zookeeper_interest what it
-// waits for; each time it was called, the poll and the timer are set anew. It may close the socket
-// within zookeeper_interest, zookeeper_process and zookeeper_close, so the poll is stopped before.
+// libzookeeper on the loop. The library owns the socket, and zookeeper_interest says what it waits
+// for. The poll and the timer are set again after each call into the library. It may close the
+// socket inside zookeeper_interest, zookeeper_process and zookeeper_close, so the poll is stopped
+// first.
 //
 //   (new) ──> CONNECTING ──> CONNECTED ──broken──> CONNECTING (the same session)
 //                 ^              │                     │ the session's time is over, here or there
 //                 └── EXPIRED <──┴─────────────────────┘
 //
-// The library would ask for hosts' addresses within each of these calls, for as long as a name
-// server takes: zk_servers.h does that elsewhere. While we are connected new addresses wait.
+// The library would resolve host names inside each of these calls, and block on the name server. So
+// zk_servers.h resolves them on threads. New addresses are passed on only while we are
+// disconnected.
 //
-// A session whose time has passed without a connection is given up here as well: then somebody else
-// may lead already, whether we can hear of it or not.
+// We also expire a session ourselves once its timeout has passed without a connection, since
+// another master may lead by then.
 
 #include "store/zk.h"
 
@@ -28,7 +30,7 @@
 #define ZK_MAGIC 0x7a6b7a6bu
 #define RETRY_NS (1 * NS_PER_S)
 #define PAUSE_MIN_NS (10 * NS_PER_MS)
-// Without a connection for so long, the log says so; and then after twice as long, and so on.
+// The first warning about a missing connection comes after this time; then the interval doubles.
 #define COMPLAINT_NS (3 * NS_PER_S)
 
 struct zk {
@@ -36,7 +38,7 @@ struct zk {
     struct env *env;
     const char *user;
     struct zk_servers *servers;
-    bool has_new_servers; // which the library does not know
+    bool has_new_servers; // not yet passed to the library
     char *credentials;
     int64_t session_timeout_ns;
     zk_event_fn *on_event;
@@ -50,7 +52,7 @@ struct zk {
     bool was_refused;
     bool is_inside;        // the library is on the stack
     struct timer timer;    // what the library waits for, or the next try
-    struct timer patience; // of the session, while disconnected
+    struct timer patience; // expires the session while we are disconnected
     struct timer complaint;
     int64_t complaint_ns;
     struct env_hook hook;
@@ -242,7 +244,7 @@ static void on_session_event(zhandle_t *handle, int type, int state, const char 
     }
 }
 
-// Asks the library what it waits for. To be called whenever it was entered or has more to send.
+// Asks the library what it waits for. Call it after each call into the library.
 static void update(struct zk *zk)
 {
     if (zk->handle == NULL)
@@ -301,7 +303,7 @@ static void open_session(struct zk *zk)
     const char *addresses = zk_servers_addresses(zk->servers);
     if (addresses == NULL)
         return; // until on_servers
-    // What the flag leaves out looks up our user.
+    // Without ZOO_NO_LOG_CLIENTENV the library would look up our user, which may block.
     zk->handle = zookeeper_init2(addresses, on_session_event, timeout_ms, NULL, zk,
                                  ZOO_NO_LOG_CLIENTENV, note_trouble);
     if (zk->handle == NULL) {

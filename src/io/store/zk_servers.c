@@ -12,7 +12,7 @@
 
 #define URGENT_NS (3 * NS_PER_S)
 #define ROUTINE_NS (60 * NS_PER_S)
-#define GRACE_NS (1 * NS_PER_S) // for names that are slower than others
+#define GRACE_NS (1 * NS_PER_S) // how long to wait for slower lookups
 
 enum { PORT_DEFAULT = 2181, SERVERS_MAX = 64 };
 
@@ -30,12 +30,12 @@ struct zk_servers {
     struct env *env;
     struct server servers[SERVERS_MAX];
     size_t count;
-    char *addresses; // of all, once they were handed out
+    char *addresses; // of all servers, as last reported
     void (*on_change)(void *ctx);
     void *ctx;
     bool is_urgent;
     struct timer again;
-    struct timer grace; // set from the first find until all have answered
+    struct timer grace; // runs from the first result until the last
 };
 
 static int compare(const void *a, const void *b)
@@ -43,7 +43,7 @@ static int compare(const void *a, const void *b)
     return strcmp(*(char *const *)a, *(char *const *)b);
 }
 
-// True when it has changed.
+// Rebuilds the list of all addresses. Returns true if it has changed.
 static bool join_addresses(struct zk_servers *s)
 {
     AUTO_BUF struct buf all = BUF_INIT;
@@ -109,7 +109,7 @@ static void on_found(void *ctx, struct addrinfo *found, const struct error *err)
         server->failures = 0;
         freeaddrinfo(found);
     } else {
-        // Told ever more rarely.
+        // Log the first, second, fourth, eighth ... failure.
         if ((server->failures & (server->failures + 1)) == 0)
             log_warning(
                 "Cannot find the address of ZooKeeper's host '%s': %s; %s", server->host, err->text,

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The addresses behind the servers of a zk:// URL. libzookeeper would ask for them itself, within
-// the loop, and hold it up for as long as no name server answers; so they are asked for here, by
-// threads, and it gets addresses alone. What was found stays until something else is found.
+// Resolves the servers of a zk:// URL on threads. libzookeeper would do it on the loop, and block
+// while no name server answers, so it is given only addresses. A host keeps its last addresses
+// until a lookup finds others.
 
 #pragma once
 
@@ -17,5 +17,5 @@ struct zk_servers *zk_servers_new(struct env *env, const char *servers,
 void zk_servers_free(struct zk_servers *s); // NULL is fine
 // "ip:port,ip:port", in a fixed order. NULL: none was found, or others may be found in a moment.
 const char *zk_servers_addresses(const struct zk_servers *s);
-// Asks for all names anew: now, and again and again for as long as `is_urgent`; else each minute.
+// With `is_urgent`, resolves all names now and then every few seconds. Otherwise once a minute.
 void zk_servers_look(struct zk_servers *s, bool is_urgent);

@@ -6,14 +6,13 @@
 //                                                 its version by one
 //   <path>/log_replicas/meseta/entries/NN/<key>   the value; NN is a part of the key's hash
 //
-// A load takes the store over: it writes a new owner's name into `epoch`, and reads. That is one
-// multi with a check that the election's znode by which its owner leads is still there. Who was
-// stopped in the midst of it and woke when another led finds that znode gone, and takes nothing; so
-// the owners follow one another as the leaders do. From then on every write is one multi that sets
-// `epoch` from the version that we know to the next one, so that it fails when somebody else has
-// taken over, whatever the clocks say, and so that it can be told after a lost answer whether it
-// was applied: the version says so. One multi is under way at a time; what is flushed meanwhile
-// goes with the next one.
+// A load takes the store over: it writes a new owner's name into `epoch`, and then reads all
+// entries. That write is one multi with a check that our znode in the election still exists. So a
+// former leader that wakes up late takes nothing over, and owners follow each other as leaders do.
+// After that, every write is one multi that also raises `epoch` from the version we know. It fails
+// if another process has taken over, whatever the clocks say. After a lost response, the version
+// shows whether the write was applied. One multi runs at a time; batches flushed meanwhile go with
+// the next.
 //
 //   IDLE ──load──> TAKING ──> LISTING ──> IDLE        (no connection: begins again at TAKING)
 //   IDLE ──commit──> WRITING ──> IDLE, or the next piece
@@ -67,17 +66,17 @@ struct place {
     char *epoch_path; // root + "/epoch"
     char owner[UUID_TEXT_SIZE];
     bool is_owner;
-    // The session expired. ZooKeeper may have lost its data meanwhile, and the versions of another
-    // owner's epoch are the same numbers as ours.
+    // The session expired, so check the owner before the next write. ZooKeeper may have lost its
+    // data, and another owner's epoch may then have the same version as ours.
     bool must_ask;
     int32_t version;   // of epoch, as of the last answer
     char *leader_path; // the znode by which we lead; NULL before the election said so
     struct map keys;   // every key that is there; the value is a constant
     struct timer timeout;
-    int64_t heard_at;  // the last answer that was of use, or the beginning (monotonic)
-    struct timer tick; // what was not even asked, or got no answer worth the name, is asked again
+    int64_t heard_at;  // monotonic: the last useful response, or the start
+    struct timer tick; // retries requests that were not queued or were lost
     struct env_hook hook;
-    // TAKING: a step is under way. The layout is made part by part.
+    // TAKING: the layout is created part by part.
     bool is_pending;
     bool layout_wanted; // the epoch was not there, or a bucket
     size_t made;        // parts of the layout that exist
@@ -89,7 +88,7 @@ struct place {
     size_t name_next;  // offset of the next one to read
     size_t lists_left; // buckets not yet listed
     size_t reads;      // requests under way
-    bool is_broken;    // one of them failed: all anew
+    bool is_broken;    // one of them failed, so start over
     // WRITING
     const struct store_batch *batches;
     size_t batch_count, batch_next; // the piece is [batch_first, batch_next)
@@ -148,7 +147,7 @@ static void fail_rc(struct place *p, int rc, const char *what)
     finish(p, zk_fail(rc, what, &err), &err);
 }
 
-// The answer says nothing about the request: it is asked again.
+// The result does not say whether the request was applied, so it must be sent again.
 static bool is_lost(int rc)
 {
     return rc == ZCONNECTIONLOSS || rc == ZOPERATIONTIMEOUT || rc == ZSESSIONEXPIRED ||
@@ -162,7 +161,8 @@ static struct place *take_answer(const void *data)
     return p;
 }
 
-// After zoo_a...: what was not even queued is asked again at the next tick.
+// Takes the result of a zoo_a... call. A request that was not even queued is retried at the next
+// tick.
 static void asked(struct place *p, int rc)
 {
     p->is_pending = rc == ZOK;
@@ -174,7 +174,7 @@ static void note_answer(struct place *p)
     p->heard_at = env_now(p->env).mono;
 }
 
-// Each answer has that time: how much there is to be read or written does not matter.
+// The timeout applies to each response, so the amount of data does not matter.
 static void on_timeout_due(struct timer *timer, struct instant now)
 {
     struct place *p = CONTAINER_OF(timer, struct place, timeout);
@@ -195,7 +195,8 @@ static void on_timeout_due(struct timer *timer, struct instant now)
 
 // ---- taking over: the layout ----
 
-// The part after `made` others: the path's own parts, log_replicas, meseta; NULL: they exist.
+// The next znode to create on the way to the root: the URL's parts, log_replicas, meseta. NULL: all
+// exist.
 static char *next_part(const struct place *p)
 {
     size_t at = 0;
@@ -213,7 +214,7 @@ static void part_is_there(int rc, const char *value, const void *data)
     struct place *p = take_answer(data);
     if (p->state != TAKING || is_lost(rc))
         return;
-    // A part of the URL's path that we may not make is there, or the next part will tell.
+    // ZNOAUTH for a part of the URL's path is fine if it exists. If not, the next part fails.
     AUTO_FREE char *part = next_part(p);
     bool is_of_url = part != NULL && strlen(part) <= strlen(p->url.path);
     if (rc == ZOK || rc == ZNODEEXISTS || (rc == ZNOAUTH && is_of_url)) {
@@ -244,7 +245,8 @@ static void ignore_result(int rc, const char *value, const void *data)
     (void)data;
 }
 
-// What exists stays. ZooKeeper goes by the order of the requests, so the last answer tells of all.
+// Existing znodes are kept. ZooKeeper handles requests in order, so only the last response is
+// awaited.
 static void make_layout(struct place *p)
 {
     zhandle_t *handle = zk_handle(p->zk);
@@ -343,7 +345,7 @@ static void epoch_was_read(int rc, const char *value, int size, const struct Sta
     take_epoch(p, stat->version);
 }
 
-// Reads the epoch as it is now, not as a server that lags behind remembers it.
+// Syncs first, so that a lagging server does not return an old epoch.
 static void read_epoch(struct place *p, data_completion_t on_read)
 {
     int rc = zoo_async(zk_handle(p->zk), p->epoch_path, ignore_result, NULL);
@@ -373,7 +375,7 @@ static void end_listing(struct place *p)
     finish(p, 0, NULL);
 }
 
-// False when the state has changed meanwhile.
+// Counts a finished read. Returns true if its result is to be used.
 static bool end_read(struct place *p, int rc, const char *what)
 {
     CHECK(p->reads > 0);
@@ -384,8 +386,7 @@ static bool end_read(struct place *p, int rc, const char *what)
         note_answer(p);
         return true;
     }
-    // What was listed and is gone was taken away by another leader: who owns the store is looked at
-    // anew.
+    // A listed znode that is gone was deleted by another leader, so check the owner again.
     if (is_lost(rc) || rc == ZNONODE) {
         p->is_broken = true;
         touch(p);
@@ -491,7 +492,7 @@ static void advance_listing(struct place *p)
     if (p->is_broken) {
         if (p->reads > 0)
             return;
-        // Whether the store is still ours has to be seen first.
+        // Check first that we still own the store.
         p->found_arena = arena_free(p->found_arena);
         p->state = TAKING;
         touch(p);
@@ -512,7 +513,7 @@ static void advance_listing(struct place *p)
 
 // ---- writing ----
 
-// What the piece does to each key: the last word of its batches.
+// Chooses the batches of the next piece, and maps each key to its last change in them.
 static void collect_piece(struct place *p, struct map *last)
 {
     size_t ops = 0, size = 0;
@@ -563,7 +564,7 @@ static size_t fill_ops(struct place *p, const struct map *last, zoo_op_t *ops)
     return count;
 }
 
-// The piece is durable: goes on behind it.
+// The piece is durable: continue with the next one.
 static void piece_is_applied(struct place *p)
 {
     for (size_t i = p->batch_first; i < p->batch_next; i++) {
@@ -596,7 +597,7 @@ static void piece_was_written(int rc, const void *data)
         p->state = ASKING;
         touch(p);
     } else {
-        // Also a node that is there, or is not, against our books: somebody else meddled.
+        // This includes a znode that unexpectedly exists or is missing: somebody else changed it.
         fail_rc(p, rc, "write the registry in ZooKeeper");
     }
 }
@@ -620,7 +621,7 @@ static void write_piece(struct place *p)
     map_free(&last);
 }
 
-// Whether a write whose answer was lost or strange was applied.
+// Finds out from the epoch whether a write was applied whose response was lost or ZBADVERSION.
 static void epoch_was_asked(int rc, const char *value, int size, const struct Stat *stat,
                             const void *data)
 {
@@ -684,7 +685,7 @@ static void on_tick_due(struct timer *timer, struct instant now)
     touch(p);
 }
 
-// What the state says shall be done, with an answer within that time, and then again and again.
+// Starts the work of the current state, with a timeout for each response and periodic retries.
 static void begin(struct place *p, int64_t timeout_ns)
 {
     note_answer(p);
