@@ -88,7 +88,7 @@ char *app_show_members(struct arena *arena, const struct json_tree *definition)
     AUTO_BUF struct buf text = BUF_INIT;
     struct json_writer w;
     json_begin(&w, &text);
-    bool is_pod = json_tree_get(definition, "containers")->count > 0;
+    bool is_pod = definition_is_pod(definition);
     json_tree_put(&w, is_pod ? pod_show(arena, definition) : definition);
     return arena_strndup(arena, text.data + 1, text.size - 2); // without the braces
 }

@@ -270,13 +270,10 @@ void show_autoscale(const struct app *app, struct json_writer *w)
     const struct autoscale *a = app->autoscale;
     if (a == NULL)
         return;
-    JSON_KEY(w, "autoscaleState");
-    json_object_open(w);
+    DOC_OPEN_OBJECT(w, "autoscaleState");
     if (a->is_known)
         JSON_KEY_U64(w, "wantedInstances", a->wanted);
-    if (a->failure != NULL)
-        JSON_KEY_STRING(w, "lastFailureCause", a->failure);
-    if (a->claimant != NULL)
-        JSON_KEY_STRING(w, "yieldsTo", a->claimant);
+    DOC_KEY_OPTIONAL(w, "lastFailureCause", a->failure);
+    DOC_KEY_OPTIONAL(w, "yieldsTo", a->claimant);
     json_object_close(w);
 }

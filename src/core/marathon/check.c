@@ -77,7 +77,7 @@ static const struct json_tree *read_target(const struct json_tree *check, struct
             .kind = kind,
             .command =
                 kind->is_network ? NULL : task_command(json_tree_get(member, "command"), arena),
-            .scheme = strcmp(json_tree_text(member, "scheme"), "HTTPS") == 0 ? "https" : "http",
+            .scheme = doc_is(member, "scheme", "HTTPS") ? "https" : "http",
             .path = path_of(member),
         };
         return member;
@@ -150,7 +150,7 @@ void task_check_verify(struct problems *p, struct json_tree *app, const struct p
     if (json_tree_has(check, "exec") &&
         json_tree_has(command, "shell") == json_tree_has(command, "argv"))
         problem_add_member(p, &place, "exec", "must have one of 'shell' and 'argv' in 'command'");
-    if (strcmp(json_tree_text(json_tree_get(app, "container"), "type"), "DOCKER") == 0)
+    if (doc_is(json_tree_get(app, "container"), "type", "DOCKER"))
         problem_add(p, &place, "is not for containers of type DOCKER");
     CHECK_KIND_FOREACH (kind) {
         const struct json_tree *one = json_tree_get(check, kind->marathon_member);
@@ -266,7 +266,7 @@ Mesos__V1__HealthCheck *app_health_make(const struct instance *i, struct arena *
         from = from->next;
     if (from == NULL)
         return NULL;
-    bool is_plain = strcmp(json_tree_text(from, "protocol"), kind->marathon_protocols[0]) == 0;
+    bool is_plain = doc_is(from, "protocol", kind->marathon_protocols[0]);
     size_t index = (size_t)json_tree_integer(from, "portIndex");
     struct check_target target = {
         .kind = kind,
@@ -274,7 +274,7 @@ Mesos__V1__HealthCheck *app_health_make(const struct instance *i, struct arena *
         .scheme = is_plain ? "http" : "https",
         .path = path_of(from),
         .has_protocol = true,
-        .is_ipv6 = strcmp(json_tree_text(from, "ipProtocol"), "IPv6") == 0,
+        .is_ipv6 = doc_is(from, "ipProtocol", "IPv6"),
     };
     if (target.port == 0 && index < i->app->spec.port_count)
         target.port = (uint32_t)task_inner_port(i, index);
@@ -327,8 +327,7 @@ void pod_health_verify(struct problems *p, const struct json_tree *container,
     JSON_TREE_FOREACH (check, one) {
         struct place member = {.parent = &place, .name = one->key};
         if (json_tree_has(one, "endpoint") &&
-            definition_find_named(endpoints, json_tree_text(one, "endpoint"))->type ==
-                JSON_TREE_NULL)
+            doc_find_named(endpoints, json_tree_text(one, "endpoint"))->type == JSON_TREE_NULL)
             problem_add_member(p, &member, "endpoint", "is none of the container's endpoints");
     }
     verify_one_member(p, check, "needs one of", "", &place);

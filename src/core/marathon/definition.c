@@ -17,14 +17,19 @@
 #include "marathon/secret.h"
 #include "marathon/volume.h"
 
-static struct json_tree *new_list(struct problems *p)
-{
-    return json_tree_new(p->arena, JSON_TREE_ARRAY, NULL);
-}
-
 static bool is_filled(const struct json_tree *object, const char *key)
 {
     return json_tree_get(object, key)->count > 0;
+}
+
+bool definition_is_pod(const struct json_tree *definition)
+{
+    return json_tree_get(definition, "containers")->count > 0;
+}
+
+bool definition_is_single(const struct json_tree *app)
+{
+    return doc_is(json_tree_get(app, "labels"), "MARATHON_SINGLE_INSTANCE_APP", "true");
 }
 
 enum network_mode definition_mode(const struct json_tree *app)
@@ -85,10 +90,10 @@ static struct json_tree *merge(struct problems *p, const struct json_tree *forme
 static void default_port(struct problems *p, struct json_tree *in, const char *list,
                          const char *member)
 {
-    struct json_tree *ports = new_list(p);
-    struct json_tree *port = json_tree_new(p->arena, JSON_TREE_OBJECT, NULL);
+    struct json_tree *ports = doc_list(p->arena);
+    struct json_tree *port = doc_object(p->arena);
     json_tree_set(port, member, json_tree_new_integer(p->arena, 0));
-    json_tree_set(port, "name", json_tree_new(p->arena, JSON_TREE_TEXT, "default"));
+    doc_set_text(p->arena, port, "name", "default");
     json_tree_add(ports, port);
     json_tree_set(in, list, ports);
 }
@@ -96,15 +101,11 @@ static void default_port(struct problems *p, struct json_tree *in, const char *l
 static bool are_numbers(struct problems *p, const struct json_tree *ports, const struct place *at)
 {
     struct place place = {.parent = at, .name = "ports"}, item = {.parent = &place};
-    if (ports->type != JSON_TREE_ARRAY) {
-        problem_add_type(p, &place, "jsarray");
+    if (!problem_expect(p, &place, ports, JSON_TREE_ARRAY))
         return false;
-    }
     JSON_TREE_FOREACH (ports, port) {
-        if (port->type != JSON_TREE_NUMBER) {
-            problem_add_type(p, &item, "jsnumber");
+        if (!problem_expect(p, &item, port, JSON_TREE_NUMBER))
             return false;
-        }
         item.index++;
     }
     return true;
@@ -136,9 +137,9 @@ static void fit_host_ports(struct problems *p, struct json_tree *app, const stru
             problem_add_member(p, at, "ports", "differs from 'portDefinitions': give one of them");
         return;
     }
-    struct json_tree *made = new_list(p);
+    struct json_tree *made = doc_list(p->arena);
     JSON_TREE_FOREACH (ports, one) {
-        struct json_tree *port = json_tree_new(p->arena, JSON_TREE_OBJECT, NULL);
+        struct json_tree *port = doc_object(p->arena);
         json_tree_set(port, "port", json_tree_new(p->arena, JSON_TREE_NUMBER, one->text));
         json_tree_add(made, port);
     }
@@ -155,7 +156,7 @@ static void fit_mappings(struct problems *p, struct json_tree *app, enum network
     json_tree_remove(app, "portDefinitions");
     json_tree_remove(app, "requirePorts");
     if (container == NULL || container->type == JSON_TREE_NULL) {
-        container = json_tree_new(p->arena, JSON_TREE_OBJECT, NULL);
+        container = doc_object(p->arena);
         json_tree_set(app, "container", container);
     }
     if (container->type != JSON_TREE_OBJECT)
@@ -166,7 +167,7 @@ static void fit_mappings(struct problems *p, struct json_tree *app, enum network
     if (mappings->type != JSON_TREE_ARRAY)
         return;
     while (ports->type == JSON_TREE_ARRAY && mappings->count < ports->count)
-        json_tree_add(mappings, json_tree_new(p->arena, JSON_TREE_OBJECT, NULL));
+        json_tree_add(mappings, doc_object(p->arena));
     JSON_TREE_FOREACH (mappings, mapping)
         if (mode == NETWORK_BRIDGE && mapping->type == JSON_TREE_OBJECT &&
             !json_tree_has(mapping, "hostPort"))
@@ -190,11 +191,11 @@ static void fit(struct problems *p, const struct definition_rules *rules, struct
     struct json_tree *container = json_tree_find(app, "container");
     if (container != NULL && container->type == JSON_TREE_OBJECT &&
         !json_tree_has(container, "type") && json_tree_has(container, "docker"))
-        json_tree_set(container, "type", json_tree_new(p->arena, JSON_TREE_TEXT, "DOCKER"));
+        doc_set_text(p->arena, container, "type", "DOCKER");
     if (!is_filled(app, "networks")) {
-        struct json_tree *networks = new_list(p);
-        struct json_tree *host = json_tree_new(p->arena, JSON_TREE_OBJECT, NULL);
-        json_tree_set(host, "mode", json_tree_new(p->arena, JSON_TREE_TEXT, "host"));
+        struct json_tree *networks = doc_list(p->arena);
+        struct json_tree *host = doc_object(p->arena);
+        doc_set_text(p->arena, host, "mode", "host");
         json_tree_add(networks, host);
         json_tree_set(app, "networks", networks);
     }
@@ -202,8 +203,7 @@ static void fit(struct problems *p, const struct definition_rules *rules, struct
         const char *mode = json_tree_text(network, "mode");
         if (network->type == JSON_TREE_OBJECT && (mode[0] == '\0' || !strcmp(mode, "container")) &&
             !json_tree_has(network, "name") && rules->default_network != NULL)
-            json_tree_set(network, "name",
-                          json_tree_new(p->arena, JSON_TREE_TEXT, rules->default_network));
+            doc_set_text(p->arena, network, "name", rules->default_network);
     }
     enum network_mode mode = definition_mode(app);
     if (mode == NETWORK_HOST)
@@ -211,10 +211,8 @@ static void fit(struct problems *p, const struct definition_rules *rules, struct
     else
         fit_mappings(p, app, mode, at);
     fit_checks(p, app);
-    if (strcmp(json_tree_text(json_tree_get(app, "labels"), "MARATHON_SINGLE_INSTANCE_APP"),
-               "true") == 0 &&
-        !json_tree_has(app, "upgradeStrategy")) {
-        struct json_tree *strategy = json_tree_new(p->arena, JSON_TREE_OBJECT, NULL);
+    if (definition_is_single(app) && !json_tree_has(app, "upgradeStrategy")) {
+        struct json_tree *strategy = doc_object(p->arena);
         json_tree_set(strategy, "maximumOverCapacity", json_tree_new_double(p->arena, 0));
         json_tree_set(strategy, "minimumHealthCapacity", json_tree_new_double(p->arena, 0));
         json_tree_set(app, "upgradeStrategy", strategy);
@@ -235,7 +233,7 @@ static void check_command(struct problems *p, const struct json_tree *app, const
         problem_add(p, at,
                     "AppDefinition must either contain one of 'cmd' or 'args', and/or a "
                     "'container' with an image");
-    if (strcmp(json_tree_text(container, "type"), "DOCKER") == 0 && !has_image)
+    if (doc_is(container, "type", "DOCKER") && !has_image)
         problem_add_member(p, at, "container", "a container of type DOCKER needs 'docker'");
 }
 
@@ -259,7 +257,7 @@ static void check_container(struct problems *p, const struct json_tree *app, con
     struct place place = {.parent = at, .name = "container"};
     struct place in_docker = {.parent = &place, .name = "docker"};
     struct place config = {.parent = &in_docker, .name = "pullConfig"};
-    bool is_docker = strcmp(json_tree_text(container, "type"), "DOCKER") == 0;
+    bool is_docker = doc_is(container, "type", "DOCKER");
     if (!is_docker && (json_tree_is_true(docker, "privileged") || is_filled(docker, "parameters")))
         problem_add_member(p, &place, "docker",
                            "'privileged' and 'parameters' are for containers of type DOCKER");
@@ -290,14 +288,6 @@ static void check_limits(struct problems *p, const struct json_tree *app, const 
                                limit->key, json_tree_text(app, limit->key));
 }
 
-const struct json_tree *definition_find_named(const struct json_tree *list, const char *name)
-{
-    JSON_TREE_FOREACH (list, one)
-        if (strcmp(json_tree_text(one, "name"), name) == 0)
-            return one;
-    return json_tree_get(list, "");
-}
-
 // To which of its networks a port belongs; with a port of the host there can be one only.
 void definition_check_port(struct problems *p, const struct json_tree *networks,
                            const struct json_tree *mapping, const struct place *at)
@@ -305,7 +295,7 @@ void definition_check_port(struct problems *p, const struct json_tree *networks,
     const struct json_tree *names = json_tree_get(mapping, "networkNames");
     struct place list = {.parent = at, .name = "networkNames"}, item = {.parent = &list};
     JSON_TREE_FOREACH (names, name) {
-        if (definition_find_named(networks, name->text)->type == JSON_TREE_NULL)
+        if (doc_find_named(networks, name->text)->type == JSON_TREE_NULL)
             problem_add(p, &item, "'networks' does not have '%s'", name->text);
         item.index++;
     }
@@ -325,7 +315,7 @@ void definition_check_networks(struct problems *p, const struct json_tree *netwo
     }
     JSON_TREE_FOREACH (networks, network) {
         const char *name = json_tree_text(network, "name");
-        bool is_container = strcmp(json_tree_text(network, "mode"), "container") == 0;
+        bool is_container = doc_is(network, "mode", "container");
         if (!is_container && networks->count > 1)
             problem_add_member(p, &item, "mode", "must be container when there are several");
         if (is_container && !json_tree_has(network, "name"))
@@ -334,7 +324,7 @@ void definition_check_networks(struct problems *p, const struct json_tree *netwo
         if (!is_container && json_tree_has(network, "name"))
             problem_add_member(p, &item, "name", "is for networks of mode container only");
         for (const struct json_tree *other = networks->first; other != network; other = other->next)
-            if (json_tree_has(network, "name") && strcmp(json_tree_text(other, "name"), name) == 0)
+            if (json_tree_has(network, "name") && doc_is(other, "name", name))
                 problem_add_member(p, &item, "name", "'%s' is there twice", name);
         item.index++;
     }
@@ -347,7 +337,7 @@ static void check_networks(struct problems *p, const struct json_tree *app, cons
     struct place in = {.parent = at, .name = "container"};
     struct place mappings = {.parent = &in, .name = "portMappings"}, port = {.parent = &mappings};
     definition_check_networks(p, networks, at);
-    if (networks->count > 1 && strcmp(json_tree_text(container, "type"), "DOCKER") == 0)
+    if (networks->count > 1 && doc_is(container, "type", "DOCKER"))
         problem_add_member(p, at, "networks", "a container of type DOCKER can have one only");
     JSON_TREE_FOREACH (json_tree_get(container, "portMappings"), mapping) {
         definition_check_port(p, networks, mapping, &port);
@@ -363,7 +353,7 @@ static void check_port_list(struct problems *p, const struct json_tree *ports, b
         const char *name = json_tree_text(one, "name");
         double number = json_tree_number(one, "port");
         for (const struct json_tree *other = ports->first; other != one; other = other->next) {
-            if (name[0] != '\0' && strcmp(json_tree_text(other, "name"), name) == 0)
+            if (name[0] != '\0' && doc_is(other, "name", name))
                 problem_add(p, &item, "Port names must be unique.");
             if (is_host && number != 0 && json_tree_number(other, "port") == number)
                 problem_add(p, &item, "Ports must be unique.");
@@ -398,7 +388,7 @@ static void check_readiness(struct problems *p, struct json_tree *app, const str
         problem_add(p, &checks, "there may be one only");
     JSON_TREE_FOREACH (list, check) {
         const char *name = json_tree_text(check, "portName");
-        if (ports == NULL || definition_find_named(ports, name)->type == JSON_TREE_NULL)
+        if (ports == NULL || doc_find_named(ports, name)->type == JSON_TREE_NULL)
             problem_add_member(p, &item, "portName", "no port is called '%s'", name);
         if (json_tree_number(check, "timeoutSeconds") >= json_tree_number(check, "intervalSeconds"))
             problem_add_member(p, &item, "timeoutSeconds", "must be less than intervalSeconds");
@@ -416,8 +406,7 @@ void definition_check_role(struct problems *p, const struct definition_rules *ru
     bool is_enforced = group != rules->role && rules->enforcing != NULL &&
                        map_has(rules->enforcing, arena_printf(p->arena, "/%s", group));
     if (role[0] == '\0')
-        json_tree_set(app, "role",
-                      json_tree_new(p->arena, JSON_TREE_TEXT, is_enforced ? group : rules->role));
+        doc_set_text(p->arena, app, "role", is_enforced ? group : rules->role);
     else if (is_enforced && strcmp(role, group) != 0)
         problem_add_member(p, at, "role", "must be '%s': the top group has enforceRole", group);
     else if (strcmp(role, rules->role) != 0 && strcmp(role, group) != 0)
@@ -513,15 +502,13 @@ struct json_tree *definition_read(struct problems *p, const struct definition_ru
                                   struct json_tree *given, const struct definition_order *order,
                                   const struct place *at)
 {
-    if (given->type != JSON_TREE_OBJECT) {
-        problem_add_type(p, at, "jsobject");
+    if (!problem_expect(p, at, given, JSON_TREE_OBJECT))
         return NULL;
-    }
     const char *id = definition_id(p, given, order, at);
     old_forms_replace(p, given, at);
     struct json_tree *whole = order->former != NULL ? merge(p, order->former, given) : given;
     if (id != NULL)
-        json_tree_set(whole, "id", json_tree_new(p->arena, JSON_TREE_TEXT, id));
+        doc_set_text(p->arena, whole, "id", id);
     if (json_tree_has(whole, "networks") &&
         json_tree_get(whole, "networks")->type != JSON_TREE_ARRAY) {
         struct place place = {.parent = at, .name = "networks"};
@@ -533,7 +520,7 @@ struct json_tree *definition_read(struct problems *p, const struct definition_ru
     if (p->details != NULL)
         return NULL; // the rest would only say it again
     if (definition_mode(app) == NETWORK_HOST && !json_tree_has(app, "portDefinitions"))
-        json_tree_set(app, "portDefinitions", new_list(p));
+        json_tree_set(app, "portDefinitions", doc_list(p->arena));
     check_command(p, app, at);
     check_gpus(p, rules, app, at);
     check_container(p, app, at);

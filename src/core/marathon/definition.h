@@ -47,14 +47,11 @@ void definition_check_accepted(struct problems *p, const struct json_tree *accep
 void definition_check_number(struct problems *p, const struct json_tree *app,
                              const struct place *at);
 
+bool definition_is_pod(const struct json_tree *definition);
+bool definition_is_single(const struct json_tree *app); // by the label MARATHON_SINGLE_INSTANCE_APP
+
 enum network_mode { NETWORK_HOST, NETWORK_BRIDGE, NETWORK_CONTAINER };
 enum network_mode definition_mode(const struct json_tree *app); // of a whole one
 // The list of ports, with the name of the member that has the service port ("port" or
 // "servicePort").
 struct json_tree *definition_ports(struct json_tree *app, const char **ret_member);
-
-// Returns the first object in `list` with that `name`, or a JSON null.
-const struct json_tree *definition_find_named(const struct json_tree *list, const char *name);
-
-// Lends a constant string to a message. Messages lack `const`, but these are only read.
-#define TEXT(text) ((char *)(uintptr_t)(text))

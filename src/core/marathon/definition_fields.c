@@ -26,26 +26,22 @@ static const char *const executors[] = {"", "//cmd", NULL};
 static struct json_tree *read_port_name(struct problems *p, const struct json_tree *given,
                                         const struct place *at)
 {
-    if (given->type != JSON_TREE_TEXT) {
-        problem_add_type(p, at, "jsstring");
+    if (!problem_expect(p, at, given, JSON_TREE_TEXT))
         return NULL;
-    }
     if (given->text[strspn(given->text, "abcdefghijklmnopqrstuvwxyz0123456789-")] != '\0' ||
         given->text[0] == '\0') {
         problem_add(p, at, "must be made of small letters, digits and hyphens");
         return NULL;
     }
-    return json_tree_new(p->arena, JSON_TREE_TEXT, given->text);
+    return doc_text(p->arena, given->text);
 }
 
 struct json_tree *definition_read_constraints(struct problems *p, const struct json_tree *given,
                                               const struct place *at)
 {
-    if (given->type != JSON_TREE_ARRAY) {
-        problem_add_type(p, at, "jsarray");
+    if (!problem_expect(p, at, given, JSON_TREE_ARRAY))
         return NULL;
-    }
-    struct json_tree *list = json_tree_new(p->arena, JSON_TREE_ARRAY, NULL);
+    struct json_tree *list = doc_list(p->arena);
     struct place item = {.parent = at};
     JSON_TREE_FOREACH (given, one) {
         struct constraint constraint;
@@ -65,7 +61,7 @@ struct json_tree *definition_read_constraints(struct problems *p, const struct j
 static struct json_tree *read_statuses(struct problems *p, const struct json_tree *given,
                                        const struct place *at)
 {
-    struct json_tree *list = json_tree_new(p->arena, JSON_TREE_ARRAY, NULL);
+    struct json_tree *list = doc_list(p->arena);
     struct place item = {.parent = at};
     if (given->type != JSON_TREE_ARRAY && given->count > 0)
         problem_add_type(p, at, "jsarray");
@@ -94,7 +90,7 @@ struct json_tree *read_unreachable(struct problems *p, const struct json_tree *g
         {0},
     };
     if (given->type == JSON_TREE_TEXT && strcmp(given->text, "disabled") == 0)
-        return json_tree_new(p->arena, JSON_TREE_TEXT, "disabled");
+        return doc_text(p->arena, "disabled");
     if (given->type != JSON_TREE_OBJECT) {
         problem_add(p, at, "must be \"disabled\" or an object");
         return NULL;
@@ -111,7 +107,7 @@ struct json_tree *read_limits(struct problems *p, const struct json_tree *given,
                               const struct place *at)
 {
     static const char *const names[] = {"cpus", "mem"};
-    struct json_tree *limits = json_tree_new(p->arena, JSON_TREE_OBJECT, NULL);
+    struct json_tree *limits = doc_object(p->arena);
     if (given->type != JSON_TREE_OBJECT)
         problem_add_type(p, at, "jsobject");
     for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
@@ -120,7 +116,7 @@ struct json_tree *read_limits(struct problems *p, const struct json_tree *given,
         if (limit->type == JSON_TREE_NULL)
             continue;
         if (limit->type == JSON_TREE_TEXT && strcmp(limit->text, "unlimited") == 0)
-            json_tree_set(limits, names[i], json_tree_new(p->arena, JSON_TREE_TEXT, "unlimited"));
+            doc_set_text(p->arena, limits, names[i], "unlimited");
         else if (limit->type == JSON_TREE_NUMBER &&
                  text_parse_double(limit->text, &value, NULL) == 0)
             json_tree_set(limits, names[i], json_tree_new_double(p->arena, value));

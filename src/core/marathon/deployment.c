@@ -176,13 +176,11 @@ static bool make_way(struct marathon *m, const struct change_set *set,
         struct json_writer w;
         answer->status = 409;
         buf_clear(&answer->body);
-        json_begin(&w, &answer->body);
-        json_object_open(&w);
+        doc_begin(&w, &answer->body);
         JSON_KEY_STRING(&w, "message",
                         "App is locked by one or more deployments. Override with the option "
                         "'?force=true'. View details at '/v2/deployments/<DEPLOYMENT_ID>'.");
-        JSON_KEY(&w, "deployments");
-        json_array_open(&w);
+        DOC_OPEN_ARRAY(&w, "deployments");
         MAP_FOREACH (&found, entry) {
             json_object_open(&w);
             JSON_KEY_STRING(&w, "id", entry->key);
@@ -197,14 +195,12 @@ static bool make_way(struct marathon *m, const struct change_set *set,
 
 static void put_result(const struct deployment *d, struct marathon_answer *answer)
 {
-    char time[TIME_TEXT_SIZE];
     struct json_writer w;
     answer->status = 200;
     snprintf(answer->deployment, sizeof(answer->deployment), "%s", d->id);
     buf_clear(&answer->body);
-    json_begin(&w, &answer->body);
-    json_object_open(&w);
-    JSON_KEY_STRING(&w, "version", marathon_time(d->version, time));
+    doc_begin(&w, &answer->body);
+    DOC_KEY_TIME(&w, "version", d->version);
     JSON_KEY_STRING(&w, "deploymentId", d->id);
     json_object_close(&w);
 }
@@ -218,8 +214,7 @@ static void answer_dry(const struct change_set *set, const enum plan_type *types
     add_steps(d, set, types);
     answer->status = 200;
     buf_clear(&answer->body);
-    json_begin(&w, &answer->body);
-    json_object_open(&w);
+    doc_begin(&w, &answer->body);
     JSON_KEY(&w, "steps");
     show_steps(d, &w);
     json_object_close(&w);
@@ -244,9 +239,8 @@ bool marathon_change(struct marathon *m, struct change_set *set, struct marathon
         struct change *change = &set->changes[i];
         const struct app *app = map_get(&m->apps, change->id);
         types[i] = plan_of(app, change, set->keeps_tasks);
-        change->is_pod = change->definition != NULL
-                             ? json_tree_get(change->definition, "containers")->count > 0
-                             : app != NULL && app->spec.is_pod;
+        change->is_pod = change->definition != NULL ? definition_is_pod(change->definition)
+                                                    : app != NULL && app->spec.is_pod;
     }
     if (set->is_dry) {
         answer_dry(set, types, answer);

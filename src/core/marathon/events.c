@@ -9,12 +9,10 @@
 
 void event_open(struct marathon *m, struct event *e, const char *type)
 {
-    char time[TIME_TEXT_SIZE];
     *e = (struct event){.marathon = m, .type = type};
-    json_begin(&e->w, &e->text);
-    json_object_open(&e->w);
+    doc_begin(&e->w, &e->text);
     JSON_KEY_STRING(&e->w, "eventType", type);
-    JSON_KEY_STRING(&e->w, "timestamp", marathon_time(marathon_now_ms(m), time));
+    DOC_KEY_TIME(&e->w, "timestamp", marathon_now_ms(m));
 }
 
 void event_close(struct event *e)
@@ -28,18 +26,14 @@ void event_instance_changed(struct marathon *m, const struct instance *i, const 
 {
     if (!m->effects.is_heard(m->ctx))
         return;
-    char time[TIME_TEXT_SIZE];
     struct event e;
     event_open(m, &e, "instance_changed_event");
     JSON_KEY_STRING(&e.w, "instanceId", i->id);
     JSON_KEY_STRING(&e.w, "condition", condition);
     JSON_KEY_STRING(&e.w, "runSpecId", i->app->id);
-    if (i->agent_id != NULL)
-        JSON_KEY_STRING(&e.w, "agentId", i->agent_id);
-    if (i->host != NULL)
-        JSON_KEY_STRING(&e.w, "host", i->host);
-    JSON_KEY_STRING(&e.w, "runSpecVersion",
-                    marathon_time(i->version != 0 ? i->version : i->app->version, time));
+    DOC_KEY_OPTIONAL(&e.w, "agentId", i->agent_id);
+    DOC_KEY_OPTIONAL(&e.w, "host", i->host);
+    DOC_KEY_TIME(&e.w, "runSpecVersion", i->version != 0 ? i->version : i->app->version);
     event_close(&e);
 }
 
@@ -47,7 +41,6 @@ void event_status(struct marathon *m, const struct instance *i, const Mesos__V1_
 {
     if (!m->effects.is_heard(m->ctx))
         return;
-    char time[TIME_TEXT_SIZE];
     struct event e;
     event_open(m, &e, "status_update_event");
     JSON_KEY_STRING(&e.w, "slaveId", i->agent_id);
@@ -58,7 +51,7 @@ void event_status(struct marathon *m, const struct instance *i, const Mesos__V1_
     JSON_KEY_STRING(&e.w, "host", i->host);
     show_addresses(i, &e.w);
     show_ports(i, &e.w);
-    JSON_KEY_STRING(&e.w, "version", marathon_time(i->version, time));
+    DOC_KEY_TIME(&e.w, "version", i->version);
     event_close(&e);
 }
 
@@ -89,19 +82,18 @@ void event_health(struct marathon *m, const struct instance *i)
 {
     if (!m->effects.is_heard(m->ctx))
         return;
-    char time[TIME_TEXT_SIZE];
     struct event e;
     event_open(m, &e, "health_status_changed_event");
     JSON_KEY_STRING(&e.w, "appId", i->app->id);
     JSON_KEY_STRING(&e.w, "instanceId", i->id);
-    JSON_KEY_STRING(&e.w, "version", marathon_time(i->version, time));
+    DOC_KEY_TIME(&e.w, "version", i->version);
     JSON_KEY_BOOL(&e.w, "alive", i->health == HEALTH_GOOD);
     event_close(&e);
     event_open(m, &e, "instance_health_changed_event");
     JSON_KEY_STRING(&e.w, "instanceId", i->id);
     JSON_KEY_STRING(&e.w, "runSpecId", i->app->id);
     JSON_KEY_BOOL(&e.w, "healthy", i->health == HEALTH_GOOD);
-    JSON_KEY_STRING(&e.w, "runSpecVersion", marathon_time(i->version, time));
+    DOC_KEY_TIME(&e.w, "runSpecVersion", i->version);
     event_close(&e);
 }
 
@@ -109,10 +101,9 @@ void event_health(struct marathon *m, const struct instance *i)
 // fail without the two.
 static void put_root(struct json_writer *w, int64_t version)
 {
-    char time[TIME_TEXT_SIZE];
     json_object_open(w);
     JSON_KEY_STRING(w, "id", "/");
-    JSON_KEY_STRING(w, "version", marathon_time(version, time));
+    DOC_KEY_TIME(w, "version", version);
     json_object_close(w);
 }
 
@@ -120,16 +111,13 @@ void event_deployment(struct marathon *m, const char *type, const struct deploym
 {
     if (!m->effects.is_heard(m->ctx))
         return;
-    char time[TIME_TEXT_SIZE];
     struct event e;
     event_open(m, &e, type);
     bool is_end = d->current >= d->step_count;
     if (is_end || strcmp(type, "deployment_failed") == 0)
         JSON_KEY_STRING(&e.w, "id", d->id);
-    if (d->reason != NULL)
-        JSON_KEY_STRING(&e.w, "reason", d->reason);
-    JSON_KEY(&e.w, "plan");
-    json_object_open(&e.w);
+    DOC_KEY_OPTIONAL(&e.w, "reason", d->reason);
+    DOC_OPEN_OBJECT(&e.w, "plan");
     JSON_KEY_STRING(&e.w, "id", d->id);
     JSON_KEY(&e.w, "original");
     put_root(&e.w, d->version - 1);
@@ -137,7 +125,7 @@ void event_deployment(struct marathon *m, const char *type, const struct deploym
     put_root(&e.w, d->version);
     JSON_KEY(&e.w, "steps");
     show_steps(d, &e.w);
-    JSON_KEY_STRING(&e.w, "version", marathon_time(d->version, time));
+    DOC_KEY_TIME(&e.w, "version", d->version);
     json_object_close(&e.w);
     if (!is_end) {
         JSON_KEY(&e.w, "currentStep");
@@ -150,11 +138,10 @@ void event_group_change(struct marathon *m, const char *group_id, int64_t versio
 {
     if (!m->effects.is_heard(m->ctx))
         return;
-    char time[TIME_TEXT_SIZE];
     struct event e;
     event_open(m, &e, "group_change_success");
     JSON_KEY_STRING(&e.w, "groupId", group_id);
-    JSON_KEY_STRING(&e.w, "version", marathon_time(version, time));
+    DOC_KEY_TIME(&e.w, "version", version);
     event_close(&e);
 }
 
@@ -166,8 +153,7 @@ void event_api_post(struct marathon *m, const struct marathon_request *r, const 
     event_open(m, &e, "api_post_event");
     JSON_KEY_STRING(&e.w, "clientIp", r->client);
     JSON_KEY_STRING(&e.w, "uri", r->path);
-    JSON_KEY(&e.w, "appDefinition");
-    json_object_open(&e.w);
+    DOC_OPEN_OBJECT(&e.w, "appDefinition");
     show_definition(app, &e.w);
     json_object_close(&e.w);
     event_close(&e);

@@ -72,7 +72,7 @@ static void read_check(struct health_plan *plan, const struct json_tree *definit
         .path = arena_strdup(plan->arena, path[0] != '\0' ? path : "/"),
         .port = (int32_t)json_tree_integer(from, "port"),
         .index = (size_t)json_tree_integer(from, "portIndex"),
-        .is_ipv6 = strcmp(json_tree_text(from, "ipProtocol"), "IPv6") == 0,
+        .is_ipv6 = doc_is(from, "ipProtocol", "IPv6"),
         .delay_ns = seconds_of(from, "delaySeconds"),
         .interval_ns = seconds_of(from, "intervalSeconds"),
         .timeout_ns = seconds_of(from, "timeoutSeconds"),
@@ -296,7 +296,6 @@ static void on_timer(struct timer *timer, struct instant now)
 // Another task takes its place.
 static void end_unhealthy(struct marathon *m, struct instance *i, const struct check_state *state)
 {
-    char time[TIME_TEXT_SIZE];
     if (m->effects.is_heard(m->ctx)) {
         AUTO_BUF struct buf id = BUF_INIT;
         struct event e;
@@ -305,7 +304,7 @@ static void end_unhealthy(struct marathon *m, struct instance *i, const struct c
         JSON_KEY_STRING(&e.w, "appId", i->app->id);
         JSON_KEY_STRING(&e.w, "taskId", id.data);
         JSON_KEY_STRING(&e.w, "instanceId", i->id);
-        JSON_KEY_STRING(&e.w, "version", marathon_time(i->version, time));
+        DOC_KEY_TIME(&e.w, "version", i->version);
         JSON_KEY_STRING(&e.w, "reason", state->cause);
         JSON_KEY_STRING(&e.w, "host", i->host);
         JSON_KEY_STRING(&e.w, "slaveId", i->agent_id);
@@ -324,8 +323,7 @@ static void tell_failure(struct marathon *m, const struct instance *i,
     event_open(m, &e, "failed_health_check_event");
     JSON_KEY_STRING(&e.w, "appId", i->app->id);
     JSON_KEY_STRING(&e.w, "taskId", i->id);
-    JSON_KEY(&e.w, "healthCheck");
-    json_raw(&e.w, check->shown, strlen(check->shown));
+    DOC_KEY_RAW(&e.w, "healthCheck", check->shown);
     event_close(&e);
 }
 
@@ -399,8 +397,7 @@ void show_health(const struct instance *i, struct json_writer *w)
         show_time(w, "firstSuccess", state->first_success);
         show_time(w, "lastFailure", state->last_failure);
         show_time(w, "lastSuccess", state->last_success);
-        if (state->cause != NULL)
-            JSON_KEY_STRING(w, "lastFailureCause", state->cause);
+        DOC_KEY_OPTIONAL(w, "lastFailureCause", state->cause);
         JSON_KEY_STRING(w, "instanceId", i->id);
         json_object_close(w);
     }
@@ -409,7 +406,6 @@ void show_health(const struct instance *i, struct json_writer *w)
 
 void event_checks(struct marathon *m, const struct app *app, bool had_some)
 {
-    char time[TIME_TEXT_SIZE];
     struct event e;
     if (!m->effects.is_heard(m->ctx) || app->spec.is_pod)
         return;
@@ -422,9 +418,8 @@ void event_checks(struct marathon *m, const struct app *app, bool had_some)
         const char *shown = app->health->checks[at].shown;
         event_open(m, &e, "add_health_check_event");
         JSON_KEY_STRING(&e.w, "appId", app->id);
-        JSON_KEY(&e.w, "healthCheck");
-        json_raw(&e.w, shown, strlen(shown));
-        JSON_KEY_STRING(&e.w, "version", marathon_time(app->version, time));
+        DOC_KEY_RAW(&e.w, "healthCheck", shown);
+        DOC_KEY_TIME(&e.w, "version", app->version);
         event_close(&e);
     }
 }

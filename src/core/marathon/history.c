@@ -91,10 +91,8 @@ static void put_items(const struct past *past, bool is_group, struct json_writer
             continue;
         json_object_open(w);
         JSON_KEY_STRING(w, "id", item->id);
-        if (item->before != NULL) {
-            JSON_KEY(w, "before");
-            json_raw(w, item->before, strlen(item->before));
-        }
+        if (item->before != NULL)
+            DOC_KEY_RAW(w, "before", item->before);
         json_object_close(w);
     }
     json_array_close(w);
@@ -109,8 +107,7 @@ char *history_store(const struct marathon *m, int64_t version)
         at++;
     if (at == m->past_count)
         return NULL;
-    json_begin(&w, &text);
-    json_object_open(&w);
+    doc_begin(&w, &text);
     JSON_KEY(&w, "apps");
     put_items(&m->past[at], false, &w);
     JSON_KEY(&w, "groups");
@@ -155,16 +152,15 @@ static bool touches(const struct past *past, const char *group)
 void show_versions(const struct marathon *m, const char *group, int64_t present,
                    struct json_writer *w)
 {
-    char time[TIME_TEXT_SIZE];
     bool has_some = false;
     json_array_open(w);
     for (size_t i = m->past_count; i > 0; i--)
         if (touches(&m->past[i - 1], group)) {
-            json_string(w, marathon_time(m->past[i - 1].version, time));
+            doc_put_time(w, m->past[i - 1].version);
             has_some = true;
         }
     if (!has_some)
-        json_string(w, marathon_time(present, time));
+        doc_put_time(w, present);
     json_array_close(w);
 }
 

@@ -92,17 +92,10 @@ void instance_restore(struct marathon *m, struct instance *i, enum instance_stat
     health_follow(m, i);
 }
 
-static void free_texts(char **texts, size_t count)
-{
-    for (size_t at = 0; at < count; at++)
-        mem_free(texts[at]);
-    mem_free(texts);
-}
-
 void instance_clear_task(struct instance *i)
 {
-    free_texts(i->values, i->value_count);
-    free_texts(i->addresses, i->address_count);
+    doc_free_texts(i->values, i->value_count);
+    doc_free_texts(i->addresses, i->address_count);
     pod_free_tasks(i);
     mem_free(i->agent_id);
     mem_free(i->host);

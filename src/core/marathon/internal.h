@@ -628,6 +628,8 @@ const char *why_name(enum why why); // as the API has it
 void show_queue_item(const struct app *app, bool with_offers, struct json_writer *w);
 
 // ---- rest.c and its parts ----
+// Starts the answer anew, and opens the object that is its body.
+void answer_open(struct marathon_answer *answer, int status, struct json_writer *w);
 void answer_invalid(struct marathon_answer *answer, const char *text); // 422, about the whole
 struct rest_call {
     struct marathon *marathon;
@@ -640,6 +642,8 @@ struct rest_call {
     bool is_group;    // the path ended with /*: all apps in the group `id`
 };
 bool rest_is(const struct rest_call *c, const char *method);
+bool rest_is_get(const struct rest_call *c); // or HEAD
+void rest_refuse_path(struct rest_call *c);  // 404
 // 405, with those that there are.
 void rest_refuse_method(struct rest_call *c, const char *allowed);
 bool rest_is_set(const struct rest_call *c, const char *name, bool fallback); // of the query
@@ -649,8 +653,9 @@ const char *rest_query_next(const struct rest_call *c, const char *name, size_t 
 struct json_tree *rest_body(struct rest_call *c); // NULL: the answer is an error
 // A new answer, with 200.
 void rest_open(struct rest_call *c, struct json_writer *w);
-void rest_refuse(struct rest_call *c, const struct problems *p); // 422
-struct app *rest_find_app(struct rest_call *c, const char *id);  // NULL: the answer is 404
+void rest_open_object(struct rest_call *c, struct json_writer *w); // and opens an object
+void rest_refuse(struct rest_call *c, const struct problems *p);   // 422
+struct app *rest_find_app(struct rest_call *c, const char *id);    // NULL: the answer is 404
 // What is kept of that version of an app or pod which the path names. NULL: the answer is 404.
 struct json_tree *rest_find_version(struct rest_call *c, const struct app *app,
                                     int64_t *ret_version);

@@ -230,7 +230,7 @@ bool job_follows(const struct job *job, const char *id)
     if (job->parent_count == 0)
         return false; // as most do
     JSON_TREE_FOREACH (json_tree_get(job->definition, "dependencies"), one)
-        if (strcmp(json_tree_text(one, "id"), id) == 0)
+        if (doc_is(one, "id", id))
             return true;
     return false;
 }

@@ -15,21 +15,6 @@ enum {
     RETRIES_ENDLESS = 1000000000,
 };
 
-static struct json_tree *new_text(struct problems *p, const char *text)
-{
-    return json_tree_new(p->arena, JSON_TREE_TEXT, text);
-}
-
-static struct json_tree *new_object(struct problems *p)
-{
-    return json_tree_new(p->arena, JSON_TREE_OBJECT, NULL);
-}
-
-static struct json_tree *new_list(struct problems *p)
-{
-    return json_tree_new(p->arena, JSON_TREE_ARRAY, NULL);
-}
-
 static void copy(struct problems *p, struct json_tree *to, const char *name,
                  const struct json_tree *from, const char *from_name)
 {
@@ -69,9 +54,9 @@ static void read_command(struct problems *p, const struct json_tree *given, stru
     const char *command = json_tree_text(given, "command");
     const struct json_tree *shell = json_tree_get(given, "shell");
     if (shell->type == JSON_TREE_BOOL && !json_tree_is_true(given, "shell")) {
-        struct json_tree *args = new_list(p);
+        struct json_tree *args = doc_list(p->arena);
         if (command[0] != '\0')
-            json_tree_add(args, new_text(p, command));
+            json_tree_add(args, doc_text(p->arena, command));
         JSON_TREE_FOREACH (json_tree_get(given, "arguments"), one)
             json_tree_add(args, json_tree_copy(p->arena, one));
         json_tree_set(run, "args", args);
@@ -80,30 +65,30 @@ static void read_command(struct problems *p, const struct json_tree *given, stru
     // An address is fetched, and what comes is run.
     if ((text_starts_with(command, "http") || text_starts_with(command, "ftp")) &&
         strstr(command, "://") != NULL && strpbrk(command, " ;|&") == NULL) {
-        struct json_tree *artifact = new_object(p);
-        json_tree_set(artifact, "uri", new_text(p, command));
+        struct json_tree *artifact = doc_object(p->arena);
+        doc_set_text(p->arena, artifact, "uri", command);
         json_tree_set(artifact, "executable", json_tree_new_bool(p->arena, true));
         json_tree_set(artifact, "extract", json_tree_new_bool(p->arena, false));
         json_tree_add(artifacts, artifact);
         command = arena_printf(p->arena, "\".%s\"", strrchr(command, '/'));
     }
     if (command[0] != '\0')
-        json_tree_set(run, "cmd", new_text(p, command));
+        doc_set_text(p->arena, run, "cmd", command);
 }
 
 static bool is_fetched(const struct json_tree *artifacts, const char *uri)
 {
     JSON_TREE_FOREACH (artifacts, one)
-        if (strcmp(json_tree_text(one, "uri"), uri) == 0)
+        if (doc_is(one, "uri", uri))
             return true;
     return false;
 }
 
 static struct json_tree *read_artifacts(struct problems *p, const struct json_tree *given)
 {
-    struct json_tree *artifacts = new_list(p);
+    struct json_tree *artifacts = doc_list(p->arena);
     JSON_TREE_FOREACH (json_tree_get(given, "fetch"), one) {
-        struct json_tree *artifact = new_object(p);
+        struct json_tree *artifact = doc_object(p->arena);
         copy(p, artifact, "uri", one, "uri");
         copy(p, artifact, "extract", one, "extract");
         copy(p, artifact, "executable", one, "executable");
@@ -115,8 +100,8 @@ static struct json_tree *read_artifacts(struct problems *p, const struct json_tr
     JSON_TREE_FOREACH (json_tree_get(given, "uris"), uri) {
         if (uri->type != JSON_TREE_TEXT || is_fetched(artifacts, uri->text))
             continue;
-        struct json_tree *artifact = new_object(p);
-        json_tree_set(artifact, "uri", new_text(p, uri->text));
+        struct json_tree *artifact = doc_object(p->arena);
+        doc_set_text(p->arena, artifact, "uri", uri->text);
         json_tree_add(artifacts, artifact);
     }
     return artifacts;
@@ -124,10 +109,10 @@ static struct json_tree *read_artifacts(struct problems *p, const struct json_tr
 
 static struct json_tree *read_placement(struct problems *p, const struct json_tree *given)
 {
-    struct json_tree *placement = new_object(p), *list = new_list(p);
+    struct json_tree *placement = doc_object(p->arena), *list = doc_list(p->arena);
     struct place place = {.name = "constraints"};
     JSON_TREE_FOREACH (json_tree_get(given, "constraints"), one) {
-        struct json_tree *constraint = new_object(p);
+        struct json_tree *constraint = doc_object(p->arena);
         const char *words[3];
         size_t count = 0;
         JSON_TREE_FOREACH (one, word)
@@ -138,9 +123,9 @@ static struct json_tree *read_placement(struct problems *p, const struct json_tr
             continue;
         }
         bool is_equals = strcmp(words[1], "EQUALS") == 0;
-        json_tree_set(constraint, "attribute", new_text(p, words[0]));
-        json_tree_set(constraint, "operator", new_text(p, is_equals ? "IS" : words[1]));
-        json_tree_set(constraint, "value", new_text(p, words[2]));
+        doc_set_text(p->arena, constraint, "attribute", words[0]);
+        doc_set_text(p->arena, constraint, "operator", is_equals ? "IS" : words[1]);
+        doc_set_text(p->arena, constraint, "value", words[2]);
         json_tree_add(list, constraint);
     }
     json_tree_set(placement, "constraints", list);
@@ -152,18 +137,18 @@ static struct json_tree *read_placement(struct problems *p, const struct json_tr
 static struct json_tree *read_networks(struct problems *p, const struct json_tree *container,
                                        const struct place *at)
 {
-    struct json_tree *list = new_list(p), *network = new_object(p);
+    struct json_tree *list = doc_list(p->arena), *network = doc_object(p->arena);
     const char *mode = json_tree_text(container, "network");
     const struct json_tree *infos = json_tree_get(container, "networkInfos");
     JSON_TREE_FOREACH (infos, info) {
-        struct json_tree *one = new_object(p), *labels = new_object(p);
+        struct json_tree *one = doc_object(p->arena), *labels = doc_object(p->arena);
         if (json_tree_get(info, "portMappings")->count > 0)
             problem_add_member(p, at, "networkInfos", "jobs have no ports");
         JSON_TREE_FOREACH (json_tree_get(info, "labels"), label)
-            json_tree_set(labels, json_tree_text(label, "key"),
-                          new_text(p, json_tree_text(label, "value")));
-        json_tree_set(one, "mode", new_text(p, "container"));
-        json_tree_set(one, "name", new_text(p, json_tree_text(info, "name")));
+            doc_set_text(p->arena, labels, json_tree_text(label, "key"),
+                         json_tree_text(label, "value"));
+        doc_set_text(p->arena, one, "mode", "container");
+        doc_set_text(p->arena, one, "name", json_tree_text(info, "name"));
         json_tree_set(one, "labels", labels);
         json_tree_add(list, one);
     }
@@ -172,7 +157,7 @@ static struct json_tree *read_networks(struct problems *p, const struct json_tre
     bool is_bridge = text_is_equal_nocase(mode, "BRIDGE");
     if (!is_bridge && !text_is_equal_nocase(mode, "USER"))
         problem_add_member(p, at, "network", "must be HOST, BRIDGE or USER");
-    json_tree_set(network, "mode", new_text(p, is_bridge ? "container/bridge" : "container"));
+    doc_set_text(p->arena, network, "mode", is_bridge ? "container/bridge" : "container");
     if (!is_bridge)
         copy(p, network, "name", container, "networkName");
     json_tree_add(list, network);
@@ -183,24 +168,23 @@ static void read_container(struct problems *p, const struct json_tree *given, st
 {
     const struct json_tree *container = json_tree_get(given, "container");
     struct place place = {.name = "container"};
-    struct json_tree *volumes = new_list(p), *image = new_object(p);
+    struct json_tree *volumes = doc_list(p->arena), *image = doc_object(p->arena);
     if (container->type == JSON_TREE_NULL)
         return;
     JSON_TREE_FOREACH (json_tree_get(container, "volumes"), one) {
-        struct json_tree *volume = new_object(p);
+        struct json_tree *volume = doc_object(p->arena);
         if (json_tree_has(one, "external"))
             problem_add_member(p, &place, "volumes", "external volumes are not supported");
         copy(p, volume, "containerPath", one, "containerPath");
         copy(p, volume, "hostPath", one, "hostPath");
-        json_tree_set(
-            volume, "mode",
-            new_text(p, text_is_equal_nocase(json_tree_text(one, "mode"), "RO") ? "RO" : "RW"));
+        doc_set_text(p->arena, volume, "mode",
+                     text_is_equal_nocase(json_tree_text(one, "mode"), "RO") ? "RO" : "RW");
         json_tree_add(volumes, volume);
     }
     json_tree_set(run, "volumes", volumes);
     json_tree_set(run, "networks", read_networks(p, container, &place));
     if (text_is_equal_nocase(json_tree_text(container, "type"), "MESOS")) {
-        struct json_tree *ucr = new_object(p);
+        struct json_tree *ucr = doc_object(p->arena);
         copy(p, image, "id", container, "image");
         copy(p, image, "forcePull", container, "forcePullImage");
         json_tree_set(ucr, "image", image);
@@ -245,17 +229,17 @@ static int64_t read_epsilon(struct problems *p, const struct json_tree *given)
 static void read_schedule(struct marathon *m, struct problems *p, const struct json_tree *given,
                           struct json_tree *job)
 {
-    struct json_tree *schedule = new_object(p), *list = new_list(p);
+    struct json_tree *schedule = doc_object(p->arena), *list = doc_list(p->arena);
     const char *text = json_tree_text(given, "schedule");
     const char *zone = json_tree_text(given, "scheduleTimeZone");
     bool is_alone = !json_tree_is_true(given, "concurrent");
     char time[TIME_TEXT_SIZE];
     if (text[0] == '\0') // once, now
         text = arena_printf(p->arena, "R1/%s/PT24H", marathon_time(marathon_now_ms(m), time));
-    json_tree_set(schedule, "id", new_text(p, "default"));
-    json_tree_set(schedule, "cron", new_text(p, zone[0] != '\0' ? drop_offset(p, text) : text));
-    json_tree_set(schedule, "timezone", new_text(p, zone[0] != '\0' ? zone : "UTC"));
-    json_tree_set(schedule, "concurrencyPolicy", new_text(p, is_alone ? "FORBID" : "ALLOW"));
+    doc_set_text(p->arena, schedule, "id", "default");
+    doc_set_text(p->arena, schedule, "cron", zone[0] != '\0' ? drop_offset(p, text) : text);
+    doc_set_text(p->arena, schedule, "timezone", zone[0] != '\0' ? zone : "UTC");
+    doc_set_text(p->arena, schedule, "concurrencyPolicy", is_alone ? "FORBID" : "ALLOW");
     json_tree_set(schedule, "enabled",
                   json_tree_new_bool(p->arena, !json_tree_is_true(given, "disabled")));
     json_tree_set(schedule, "startingDeadlineSeconds",
@@ -266,9 +250,9 @@ static void read_schedule(struct marathon *m, struct problems *p, const struct j
 
 static void read_parents(struct problems *p, const struct json_tree *given, struct json_tree *job)
 {
-    struct json_tree *list = new_list(p);
+    struct json_tree *list = doc_list(p->arena);
     JSON_TREE_FOREACH (json_tree_get(given, "parents"), one) {
-        struct json_tree *parent = new_object(p);
+        struct json_tree *parent = doc_object(p->arena);
         json_tree_set(parent, "id", json_tree_copy(p->arena, one));
         json_tree_add(list, parent);
     }
@@ -292,12 +276,11 @@ static void refuse_unsupported(struct problems *p, const struct json_tree *given
 struct json_tree *chronos_read(struct marathon *m, struct problems *p,
                                const struct json_tree *given)
 {
-    struct json_tree *job = new_object(p), *run = new_object(p), *restart = new_object(p);
-    if (given->type != JSON_TREE_OBJECT) {
-        problem_add_type(p, NULL, "jsobject");
+    struct json_tree *job = doc_object(p->arena), *run = doc_object(p->arena),
+                     *restart = doc_object(p->arena);
+    if (!problem_expect(p, NULL, given, JSON_TREE_OBJECT))
         return NULL;
-    }
-    struct json_tree *artifacts = read_artifacts(p, given), *env = new_object(p);
+    struct json_tree *artifacts = read_artifacts(p, given), *env = doc_object(p->arena);
     double retries = number_of(p, given, "retries", json_tree_has(given, "retries") ? 0 : 2);
     double most = number_of(p, given, "maxCompletionTime", 0);
     refuse_unsupported(p, given);
@@ -316,7 +299,7 @@ struct json_tree *chronos_read(struct marathon *m, struct problems *p,
     json_tree_set(run, "mem", json_tree_new_double(p->arena, number_of(p, given, "mem", 128)));
     json_tree_set(run, "disk", json_tree_new_double(p->arena, number_of(p, given, "disk", 256)));
     JSON_TREE_FOREACH (json_tree_get(given, "environmentVariables"), one)
-        json_tree_set(env, json_tree_text(one, "name"), new_text(p, json_tree_text(one, "value")));
+        doc_set_text(p->arena, env, json_tree_text(one, "name"), json_tree_text(one, "value"));
     json_tree_set(run, "env", env);
     json_tree_set(run, "artifacts", artifacts);
     json_tree_set(run, "placement", read_placement(p, given));
@@ -324,7 +307,7 @@ struct json_tree *chronos_read(struct marathon *m, struct problems *p,
     copy(p, run, "user", given, "runAsUser");
     if (most > 0)
         json_tree_set(run, "maxCompletionTime", json_tree_new_integer(p->arena, (int64_t)most));
-    json_tree_set(restart, "policy", new_text(p, retries > 0 ? "ON_FAILURE" : "NEVER"));
+    doc_set_text(p->arena, restart, "policy", retries > 0 ? "ON_FAILURE" : "NEVER");
     if (retries > 0) {
         json_tree_set(restart, "retries", json_tree_new_double(p->arena, retries));
         json_tree_set(restart, "delaySeconds", json_tree_new_integer(p->arena, RETRY_SECONDS));
@@ -344,8 +327,7 @@ static void put_command(const struct json_tree *run, struct json_writer *w)
     bool is_program = cmd[0] == '\0' && args->count > 0;
     JSON_KEY_STRING(w, "command", is_program ? args->first->text : cmd);
     JSON_KEY_BOOL(w, "shell", !is_program);
-    JSON_KEY(w, "arguments");
-    json_array_open(w);
+    DOC_OPEN_ARRAY(w, "arguments");
     for (const struct json_tree *one = is_program ? args->first->next : NULL; one != NULL;
          one = one->next)
         json_string(w, one->text);
@@ -355,8 +337,7 @@ static void put_command(const struct json_tree *run, struct json_writer *w)
 static void put_files(const struct json_tree *run, struct json_writer *w)
 {
     const struct json_tree *artifacts = json_tree_get(run, "artifacts");
-    JSON_KEY(w, "fetch");
-    json_array_open(w);
+    DOC_OPEN_ARRAY(w, "fetch");
     JSON_TREE_FOREACH (artifacts, one) {
         const char *path = json_tree_text(one, "destPath");
         json_object_open(w);
@@ -369,8 +350,7 @@ static void put_files(const struct json_tree *run, struct json_writer *w)
         json_object_close(w);
     }
     json_array_close(w);
-    JSON_KEY(w, "uris");
-    json_array_open(w);
+    DOC_OPEN_ARRAY(w, "uris");
     JSON_TREE_FOREACH (artifacts, artifact)
         json_string(w, json_tree_text(artifact, "uri"));
     json_array_close(w);
@@ -385,8 +365,7 @@ static void put_container(const struct json_tree *run, struct json_writer *w)
     bool is_docker = docker->type != JSON_TREE_NULL;
     if (!is_docker && image->type == JSON_TREE_NULL)
         return;
-    JSON_KEY(w, "container");
-    json_object_open(w);
+    DOC_OPEN_OBJECT(w, "container");
     JSON_KEY_STRING(w, "type", is_docker ? "DOCKER" : "MESOS");
     JSON_KEY_STRING(w, "image",
                     json_tree_text(is_docker ? docker : image, is_docker ? "image" : "id"));
@@ -396,11 +375,9 @@ static void put_container(const struct json_tree *run, struct json_writer *w)
                                                      : "BRIDGE");
     if (strcmp(mode, "container") == 0)
         JSON_KEY_STRING(w, "networkName", json_tree_text(network, "name"));
-    JSON_KEY(w, "networkInfos");
-    json_array_open(w);
+    DOC_OPEN_ARRAY(w, "networkInfos");
     json_array_close(w);
-    JSON_KEY(w, "volumes");
-    json_tree_put(w, json_tree_get(run, "volumes"));
+    DOC_KEY_TREE(w, "volumes", json_tree_get(run, "volumes"));
     JSON_KEY_BOOL(
         w, "forcePullImage",
         json_tree_is_true(is_docker ? docker : image, is_docker ? "forcePullImage" : "forcePull"));
@@ -459,9 +436,9 @@ static void put_time(struct json_writer *w, const char *key, int64_t ms)
 static int64_t retries_of(const struct json_tree *run)
 {
     const struct json_tree *restart = json_tree_get(run, "restart");
-    return strcmp(json_tree_text(restart, "policy"), "ON_FAILURE") != 0 ? 0
-           : json_tree_has(restart, "retries") ? json_tree_integer(restart, "retries")
-                                               : RETRIES_ENDLESS;
+    return !doc_is(restart, "policy", "ON_FAILURE") ? 0
+           : json_tree_has(restart, "retries")      ? json_tree_integer(restart, "retries")
+                                                    : RETRIES_ENDLESS;
 }
 
 bool chronos_is_disabled(const struct job *job)
@@ -472,8 +449,7 @@ bool chronos_is_disabled(const struct job *job)
 
 static void put_lists(const struct json_tree *run, struct json_writer *w)
 {
-    JSON_KEY(w, "environmentVariables");
-    json_array_open(w);
+    DOC_OPEN_ARRAY(w, "environmentVariables");
     JSON_TREE_FOREACH (json_tree_get(run, "env"), one) {
         json_object_open(w);
         JSON_KEY_STRING(w, "name", one->key);
@@ -481,8 +457,7 @@ static void put_lists(const struct json_tree *run, struct json_writer *w)
         json_object_close(w);
     }
     json_array_close(w);
-    JSON_KEY(w, "constraints");
-    json_array_open(w);
+    DOC_OPEN_ARRAY(w, "constraints");
     JSON_TREE_FOREACH (json_tree_get(json_tree_get(run, "placement"), "constraints"), constraint) {
         const char *op = json_tree_text(constraint, "operator");
         bool is_equals = strcmp(op, "IS") == 0 || strcmp(op, "EQ") == 0;
@@ -528,8 +503,7 @@ void chronos_show(const struct job *job, struct json_writer *w)
     JSON_KEY_I64(w, "maxCompletionTime", json_tree_integer(run, "maxCompletionTime"));
     put_container(run, w);
     if (parents->count > 0) {
-        JSON_KEY(w, "parents");
-        json_array_open(w);
+        DOC_OPEN_ARRAY(w, "parents");
         JSON_TREE_FOREACH (parents, one)
             json_string(w, json_tree_text(one, "id"));
         json_array_close(w);

@@ -32,8 +32,7 @@ static struct json_tree *read_any(struct problems *p, const struct json_tree *gi
 static struct json_tree *read_any_list(struct problems *p, const struct json_tree *given,
                                        const struct place *at)
 {
-    return given->count == 0 ? json_tree_new(p->arena, JSON_TREE_ARRAY, NULL)
-                             : read_any(p, given, at);
+    return given->count == 0 ? doc_list(p->arena) : read_any(p, given, at);
 }
 
 static struct json_tree *read_schedule_text(struct problems *p, const struct json_tree *given,
@@ -48,7 +47,7 @@ static struct json_tree *read_schedule_text(struct problems *p, const struct jso
                                     : cron_read(given->text, &cron, &err)) < 0)
         problem_add(p, at, "%s", err.text);
     else
-        return json_tree_new(p->arena, JSON_TREE_TEXT, given->text);
+        return doc_text(p->arena, given->text);
     return NULL;
 }
 
@@ -150,11 +149,6 @@ static const struct field job_fields[] = {
 
 // ---- the app of a run ----
 
-static struct json_tree *new_of(struct problems *p, enum json_tree_type type, const char *text)
-{
-    return json_tree_new(p->arena, type, text);
-}
-
 static void copy_member(struct problems *p, struct json_tree *to, const char *name,
                         const struct json_tree *from, const char *from_name)
 {
@@ -168,15 +162,15 @@ static void copy_member(struct problems *p, struct json_tree *to, const char *na
 // EQ is the former name of IS. Without a value Metronome asks for nothing.
 static struct json_tree *make_constraints(struct problems *p, const struct json_tree *run)
 {
-    struct json_tree *list = new_of(p, JSON_TREE_ARRAY, NULL);
+    struct json_tree *list = doc_list(p->arena);
     JSON_TREE_FOREACH (json_tree_get(json_tree_get(run, "placement"), "constraints"), one) {
         const char *op = json_tree_text(one, "operator");
-        struct json_tree *constraint = new_of(p, JSON_TREE_ARRAY, NULL);
+        struct json_tree *constraint = doc_list(p->arena);
         if (json_tree_text(one, "value")[0] == '\0')
             continue;
-        json_tree_add(constraint, new_of(p, JSON_TREE_TEXT, json_tree_text(one, "attribute")));
-        json_tree_add(constraint, new_of(p, JSON_TREE_TEXT, strcmp(op, "EQ") == 0 ? "IS" : op));
-        json_tree_add(constraint, new_of(p, JSON_TREE_TEXT, json_tree_text(one, "value")));
+        json_tree_add(constraint, doc_text(p->arena, json_tree_text(one, "attribute")));
+        json_tree_add(constraint, doc_text(p->arena, strcmp(op, "EQ") == 0 ? "IS" : op));
+        json_tree_add(constraint, doc_text(p->arena, json_tree_text(one, "value")));
         json_tree_add(list, constraint);
     }
     return list;
@@ -188,19 +182,19 @@ static struct json_tree *make_container(struct problems *p, const struct json_tr
     const struct json_tree *image = json_tree_get(ucr, "image");
     const struct json_tree *network = json_tree_get(run, "networks")->first;
     bool is_plain = docker->type == JSON_TREE_NULL && ucr->type == JSON_TREE_NULL;
-    bool is_on_host = network == NULL || strcmp(json_tree_text(network, "mode"), "host") == 0;
+    bool is_on_host = network == NULL || doc_is(network, "mode", "host");
     if (is_plain && json_tree_get(run, "volumes")->count == 0 && is_on_host)
         return NULL;
-    struct json_tree *container = new_of(p, JSON_TREE_OBJECT, NULL);
+    struct json_tree *container = doc_object(p->arena);
     bool is_docker = docker->type != JSON_TREE_NULL;
-    json_tree_set(container, "type", new_of(p, JSON_TREE_TEXT, is_docker ? "DOCKER" : "MESOS"));
+    doc_set_text(p->arena, container, "type", is_docker ? "DOCKER" : "MESOS");
     copy_member(p, container, "volumes", run, "volumes");
     if (!is_on_host)
-        json_tree_set(container, "portMappings", new_of(p, JSON_TREE_ARRAY, NULL));
+        json_tree_set(container, "portMappings", doc_list(p->arena));
     if (is_docker) {
         copy_member(p, container, "docker", run, "docker");
     } else if (!is_plain) {
-        struct json_tree *of_ucr = new_of(p, JSON_TREE_OBJECT, NULL);
+        struct json_tree *of_ucr = doc_object(p->arena);
         copy_member(p, of_ucr, "image", image, "id");
         copy_member(p, of_ucr, "forcePullImage", image, "forcePull");
         copy_member(p, of_ucr, "privileged", ucr, "privileged");
@@ -214,18 +208,17 @@ static void add_arguments(struct problems *p, struct json_tree *app, const char 
 {
     const char *cmd = json_tree_text(app, "cmd");
     if (cmd[0] != '\0') {
-        json_tree_set(app, "cmd",
-                      new_of(p, JSON_TREE_TEXT, arena_printf(p->arena, "%s %s", cmd, arguments)));
+        doc_set_text(p->arena, app, "cmd", arena_printf(p->arena, "%s %s", cmd, arguments));
         return;
     }
     struct json_tree *args = json_tree_find(app, "args");
     if (args == NULL) {
-        args = new_of(p, JSON_TREE_ARRAY, NULL);
+        args = doc_list(p->arena);
         json_tree_set(app, "args", args);
     }
     for (const char *at = arguments + strspn(arguments, " "); *at != '\0'; at += strspn(at, " ")) {
         size_t size = strcspn(at, " ");
-        json_tree_add(args, new_of(p, JSON_TREE_TEXT, arena_strndup(p->arena, at, size)));
+        json_tree_add(args, doc_text(p->arena, arena_strndup(p->arena, at, size)));
         at += size;
     }
 }
@@ -247,7 +240,7 @@ struct json_tree *job_app_read(struct marathon *m, struct problems *p,
     struct place place = {.name = "run"};
     const struct json_tree *run = json_tree_get(definition, "run");
     const struct json_tree *delay = json_tree_get(json_tree_get(run, "restart"), "delaySeconds");
-    struct json_tree *app = new_of(p, JSON_TREE_OBJECT, NULL), *container = make_container(p, run);
+    struct json_tree *app = doc_object(p->arena), *container = make_container(p, run);
     for (size_t i = 0; i < ARRAY_COUNT(members); i++)
         copy_member(p, app, members[i].app, run, members[i].run);
     copy_member(p, app, "labels", definition, "labels");
@@ -255,13 +248,13 @@ struct json_tree *job_app_read(struct marathon *m, struct problems *p,
     if (container != NULL)
         json_tree_set(app, "container", container);
     if (container == NULL || json_tree_find(container, "portMappings") == NULL)
-        json_tree_set(app, "portDefinitions", new_of(p, JSON_TREE_ARRAY, NULL));
+        json_tree_set(app, "portDefinitions", doc_list(p->arena));
     if (delay->type != JSON_TREE_NULL) {
         json_tree_set(app, "backoffSeconds", json_tree_copy(p->arena, delay));
         json_tree_set(app, "backoffFactor", json_tree_new_double(p->arena, 1));
         json_tree_set(app, "maxLaunchDelaySeconds", json_tree_copy(p->arena, delay));
     }
-    struct json_tree *away = new_of(p, JSON_TREE_OBJECT, NULL);
+    struct json_tree *away = doc_object(p->arena);
     json_tree_set(away, "inactiveAfterSeconds", json_tree_new_integer(p->arena, AWAY_SECONDS));
     json_tree_set(away, "expungeAfterSeconds", json_tree_new_integer(p->arena, 2L * AWAY_SECONDS));
     json_tree_set(app, "unreachableStrategy", away);
@@ -331,11 +324,9 @@ static void check_schedules(struct marathon *m, struct problems *p, struct json_
         if (text_starts_with(text, "R") && strstr(text, "//") != NULL) { // it starts now
             char time[TIME_TEXT_SIZE];
             int digits = (int)(strstr(text, "//") - text);
-            json_tree_set(
-                schedule, "cron",
-                new_of(p, JSON_TREE_TEXT,
-                       arena_printf(p->arena, "%.*s/%s/%s", digits, text,
-                                    marathon_time(marathon_now_ms(m), time), text + digits + 2)));
+            doc_set_text(p->arena, schedule, "cron",
+                         arena_printf(p->arena, "%.*s/%s/%s", digits, text,
+                                      marathon_time(marathon_now_ms(m), time), text + digits + 2));
         }
         item.index++;
     }
@@ -360,13 +351,11 @@ struct json_tree *job_definition_read(struct marathon *m, struct problems *p,
                                       const struct json_tree *given, const char *id)
 {
     struct place id_place = {.name = "id"}, run_place = {.name = "run"};
-    if (given->type != JSON_TREE_OBJECT) {
-        problem_add_type(p, NULL, "jsobject");
+    if (!problem_expect(p, NULL, given, JSON_TREE_OBJECT))
         return NULL;
-    }
     struct json_tree *whole = json_tree_copy(p->arena, given);
     if (id != NULL)
-        json_tree_set(whole, "id", new_of(p, JSON_TREE_TEXT, id));
+        doc_set_text(p->arena, whole, "id", id);
     struct json_tree *job = shape_object(p, whole, job_fields, NULL);
     refuse_unknown(p, given, job_fields, NULL);
     refuse_unknown(p, json_tree_get(given, "run"), run_fields, &run_place);
@@ -396,7 +385,7 @@ void schedule_read(const struct marathon *m, const struct json_tree *definition,
     s.is_there = (s.is_repetition ? repetition_read(text, &s.repetition, NULL)
                                   : cron_read(text, &s.cron, NULL)) == 0;
     s.is_enabled = json_tree_is_true(from, "enabled");
-    s.is_alone = strcmp(json_tree_text(from, "concurrencyPolicy"), "FORBID") == 0;
+    s.is_alone = doc_is(from, "concurrencyPolicy", "FORBID");
     const char *zone = json_tree_text(from, "timezone");
     s.zone = map_get(&m->zones, zone);
     // Rather not at all than at another time.

@@ -241,7 +241,7 @@ static bool may_try_again(const struct run *run)
         json_tree_get(json_tree_get(run->job->definition, "run"), "restart");
     int64_t seconds = json_tree_integer(restart, "activeDeadlineSeconds");
     const struct json_tree *retries = json_tree_get(restart, "retries");
-    if (run->is_stopping || strcmp(json_tree_text(restart, "policy"), "ON_FAILURE") != 0)
+    if (run->is_stopping || !doc_is(restart, "policy", "ON_FAILURE"))
         return false;
     if (seconds > 0 && marathon_now_ms(run->job->marathon) >= run->created_at + seconds * 1000)
         return false;

@@ -45,8 +45,7 @@ void show_run(const struct run *run, struct json_writer *w)
     JSON_KEY_STRING(w, "status", states[run_state(run)]);
     put_time(w, "createdAt", run->created_at);
     put_time(w, "completedAt", run->completed_at);
-    JSON_KEY(w, "tasks");
-    json_array_open(w);
+    DOC_OPEN_ARRAY(w, "tasks");
     for (size_t at = 0; at < run->task_count; at++)
         put_task(run->tasks[at].id, run->tasks[at].state, run->tasks[at].started_at,
                  run->tasks[at].completed_at, w);
@@ -57,8 +56,7 @@ void show_run(const struct run *run, struct json_writer *w)
                  i->started_at != 0 ? i->started_at : i->staged_at, 0, w);
     }
     json_array_close(w);
-    if (run->message != NULL)
-        JSON_KEY_STRING(w, "message", run->message);
+    DOC_KEY_OPTIONAL(w, "message", run->message);
     json_object_close(w);
 }
 
@@ -72,13 +70,11 @@ static void put_ended(const struct job *job, bool is_success, struct json_writer
         JSON_KEY_STRING(w, "id", run->id);
         put_time(w, "createdAt", run->created_at);
         put_time(w, "finishedAt", run->completed_at);
-        JSON_KEY(w, "tasks");
-        json_array_open(w);
+        DOC_OPEN_ARRAY(w, "tasks");
         for (size_t i = 0; i < run->task_count; i++)
             json_string(w, run->tasks[i].id);
         json_array_close(w);
-        if (run->message != NULL)
-            JSON_KEY_STRING(w, "message", run->message);
+        DOC_KEY_OPTIONAL(w, "message", run->message);
         json_object_close(w);
     }
     json_array_close(w);
@@ -132,8 +128,7 @@ void show_job(const struct job *job, unsigned what, struct json_writer *w)
         json_array_close(w);
     }
     if (what & SHOW_RUNS) {
-        JSON_KEY(w, "activeRuns");
-        json_array_open(w);
+        DOC_OPEN_ARRAY(w, "activeRuns");
         LIST_FOREACH ((struct list *)&job->active, struct run, in_job, run)
             show_run(run, w);
         json_array_close(w);

@@ -19,10 +19,8 @@ char *job_store(const struct job *job)
 {
     AUTO_BUF struct buf text = BUF_INIT;
     struct json_writer w;
-    json_begin(&w, &text);
-    json_object_open(&w);
-    JSON_KEY(&w, "definition");
-    json_tree_put(&w, job->definition);
+    doc_begin(&w, &text);
+    DOC_KEY_TREE(&w, "definition", job->definition);
     JSON_KEY_I64(&w, "due", job->due);
     JSON_KEY_I64(&w, "dueSince", job->due_since);
     JSON_KEY_I64(&w, "left", job->left);
@@ -33,8 +31,7 @@ char *job_store(const struct job *job)
     JSON_KEY_U64(&w, "failuresInRow", job->failures_in_row);
     JSON_KEY_I64(&w, "lastSuccess", job->last_success);
     JSON_KEY_I64(&w, "lastFailure", job->last_failure);
-    JSON_KEY(&w, "done");
-    json_array_open(&w);
+    DOC_OPEN_ARRAY(&w, "done");
     MAP_FOREACH (&job->done, entry)
         json_string(&w, entry->key);
     json_array_close(&w);
@@ -46,25 +43,21 @@ char *run_store(const struct run *run)
 {
     AUTO_BUF struct buf text = BUF_INIT;
     struct json_writer w;
-    json_begin(&w, &text);
-    json_object_open(&w);
+    doc_begin(&w, &text);
     JSON_KEY_I64(&w, "created", run->created_at);
     JSON_KEY_I64(&w, "startBy", run->start_by);
     JSON_KEY_I64(&w, "failures", run->failures);
-    if (run->message != NULL)
-        JSON_KEY_STRING(&w, "message", run->message);
+    DOC_KEY_OPTIONAL(&w, "message", run->message);
     if (run->is_stopping)
         JSON_KEY_BOOL(&w, "stopping", true);
     if (run->app != NULL) {
-        JSON_KEY(&w, "app");
-        json_tree_put(&w, run->app->definition);
+        DOC_KEY_TREE(&w, "app", run->app->definition);
         JSON_KEY_I64(&w, "version", run->app->version);
     } else {
         JSON_KEY_I64(&w, "completed", run->completed_at);
         JSON_KEY_BOOL(&w, "success", run->is_success);
     }
-    JSON_KEY(&w, "tasks");
-    json_array_open(&w);
+    DOC_OPEN_ARRAY(&w, "tasks");
     for (size_t i = 0; i < run->task_count; i++) {
         json_object_open(&w);
         JSON_KEY_STRING(&w, "id", run->tasks[i].id);
@@ -95,7 +88,7 @@ char *job_value_of(const struct marathon *m, const char *key)
 int job_read(struct marathon *m, const char *id, const struct json_tree *json, struct error *err)
 {
     const struct json_tree *definition = json_tree_get(json, "definition");
-    if (definition->type != JSON_TREE_OBJECT || strcmp(json_tree_text(definition, "id"), id) != 0)
+    if (definition->type != JSON_TREE_OBJECT || !doc_is(definition, "id", id))
         return error_set(err, -EBADMSG, "it has no definition");
     struct job *job = job_define(m, definition);
     job->due = json_tree_integer(json, "due");

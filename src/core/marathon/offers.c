@@ -396,11 +396,6 @@ static void add_task(struct offer *o, Mesos__V1__TaskInfo *task, const struct re
     o->tasks[o->task_count++] = task;
 }
 
-static char *copy_of(const char *text)
-{
-    return text != NULL ? mem_strdup(text) : NULL;
-}
-
 static void fill(struct placing *p, struct instance *i, const struct offer *o, int32_t *ports)
 {
     const struct spec *spec = &p->app->spec;
@@ -413,14 +408,14 @@ static void fill(struct placing *p, struct instance *i, const struct offer *o, i
         i->readiness = READINESS_PENDING;
     i->agent_id = mem_strdup(o->offer->agent_id->value);
     i->host = mem_strdup(o->offer->hostname);
-    i->region = copy_of(find_zone(o->offer, true));
-    i->zone = copy_of(find_zone(o->offer, false));
+    i->region = mem_strdup(find_zone(o->offer, true));
+    i->zone = mem_strdup(find_zone(o->offer, false));
     i->ports = ports;
     i->port_count = spec->port_count;
     i->value_count = spec->constraint_count;
     i->values = i->value_count > 0 ? mem_calloc(i->value_count, sizeof(*i->values)) : NULL;
     for (size_t at = 0; at < i->value_count; at++)
-        i->values[at] = copy_of(value_of(o, spec->constraints[at].field));
+        i->values[at] = mem_strdup(value_of(o, spec->constraints[at].field));
     if (spec->is_pod)
         pod_start_tasks(i);
 }

@@ -7,11 +7,6 @@
 #include "base/mem.h"
 #include "base/text.h"
 
-static struct json_tree *new_text(struct problems *p, const char *text)
-{
-    return json_tree_new(p->arena, JSON_TREE_TEXT, text);
-}
-
 // What was given for that key, and says something. It is taken out in any case.
 static struct json_tree *take(struct json_tree *object, const char *key)
 {
@@ -49,18 +44,14 @@ static void replace_uris(struct problems *p, struct json_tree *app, const struct
         return;
     }
     struct place place = {.parent = at, .name = "uris"}, item = {.parent = &place};
-    if (uris->type != JSON_TREE_ARRAY) {
-        problem_add_type(p, &place, "jsarray");
+    if (!problem_expect(p, &place, uris, JSON_TREE_ARRAY))
         return;
-    }
-    struct json_tree *fetch = json_tree_new(p->arena, JSON_TREE_ARRAY, NULL);
+    struct json_tree *fetch = doc_list(p->arena);
     JSON_TREE_FOREACH (uris, uri) {
-        struct json_tree *one = json_tree_new(p->arena, JSON_TREE_OBJECT, NULL);
-        if (uri->type != JSON_TREE_TEXT) {
-            problem_add_type(p, &item, "jsstring");
+        struct json_tree *one = doc_object(p->arena);
+        if (!problem_expect(p, &item, uri, JSON_TREE_TEXT))
             return;
-        }
-        json_tree_set(one, "uri", new_text(p, uri->text));
+        doc_set_text(p->arena, one, "uri", uri->text);
         json_tree_set(one, "extract", json_tree_new_bool(p->arena, is_packed(uri->text)));
         json_tree_add(fetch, one);
         item.index++;
@@ -71,15 +62,15 @@ static void replace_uris(struct problems *p, struct json_tree *app, const struct
 static void set_network(struct problems *p, struct json_tree *app, const char *mode,
                         const struct json_tree *from)
 {
-    struct json_tree *network = json_tree_new(p->arena, JSON_TREE_OBJECT, NULL);
-    json_tree_set(network, "mode", new_text(p, mode));
+    struct json_tree *network = doc_object(p->arena);
+    doc_set_text(p->arena, network, "mode", mode);
     if (from != NULL && json_tree_text(from, "networkName")[0] != '\0')
-        json_tree_set(network, "name", new_text(p, json_tree_text(from, "networkName")));
+        doc_set_text(p->arena, network, "name", json_tree_text(from, "networkName"));
     if (from != NULL && json_tree_has(from, "labels")) {
         const struct json_tree *labels = json_tree_get(from, "labels");
         json_tree_set(network, "labels", json_tree_copy(p->arena, labels));
     }
-    struct json_tree *networks = json_tree_new(p->arena, JSON_TREE_ARRAY, NULL);
+    struct json_tree *networks = doc_list(p->arena);
     json_tree_add(networks, network);
     json_tree_set(app, "networks", networks);
 }
@@ -119,7 +110,7 @@ static void take_discovery(struct problems *p, struct json_tree *container,
     const struct json_tree *ports = json_tree_get(json_tree_get(address, "discovery"), "ports");
     if (ports->count == 0 || is_there(container, "portMappings"))
         return;
-    struct json_tree *mappings = json_tree_new(p->arena, JSON_TREE_ARRAY, NULL);
+    struct json_tree *mappings = doc_list(p->arena);
     JSON_TREE_FOREACH (ports, port) {
         struct json_tree *mapping = json_tree_copy(p->arena, port);
         struct json_tree *number = json_tree_find(mapping, "number");
@@ -143,7 +134,7 @@ void old_forms_replace(struct problems *p, struct json_tree *app, const struct p
     struct json_tree *container = json_tree_find(app, "container");
     bool is_object = container != NULL && container->type == JSON_TREE_OBJECT;
     if (address != NULL && !is_object) {
-        container = json_tree_new(p->arena, JSON_TREE_OBJECT, NULL);
+        container = doc_object(p->arena);
         json_tree_set(app, "container", container);
         is_object = true;
     }

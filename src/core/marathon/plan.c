@@ -118,8 +118,7 @@ static int check_group(const struct graph *g, const char *id, struct error *err)
     if (definition == NULL)
         return 0;
     return error_set(err, -EEXIST, "Groups and %s may not have the same identifier: '%s'",
-                     json_tree_get(definition, "containers")->count > 0 ? "Pods" : "Applications",
-                     id);
+                     definition_is_pod(definition) ? "Pods" : "Applications", id);
 }
 
 // Those that it lies in, up to one that was seen.

@@ -132,7 +132,7 @@ static void check_containers(struct problems *p, const struct definition_rules *
         const char *name = json_tree_text(one, "name");
         struct place mounts = {.parent = &item, .name = "volumeMounts"},
                      mount = {.parent = &mounts};
-        if (definition_find_named(containers, name) != one)
+        if (doc_find_named(containers, name) != one)
             problem_add_member(p, &item, "name", "container names are unique in a pod");
         if (id_size + strlen(name) > NAMES_SIZE_MAX)
             problem_add_member(p, &item, "name",
@@ -148,8 +148,7 @@ static void check_containers(struct problems *p, const struct definition_rules *
         check_resources(p, rules, one, &item);
         check_limits(p, pod, one, &item);
         JSON_TREE_FOREACH (json_tree_get(one, "volumeMounts"), volume) {
-            if (definition_find_named(volumes, json_tree_text(volume, "name"))->type ==
-                JSON_TREE_NULL)
+            if (doc_find_named(volumes, json_tree_text(volume, "name"))->type == JSON_TREE_NULL)
                 problem_add_member(p, &mount, "name", "is none of the pod's volumes");
             if (json_tree_text(volume, "mountPath")[0] == '\0')
                 problem_add_member(p, &mount, "mountPath", "must not be empty");
@@ -184,7 +183,7 @@ static void check_volumes(struct problems *p, const struct json_tree *pod, const
     struct place list = {.parent = at, .name = "volumes"}, item = {.parent = &list};
     bool is_persistent = false;
     JSON_TREE_FOREACH (volumes, one) {
-        if (definition_find_named(volumes, json_tree_text(one, "name")) != one)
+        if (doc_find_named(volumes, json_tree_text(one, "name")) != one)
             problem_add_member(p, &item, "name", "volume names are unique in a pod");
         if (json_tree_has(one, "host") && json_tree_text(one, "host")[0] == '\0')
             problem_add_member(p, &item, "host", "must not be empty");

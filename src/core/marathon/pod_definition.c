@@ -26,10 +26,8 @@ static struct json_tree *read_name(struct problems *p, const struct json_tree *g
 {
     static const char signs[] = "abcdefghijklmnopqrstuvwxyz0123456789-";
     size_t size = given->type == JSON_TREE_TEXT ? strlen(given->text) : 0;
-    if (given->type != JSON_TREE_TEXT) {
-        problem_add_type(p, at, "jsstring");
+    if (!problem_expect(p, at, given, JSON_TREE_TEXT))
         return NULL;
-    }
     if (size == 0 || size > NAME_SIZE_MAX || strspn(given->text, signs) != size ||
         given->text[0] == '-' || given->text[size - 1] == '-') {
         problem_add(p, at,
@@ -38,7 +36,7 @@ static struct json_tree *read_name(struct problems *p, const struct json_tree *g
                     NAME_SIZE_MAX);
         return NULL;
     }
-    return json_tree_new(p->arena, JSON_TREE_TEXT, given->text);
+    return doc_text(p->arena, given->text);
 }
 
 struct json_tree *pod_read_command(struct problems *p, const struct json_tree *given,
@@ -49,10 +47,8 @@ struct json_tree *pod_read_command(struct problems *p, const struct json_tree *g
         ROW("argv", FIELD_TEXTS),
         {0},
     };
-    if (given->type != JSON_TREE_OBJECT) {
-        problem_add_type(p, at, "jsobject");
+    if (!problem_expect(p, at, given, JSON_TREE_OBJECT))
         return NULL;
-    }
     struct json_tree *shaped = shape_object(p, given, fields, at);
     bool has_shell = json_tree_text(shaped, "shell")[0] != '\0';
     if (has_shell == (json_tree_get(shaped, "argv")->count > 0))
@@ -70,22 +66,20 @@ static struct json_tree *read_constraints(struct problems *p, const struct json_
         ROW("value", FIELD_TEXT),
         {0},
     };
-    if (given->type != JSON_TREE_ARRAY) {
-        problem_add_type(p, at, "jsarray");
+    if (!problem_expect(p, at, given, JSON_TREE_ARRAY))
         return NULL;
-    }
-    struct json_tree *list = json_tree_new(p->arena, JSON_TREE_ARRAY, NULL);
+    struct json_tree *list = doc_list(p->arena);
     struct place item = {.parent = at};
     JSON_TREE_FOREACH (given, one) {
         struct constraint constraint;
         struct error err;
-        struct json_tree *words = json_tree_new(p->arena, JSON_TREE_ARRAY, NULL);
+        struct json_tree *words = doc_list(p->arena);
         if (one->type != JSON_TREE_OBJECT) {
             problem_add_type(p, &item, "jsobject");
         } else {
             struct json_tree *shaped = shape_object(p, one, fields, &item);
             JSON_TREE_FOREACH (shaped, word)
-                json_tree_add(words, json_tree_new(p->arena, JSON_TREE_TEXT, word->text));
+                json_tree_add(words, doc_text(p->arena, word->text));
             if (words->count >= 2 && constraint_read(words, &constraint, &err) < 0)
                 problem_add(p, &item, "%s", err.text);
         }
@@ -267,7 +261,7 @@ static const struct {
 static struct json_tree *keep(struct arena *arena, const struct json_tree *pod)
 {
     const struct json_tree *scheduling = json_tree_get(pod, "scheduling");
-    struct json_tree *kept = json_tree_new(arena, JSON_TREE_OBJECT, NULL);
+    struct json_tree *kept = doc_object(arena);
     for (size_t i = 0; i < ARRAY_COUNT(shared); i++) {
         const struct json_tree *from = pod;
         if (shared[i].part != NULL)
@@ -286,14 +280,13 @@ static struct json_tree *keep(struct arena *arena, const struct json_tree *pod)
 static struct json_tree *show_constraints(struct arena *arena, const struct json_tree *kept)
 {
     static const char *const names[] = {"fieldName", "operator", "value"};
-    struct json_tree *list = json_tree_new(arena, JSON_TREE_ARRAY, NULL);
+    struct json_tree *list = doc_list(arena);
     JSON_TREE_FOREACH (kept, one) {
-        struct json_tree *object = json_tree_new(arena, JSON_TREE_OBJECT, NULL);
+        struct json_tree *object = doc_object(arena);
         size_t at = 0;
         JSON_TREE_FOREACH (one, word)
             if (at < ARRAY_COUNT(names))
-                json_tree_set(object, names[at++],
-                              json_tree_new(arena, JSON_TREE_TEXT, word->text));
+                doc_set_text(arena, object, names[at++], word->text);
         json_tree_add(list, object);
     }
     return list;
@@ -301,11 +294,11 @@ static struct json_tree *show_constraints(struct arena *arena, const struct json
 
 struct json_tree *pod_show(struct arena *arena, const struct json_tree *definition)
 {
-    struct json_tree *pod = json_tree_new(arena, JSON_TREE_OBJECT, NULL);
-    struct json_tree *scaling = json_tree_new(arena, JSON_TREE_OBJECT, NULL);
-    struct json_tree *scheduling = json_tree_new(arena, JSON_TREE_OBJECT, NULL);
-    json_tree_set(scheduling, "backoff", json_tree_new(arena, JSON_TREE_OBJECT, NULL));
-    json_tree_set(scheduling, "placement", json_tree_new(arena, JSON_TREE_OBJECT, NULL));
+    struct json_tree *pod = doc_object(arena);
+    struct json_tree *scaling = doc_object(arena);
+    struct json_tree *scheduling = doc_object(arena);
+    json_tree_set(scheduling, "backoff", doc_object(arena));
+    json_tree_set(scheduling, "placement", doc_object(arena));
     for (size_t i = 0; i < ARRAY_COUNT(shared); i++) {
         const struct json_tree *value = json_tree_get(definition, shared[i].kept);
         struct json_tree *to = pod;
@@ -317,9 +310,9 @@ struct json_tree *pod_show(struct arena *arena, const struct json_tree *definiti
         else if (value->type != JSON_TREE_NULL)
             json_tree_set(to, shared[i].name, json_tree_copy(arena, value));
         else if (strcmp(shared[i].name, "acceptedResourceRoles") == 0)
-            json_tree_set(to, shared[i].name, json_tree_new(arena, JSON_TREE_ARRAY, NULL));
+            json_tree_set(to, shared[i].name, doc_list(arena));
     }
-    json_tree_set(scaling, "kind", json_tree_new(arena, JSON_TREE_TEXT, "fixed"));
+    doc_set_text(arena, scaling, "kind", "fixed");
     json_tree_set(scaling, "instances",
                   json_tree_new_integer(arena, json_tree_integer(definition, "instances")));
     json_tree_set(pod, "scaling", scaling);
@@ -329,12 +322,6 @@ struct json_tree *pod_show(struct arena *arena, const struct json_tree *definiti
 
 // ---- the whole ----
 
-static void set_default(struct json_tree *object, const char *key, struct json_tree *value)
-{
-    if (!json_tree_has(object, key))
-        json_tree_set(object, key, value);
-}
-
 // As with apps, instances come back to their persistent volumes.
 static void fit_scheduling(struct problems *p, struct json_tree *given)
 {
@@ -343,18 +330,17 @@ static void fit_scheduling(struct problems *p, struct json_tree *given)
         is_persistent = is_persistent || json_tree_has(one, "persistent");
     if (!is_persistent)
         return;
-    set_default(given, "scheduling", json_tree_new(p->arena, JSON_TREE_OBJECT, NULL));
+    doc_default(given, "scheduling", doc_object(p->arena));
     struct json_tree *scheduling = json_tree_find(given, "scheduling");
     if (scheduling->type != JSON_TREE_OBJECT)
         return; // the table tells
-    set_default(scheduling, "upgrade", json_tree_new(p->arena, JSON_TREE_OBJECT, NULL));
-    set_default(scheduling, "unreachableStrategy",
-                json_tree_new(p->arena, JSON_TREE_TEXT, "disabled"));
+    doc_default(scheduling, "upgrade", doc_object(p->arena));
+    doc_default(scheduling, "unreachableStrategy", doc_text(p->arena, "disabled"));
     struct json_tree *upgrade = json_tree_find(scheduling, "upgrade");
     if (upgrade->type != JSON_TREE_OBJECT)
         return;
-    set_default(upgrade, "minimumHealthCapacity", json_tree_new_double(p->arena, 0.5));
-    set_default(upgrade, "maximumOverCapacity", json_tree_new_double(p->arena, 0));
+    doc_default(upgrade, "minimumHealthCapacity", json_tree_new_double(p->arena, 0.5));
+    doc_default(upgrade, "maximumOverCapacity", json_tree_new_double(p->arena, 0));
 }
 
 // The host's, where none is given; and a container's network gets the name that it has by default.
@@ -363,30 +349,27 @@ static void fit_networks(struct problems *p, const struct definition_rules *rule
 {
     struct json_tree *networks = json_tree_find(pod, "networks");
     if (networks->count == 0) {
-        struct json_tree *host = json_tree_new(p->arena, JSON_TREE_OBJECT, NULL);
-        json_tree_set(host, "mode", json_tree_new(p->arena, JSON_TREE_TEXT, "host"));
+        struct json_tree *host = doc_object(p->arena);
+        doc_set_text(p->arena, host, "mode", "host");
         json_tree_add(networks, host);
     }
     JSON_TREE_FOREACH (networks, one)
-        if (strcmp(json_tree_text(one, "mode"), "container") == 0 &&
-            json_tree_text(one, "name")[0] == '\0' && rules->default_network != NULL)
-            json_tree_set(one, "name",
-                          json_tree_new(p->arena, JSON_TREE_TEXT, rules->default_network));
+        if (doc_is(one, "mode", "container") && json_tree_text(one, "name")[0] == '\0' &&
+            rules->default_network != NULL)
+            doc_set_text(p->arena, one, "name", rules->default_network);
 }
 
 struct json_tree *pod_read(struct problems *p, const struct definition_rules *rules,
                            const struct json_tree *given, const struct definition_order *order,
                            const struct place *at)
 {
-    if (given->type != JSON_TREE_OBJECT) {
-        problem_add_type(p, at, "jsobject");
+    if (!problem_expect(p, at, given, JSON_TREE_OBJECT))
         return NULL;
-    }
     const char *id = definition_id(p, given, order, at);
     if (id == NULL)
         return NULL;
     struct json_tree *whole = json_tree_copy(p->arena, given);
-    json_tree_set(whole, "id", json_tree_new(p->arena, JSON_TREE_TEXT, id));
+    doc_set_text(p->arena, whole, "id", id);
     fit_scheduling(p, whole);
     struct json_tree *pod = shape_object(p, whole, pod_fields, at);
     if (p->details != NULL)

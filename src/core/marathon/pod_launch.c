@@ -16,11 +16,6 @@
 
 #define CONTAINER(NAME) MESOS__V1__CONTAINER_INFO__##NAME
 
-static char *text_of(const struct json_tree *object, const char *key)
-{
-    return TEXT(json_tree_text(object, key));
-}
-
 // ---- resources ----
 
 // What is left of all that was found for the instance.
@@ -82,10 +77,10 @@ static Mesos__V1__Volume *make_volume(const struct json_tree *pod, const struct 
                                       struct arena *arena)
 {
     const char *name = json_tree_text(mount, "name");
-    const struct json_tree *from = definition_find_named(json_tree_get(pod, "volumes"), name);
+    const struct json_tree *from = doc_find_named(json_tree_get(pod, "volumes"), name);
     const char *host = json_tree_text(from, "host"), *secret = json_tree_text(from, "secret");
     Mesos__V1__Volume *volume = WIRE_NEW(arena, Mesos__V1__Volume, mesos__v1__volume);
-    volume->container_path = text_of(mount, "mountPath");
+    volume->container_path = TEXT(json_tree_text(mount, "mountPath"));
     volume->mode = json_tree_is_true(mount, "readOnly") ? MESOS__V1__VOLUME__MODE__RO
                                                         : MESOS__V1__VOLUME__MODE__RW;
     if (host[0] != '\0') {

@@ -54,17 +54,16 @@ static void add_ports(struct arena *arena, const struct json_tree *endpoints, st
 
 struct json_tree *pod_volume(struct arena *arena, const struct json_tree *volume)
 {
-    struct json_tree *made = json_tree_new(arena, JSON_TREE_OBJECT, NULL);
-    json_tree_set(made, "containerPath",
-                  json_tree_new(arena, JSON_TREE_TEXT, json_tree_text(volume, "name")));
-    json_tree_set(made, "mode", json_tree_new(arena, JSON_TREE_TEXT, "RW"));
+    struct json_tree *made = doc_object(arena);
+    doc_set_text(arena, made, "containerPath", json_tree_text(volume, "name"));
+    doc_set_text(arena, made, "mode", "RW");
     json_tree_set(made, "persistent", json_tree_copy(arena, json_tree_get(volume, "persistent")));
     return made;
 }
 
 static void read_volumes(struct arena *arena, const struct json_tree *volumes, struct spec *spec)
 {
-    struct json_tree *list = json_tree_new(arena, JSON_TREE_ARRAY, NULL);
+    struct json_tree *list = doc_list(arena);
     JSON_TREE_FOREACH (volumes, one)
         if (json_tree_has(one, "persistent"))
             json_tree_add(list, pod_volume(arena, one));

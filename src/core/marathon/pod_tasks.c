@@ -164,8 +164,7 @@ void pod_store_tasks(const struct instance *i, struct json_writer *w)
 {
     if (i->task_count == 0)
         return;
-    JSON_KEY(w, "tasks");
-    json_array_open(w);
+    DOC_OPEN_ARRAY(w, "tasks");
     for (size_t at = 0; at < i->task_count; at++) {
         const struct pod_task *task = &i->tasks[at];
         json_object_open(w);
@@ -174,8 +173,7 @@ void pod_store_tasks(const struct instance *i, struct json_writer *w)
         JSON_KEY_BOOL(w, "check", task->has_check);
         JSON_KEY_I64(w, "since", task->since);
         JSON_KEY_I64(w, "started", task->started_at);
-        if (task->message != NULL)
-            JSON_KEY_STRING(w, "message", task->message);
+        DOC_KEY_OPTIONAL(w, "message", task->message);
         json_object_close(w);
     }
     json_array_close(w);
@@ -206,16 +204,14 @@ void pod_restore_tasks(struct instance *i, const struct json_tree *stored)
 
 static void put_end(struct marathon *m, const struct instance *i, struct json_writer *w)
 {
-    char time[TIME_TEXT_SIZE];
     const char *message = NULL;
     int64_t started = i->started_at != 0 ? i->started_at : i->staged_at;
     int rank = 0;
     json_object_open(w);
     JSON_KEY_STRING(w, "instanceID", i->id);
-    JSON_KEY_STRING(w, "startedAt", marathon_time(started, time));
-    JSON_KEY_STRING(w, "terminatedAt", marathon_time(marathon_now_ms(m), time));
-    JSON_KEY(w, "containers");
-    json_array_open(w);
+    DOC_KEY_TIME(w, "startedAt", started);
+    DOC_KEY_TIME(w, "terminatedAt", marathon_now_ms(m));
+    DOC_OPEN_ARRAY(w, "containers");
     for (size_t at = 0; at < i->task_count; at++) {
         const struct pod_task *task = &i->tasks[at];
         AUTO_BUF struct buf id = BUF_INIT;
@@ -228,16 +224,14 @@ static void put_end(struct marathon *m, const struct instance *i, struct json_wr
         JSON_KEY_STRING(w, "containerId", id.data);
         JSON_KEY_STRING(w, "lastKnownState", task_state_name(task->state));
         if (task->message != NULL) {
-            JSON_KEY(w, "termination");
-            json_object_open(w);
+            DOC_OPEN_OBJECT(w, "termination");
             JSON_KEY_STRING(w, "message", task->message);
             json_object_close(w);
         }
         json_object_close(w);
     }
     json_array_close(w);
-    if (message != NULL)
-        JSON_KEY_STRING(w, "message", message);
+    DOC_KEY_OPTIONAL(w, "message", message);
     json_object_close(w);
 }
 

@@ -28,19 +28,18 @@ static void add(struct problems *p, const struct place *at, const char *format, 
         buf_putc(&path, '/');
     buf_vprintf(&text, format, args);
     if (p->details == NULL)
-        p->details = json_tree_new(p->arena, JSON_TREE_ARRAY, NULL);
+        p->details = doc_list(p->arena);
     if (p->details->count >= PROBLEM_COUNT_MAX)
         return;
     struct json_tree *detail = p->details->last;
-    if (detail == NULL || strcmp(json_tree_text(detail, "path"), path.data) != 0) {
-        detail = json_tree_new(p->arena, JSON_TREE_OBJECT, NULL);
-        json_tree_set(detail, "path",
-                      json_tree_new(p->arena, JSON_TREE_TEXT, arena_strdup(p->arena, path.data)));
-        json_tree_set(detail, "errors", json_tree_new(p->arena, JSON_TREE_ARRAY, NULL));
+    if (detail == NULL || !doc_is(detail, "path", path.data)) {
+        detail = doc_object(p->arena);
+        doc_set_text(p->arena, detail, "path", arena_strdup(p->arena, path.data));
+        json_tree_set(detail, "errors", doc_list(p->arena));
         json_tree_add(p->details, detail);
     }
     json_tree_add(json_tree_find(detail, "errors"),
-                  json_tree_new(p->arena, JSON_TREE_TEXT, arena_strdup(p->arena, text.data)));
+                  doc_text(p->arena, arena_strdup(p->arena, text.data)));
 }
 
 void problem_add(struct problems *p, const struct place *at, const char *format, ...)
@@ -65,4 +64,14 @@ void problem_add_type(struct problems *p, const struct place *at, const char *ex
 {
     p->is_of_type = true;
     problem_add(p, at, "error.expected.%s", expected);
+}
+
+bool problem_expect(struct problems *p, const struct place *at, const struct json_tree *value,
+                    enum json_tree_type type)
+{
+    static const char *const names[] = {"jsnull",   "jsboolean", "jsnumber",
+                                        "jsstring", "jsarray",   "jsobject"};
+    if (value->type != type)
+        problem_add_type(p, at, names[type]);
+    return value->type == type;
 }

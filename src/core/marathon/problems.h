@@ -8,7 +8,7 @@
 #include <stddef.h>
 
 #include "base/arena.h"
-#include "wire/json_tree.h"
+#include "marathon/doc.h"
 
 struct problems {
     struct arena *arena;
@@ -28,5 +28,8 @@ void problem_add(struct problems *p, const struct place *at, const char *format,
 // For a member of what stands at `at`.
 void problem_add_member(struct problems *p, const struct place *at, const char *member,
                         const char *format, ...) __attribute__((format(printf, 4, 5)));
+// Returns whether `value` has that type, and reports a problem if it has not.
+bool problem_expect(struct problems *p, const struct place *at, const struct json_tree *value,
+                    enum json_tree_type type);
 // A value of another type than was expected: "jsstring", "jsnumber", ...
 void problem_add_type(struct problems *p, const struct place *at, const char *expected);

@@ -85,8 +85,7 @@ void show_readiness(const struct app *app, struct json_writer *w)
             JSON_KEY_STRING(w, "taskId", id.data);
             JSON_KEY_BOOL(w, "ready", i->readiness == READINESS_SHOWN);
             if (i->probe_body != NULL) {
-                JSON_KEY(w, "lastResponse");
-                json_object_open(w);
+                DOC_OPEN_OBJECT(w, "lastResponse");
                 JSON_KEY_I64(w, "status", i->probe_status);
                 JSON_KEY_STRING(w, "contentType", i->probe_type);
                 JSON_KEY_STRING(w, "body", i->probe_body);

@@ -535,18 +535,16 @@ static void acknowledge(struct marathon *m, const Mesos__V1__OperationStatus *st
 static void note_failure(const struct reservation *r, const char *message)
 {
     struct app *app = r->app;
-    char time[TIME_TEXT_SIZE];
     AUTO_BUF struct buf text = BUF_INIT;
     struct json_writer w;
-    json_begin(&w, &text);
-    json_object_open(&w);
+    doc_begin(&w, &text);
     JSON_KEY_STRING(&w, "appId", app->id);
     JSON_KEY_STRING(&w, "host", "");
     JSON_KEY_STRING(&w, "message", message);
     JSON_KEY_STRING(&w, "state", "TASK_ERROR");
     JSON_KEY_STRING(&w, "taskId", r->holder != NULL ? r->holder->id : r->id);
-    JSON_KEY_STRING(&w, "timestamp", marathon_time(marathon_now_ms(r->marathon), time));
-    JSON_KEY_STRING(&w, "version", marathon_time(app->version, time));
+    DOC_KEY_TIME(&w, "timestamp", marathon_now_ms(r->marathon));
+    DOC_KEY_TIME(&w, "version", app->version);
     JSON_KEY_STRING(&w, "slaveId", r->agent_id);
     json_object_close(&w);
     mem_free(app->failure);
@@ -671,8 +669,7 @@ char *reservation_store(const struct reservation *r)
 {
     AUTO_BUF struct buf text = BUF_INIT;
     struct json_writer w;
-    json_begin(&w, &text);
-    json_object_open(&w);
+    doc_begin(&w, &text);
     if (r->app != NULL)
         JSON_KEY_STRING(&w, "app", r->app->id);
     if (r->holder != NULL)
@@ -681,16 +678,14 @@ char *reservation_store(const struct reservation *r)
     JSON_KEY_STRING(&w, "agent", r->agent_id);
     JSON_KEY_BOOL(&w, "used", r->is_used);
     JSON_KEY_I64(&w, "since", r->since);
-    JSON_KEY(&w, "values");
-    json_array_open(&w);
+    DOC_OPEN_ARRAY(&w, "values");
     for (size_t i = 0; i < r->value_count; i++)
         if (r->values[i] != NULL)
             json_string(&w, r->values[i]);
         else
             json_null(&w);
     json_array_close(&w);
-    JSON_KEY(&w, "volumes");
-    json_array_open(&w);
+    DOC_OPEN_ARRAY(&w, "volumes");
     for (size_t i = 0; i < r->volume_count; i++) {
         json_object_open(&w);
         JSON_KEY_STRING(&w, "path", r->volumes[i].path);

@@ -22,6 +22,13 @@ void marathon_answer_free(struct marathon_answer *answer)
     *answer = (struct marathon_answer){0};
 }
 
+void answer_open(struct marathon_answer *answer, int status, struct json_writer *w)
+{
+    answer->status = status;
+    buf_clear(&answer->body);
+    doc_begin(w, &answer->body);
+}
+
 void marathon_answer_error(struct marathon_answer *answer, int status, const char *format, ...)
 {
     AUTO_BUF struct buf text = BUF_INIT;
@@ -32,8 +39,7 @@ void marathon_answer_error(struct marathon_answer *answer, int status, const cha
     va_end(args);
     answer->status = status;
     buf_clear(&answer->body);
-    json_begin(&w, &answer->body);
-    json_object_open(&w);
+    doc_begin(&w, &answer->body);
     JSON_KEY_STRING(&w, "message", text.data);
     json_object_close(&w);
 }
@@ -43,15 +49,12 @@ void answer_invalid(struct marathon_answer *answer, const char *text)
     struct json_writer w;
     answer->status = 422;
     buf_clear(&answer->body);
-    json_begin(&w, &answer->body);
-    json_object_open(&w);
+    doc_begin(&w, &answer->body);
     JSON_KEY_STRING(&w, "message", "Object is not valid");
-    JSON_KEY(&w, "details");
-    json_array_open(&w);
+    DOC_OPEN_ARRAY(&w, "details");
     json_object_open(&w);
     JSON_KEY_STRING(&w, "path", "/");
-    JSON_KEY(&w, "errors");
-    json_array_open(&w);
+    DOC_OPEN_ARRAY(&w, "errors");
     json_string(&w, text);
     json_array_close(&w);
     json_object_close(&w);
@@ -66,6 +69,11 @@ void rest_open(struct rest_call *c, struct json_writer *w)
     json_begin(w, &c->answer->body);
 }
 
+void rest_open_object(struct rest_call *c, struct json_writer *w)
+{
+    answer_open(c->answer, 200, w);
+}
+
 void rest_refuse(struct rest_call *c, const struct problems *p)
 {
     struct json_writer w;
@@ -73,14 +81,23 @@ void rest_refuse(struct rest_call *c, const struct problems *p)
     c->answer->status = 422;
     json_object_open(&w);
     JSON_KEY_STRING(&w, "message", p->is_of_type ? "Invalid JSON" : "Object is not valid");
-    JSON_KEY(&w, "details");
-    json_tree_put(&w, p->details);
+    DOC_KEY_TREE(&w, "details", p->details);
     json_object_close(&w);
 }
 
 bool rest_is(const struct rest_call *c, const char *method)
 {
     return strcmp(c->request->method, method) == 0;
+}
+
+bool rest_is_get(const struct rest_call *c)
+{
+    return rest_is(c, "GET") || rest_is(c, "HEAD");
+}
+
+void rest_refuse_path(struct rest_call *c)
+{
+    marathon_answer_error(c->answer, 404, "There is nothing at '%s'", c->request->path);
 }
 
 void rest_refuse_method(struct rest_call *c, const char *allowed)
@@ -283,7 +300,7 @@ bool rest_read_app(struct rest_call *c, struct rest_update *update, struct chang
         .former = app != NULL && update->is_partial ? app->definition : NULL,
     };
     struct definition_rules rules = m->rules;
-    if (order.former != NULL && json_tree_get(update->given, "role")->type == JSON_TREE_NULL)
+    if (order.former != NULL && !json_tree_has(update->given, "role"))
         rules.enforcing = NULL; // what is there keeps its role
     ret_change->definition =
         definition_read(&problems, &rules, update->given, &order, update->place);

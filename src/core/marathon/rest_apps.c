@@ -40,8 +40,7 @@ static void list(struct rest_call *c)
 {
     unsigned what = rest_embedded(c);
     struct json_writer w;
-    rest_open(c, &w);
-    json_object_open(&w);
+    rest_open_object(c, &w);
     json_key(&w, c->is_group ? "*" : "apps");
     json_array_open(&w);
     MAP_FOREACH (&c->marathon->apps, entry) {
@@ -62,8 +61,7 @@ static void look(struct rest_call *c)
     struct json_writer w;
     if (app == NULL)
         return;
-    rest_open(c, &w);
-    json_object_open(&w);
+    rest_open_object(c, &w);
     JSON_KEY(&w, "app");
     show_app(app, rest_embedded(c) | SHOW_TASKS | SHOW_FAILURE, &w);
     json_object_close(&w);
@@ -80,8 +78,7 @@ static void look_at_versions(struct rest_call *c)
         return;
     }
     if (c->item == NULL) {
-        rest_open(c, &w);
-        json_object_open(&w);
+        rest_open_object(c, &w);
         JSON_KEY(&w, "versions");
         show_app_versions(app, &w);
         json_object_close(&w);
@@ -97,8 +94,7 @@ static void look_at_versions(struct rest_call *c)
         .scaled_at = json_tree_integer(stored, "scaled"),
         .configured_at = json_tree_integer(stored, "configured"),
     };
-    rest_open(c, &w);
-    json_object_open(&w);
+    rest_open_object(c, &w);
     show_definition(&shown, &w);
     json_object_close(&w);
 }
@@ -231,7 +227,7 @@ void rest_apps(struct rest_call *c)
             restart_or_delete(c, true);
         else
             rest_refuse_method(c, "POST");
-    else if (rest_is(c, "GET") || rest_is(c, "HEAD"))
+    else if (rest_is_get(c))
         if (is_list || c->is_group)
             list(c);
         else

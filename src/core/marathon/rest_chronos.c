@@ -106,10 +106,8 @@ static const char *current_state(const struct job *job, struct arena *arena)
 static void summarize(struct rest_call *c)
 {
     struct json_writer w;
-    rest_open(c, &w);
-    json_object_open(&w);
-    JSON_KEY(&w, "jobs");
-    json_array_open(&w);
+    rest_open_object(c, &w);
+    DOC_OPEN_ARRAY(&w, "jobs");
     MAP_FOREACH (&c->marathon->jobs, entry) {
         const struct job *job = entry->value;
         const struct json_tree *schedule = job_schedule(job->definition);
@@ -120,8 +118,7 @@ static void summarize(struct rest_call *c)
         JSON_KEY_STRING(&w, "status", last_state(job));
         JSON_KEY_STRING(&w, "state", current_state(job, c->arena));
         JSON_KEY_STRING(&w, "schedule", schedule != NULL ? json_tree_text(schedule, "cron") : "");
-        JSON_KEY(&w, "parents");
-        json_array_open(&w);
+        DOC_OPEN_ARRAY(&w, "parents");
         JSON_TREE_FOREACH (json_tree_get(job->definition, "dependencies"), one)
             json_string(&w, json_tree_text(one, "id"));
         json_array_close(&w);
@@ -203,9 +200,9 @@ static void pass_on(struct marathon *m, const struct job *job, struct job *child
 {
     struct problems p = {.arena = arena};
     struct json_tree *definition = json_tree_copy(arena, child->definition);
-    struct json_tree *parents = json_tree_new(arena, JSON_TREE_ARRAY, NULL);
+    struct json_tree *parents = doc_list(arena);
     JSON_TREE_FOREACH (json_tree_get(child->definition, "dependencies"), one)
-        if (strcmp(json_tree_text(one, "id"), job->id) != 0)
+        if (!doc_is(one, "id", job->id))
             json_tree_add(parents, json_tree_copy(arena, one));
     JSON_TREE_FOREACH (json_tree_get(job->definition, "dependencies"), parent)
         if (!job_follows(child, json_tree_text(parent, "id")))
@@ -251,7 +248,7 @@ static void handle_job(struct rest_call *c, const char *name)
     struct job *job = find(c, name);
     if (job == NULL)
         return;
-    if (rest_is(c, "GET") || rest_is(c, "HEAD")) {
+    if (rest_is_get(c)) {
         rest_open(c, &w);
         chronos_show(job, &w);
     } else if (rest_is(c, "PUT")) {
@@ -306,8 +303,8 @@ void rest_chronos(struct rest_call *c)
         else
             rest_refuse_method(c, "POST");
     else if (look == ARRAY_COUNT(looks))
-        marathon_answer_error(c->answer, 404, "There is nothing at '%s'", c->request->path);
-    else if (!rest_is(c, "GET") && !rest_is(c, "HEAD"))
+        rest_refuse_path(c);
+    else if (!rest_is_get(c))
         rest_refuse_method(c, "GET");
     else if (look < 2)
         list(c, look == 1);

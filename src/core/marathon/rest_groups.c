@@ -71,15 +71,13 @@ static unsigned find_parts(const struct rest_call *c)
 
 static void put_dependencies(const char *dependencies, struct json_writer *w)
 {
-    JSON_KEY(w, "dependencies");
-    json_raw(w, dependencies, strlen(dependencies));
+    DOC_KEY_RAW(w, "dependencies", dependencies);
 }
 
 static void put_end(const char *id, int64_t version, struct json_writer *w)
 {
-    char time[TIME_TEXT_SIZE];
     JSON_KEY_STRING(w, "id", id);
-    JSON_KEY_STRING(w, "version", marathon_time(version, time));
+    DOC_KEY_TIME(w, "version", version);
 }
 
 static void put_group(struct rest_call *c, const struct contents *contents, const char *id,
@@ -96,8 +94,7 @@ static void put_group(struct rest_call *c, const struct contents *contents, cons
     }
     put_dependencies(group != NULL ? group->dependencies : "[]", w);
     if (parts & GROUP_GROUPS) {
-        JSON_KEY(w, "groups");
-        json_array_open(w);
+        DOC_OPEN_ARRAY(w, "groups");
         for (const struct member *at = members_of(&contents->groups, id); at != NULL; at = at->next)
             put_group(c, contents, at->id, what, w);
         json_array_close(w);
@@ -136,7 +133,7 @@ static void put_old(struct rest_call *c, const struct contents *contents, const 
         if (json_tree_read(c->arena, text, strlen(text), &stored, NULL) < 0)
             continue;
         const struct json_tree *definition = json_tree_get(stored, "definition");
-        bool is_pod = json_tree_get(definition, "containers")->count > 0;
+        bool is_pod = definition_is_pod(definition);
         if (is_pod && wants_pods)
             json_tree_put(w, pod_show(c->arena, definition));
         else if (!is_pod && !wants_pods)
@@ -152,8 +149,7 @@ static void put_old_group(struct rest_call *c, const struct contents *contents, 
     JSON_KEY(w, "apps");
     put_old(c, contents, id, false, w);
     put_dependencies(dependencies != NULL ? dependencies : "[]", w);
-    JSON_KEY(w, "groups");
-    json_array_open(w);
+    DOC_OPEN_ARRAY(w, "groups");
     for (const struct member *at = members_of(&contents->groups, id); at != NULL; at = at->next)
         put_old_group(c, contents, at->id, at->value, version, w);
     json_array_close(w);
@@ -615,7 +611,7 @@ void rest_groups(struct rest_call *c)
         change_group(c, false);
     else if (!is_there)
         marathon_answer_error(c->answer, 404, "Group '%s' does not exist", c->id);
-    else if (rest_is(c, "GET") || rest_is(c, "HEAD"))
+    else if (rest_is_get(c))
         look(c);
     else if (rest_is(c, "DELETE"))
         delete_group(c);

@@ -76,7 +76,7 @@ bool job_check_parents(struct marathon *m, const struct json_tree *definition, s
     JSON_TREE_FOREACH (parents, one) {
         const char *id = json_tree_text(one, "id");
         for (const struct json_tree *other = parents->first; other != one; other = other->next)
-            if (strcmp(json_tree_text(other, "id"), id) == 0)
+            if (doc_is(other, "id", id))
                 problem_add(p, &item, "job '%s' stands there twice", id);
         if (comes_after(m, id, json_tree_text(definition, "id"), &seen))
             problem_add(p, &item, "job '%s' follows this one", id);
@@ -266,10 +266,10 @@ static void set_schedule(const struct jobs_call *c, struct job *job, struct json
 {
     struct problems p = {.arena = c->rest->arena};
     struct json_tree *given = json_tree_copy(p.arena, job->definition);
-    struct json_tree *list = json_tree_new(p.arena, JSON_TREE_ARRAY, NULL);
+    struct json_tree *list = doc_list(p.arena);
     if (schedule != NULL) {
         if (id != NULL && schedule->type == JSON_TREE_OBJECT)
-            json_tree_set(schedule, "id", json_tree_new(p.arena, JSON_TREE_TEXT, id));
+            doc_set_text(p.arena, schedule, "id", id);
         json_tree_add(list, schedule);
     }
     json_tree_set(given, "schedules", list);
@@ -311,8 +311,7 @@ static void handle_schedules(const struct jobs_call *c, struct job *job)
 static void handle_schedule(const struct jobs_call *c, struct job *job)
 {
     const struct json_tree *schedule = job_schedule(job->definition);
-    if (schedule == NULL || strcmp(json_tree_text(schedule, "id"), c->parts[2]) != 0 ||
-        c->parts[3] != NULL) {
+    if (schedule == NULL || !doc_is(schedule, "id", c->parts[2]) || c->parts[3] != NULL) {
         not_found(c, "Schedule");
     } else if (is_method(c, "GET")) {
         answer_schedule(c, job, 200);
@@ -381,7 +380,7 @@ void rest_scheduled_jobs(struct rest_call *rest)
 void rest_job_queue(struct rest_call *c)
 {
     struct json_writer w;
-    if (!rest_is(c, "GET") && !rest_is(c, "HEAD")) {
+    if (!rest_is_get(c)) {
         rest_refuse_method(c, "GET");
         return;
     }
@@ -396,8 +395,7 @@ void rest_job_queue(struct rest_call *c)
             if (!is_open) {
                 json_object_open(&w);
                 JSON_KEY_STRING(&w, "jobId", job->id);
-                JSON_KEY(&w, "runs");
-                json_array_open(&w);
+                DOC_OPEN_ARRAY(&w, "runs");
             }
             is_open = true;
             json_object_open(&w);

@@ -19,10 +19,8 @@ static void list_queue(struct rest_call *c)
 {
     bool with_offers = wants_offers(c);
     struct json_writer w;
-    rest_open(c, &w);
-    json_object_open(&w);
-    JSON_KEY(&w, "queue");
-    json_array_open(&w);
+    rest_open_object(c, &w);
+    DOC_OPEN_ARRAY(&w, "queue");
     LIST_FOREACH (&c->marathon->waiting, struct app, waiting, app)
         if (!app->is_hidden && !daemon_is_complete(app))
             show_queue_item(app, with_offers, &w);
@@ -33,7 +31,7 @@ static void list_queue(struct rest_call *c)
 void rest_queue(struct rest_call *c)
 {
     if (c->verb == NULL && strcmp(c->id, "/") == 0) {
-        if (rest_is(c, "GET") || rest_is(c, "HEAD"))
+        if (rest_is_get(c))
             list_queue(c);
         else
             rest_refuse_method(c, "GET");
@@ -56,7 +54,6 @@ void rest_queue(struct rest_call *c)
 // time.
 static void go_on(struct rest_call *c, struct deployment *d)
 {
-    char time[TIME_TEXT_SIZE];
     struct json_writer w;
     if (!rest_is(c, "POST")) {
         rest_refuse_method(c, "POST");
@@ -66,9 +63,8 @@ static void go_on(struct rest_call *c, struct deployment *d)
         marathon_answer_error(c->answer, 409, "Deployment '%s' does not wait: it goes on by itself",
                               d->id);
     } else {
-        rest_open(c, &w);
-        json_object_open(&w);
-        JSON_KEY_STRING(&w, "version", marathon_time(d->version, time));
+        rest_open_object(c, &w);
+        DOC_KEY_TIME(&w, "version", d->version);
         JSON_KEY_STRING(&w, "deploymentId", d->id);
         json_object_close(&w);
     }
@@ -79,7 +75,7 @@ void rest_deployments(struct rest_call *c)
     struct marathon *m = c->marathon;
     struct json_writer w;
     if (strcmp(c->id, "/") == 0) {
-        if (!rest_is(c, "GET") && !rest_is(c, "HEAD")) {
+        if (!rest_is_get(c)) {
             rest_refuse_method(c, "GET");
             return;
         }

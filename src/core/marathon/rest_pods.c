@@ -113,7 +113,7 @@ static void put(struct rest_call *c, bool is_new)
     update.given = rest_body(c);
     if (update.given == NULL)
         return;
-    if (!is_new && json_tree_get(update.given, "id")->type == JSON_TREE_NULL)
+    if (!is_new && !json_tree_has(update.given, "id"))
         update.id = c->id;
     if (!rest_read_pod(c, &update, &change))
         return;
@@ -235,7 +235,7 @@ static bool split(struct rest_call *c)
             if (strcmp(verbs[i], colons + 2) == 0)
                 c->verb = verbs[i];
         if (c->verb == NULL) {
-            marathon_answer_error(c->answer, 404, "There is nothing at '%s'", c->request->path);
+            rest_refuse_path(c);
             return false;
         }
     }
@@ -264,7 +264,7 @@ void rest_pods(struct rest_call *c)
 {
     if (!split(c))
         return;
-    bool is_all = strcmp(c->id, "/") == 0, is_look = rest_is(c, "GET") || rest_is(c, "HEAD");
+    bool is_all = strcmp(c->id, "/") == 0, is_look = rest_is_get(c);
     if (c->verb != NULL && strcmp(c->verb, "instances") == 0)
         take_instances(c);
     else if (c->verb != NULL && !is_look)

@@ -80,8 +80,7 @@ static void end_tasks(struct rest_call *c, const struct selection *selection, bo
         scale_down(c, selection);
         return;
     }
-    rest_open(c, &w);
-    json_object_open(&w);
+    rest_open_object(c, &w);
     json_key(&w, is_one ? "task" : "tasks");
     if (!is_one)
         json_array_open(&w);
@@ -116,10 +115,8 @@ static struct instance *find_task(const struct marathon *m, const char *id)
 static void list_app_tasks(struct rest_call *c)
 {
     struct json_writer w;
-    rest_open(c, &w);
-    json_object_open(&w);
-    JSON_KEY(&w, "tasks");
-    json_array_open(&w);
+    rest_open_object(c, &w);
+    DOC_OPEN_ARRAY(&w, "tasks");
     MAP_FOREACH (&c->marathon->apps, entry) {
         const struct app *app = entry->value;
         bool is_here = c->is_group ? id_is_in(app->id, c->id) : strcmp(app->id, c->id) == 0;
@@ -165,7 +162,7 @@ static void end_app_task(struct rest_call *c, const struct app *app)
 
 void rest_app_tasks(struct rest_call *c)
 {
-    bool is_look = rest_is(c, "GET") || rest_is(c, "HEAD");
+    bool is_look = rest_is_get(c);
     struct app *app = c->is_group ? NULL : rest_find_app(c, c->id);
     if (app == NULL && !c->is_group)
         return;
@@ -232,10 +229,8 @@ static void list_all(struct rest_call *c)
         list_as_text(c);
         return;
     }
-    rest_open(c, &w);
-    json_object_open(&w);
-    JSON_KEY(&w, "tasks");
-    json_array_open(&w);
+    rest_open_object(c, &w);
+    DOC_OPEN_ARRAY(&w, "tasks");
     MAP_FOREACH (&c->marathon->instances, entry) {
         const struct instance *i = entry->value;
         if (i->state != INSTANCE_SCHEDULED && i->task_count == 0 && !i->app->is_hidden &&
@@ -281,10 +276,10 @@ void rest_tasks(struct rest_call *c)
 {
     bool is_delete = strcmp(c->id, "/delete") == 0;
     if (strcmp(c->id, "/") != 0 && !is_delete)
-        marathon_answer_error(c->answer, 404, "There is nothing at '%s'", c->request->path);
+        rest_refuse_path(c);
     else if (is_delete && rest_is(c, "POST"))
         end_given(c);
-    else if (!is_delete && (rest_is(c, "GET") || rest_is(c, "HEAD")))
+    else if (!is_delete && rest_is_get(c))
         list_all(c);
     else
         rest_refuse_method(c, is_delete ? "POST" : "GET");

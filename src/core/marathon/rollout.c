@@ -7,6 +7,7 @@
 
 #include "base/mem.h"
 #include "base/timer.h"
+#include "marathon/definition.h"
 #include "marathon/id.h"
 #include "marathon/volume.h"
 
@@ -38,8 +39,7 @@ static void check_autoscale(struct problems *p, struct json_tree *app, const str
         problem_add_member(p, &place, "minInstances", "must not be greater than maxInstances");
     if (rollout_is_daemon(app))
         problem_add(p, &place, "is not for an app that runs on every agent");
-    if (strcmp(json_tree_text(json_tree_get(app, "labels"), "MARATHON_SINGLE_INSTANCE_APP"),
-               "true") == 0)
+    if (definition_is_single(app))
         problem_add(p, &place, "is not for a single instance app");
     if (json_tree_get(rules, "waiting")->count > 0 && json_tree_get(rules, "values")->count == 0)
         problem_add_member(p, &place, "waiting", "needs 'values'");
@@ -49,7 +49,7 @@ static void check_autoscale(struct problems *p, struct json_tree *app, const str
                    &err) < 0)
         problem_add_member(p, &place, "app", "%s", err.text);
     else
-        json_tree_set(rules, "app", json_tree_new(p->arena, JSON_TREE_TEXT, measured));
+        doc_set_text(p->arena, rules, "app", measured);
 }
 
 void rollout_check(struct problems *p, struct json_tree *app, const struct place *at)
@@ -75,7 +75,7 @@ void rollout_check(struct problems *p, struct json_tree *app, const struct place
 
 bool rollout_is_daemon(const struct json_tree *app)
 {
-    return strcmp(json_tree_text(app, "scheduler"), "daemon") == 0;
+    return doc_is(app, "scheduler", "daemon");
 }
 
 size_t rollout_count(const struct json_tree *app)

@@ -4,16 +4,16 @@
 
 #include <string.h>
 
-#include "marathon/definition.h"
+#include "marathon/definition_fields.h"
 #include "wire/wire.h"
 
 const struct field secret_fields[] = {
-    {.name = "source", .kind = FIELD_TEXT, .is_required = true},
+    ROW("source", FIELD_TEXT, .is_required = true),
     {0},
 };
 
 const struct field secret_reference_fields[] = {
-    {.name = "secret", .kind = FIELD_TEXT, .is_required = true},
+    ROW("secret", FIELD_TEXT, .is_required = true),
     {0},
 };
 

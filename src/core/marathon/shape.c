@@ -13,10 +13,8 @@ enum { DETAIL_SIZE_MAX = 200 }; // of a value that an error repeats
 static struct json_tree *read_text(struct problems *p, const struct field *f,
                                    const struct json_tree *given, const struct place *at)
 {
-    if (given->type != JSON_TREE_TEXT) {
-        problem_add_type(p, at, "jsstring");
+    if (!problem_expect(p, at, given, JSON_TREE_TEXT))
         return NULL;
-    }
     bool is_known = f->words == NULL;
     AUTO_BUF struct buf words = BUF_INIT;
     for (size_t i = 0; f->words != NULL && f->words[i] != NULL; i++) {
@@ -27,7 +25,7 @@ static struct json_tree *read_text(struct problems *p, const struct field *f,
         problem_add(p, at, "'%.*s' is none of: %s", DETAIL_SIZE_MAX, given->text, words.data);
         return NULL;
     }
-    return json_tree_new(p->arena, JSON_TREE_TEXT, given->text);
+    return doc_text(p->arena, given->text);
 }
 
 static struct json_tree *read_number(struct problems *p, const struct field *f,
@@ -56,18 +54,16 @@ static struct json_tree *read_number(struct problems *p, const struct field *f,
 static struct json_tree *read_list(struct problems *p, const struct field *f,
                                    const struct json_tree *given, const struct place *at)
 {
-    if (given->type != JSON_TREE_ARRAY) {
-        problem_add_type(p, at, "jsarray");
+    if (!problem_expect(p, at, given, JSON_TREE_ARRAY))
         return NULL;
-    }
-    struct json_tree *list = json_tree_new(p->arena, JSON_TREE_ARRAY, NULL);
+    struct json_tree *list = doc_list(p->arena);
     struct place item = {.parent = at};
     JSON_TREE_FOREACH (given, one) {
         struct json_tree *value = NULL;
         if (f->kind == FIELD_OBJECTS && one->type == JSON_TREE_OBJECT)
             value = shape_object(p, one, f->fields, &item);
         else if (f->kind == FIELD_TEXTS && one->type == JSON_TREE_TEXT)
-            value = json_tree_new(p->arena, JSON_TREE_TEXT, one->text);
+            value = doc_text(p->arena, one->text);
         else
             problem_add_type(p, &item, f->kind == FIELD_TEXTS ? "jsstring" : "jsobject");
         if (value != NULL)
@@ -82,7 +78,7 @@ static struct json_tree *read_value(struct problems *p, const struct field *f,
                                     const struct json_tree *given, const struct place *at)
 {
     if (given->type == JSON_TREE_TEXT && f->kind == FIELD_MAP)
-        return json_tree_new(p->arena, JSON_TREE_TEXT, given->text);
+        return doc_text(p->arena, given->text);
     if (given->type == JSON_TREE_OBJECT && f->fields != NULL)
         return shape_object(p, given, f->fields, at);
     problem_add_type(p, at, f->kind == FIELD_MAP ? "jsstring" : "jsobject");
@@ -92,11 +88,9 @@ static struct json_tree *read_value(struct problems *p, const struct field *f,
 static struct json_tree *read_map(struct problems *p, const struct field *f,
                                   const struct json_tree *given, const struct place *at)
 {
-    if (given->type != JSON_TREE_OBJECT) {
-        problem_add_type(p, at, "jsobject");
+    if (!problem_expect(p, at, given, JSON_TREE_OBJECT))
         return NULL;
-    }
-    struct json_tree *object = json_tree_new(p->arena, JSON_TREE_OBJECT, NULL);
+    struct json_tree *object = doc_object(p->arena);
     struct map seen = MAP_INIT; // of a key that comes twice the last counts
     JSON_TREE_FOREACH (given, one) {
         struct place member = {.parent = at, .name = one->key};
@@ -181,7 +175,7 @@ static struct json_tree *make_fallback(struct problems *p, const struct field *f
     static const struct json_tree empty = {.type = JSON_TREE_OBJECT};
     switch (f->kind) {
     case FIELD_TEXT:
-        return json_tree_new(p->arena, JSON_TREE_TEXT, f->fallback);
+        return doc_text(p->arena, f->fallback);
     case FIELD_NUMBER:
     case FIELD_INTEGER:
         return json_tree_new(p->arena, JSON_TREE_NUMBER, f->fallback);
@@ -189,16 +183,15 @@ static struct json_tree *make_fallback(struct problems *p, const struct field *f
         return json_tree_new(p->arena, JSON_TREE_BOOL, f->fallback);
     case FIELD_TEXTS:
     case FIELD_OBJECTS:
-        return json_tree_new(p->arena, JSON_TREE_ARRAY, NULL);
+        return doc_list(p->arena);
     case FIELD_MAP:
     case FIELD_NAMED:
-        return json_tree_new(p->arena, JSON_TREE_OBJECT, NULL);
+        return doc_object(p->arena);
     case FIELD_OBJECT:
         return shape_object(p, &empty, f->fields, at);
     case FIELD_OTHER:
-        return f->fallback[0] == '{' || f->fallback[0] == '['
-                   ? f->read(p, &empty, at)
-                   : json_tree_new(p->arena, JSON_TREE_TEXT, f->fallback);
+        return f->fallback[0] == '{' || f->fallback[0] == '[' ? f->read(p, &empty, at)
+                                                              : doc_text(p->arena, f->fallback);
     case FIELD_NOT_YET:
         return NULL;
     }
@@ -208,7 +201,7 @@ static struct json_tree *make_fallback(struct problems *p, const struct field *f
 struct json_tree *shape_object(struct problems *p, const struct json_tree *given,
                                const struct field *fields, const struct place *at)
 {
-    struct json_tree *object = json_tree_new(p->arena, JSON_TREE_OBJECT, NULL);
+    struct json_tree *object = doc_object(p->arena);
     for (const struct field *f = fields; f->name != NULL; f++) {
         struct place member = {.parent = at, .name = f->name};
         const struct json_tree *one = json_tree_get(given, f->name);

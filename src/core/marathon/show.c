@@ -14,19 +14,17 @@
 
 void show_time(struct json_writer *w, const char *key, int64_t ms)
 {
-    char time[TIME_TEXT_SIZE];
     if (ms == 0)
         return;
     json_key(w, key);
-    json_string(w, marathon_time(ms, time));
+    doc_put_time(w, ms);
 }
 
 // ---- tasks ----
 
 void show_ports(const struct instance *i, struct json_writer *w)
 {
-    JSON_KEY(w, "ports");
-    json_array_open(w);
+    DOC_OPEN_ARRAY(w, "ports");
     for (size_t at = 0; at < i->port_count; at++)
         if (i->ports[at] > 0)
             json_i64(w, i->ports[at]);
@@ -35,8 +33,7 @@ void show_ports(const struct instance *i, struct json_writer *w)
 
 void show_addresses(const struct instance *i, struct json_writer *w)
 {
-    JSON_KEY(w, "ipAddresses");
-    json_array_open(w);
+    DOC_OPEN_ARRAY(w, "ipAddresses");
     for (size_t at = 0; at < i->address_count; at++) {
         json_object_open(w);
         JSON_KEY_STRING(w, "ipAddress", i->addresses[at]);
@@ -48,10 +45,9 @@ void show_addresses(const struct instance *i, struct json_writer *w)
 
 void show_app_versions(const struct app *app, struct json_writer *w)
 {
-    char time[TIME_TEXT_SIZE];
     json_array_open(w);
     for (size_t i = app->version_count; i > 0; i--)
-        json_string(w, marathon_time(app->versions[i - 1].version, time));
+        doc_put_time(w, app->versions[i - 1].version);
     json_array_close(w);
 }
 
@@ -74,21 +70,16 @@ void show_task(const struct instance *i, bool with_service_ports, struct json_wr
     JSON_KEY_STRING(w, "role", i->app->spec.role);
     JSON_KEY(w, "healthCheckResults");
     show_health(i, w);
-    if (i->check_result != NULL) {
-        JSON_KEY(w, "checkResult");
-        json_raw(w, i->check_result, strlen(i->check_result));
-    }
+    if (i->check_result != NULL)
+        DOC_KEY_RAW(w, "checkResult", i->check_result);
     JSON_KEY(w, "localVolumes");
     reservation_show(i, w);
-    JSON_KEY(w, "servicePorts");
-    json_array_open(w);
+    DOC_OPEN_ARRAY(w, "servicePorts");
     for (size_t at = 0; with_service_ports && at < i->app->spec.port_count; at++)
         json_i64(w, i->app->spec.ports[at].service_port);
     json_array_close(w);
-    if (i->region != NULL)
-        JSON_KEY_STRING(w, "region", i->region);
-    if (i->zone != NULL)
-        JSON_KEY_STRING(w, "zone", i->zone);
+    DOC_KEY_OPTIONAL(w, "region", i->region);
+    DOC_KEY_OPTIONAL(w, "zone", i->zone);
     json_object_close(w);
 }
 
@@ -98,8 +89,7 @@ void show_definition(const struct app *app, struct json_writer *w)
 {
     json_raw(w, app->shown, strlen(app->shown));
     show_time(w, "version", app->version);
-    JSON_KEY(w, "versionInfo");
-    json_object_open(w);
+    DOC_OPEN_OBJECT(w, "versionInfo");
     show_time(w, "lastScalingAt", app->scaled_at);
     show_time(w, "lastConfigChangeAt", app->configured_at);
     json_object_close(w);
@@ -137,18 +127,15 @@ static void put_stats(const struct app *app, const char *key,
         sum += ages[at];
     json_key(w, key);
     json_object_open(w);
-    JSON_KEY(w, "stats");
-    json_object_open(w);
-    JSON_KEY(w, "counts");
-    json_object_open(w);
+    DOC_OPEN_OBJECT(w, "stats");
+    DOC_OPEN_OBJECT(w, "counts");
     JSON_KEY_U64(w, "staged", tally.staged);
     JSON_KEY_U64(w, "running", tally.running);
     JSON_KEY_U64(w, "healthy", tally.healthy);
     JSON_KEY_U64(w, "unhealthy", tally.unhealthy);
     json_object_close(w);
     if (count > 0) {
-        JSON_KEY(w, "lifeTime");
-        json_object_open(w);
+        DOC_OPEN_OBJECT(w, "lifeTime");
         JSON_KEY_DOUBLE(w, "averageSeconds", sum / (double)count);
         JSON_KEY_DOUBLE(w, "medianSeconds", (ages[(count - 1) / 2] + ages[count / 2]) / 2);
         json_object_close(w);
@@ -175,8 +162,7 @@ static bool is_after_scaling(const struct instance *i)
 
 static void put_tasks(const struct app *app, struct json_writer *w)
 {
-    JSON_KEY(w, "tasks");
-    json_array_open(w);
+    DOC_OPEN_ARRAY(w, "tasks");
     LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i)
         if (i->state != INSTANCE_SCHEDULED)
             show_task(i, false, w);
@@ -192,8 +178,7 @@ void show_app(const struct app *app, unsigned what, struct json_writer *w)
     JSON_KEY_U64(w, "tasksRunning", tally.running);
     JSON_KEY_U64(w, "tasksHealthy", tally.healthy);
     JSON_KEY_U64(w, "tasksUnhealthy", tally.unhealthy);
-    JSON_KEY(w, "deployments");
-    json_array_open(w);
+    DOC_OPEN_ARRAY(w, "deployments");
     if (app->deployment != NULL) {
         json_object_open(w);
         JSON_KEY_STRING(w, "id", app->deployment->id);
@@ -207,13 +192,10 @@ void show_app(const struct app *app, unsigned what, struct json_writer *w)
     }
     if (what & SHOW_TASKS)
         put_tasks(app, w);
-    if ((what & SHOW_FAILURE) && app->failure != NULL) {
-        JSON_KEY(w, "lastTaskFailure");
-        json_raw(w, app->failure, strlen(app->failure));
-    }
+    if ((what & SHOW_FAILURE) && app->failure != NULL)
+        DOC_KEY_RAW(w, "lastTaskFailure", app->failure);
     if (what & SHOW_STATS) {
-        JSON_KEY(w, "taskStats");
-        json_object_open(w);
+        DOC_OPEN_OBJECT(w, "taskStats");
         put_stats(app, "startedAfterLastScaling", is_after_scaling, w);
         put_stats(app, "withLatestConfig", is_latest, w);
         put_stats(app, "withOutdatedConfig", instance_is_outdated, w);
@@ -235,8 +217,7 @@ static void put_action(const struct plan_action *action, struct json_writer *w)
 void show_step(const struct step *step, struct json_writer *w)
 {
     json_object_open(w);
-    JSON_KEY(w, "actions");
-    json_array_open(w);
+    DOC_OPEN_ARRAY(w, "actions");
     for (size_t i = 0; i < step->count; i++) {
         json_object_open(w);
         put_action(&step->actions[i], w);
@@ -258,8 +239,7 @@ static void put_current_actions(const struct marathon *m, const struct deploymen
                                 struct json_writer *w)
 {
     const struct step *step = d->current < d->step_count ? &d->steps[d->current] : NULL;
-    JSON_KEY(w, "currentActions");
-    json_array_open(w);
+    DOC_OPEN_ARRAY(w, "currentActions");
     for (size_t i = 0; step != NULL && i < step->count; i++) {
         json_object_open(w);
         put_action(&step->actions[i], w);
@@ -350,8 +330,7 @@ void show_queue_item(const struct app *app, bool with_offers, struct json_writer
     JSON_KEY_BOOL(w, "overdue", left == 0);
     json_object_close(w);
     show_time(w, "since", app->waiting_since);
-    JSON_KEY(w, "processedOffersSummary");
-    json_object_open(w);
+    DOC_OPEN_OBJECT(w, "processedOffersSummary");
     JSON_KEY_U64(w, "processedOffersCount", unused + app->offers[WHY_NOT]);
     JSON_KEY_U64(w, "unusedOffersCount", unused);
     show_time(w, "lastUnusedOfferAt", app->last_unused_at);

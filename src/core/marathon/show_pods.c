@@ -11,26 +11,19 @@
 
 #define TASK(NAME) MESOS__V1__TASK_STATE__TASK_##NAME
 
-static void put_time(struct json_writer *w, const char *key, int64_t ms)
-{
-    char time[TIME_TEXT_SIZE];
-    json_key(w, key);
-    json_string(w, marathon_time(ms, time));
-}
-
 // When it changed last, and that it is so until now.
 static void put_changes(struct json_writer *w, int64_t since)
 {
-    put_time(w, "statusSince", since);
-    put_time(w, "lastUpdated", since);
-    put_time(w, "lastChanged", since);
+    DOC_KEY_TIME(w, "statusSince", since);
+    DOC_KEY_TIME(w, "lastUpdated", since);
+    DOC_KEY_TIME(w, "lastChanged", since);
 }
 
 void show_pod(const struct app *pod, struct json_writer *w)
 {
     json_object_open(w);
     json_raw(w, pod->shown, strlen(pod->shown));
-    put_time(w, "version", pod->version);
+    DOC_KEY_TIME(w, "version", pod->version);
     json_object_close(w);
 }
 
@@ -38,8 +31,7 @@ void show_pod(const struct app *pod, struct json_writer *w)
 
 static void put_health(const struct pod_task *task, struct json_writer *w)
 {
-    JSON_KEY(w, "conditions");
-    json_array_open(w);
+    DOC_OPEN_ARRAY(w, "conditions");
     if (task->has_check && task->state != TASK(STAGING) && task->state != TASK(STARTING)) {
         json_object_open(w);
         JSON_KEY_STRING(w, "name", "healthy");
@@ -47,8 +39,8 @@ static void put_health(const struct pod_task *task, struct json_writer *w)
         JSON_KEY_STRING(w, "reason",
                         task->health == HEALTH_UNKNOWN ? "health-unreported-by-mesos"
                                                        : "health-reported-by-mesos");
-        put_time(w, "lastUpdated", task->since);
-        put_time(w, "lastChanged", task->since);
+        DOC_KEY_TIME(w, "lastUpdated", task->since);
+        DOC_KEY_TIME(w, "lastChanged", task->since);
         json_object_close(w);
     }
     json_array_close(w);
@@ -58,8 +50,7 @@ static void put_endpoints(const struct instance *i, const struct pod_task *task,
                           const struct json_tree *container, struct json_writer *w)
 {
     const struct spec *spec = &i->app->spec;
-    JSON_KEY(w, "endpoints");
-    json_array_open(w);
+    DOC_OPEN_ARRAY(w, "endpoints");
     JSON_TREE_FOREACH (json_tree_get(container, "endpoints"), endpoint) {
         const char *name = json_tree_text(endpoint, "name");
         if (pod_task_is_over(task))
@@ -81,7 +72,7 @@ static void put_container(const struct instance *i, const struct pod_task *task,
 {
     // The current definition may lack a container of an outdated instance.
     const struct json_tree *container =
-        definition_find_named(json_tree_get(i->app->definition, "containers"), task->name);
+        doc_find_named(json_tree_get(i->app->definition, "containers"), task->name);
     AUTO_BUF struct buf id = BUF_INIT;
     pod_put_task_id(i, task, &id);
     json_object_open(w);
@@ -90,14 +81,11 @@ static void put_container(const struct instance *i, const struct pod_task *task,
     JSON_KEY_STRING(w, "containerId", id.data);
     put_health(task, w);
     put_endpoints(i, task, container, w);
-    if (!pod_task_is_over(task) && container->type == JSON_TREE_OBJECT) {
-        JSON_KEY(w, "resources");
-        json_tree_put(w, json_tree_get(container, "resources"));
-    }
+    if (!pod_task_is_over(task) && container->type == JSON_TREE_OBJECT)
+        DOC_KEY_TREE(w, "resources", json_tree_get(container, "resources"));
     if (task->message != NULL) {
         JSON_KEY_STRING(w, "message", task->message);
-        JSON_KEY(w, "termination");
-        json_object_open(w);
+        DOC_OPEN_OBJECT(w, "termination");
         JSON_KEY_STRING(w, "message", task->message);
         json_object_close(w);
     }
@@ -141,8 +129,7 @@ static void put_network(const char *name, char *const *addresses, size_t count,
     json_object_open(w);
     if (name[0] != '\0')
         JSON_KEY_STRING(w, "name", name);
-    JSON_KEY(w, "addresses");
-    json_array_open(w);
+    DOC_OPEN_ARRAY(w, "addresses");
     for (size_t at = 0; at < count; at++)
         json_string(w, addresses[at]);
     json_array_close(w);
@@ -153,8 +140,7 @@ static void put_networks(const struct instance *i, struct json_writer *w)
 {
     const struct json_tree *networks = json_tree_get(i->app->definition, "networks");
     size_t at = 0;
-    JSON_KEY(w, "networks");
-    json_array_open(w);
+    DOC_OPEN_ARRAY(w, "networks");
     // They come in the networks' order; when each has several, it is not known which is whose.
     if (networks->count == i->address_count)
         JSON_TREE_FOREACH (networks, one)
@@ -176,26 +162,19 @@ static void put_instance(const struct instance *i, struct json_writer *w)
     json_object_open(w);
     JSON_KEY_STRING(w, "id", i->id);
     JSON_KEY_STRING(w, "status", state);
-    if (message != NULL)
-        JSON_KEY_STRING(w, "message", message);
-    if (i->host != NULL)
-        JSON_KEY_STRING(w, "agentHostname", i->host);
-    if (i->agent_id != NULL)
-        JSON_KEY_STRING(w, "agentId", i->agent_id);
-    if (i->region != NULL)
-        JSON_KEY_STRING(w, "agentRegion", i->region);
-    if (i->zone != NULL)
-        JSON_KEY_STRING(w, "agentZone", i->zone);
-    JSON_KEY(w, "resources");
-    json_object_open(w);
+    DOC_KEY_OPTIONAL(w, "message", message);
+    DOC_KEY_OPTIONAL(w, "agentHostname", i->host);
+    DOC_KEY_OPTIONAL(w, "agentId", i->agent_id);
+    DOC_KEY_OPTIONAL(w, "agentRegion", i->region);
+    DOC_KEY_OPTIONAL(w, "agentZone", i->zone);
+    DOC_OPEN_OBJECT(w, "resources");
     JSON_KEY_DOUBLE(w, "cpus", spec->cpus);
     JSON_KEY_DOUBLE(w, "mem", spec->mem);
     JSON_KEY_DOUBLE(w, "disk", spec->disk);
     JSON_KEY_I64(w, "gpus", (int64_t)spec->gpus);
     json_object_close(w);
     put_networks(i, w);
-    JSON_KEY(w, "containers");
-    json_array_open(w);
+    DOC_OPEN_ARRAY(w, "containers");
     for (size_t at = 0; at < i->task_count; at++)
         put_container(i, &i->tasks[at], w);
     json_array_close(w);
@@ -210,29 +189,23 @@ void show_pod_instance(const struct instance *i, struct json_writer *w)
 {
     json_object_open(w);
     JSON_KEY_STRING(w, "instanceId", i->id);
-    JSON_KEY(w, "state");
-    json_object_open(w);
+    DOC_OPEN_OBJECT(w, "state");
     JSON_KEY_STRING(w, "condition", instance_condition(i));
-    put_time(w, "since", last_change(i));
+    DOC_KEY_TIME(w, "since", last_change(i));
     if (i->started_at != 0)
-        put_time(w, "activeSince", i->started_at);
+        DOC_KEY_TIME(w, "activeSince", i->started_at);
     if (i->health != HEALTH_UNKNOWN)
         JSON_KEY_BOOL(w, "healthy", i->health == HEALTH_GOOD);
     json_object_close(w);
-    JSON_KEY(w, "agentInfo");
-    json_object_open(w);
+    DOC_OPEN_OBJECT(w, "agentInfo");
     JSON_KEY_STRING(w, "host", i->host);
     JSON_KEY_STRING(w, "agentId", i->agent_id);
-    if (i->region != NULL)
-        JSON_KEY_STRING(w, "region", i->region);
-    if (i->zone != NULL)
-        JSON_KEY_STRING(w, "zone", i->zone);
-    JSON_KEY(w, "attributes");
-    json_array_open(w);
+    DOC_KEY_OPTIONAL(w, "region", i->region);
+    DOC_KEY_OPTIONAL(w, "zone", i->zone);
+    DOC_OPEN_ARRAY(w, "attributes");
     json_array_close(w);
     json_object_close(w);
-    JSON_KEY(w, "taskMap");
-    json_object_open(w);
+    DOC_OPEN_OBJECT(w, "taskMap");
     for (size_t at = 0; at < i->task_count; at++) {
         AUTO_BUF struct buf id = BUF_INIT;
         pod_put_task_id(i, &i->tasks[at], &id);
@@ -243,9 +216,9 @@ void show_pod_instance(const struct instance *i, struct json_writer *w)
         json_object_close(w);
     }
     json_object_close(w);
-    put_time(w, "runSpecVersion", i->version);
-    JSON_KEY(w, "unreachableStrategy");
-    json_tree_put(w, json_tree_get(i->app->definition, "unreachableStrategy"));
+    DOC_KEY_TIME(w, "runSpecVersion", i->version);
+    DOC_KEY_TREE(w, "unreachableStrategy",
+                 json_tree_get(i->app->definition, "unreachableStrategy"));
     json_object_close(w);
 }
 
@@ -268,8 +241,7 @@ void show_pod_status(const struct app *pod, struct json_writer *w)
                     pod->is_removed                ? "TERMINAL"
                     : stable < pod->spec.instances ? "DEGRADED"
                                                    : "STABLE");
-    JSON_KEY(w, "instances");
-    json_array_open(w);
+    DOC_OPEN_ARRAY(w, "instances");
     LIST_FOREACH ((struct list *)&pod->instances, struct instance, in_app, i)
         put_instance(i, w);
     json_array_close(w);

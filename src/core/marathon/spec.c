@@ -119,7 +119,7 @@ void spec_read(struct arena *arena, struct json_tree *definition, struct spec *r
         .inactive_ns = read_seconds(unreachable, "inactiveAfterSeconds"),
         .expunge_ns = read_seconds(unreachable, "expungeAfterSeconds"),
         .keeps_unreachable = unreachable->type == JSON_TREE_TEXT,
-        .kills_oldest = strcmp(json_tree_text(definition, "killSelection"), "OLDEST_FIRST") == 0,
+        .kills_oldest = doc_is(definition, "killSelection", "OLDEST_FIRST"),
         .requires_ports = json_tree_is_true(definition, "requirePorts"),
         .ends_first =
             volumes_have(definition, "persistent") || volumes_have(definition, "external"),

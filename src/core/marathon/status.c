@@ -51,15 +51,13 @@ static void end_unknown(struct marathon *m, const Mesos__V1__TaskStatus *status)
 static void note_failure(struct marathon *m, const struct instance *i,
                          const Mesos__V1__TaskStatus *status)
 {
-    char time[TIME_TEXT_SIZE];
     AUTO_BUF struct buf text = BUF_INIT;
     struct json_writer w;
     if (i->task_count > 0) {
         pod_note_end(m, i);
         return;
     }
-    json_begin(&w, &text);
-    json_object_open(&w);
+    doc_begin(&w, &text);
     JSON_KEY_STRING(&w, "appId", i->app->id);
     JSON_KEY_STRING(&w, "host", i->host);
     AUTO_FREE char *why =
@@ -68,8 +66,8 @@ static void note_failure(struct marathon *m, const struct instance *i,
     JSON_KEY_STRING(&w, "message", why != NULL ? why : status->message);
     JSON_KEY_STRING(&w, "state", task_state_name(status->state));
     JSON_KEY_STRING(&w, "taskId", status->task_id->value);
-    JSON_KEY_STRING(&w, "timestamp", marathon_time(marathon_now_ms(m), time));
-    JSON_KEY_STRING(&w, "version", marathon_time(i->version, time));
+    DOC_KEY_TIME(&w, "timestamp", marathon_now_ms(m));
+    DOC_KEY_TIME(&w, "version", i->version);
     JSON_KEY_STRING(&w, "slaveId", i->agent_id);
     json_object_close(&w);
     mem_free(i->app->failure);

@@ -228,8 +228,7 @@ void show_pause(const struct app *app, const struct plan_action *action, struct 
         return;
     int64_t wait = rollout_wait_ms(app->definition, action->part);
     int64_t left = action->paused_at + wait - marathon_now_ms(app->marathon);
-    JSON_KEY(w, "pause");
-    json_object_open(w);
+    DOC_OPEN_OBJECT(w, "pause");
     JSON_KEY_U64(w, "step", action->part + 1);
     JSON_KEY_U64(w, "steps", rollout_count(app->definition));
     JSON_KEY_U64(w, "replaced", steps_target(app, app->spec.instances));

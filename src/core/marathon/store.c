@@ -37,10 +37,8 @@ char *app_store(const struct app *app)
 {
     AUTO_BUF struct buf text = BUF_INIT;
     struct json_writer w;
-    json_begin(&w, &text);
-    json_object_open(&w);
-    JSON_KEY(&w, "definition");
-    json_tree_put(&w, app->definition);
+    doc_begin(&w, &text);
+    DOC_KEY_TREE(&w, "definition", app->definition);
     JSON_KEY_I64(&w, "version", app->version);
     JSON_KEY_I64(&w, "scaled", app->scaled_at);
     JSON_KEY_I64(&w, "configured", app->configured_at);
@@ -50,24 +48,11 @@ char *app_store(const struct app *app)
     return buf_take(&text);
 }
 
-static void put_texts(struct json_writer *w, const char *key, char *const *texts, size_t count)
-{
-    json_key(w, key);
-    json_array_open(w);
-    for (size_t i = 0; i < count; i++)
-        if (texts[i] != NULL)
-            json_string(w, texts[i]);
-        else
-            json_null(w);
-    json_array_close(w);
-}
-
 static char *store_instance(const struct instance *i)
 {
     AUTO_BUF struct buf text = BUF_INIT;
     struct json_writer w;
-    json_begin(&w, &text);
-    json_object_open(&w);
+    doc_begin(&w, &text);
     JSON_KEY_STRING(&w, "app", i->app->id);
     JSON_KEY_I64(&w, "state", i->state);
     JSON_KEY_I64(&w, "incarnation", i->incarnation);
@@ -89,17 +74,14 @@ static char *store_instance(const struct instance *i)
             JSON_KEY_BOOL(&w, "pending", true);
         JSON_KEY_STRING(&w, "agent", i->agent_id);
         JSON_KEY_STRING(&w, "host", i->host);
-        if (i->region != NULL)
-            JSON_KEY_STRING(&w, "region", i->region);
-        if (i->zone != NULL)
-            JSON_KEY_STRING(&w, "zone", i->zone);
-        JSON_KEY(&w, "ports");
-        json_array_open(&w);
+        DOC_KEY_OPTIONAL(&w, "region", i->region);
+        DOC_KEY_OPTIONAL(&w, "zone", i->zone);
+        DOC_OPEN_ARRAY(&w, "ports");
         for (size_t at = 0; at < i->port_count; at++)
             json_i64(&w, i->ports[at]);
         json_array_close(&w);
-        put_texts(&w, "values", i->values, i->value_count);
-        put_texts(&w, "addresses", i->addresses, i->address_count);
+        doc_put_texts(&w, "values", i->values, i->value_count);
+        doc_put_texts(&w, "addresses", i->addresses, i->address_count);
         pod_store_tasks(i, &w);
     }
     json_object_close(&w);
@@ -112,10 +94,8 @@ static void put_changed(struct json_writer *w, const struct changed_app *changed
     JSON_KEY_STRING(w, "id", changed->id);
     if (changed->is_pod)
         JSON_KEY_BOOL(w, "pod", true);
-    if (changed->before != NULL) {
-        JSON_KEY(w, "before");
-        json_raw(w, changed->before, strlen(changed->before));
-    }
+    if (changed->before != NULL)
+        DOC_KEY_RAW(w, "before", changed->before);
     json_object_close(w);
 }
 
@@ -123,19 +103,16 @@ static char *store_deployment(const struct deployment *d)
 {
     AUTO_BUF struct buf text = BUF_INIT;
     struct json_writer w;
-    json_begin(&w, &text);
-    json_object_open(&w);
+    doc_begin(&w, &text);
     JSON_KEY_I64(&w, "version", d->version);
     JSON_KEY_U64(&w, "current", d->current);
     if (d->is_return)
         JSON_KEY_BOOL(&w, "return", true);
-    JSON_KEY(&w, "changed");
-    json_array_open(&w);
+    DOC_OPEN_ARRAY(&w, "changed");
     for (size_t i = 0; i < d->changed_count; i++)
         put_changed(&w, &d->changed[i]);
     json_array_close(&w);
-    JSON_KEY(&w, "steps");
-    json_array_open(&w);
+    DOC_OPEN_ARRAY(&w, "steps");
     for (size_t i = 0; i < d->step_count; i++) {
         json_array_open(&w);
         for (size_t j = 0; j < d->steps[i].count; j++) {
@@ -288,15 +265,6 @@ static int read_version(struct marathon *m, const char *rest, const struct marat
     return 0;
 }
 
-static char **read_texts(const struct json_tree *list, size_t *ret_count)
-{
-    char **texts = mem_calloc(list->count + 1, sizeof(*texts));
-    *ret_count = 0;
-    JSON_TREE_FOREACH (list, one)
-        texts[(*ret_count)++] = one->type == JSON_TREE_TEXT ? mem_strdup(one->text) : NULL;
-    return texts;
-}
-
 static char *read_text(const struct json_tree *json, const char *key)
 {
     const struct json_tree *value = json_tree_get(json, key);
@@ -332,8 +300,8 @@ static int read_instance(struct marathon *m, const char *id, const struct json_t
     i->host = read_text(json, "host");
     i->region = read_text(json, "region");
     i->zone = read_text(json, "zone");
-    i->values = read_texts(json_tree_get(json, "values"), &i->value_count);
-    i->addresses = read_texts(json_tree_get(json, "addresses"), &i->address_count);
+    i->values = doc_copy_texts(json_tree_get(json, "values"), &i->value_count);
+    i->addresses = doc_copy_texts(json_tree_get(json, "addresses"), &i->address_count);
     i->ports = mem_calloc(ports->count + 1, sizeof(*i->ports));
     JSON_TREE_FOREACH (ports, port)
         i->ports[i->port_count++] = (int32_t)strtol(port->text, NULL, 10);

@@ -74,13 +74,11 @@ static void put_change(const struct rest_call *c, const char *url, struct json_w
 static void tell(struct rest_call *c, const char *type, const char *url)
 {
     struct marathon *m = c->marathon;
-    char time[TIME_TEXT_SIZE];
     struct json_writer w;
-    rest_open(c, &w);
-    json_object_open(&w);
+    rest_open_object(c, &w);
     put_change(c, url, &w);
     JSON_KEY_STRING(&w, "eventType", type);
-    JSON_KEY_STRING(&w, "timestamp", marathon_time(marathon_now_ms(m), time));
+    DOC_KEY_TIME(&w, "timestamp", marathon_now_ms(m));
     json_object_close(&w);
     if (!m->effects.is_heard(m->ctx))
         return;
@@ -98,10 +96,9 @@ void rest_subscribers(struct rest_call *c)
     struct json_writer w;
     bool is_post = rest_is(c, "POST");
     if (strcmp(c->id, "/") != 0) {
-        marathon_answer_error(c->answer, 404, "There is nothing at '%s'", c->request->path);
-    } else if (rest_is(c, "GET") || rest_is(c, "HEAD")) {
-        rest_open(c, &w);
-        json_object_open(&w);
+        rest_refuse_path(c);
+    } else if (rest_is_get(c)) {
+        rest_open_object(c, &w);
         JSON_KEY(&w, "callbackUrls");
         put_all(m, &w);
         json_object_close(&w);

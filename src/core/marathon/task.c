@@ -14,11 +14,6 @@
 
 #define CONTAINER(NAME) MESOS__V1__CONTAINER_INFO__##NAME
 
-static char *text_of(const struct json_tree *object, const char *key)
-{
-    return TEXT(json_tree_text(object, key));
-}
-
 Mesos__V1__Labels *task_labels(const struct json_tree *from, size_t room, struct arena *arena)
 {
     Mesos__V1__Labels *labels = WIRE_NEW(arena, Mesos__V1__Labels, mesos__v1__labels);
@@ -103,13 +98,12 @@ Mesos__V1__CommandInfo__URI **task_uris(const struct json_tree *fetch, size_t *r
     JSON_TREE_FOREACH (fetch, one) {
         Mesos__V1__CommandInfo__URI *uri =
             WIRE_NEW(arena, Mesos__V1__CommandInfo__URI, mesos__v1__command_info__uri);
-        uri->value = text_of(one, "uri");
+        uri->value = TEXT(json_tree_text(one, "uri"));
         uri->has_extract = uri->has_executable = uri->has_cache = true;
         uri->extract = json_tree_is_true(one, "extract");
         uri->executable = json_tree_is_true(one, "executable");
         uri->cache = json_tree_is_true(one, "cache");
-        if (json_tree_text(one, "destPath")[0] != '\0')
-            uri->output_file = text_of(one, "destPath");
+        uri->output_file = doc_optional(one, "destPath");
         uris[(*ret_count)++] = uri;
     }
     return uris;
@@ -125,7 +119,7 @@ Mesos__V1__CommandInfo *task_command(const struct json_tree *from, struct arena 
     command->arguments = arena_calloc(arena, argv->count + 1, sizeof(*command->arguments));
     JSON_TREE_FOREACH (argv, one)
         command->arguments[command->n_arguments++] = TEXT(one->text);
-    command->value = command->shell ? text_of(from, "shell") : command->arguments[0];
+    command->value = command->shell ? TEXT(json_tree_text(from, "shell")) : command->arguments[0];
     return command;
 }
 
@@ -146,8 +140,7 @@ static Mesos__V1__CommandInfo *make_command(const struct json_tree *definition, 
         json_tree_get(json_tree_get(definition, "container"), "docker");
     if (args->count > 0 && docker->type == JSON_TREE_NULL)
         command->value = command->arguments[0]; // else the image says what is started
-    if (json_tree_text(definition, "user")[0] != '\0')
-        command->user = text_of(definition, "user");
+    command->user = doc_optional(definition, "user");
     command->uris = task_uris(json_tree_get(definition, "fetch"), &command->n_uris, arena);
     return command;
 }
@@ -169,7 +162,8 @@ void task_add_network(const struct instance *i, const struct json_tree *network,
     const struct spec *spec = &i->app->spec;
     Mesos__V1__NetworkInfo *info = WIRE_NEW(arena, Mesos__V1__NetworkInfo, mesos__v1__network_info);
     bool is_docker = container->type == CONTAINER(TYPE__DOCKER);
-    info->name = spec->mode == NETWORK_BRIDGE ? TEXT("mesos-bridge") : text_of(network, "name");
+    info->name =
+        spec->mode == NETWORK_BRIDGE ? TEXT("mesos-bridge") : TEXT(json_tree_text(network, "name"));
     info->labels = task_labels(json_tree_get(network, "labels"), 0, arena);
     info->port_mappings =
         arena_calloc(arena, 2 * spec->port_count + 1, sizeof(*info->port_mappings));
@@ -206,7 +200,7 @@ static Mesos__V1__ContainerInfo__DockerInfo *make_docker(const struct instance *
     const struct json_tree *parameters = json_tree_get(from, "parameters");
     Mesos__V1__ContainerInfo__DockerInfo *docker = WIRE_NEW(
         arena, Mesos__V1__ContainerInfo__DockerInfo, mesos__v1__container_info__docker_info);
-    docker->image = text_of(from, "image");
+    docker->image = TEXT(json_tree_text(from, "image"));
     docker->has_network = docker->has_privileged = docker->has_force_pull_image = true;
     docker->network = spec->mode == NETWORK_HOST     ? CONTAINER(DOCKER_INFO__NETWORK__HOST)
                       : spec->mode == NETWORK_BRIDGE ? CONTAINER(DOCKER_INFO__NETWORK__BRIDGE)
@@ -261,7 +255,7 @@ static Mesos__V1__ContainerInfo *make_container(const struct instance *i, const 
         return NULL;
     Mesos__V1__ContainerInfo *container =
         WIRE_NEW(arena, Mesos__V1__ContainerInfo, mesos__v1__container_info);
-    bool is_docker = strcmp(json_tree_text(from, "type"), "DOCKER") == 0;
+    bool is_docker = doc_is(from, "type", "DOCKER");
     container->type = is_docker ? CONTAINER(TYPE__DOCKER) : CONTAINER(TYPE__MESOS);
     volumes_add(container, definition, json_tree_get(from, "volumes"), arena);
     container->linux_info = isolation_make_linux(json_tree_get(from, "linuxInfo"), arena);

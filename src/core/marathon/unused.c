@@ -24,8 +24,7 @@ struct unused_offer {
 
 static void put_ranges(struct json_writer *w, const Mesos__V1__Value__Ranges *ranges)
 {
-    JSON_KEY(w, "ranges");
-    json_array_open(w);
+    DOC_OPEN_ARRAY(w, "ranges");
     for (size_t i = 0; i < ranges->n_range; i++) {
         json_object_open(w);
         JSON_KEY_U64(w, "begin", ranges->range[i]->begin);
@@ -37,8 +36,7 @@ static void put_ranges(struct json_writer *w, const Mesos__V1__Value__Ranges *ra
 
 static void put_set(struct json_writer *w, const Mesos__V1__Value__Set *set)
 {
-    JSON_KEY(w, "set");
-    json_array_open(w);
+    DOC_OPEN_ARRAY(w, "set");
     for (size_t i = 0; i < set->n_item; i++)
         json_string(w, set->item[i]);
     json_array_close(w);
@@ -68,8 +66,7 @@ static void put_offer(struct json_writer *w, const Mesos__V1__Offer *offer)
     JSON_KEY_STRING(w, "id", offer->id->value);
     JSON_KEY_STRING(w, "hostname", offer->hostname);
     JSON_KEY_STRING(w, "agentId", offer->agent_id->value);
-    JSON_KEY(w, "resources");
-    json_array_open(w);
+    DOC_OPEN_ARRAY(w, "resources");
     for (size_t i = 0; i < offer->n_resources; i++) {
         const Mesos__V1__Resource *r = offer->resources[i];
         json_object_open(w);
@@ -79,8 +76,7 @@ static void put_offer(struct json_writer *w, const Mesos__V1__Offer *offer)
         json_object_close(w);
     }
     json_array_close(w);
-    JSON_KEY(w, "attributes");
-    json_array_open(w);
+    DOC_OPEN_ARRAY(w, "attributes");
     for (size_t i = 0; i < offer->n_attributes; i++) {
         const Mesos__V1__Attribute *a = offer->attributes[i];
         json_object_open(w);
@@ -135,15 +131,12 @@ void unused_clear(struct app *app)
 
 void show_unused(const struct app *app, struct json_writer *w)
 {
-    JSON_KEY(w, "lastUnusedOffers");
-    json_array_open(w);
+    DOC_OPEN_ARRAY(w, "lastUnusedOffers");
     for (size_t i = 0; i < app->unused_count; i++) {
         const struct unused_offer *one = &app->unused[i];
         json_object_open(w);
-        JSON_KEY(w, "offer");
-        json_raw(w, one->text->json, strlen(one->text->json));
-        JSON_KEY(w, "reason");
-        json_array_open(w);
+        DOC_KEY_RAW(w, "offer", one->text->json);
+        DOC_OPEN_ARRAY(w, "reason");
         json_string(w, why_name(one->why));
         json_array_close(w);
         show_time(w, "timestamp", app->last_unused_at);

@@ -7,7 +7,6 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "marathon/constraint.h"
-#include "marathon/definition.h"
 #include "marathon/definition_fields.h"
 #include "marathon/secret.h"
 #include "wire/wire.h"
@@ -23,44 +22,43 @@ static const char *const disk_types[] = {"root", "path", "mount", NULL};
 static const char *const providers[] = {"dvdi", NULL};
 
 const struct field persistent_fields[] = {
-    {.name = "constraints", .kind = FIELD_OTHER, .read = definition_read_constraints},
-    {.name = "maxSize", .kind = FIELD_INTEGER, .least = 1, .most = SIZE_MAX_MB},
-    {.name = "profileName",
-     .kind = FIELD_NOT_YET,
-     .why = "is for disks of storage plugins (CSI), which agents do not have"},
-    {.name = "size", .kind = FIELD_INTEGER, .is_required = true, .least = 1, .most = SIZE_MAX_MB},
-    {.name = "type", .kind = FIELD_TEXT, .fallback = "root", .words = disk_types},
+    ROW("constraints", FIELD_OTHER, .read = definition_read_constraints),
+    ROW("maxSize", FIELD_INTEGER, .least = 1, .most = SIZE_MAX_MB),
+    ROW("profileName", FIELD_NOT_YET,
+        .why = "is for disks of storage plugins (CSI), which agents do not have"),
+    ROW("size", FIELD_INTEGER, .is_required = true, .least = 1, .most = SIZE_MAX_MB),
+    ROW("type", FIELD_TEXT, .fallback = "root", .words = disk_types),
     {0},
 };
 
 static const struct field external_fields[] = {
-    {.name = "name", .kind = FIELD_TEXT, .is_required = true},
-    {.name = "options", .kind = FIELD_MAP, .fallback = "{}"},
-    {.name = "provider", .kind = FIELD_TEXT, .is_required = true, .words = providers},
-    {.name = "shared", .kind = FIELD_BOOL, .fallback = "false"},
-    {.name = "size", .kind = FIELD_INTEGER, .least = 1, .most = SIZE_MAX_MB},
+    ROW("name", FIELD_TEXT, .is_required = true),
+    ROW("options", FIELD_MAP, .fallback = "{}"),
+    ROW("provider", FIELD_TEXT, .is_required = true, .words = providers),
+    ROW("shared", FIELD_BOOL, .fallback = "false"),
+    ROW("size", FIELD_INTEGER, .least = 1, .most = SIZE_MAX_MB),
     {0},
 };
 
 static const struct field volume_fields[] = {
-    {.name = "containerPath", .kind = FIELD_TEXT, .is_required = true},
-    {.name = "hostPath", .kind = FIELD_TEXT},
-    {.name = "mode", .kind = FIELD_TEXT, .fallback = "RW", .words = modes},
-    {.name = "persistent", .kind = FIELD_OBJECT, .fields = persistent_fields},
-    {.name = "external", .kind = FIELD_OBJECT, .fields = external_fields},
+    ROW("containerPath", FIELD_TEXT, .is_required = true),
+    ROW("hostPath", FIELD_TEXT),
+    ROW("mode", FIELD_TEXT, .fallback = "RW", .words = modes),
+    ROW("persistent", FIELD_OBJECT, .fields = persistent_fields),
+    ROW("external", FIELD_OBJECT, .fields = external_fields),
     {0},
 };
 
 static const struct field secret_volume_fields[] = {
-    {.name = "containerPath", .kind = FIELD_TEXT, .is_required = true},
-    {.name = "secret", .kind = FIELD_TEXT, .is_required = true},
+    ROW("containerPath", FIELD_TEXT, .is_required = true),
+    ROW("secret", FIELD_TEXT, .is_required = true),
     {0},
 };
 
 struct json_tree *volumes_read(struct problems *p, const struct json_tree *given,
                                const struct place *at)
 {
-    struct json_tree *list = json_tree_new(p->arena, JSON_TREE_ARRAY, NULL);
+    struct json_tree *list = doc_list(p->arena);
     struct place item = {.parent = at};
     if (given->type != JSON_TREE_ARRAY && given->count > 0)
         problem_add_type(p, at, "jsarray");
@@ -101,7 +99,7 @@ void volumes_set_defaults(struct problems *p, struct json_tree *app)
     if (!is_persistent && !volumes_have(app, "external"))
         return;
     if (upgrade == NULL || upgrade->type == JSON_TREE_NULL) {
-        upgrade = json_tree_new(p->arena, JSON_TREE_OBJECT, NULL);
+        upgrade = doc_object(p->arena);
         json_tree_set(app, "upgradeStrategy", upgrade);
     }
     if (upgrade->type == JSON_TREE_OBJECT && !json_tree_has(upgrade, "minimumHealthCapacity"))
@@ -109,8 +107,7 @@ void volumes_set_defaults(struct problems *p, struct json_tree *app)
     if (upgrade->type == JSON_TREE_OBJECT && !json_tree_has(upgrade, "maximumOverCapacity"))
         json_tree_set(upgrade, "maximumOverCapacity", json_tree_new_double(p->arena, 0));
     if (is_persistent && !json_tree_has(app, "unreachableStrategy"))
-        json_tree_set(app, "unreachableStrategy",
-                      json_tree_new(p->arena, JSON_TREE_TEXT, "disabled"));
+        doc_set_text(p->arena, app, "unreachableStrategy", "disabled");
 }
 
 // ---- checks ----
@@ -128,7 +125,7 @@ void volume_check_persistent(struct problems *p, const struct json_tree *volume,
         problem_add_member(p, at, "containerPath",
                            "of a persistent volume is a name without '/': the directory is in the "
                            "sandbox");
-    if (strcmp(json_tree_text(volume, "mode"), "RW") != 0)
+    if (!doc_is(volume, "mode", "RW"))
         problem_add_member(p, at, "mode", "must be RW for a persistent volume");
     if (json_tree_has(persistent, "maxSize") && strcmp(type, "mount") != 0)
         problem_add_member(p, &place, "maxSize",
@@ -164,7 +161,7 @@ static void check_external(struct problems *p, const struct json_tree *app,
 static void check_volume(struct problems *p, const struct json_tree *app,
                          const struct json_tree *volume, const struct place *at)
 {
-    bool is_docker = strcmp(json_tree_text(json_tree_get(app, "container"), "type"), "DOCKER") == 0;
+    bool is_docker = doc_is(json_tree_get(app, "container"), "type", "DOCKER");
     int count = json_tree_has(volume, "hostPath") + json_tree_has(volume, "persistent") +
                 json_tree_has(volume, "external");
     secret_check(p, app, volume, at);
@@ -220,7 +217,7 @@ void volumes_check(struct problems *p, const struct json_tree *app, const struct
         const char *path = json_tree_text(one, "containerPath");
         check_volume(p, app, one, &item);
         for (const struct json_tree *other = list->first; other != one; other = other->next)
-            if (strcmp(json_tree_text(other, "containerPath"), path) == 0)
+            if (doc_is(other, "containerPath", path))
                 problem_add_member(p, &item, "containerPath", "'%s' is there twice", path);
         item.index++;
     }
@@ -276,8 +273,8 @@ static Mesos__V1__Volume *make_volume(const struct json_tree *holder, const stru
 {
     Mesos__V1__Volume *volume = WIRE_NEW(arena, Mesos__V1__Volume, mesos__v1__volume);
     volume->container_path = TEXT(json_tree_text(one, "containerPath"));
-    volume->mode = strcmp(json_tree_text(one, "mode"), "RW") == 0 ? MESOS__V1__VOLUME__MODE__RW
-                                                                  : MESOS__V1__VOLUME__MODE__RO;
+    volume->mode =
+        doc_is(one, "mode", "RW") ? MESOS__V1__VOLUME__MODE__RW : MESOS__V1__VOLUME__MODE__RO;
     if (json_tree_has(one, "secret")) {
         volume->source = WIRE_NEW(arena, Mesos__V1__Volume__Source, mesos__v1__volume__source);
         volume->source->has_type = true;

@@ -47,12 +47,10 @@ static void tell(struct marathon_server *server, const char *type, const char *p
 {
     AUTO_BUF struct buf json = BUF_INIT;
     struct json_writer w;
-    char time[TIME_TEXT_SIZE];
-    json_begin(&w, &json);
-    json_object_open(&w);
+    doc_begin(&w, &json);
     JSON_KEY_STRING(&w, "remoteAddress", peer);
     JSON_KEY_STRING(&w, "eventType", type);
-    JSON_KEY_STRING(&w, "timestamp", marathon_time(env_now(server->env).wall / NS_PER_MS, time));
+    DOC_KEY_TIME(&w, "timestamp", env_now(server->env).wall / NS_PER_MS);
     json_object_close(&w);
     events_publish(server, type, json.data, json.size);
 }

@@ -39,20 +39,14 @@ static void free_forward(struct forward *f)
     mem_free(f);
 }
 
-static char *copy_header(const struct http_call *call, const char *name)
-{
-    const char *value = http_call_header(call, name);
-    return value != NULL ? mem_strdup(value) : NULL;
-}
-
 static void on_head(void *ctx, struct http_call *call, int status)
 {
     struct forward *f = ctx;
     f->status = status;
-    f->type = copy_header(call, "Content-Type");
-    f->deployment = copy_header(call, "Marathon-Deployment-Id");
-    f->location = copy_header(call, "Location");
-    f->challenge = copy_header(call, "WWW-Authenticate");
+    f->type = mem_strdup(http_call_header(call, "Content-Type"));
+    f->deployment = mem_strdup(http_call_header(call, "Marathon-Deployment-Id"));
+    f->location = mem_strdup(http_call_header(call, "Location"));
+    f->challenge = mem_strdup(http_call_header(call, "WWW-Authenticate"));
 }
 
 static void on_data(void *ctx, struct http_call *call, const void *data, size_t size)

@@ -261,8 +261,7 @@ static void put_config(const struct marathon_flags *flags, const char *hostname,
     JSON_KEY_I64(w, "decline_offer_duration", flags->decline_offer_duration);
     put_text(w, "default_network_name", flags->default_network_name);
     put_text(w, "env_vars_prefix", flags->env_vars_prefix);
-    JSON_KEY(w, "features");
-    json_array_open(w);
+    DOC_OPEN_ARRAY(w, "features");
     json_array_close(w);
     json_object_close(w);
 }
@@ -291,8 +290,7 @@ static void info(void *ctx, struct http_request *r)
     if (zk != NULL)
         flags_hide_password(zk);
     const char *id = marathon_framework_id(server->core);
-    json_begin(&w, &body);
-    json_object_open(&w);
+    doc_begin(&w, &body);
     put_text(&w, "name", "marathon");
     put_text(&w, "version", MARATHON_VERSION);
     put_text(&w, "buildref", "meseta-" MESETA_VERSION);
@@ -301,15 +299,13 @@ static void info(void *ctx, struct http_request *r)
     put_text(&w, "frameworkId", id[0] != '\0' ? id : NULL);
     JSON_KEY(&w, "marathon_config");
     put_config(flags, server->hostname, &w);
-    JSON_KEY(&w, "zookeeper_config");
-    json_object_open(&w);
+    DOC_OPEN_OBJECT(&w, "zookeeper_config");
     put_text(&w, "zk", zk);
     JSON_KEY_I64(&w, "zk_timeout", flags->zk_timeout);
     JSON_KEY_I64(&w, "zk_session_timeout", flags->zk_session_timeout);
     JSON_KEY_I64(&w, "zk_max_versions", flags->zk_max_versions);
     json_object_close(&w);
-    JSON_KEY(&w, "http_config");
-    json_object_open(&w);
+    DOC_OPEN_OBJECT(&w, "http_config");
     put_port(&w, "http_port", server->http);
     put_port(&w, "https_port", server->https);
     json_object_close(&w);
@@ -344,8 +340,7 @@ static void leader(void *ctx, struct http_request *r)
         forward_request(server, r);
         return;
     }
-    json_begin(&w, &body);
-    json_object_open(&w);
+    doc_begin(&w, &body);
     if (is_delete) {
         JSON_KEY_STRING(&w, "message", "Leadership abdicated");
         server->abdicate.run = on_abdicate;
@@ -443,8 +438,7 @@ static void logging(void *ctx, struct http_request *r)
     }
     if (!api_is_get(r) && !set_logging(server, r))
         return;
-    json_begin(&w, &body);
-    json_object_open(&w);
+    doc_begin(&w, &body);
     JSON_KEY_STRING(&w, "ROOT", level_names[log_get_level()]);
     json_object_close(&w);
     respond(server, r, 200, JSON_TYPE, &body);
@@ -499,8 +493,7 @@ static void metrics(void *ctx, struct http_request *r)
     AUTO_BUF struct buf body = BUF_INIT;
     struct json_writer w;
     find_numbers(server, numbers);
-    json_begin(&w, &body);
-    json_object_open(&w);
+    doc_begin(&w, &body);
     JSON_KEY_STRING(&w, "version", "5.0.0");
     put_numbers(numbers, true, &w);
     put_numbers(numbers, false, &w);
@@ -540,8 +533,7 @@ static void config(void *ctx, struct http_request *r)
     size_t count = marathon_flags_tables(&tables);
     AUTO_BUF struct buf body = BUF_INIT, value = BUF_INIT;
     struct json_writer w;
-    json_begin(&w, &body);
-    json_object_open(&w);
+    doc_begin(&w, &body);
     for (size_t t = 0; t < count; t++) {
         for (size_t i = 0; i < tables[t].count; i++) {
             buf_clear(&value);

@@ -11,6 +11,7 @@
 #include "base/map.h"
 #include "client/scheduler.h"
 #include "election/election.h"
+#include "marathon/doc.h"
 #include "marathon/marathon.h"
 #include "marathond/pieces.h"
 #include "marathond/server.h"

@@ -625,10 +625,8 @@ static char *make_credentials(const char *text)
     const char *colon = strchr(text, ':');
     AUTO_BUF struct buf out = BUF_INIT;
     struct json_writer w;
-    json_begin(&w, &out);
-    json_object_open(&w);
-    JSON_KEY(&w, "credentials");
-    json_array_open(&w);
+    doc_begin(&w, &out);
+    DOC_OPEN_ARRAY(&w, "credentials");
     json_object_open(&w);
     JSON_KEY(&w, "principal");
     json_string_n(&w, text, (size_t)(colon - text));

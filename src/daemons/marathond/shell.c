@@ -214,35 +214,27 @@ static void on_session_end(void *ctx, struct http_call *call, const struct error
 
 static void put_container(const struct shell *s, struct json_writer *w)
 {
-    JSON_KEY(w, "container_id");
-    json_object_open(w);
+    DOC_OPEN_OBJECT(w, "container_id");
     JSON_KEY_STRING(w, "value", s->id);
-    JSON_KEY(w, "parent");
-    json_raw(w, s->container, strlen(s->container));
+    DOC_KEY_RAW(w, "parent", s->container);
     json_object_close(w);
 }
 
 static void put_session(const struct shell *s, struct buf *out)
 {
     struct json_writer w;
-    json_begin(&w, out);
-    json_object_open(&w);
+    doc_begin(&w, out);
     JSON_KEY_STRING(&w, "type", "LAUNCH_NESTED_CONTAINER_SESSION");
-    JSON_KEY(&w, "launch_nested_container_session");
-    json_object_open(&w);
+    DOC_OPEN_OBJECT(&w, "launch_nested_container_session");
     put_container(s, &w);
-    JSON_KEY(&w, "command");
-    json_object_open(&w);
+    DOC_OPEN_OBJECT(&w, "command");
     JSON_KEY_BOOL(&w, "shell", true);
     JSON_KEY_STRING(&w, "value", COMMAND);
     json_object_close(&w);
-    JSON_KEY(&w, "container");
-    json_object_open(&w);
+    DOC_OPEN_OBJECT(&w, "container");
     JSON_KEY_STRING(&w, "type", "MESOS");
-    JSON_KEY(&w, "tty_info");
-    json_object_open(&w);
-    JSON_KEY(&w, "window_size");
-    json_object_open(&w);
+    DOC_OPEN_OBJECT(&w, "tty_info");
+    DOC_OPEN_OBJECT(&w, "window_size");
     JSON_KEY_I64(&w, "rows", s->rows);
     JSON_KEY_I64(&w, "columns", s->columns);
     json_object_close(&w);
@@ -394,19 +386,15 @@ static void put_typed(const struct shell *s, const void *data, size_t size, stru
     for (int is_data = 0; is_data <= 1; is_data++) {
         AUTO_BUF struct buf record = BUF_INIT, text = BUF_INIT;
         struct json_writer w;
-        json_begin(&w, &record);
-        json_object_open(&w);
+        doc_begin(&w, &record);
         JSON_KEY_STRING(&w, "type", "ATTACH_CONTAINER_INPUT");
-        JSON_KEY(&w, "attach_container_input");
-        json_object_open(&w);
+        DOC_OPEN_OBJECT(&w, "attach_container_input");
         JSON_KEY_STRING(&w, "type", is_data ? "PROCESS_IO" : "CONTAINER_ID");
         if (is_data) {
             base64_encode(data, size, &text);
-            JSON_KEY(&w, "process_io");
-            json_object_open(&w);
+            DOC_OPEN_OBJECT(&w, "process_io");
             JSON_KEY_STRING(&w, "type", "DATA");
-            JSON_KEY(&w, "data");
-            json_object_open(&w);
+            DOC_OPEN_OBJECT(&w, "data");
             JSON_KEY_STRING(&w, "type", "STDIN");
             JSON_KEY_STRING(&w, "data", text.data);
             json_object_close(&w);
