@@ -85,12 +85,9 @@ void app_free(struct app *app)
 
 char *app_show_members(struct arena *arena, const struct json_tree *definition)
 {
-    AUTO_BUF struct buf text = BUF_INIT;
-    struct json_writer w;
-    json_begin(&w, &text);
-    bool is_pod = definition_is_pod(definition);
-    json_tree_put(&w, is_pod ? pod_show(arena, definition) : definition);
-    return arena_strndup(arena, text.data + 1, text.size - 2); // without the braces
+    AUTO_FREE char *text =
+        doc_print(definition_is_pod(definition) ? pod_show(arena, definition) : definition);
+    return arena_strndup(arena, text + 1, strlen(text) - 2); // without the braces
 }
 
 void app_define(struct app *app, const struct json_tree *definition)
@@ -135,6 +132,39 @@ const struct app_version *app_version_find(const struct app *app, int64_t versio
         if (app->versions[i].version == version)
             return &app->versions[i];
     return NULL;
+}
+
+struct json_tree *app_read_version(const struct app *app, int64_t version, struct arena *arena)
+{
+    const struct app_version *found = app_version_find(app, version);
+    return found != NULL ? doc_parse(arena, found->text) : NULL;
+}
+
+void app_set_instances(struct app *app, size_t count)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct json_tree *definition = json_tree_copy(arena, app->definition);
+    json_tree_set(definition, "instances", json_tree_new_integer(arena, (int64_t)count));
+    app_define(app, definition);
+}
+
+void app_note_failure(struct app *app, const struct task_failure *failure)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    struct json_writer w;
+    doc_begin(&w, &text);
+    JSON_KEY_STRING(&w, "appId", app->id);
+    JSON_KEY_STRING(&w, "host", failure->host);
+    JSON_KEY_STRING(&w, "message", failure->message);
+    JSON_KEY_STRING(&w, "state", failure->state);
+    JSON_KEY_STRING(&w, "taskId", failure->task_id);
+    DOC_KEY_TIME(&w, "timestamp", marathon_now_ms(app->marathon));
+    DOC_KEY_TIME(&w, "version", failure->version);
+    JSON_KEY_STRING(&w, "slaveId", failure->agent_id);
+    json_object_close(&w);
+    mem_free(app->failure);
+    app->failure = buf_take(&text);
+    marathon_keep(app->marathon, "failure", app->id);
 }
 
 // ---- back-off ----

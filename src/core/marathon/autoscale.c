@@ -154,10 +154,7 @@ static bool read_answer(struct autoscale *a, const char *body, double *ret_amoun
 
 void autoscale_set_number(struct app *app, uint32_t count)
 {
-    AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    struct json_tree *definition = json_tree_copy(arena, app->definition);
-    json_tree_set(definition, "instances", json_tree_new_integer(arena, count));
-    app_define(app, definition);
+    app_set_instances(app, count);
     app->scaled_at = marathon_now_ms(app->marathon);
     marathon_keep(app->marathon, "app", app->id);
 }

@@ -77,20 +77,6 @@ static bool is_lost(struct marathon *m, struct app *app)
 
 // ---- the whole ----
 
-static void set_instances(struct app *app)
-{
-    size_t count = 0;
-    LIST_FOREACH (&app->instances, struct instance, in_app, i)
-        count += instance_is_alive(i);
-    count -= count > 0; // the one that waits for an agent to come
-    if (count == app->spec.instances)
-        return;
-    AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    struct json_tree *definition = json_tree_copy(arena, app->definition);
-    json_tree_set(definition, "instances", json_tree_new_integer(arena, (int64_t)count));
-    app_define(app, definition);
-}
-
 void daemon_settle(struct marathon *m, struct app *app)
 {
     if (app->scheduled_count == 0)
@@ -99,7 +85,10 @@ void daemon_settle(struct marathon *m, struct app *app)
         replace(m, app);
     if (app->plan != PLAN_RESTART || is_lost(m, app))
         app_end_some(m, app, app->scheduled_count - 1, is_waiting, true);
-    set_instances(app);
+    size_t count = count_some(app, instance_is_alive);
+    count -= count > 0; // one instance always waits for a new agent
+    if (count != app->spec.instances)
+        app_set_instances(app, count);
 }
 
 bool daemon_is_settled(const struct app *app)

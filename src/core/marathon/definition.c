@@ -12,7 +12,6 @@
 #include "marathon/check.h"
 #include "marathon/definition_fields.h"
 #include "marathon/id.h"
-#include "marathon/old_forms.h"
 #include "marathon/rollout.h"
 #include "marathon/secret.h"
 #include "marathon/volume.h"
@@ -91,24 +90,10 @@ static void default_port(struct problems *p, struct json_tree *in, const char *l
                          const char *member)
 {
     struct json_tree *ports = doc_list(p->arena);
-    struct json_tree *port = doc_object(p->arena);
+    struct json_tree *port = doc_add_object(p->arena, ports);
     json_tree_set(port, member, json_tree_new_integer(p->arena, 0));
     doc_set_text(p->arena, port, "name", "default");
-    json_tree_add(ports, port);
     json_tree_set(in, list, ports);
-}
-
-static bool are_numbers(struct problems *p, const struct json_tree *ports, const struct place *at)
-{
-    struct place place = {.parent = at, .name = "ports"}, item = {.parent = &place};
-    if (!problem_expect(p, &place, ports, JSON_TREE_ARRAY))
-        return false;
-    JSON_TREE_FOREACH (ports, port) {
-        if (!problem_expect(p, &item, port, JSON_TREE_NUMBER))
-            return false;
-        item.index++;
-    }
-    return true;
 }
 
 static void fit_host_ports(struct problems *p, struct json_tree *app, const struct place *at)
@@ -120,13 +105,17 @@ static void fit_host_ports(struct problems *p, struct json_tree *app, const stru
         problem_add_member(p, &container, "portMappings",
                            "needs a network of mode container or container/bridge in 'networks'");
     }
-    if (ports->type != JSON_TREE_NULL && !are_numbers(p, ports, at))
-        return;
     if (ports->type == JSON_TREE_NULL) {
         if (definitions->type == JSON_TREE_NULL)
             default_port(p, app, "portDefinitions", "port");
         return;
     }
+    struct place place = {.parent = at, .name = "ports"}, item = {.parent = &place};
+    if (!problem_expect(p, &place, ports, JSON_TREE_ARRAY))
+        return;
+    for (const struct json_tree *one = ports->first; one != NULL; one = one->next, item.index++)
+        if (!problem_expect(p, &item, one, JSON_TREE_NUMBER))
+            return;
     if (definitions->count > 0) {
         const struct json_tree *other = definitions->first;
         bool is_same = definitions->count == ports->count;
@@ -138,27 +127,20 @@ static void fit_host_ports(struct problems *p, struct json_tree *app, const stru
         return;
     }
     struct json_tree *made = doc_list(p->arena);
-    JSON_TREE_FOREACH (ports, one) {
-        struct json_tree *port = doc_object(p->arena);
-        json_tree_set(port, "port", json_tree_new(p->arena, JSON_TREE_NUMBER, one->text));
-        json_tree_add(made, port);
-    }
+    JSON_TREE_FOREACH (ports, one)
+        json_tree_set(doc_add_object(p->arena, made), "port", json_tree_copy(p->arena, one));
     json_tree_set(app, "portDefinitions", made);
 }
 
 static void fit_mappings(struct problems *p, struct json_tree *app, enum network_mode mode,
                          const struct place *at)
 {
-    struct json_tree *container = json_tree_find(app, "container");
     const struct json_tree *ports = json_tree_get(app, "ports");
     if (is_filled(app, "portDefinitions"))
         problem_add_member(p, at, "portDefinitions", "is for apps in the host's network only");
     json_tree_remove(app, "portDefinitions");
     json_tree_remove(app, "requirePorts");
-    if (container == NULL || container->type == JSON_TREE_NULL) {
-        container = doc_object(p->arena);
-        json_tree_set(app, "container", container);
-    }
+    struct json_tree *container = doc_default(app, "container", doc_object(p->arena));
     if (container->type != JSON_TREE_OBJECT)
         return; // the table tells
     if (!json_tree_has(container, "portMappings"))
@@ -167,7 +149,7 @@ static void fit_mappings(struct problems *p, struct json_tree *app, enum network
     if (mappings->type != JSON_TREE_ARRAY)
         return;
     while (ports->type == JSON_TREE_ARRAY && mappings->count < ports->count)
-        json_tree_add(mappings, doc_object(p->arena));
+        doc_add_object(p->arena, mappings);
     JSON_TREE_FOREACH (mappings, mapping)
         if (mode == NETWORK_BRIDGE && mapping->type == JSON_TREE_OBJECT &&
             !json_tree_has(mapping, "hostPort"))
@@ -194,17 +176,13 @@ static void fit(struct problems *p, const struct definition_rules *rules, struct
         doc_set_text(p->arena, container, "type", "DOCKER");
     if (!is_filled(app, "networks")) {
         struct json_tree *networks = doc_list(p->arena);
-        struct json_tree *host = doc_object(p->arena);
-        doc_set_text(p->arena, host, "mode", "host");
-        json_tree_add(networks, host);
+        doc_set_text(p->arena, doc_add_object(p->arena, networks), "mode", "host");
         json_tree_set(app, "networks", networks);
     }
-    JSON_TREE_FOREACH (json_tree_find(app, "networks"), network) {
-        const char *mode = json_tree_text(network, "mode");
-        if (network->type == JSON_TREE_OBJECT && (mode[0] == '\0' || !strcmp(mode, "container")) &&
-            !json_tree_has(network, "name") && rules->default_network != NULL)
-            doc_set_text(p->arena, network, "name", rules->default_network);
-    }
+    JSON_TREE_FOREACH (json_tree_find(app, "networks"), network)
+        if (network->type == JSON_TREE_OBJECT && rules->default_network != NULL &&
+            (doc_is(network, "mode", "") || doc_is(network, "mode", "container")))
+            doc_default(network, "name", doc_text(p->arena, rules->default_network));
     enum network_mode mode = definition_mode(app);
     if (mode == NETWORK_HOST)
         fit_host_ports(p, app, at);
@@ -217,7 +195,8 @@ static void fit(struct problems *p, const struct definition_rules *rules, struct
         json_tree_set(strategy, "minimumHealthCapacity", json_tree_new_double(p->arena, 0));
         json_tree_set(app, "upgradeStrategy", strategy);
     }
-    volumes_set_defaults(p, app);
+    if (volumes_have(app, "persistent") || volumes_have(app, "external"))
+        volumes_set_defaults(p, app, "upgradeStrategy", volumes_have(app, "persistent"));
 }
 
 // ---- what holds for several fields together ----
@@ -269,12 +248,6 @@ static void check_container(struct problems *p, const struct json_tree *app, con
     if (is_docker && json_tree_has(container, "linuxInfo"))
         problem_add_member(p, &place, "linuxInfo",
                            "is for containers of type MESOS; Docker takes 'parameters'");
-}
-
-static void check_secrets(struct problems *p, const struct json_tree *app, const struct place *at)
-{
-    struct place place = {.parent = at, .name = "env"};
-    secret_check_environment(p, app, json_tree_get(app, "env"), &place);
 }
 
 static void check_limits(struct problems *p, const struct json_tree *app, const struct place *at)
@@ -440,10 +413,8 @@ static void check_dependencies(struct problems *p, struct json_tree *app, const 
 
 static void check_single(struct problems *p, const struct json_tree *app, const struct place *at)
 {
-    const char *label =
-        json_tree_text(json_tree_get(app, "labels"), "MARATHON_SINGLE_INSTANCE_APP");
     const struct json_tree *strategy = json_tree_get(app, "upgradeStrategy");
-    if (strcmp(label, "true") != 0)
+    if (!definition_is_single(app))
         return;
     if (json_tree_number(app, "instances") > 1)
         problem_add_member(p, at, "instances", "must be at most 1 for a single instance app");
@@ -509,12 +480,10 @@ struct json_tree *definition_read(struct problems *p, const struct definition_ru
     struct json_tree *whole = order->former != NULL ? merge(p, order->former, given) : given;
     if (id != NULL)
         doc_set_text(p->arena, whole, "id", id);
+    struct place networks = {.parent = at, .name = "networks"};
     if (json_tree_has(whole, "networks") &&
-        json_tree_get(whole, "networks")->type != JSON_TREE_ARRAY) {
-        struct place place = {.parent = at, .name = "networks"};
-        problem_add_type(p, &place, "jsarray");
+        !problem_expect(p, &networks, json_tree_get(whole, "networks"), JSON_TREE_ARRAY))
         return NULL;
-    }
     fit(p, rules, whole, at);
     struct json_tree *app = shape_object(p, whole, definition_fields, at);
     if (p->details != NULL)
@@ -524,7 +493,8 @@ struct json_tree *definition_read(struct problems *p, const struct definition_ru
     check_command(p, app, at);
     check_gpus(p, rules, app, at);
     check_container(p, app, at);
-    check_secrets(p, app, at);
+    secret_check_environment(p, app, json_tree_get(app, "env"),
+                             &(struct place){.parent = at, .name = "env"});
     check_limits(p, app, at);
     check_networks(p, app, at);
     check_ports(p, app, at);

@@ -55,3 +55,8 @@ enum network_mode definition_mode(const struct json_tree *app); // of a whole on
 // The list of ports, with the name of the member that has the service port ("port" or
 // "servicePort").
 struct json_tree *definition_ports(struct json_tree *app, const char **ret_member);
+
+// ---- old_forms.c ----
+// Replaces `uris`, `ipAddress`, and `network` and `portMappings` in container.docker by the current
+// fields. `ports` stays, because its meaning depends on the network.
+void old_forms_replace(struct problems *p, struct json_tree *app, const struct place *at);

@@ -17,7 +17,7 @@ static const char *const network_modes[] = {"container", "container/bridge", "ho
 static const char *const readiness_protocols[] = {"HTTP", NULL};
 static const char *const ip_protocols[] = {"IPv4", "IPv6", NULL};
 static const char *const ipc_modes[] = {"PRIVATE", "SHARE_PARENT", NULL};
-static const char *const selections[] = {"YOUNGEST_FIRST", "OLDEST_FIRST", NULL};
+const char *const kill_selections[] = {"YOUNGEST_FIRST", "OLDEST_FIRST", NULL};
 static const char *const schedulers[] = {"daemon", NULL};
 static const char *const executors[] = {"", "//cmd", NULL};
 
@@ -303,7 +303,7 @@ const struct field definition_fields[] = {
     SWITCH("tty", NULL),
     ROW("upgradeStrategy", FIELD_OBJECT, .fallback = "{}", .fields = upgrade_fields),
     ROW("user", FIELD_TEXT),
-    WORD("killSelection", "YOUNGEST_FIRST", selections),
+    WORD("killSelection", "YOUNGEST_FIRST", kill_selections),
     ROW("unreachableStrategy", FIELD_OTHER, .fallback = "{}", .read = read_unreachable),
     ROW("role", FIELD_TEXT),
     {0},

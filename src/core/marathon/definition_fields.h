@@ -19,14 +19,11 @@ enum { PORT_MAX = 65535, INSTANCES_MAX = 200000, SECONDS_MAX = 1000000000 };
 extern const struct field definition_fields[];
 
 // A list of constraints; also that of a persistent volume.
-struct json_tree *definition_read_constraints(struct problems *p, const struct json_tree *given,
-                                              const struct place *at);
+field_read_fn definition_read_constraints;
 // Pods or jobs have them, too.
 extern const struct field parameter_fields[];
 extern const struct field fetch_fields[];
 extern const struct field network_fields[];
 extern const struct field linux_fields[];
-struct json_tree *read_limits(struct problems *p, const struct json_tree *given,
-                              const struct place *at);
-struct json_tree *read_unreachable(struct problems *p, const struct json_tree *given,
-                                   const struct place *at);
+extern const char *const kill_selections[];
+field_read_fn read_limits, read_unreachable;

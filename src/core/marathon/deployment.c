@@ -174,9 +174,7 @@ static bool make_way(struct marathon *m, const struct change_set *set,
             deployment_cancel(m, entry->value);
     } else {
         struct json_writer w;
-        answer->status = 409;
-        buf_clear(&answer->body);
-        doc_begin(&w, &answer->body);
+        answer_open(answer, 409, &w);
         JSON_KEY_STRING(&w, "message",
                         "App is locked by one or more deployments. Override with the option "
                         "'?force=true'. View details at '/v2/deployments/<DEPLOYMENT_ID>'.");
@@ -193,13 +191,10 @@ static bool make_way(struct marathon *m, const struct change_set *set,
     return is_free;
 }
 
-static void put_result(const struct deployment *d, struct marathon_answer *answer)
+void deployment_answer(const struct deployment *d, struct marathon_answer *answer)
 {
     struct json_writer w;
-    answer->status = 200;
-    snprintf(answer->deployment, sizeof(answer->deployment), "%s", d->id);
-    buf_clear(&answer->body);
-    doc_begin(&w, &answer->body);
+    answer_open(answer, 200, &w);
     DOC_KEY_TIME(&w, "version", d->version);
     JSON_KEY_STRING(&w, "deploymentId", d->id);
     json_object_close(&w);
@@ -212,9 +207,7 @@ static void answer_dry(const struct change_set *set, const enum plan_type *types
     struct deployment *d = mem_zalloc(sizeof(*d));
     struct json_writer w;
     add_steps(d, set, types);
-    answer->status = 200;
-    buf_clear(&answer->body);
-    doc_begin(&w, &answer->body);
+    answer_open(answer, 200, &w);
     JSON_KEY(&w, "steps");
     show_steps(d, &w);
     json_object_close(&w);
@@ -263,7 +256,8 @@ bool marathon_change(struct marathon *m, struct change_set *set, struct marathon
     add_steps(d, set, types);
     map_put(&m->deployments, d->id, d);
     marathon_keep(m, "deployment", d->id);
-    put_result(d, answer);
+    snprintf(answer->deployment, sizeof(answer->deployment), "%s", d->id);
+    deployment_answer(d, answer);
     lock(m, d);
     if (d->step_count > 0)
         begin_step(m, d);
@@ -376,9 +370,9 @@ bool deployment_revert(struct marathon *m, struct deployment *d, struct marathon
     for (size_t i = 0; i < set.count; i++) {
         struct change *change = &set.changes[i];
         const char *before = d->changed[i].before;
-        struct json_tree *stored;
+        struct json_tree *stored = before != NULL ? doc_parse(arena, before) : NULL;
         change->id = arena_strdup(arena, d->changed[i].id);
-        if (before == NULL || json_tree_read(arena, before, strlen(before), &stored, NULL) < 0)
+        if (stored == NULL)
             continue; // it was new: it goes
         change->definition = json_tree_find(stored, "definition");
         change->configured_at = json_tree_integer(stored, "configured");

@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-#include "marathon/internal.h"
+#include "marathon/job.h"
 #include "marathon/secret.h"
 
 enum { LABEL_NAME_MAX = 493, LABEL_VALUE_MAX = 512 }; // longer ones are left out
@@ -104,6 +104,19 @@ static void set_own(struct variables *v, const struct instance *i, const char *t
     set_labels(v, json_tree_get(definition, "labels"), &labels);
 }
 
+// Those that Chronos gives to the task of a job's run.
+static void set_run(struct variables *v, const struct run *run)
+{
+    const struct json_tree *given = json_tree_get(run->job->definition, "run");
+    set(v, "CHRONOS_JOB_NAME", run->job->id);
+    set(v, "CHRONOS_JOB_OWNER", json_tree_text(run->job->definition, "owner"));
+    set(v, "CHRONOS_JOB_RUN_TIME", arena_printf(v->arena, "%lld", (long long)run->created_at));
+    set(v, "CHRONOS_JOB_RUN_ATTEMPT", arena_printf(v->arena, "%lld", (long long)run->failures));
+    set(v, "CHRONOS_RESOURCE_CPU", json_tree_text(given, "cpus"));
+    set(v, "CHRONOS_RESOURCE_MEM", json_tree_text(given, "mem"));
+    set(v, "CHRONOS_RESOURCE_DISK", json_tree_text(given, "disk"));
+}
+
 // `definition` has the secrets.
 static Mesos__V1__Environment *make(struct variables *v, const struct json_tree *definition)
 {
@@ -137,6 +150,8 @@ Mesos__V1__Environment *task_environment(const struct marathon *m, const struct 
     set(&v, arena_printf(arena, "%sHOST", v.prefix), i->host);
     set_ports(&v, i);
     set_own(&v, i, task_id);
+    if (i->app->run != NULL)
+        set_run(&v, i->app->run);
     set_given(&v, json_tree_get(i->app->definition, "env"));
     return make(&v, i->app->definition);
 }

@@ -134,14 +134,14 @@ void event_deployment(struct marathon *m, const char *type, const struct deploym
     event_close(&e);
 }
 
-void event_group_change(struct marathon *m, const char *group_id, int64_t version)
+void event_group_change(struct marathon *m)
 {
     if (!m->effects.is_heard(m->ctx))
         return;
     struct event e;
     event_open(m, &e, "group_change_success");
-    JSON_KEY_STRING(&e.w, "groupId", group_id);
-    DOC_KEY_TIME(&e.w, "version", version);
+    JSON_KEY_STRING(&e.w, "groupId", "/");
+    DOC_KEY_TIME(&e.w, "version", m->last_version);
     event_close(&e);
 }
 
@@ -153,8 +153,7 @@ void event_api_post(struct marathon *m, const struct marathon_request *r, const 
     event_open(m, &e, "api_post_event");
     JSON_KEY_STRING(&e.w, "clientIp", r->client);
     JSON_KEY_STRING(&e.w, "uri", r->path);
-    DOC_OPEN_OBJECT(&e.w, "appDefinition");
+    JSON_KEY(&e.w, "appDefinition");
     show_definition(app, &e.w);
-    json_object_close(&e.w);
     event_close(&e);
 }

@@ -9,13 +9,6 @@
 #include "marathon/id.h"
 #include "marathon/internal.h"
 
-static void free_group(struct group *group)
-{
-    mem_free(group->id);
-    mem_free(group->dependencies);
-    mem_free(group);
-}
-
 struct group *group_add(struct marathon *m, const char *id)
 {
     if (strcmp(id, "/") == 0)
@@ -41,7 +34,9 @@ void group_drop(struct marathon *m, struct group *group)
     marathon_keep(m, "group", group->id);
     map_remove(&m->enforcing, group->id);
     map_remove(&m->groups, group->id);
-    free_group(group);
+    mem_free(group->id);
+    mem_free(group->dependencies);
+    mem_free(group);
 }
 
 void group_remove(struct marathon *m, const char *id)

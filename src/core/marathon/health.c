@@ -60,10 +60,7 @@ static void read_check(struct health_plan *plan, const struct json_tree *definit
                        const struct json_tree *from, struct health_check *check)
 {
     const char *protocol = json_tree_text(from, "protocol"), *path = json_tree_text(from, "path");
-    AUTO_BUF struct buf shown = BUF_INIT;
-    struct json_writer w;
-    json_begin(&w, &shown);
-    json_tree_put(&w, from);
+    AUTO_FREE char *shown = doc_print(from);
     *check = (struct health_check){
         .is_ours = app_health_kind(from) == NULL,
         .protocol = strcmp(protocol, "TCP") == 0     ? MARATHON_TCP
@@ -78,7 +75,7 @@ static void read_check(struct health_plan *plan, const struct json_tree *definit
         .timeout_ns = seconds_of(from, "timeoutSeconds"),
         .grace_ms = seconds_of(from, "gracePeriodSeconds") / NS_PER_MS,
         .failures_max = json_tree_integer(from, "maxConsecutiveFailures"),
-        .shown = arena_strdup(plan->arena, shown.data),
+        .shown = arena_strdup(plan->arena, shown),
     };
     check->container_port = container_port_of(definition, check->index);
 }
@@ -141,16 +138,15 @@ static struct health_plan *find_plan(const struct instance *i)
 {
     struct app *app = i->app;
     int64_t version = i->version;
-    const struct app_version *found = app_version_find(app, version);
-    struct json_tree *stored;
     if (i->configured_at == app->configured_at)
         return app->health;
-    if (found == NULL)
+    if (app_version_find(app, version) == NULL)
         return NULL;
     if (app->old_health == NULL || app->old_health->version != version) {
         AUTO_ARENA struct arena *arena = arena_new(0, 0);
         app->old_health = health_plan_drop(app->old_health);
-        if (json_tree_read(arena, found->text, strlen(found->text), &stored, NULL) == 0)
+        const struct json_tree *stored = app_read_version(app, version, arena);
+        if (stored != NULL)
             app->old_health = health_plan_new(json_tree_get(stored, "definition"), version);
     }
     return app->old_health;

@@ -58,7 +58,7 @@ static void add_item(struct past *past, const char *id, const char *before, bool
     }
     past->items[past->count++] = (struct past_item){
         .id = mem_strdup(id),
-        .before = before != NULL ? mem_strdup(before) : NULL,
+        .before = mem_strdup(before),
         .is_group = is_group,
     };
 }
@@ -119,13 +119,8 @@ char *history_store(const struct marathon *m, int64_t version)
 static void read_items(struct past *past, const struct json_tree *list, bool is_group)
 {
     JSON_TREE_FOREACH (list, one) {
-        const struct json_tree *before = json_tree_get(one, "before");
-        AUTO_BUF struct buf text = BUF_INIT;
-        struct json_writer w;
-        json_begin(&w, &text);
-        json_tree_put(&w, before);
-        add_item(past, json_tree_text(one, "id"), before->type == JSON_TREE_NULL ? NULL : text.data,
-                 is_group);
+        AUTO_FREE char *before = doc_print(json_tree_get(one, "before"));
+        add_item(past, json_tree_text(one, "id"), before, is_group);
     }
 }
 

@@ -52,14 +52,18 @@ static void wait_no_more(struct app *app)
     unused_clear(app);
 }
 
+const char *instance_draw_id(const struct app *app, struct arena *arena)
+{
+    struct uuid uuid = uuid_random(&app->marathon->prng);
+    char text[UUID_TEXT_SIZE];
+    uuid_text(&uuid, text);
+    return arena_printf(arena, "%s.instance-%s", id_join(arena, app->id, '_'), text);
+}
+
 struct instance *instance_add(struct marathon *m, struct app *app)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    struct uuid uuid = uuid_random(&m->prng);
-    char text[UUID_TEXT_SIZE];
-    uuid_text(&uuid, text);
-    const char *id = arena_printf(arena, "%s.instance-%s", id_join(arena, app->id, '_'), text);
-    struct instance *i = instance_new(m, app, id);
+    struct instance *i = instance_new(m, app, instance_draw_id(app, arena));
     wait_for_offers(m, app);
     marathon_keep(m, "instance", i->id);
     marathon_touch(m, app);
@@ -214,17 +218,11 @@ void instance_put_task_id(const struct instance *i, struct buf *out)
     buf_printf(out, "%s." APP_TASK ".%u", i->id, i->incarnation);
 }
 
-// Where the text has its last dot before `end`; NULL: nowhere.
-static const char *last_dot(const char *text, const char *end)
-{
-    return memrchr(text, '.', (size_t)(end - text));
-}
-
 struct instance *instance_of_task(const struct marathon *m, const char *task_id,
                                   uint32_t *ret_incarnation)
 {
-    const char *last = last_dot(task_id, task_id + strlen(task_id));
-    const char *name = last != NULL ? last_dot(task_id, last) : NULL;
+    const char *last = strrchr(task_id, '.');
+    const char *name = last != NULL ? memrchr(task_id, '.', (size_t)(last - task_id)) : NULL;
     uint64_t number;
     if (name == NULL || text_parse_u64(last + 1, &number, NULL) < 0)
         return NULL;
@@ -237,43 +235,36 @@ struct instance *instance_of_task(const struct marathon *m, const char *task_id,
     return i;
 }
 
-// How long its task may take by itself. Executors of Mesos count from the first kill.
-static int64_t grace_ms(const struct instance *i)
+char *instance_next_task_id(const struct instance *i, size_t *at, struct arena *arena)
 {
-    return json_tree_integer(i->app->definition, "taskKillGracePeriodSeconds") * 1000;
+    AUTO_BUF struct buf id = BUF_INIT;
+    while (*at < i->task_count && pod_task_is_over(&i->tasks[*at]))
+        ++*at;
+    if (*at < i->task_count)
+        pod_put_task_id(i, &i->tasks[*at], &id);
+    else if (*at == 0)
+        instance_put_task_id(i, &id);
+    ++*at;
+    return arena_strdup(arena, id.data);
 }
 
-static void kill_task(struct marathon *m, const struct instance *i, char *id)
+static void send_kill(struct marathon *m, const struct instance *i)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     Mesos__V1__TaskID task_id = MESOS__V1__TASK_ID__INIT;
     Mesos__V1__AgentID agent_id = MESOS__V1__AGENT_ID__INIT;
     Mesos__V1__Scheduler__Call__Kill kill = MESOS__V1__SCHEDULER__CALL__KILL__INIT;
     Mesos__V1__Scheduler__Call call = MESOS__V1__SCHEDULER__CALL__INIT;
-    task_id.value = id;
     agent_id.value = i->agent_id;
     kill.task_id = &task_id;
     kill.agent_id = &agent_id;
-    if (i->due_at != 0 && i->due_at - i->killed_at < grace_ms(i))
+    // Mesos' executors count the grace period from the first kill.
+    int64_t grace_ms = json_tree_integer(i->app->definition, "taskKillGracePeriodSeconds") * 1000;
+    if (i->due_at != 0 && i->due_at - i->killed_at < grace_ms)
         kill.kill_policy = task_kill_policy((i->due_at - i->killed_at) * NS_PER_MS, arena);
     call.kill = &kill;
-    marathon_call(m, &call, MESOS__V1__SCHEDULER__CALL__TYPE__KILL);
-}
-
-static void send_kill(struct marathon *m, const struct instance *i)
-{
-    AUTO_BUF struct buf id = BUF_INIT;
-    if (i->task_count == 0) {
-        instance_put_task_id(i, &id);
-        kill_task(m, i, id.data);
-    }
-    for (size_t at = 0; at < i->task_count; at++) {
-        if (pod_task_is_over(&i->tasks[at]))
-            continue;
-        buf_clear(&id);
-        pod_put_task_id(i, &i->tasks[at], &id);
-        kill_task(m, i, id.data);
-    }
+    for (size_t at = 0; (task_id.value = instance_next_task_id(i, &at, arena)) != NULL;)
+        marathon_call(m, &call, MESOS__V1__SCHEDULER__CALL__TYPE__KILL);
 }
 
 void instance_kill_again(struct marathon *m, struct instance *i)

@@ -338,6 +338,14 @@ bool app_is_delayed(const struct app *app);
 void app_reset_delay(struct app *app);
 void app_delay(struct app *app); // a task of it ended by itself
 const struct app_version *app_version_find(const struct app *app, int64_t version);
+// Parses that version as app_store wrote it. Returns NULL if it is not kept.
+struct json_tree *app_read_version(const struct app *app, int64_t version, struct arena *arena);
+void app_set_instances(struct app *app, size_t count); // in place: no new version, no deployment
+struct task_failure {
+    const char *task_id, *state, *message, *host, *agent_id;
+    int64_t version;
+};
+void app_note_failure(struct app *app, const struct task_failure *failure); // `lastTaskFailure`
 struct app_tally {
     size_t staged, running, healthy, unhealthy;
 };
@@ -377,7 +385,10 @@ void instance_restore(struct marathon *m, struct instance *i, enum instance_stat
 void instance_remove(struct marathon *m, struct instance *i);
 void instance_set_state(struct marathon *m, struct instance *i, enum instance_state state);
 void instance_clear_task(struct instance *i);
+const char *instance_draw_id(const struct app *app, struct arena *arena);
 void instance_put_task_id(const struct instance *i, struct buf *out);
+// Iterates over the ids of its tasks that have not ended. Start with *at = 0; NULL is the end.
+char *instance_next_task_id(const struct instance *i, size_t *at, struct arena *arena);
 // "<instance>._app.<n>", or with the name of a container. NULL: none is called so.
 struct instance *instance_of_task(const struct marathon *m, const char *task_id,
                                   uint32_t *ret_incarnation);
@@ -438,8 +449,6 @@ void app_end_some(struct marathon *m, struct app *app, size_t count,
                   bool (*choose)(const struct instance *i), bool for_good);
 // Whether the present step has nothing more to do with the app.
 bool app_is_settled(const struct app *app);
-// Ends surplus instances, by killSelection.
-void app_stop_surplus(struct marathon *m, struct app *app, size_t count);
 
 // ---- daemon.c ----
 void daemon_settle(struct marathon *m, struct app *app);
@@ -509,6 +518,13 @@ Mesos__V1__CommandInfo__URI **task_uris(const struct json_tree *fetch, size_t *r
 // `config` is the {"secret": ...} of a login, or nothing; `definition` has the secrets.
 Mesos__V1__Image *task_image(const struct json_tree *definition, const char *name,
                              const struct json_tree *config, bool is_pulled, struct arena *arena);
+// `labels` must have room for it. The texts are not copied.
+void task_add_label(Mesos__V1__Labels *labels, const char *key, const char *value,
+                    struct arena *arena);
+void task_add_limits(Mesos__V1__TaskInfo *task, const struct json_tree *limits,
+                     struct arena *arena);
+// Converts `linuxInfo`. Returns NULL if that is absent.
+Mesos__V1__LinuxInfo *task_linux_info(const struct json_tree *given, struct arena *arena);
 Mesos__V1__KillPolicy *task_kill_policy(int64_t grace_ns, struct arena *arena);
 // Of so many of its ports.
 Mesos__V1__DiscoveryInfo *task_discovery(const struct instance *i, size_t first, size_t count,
@@ -553,6 +569,7 @@ void deployment_advance(struct marathon *m, struct deployment *d); // may free a
 // Takes it back by a new one.
 bool deployment_revert(struct marathon *m, struct deployment *d, struct marathon_answer *answer);
 void deployment_cancel(struct marathon *m, struct deployment *d); // and leaves all as it is
+void deployment_answer(const struct deployment *d, struct marathon_answer *answer); // id, version
 void deployment_free(struct deployment *d);
 void deployment_resume(struct marathon *m, struct deployment *d); // after a restart
 
@@ -586,7 +603,6 @@ struct app *run_app(const struct marathon *m, const char *id); // NULL: there is
 void run_take_end(struct marathon *m, struct instance *i, const Mesos__V1__TaskStatus *status);
 void run_forget_task(struct marathon *m, struct instance *i); // nobody will tell of it any more
 void run_settle(struct marathon *m, struct run *run);
-void run_fill_task(const struct instance *i, Mesos__V1__TaskInfo *task, struct arena *arena);
 
 // ---- events.c ----
 struct event {
@@ -605,7 +621,7 @@ void event_status(struct marathon *m, const struct instance *i,
 void event_unknown_end(struct marathon *m, const char *task_id, const char *condition);
 void event_health(struct marathon *m, const struct instance *i);
 void event_deployment(struct marathon *m, const char *type, const struct deployment *d);
-void event_group_change(struct marathon *m, const char *group_id, int64_t version);
+void event_group_change(struct marathon *m);
 void event_api_post(struct marathon *m, const struct marathon_request *r, const struct app *app);
 
 // ---- subscribers.c ----
@@ -614,7 +630,9 @@ void subscribers_read(struct marathon *m, const struct json_tree *json);
 
 // ---- show.c ----
 enum { SHOW_TASKS = 1, SHOW_FAILURE = 2, SHOW_READINESS = 4, SHOW_STATS = 8 };
-void show_definition(const struct app *app, struct json_writer *w); // members
+void show_definition(const struct app *app, struct json_writer *w); // of an app or a pod
+// Shows the definition of an app or pod, from the form that app_store writes.
+void show_stored(const struct json_tree *stored, struct arena *arena, struct json_writer *w);
 void show_app(const struct app *app, unsigned what, struct json_writer *w);
 void show_app_versions(const struct app *app, struct json_writer *w); // a list, the newest first
 void show_task(const struct instance *i, bool with_service_ports, struct json_writer *w);
@@ -650,15 +668,16 @@ bool rest_is_set(const struct rest_call *c, const char *name, bool fallback); //
 const char *rest_query(const struct rest_call *c, const char *name);          // NULL: not there
 // All values of a name, one after another: start with *at = 0.
 const char *rest_query_next(const struct rest_call *c, const char *name, size_t *at);
-struct json_tree *rest_body(struct rest_call *c); // NULL: the answer is an error
+bool rest_read_id(struct rest_call *c, const char *path); // sets c->id; false: it answered 404
+struct json_tree *rest_body(struct rest_call *c);         // NULL: the answer is an error
 // A new answer, with 200.
 void rest_open(struct rest_call *c, struct json_writer *w);
 void rest_open_object(struct rest_call *c, struct json_writer *w); // and opens an object
-void rest_refuse(struct rest_call *c, const struct problems *p);   // 422
-struct app *rest_find_app(struct rest_call *c, const char *id);    // NULL: the answer is 404
-// What is kept of that version of an app or pod which the path names. NULL: the answer is 404.
-struct json_tree *rest_find_version(struct rest_call *c, const struct app *app,
-                                    int64_t *ret_version);
+// Answers 422 if there are problems. Returns whether it did.
+bool rest_refuse(struct rest_call *c, const struct problems *p);
+struct app *rest_find_app(struct rest_call *c, const char *id); // NULL: the answer is 404
+// Answers with the version of an app or pod that the path names, or with 404.
+void rest_show_version(struct rest_call *c, const struct app *app);
 unsigned rest_embedded(const struct rest_call *c); // SHOW_..., by ?embed=
 // Makes a change of an app out of what was given for it. False: the answer is an error.
 struct rest_update {
@@ -682,7 +701,6 @@ void rest_queue(struct rest_call *c);
 void rest_deployments(struct rest_call *c);
 void rest_subscribers(struct rest_call *c);
 void rest_jobs(struct rest_call *c);
-void rest_scheduled_jobs(struct rest_call *c);
 void rest_job_queue(struct rest_call *c);
 void rest_chronos(struct rest_call *c);
 

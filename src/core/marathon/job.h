@@ -111,9 +111,13 @@ void schedule_read(const struct marathon *m, const struct json_tree *definition,
                    struct schedule *ret_schedule);
 const struct json_tree *job_schedule(const struct json_tree *definition); // NULL: none
 
-// ---- job_store.c ----
-char *job_store(const struct job *job);
-char *run_store(const struct run *run);
+// ---- job_chronos.c ----
+// Converts a job in Chronos' format to the normalized form. Returns NULL if there are problems.
+struct json_tree *chronos_read(struct marathon *m, struct problems *p,
+                               const struct json_tree *given);
+void chronos_show(const struct job *job, struct json_writer *w);
+void chronos_show_parents(const struct job *job, struct json_writer *w); // key and value
+bool chronos_is_disabled(const struct job *job);                         // or has no runs left
 
 // ---- job_show.c ----
 enum { SHOW_RUNS = 1, SHOW_HISTORY = 2, SHOW_SUMMARY = 4 };

@@ -2,12 +2,11 @@
 //
 // Jobs as Chronos writes and shows them.
 
-#include "marathon/job_chronos.h"
-
 #include <string.h>
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "marathon/job.h"
 
 enum {
     RETRY_SECONDS = 60,
@@ -65,11 +64,10 @@ static void read_command(struct problems *p, const struct json_tree *given, stru
     // An address is fetched, and what comes is run.
     if ((text_starts_with(command, "http") || text_starts_with(command, "ftp")) &&
         strstr(command, "://") != NULL && strpbrk(command, " ;|&") == NULL) {
-        struct json_tree *artifact = doc_object(p->arena);
+        struct json_tree *artifact = doc_add_object(p->arena, artifacts);
         doc_set_text(p->arena, artifact, "uri", command);
         json_tree_set(artifact, "executable", json_tree_new_bool(p->arena, true));
         json_tree_set(artifact, "extract", json_tree_new_bool(p->arena, false));
-        json_tree_add(artifacts, artifact);
         command = arena_printf(p->arena, "\".%s\"", strrchr(command, '/'));
     }
     if (command[0] != '\0')
@@ -88,21 +86,18 @@ static struct json_tree *read_artifacts(struct problems *p, const struct json_tr
 {
     struct json_tree *artifacts = doc_list(p->arena);
     JSON_TREE_FOREACH (json_tree_get(given, "fetch"), one) {
-        struct json_tree *artifact = doc_object(p->arena);
+        struct json_tree *artifact = doc_add_object(p->arena, artifacts);
         copy(p, artifact, "uri", one, "uri");
         copy(p, artifact, "extract", one, "extract");
         copy(p, artifact, "executable", one, "executable");
         copy(p, artifact, "cache", one, "cache");
         copy(p, artifact, "destPath", one, "output_file");
-        json_tree_add(artifacts, artifact);
     }
     // A job that was shown has each in both lists.
     JSON_TREE_FOREACH (json_tree_get(given, "uris"), uri) {
         if (uri->type != JSON_TREE_TEXT || is_fetched(artifacts, uri->text))
             continue;
-        struct json_tree *artifact = doc_object(p->arena);
-        doc_set_text(p->arena, artifact, "uri", uri->text);
-        json_tree_add(artifacts, artifact);
+        doc_set_text(p->arena, doc_add_object(p->arena, artifacts), "uri", uri->text);
     }
     return artifacts;
 }
@@ -141,7 +136,7 @@ static struct json_tree *read_networks(struct problems *p, const struct json_tre
     const char *mode = json_tree_text(container, "network");
     const struct json_tree *infos = json_tree_get(container, "networkInfos");
     JSON_TREE_FOREACH (infos, info) {
-        struct json_tree *one = doc_object(p->arena), *labels = doc_object(p->arena);
+        struct json_tree *one = doc_add_object(p->arena, list), *labels = doc_object(p->arena);
         if (json_tree_get(info, "portMappings")->count > 0)
             problem_add_member(p, at, "networkInfos", "jobs have no ports");
         JSON_TREE_FOREACH (json_tree_get(info, "labels"), label)
@@ -150,7 +145,6 @@ static struct json_tree *read_networks(struct problems *p, const struct json_tre
         doc_set_text(p->arena, one, "mode", "container");
         doc_set_text(p->arena, one, "name", json_tree_text(info, "name"));
         json_tree_set(one, "labels", labels);
-        json_tree_add(list, one);
     }
     if (infos->count > 0 || mode[0] == '\0' || text_is_equal_nocase(mode, "HOST"))
         return list;
@@ -172,14 +166,13 @@ static void read_container(struct problems *p, const struct json_tree *given, st
     if (container->type == JSON_TREE_NULL)
         return;
     JSON_TREE_FOREACH (json_tree_get(container, "volumes"), one) {
-        struct json_tree *volume = doc_object(p->arena);
+        struct json_tree *volume = doc_add_object(p->arena, volumes);
         if (json_tree_has(one, "external"))
             problem_add_member(p, &place, "volumes", "external volumes are not supported");
         copy(p, volume, "containerPath", one, "containerPath");
         copy(p, volume, "hostPath", one, "hostPath");
         doc_set_text(p->arena, volume, "mode",
                      text_is_equal_nocase(json_tree_text(one, "mode"), "RO") ? "RO" : "RW");
-        json_tree_add(volumes, volume);
     }
     json_tree_set(run, "volumes", volumes);
     json_tree_set(run, "networks", read_networks(p, container, &place));
@@ -229,7 +222,7 @@ static int64_t read_epsilon(struct problems *p, const struct json_tree *given)
 static void read_schedule(struct marathon *m, struct problems *p, const struct json_tree *given,
                           struct json_tree *job)
 {
-    struct json_tree *schedule = doc_object(p->arena), *list = doc_list(p->arena);
+    struct json_tree *list = doc_list(p->arena), *schedule = doc_add_object(p->arena, list);
     const char *text = json_tree_text(given, "schedule");
     const char *zone = json_tree_text(given, "scheduleTimeZone");
     bool is_alone = !json_tree_is_true(given, "concurrent");
@@ -244,18 +237,14 @@ static void read_schedule(struct marathon *m, struct problems *p, const struct j
                   json_tree_new_bool(p->arena, !json_tree_is_true(given, "disabled")));
     json_tree_set(schedule, "startingDeadlineSeconds",
                   json_tree_new_integer(p->arena, read_epsilon(p, given)));
-    json_tree_add(list, schedule);
     json_tree_set(job, "schedules", list);
 }
 
 static void read_parents(struct problems *p, const struct json_tree *given, struct json_tree *job)
 {
     struct json_tree *list = doc_list(p->arena);
-    JSON_TREE_FOREACH (json_tree_get(given, "parents"), one) {
-        struct json_tree *parent = doc_object(p->arena);
-        json_tree_set(parent, "id", json_tree_copy(p->arena, one));
-        json_tree_add(list, parent);
-    }
+    JSON_TREE_FOREACH (json_tree_get(given, "parents"), one)
+        json_tree_set(doc_add_object(p->arena, list), "id", json_tree_copy(p->arena, one));
     json_tree_set(job, "dependencies", list);
     copy_if_true(p, job, given, "disabled");
     copy_if_true(p, job, given, "concurrent");
@@ -339,14 +328,12 @@ static void put_files(const struct json_tree *run, struct json_writer *w)
     const struct json_tree *artifacts = json_tree_get(run, "artifacts");
     DOC_OPEN_ARRAY(w, "fetch");
     JSON_TREE_FOREACH (artifacts, one) {
-        const char *path = json_tree_text(one, "destPath");
         json_object_open(w);
         JSON_KEY_STRING(w, "uri", json_tree_text(one, "uri"));
         JSON_KEY_BOOL(w, "executable", json_tree_is_true(one, "executable"));
         JSON_KEY_BOOL(w, "cache", json_tree_is_true(one, "cache"));
         JSON_KEY_BOOL(w, "extract", json_tree_is_true(one, "extract"));
-        if (path[0] != '\0')
-            JSON_KEY_STRING(w, "output_file", path);
+        DOC_KEY_OPTIONAL(w, "output_file", doc_optional(one, "destPath"));
         json_object_close(w);
     }
     json_array_close(w);
@@ -375,19 +362,15 @@ static void put_container(const struct json_tree *run, struct json_writer *w)
                                                      : "BRIDGE");
     if (strcmp(mode, "container") == 0)
         JSON_KEY_STRING(w, "networkName", json_tree_text(network, "name"));
-    DOC_OPEN_ARRAY(w, "networkInfos");
-    json_array_close(w);
+    DOC_KEY_RAW(w, "networkInfos", "[]");
     DOC_KEY_TREE(w, "volumes", json_tree_get(run, "volumes"));
     JSON_KEY_BOOL(
         w, "forcePullImage",
         json_tree_is_true(is_docker ? docker : image, is_docker ? "forcePullImage" : "forcePull"));
-    JSON_KEY(w, "parameters");
-    if (is_docker) {
-        json_tree_put(w, json_tree_get(docker, "parameters"));
-    } else {
-        json_array_open(w);
-        json_array_close(w);
-    }
+    if (is_docker)
+        DOC_KEY_TREE(w, "parameters", json_tree_get(docker, "parameters"));
+    else
+        DOC_KEY_RAW(w, "parameters", "[]");
     json_object_close(w);
 }
 
@@ -470,10 +453,17 @@ static void put_lists(const struct json_tree *run, struct json_writer *w)
     json_array_close(w);
 }
 
+void chronos_show_parents(const struct job *job, struct json_writer *w)
+{
+    DOC_OPEN_ARRAY(w, "parents");
+    JSON_TREE_FOREACH (json_tree_get(job->definition, "dependencies"), one)
+        json_string(w, json_tree_text(one, "id"));
+    json_array_close(w);
+}
+
 void chronos_show(const struct job *job, struct json_writer *w)
 {
     const struct json_tree *definition = job->definition, *run = json_tree_get(definition, "run");
-    const struct json_tree *parents = json_tree_get(definition, "dependencies");
     json_object_open(w);
     JSON_KEY_STRING(w, "name", job->id);
     put_command(run, w);
@@ -502,13 +492,9 @@ void chronos_show(const struct job *job, struct json_writer *w)
     JSON_KEY_BOOL(w, "concurrent", !job_is_alone(job));
     JSON_KEY_I64(w, "maxCompletionTime", json_tree_integer(run, "maxCompletionTime"));
     put_container(run, w);
-    if (parents->count > 0) {
-        DOC_OPEN_ARRAY(w, "parents");
-        JSON_TREE_FOREACH (parents, one)
-            json_string(w, json_tree_text(one, "id"));
-        json_array_close(w);
-    } else {
+    if (job->parent_count > 0)
+        chronos_show_parents(job, w);
+    else
         put_schedule(job, w);
-    }
     json_object_close(w);
 }

@@ -13,9 +13,6 @@
 
 enum { AWAY_SECONDS = 300 };
 
-#define SECONDS(name, text)                                                                        \
-    ROW(name, FIELD_INTEGER, .fallback = (text), .least = 1, .most = SECONDS_MAX)
-
 static const char *const policies[] = {"ALLOW", "FORBID", NULL};
 static const char *const restarts[] = {"NEVER", "ON_FAILURE", NULL};
 static const char *const operators[] = {"IS", "EQ", "LIKE", "UNLIKE", NULL};
@@ -55,7 +52,7 @@ static const struct field schedule_fields[] = {
     ROW("id", FIELD_TEXT, .is_required = true),
     ROW("cron", FIELD_OTHER, .is_required = true, .read = read_schedule_text),
     ROW("timezone", FIELD_TEXT, .fallback = "UTC"),
-    SECONDS("startingDeadlineSeconds", "900"),
+    PERIOD("startingDeadlineSeconds", "900"),
     ROW("concurrencyPolicy", FIELD_TEXT, .fallback = "ALLOW", .words = policies),
     SWITCH("enabled", "true"),
     {0},
@@ -75,7 +72,7 @@ static const struct field placement_fields[] = {
 
 static const struct field restart_fields[] = {
     ROW("policy", FIELD_TEXT, .fallback = "NEVER", .words = restarts),
-    SECONDS("activeDeadlineSeconds", NULL),
+    PERIOD("activeDeadlineSeconds", NULL),
     ROW("retries", FIELD_INTEGER, .most = SECONDS_MAX),
     ROW("delaySeconds", FIELD_INTEGER, .most = SECONDS_MAX),
     {0},
@@ -113,7 +110,7 @@ static const struct field run_fields[] = {
     ROW("env", FIELD_OTHER, .fallback = "{}", .read = read_any),
     ROW("placement", FIELD_OBJECT, .fallback = "{}", .fields = placement_fields),
     ROW("artifacts", FIELD_OBJECTS, .fallback = "[]", .fields = fetch_fields),
-    SECONDS("maxLaunchDelay", "3600"),
+    PERIOD("maxLaunchDelay", "3600"),
     ROW("docker", FIELD_OBJECT, .fields = docker_fields),
     ROW("ucr", FIELD_OBJECT, .fields = ucr_fields),
     ROW("volumes", FIELD_OTHER, .fallback = "[]", .read = read_any_list),
@@ -121,7 +118,7 @@ static const struct field run_fields[] = {
     ROW("taskKillGracePeriodSeconds", FIELD_INTEGER, .most = SECONDS_MAX),
     ROW("secrets", FIELD_OTHER, .fallback = "{}", .read = read_any),
     ROW("networks", FIELD_OTHER, .fallback = "[]", .read = read_any_list),
-    SECONDS("maxCompletionTime", NULL),
+    PERIOD("maxCompletionTime", NULL),
     {0},
 };
 

@@ -197,15 +197,6 @@ enum run_state run_state(const struct run *run)
 
 // ---- the end ----
 
-// Only so many of each kind are kept.
-static void forget_old_ones(struct job *job, bool is_success)
-{
-    size_t count = 0;
-    LIST_FOREACH (&job->ended, struct run, in_job, run)
-        if (run->is_success == is_success && ++count > HISTORY_MAX)
-            run_free(run);
-}
-
 // The last thing that is done with a run: it may take its job along.
 static void finish(struct run *run, bool is_success)
 {
@@ -222,7 +213,10 @@ static void finish(struct run *run, bool is_success)
     list_prepend(&job->ended, &run->in_job);
     job->active_count--;
     keep(run);
-    forget_old_ones(job, is_success);
+    size_t count = 0;
+    LIST_FOREACH (&job->ended, struct run, in_job, old)
+        if (old->is_success == is_success && ++count > HISTORY_MAX)
+            run_free(old);
     job_note_end(job, run);
     if (job->is_removed && job->active_count == 0)
         job_free(job);
@@ -403,52 +397,4 @@ static void on_limit(struct timer *timer, struct instant now)
     else
         run_stop(run, run->failures == 0 ? "it could not be started in time"
                                          : "it failed, and could not be started again in time");
-}
-
-// ---- the task ----
-
-static void add_variable(Mesos__V1__Environment *environment, struct arena *arena, const char *name,
-                         const char *value)
-{
-    for (size_t i = 0; i < environment->n_variables; i++)
-        if (strcmp(environment->variables[i]->name, name) == 0)
-            return; // the job's own
-    Mesos__V1__Environment__Variable *variable =
-        WIRE_NEW(arena, Mesos__V1__Environment__Variable, mesos__v1__environment__variable);
-    variable->name = arena_strdup(arena, name);
-    variable->value = arena_strdup(arena, value);
-    environment->variables[environment->n_variables++] = variable;
-}
-
-void run_fill_task(const struct instance *i, Mesos__V1__TaskInfo *task, struct arena *arena)
-{
-    const struct run *run = i->app->run;
-    const struct json_tree *definition = run->job->definition;
-    const struct json_tree *given = json_tree_get(definition, "run");
-    int64_t most = json_tree_integer(given, "maxCompletionTime");
-    Mesos__V1__Environment *environment = task->command->environment;
-    const struct {
-        const char *name, *value;
-    } variables[] = {
-        {"CHRONOS_JOB_NAME", run->job->id},
-        {"CHRONOS_JOB_OWNER", json_tree_text(definition, "owner")},
-        {"CHRONOS_JOB_RUN_TIME", arena_printf(arena, "%lld", (long long)run->created_at)},
-        {"CHRONOS_JOB_RUN_ATTEMPT", arena_printf(arena, "%lld", (long long)run->failures)},
-        {"CHRONOS_RESOURCE_CPU", json_tree_text(given, "cpus")},
-        {"CHRONOS_RESOURCE_MEM", json_tree_text(given, "mem")},
-        {"CHRONOS_RESOURCE_DISK", json_tree_text(given, "disk")},
-    };
-    Mesos__V1__Environment__Variable **all = arena_calloc(
-        arena, environment->n_variables + ARRAY_COUNT(variables), sizeof(*environment->variables));
-    if (environment->n_variables > 0)
-        memcpy(all, environment->variables,
-               environment->n_variables * sizeof(*environment->variables));
-    environment->variables = all;
-    for (size_t at = 0; at < ARRAY_COUNT(variables); at++)
-        add_variable(environment, arena, variables[at].name, variables[at].value);
-    if (most > 0) {
-        task->max_completion_time =
-            WIRE_NEW(arena, Mesos__V1__DurationInfo, mesos__v1__duration_info);
-        task->max_completion_time->nanoseconds = time_from_s(most);
-    }
 }

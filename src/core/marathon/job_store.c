@@ -15,7 +15,7 @@
 
 // ---- writing ----
 
-char *job_store(const struct job *job)
+static char *job_store(const struct job *job)
 {
     AUTO_BUF struct buf text = BUF_INIT;
     struct json_writer w;
@@ -39,7 +39,7 @@ char *job_store(const struct job *job)
     return buf_take(&text);
 }
 
-char *run_store(const struct run *run)
+static char *run_store(const struct run *run)
 {
     AUTO_BUF struct buf text = BUF_INIT;
     struct json_writer w;
@@ -115,7 +115,6 @@ int run_read(struct marathon *m, const char *ids, const struct json_tree *json, 
     if (job == NULL)
         return error_set(err, -EBADMSG, "it is of no job");
     struct run *run = run_restore(job, slash + 1, app, json_tree_integer(json, "version"));
-    const char *message = json_tree_text(json, "message");
     const struct json_tree *tasks = json_tree_get(json, "tasks");
     run->created_at = json_tree_integer(json, "created");
     run->start_by = json_tree_integer(json, "startBy");
@@ -123,7 +122,7 @@ int run_read(struct marathon *m, const char *ids, const struct json_tree *json, 
     run->completed_at = json_tree_integer(json, "completed");
     run->is_success = json_tree_is_true(json, "success");
     run->is_stopping = json_tree_is_true(json, "stopping");
-    run->message = message[0] != '\0' ? mem_strdup(message) : NULL;
+    run->message = mem_strdup(doc_optional(json, "message"));
     run->tasks = mem_calloc(tasks->count + 1, sizeof(*run->tasks));
     JSON_TREE_FOREACH (tasks, one)
         run->tasks[run->task_count++] = (struct run_task){

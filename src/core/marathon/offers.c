@@ -247,12 +247,6 @@ static bool has_ports(const struct spec *spec, const struct offer *o)
     return there >= wanted;
 }
 
-static bool has_disks(const struct spec *spec, const struct offer *o)
-{
-    Mesos__V1__Resource **disks;
-    return spec->volume_count == 0 || reservation_find_disks(spec, o->offer, o->arena, &disks);
-}
-
 static enum why find_reason(const struct placing *p, const struct offer *o)
 {
     const struct spec *spec = &p->app->spec;
@@ -264,6 +258,7 @@ static enum why find_reason(const struct placing *p, const struct offer *o)
     AUTO_RESOURCES struct resources *pool =
         spec->takes_unreserved && spec->takes_reserved ? NULL : usable(spec, o);
     const struct resources *all = pool != NULL ? pool : o->left;
+    Mesos__V1__Resource **disks;
     if (resources_is_empty(all))
         return WHY_ROLE;
     if (resources_scalar_of(all, "cpus", false) < scalar_from_double(spec->cpus))
@@ -272,7 +267,7 @@ static enum why find_reason(const struct placing *p, const struct offer *o)
         return WHY_MEMORY;
     if (resources_scalar_of(all, "disk", false) <
             scalar_from_double(spec->disk + spec->volume_disk) ||
-        !has_disks(spec, o))
+        (spec->volume_count > 0 && !reservation_find_disks(spec, o->offer, o->arena, &disks)))
         return WHY_DISK;
     if (resources_scalar_of(all, "gpus", false) < scalar_from_double(spec->gpus))
         return WHY_GPUS;
@@ -388,14 +383,6 @@ static void add_operation(struct offer *o, Mesos__V1__Offer__Operation *operatio
     o->operations[o->operation_count++] = operation;
 }
 
-static void add_task(struct offer *o, Mesos__V1__TaskInfo *task, const struct resources *found)
-{
-    task->n_resources =
-        resources_to_proto(found, o->arena, RESOURCES_OLD_FORM, false, &task->resources);
-    o->tasks = mem_realloc_array(o->tasks, o->task_count + 1, sizeof(Mesos__V1__TaskInfo *));
-    o->tasks[o->task_count++] = task;
-}
-
 static void fill(struct placing *p, struct instance *i, const struct offer *o, int32_t *ports)
 {
     const struct spec *spec = &p->app->spec;
@@ -425,10 +412,15 @@ static void start(struct placing *p, struct instance *i, struct offer *o,
                   const struct resources *found)
 {
     struct marathon *m = p->marathon;
-    if (!p->app->spec.is_pod)
-        add_task(o, task_make(m, i, o->offer->agent_id, o->arena), found);
-    else
+    if (p->app->spec.is_pod) {
         add_operation(o, pod_make_launch(m, i, o->offer->agent_id, found, o->arena));
+    } else {
+        Mesos__V1__TaskInfo *task = task_make(m, i, o->offer->agent_id, o->arena);
+        task->n_resources =
+            resources_to_proto(found, o->arena, RESOURCES_OLD_FORM, false, &task->resources);
+        o->tasks = mem_realloc_array(o->tasks, o->task_count + 1, sizeof(Mesos__V1__TaskInfo *));
+        o->tasks[o->task_count++] = task;
+    }
     o->here++;
     for (size_t at = 0; at < i->value_count; at++)
         if (i->values[at] != NULL)

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-
-#include "marathon/old_forms.h"
+//
+// Definitions in the formats of earlier Marathon releases.
 
 #include <string.h>
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "marathon/definition.h"
 
 // What was given for that key, and says something. It is taken out in any case.
 static struct json_tree *take(struct json_tree *object, const char *key)
@@ -48,12 +49,11 @@ static void replace_uris(struct problems *p, struct json_tree *app, const struct
         return;
     struct json_tree *fetch = doc_list(p->arena);
     JSON_TREE_FOREACH (uris, uri) {
-        struct json_tree *one = doc_object(p->arena);
+        struct json_tree *one = doc_add_object(p->arena, fetch);
         if (!problem_expect(p, &item, uri, JSON_TREE_TEXT))
             return;
         doc_set_text(p->arena, one, "uri", uri->text);
         json_tree_set(one, "extract", json_tree_new_bool(p->arena, is_packed(uri->text)));
-        json_tree_add(fetch, one);
         item.index++;
     }
     json_tree_set(app, "fetch", fetch);
@@ -62,7 +62,7 @@ static void replace_uris(struct problems *p, struct json_tree *app, const struct
 static void set_network(struct problems *p, struct json_tree *app, const char *mode,
                         const struct json_tree *from)
 {
-    struct json_tree *network = doc_object(p->arena);
+    struct json_tree *networks = doc_list(p->arena), *network = doc_add_object(p->arena, networks);
     doc_set_text(p->arena, network, "mode", mode);
     if (from != NULL && json_tree_text(from, "networkName")[0] != '\0')
         doc_set_text(p->arena, network, "name", json_tree_text(from, "networkName"));
@@ -70,8 +70,6 @@ static void set_network(struct problems *p, struct json_tree *app, const char *m
         const struct json_tree *labels = json_tree_get(from, "labels");
         json_tree_set(network, "labels", json_tree_copy(p->arena, labels));
     }
-    struct json_tree *networks = doc_list(p->arena);
-    json_tree_add(networks, network);
     json_tree_set(app, "networks", networks);
 }
 
@@ -126,11 +124,9 @@ void old_forms_replace(struct problems *p, struct json_tree *app, const struct p
 {
     replace_uris(p, app, at);
     struct json_tree *address = take(app, "ipAddress");
-    if (address != NULL && address->type != JSON_TREE_OBJECT) {
-        struct place place = {.parent = at, .name = "ipAddress"};
-        problem_add_type(p, &place, "jsobject");
+    struct place place = {.parent = at, .name = "ipAddress"};
+    if (address != NULL && !problem_expect(p, &place, address, JSON_TREE_OBJECT))
         address = NULL;
-    }
     struct json_tree *container = json_tree_find(app, "container");
     bool is_object = container != NULL && container->type == JSON_TREE_OBJECT;
     if (address != NULL && !is_object) {

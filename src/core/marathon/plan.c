@@ -78,14 +78,14 @@ static int find_base(struct graph *g, const char *id, unsigned level)
 {
     const struct group *group = map_get(&g->marathon->groups, id);
     const char *text = g->set->groups != NULL ? map_get(g->set->groups, id) : NULL;
-    struct json_tree *dependencies;
     intptr_t known = (intptr_t)map_get(&g->bases, id);
     if (known != 0 || strcmp(id, "/") == 0)
         return known == UNDER_WAY ? -1 : known > 0 ? (int)known - 1 : 0;
     map_put(&g->bases, id, (void *)(intptr_t)UNDER_WAY);
     int deepest = find_base(g, id_parent(g->set->arena, id), level);
     text = text != NULL ? text : group != NULL ? group->dependencies : "[]";
-    if (json_tree_read(g->set->arena, text, strlen(text), &dependencies, NULL) == 0)
+    const struct json_tree *dependencies = doc_parse(g->set->arena, text);
+    if (dependencies != NULL)
         deepest = deeper(deepest, look_at_all(g, dependencies, id, level));
     map_put(&g->bases, id, (void *)(intptr_t)(deepest + 1));
     return deepest;
@@ -219,15 +219,6 @@ static int assign(const struct marathon *m, struct change *change, bool *is_take
     return 0;
 }
 
-static void mark_given(struct json_tree *definition, bool *is_taken)
-{
-    const char *member;
-    const struct json_tree *ports = definition_ports(definition, &member);
-    for (const struct json_tree *one = ports != NULL ? ports->first : NULL; one != NULL;
-         one = one->next)
-        is_taken[json_tree_integer(one, member)] = true;
-}
-
 int plan_ports(const struct marathon *m, struct change_set *set, struct error *err)
 {
     AUTO_FREE bool *is_taken = mem_calloc(PORT_COUNT, sizeof(bool));
@@ -238,9 +229,15 @@ int plan_ports(const struct marathon *m, struct change_set *set, struct error *e
         for (size_t i = 0; i < app->spec.port_count; i++)
             is_taken[app->spec.ports[i].service_port] = true;
     }
-    for (size_t i = 0; i < set->count; i++) // nobody gets what another one asks for by number
-        if (set->changes[i].definition != NULL)
-            mark_given(set->changes[i].definition, is_taken);
+    for (size_t i = 0; i < set->count; i++) { // ports that are asked for by number come first
+        const char *member;
+        struct json_tree *definition = set->changes[i].definition;
+        const struct json_tree *ports =
+            definition != NULL ? definition_ports(definition, &member) : NULL;
+        if (ports != NULL)
+            JSON_TREE_FOREACH (ports, one)
+                is_taken[json_tree_integer(one, member)] = true;
+    }
     for (size_t i = 0; i < set->count && r == 0; i++)
         if (set->changes[i].definition != NULL)
             r = assign(m, &set->changes[i], is_taken, &next, set->arena, err);

@@ -70,6 +70,5 @@ Mesos__V1__Offer__Operation *pod_make_launch(const struct marathon *m, const str
                                              const struct resources *found, struct arena *arena);
 
 // ---- show_pods.c ----
-void show_pod(const struct app *pod, struct json_writer *w);
 void show_pod_status(const struct app *pod, struct json_writer *w);
 void show_pod_instance(const struct instance *i, struct json_writer *w); // as it is after a DELETE

@@ -201,16 +201,6 @@ static void check_volumes(struct problems *p, const struct json_tree *pod, const
         check_residence(p, pod, at);
 }
 
-static void check_accepted(struct problems *p, const struct json_tree *pod, const struct place *at)
-{
-    const struct json_tree *placement =
-        json_tree_get(json_tree_get(pod, "scheduling"), "placement");
-    struct place outer = {.parent = at, .name = "scheduling"};
-    struct place place = {.parent = &outer, .name = "placement"};
-    definition_check_accepted(p, json_tree_get(placement, "acceptedResourceRoles"),
-                              json_tree_text(pod, "role"), &place);
-}
-
 void pod_check(struct problems *p, const struct definition_rules *rules,
                const struct json_tree *pod, const struct place *at)
 {
@@ -218,7 +208,12 @@ void pod_check(struct problems *p, const struct definition_rules *rules,
     check_endpoints(p, pod, at);
     check_containers(p, rules, pod, at);
     check_volumes(p, pod, at);
-    check_accepted(p, pod, at);
+    struct place scheduling = {.parent = at, .name = "scheduling"};
+    const struct json_tree *placement =
+        json_tree_get(json_tree_get(pod, "scheduling"), "placement");
+    definition_check_accepted(p, json_tree_get(placement, "acceptedResourceRoles"),
+                              json_tree_text(pod, "role"),
+                              &(struct place){.parent = &scheduling, .name = "placement"});
     struct place variables = {.parent = at, .name = "environment"};
     secret_check_environment(p, pod, json_tree_get(pod, "environment"), &variables);
 }

@@ -93,7 +93,6 @@ static struct json_tree *read_constraints(struct problems *p, const struct json_
 
 static const char *const image_kinds[] = {"DOCKER", NULL};
 static const char *const scalings[] = {"fixed", NULL};
-static const char *const selections[] = {"YOUNGEST_FIRST", "OLDEST_FIRST", NULL};
 
 static const struct field exec_fields[] = {
     ROW("command", FIELD_OTHER, .is_required = true, .read = pod_read_command),
@@ -197,7 +196,7 @@ static const struct field scheduling_fields[] = {
     ROW("backoff", FIELD_OBJECT, .fallback = "{}", .fields = backoff_fields),
     ROW("upgrade", FIELD_OBJECT, .fallback = "{}", .fields = upgrade_fields),
     ROW("placement", FIELD_OBJECT, .fallback = "{}", .fields = placement_fields),
-    ROW("killSelection", FIELD_TEXT, .fallback = "YOUNGEST_FIRST", .words = selections),
+    WORD("killSelection", "YOUNGEST_FIRST", kill_selections),
     ROW("unreachableStrategy", FIELD_OTHER, .fallback = "{}", .read = read_unreachable),
     {0},
 };
@@ -282,12 +281,11 @@ static struct json_tree *show_constraints(struct arena *arena, const struct json
     static const char *const names[] = {"fieldName", "operator", "value"};
     struct json_tree *list = doc_list(arena);
     JSON_TREE_FOREACH (kept, one) {
-        struct json_tree *object = doc_object(arena);
+        struct json_tree *object = doc_add_object(arena, list);
         size_t at = 0;
         JSON_TREE_FOREACH (one, word)
             if (at < ARRAY_COUNT(names))
                 doc_set_text(arena, object, names[at++], word->text);
-        json_tree_add(list, object);
     }
     return list;
 }
@@ -330,17 +328,9 @@ static void fit_scheduling(struct problems *p, struct json_tree *given)
         is_persistent = is_persistent || json_tree_has(one, "persistent");
     if (!is_persistent)
         return;
-    doc_default(given, "scheduling", doc_object(p->arena));
-    struct json_tree *scheduling = json_tree_find(given, "scheduling");
-    if (scheduling->type != JSON_TREE_OBJECT)
-        return; // the table tells
-    doc_default(scheduling, "upgrade", doc_object(p->arena));
-    doc_default(scheduling, "unreachableStrategy", doc_text(p->arena, "disabled"));
-    struct json_tree *upgrade = json_tree_find(scheduling, "upgrade");
-    if (upgrade->type != JSON_TREE_OBJECT)
-        return;
-    doc_default(upgrade, "minimumHealthCapacity", json_tree_new_double(p->arena, 0.5));
-    doc_default(upgrade, "maximumOverCapacity", json_tree_new_double(p->arena, 0));
+    struct json_tree *scheduling = doc_default(given, "scheduling", doc_object(p->arena));
+    if (scheduling->type == JSON_TREE_OBJECT) // otherwise the table of fields reports it
+        volumes_set_defaults(p, scheduling, "upgrade", true);
 }
 
 // The host's, where none is given; and a container's network gets the name that it has by default.
@@ -348,11 +338,8 @@ static void fit_networks(struct problems *p, const struct definition_rules *rule
                          struct json_tree *pod)
 {
     struct json_tree *networks = json_tree_find(pod, "networks");
-    if (networks->count == 0) {
-        struct json_tree *host = doc_object(p->arena);
-        doc_set_text(p->arena, host, "mode", "host");
-        json_tree_add(networks, host);
-    }
+    if (networks->count == 0)
+        doc_set_text(p->arena, doc_add_object(p->arena, networks), "mode", "host");
     JSON_TREE_FOREACH (networks, one)
         if (doc_is(one, "mode", "container") && json_tree_text(one, "name")[0] == '\0' &&
             rules->default_network != NULL)

@@ -8,7 +8,6 @@
 
 #include "base/check.h"
 #include "marathon/check.h"
-#include "marathon/isolation.h"
 #include "marathon/pod.h"
 #include "marathon/secret.h"
 #include "model/resources.h"
@@ -61,14 +60,11 @@ static Mesos__V1__CommandInfo *make_command(const struct json_tree *pod,
 {
     const struct json_tree *exec = json_tree_get(container, "exec");
     bool has_image = json_tree_has(container, "image");
-    const char *user = json_tree_text(container, "user");
     Mesos__V1__CommandInfo *command = task_command(json_tree_get(exec, "command"), arena);
     // The image says what is started, and these are its arguments.
     if (!command->shell && has_image && !json_tree_is_true(exec, "overrideEntrypoint"))
         command->value = NULL;
-    user = user[0] != '\0' ? user : json_tree_text(pod, "user");
-    if (user[0] != '\0')
-        command->user = TEXT(user);
+    command->user = doc_optional(doc_optional(container, "user") != NULL ? container : pod, "user");
     command->uris = task_uris(json_tree_get(container, "artifacts"), &command->n_uris, arena);
     return command;
 }
@@ -126,7 +122,7 @@ static Mesos__V1__ContainerInfo *make_container(const struct json_tree *pod,
     if (json_tree_is_true(container, "tty"))
         info->tty_info = WIRE_NEW(arena, Mesos__V1__TTYInfo, mesos__v1__ttyinfo);
     // Limits of its own, rather than those of all together.
-    info->linux_info = isolation_make_linux(json_tree_get(container, "linuxInfo"), arena);
+    info->linux_info = task_linux_info(json_tree_get(container, "linuxInfo"), arena);
     if (info->linux_info == NULL)
         info->linux_info = WIRE_NEW(arena, Mesos__V1__LinuxInfo, mesos__v1__linux_info);
     info->linux_info->has_share_cgroups = true;
@@ -151,7 +147,7 @@ static Mesos__V1__TaskInfo *make_task(struct pool *pool, const struct instance *
     info->task_id->value = arena_strdup(arena, id.data);
     info->resources =
         take(pool, pod_amounts_of(json_tree_get(container, "resources")), &info->n_resources);
-    isolation_add_limits(info, json_tree_get(container, "resourceLimits"), arena);
+    task_add_limits(info, json_tree_get(container, "resourceLimits"), arena);
     info->command = make_command(pod, container, arena);
     info->command->environment = task_pod_environment(pool->marathon, i, container,
                                                       info->task_id->value, executor_id, arena);
@@ -190,7 +186,7 @@ static Mesos__V1__ExecutorInfo *make_executor(struct pool *pool, const struct in
     if (i->app->spec.mode != NETWORK_HOST || linux_info->type != JSON_TREE_NULL) {
         executor->container = WIRE_NEW(arena, Mesos__V1__ContainerInfo, mesos__v1__container_info);
         executor->container->type = CONTAINER(TYPE__MESOS);
-        executor->container->linux_info = isolation_make_linux(linux_info, arena);
+        executor->container->linux_info = task_linux_info(linux_info, arena);
     }
     if (i->app->spec.mode != NETWORK_HOST) {
         executor->container->network_infos =

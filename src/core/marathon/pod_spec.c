@@ -15,15 +15,6 @@ struct pod_amounts pod_amounts_of(const struct json_tree *resources)
     };
 }
 
-static void add(struct pod_amounts *sum, const struct json_tree *resources)
-{
-    struct pod_amounts one = pod_amounts_of(resources);
-    sum->cpus += one.cpus;
-    sum->mem += one.mem;
-    sum->disk += one.disk;
-    sum->gpus += one.gpus;
-}
-
 // "udp,tcp" stands for both.
 static const char *read_protocols(struct arena *arena, const struct json_tree *list)
 {
@@ -33,20 +24,17 @@ static const char *read_protocols(struct arena *arena, const struct json_tree *l
     return text;
 }
 
-static const struct json_tree no_labels = {.type = JSON_TREE_OBJECT};
-
 // The endpoints of all containers, one after another.
 static void add_ports(struct arena *arena, const struct json_tree *endpoints, struct spec *spec)
 {
     JSON_TREE_FOREACH (endpoints, one) {
         bool is_mapped = json_tree_has(one, "hostPort");
-        const struct json_tree *labels = json_tree_get(one, "labels");
         spec->ports[spec->port_count++] = (struct spec_port){
             .host_port = is_mapped ? (int32_t)json_tree_integer(one, "hostPort") : -1,
             .container_port = (int32_t)json_tree_integer(one, "containerPort"),
             .name = json_tree_text(one, "name"),
             .protocol = read_protocols(arena, json_tree_get(one, "protocol")),
-            .labels = labels->type == JSON_TREE_OBJECT ? labels : &no_labels,
+            .labels = json_tree_get(one, "labels"),
             .networks = json_tree_get(one, "networkNames"),
         };
     }
@@ -84,7 +72,11 @@ void pod_read_spec(struct arena *arena, const struct json_tree *definition, stru
     struct pod_amounts sum = pod_amounts_of(json_tree_get(definition, "executorResources"));
     size_t count = 0;
     JSON_TREE_FOREACH (containers, one) {
-        add(&sum, json_tree_get(one, "resources"));
+        struct pod_amounts more = pod_amounts_of(json_tree_get(one, "resources"));
+        sum.cpus += more.cpus;
+        sum.mem += more.mem;
+        sum.disk += more.disk;
+        sum.gpus += more.gpus;
         count += json_tree_get(one, "endpoints")->count;
     }
     spec->is_pod = true;

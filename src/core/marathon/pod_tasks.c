@@ -240,15 +240,13 @@ void pod_note_end(struct marathon *m, const struct instance *i)
     struct app *pod = i->app;
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     AUTO_BUF struct buf text = BUF_INIT;
-    struct json_tree *before = NULL;
+    const struct json_tree *before = pod->failure != NULL ? doc_parse(arena, pod->failure) : NULL;
     struct json_writer w;
     size_t count = 1;
     json_begin(&w, &text);
     json_array_open(&w);
     put_end(m, i, &w);
-    if (pod->failure != NULL &&
-        json_tree_read(arena, pod->failure, strlen(pod->failure), &before, NULL) == 0 &&
-        before->type == JSON_TREE_ARRAY)
+    if (before != NULL && before->type == JSON_TREE_ARRAY)
         JSON_TREE_FOREACH (before, one)
             if (count++ < HISTORY_COUNT_MAX)
                 json_tree_put(&w, one);

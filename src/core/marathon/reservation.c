@@ -45,9 +45,7 @@ void reservation_free(struct reservation *r)
         mem_free(r->volumes[i].uuid);
         mem_free(r->volumes[i].id);
     }
-    for (size_t i = 0; i < r->value_count; i++)
-        mem_free(r->values[i]);
-    mem_free(r->values);
+    doc_free_texts(r->values, r->value_count);
     mem_free(r->volumes);
     mem_free(r->role);
     mem_free(r->agent_id);
@@ -349,15 +347,6 @@ static void take_disk(const Mesos__V1__Offer *offer, const Mesos__V1__Resource *
 
 #define RESERVE_MARK "/reserve" // at the end of the operation's id
 
-static void add_label(Mesos__V1__Labels *labels, const char *key, const char *value,
-                      struct arena *arena)
-{
-    Mesos__V1__Label *label = WIRE_NEW(arena, Mesos__V1__Label, mesos__v1__label);
-    label->key = arena_strdup(arena, key);
-    label->value = arena_strdup(arena, value);
-    labels->labels[labels->n_labels++] = label;
-}
-
 static Mesos__V1__Resource__ReservationInfo *make_info(const struct reservation *r,
                                                        struct arena *arena)
 {
@@ -366,8 +355,8 @@ static Mesos__V1__Resource__ReservationInfo *make_info(const struct reservation 
     info->principal = arena_strdup(arena, r->marathon->options.principal);
     info->labels = WIRE_NEW(arena, Mesos__V1__Labels, mesos__v1__labels);
     info->labels->labels = arena_calloc(arena, 2, sizeof(*info->labels->labels));
-    add_label(info->labels, FRAMEWORK_LABEL, r->marathon->reserver, arena);
-    add_label(info->labels, TASK_LABEL, r->id, arena);
+    task_add_label(info->labels, FRAMEWORK_LABEL, r->marathon->reserver, arena);
+    task_add_label(info->labels, TASK_LABEL, arena_strdup(arena, r->id), arena);
     return info;
 }
 
@@ -412,18 +401,6 @@ static Mesos__V1__Resource *make_root_disk(const struct reservation *r, double s
     return disk;
 }
 
-// The instance's own id, but for one that has one already that is to be freed.
-static const char *find_id(struct instance *i, struct arena *arena)
-{
-    struct uuid uuid;
-    char text[UUID_TEXT_SIZE];
-    if (!map_has(&i->marathon->reservations, i->id))
-        return i->id;
-    uuid = uuid_random(&i->marathon->prng);
-    uuid_text(&uuid, text);
-    return arena_printf(arena, "%s.instance-%s", id_join(arena, i->app->id, '_'), text);
-}
-
 static void name_volumes(struct reservation *r, const struct spec *spec, struct arena *arena)
 {
     enum { NAME_SIZE_MAX = 255 }; // of a file
@@ -462,7 +439,9 @@ void reservation_make(struct instance *i, const Mesos__V1__Offer *offer,
         m->reserver = mem_strdup(m->framework_id);
         marathon_keep(m, "reserver", "");
     }
-    struct reservation *r = new_reservation(m, find_id(i, arena));
+    // The instance's id is still taken if its former reservation waits to be freed.
+    const char *id = map_has(&m->reservations, i->id) ? instance_draw_id(i->app, arena) : i->id;
+    struct reservation *r = new_reservation(m, id);
     r->app = i->app;
     r->holder = i;
     r->role = mem_strdup(spec->role);
@@ -531,27 +510,6 @@ static void acknowledge(struct marathon *m, const Mesos__V1__OperationStatus *st
     marathon_call(m, &call, MESOS__V1__SCHEDULER__CALL__TYPE__ACKNOWLEDGE_OPERATION_STATUS);
 }
 
-// As the failure of a task that has not come to be.
-static void note_failure(const struct reservation *r, const char *message)
-{
-    struct app *app = r->app;
-    AUTO_BUF struct buf text = BUF_INIT;
-    struct json_writer w;
-    doc_begin(&w, &text);
-    JSON_KEY_STRING(&w, "appId", app->id);
-    JSON_KEY_STRING(&w, "host", "");
-    JSON_KEY_STRING(&w, "message", message);
-    JSON_KEY_STRING(&w, "state", "TASK_ERROR");
-    JSON_KEY_STRING(&w, "taskId", r->holder != NULL ? r->holder->id : r->id);
-    DOC_KEY_TIME(&w, "timestamp", marathon_now_ms(r->marathon));
-    DOC_KEY_TIME(&w, "version", app->version);
-    JSON_KEY_STRING(&w, "slaveId", r->agent_id);
-    json_object_close(&w);
-    mem_free(app->failure);
-    app->failure = buf_take(&text);
-    marathon_keep(r->marathon, "failure", app->id);
-}
-
 void reservation_take_status(struct marathon *m, const Mesos__V1__OperationStatus *status)
 {
     const char *id = status->operation_id != NULL ? status->operation_id->value : "";
@@ -567,8 +525,15 @@ void reservation_take_status(struct marathon *m, const Mesos__V1__OperationStatu
     m->asks_no_feedback = m->asks_no_feedback || strstr(message, "requested feedback") != NULL;
     // Its offer was gone already: nobody is to blame.
     if (!m->asks_no_feedback && strstr(message, "invalid offers") == NULL) {
+        struct task_failure failure = {
+            .task_id = r->holder != NULL ? r->holder->id : r->id,
+            .state = "TASK_ERROR",
+            .message = message,
+            .agent_id = r->agent_id,
+            .version = r->app->version,
+        };
         if (!r->app->spec.is_pod)
-            note_failure(r, message);
+            app_note_failure(r->app, &failure);
         app_delay(r->app);
     }
     marathon_touch(m, r->app);
@@ -614,15 +579,6 @@ static bool is_kept(struct marathon *m, const Mesos__V1__Offer *offer, const cha
     return r != NULL && r->app != NULL && strcmp(r->agent_id, offer->agent_id->value) == 0;
 }
 
-// What is left of a volume once it is destroyed.
-static void strip_volume(Mesos__V1__Resource *volume)
-{
-    volume->disk->persistence = NULL;
-    volume->disk->volume = NULL;
-    if (volume->disk->source == NULL)
-        volume->disk = NULL;
-}
-
 size_t reservation_sweep(struct marathon *m, const Mesos__V1__Offer *offer, struct arena *arena,
                          Mesos__V1__Offer__Operation *ret_operations[RESERVATION_OPERATIONS])
 {
@@ -648,7 +604,10 @@ size_t reservation_sweep(struct marathon *m, const Mesos__V1__Offer *offer, stru
         if (is_volume(resource)) {
             destroy->volumes[destroy->n_volumes++] = resource;
             resource = WIRE_COPY(arena, Mesos__V1__Resource, resource);
-            strip_volume(resource);
+            resource->disk->persistence = NULL; // as the disk is after DESTROY
+            resource->disk->volume = NULL;
+            if (resource->disk->source == NULL)
+                resource->disk = NULL;
         }
         unreserve->resources[unreserve->n_resources++] = resource;
     }
@@ -678,13 +637,7 @@ char *reservation_store(const struct reservation *r)
     JSON_KEY_STRING(&w, "agent", r->agent_id);
     JSON_KEY_BOOL(&w, "used", r->is_used);
     JSON_KEY_I64(&w, "since", r->since);
-    DOC_OPEN_ARRAY(&w, "values");
-    for (size_t i = 0; i < r->value_count; i++)
-        if (r->values[i] != NULL)
-            json_string(&w, r->values[i]);
-        else
-            json_null(&w);
-    json_array_close(&w);
+    doc_put_texts(&w, "values", r->values, r->value_count);
     DOC_OPEN_ARRAY(&w, "volumes");
     for (size_t i = 0; i < r->volume_count; i++) {
         json_object_open(&w);
@@ -715,8 +668,7 @@ void reservation_restore(struct marathon *m, const char *id, const struct json_t
             .uuid = mem_strdup(json_tree_text(one, "uuid")),
             .id = mem_strdup(json_tree_text(one, "id")),
         };
-    JSON_TREE_FOREACH (json_tree_get(stored, "values"), one)
-        reservation_add_value(r, one->type == JSON_TREE_TEXT ? one->text : NULL);
+    r->values = doc_copy_texts(json_tree_get(stored, "values"), &r->value_count);
     m->freeing_count += r->app == NULL;
     if (r->holder != NULL)
         r->holder->reservation = r;

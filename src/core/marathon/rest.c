@@ -37,29 +37,26 @@ void marathon_answer_error(struct marathon_answer *answer, int status, const cha
     va_start(args, format);
     buf_vprintf(&text, format, args);
     va_end(args);
-    answer->status = status;
-    buf_clear(&answer->body);
-    doc_begin(&w, &answer->body);
+    answer_open(answer, status, &w);
     JSON_KEY_STRING(&w, "message", text.data);
+    json_object_close(&w);
+}
+
+static void answer_problems(struct marathon_answer *answer, const struct problems *p)
+{
+    struct json_writer w;
+    answer_open(answer, 422, &w);
+    JSON_KEY_STRING(&w, "message", p->is_of_type ? "Invalid JSON" : "Object is not valid");
+    DOC_KEY_TREE(&w, "details", p->details);
     json_object_close(&w);
 }
 
 void answer_invalid(struct marathon_answer *answer, const char *text)
 {
-    struct json_writer w;
-    answer->status = 422;
-    buf_clear(&answer->body);
-    doc_begin(&w, &answer->body);
-    JSON_KEY_STRING(&w, "message", "Object is not valid");
-    DOC_OPEN_ARRAY(&w, "details");
-    json_object_open(&w);
-    JSON_KEY_STRING(&w, "path", "/");
-    DOC_OPEN_ARRAY(&w, "errors");
-    json_string(&w, text);
-    json_array_close(&w);
-    json_object_close(&w);
-    json_array_close(&w);
-    json_object_close(&w);
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct problems problems = {.arena = arena};
+    problem_add(&problems, NULL, "%s", text);
+    answer_problems(answer, &problems);
 }
 
 void rest_open(struct rest_call *c, struct json_writer *w)
@@ -74,15 +71,11 @@ void rest_open_object(struct rest_call *c, struct json_writer *w)
     answer_open(c->answer, 200, w);
 }
 
-void rest_refuse(struct rest_call *c, const struct problems *p)
+bool rest_refuse(struct rest_call *c, const struct problems *p)
 {
-    struct json_writer w;
-    rest_open(c, &w);
-    c->answer->status = 422;
-    json_object_open(&w);
-    JSON_KEY_STRING(&w, "message", p->is_of_type ? "Invalid JSON" : "Object is not valid");
-    DOC_KEY_TREE(&w, "details", p->details);
-    json_object_close(&w);
+    if (p->details != NULL)
+        answer_problems(c->answer, p);
+    return p->details != NULL;
 }
 
 bool rest_is(const struct rest_call *c, const char *method)
@@ -114,18 +107,12 @@ const char *marathon_query_next(struct arena *arena, const char *query, const ch
     while (query != NULL && query[*at] != '\0' && query[*at] != '#') {
         const char *one = query + *at;
         size_t size = strcspn(one, "&#"), key = strcspn(one, "=&#");
-        char *found = NULL, *value = NULL;
-        *at += size + (one[size] == '&');
-        if (text_percent_decode(one, key, true, &found) < 0)
-            continue;
-        bool is_it = strcmp(found, name) == 0;
-        mem_free(found);
+        AUTO_FREE char *found = NULL, *value = NULL;
         size_t begin = key + (one[key] == '=');
-        if (!is_it || text_percent_decode(one + begin, size - begin, true, &value) < 0)
-            continue;
-        const char *kept = arena_strdup(arena, value);
-        mem_free(value);
-        return kept;
+        *at += size + (one[size] == '&');
+        if (text_percent_decode(one, key, true, &found) == 0 && strcmp(found, name) == 0 &&
+            text_percent_decode(one + begin, size - begin, true, &value) == 0)
+            return arena_strdup(arena, value);
     }
     return NULL;
 }
@@ -174,9 +161,7 @@ struct json_tree *rest_body(struct rest_call *c)
     if (r == 0)
         return json;
     struct json_writer w;
-    rest_open(c, &w);
-    c->answer->status = 400;
-    json_object_open(&w);
+    answer_open(c->answer, 400, &w);
     JSON_KEY_STRING(&w, "message", "Invalid JSON");
     JSON_KEY_STRING(&w, "details", err.text);
     json_object_close(&w);
@@ -192,21 +177,20 @@ struct app *rest_find_app(struct rest_call *c, const char *id)
     return NULL;
 }
 
-struct json_tree *rest_find_version(struct rest_call *c, const struct app *app,
-                                    int64_t *ret_version)
+void rest_show_version(struct rest_call *c, const struct app *app)
 {
     int64_t version;
-    const struct app_version *found =
-        marathon_parse_time(c->item, &version) == 0 ? app_version_find(app, version) : NULL;
-    struct json_tree *stored;
-    if (found == NULL ||
-        json_tree_read(c->arena, found->text, strlen(found->text), &stored, NULL) < 0) {
+    struct json_writer w;
+    const struct json_tree *stored = marathon_parse_time(c->item, &version) == 0
+                                         ? app_read_version(app, version, c->arena)
+                                         : NULL;
+    if (stored == NULL) {
         marathon_answer_error(c->answer, 404, "%s '%s' does not exist in version %s",
                               app->spec.is_pod ? "Pod" : "App", app->id, c->item);
-        return NULL;
+        return;
     }
-    *ret_version = version;
-    return stored;
+    rest_open(c, &w);
+    show_stored(stored, c->arena, &w);
 }
 
 unsigned rest_embedded(const struct rest_call *c)
@@ -244,16 +228,12 @@ static bool read_old_version(struct rest_call *c, const struct app *app, const c
                              struct change *ret_change)
 {
     int64_t version;
-    struct json_tree *stored;
-    const struct app_version *found = NULL;
     if (marathon_parse_time(time, &version) < 0) {
         marathon_answer_error(c->answer, 422, "'%s' is not a valid version", time);
         return false;
     }
-    if (app != NULL)
-        found = app_version_find(app, version);
-    if (found == NULL ||
-        json_tree_read(c->arena, found->text, strlen(found->text), &stored, NULL) < 0) {
+    struct json_tree *stored = app != NULL ? app_read_version(app, version, c->arena) : NULL;
+    if (stored == NULL) {
         marathon_answer_error(c->answer, 404, "App '%s' does not exist in version %s",
                               ret_change->id, time);
         return false;
@@ -304,10 +284,8 @@ bool rest_read_app(struct rest_call *c, struct rest_update *update, struct chang
         rules.enforcing = NULL; // what is there keeps its role
     ret_change->definition =
         definition_read(&problems, &rules, update->given, &order, update->place);
-    if (ret_change->definition == NULL) {
-        rest_refuse(c, &problems);
+    if (rest_refuse(c, &problems))
         return false;
-    }
     ret_change->id = json_tree_text(ret_change->definition, "id");
     return true;
 }
@@ -331,7 +309,7 @@ bool rest_change(struct rest_call *c, struct change *changes, size_t count,
         if (app != NULL && changes[i].definition != NULL)
             event_api_post(c->marathon, c->request, app);
     }
-    event_group_change(c->marathon, "/", c->marathon->last_version);
+    event_group_change(c->marathon);
     return true;
 }
 
@@ -351,12 +329,22 @@ static const struct route {
     {"/v2/deployments", rest_deployments, " continue "},
     {"/v2/eventSubscriptions", rest_subscribers, " "},
     {"/v1/jobs", rest_jobs, NULL},
-    {"/v0/scheduled-jobs", rest_scheduled_jobs, NULL},
-    {"/v1/scheduled-jobs", rest_scheduled_jobs, NULL},
+    {"/v0/scheduled-jobs", rest_jobs, NULL},
+    {"/v1/scheduled-jobs", rest_jobs, NULL},
     {"/v1/queue", rest_job_queue, NULL},
     {"/v1/scheduler", rest_chronos, NULL},
     {"/scheduler", rest_chronos, NULL},
 };
+
+bool rest_read_id(struct rest_call *c, const char *path)
+{
+    struct error err;
+    int r = id_resolve(c->arena, "/", path, &c->id, &err);
+    if (r < 0)
+        marathon_answer_error(c->answer, 404, "There is nothing at '%s': each part %s",
+                              c->request->path, err.text);
+    return r == 0;
+}
 
 static bool is_verb(const struct route *route, const char *text)
 {
@@ -379,7 +367,6 @@ static bool split(struct rest_call *c, const struct route *route)
 {
     char *path = arena_strdup(c->arena, c->request->path + strlen(route->path));
     char *last = cut_last(path);
-    struct error err;
     if (is_verb(route, last)) {
         c->verb = last;
         last[-1] = '\0';
@@ -398,12 +385,7 @@ static bool split(struct rest_call *c, const struct route *route)
         path[size - 1] = '\0';
         c->is_group = true;
     }
-    if (id_resolve(c->arena, "/", path, &c->id, &err) < 0) {
-        marathon_answer_error(c->answer, 404, "There is nothing at '%s': each part %s",
-                              c->request->path, err.text);
-        return false;
-    }
-    return true;
+    return rest_read_id(c, path);
 }
 
 void marathon_request(struct marathon *m, const struct marathon_request *request,
@@ -423,5 +405,5 @@ void marathon_request(struct marathon *m, const struct marathon_request *request
             routes[i].handler(&c);
         return;
     }
-    marathon_answer_error(answer, 404, "There is nothing at '%s'", request->path);
+    rest_refuse_path(&c);
 }

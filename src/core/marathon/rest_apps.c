@@ -11,13 +11,6 @@
 
 // ---- looking ----
 
-static bool contains(const char *text, const char *part)
-{
-    AUTO_FREE char *small = text_lower(mem_strdup(text));
-    AUTO_FREE char *wanted = text_lower(mem_strdup(part));
-    return strstr(small, wanted) != NULL;
-}
-
 // False: the answer is an error.
 static bool is_wanted(struct rest_call *c, const struct app *app, bool *ret_is_wanted)
 {
@@ -30,9 +23,10 @@ static bool is_wanted(struct rest_call *c, const struct app *app, bool *ret_is_w
         marathon_answer_error(c->answer, 422, "%s", err.text);
         return false;
     }
-    *ret_is_wanted = matches && !app->is_removed && !app->spec.is_pod &&
-                     (id == NULL || contains(app->id, id)) &&
-                     (cmd == NULL || contains(json_tree_text(app->definition, "cmd"), cmd));
+    *ret_is_wanted =
+        matches && !app->is_removed && !app->spec.is_pod &&
+        (id == NULL || strcasestr(app->id, id) != NULL) &&
+        (cmd == NULL || strcasestr(json_tree_text(app->definition, "cmd"), cmd) != NULL);
     return true;
 }
 
@@ -75,37 +69,17 @@ static void look_at_versions(struct rest_call *c)
         return;
     if (!rest_is(c, "GET")) {
         rest_refuse_method(c, "GET");
-        return;
-    }
-    if (c->item == NULL) {
+    } else if (c->item == NULL) {
         rest_open_object(c, &w);
         JSON_KEY(&w, "versions");
         show_app_versions(app, &w);
         json_object_close(&w);
-        return;
+    } else {
+        rest_show_version(c, app);
     }
-    int64_t version;
-    struct json_tree *stored = rest_find_version(c, app, &version);
-    if (stored == NULL)
-        return;
-    struct app shown = {
-        .shown = app_show_members(c->arena, json_tree_find(stored, "definition")),
-        .version = version,
-        .scaled_at = json_tree_integer(stored, "scaled"),
-        .configured_at = json_tree_integer(stored, "configured"),
-    };
-    rest_open_object(c, &w);
-    show_definition(&shown, &w);
-    json_object_close(&w);
 }
 
 // ---- changing ----
-
-static void set_location(struct rest_call *c, const char *id)
-{
-    mem_free(c->answer->location);
-    c->answer->location = mem_printf("/v2/apps%s", id);
-}
 
 static void create(struct rest_call *c)
 {
@@ -125,7 +99,7 @@ static void create(struct rest_call *c)
     rest_open(c, &w);
     show_app(app_find(c->marathon, change.id), SHOW_TASKS, &w);
     c->answer->status = 201;
-    set_location(c, change.id);
+    c->answer->location = mem_printf("/v2/apps%s", change.id);
 }
 
 static void update_one(struct rest_call *c)
@@ -149,7 +123,7 @@ static void update_one(struct rest_call *c)
         return;
     if (is_new) {
         c->answer->status = 201;
-        set_location(c, c->id);
+        c->answer->location = mem_printf("/v2/apps%s", c->id);
     }
 }
 
@@ -159,12 +133,10 @@ static void update_many(struct rest_call *c)
     struct place root = {0}, item = {.parent = &root};
     if (given == NULL)
         return;
-    if (given->type != JSON_TREE_ARRAY) {
-        struct problems problems = {.arena = c->arena};
-        problem_add_type(&problems, &root, "jsarray");
-        rest_refuse(c, &problems);
+    struct problems problems = {.arena = c->arena};
+    problem_expect(&problems, &root, given, JSON_TREE_ARRAY);
+    if (rest_refuse(c, &problems))
         return;
-    }
     struct change *changes = arena_calloc(c->arena, given->count + 1, sizeof(*changes));
     struct map seen = MAP_INIT;
     size_t count = 0;

@@ -6,14 +6,12 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "marathon/job_chronos.h"
+#include "marathon/job.h"
 
 static void refuse(struct rest_call *c, const char *message)
 {
     struct json_writer w;
-    rest_open(c, &w);
-    c->answer->status = 400;
-    json_object_open(&w);
+    answer_open(c->answer, 400, &w);
     JSON_KEY_STRING(&w, "status", "Bad Request");
     JSON_KEY_STRING(&w, "message", message);
     json_object_close(&w);
@@ -39,11 +37,6 @@ static struct job *find(struct rest_call *c, const char *name)
 
 // ---- looking ----
 
-static bool has_text(const char *text, const char *part)
-{
-    return strcasestr(text, part) != NULL;
-}
-
 static bool is_searched(struct rest_call *c, const struct job *job)
 {
     const char *name = rest_query(c, "name"), *command = rest_query(c, "command");
@@ -51,11 +44,11 @@ static bool is_searched(struct rest_call *c, const struct job *job)
     const struct json_tree *run = json_tree_get(job->definition, "run");
     const struct json_tree *first = json_tree_get(run, "args")->first;
     const char *cmd = first != NULL ? first->text : json_tree_text(run, "cmd");
-    bool is_right =
-        (name == NULL || has_text(job->id, name)) && (command == NULL || has_text(cmd, command));
+    bool is_right = (name == NULL || strcasestr(job->id, name) != NULL) &&
+                    (command == NULL || strcasestr(cmd, command) != NULL);
     if (any == NULL || any[0] == '\0')
         return is_right;
-    bool has_any = has_text(job->id, any) || has_text(cmd, any);
+    bool has_any = strcasestr(job->id, any) != NULL || strcasestr(cmd, any) != NULL;
     return name == NULL && command == NULL ? has_any : is_right || has_any;
 }
 
@@ -118,10 +111,7 @@ static void summarize(struct rest_call *c)
         JSON_KEY_STRING(&w, "status", last_state(job));
         JSON_KEY_STRING(&w, "state", current_state(job, c->arena));
         JSON_KEY_STRING(&w, "schedule", schedule != NULL ? json_tree_text(schedule, "cron") : "");
-        DOC_OPEN_ARRAY(&w, "parents");
-        JSON_TREE_FOREACH (json_tree_get(job->definition, "dependencies"), one)
-            json_string(&w, json_tree_text(one, "id"));
-        json_array_close(&w);
+        chronos_show_parents(job, &w);
         JSON_KEY_BOOL(&w, "disabled", chronos_is_disabled(job));
         json_object_close(&w);
     }

@@ -20,11 +20,6 @@ struct contents {
     struct members apps, groups; // struct app, or how it was; struct group, or its dependencies
 };
 
-static struct contents contents_of(struct arena *arena)
-{
-    return (struct contents){.apps = {.arena = arena}, .groups = {.arena = arena}};
-}
-
 static void free_contents(struct contents *contents)
 {
     members_free(&contents->apps);
@@ -39,17 +34,6 @@ static void put_apps(const struct contents *contents, const char *id, unsigned w
         const struct app *app = at->value;
         if (!app->spec.is_pod)
             show_app(app, what, w);
-    }
-    json_array_close(w);
-}
-
-static void put_pods(const struct contents *contents, const char *id, struct json_writer *w)
-{
-    json_array_open(w);
-    for (const struct member *at = members_of(&contents->apps, id); at != NULL; at = at->next) {
-        const struct app *app = at->value;
-        if (app->spec.is_pod)
-            show_pod_status(app, w);
     }
     json_array_close(w);
 }
@@ -69,17 +53,6 @@ static unsigned find_parts(const struct rest_call *c)
     return parts != 0 ? parts : GROUP_ALL;
 }
 
-static void put_dependencies(const char *dependencies, struct json_writer *w)
-{
-    DOC_KEY_RAW(w, "dependencies", dependencies);
-}
-
-static void put_end(const char *id, int64_t version, struct json_writer *w)
-{
-    JSON_KEY_STRING(w, "id", id);
-    DOC_KEY_TIME(w, "version", version);
-}
-
 static void put_group(struct rest_call *c, const struct contents *contents, const char *id,
                       unsigned what, struct json_writer *w)
 {
@@ -92,7 +65,7 @@ static void put_group(struct rest_call *c, const struct contents *contents, cons
         JSON_KEY(w, "apps");
         put_apps(contents, id, what, w);
     }
-    put_dependencies(group != NULL ? group->dependencies : "[]", w);
+    DOC_KEY_RAW(w, "dependencies", group != NULL ? group->dependencies : "[]");
     if (parts & GROUP_GROUPS) {
         DOC_OPEN_ARRAY(w, "groups");
         for (const struct member *at = members_of(&contents->groups, id); at != NULL; at = at->next)
@@ -100,27 +73,18 @@ static void put_group(struct rest_call *c, const struct contents *contents, cons
         json_array_close(w);
     }
     if (parts & GROUP_PODS) {
-        JSON_KEY(w, "pods");
-        put_pods(contents, id, w);
+        DOC_OPEN_ARRAY(w, "pods");
+        for (const struct member *at = members_of(&contents->apps, id); at != NULL; at = at->next)
+            if (((const struct app *)at->value)->spec.is_pod)
+                show_pod_status(at->value, w);
+        json_array_close(w);
     }
-    put_end(id, group != NULL ? group->version : c->marathon->last_version, w);
+    JSON_KEY_STRING(w, "id", id);
+    DOC_KEY_TIME(w, "version", group != NULL ? group->version : c->marathon->last_version);
     json_object_close(w);
 }
 
 // ---- looking back ----
-
-static void put_old_app(struct rest_call *c, struct json_tree *stored, struct json_writer *w)
-{
-    struct app shown = {
-        .shown = app_show_members(c->arena, json_tree_find(stored, "definition")),
-        .version = json_tree_integer(stored, "version"),
-        .scaled_at = json_tree_integer(stored, "scaled"),
-        .configured_at = json_tree_integer(stored, "configured"),
-    };
-    json_object_open(w);
-    show_definition(&shown, w);
-    json_object_close(w);
-}
 
 // The apps that lay right in the group, or the pods.
 static void put_old(struct rest_call *c, const struct contents *contents, const char *id,
@@ -128,16 +92,15 @@ static void put_old(struct rest_call *c, const struct contents *contents, const 
 {
     json_array_open(w);
     for (const struct member *at = members_of(&contents->apps, id); at != NULL; at = at->next) {
-        const char *text = at->value;
-        struct json_tree *stored;
-        if (json_tree_read(c->arena, text, strlen(text), &stored, NULL) < 0)
+        const struct json_tree *stored = doc_parse(c->arena, at->value);
+        if (stored == NULL)
             continue;
         const struct json_tree *definition = json_tree_get(stored, "definition");
         bool is_pod = definition_is_pod(definition);
         if (is_pod && wants_pods)
             json_tree_put(w, pod_show(c->arena, definition));
         else if (!is_pod && !wants_pods)
-            put_old_app(c, stored, w);
+            show_stored(stored, c->arena, w);
     }
     json_array_close(w);
 }
@@ -148,14 +111,15 @@ static void put_old_group(struct rest_call *c, const struct contents *contents, 
     json_object_open(w);
     JSON_KEY(w, "apps");
     put_old(c, contents, id, false, w);
-    put_dependencies(dependencies != NULL ? dependencies : "[]", w);
+    DOC_KEY_RAW(w, "dependencies", dependencies != NULL ? dependencies : "[]");
     DOC_OPEN_ARRAY(w, "groups");
     for (const struct member *at = members_of(&contents->groups, id); at != NULL; at = at->next)
         put_old_group(c, contents, at->id, at->value, version, w);
     json_array_close(w);
     JSON_KEY(w, "pods");
     put_old(c, contents, id, true, w);
-    put_end(id, version, w);
+    JSON_KEY_STRING(w, "id", id);
+    DOC_KEY_TIME(w, "version", version);
     json_object_close(w);
 }
 
@@ -175,7 +139,7 @@ static bool find_state(struct rest_call *c, const char *time, int64_t *ret_versi
 
 static void look_back(struct rest_call *c)
 {
-    struct contents contents = contents_of(c->arena);
+    struct contents contents = {.apps.arena = c->arena, .groups.arena = c->arena};
     struct former_state state;
     struct json_writer w;
     int64_t version;
@@ -193,7 +157,7 @@ static void look_back(struct rest_call *c)
 
 static void look_now(struct rest_call *c)
 {
-    struct contents contents = contents_of(c->arena);
+    struct contents contents = {.apps.arena = c->arena, .groups.arena = c->arena};
     struct json_writer w;
     MAP_FOREACH (&c->marathon->apps, entry)
         if (!((const struct app *)entry->value)->is_removed)
@@ -288,10 +252,8 @@ static bool add_group(struct wish *wish, const char *id, const struct json_tree 
         item.index++;
     }
     json_array_close(&w);
-    if (problems.details != NULL) {
-        rest_refuse(wish->call, &problems);
+    if (rest_refuse(wish->call, &problems))
         return false;
-    }
     struct wished_group group = {
         .id = id,
         .dependencies =
@@ -322,12 +284,11 @@ static bool read_apps(struct wish *wish, const char *id, const struct json_tree 
             marathon_answer_error(wish->call->answer, 422, "'%s' is given twice", change.id);
             return false;
         }
-        if (strcmp(id_parent(wish->call->arena, change.id), id) != 0) {
-            struct problems problems = {.arena = wish->call->arena};
+        struct problems problems = {.arena = wish->call->arena};
+        if (strcmp(id_parent(wish->call->arena, change.id), id) != 0)
             problem_add_member(&problems, &item, "id", NO_CHILD, id);
-            rest_refuse(wish->call, &problems);
+        if (rest_refuse(wish->call, &problems))
             return false;
-        }
         add_change(wish, change);
         item.index++;
     }
@@ -349,10 +310,8 @@ static bool read_groups(struct wish *wish, const char *id, const struct json_tre
             problem_add_member(&problems, &item, "id", "%s", err.text);
         else if (strcmp(own, "/") == 0 || strcmp(id_parent(wish->call->arena, own), id) != 0)
             problem_add_member(&problems, &item, "id", NO_CHILD, id);
-        if (problems.details != NULL) {
-            rest_refuse(wish->call, &problems);
+        if (rest_refuse(wish->call, &problems))
             return false;
-        }
         if (!read_group(wish, own, one, &item))
             return false;
         item.index++;
@@ -389,23 +348,6 @@ static void remove_rest(struct wish *wish)
     }
 }
 
-// At once, since it is a rule for the apps that come with the group; a change that fails undoes it.
-static void enforce_role(struct wish *wish, const char *id, bool is_on)
-{
-    struct marathon *m = wish->call->marathon;
-    if (map_has(&m->enforcing, id) == is_on)
-        return;
-    map_put(&wish->enforcing, id, wish);
-    group_enforce_role(m, id, is_on);
-}
-
-static void undo_enforcing(const struct wish *wish)
-{
-    struct marathon *m = wish->call->marathon;
-    MAP_FOREACH (&wish->enforcing, entry)
-        group_enforce_role(m, entry->key, !map_has(&m->enforcing, entry->key));
-}
-
 static bool read_group(struct wish *wish, const char *id, struct json_tree *given,
                        const struct place *at)
 {
@@ -413,17 +355,19 @@ static bool read_group(struct wish *wish, const char *id, struct json_tree *give
     const struct json_tree *pods = json_tree_get(given, "pods");
     const struct json_tree *groups = json_tree_get(given, "groups");
     struct problems problems = {.arena = wish->call->arena};
-    if (given->type != JSON_TREE_OBJECT)
-        problem_add_type(&problems, at, "jsobject");
+    problem_expect(&problems, at, given, JSON_TREE_OBJECT);
     bool is_top = strcmp(id, "/") != 0 && strchr(id + 1, '/') == NULL;
     if (json_tree_is_true(given, "enforceRole") && !is_top)
         problem_add_member(&problems, at, "enforceRole", "is for groups right below '/'");
-    if (problems.details != NULL) {
-        rest_refuse(wish->call, &problems);
+    if (rest_refuse(wish->call, &problems))
         return false;
+    // The rule takes effect at once, for the apps in this request. A failed change undoes it.
+    bool is_on = json_tree_is_true(given, "enforceRole");
+    if (is_top && json_tree_get(given, "enforceRole")->type == JSON_TREE_BOOL &&
+        map_has(&wish->call->marathon->enforcing, id) != is_on) {
+        map_put(&wish->enforcing, id, wish);
+        group_enforce_role(wish->call->marathon, id, is_on);
     }
-    if (is_top && json_tree_get(given, "enforceRole")->type == JSON_TREE_BOOL)
-        enforce_role(wish, id, json_tree_is_true(given, "enforceRole"));
     return add_group(wish, id, given, at) && read_apps(wish, id, apps, false, at) &&
            read_apps(wish, id, pods, true, at) && read_groups(wish, id, groups, at);
 }
@@ -448,10 +392,8 @@ static bool scale(struct wish *wish, const char *id, double factor)
         struct problems problems = {.arena = c->arena};
         struct place place = {.name = app->id + 1};
         definition_check_number(&problems, change.definition, &place);
-        if (problems.details != NULL) {
-            rest_refuse(c, &problems);
+        if (rest_refuse(c, &problems))
             return false;
-        }
         add_change(wish, change);
     }
     return true;
@@ -487,10 +429,9 @@ static bool roll_back(struct wish *wish, const char *time)
     if (!find_state(c, time, &version, &state))
         return false;
     MAP_FOREACH (&state.apps, entry) {
-        const char *text = entry->value;
         struct change change = {.id = arena_strdup(c->arena, entry->key)};
-        struct json_tree *stored;
-        if (json_tree_read(c->arena, text, strlen(text), &stored, NULL) == 0)
+        struct json_tree *stored = doc_parse(c->arena, entry->value);
+        if (stored != NULL)
             change.definition = json_tree_find(stored, "definition");
         add_change(wish, change);
     }
@@ -578,7 +519,9 @@ static void change_group(struct rest_call *c, bool is_new)
             c->answer->location = mem_printf("/v2/groups%s", id);
         }
     } else {
-        undo_enforcing(&wish);
+        MAP_FOREACH (&wish.enforcing, entry) // undo
+            group_enforce_role(c->marathon, entry->key,
+                               !map_has(&c->marathon->enforcing, entry->key));
     }
     map_free(&wish.enforcing);
     map_free(&wish.kept);

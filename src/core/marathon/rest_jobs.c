@@ -21,11 +21,6 @@ static void not_found(const struct jobs_call *c, const char *what)
     marathon_answer_error(c->rest->answer, 404, "%s not found", what);
 }
 
-static bool is_method(const struct jobs_call *c, const char *method)
-{
-    return rest_is(c->rest, method) || (strcmp(method, "GET") == 0 && rest_is(c->rest, "HEAD"));
-}
-
 static void answer_job(const struct jobs_call *c, const struct job *job, int status)
 {
     struct json_writer w;
@@ -114,17 +109,6 @@ static struct job *take_job(const struct jobs_call *c, const struct job *former,
     return job_define(m, definition);
 }
 
-static void list_jobs(const struct jobs_call *c, unsigned what)
-{
-    struct json_writer w;
-    rest_open(c->rest, &w);
-    json_array_open(&w);
-    MAP_FOREACH (&c->rest->marathon->jobs, entry)
-        if (!((struct job *)entry->value)->is_removed)
-            show_job(entry->value, what, &w);
-    json_array_close(&w);
-}
-
 // False: it is answered.
 static bool read_embedded(const struct jobs_call *c, unsigned *ret_what)
 {
@@ -179,15 +163,15 @@ static void handle_job(const struct jobs_call *c, struct job *job)
 {
     unsigned what;
     struct json_writer w;
-    if (is_method(c, "GET")) {
+    if (rest_is_get(c->rest)) {
         if (!read_embedded(c, &what))
             return;
         rest_open(c->rest, &w);
         show_job(job, what, &w);
-    } else if (is_method(c, "PUT")) {
+    } else if (rest_is(c->rest, "PUT")) {
         if (take_job(c, job, rest_body(c->rest)) != NULL)
             answer_job(c, job, 200);
-    } else if (is_method(c, "DELETE")) {
+    } else if (rest_is(c->rest, "DELETE")) {
         delete_job(c, job);
     } else {
         rest_refuse_method(c->rest, "GET, PUT, DELETE");
@@ -197,10 +181,17 @@ static void handle_job(const struct jobs_call *c, struct job *job)
 static void handle_jobs(const struct jobs_call *c)
 {
     unsigned what;
-    if (is_method(c, "GET")) {
-        if (read_embedded(c, &what))
-            list_jobs(c, what);
-    } else if (is_method(c, "POST")) {
+    if (rest_is_get(c->rest)) {
+        struct json_writer w;
+        if (!read_embedded(c, &what))
+            return;
+        rest_open(c->rest, &w);
+        json_array_open(&w);
+        MAP_FOREACH (&c->rest->marathon->jobs, entry)
+            if (!((struct job *)entry->value)->is_removed)
+                show_job(entry->value, what, &w);
+        json_array_close(&w);
+    } else if (rest_is(c->rest, "POST")) {
         const struct job *job = take_job(c, NULL, rest_body(c->rest));
         if (job != NULL)
             answer_job(c, job, 201);
@@ -211,22 +202,15 @@ static void handle_jobs(const struct jobs_call *c)
 
 // ---- runs ----
 
-static void start_run(const struct jobs_call *c, struct job *job)
-{
-    struct problems p = {.arena = c->rest->arena};
-    const struct run *run = run_start(job, NULL, 0, &p);
-    if (run != NULL)
-        answer_run(c, run, 201);
-    else
-        rest_refuse(c->rest, &p);
-}
-
 static void handle_runs(const struct jobs_call *c, struct job *job)
 {
     struct json_writer w;
-    if (is_method(c, "POST")) {
-        start_run(c, job);
-    } else if (is_method(c, "GET")) {
+    if (rest_is(c->rest, "POST")) {
+        struct problems p = {.arena = c->rest->arena};
+        const struct run *run = run_start(job, NULL, 0, &p);
+        if (!rest_refuse(c->rest, &p))
+            answer_run(c, run, 201);
+    } else if (rest_is_get(c->rest)) {
         rest_open(c->rest, &w);
         json_array_open(&w);
         LIST_FOREACH (&job->active, struct run, in_job, run)
@@ -246,7 +230,7 @@ static void handle_run(const struct jobs_call *c, struct job *job)
         not_found(c, "Job Run");
     else if (c->parts[3] != NULL && !is_stop)
         not_found(c, "This address was");
-    else if (!is_method(c, is_stop ? "POST" : "GET"))
+    else if (is_stop ? !rest_is(c->rest, "POST") : !rest_is_get(c->rest))
         rest_refuse_method(c->rest, is_stop ? "POST" : "GET");
     else {
         AUTO_FREE char *id = mem_strdup(run->id);
@@ -274,10 +258,8 @@ static void set_schedule(const struct jobs_call *c, struct job *job, struct json
     }
     json_tree_set(given, "schedules", list);
     struct json_tree *definition = job_definition_read(c->rest->marathon, &p, given, job->id);
-    if (definition == NULL) {
-        rest_refuse(c->rest, &p);
+    if (rest_refuse(c->rest, &p))
         return;
-    }
     job_define(c->rest->marathon, definition);
     if (schedule != NULL)
         answer_schedule(c, job, status);
@@ -289,13 +271,13 @@ static void handle_schedules(const struct jobs_call *c, struct job *job)
 {
     const struct json_tree *schedule = job_schedule(job->definition);
     struct json_writer w;
-    if (is_method(c, "GET")) {
+    if (rest_is_get(c->rest)) {
         rest_open(c->rest, &w);
         json_array_open(&w);
         if (schedule != NULL)
             show_schedule(job, &w);
         json_array_close(&w);
-    } else if (is_method(c, "POST")) {
+    } else if (rest_is(c->rest, "POST")) {
         struct json_tree *given = rest_body(c->rest);
         if (given == NULL)
             return;
@@ -313,13 +295,13 @@ static void handle_schedule(const struct jobs_call *c, struct job *job)
     const struct json_tree *schedule = job_schedule(job->definition);
     if (schedule == NULL || !doc_is(schedule, "id", c->parts[2]) || c->parts[3] != NULL) {
         not_found(c, "Schedule");
-    } else if (is_method(c, "GET")) {
+    } else if (rest_is_get(c->rest)) {
         answer_schedule(c, job, 200);
-    } else if (is_method(c, "PUT")) {
+    } else if (rest_is(c->rest, "PUT")) {
         struct json_tree *given = rest_body(c->rest);
         if (given != NULL)
             set_schedule(c, job, given, c->parts[2], 200);
-    } else if (is_method(c, "DELETE")) {
+    } else if (rest_is(c->rest, "DELETE")) {
         set_schedule(c, job, NULL, NULL, 200);
     } else {
         rest_refuse_method(c->rest, "GET, PUT, DELETE");
@@ -341,14 +323,16 @@ static void split(struct jobs_call *c, const char *path)
 
 void rest_jobs(struct rest_call *rest)
 {
-    struct jobs_call c = {.rest = rest};
-    split(&c, rest->request->path + strlen("/v1/jobs"));
+    // /v0/scheduled-jobs and /v1/scheduled-jobs take a job and its schedule in one body.
+    struct jobs_call c = {.rest = rest,
+                          .has_schedules = !text_starts_with(rest->request->path, "/v1/jobs")};
+    split(&c, rest->request->path + strlen(c.has_schedules ? "/v1/scheduled-jobs" : "/v1/jobs"));
     if (c.parts[0] == NULL) {
         handle_jobs(&c);
         return;
     }
     struct job *job = job_find(rest->marathon, c.parts[0]);
-    if (job == NULL)
+    if (job == NULL || (c.has_schedules && c.parts[1] != NULL))
         not_found(&c, "Job");
     else if (c.parts[1] == NULL)
         handle_job(&c, job);
@@ -358,22 +342,6 @@ void rest_jobs(struct rest_call *rest)
         (c.parts[2] != NULL ? handle_schedule : handle_schedules)(&c, job);
     else
         not_found(&c, "This address was");
-}
-
-// Jobs and their schedules at once.
-void rest_scheduled_jobs(struct rest_call *rest)
-{
-    struct jobs_call c = {.rest = rest, .has_schedules = true};
-    split(&c, rest->request->path + strlen("/v1/scheduled-jobs"));
-    if (c.parts[0] == NULL) {
-        handle_jobs(&c);
-        return;
-    }
-    struct job *job = job_find(rest->marathon, c.parts[0]);
-    if (job == NULL || c.parts[1] != NULL)
-        not_found(&c, "Job");
-    else
-        handle_job(&c, job);
 }
 
 // Runs that wait for resources.

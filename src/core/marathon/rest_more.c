@@ -6,19 +6,13 @@
 
 #include "marathon/internal.h"
 
-static bool wants_offers(const struct rest_call *c)
-{
-    size_t at = 0;
-    for (const char *one; (one = rest_query_next(c, "embed", &at)) != NULL;)
-        if (strcmp(one, "lastUnusedOffers") == 0)
-            return true;
-    return false;
-}
-
 static void list_queue(struct rest_call *c)
 {
-    bool with_offers = wants_offers(c);
+    bool with_offers = false;
+    size_t at = 0;
     struct json_writer w;
+    for (const char *one; (one = rest_query_next(c, "embed", &at)) != NULL;)
+        with_offers = with_offers || strcmp(one, "lastUnusedOffers") == 0;
     rest_open_object(c, &w);
     DOC_OPEN_ARRAY(&w, "queue");
     LIST_FOREACH (&c->marathon->waiting, struct app, waiting, app)
@@ -54,7 +48,6 @@ void rest_queue(struct rest_call *c)
 // time.
 static void go_on(struct rest_call *c, struct deployment *d)
 {
-    struct json_writer w;
     if (!rest_is(c, "POST")) {
         rest_refuse_method(c, "POST");
     } else if (d == NULL) {
@@ -63,10 +56,7 @@ static void go_on(struct rest_call *c, struct deployment *d)
         marathon_answer_error(c->answer, 409, "Deployment '%s' does not wait: it goes on by itself",
                               d->id);
     } else {
-        rest_open_object(c, &w);
-        DOC_KEY_TIME(&w, "version", d->version);
-        JSON_KEY_STRING(&w, "deploymentId", d->id);
-        json_object_close(&w);
+        deployment_answer(d, c->answer);
     }
 }
 

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "marathon/id.h"
+#include "base/text.h"
 #include "marathon/pod.h"
 #include "marathon/reservation.h"
 
@@ -24,10 +24,8 @@ bool rest_read_pod(struct rest_call *c, struct rest_update *update, struct chang
             pod_read(&problems, &m->rules, spec->type == JSON_TREE_OBJECT ? spec : update->given,
                      &order, update->place),
     };
-    if (ret_change->definition == NULL) {
-        rest_refuse(c, &problems);
+    if (rest_refuse(c, &problems))
         return false;
-    }
     const char *id = ret_change->id = json_tree_text(ret_change->definition, "id");
     const struct app *app = app_find(m, id);
     if (app != NULL && !app->spec.is_pod) {
@@ -61,37 +59,21 @@ static void list(struct rest_call *c, void (*show)(const struct app *pod, struct
     json_array_close(&w);
 }
 
-static void look(struct rest_call *c, void (*show)(const struct app *pod, struct json_writer *w))
+static void look(struct rest_call *c)
 {
     const struct app *pod = find_pod(c);
     struct json_writer w;
     if (pod == NULL)
         return;
     rest_open(c, &w);
-    show(pod, &w);
-}
-
-static void look_at_versions(struct rest_call *c)
-{
-    const struct app *pod = find_pod(c);
-    struct json_writer w;
-    if (pod == NULL)
-        return;
-    if (c->item == NULL) {
-        rest_open(c, &w);
+    if (c->verb == NULL)
+        show_definition(pod, &w);
+    else if (strcmp(c->verb, "status") == 0)
+        show_pod_status(pod, &w);
+    else if (c->item == NULL)
         show_app_versions(pod, &w);
-        return;
-    }
-    int64_t version;
-    struct json_tree *stored = rest_find_version(c, pod, &version);
-    if (stored == NULL)
-        return;
-    const struct app shown = {
-        .shown = app_show_members(c->arena, json_tree_find(stored, "definition")),
-        .version = version,
-    };
-    rest_open(c, &w);
-    show_pod(&shown, &w);
+    else
+        rest_show_version(c, pod);
 }
 
 // ---- changing ----
@@ -130,7 +112,7 @@ static void put(struct rest_call *c, bool is_new)
         return;
     struct json_writer w;
     rest_open(c, &w);
-    show_pod(app_find(c->marathon, change.id), &w);
+    show_definition(app_find(c->marathon, change.id), &w);
     if (is_new) {
         c->answer->status = 201;
         c->answer->location = mem_printf("/v2/pods%s", change.id);
@@ -175,17 +157,11 @@ static void end_instances(struct rest_call *c, const struct app *pod)
     struct json_writer w;
     if (ids == NULL)
         return;
-    if (ids->type != JSON_TREE_ARRAY)
-        problem_add_type(&problems, &root, "jsarray");
-    JSON_TREE_FOREACH (ids, one) {
-        if (ids->type == JSON_TREE_ARRAY && one->type != JSON_TREE_TEXT)
-            problem_add_type(&problems, &item, "jsstring");
-        item.index++;
-    }
-    if (problems.details != NULL) {
-        rest_refuse(c, &problems);
+    if (problem_expect(&problems, &root, ids, JSON_TREE_ARRAY))
+        for (const struct json_tree *one = ids->first; one != NULL; one = one->next, item.index++)
+            problem_expect(&problems, &item, one, JSON_TREE_TEXT);
+    if (rest_refuse(c, &problems))
         return;
-    }
     struct map found = MAP_INIT;
     JSON_TREE_FOREACH (ids, one) {
         struct instance *i = find_instance(pod, one->text);
@@ -223,7 +199,6 @@ static bool split(struct rest_call *c)
     static const char *const verbs[] = {"status", "versions", "instances"};
     char *path = arena_strdup(c->arena, c->request->path + strlen("/v2/pods"));
     char *colons = strstr(path, "::");
-    struct error err;
     if (colons != NULL) {
         *colons = '\0';
         char *slash = strchr(colons + 2, '/');
@@ -239,12 +214,7 @@ static bool split(struct rest_call *c)
             return false;
         }
     }
-    if (id_resolve(c->arena, "/", path, &c->id, &err) < 0) {
-        marathon_answer_error(c->answer, 404, "There is nothing at '%s': each part %s",
-                              c->request->path, err.text);
-        return false;
-    }
-    return true;
+    return rest_read_id(c, path);
 }
 
 static void take_instances(struct rest_call *c)
@@ -265,16 +235,14 @@ void rest_pods(struct rest_call *c)
     if (!split(c))
         return;
     bool is_all = strcmp(c->id, "/") == 0, is_look = rest_is_get(c);
-    if (c->verb != NULL && strcmp(c->verb, "instances") == 0)
+    if (text_is_equal(c->verb, "instances"))
         take_instances(c);
     else if (c->verb != NULL && !is_look)
         rest_refuse_method(c, "GET");
-    else if (c->verb != NULL && strcmp(c->verb, "versions") == 0)
-        look_at_versions(c);
-    else if (is_look && is_all)
-        list(c, c->verb != NULL ? show_pod_status : show_pod);
+    else if (is_look && is_all && !text_is_equal(c->verb, "versions"))
+        list(c, c->verb != NULL ? show_pod_status : show_definition);
     else if (is_look)
-        look(c, c->verb != NULL ? show_pod_status : show_pod);
+        look(c);
     else if (rest_is(c, "POST") && is_all)
         put(c, true);
     else if (rest_is(c, "PUT") && !is_all)

@@ -248,13 +248,10 @@ static void end_given(struct rest_call *c)
     if (given == NULL || !read_options(c, &selection))
         return;
     const struct json_tree *ids = json_tree_get(given, "ids");
-    if (ids->type != JSON_TREE_ARRAY) {
-        struct problems problems = {.arena = c->arena};
-        struct place place = {.name = "ids"};
-        problem_add_type(&problems, &place, "jsarray");
-        rest_refuse(c, &problems);
+    struct problems problems = {.arena = c->arena};
+    problem_expect(&problems, &(struct place){.name = "ids"}, ids, JSON_TREE_ARRAY);
+    if (rest_refuse(c, &problems))
         return;
-    }
     JSON_TREE_FOREACH (ids, one) {
         if (one->type != JSON_TREE_TEXT) {
             marathon_answer_error(c->answer, 400, "'ids' must have ids of tasks, which are texts");

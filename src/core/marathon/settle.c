@@ -56,11 +56,6 @@ static void stop_some(struct marathon *m, struct app *app, size_t count,
     app_end_some(m, app, count, choose, true);
 }
 
-void app_stop_surplus(struct marathon *m, struct app *app, size_t count)
-{
-    stop_some(m, app, count, instance_is_alive);
-}
-
 // ---- counting ----
 
 static size_t least(size_t a, size_t b)
@@ -115,7 +110,7 @@ static void scale(struct marathon *m, struct app *app)
     if (alive < wanted && total < most)
         add_some(m, app, least(wanted - alive, most - total));
     if (alive > wanted)
-        app_stop_surplus(m, app, alive - wanted);
+        stop_some(m, app, alive - wanted, instance_is_alive);
 }
 
 // Whether its checks have told of it since the service started is another matter: then it may well

@@ -143,10 +143,9 @@ struct json_tree *shape_value(struct problems *p, const struct field *f,
     case FIELD_INTEGER:
         return read_number(p, f, given, at);
     case FIELD_BOOL:
-        if (given->type == JSON_TREE_BOOL)
-            return json_tree_new(p->arena, JSON_TREE_BOOL, given->text);
-        problem_add_type(p, at, "jsboolean");
-        return NULL;
+        return problem_expect(p, at, given, JSON_TREE_BOOL)
+                   ? json_tree_new(p->arena, JSON_TREE_BOOL, given->text)
+                   : NULL;
     case FIELD_TEXTS:
     case FIELD_OBJECTS:
         return read_list(p, f, given, at);
@@ -154,10 +153,9 @@ struct json_tree *shape_value(struct problems *p, const struct field *f,
     case FIELD_NAMED:
         return read_map(p, f, given, at);
     case FIELD_OBJECT:
-        if (given->type == JSON_TREE_OBJECT)
-            return shape_object(p, given, f->fields, at);
-        problem_add_type(p, at, "jsobject");
-        return NULL;
+        return problem_expect(p, at, given, JSON_TREE_OBJECT)
+                   ? shape_object(p, given, f->fields, at)
+                   : NULL;
     case FIELD_OTHER:
         return f->read(p, given, at);
     case FIELD_NOT_YET:

@@ -85,14 +85,36 @@ void show_task(const struct instance *i, bool with_service_ports, struct json_wr
 
 // ---- apps ----
 
-void show_definition(const struct app *app, struct json_writer *w)
+static void put_definition(const struct app *app, struct json_writer *w)
 {
     json_raw(w, app->shown, strlen(app->shown));
     show_time(w, "version", app->version);
+    if (app->spec.is_pod)
+        return;
     DOC_OPEN_OBJECT(w, "versionInfo");
     show_time(w, "lastScalingAt", app->scaled_at);
     show_time(w, "lastConfigChangeAt", app->configured_at);
     json_object_close(w);
+}
+
+void show_definition(const struct app *app, struct json_writer *w)
+{
+    json_object_open(w);
+    put_definition(app, w);
+    json_object_close(w);
+}
+
+void show_stored(const struct json_tree *stored, struct arena *arena, struct json_writer *w)
+{
+    const struct json_tree *definition = json_tree_get(stored, "definition");
+    struct app app = {
+        .shown = app_show_members(arena, definition),
+        .spec.is_pod = definition_is_pod(definition),
+        .version = json_tree_integer(stored, "version"),
+        .scaled_at = json_tree_integer(stored, "scaled"),
+        .configured_at = json_tree_integer(stored, "configured"),
+    };
+    show_definition(&app, w);
 }
 
 static int compare_ages(const void *left, const void *right)
@@ -160,20 +182,11 @@ static bool is_after_scaling(const struct instance *i)
     return i->staged_at >= i->app->scaled_at;
 }
 
-static void put_tasks(const struct app *app, struct json_writer *w)
-{
-    DOC_OPEN_ARRAY(w, "tasks");
-    LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i)
-        if (i->state != INSTANCE_SCHEDULED)
-            show_task(i, false, w);
-    json_array_close(w);
-}
-
 void show_app(const struct app *app, unsigned what, struct json_writer *w)
 {
     struct app_tally tally = app_count(app);
     json_object_open(w);
-    show_definition(app, w);
+    put_definition(app, w);
     JSON_KEY_U64(w, "tasksStaged", tally.staged);
     JSON_KEY_U64(w, "tasksRunning", tally.running);
     JSON_KEY_U64(w, "tasksHealthy", tally.healthy);
@@ -190,8 +203,13 @@ void show_app(const struct app *app, unsigned what, struct json_writer *w)
         JSON_KEY(w, "readinessCheckResults");
         show_readiness(app, w);
     }
-    if (what & SHOW_TASKS)
-        put_tasks(app, w);
+    if (what & SHOW_TASKS) {
+        DOC_OPEN_ARRAY(w, "tasks");
+        LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i)
+            if (i->state != INSTANCE_SCHEDULED)
+                show_task(i, false, w);
+        json_array_close(w);
+    }
     if ((what & SHOW_FAILURE) && app->failure != NULL)
         DOC_KEY_RAW(w, "lastTaskFailure", app->failure);
     if (what & SHOW_STATS) {
@@ -341,12 +359,6 @@ void show_queue_item(const struct app *app, bool with_offers, struct json_writer
     if (with_offers)
         show_unused(app, w);
     json_key(w, app->spec.is_pod ? "pod" : "app");
-    if (app->spec.is_pod) {
-        show_pod(app, w);
-    } else {
-        json_object_open(w);
-        show_definition(app, w);
-        json_object_close(w);
-    }
+    show_definition(app, w);
     json_object_close(w);
 }

@@ -19,14 +19,6 @@ static void put_changes(struct json_writer *w, int64_t since)
     DOC_KEY_TIME(w, "lastChanged", since);
 }
 
-void show_pod(const struct app *pod, struct json_writer *w)
-{
-    json_object_open(w);
-    json_raw(w, pod->shown, strlen(pod->shown));
-    DOC_KEY_TIME(w, "version", pod->version);
-    json_object_close(w);
-}
-
 // ---- a container ----
 
 static void put_health(const struct pod_task *task, struct json_writer *w)
@@ -129,10 +121,7 @@ static void put_network(const char *name, char *const *addresses, size_t count,
     json_object_open(w);
     if (name[0] != '\0')
         JSON_KEY_STRING(w, "name", name);
-    DOC_OPEN_ARRAY(w, "addresses");
-    for (size_t at = 0; at < count; at++)
-        json_string(w, addresses[at]);
-    json_array_close(w);
+    doc_put_texts(w, "addresses", addresses, count);
     json_object_close(w);
 }
 
@@ -202,8 +191,7 @@ void show_pod_instance(const struct instance *i, struct json_writer *w)
     JSON_KEY_STRING(w, "agentId", i->agent_id);
     DOC_KEY_OPTIONAL(w, "region", i->region);
     DOC_KEY_OPTIONAL(w, "zone", i->zone);
-    DOC_OPEN_ARRAY(w, "attributes");
-    json_array_close(w);
+    DOC_KEY_RAW(w, "attributes", "[]");
     json_object_close(w);
     DOC_OPEN_OBJECT(w, "taskMap");
     for (size_t at = 0; at < i->task_count; at++) {
@@ -236,7 +224,7 @@ void show_pod_status(const struct app *pod, struct json_writer *w)
     json_object_open(w);
     JSON_KEY_STRING(w, "id", pod->id);
     JSON_KEY(w, "spec");
-    show_pod(pod, w);
+    show_definition(pod, w);
     JSON_KEY_STRING(w, "status",
                     pod->is_removed                ? "TERMINAL"
                     : stable < pod->spec.instances ? "DEGRADED"
@@ -245,11 +233,8 @@ void show_pod_status(const struct app *pod, struct json_writer *w)
     LIST_FOREACH ((struct list *)&pod->instances, struct instance, in_app, i)
         put_instance(i, w);
     json_array_close(w);
-    JSON_KEY(w, "terminationHistory");
-    if (pod->failure != NULL && pod->failure[0] == '[')
-        json_raw(w, pod->failure, strlen(pod->failure));
-    else
-        json_raw(w, "[]", 2);
+    const char *history = pod->failure != NULL && pod->failure[0] == '[' ? pod->failure : "[]";
+    DOC_KEY_RAW(w, "terminationHistory", history);
     put_changes(w, since);
     json_object_close(w);
 }

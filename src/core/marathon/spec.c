@@ -25,7 +25,6 @@ static void read_ports(struct arena *arena, struct json_tree *definition, struct
     spec->ports = arena_calloc(arena, ports->count + 1, sizeof(*spec->ports));
     JSON_TREE_FOREACH (ports, one) {
         bool is_mapped = json_tree_has(one, "hostPort");
-        const char *name = json_tree_text(one, "name");
         int32_t service = (int32_t)json_tree_integer(one, member);
         spec->ports[spec->port_count++] = (struct spec_port){
             .host_port = is_host     ? (spec->requires_ports ? service : 0)
@@ -33,7 +32,7 @@ static void read_ports(struct arena *arena, struct json_tree *definition, struct
                                      : -1,
             .container_port = (int32_t)json_tree_integer(one, "containerPort"),
             .service_port = service,
-            .name = name[0] != '\0' ? name : NULL,
+            .name = doc_optional(one, "name"),
             .protocol = json_tree_text(one, "protocol"),
             .labels = json_tree_get(one, "labels"),
             .networks = json_tree_get(one, "networkNames"),

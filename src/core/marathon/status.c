@@ -28,53 +28,6 @@ static void acknowledge(struct marathon *m, const Mesos__V1__TaskStatus *status)
     marathon_call(m, &call, MESOS__V1__SCHEDULER__CALL__TYPE__ACKNOWLEDGE);
 }
 
-static const char *end_condition(Mesos__V1__TaskState state);
-
-// A task of ours that no instance has: it was given up while its agent was away.
-static void end_unknown(struct marathon *m, const Mesos__V1__TaskStatus *status)
-{
-    if (task_state_is_terminal(status->state) && status->state != TASK(UNKNOWN))
-        event_unknown_end(m, status->task_id->value, end_condition(status->state));
-    if (status->state != TASK(STAGING) && status->state != TASK(STARTING) &&
-        status->state != TASK(RUNNING))
-        return;
-    Mesos__V1__Scheduler__Call__Kill kill = MESOS__V1__SCHEDULER__CALL__KILL__INIT;
-    Mesos__V1__Scheduler__Call call = MESOS__V1__SCHEDULER__CALL__INIT;
-    kill.task_id = status->task_id;
-    kill.agent_id = status->agent_id;
-    call.kill = &kill;
-    marathon_call(m, &call, MESOS__V1__SCHEDULER__CALL__TYPE__KILL);
-}
-
-// ---- the end of a task ----
-
-static void note_failure(struct marathon *m, const struct instance *i,
-                         const Mesos__V1__TaskStatus *status)
-{
-    AUTO_BUF struct buf text = BUF_INIT;
-    struct json_writer w;
-    if (i->task_count > 0) {
-        pod_note_end(m, i);
-        return;
-    }
-    doc_begin(&w, &text);
-    JSON_KEY_STRING(&w, "appId", i->app->id);
-    JSON_KEY_STRING(&w, "host", i->host);
-    AUTO_FREE char *why =
-        i->is_condemned ? mem_printf("Killed since its health check failed: %s", health_cause(i))
-                        : NULL;
-    JSON_KEY_STRING(&w, "message", why != NULL ? why : status->message);
-    JSON_KEY_STRING(&w, "state", task_state_name(status->state));
-    JSON_KEY_STRING(&w, "taskId", status->task_id->value);
-    DOC_KEY_TIME(&w, "timestamp", marathon_now_ms(m));
-    DOC_KEY_TIME(&w, "version", i->version);
-    JSON_KEY_STRING(&w, "slaveId", i->agent_id);
-    json_object_close(&w);
-    mem_free(i->app->failure);
-    i->app->failure = buf_take(&text);
-    marathon_keep(m, "failure", i->app->id);
-}
-
 static const char *end_condition(Mesos__V1__TaskState state)
 {
     switch (state) {
@@ -96,6 +49,43 @@ static const char *end_condition(Mesos__V1__TaskState state)
     }
 }
 
+// A task of ours that no instance has: it was given up while its agent was away.
+static void end_unknown(struct marathon *m, const Mesos__V1__TaskStatus *status)
+{
+    if (task_state_is_terminal(status->state) && status->state != TASK(UNKNOWN))
+        event_unknown_end(m, status->task_id->value, end_condition(status->state));
+    if (status->state != TASK(STAGING) && status->state != TASK(STARTING) &&
+        status->state != TASK(RUNNING))
+        return;
+    Mesos__V1__Scheduler__Call__Kill kill = MESOS__V1__SCHEDULER__CALL__KILL__INIT;
+    Mesos__V1__Scheduler__Call call = MESOS__V1__SCHEDULER__CALL__INIT;
+    kill.task_id = status->task_id;
+    kill.agent_id = status->agent_id;
+    call.kill = &kill;
+    marathon_call(m, &call, MESOS__V1__SCHEDULER__CALL__TYPE__KILL);
+}
+
+// ---- the end of a task ----
+
+static void note_failure(const struct instance *i, const Mesos__V1__TaskStatus *status)
+{
+    AUTO_FREE char *why =
+        i->is_condemned ? mem_printf("Killed since its health check failed: %s", health_cause(i))
+                        : NULL;
+    struct task_failure failure = {
+        .task_id = status->task_id->value,
+        .state = task_state_name(status->state),
+        .message = why != NULL ? why : status->message,
+        .host = i->host,
+        .agent_id = i->agent_id,
+        .version = i->version,
+    };
+    if (i->task_count > 0)
+        pod_note_end(i->marathon, i);
+    else
+        app_note_failure(i->app, &failure);
+}
+
 static void end_task(struct marathon *m, struct instance *i, const Mesos__V1__TaskStatus *status)
 {
     if (i->app->run != NULL) {
@@ -113,7 +103,7 @@ static void end_task(struct marathon *m, struct instance *i, const Mesos__V1__Ta
     bool is_pod = i->task_count > 0;
     m->ended++;
     if ((!was_killed && (is_pod || status->state != TASK(FINISHED)) && !was_late) || is_unhealthy)
-        note_failure(m, i, status);
+        note_failure(i, status);
     if (is_pod && status->state == TASK(UNKNOWN)) { // others of its tasks may run
         i->is_killing = true;
         instance_kill_again(m, i);
@@ -261,13 +251,13 @@ void marathon_take_status(struct marathon *m, const Mesos__V1__TaskStatus *statu
 // ---- questions ----
 
 static void ask_about(Mesos__V1__Scheduler__Call__Reconcile *body, const struct instance *i,
-                      const char *task_id, struct arena *arena)
+                      char *task_id, struct arena *arena)
 {
     Mesos__V1__Scheduler__Call__Reconcile__Task *task =
         WIRE_NEW(arena, Mesos__V1__Scheduler__Call__Reconcile__Task,
                  mesos__v1__scheduler__call__reconcile__task);
     task->task_id = WIRE_NEW(arena, Mesos__V1__TaskID, mesos__v1__task_id);
-    task->task_id->value = arena_strdup(arena, task_id);
+    task->task_id->value = task_id;
     task->agent_id = WIRE_NEW(arena, Mesos__V1__AgentID, mesos__v1__agent_id);
     task->agent_id->value = i->agent_id;
     body->tasks[body->n_tasks++] = task;
@@ -290,20 +280,11 @@ void marathon_reconcile(struct marathon *m)
     body.tasks = arena_calloc(arena, count + 1, sizeof(*body.tasks));
     MAP_FOREACH (&m->instances, entry) {
         const struct instance *i = entry->value;
-        AUTO_BUF struct buf id = BUF_INIT;
+        size_t at = 0;
         if (i->state == INSTANCE_SCHEDULED)
             continue;
-        if (i->task_count == 0) {
-            instance_put_task_id(i, &id);
-            ask_about(&body, i, id.data, arena);
-        }
-        for (size_t at = 0; at < i->task_count; at++) {
-            if (pod_task_is_over(&i->tasks[at]))
-                continue;
-            buf_clear(&id);
-            pod_put_task_id(i, &i->tasks[at], &id);
-            ask_about(&body, i, id.data, arena);
-        }
+        for (char *id; (id = instance_next_task_id(i, &at, arena)) != NULL;)
+            ask_about(&body, i, id, arena);
     }
     if (body.n_tasks > 0)
         marathon_call(m, &call, MESOS__V1__SCHEDULER__CALL__TYPE__RECONCILE);

@@ -27,8 +27,8 @@ static void free_former(struct app *app)
 static struct former *read_former(const char *text)
 {
     struct arena *arena = arena_new(1024, 0);
-    struct json_tree *stored;
-    if (json_tree_read(arena, text, strlen(text), &stored, NULL) < 0) {
+    struct json_tree *stored = doc_parse(arena, text);
+    if (stored == NULL) {
         arena_free(arena);
         return NULL;
     }

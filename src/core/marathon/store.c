@@ -88,17 +88,6 @@ static char *store_instance(const struct instance *i)
     return buf_take(&text);
 }
 
-static void put_changed(struct json_writer *w, const struct changed_app *changed)
-{
-    json_object_open(w);
-    JSON_KEY_STRING(w, "id", changed->id);
-    if (changed->is_pod)
-        JSON_KEY_BOOL(w, "pod", true);
-    if (changed->before != NULL)
-        DOC_KEY_RAW(w, "before", changed->before);
-    json_object_close(w);
-}
-
 static char *store_deployment(const struct deployment *d)
 {
     AUTO_BUF struct buf text = BUF_INIT;
@@ -109,8 +98,15 @@ static char *store_deployment(const struct deployment *d)
     if (d->is_return)
         JSON_KEY_BOOL(&w, "return", true);
     DOC_OPEN_ARRAY(&w, "changed");
-    for (size_t i = 0; i < d->changed_count; i++)
-        put_changed(&w, &d->changed[i]);
+    for (size_t i = 0; i < d->changed_count; i++) {
+        json_object_open(&w);
+        JSON_KEY_STRING(&w, "id", d->changed[i].id);
+        if (d->changed[i].is_pod)
+            JSON_KEY_BOOL(&w, "pod", true);
+        if (d->changed[i].before != NULL)
+            DOC_KEY_RAW(&w, "before", d->changed[i].before);
+        json_object_close(&w);
+    }
     json_array_close(&w);
     DOC_OPEN_ARRAY(&w, "steps");
     for (size_t i = 0; i < d->step_count; i++) {
@@ -135,13 +131,6 @@ static char *store_deployment(const struct deployment *d)
     json_array_close(&w);
     json_object_close(&w);
     return buf_take(&text);
-}
-
-static char *store_group(const struct marathon *m, const struct group *group)
-{
-    return mem_printf("{\"dependencies\":%s,\"version\":%lld%s}", group->dependencies,
-                      (long long)group->version,
-                      map_has(&m->enforcing, group->id) ? ",\"enforceRole\":true" : "");
 }
 
 static char *store_version(const struct marathon *m, const char *rest)
@@ -171,7 +160,11 @@ static char *value_of(const struct marathon *m, const char *key)
         return store_version(m, rest);
     if (text_starts_with(key, "group/")) {
         const struct group *group = map_get(&m->groups, rest);
-        return group != NULL ? store_group(m, group) : NULL;
+        if (group == NULL)
+            return NULL;
+        return mem_printf("{\"dependencies\":%s,\"version\":%lld%s}", group->dependencies,
+                          (long long)group->version,
+                          map_has(&m->enforcing, group->id) ? ",\"enforceRole\":true" : "");
     }
     if (text_starts_with(key, "past/"))
         return history_store(m, strtoll(rest + 1, NULL, 10));
@@ -217,12 +210,6 @@ void marathon_write(struct marathon *m)
 
 // ---- reading ----
 
-static struct app *find_or_make(struct marathon *m, const char *id)
-{
-    struct app *app = map_get(&m->apps, id);
-    return app != NULL ? app : app_new(m, id);
-}
-
 static void note_version(struct marathon *m, int64_t version)
 {
     m->last_version = version > m->last_version ? version : m->last_version;
@@ -234,7 +221,7 @@ static int read_app(struct marathon *m, const char *id, const struct json_tree *
     const struct json_tree *definition = json_tree_get(json, "definition");
     if (definition->type != JSON_TREE_OBJECT)
         return error_set(err, -EBADMSG, "it has no definition");
-    struct app *app = find_or_make(m, id);
+    struct app *app = map_has(&m->apps, id) ? map_get(&m->apps, id) : app_new(m, id);
     app_define(app, definition);
     app->version = json_tree_integer(json, "version");
     app->scaled_at = json_tree_integer(json, "scaled");
@@ -253,8 +240,7 @@ static int read_version(struct marathon *m, const char *rest, const struct marat
     int r = text_parse_i64(slash + 1, &version, err);
     if (r < 0)
         return r;
-    AUTO_FREE char *id = mem_strndup(rest, (size_t)(slash - rest));
-    struct app *app = map_get(&m->apps, id);
+    struct app *app = map_get_n(&m->apps, rest, (size_t)(slash - rest));
     if (app == NULL)
         return 0;
     app->versions =
@@ -346,19 +332,12 @@ static void read_deployment(struct marathon *m, const char *id, const struct jso
     list_init(&d->moved);
     d->changed = mem_calloc(changed->count + 1, sizeof(*d->changed));
     d->steps = mem_calloc(steps->count + 1, sizeof(*d->steps));
-    JSON_TREE_FOREACH (changed, one) {
-        struct changed_app *to = &d->changed[d->changed_count++];
-        const struct json_tree *before = json_tree_get(one, "before");
-        AUTO_BUF struct buf text = BUF_INIT;
-        struct json_writer w;
-        to->id = mem_strdup(json_tree_text(one, "id"));
-        to->is_pod = json_tree_is_true(one, "pod");
-        if (before->type == JSON_TREE_NULL)
-            continue;
-        json_begin(&w, &text);
-        json_tree_put(&w, before);
-        to->before = buf_take(&text);
-    }
+    JSON_TREE_FOREACH (changed, one)
+        d->changed[d->changed_count++] = (struct changed_app){
+            .id = mem_strdup(json_tree_text(one, "id")),
+            .is_pod = json_tree_is_true(one, "pod"),
+            .before = doc_print(json_tree_get(one, "before")),
+        };
     JSON_TREE_FOREACH (steps, one)
         read_step(&d->steps[d->step_count++], one);
     note_version(m, d->version);
@@ -369,17 +348,12 @@ static void read_deployment(struct marathon *m, const char *id, const struct jso
 static void read_group(struct marathon *m, const char *id, const struct json_tree *json)
 {
     struct group *group = group_add(m, id);
-    AUTO_BUF struct buf text = BUF_INIT;
-    struct json_writer w;
+    const struct json_tree *dependencies = json_tree_get(json, "dependencies");
     if (group == NULL)
         return;
-    json_begin(&w, &text);
-    if (json_tree_get(json, "dependencies")->type == JSON_TREE_ARRAY)
-        json_tree_put(&w, json_tree_get(json, "dependencies"));
-    else
-        buf_puts(&text, "[]");
     mem_free(group->dependencies);
-    group->dependencies = buf_take(&text);
+    group->dependencies =
+        dependencies->type == JSON_TREE_ARRAY ? doc_print(dependencies) : mem_strdup("[]");
     group->version = json_tree_integer(json, "version");
     if (json_tree_is_true(json, "enforceRole"))
         group_enforce_role(m, id, true);

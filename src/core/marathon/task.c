@@ -2,38 +2,34 @@
 //
 // An instance's task, as the master gets it.
 
+#include <math.h>
 #include <string.h>
 
 #include "base/mem.h"
 #include "marathon/check.h"
 #include "marathon/id.h"
-#include "marathon/internal.h"
-#include "marathon/isolation.h"
+#include "marathon/job.h"
 #include "marathon/secret.h"
 #include "marathon/volume.h"
 
 #define CONTAINER(NAME) MESOS__V1__CONTAINER_INFO__##NAME
 
-Mesos__V1__Labels *task_labels(const struct json_tree *from, size_t room, struct arena *arena)
-{
-    Mesos__V1__Labels *labels = WIRE_NEW(arena, Mesos__V1__Labels, mesos__v1__labels);
-    labels->labels = arena_calloc(arena, from->count + room + 1, sizeof(*labels->labels));
-    JSON_TREE_FOREACH (from, one) {
-        Mesos__V1__Label *label = WIRE_NEW(arena, Mesos__V1__Label, mesos__v1__label);
-        label->key = TEXT(one->key);
-        label->value = TEXT(one->text);
-        labels->labels[labels->n_labels++] = label;
-    }
-    return labels;
-}
-
-static void add_label(Mesos__V1__Labels *labels, const char *key, const char *value,
-                      struct arena *arena)
+void task_add_label(Mesos__V1__Labels *labels, const char *key, const char *value,
+                    struct arena *arena)
 {
     Mesos__V1__Label *label = WIRE_NEW(arena, Mesos__V1__Label, mesos__v1__label);
     label->key = TEXT(key);
     label->value = TEXT(value);
     labels->labels[labels->n_labels++] = label;
+}
+
+Mesos__V1__Labels *task_labels(const struct json_tree *from, size_t room, struct arena *arena)
+{
+    Mesos__V1__Labels *labels = WIRE_NEW(arena, Mesos__V1__Labels, mesos__v1__labels);
+    labels->labels = arena_calloc(arena, from->count + room + 1, sizeof(*labels->labels));
+    JSON_TREE_FOREACH (from, one)
+        task_add_label(labels, one->key, one->text, arena);
+    return labels;
 }
 
 // ---- ports ----
@@ -79,10 +75,10 @@ Mesos__V1__DiscoveryInfo *task_discovery(const struct instance *i, size_t first,
             port->name = TEXT(spec->ports[at].name);
             port->protocol = TEXT(protocols[p]);
             port->labels = task_labels(spec->ports[at].labels, 2, arena);
-            add_label(port->labels, "network-scope", is_host ? "host" : "container", arena);
+            task_add_label(port->labels, "network-scope", is_host ? "host" : "container", arena);
             if (!is_host && spec->ports[at].networks->count > 0)
-                add_label(port->labels, "network-name", spec->ports[at].networks->first->text,
-                          arena);
+                task_add_label(port->labels, "network-name", spec->ports[at].networks->first->text,
+                               arena);
             discovery->ports->ports[discovery->ports->n_ports++] = port;
         }
     }
@@ -146,6 +142,44 @@ static Mesos__V1__CommandInfo *make_command(const struct json_tree *definition, 
 }
 
 // ---- the container ----
+
+void task_add_limits(Mesos__V1__TaskInfo *task, const struct json_tree *limits, struct arena *arena)
+{
+    task->limits = arena_calloc(arena, limits->count + 1, sizeof(*task->limits));
+    JSON_TREE_FOREACH (limits, one) {
+        Mesos__V1__TaskInfo__LimitsEntry *entry =
+            WIRE_NEW(arena, Mesos__V1__TaskInfo__LimitsEntry, mesos__v1__task_info__limits_entry);
+        entry->key = TEXT(one->key);
+        entry->value = WIRE_NEW(arena, Mesos__V1__Value__Scalar, mesos__v1__value__scalar);
+        entry->value->value =
+            one->type == JSON_TREE_TEXT ? (double)INFINITY : json_tree_number(limits, one->key);
+        task->limits[task->n_limits++] = entry;
+    }
+}
+
+Mesos__V1__LinuxInfo *task_linux_info(const struct json_tree *given, struct arena *arena)
+{
+    const struct json_tree *ipc = json_tree_get(given, "ipcInfo");
+    const struct json_tree *seccomp = json_tree_get(given, "seccomp");
+    if (given->type == JSON_TREE_NULL)
+        return NULL;
+    Mesos__V1__LinuxInfo *info = WIRE_NEW(arena, Mesos__V1__LinuxInfo, mesos__v1__linux_info);
+    if (ipc->type != JSON_TREE_NULL) {
+        info->has_ipc_mode = true;
+        info->ipc_mode = strcmp(json_tree_text(ipc, "mode"), "PRIVATE") == 0
+                             ? MESOS__V1__LINUX_INFO__IPC_MODE__PRIVATE
+                             : MESOS__V1__LINUX_INFO__IPC_MODE__SHARE_PARENT;
+        info->has_shm_size = json_tree_has(ipc, "shmSize");
+        info->shm_size = (uint32_t)json_tree_integer(ipc, "shmSize");
+    }
+    if (seccomp->type != JSON_TREE_NULL) {
+        info->seccomp = WIRE_NEW(arena, Mesos__V1__SeccompInfo, mesos__v1__seccomp_info);
+        info->seccomp->profile_name = doc_optional(seccomp, "profileName");
+        info->seccomp->has_unconfined = json_tree_is_true(seccomp, "unconfined");
+        info->seccomp->unconfined = info->seccomp->has_unconfined;
+    }
+    return info;
+}
 
 // A port without names belongs to all networks.
 static bool is_in_network(const struct spec_port *port, const struct json_tree *network)
@@ -258,7 +292,7 @@ static Mesos__V1__ContainerInfo *make_container(const struct instance *i, const 
     bool is_docker = doc_is(from, "type", "DOCKER");
     container->type = is_docker ? CONTAINER(TYPE__DOCKER) : CONTAINER(TYPE__MESOS);
     volumes_add(container, definition, json_tree_get(from, "volumes"), arena);
-    container->linux_info = isolation_make_linux(json_tree_get(from, "linuxInfo"), arena);
+    container->linux_info = task_linux_info(json_tree_get(from, "linuxInfo"), arena);
     container->network_infos =
         arena_calloc(arena, networks->count + 1, sizeof(*container->network_infos));
     if (is_docker) {
@@ -306,13 +340,20 @@ Mesos__V1__TaskInfo *task_make(const struct marathon *m, const struct instance *
     task->container = make_container(i, task->task_id->value, arena);
     task->health_check = app_health_make(i, arena);
     task->check = task_check_make(i, arena);
-    isolation_add_limits(task, json_tree_get(definition, "resourceLimits"), arena);
+    task_add_limits(task, json_tree_get(definition, "resourceLimits"), arena);
     task->labels = task_labels(json_tree_get(definition, "labels"), 0, arena);
     task->discovery = task_discovery(i, 0, i->app->spec.port_count, arena);
     if (grace->type != JSON_TREE_NULL)
         task->kill_policy = task_kill_policy(
             time_from_s(json_tree_integer(definition, "taskKillGracePeriodSeconds")), arena);
-    if (i->app->run != NULL)
-        run_fill_task(i, task, arena);
+    const struct run *run = i->app->run;
+    int64_t most = run != NULL ? json_tree_integer(json_tree_get(run->job->definition, "run"),
+                                                   "maxCompletionTime")
+                               : 0;
+    if (most > 0) {
+        task->max_completion_time =
+            WIRE_NEW(arena, Mesos__V1__DurationInfo, mesos__v1__duration_info);
+        task->max_completion_time->nanoseconds = time_from_s(most);
+    }
     return task;
 }

@@ -34,14 +34,6 @@ static void put_ranges(struct json_writer *w, const Mesos__V1__Value__Ranges *ra
     json_array_close(w);
 }
 
-static void put_set(struct json_writer *w, const Mesos__V1__Value__Set *set)
-{
-    DOC_OPEN_ARRAY(w, "set");
-    for (size_t i = 0; i < set->n_item; i++)
-        json_string(w, set->item[i]);
-    json_array_close(w);
-}
-
 static void put_value(struct json_writer *w, const Mesos__V1__Value__Scalar *scalar,
                       const Mesos__V1__Value__Ranges *ranges, const Mesos__V1__Value__Set *set)
 {
@@ -50,14 +42,7 @@ static void put_value(struct json_writer *w, const Mesos__V1__Value__Scalar *sca
     if (ranges != NULL)
         put_ranges(w, ranges);
     if (set != NULL)
-        put_set(w, set);
-}
-
-static const char *role_of(const Mesos__V1__Resource *r)
-{
-    const char *role =
-        r->n_reservations > 0 ? r->reservations[r->n_reservations - 1]->role : r->role;
-    return role != NULL ? role : "*";
+        doc_put_texts(w, "set", set->item, set->n_item);
 }
 
 static void put_offer(struct json_writer *w, const Mesos__V1__Offer *offer)
@@ -69,9 +54,11 @@ static void put_offer(struct json_writer *w, const Mesos__V1__Offer *offer)
     DOC_OPEN_ARRAY(w, "resources");
     for (size_t i = 0; i < offer->n_resources; i++) {
         const Mesos__V1__Resource *r = offer->resources[i];
+        const char *role =
+            r->n_reservations > 0 ? r->reservations[r->n_reservations - 1]->role : r->role;
         json_object_open(w);
         JSON_KEY_STRING(w, "name", r->name);
-        JSON_KEY_STRING(w, "role", role_of(r));
+        JSON_KEY_STRING(w, "role", role != NULL ? role : "*");
         put_value(w, r->scalar, r->ranges, r->set);
         json_object_close(w);
     }

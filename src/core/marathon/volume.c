@@ -63,13 +63,10 @@ struct json_tree *volumes_read(struct problems *p, const struct json_tree *given
     if (given->type != JSON_TREE_ARRAY && given->count > 0)
         problem_add_type(p, at, "jsarray");
     JSON_TREE_FOREACH (given, one) {
-        if (one->type == JSON_TREE_OBJECT)
-            json_tree_add(list, shape_object(p, one,
-                                             json_tree_has(one, "secret") ? secret_volume_fields
-                                                                          : volume_fields,
-                                             &item));
-        else
-            problem_add_type(p, &item, "jsobject");
+        const struct field *fields =
+            json_tree_has(one, "secret") ? secret_volume_fields : volume_fields;
+        if (problem_expect(p, &item, one, JSON_TREE_OBJECT))
+            json_tree_add(list, shape_object(p, one, fields, &item));
         item.index++;
     }
     return list;
@@ -90,24 +87,18 @@ bool volumes_have(const struct json_tree *app, const char *kind)
 
 // ---- defaults ----
 
-// Instances come back to their volumes: so the old one ends before the new one starts, and none
-// takes the place of one that is out of sight.
-void volumes_set_defaults(struct problems *p, struct json_tree *app)
+// Instances return to their volumes. So the old one must end before the new one starts, and an
+// unreachable one is not replaced.
+void volumes_set_defaults(struct problems *p, struct json_tree *holder, const char *upgrade_key,
+                          bool is_persistent)
 {
-    bool is_persistent = volumes_have(app, "persistent");
-    struct json_tree *upgrade = json_tree_find(app, "upgradeStrategy");
-    if (!is_persistent && !volumes_have(app, "external"))
-        return;
-    if (upgrade == NULL || upgrade->type == JSON_TREE_NULL) {
-        upgrade = doc_object(p->arena);
-        json_tree_set(app, "upgradeStrategy", upgrade);
+    struct json_tree *upgrade = doc_default(holder, upgrade_key, doc_object(p->arena));
+    if (upgrade->type == JSON_TREE_OBJECT) {
+        doc_default(upgrade, "minimumHealthCapacity", json_tree_new_double(p->arena, 0.5));
+        doc_default(upgrade, "maximumOverCapacity", json_tree_new_double(p->arena, 0));
     }
-    if (upgrade->type == JSON_TREE_OBJECT && !json_tree_has(upgrade, "minimumHealthCapacity"))
-        json_tree_set(upgrade, "minimumHealthCapacity", json_tree_new_double(p->arena, 0.5));
-    if (upgrade->type == JSON_TREE_OBJECT && !json_tree_has(upgrade, "maximumOverCapacity"))
-        json_tree_set(upgrade, "maximumOverCapacity", json_tree_new_double(p->arena, 0));
-    if (is_persistent && !json_tree_has(app, "unreachableStrategy"))
-        doc_set_text(p->arena, app, "unreachableStrategy", "disabled");
+    if (is_persistent)
+        doc_default(holder, "unreachableStrategy", doc_text(p->arena, "disabled"));
 }
 
 // ---- checks ----

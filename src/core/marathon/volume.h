@@ -11,12 +11,12 @@
 extern const struct field persistent_fields[]; // of `persistent`, in apps and pods
 
 // container.volumes of an app, for its table of fields.
-struct json_tree *volumes_read(struct problems *p, const struct json_tree *given,
-                               const struct place *at);
+field_read_fn volumes_read;
 // Whether any of an app's volumes outlives its tasks: "persistent" or "external".
 bool volumes_have(const struct json_tree *app, const char *kind);
-// Defaults that come with such volumes, in the place of those of other apps.
-void volumes_set_defaults(struct problems *p, struct json_tree *app);
+// Sets the defaults that such volumes imply, in an app or in a pod's `scheduling`.
+void volumes_set_defaults(struct problems *p, struct json_tree *holder, const char *upgrade_key,
+                          bool is_persistent);
 void volumes_check(struct problems *p, const struct json_tree *app, const struct place *at);
 
 // Of one that is persistent.

@@ -119,8 +119,7 @@ void events_subscribe(void *ctx, struct http_request *r)
     l->stream = http_respond_stream(r, "text/event-stream;charset=utf-8", headers, 1, on_close, l);
     http_stream_set_queue_max(l->stream, QUEUE_SIZE_MAX);
     list_append(&server->streams, &l->link);
-    if (server->beat.run == NULL)
-        server->beat.run = on_beat;
+    server->beat.run = on_beat;
     if (!timer_is_set(&server->beat))
         env_timer_set(server->env, &server->beat, BEAT_NS);
     tell(server, "event_stream_attached", l->peer);

@@ -143,11 +143,6 @@ size_t marathon_flags_tables(const struct flag_table **ret_tables)
     return TABLE_COUNT;
 }
 
-void marathon_flags_free(struct marathon_flags *flags)
-{
-    flags_free(tables, TABLE_COUNT, flags);
-}
-
 // ---- the command line ----
 
 static const struct flag *find_row(const char *argument)
@@ -198,15 +193,6 @@ static void hide_secrets(int argc, char *const argv[])
     }
 }
 
-static int check_number(const char *name, int64_t value, int64_t least, int64_t most,
-                        struct error *err)
-{
-    return value >= least && value <= most
-               ? 0
-               : error_set(err, -EINVAL, "Flag '%s' must be between %lld and %lld", name,
-                           (long long)least, (long long)most);
-}
-
 static int check(struct marathon_flags *f, struct error *err)
 {
     const int64_t ms_max = INT64_C(1000) * 86400 * 3650;
@@ -229,12 +215,11 @@ static int check(struct marathon_flags *f, struct error *err)
         {"zk_session_timeout", f->zk_session_timeout, 1000, ms_max},
         {"zk_timeout", f->zk_timeout, 1000, ms_max},
     };
-    for (size_t i = 0; i < ARRAY_COUNT(numbers); i++) {
-        int r =
-            check_number(numbers[i].name, numbers[i].value, numbers[i].least, numbers[i].most, err);
-        if (r < 0)
-            return r;
-    }
+    for (size_t i = 0; i < ARRAY_COUNT(numbers); i++)
+        if (numbers[i].value < numbers[i].least || numbers[i].value > numbers[i].most)
+            return error_set(err, -EINVAL, "Flag '%s' must be between %lld and %lld",
+                             numbers[i].name, (long long)numbers[i].least,
+                             (long long)numbers[i].most);
     if (f->work_dir == NULL && f->zk == NULL)
         return error_set(err, -EINVAL,
                          "State has to be kept somewhere: give --work_dir=DIRECTORY to a service "
@@ -401,6 +386,6 @@ int marathon_flags_parse(struct marathon_flags *flags, int argc, char *const arg
         r = read_tls(flags, given + first_tls, environment, err);
     name_level(flags);
     if (r != 0)
-        marathon_flags_free(flags);
+        flags_free(tables, TABLE_COUNT, flags);
     return r;
 }

@@ -62,4 +62,3 @@ struct marathon_flags {
 int marathon_flags_parse(struct marathon_flags *flags, int argc, char *const argv[],
                          char *const environment[], struct error *err);
 size_t marathon_flags_tables(const struct flag_table **ret_tables);
-void marathon_flags_free(struct marathon_flags *flags);

@@ -13,7 +13,6 @@
 #include "dashboard/assets.h"
 #include "marathond/internal.h"
 #include "net/transport.h"
-#include "wire/json_tree.h"
 
 #define JSON_TYPE "application/json"
 #define TEXT_TYPE "text/plain; charset=utf-8"
@@ -91,11 +90,17 @@ void http_respond_error(struct marathon_server *server, struct http_request *r, 
     marathon_answer_free(&answer);
 }
 
-static void respond_answer(struct marathon_server *server, struct http_request *r,
-                           struct marathon_answer *answer)
+static void free_answer(struct held_answer *held)
 {
+    marathon_answer_free(&held->answer);
+    mem_free(held);
+}
+
+void http_send_answer(struct marathon_server *server, struct held_answer *held)
+{
+    struct marathon_answer *answer = &held->answer;
     struct http_header headers[HEADERS_MAX];
-    size_t count = put_headers(server, r, headers);
+    size_t count = put_headers(server, held->request, headers);
     if (answer->deployment[0] != '\0')
         headers[count++] = (struct http_header){"Marathon-Deployment-Id", answer->deployment};
     if (answer->location != NULL)
@@ -103,18 +108,10 @@ static void respond_answer(struct marathon_server *server, struct http_request *
     if (answer->allow != NULL)
         headers[count++] = (struct http_header){"Allow", answer->allow};
     CHECK(count <= HEADERS_MAX);
-    http_respond_buf(r, answer->status,
-                     answer->body.size == 0 ? NULL
-                     : answer->is_text      ? TEXT_TYPE
-                                            : JSON_TYPE,
+    const char *type = answer->is_text ? TEXT_TYPE : JSON_TYPE;
+    http_respond_buf(held->request, answer->status, answer->body.size > 0 ? type : NULL,
                      &answer->body, headers, count);
-}
-
-void http_send_answer(struct marathon_server *server, struct held_answer *held)
-{
-    respond_answer(server, held->request, &held->answer);
-    marathon_answer_free(&held->answer);
-    mem_free(held);
+    free_answer(held);
 }
 
 void http_drop_answer(struct held_answer *held)
@@ -122,8 +119,7 @@ void http_drop_answer(struct held_answer *held)
     http_respond_text(held->request, 503,
                       "This service is ending; whether the change was kept is "
                       "not known\n");
-    marathon_answer_free(&held->answer);
-    mem_free(held);
+    free_answer(held);
 }
 
 void http_put_off_answer(struct marathon_server *server, struct held_answer *held)
@@ -131,8 +127,7 @@ void http_put_off_answer(struct marathon_server *server, struct held_answer *hel
     http_respond_error(server, held->request, 503,
                        "The service cannot write its state, and its log says why. This change is "
                        "made when it can, unless it is started anew before");
-    marathon_answer_free(&held->answer);
-    mem_free(held);
+    free_answer(held);
 }
 
 // ---- the core's ----
@@ -162,15 +157,6 @@ void http_refuse_more(struct marathon_server *server, struct http_request *r)
                        "Too many answers wait to be read (--max_answers_size): ask again");
 }
 
-// Who does not read his answers must not take all memory. False: it has been answered.
-static bool has_room(struct marathon_server *server, struct http_request *r)
-{
-    if (transport_queued_by_all() <= server->flags->max_answers_size)
-        return true;
-    http_refuse_more(server, r);
-    return false;
-}
-
 static bool wants_text(const struct http_request *r)
 {
     const char *accept = http_get_header(r, "Accept");
@@ -189,8 +175,13 @@ void http_serve(void *ctx, struct http_request *r)
         respond(server, r, 200, JSON_TYPE, &nothing);
         return;
     }
-    if (!is_ready(server, r) || (is_looking && !has_room(server, r)))
+    if (!is_ready(server, r))
         return;
+    // Clients that do not read their responses must not use up all memory.
+    if (is_looking && transport_queued_by_all() > server->flags->max_answers_size) {
+        http_refuse_more(server, r);
+        return;
+    }
     if (!is_looking && !server_can_write(server)) {
         http_respond_error(server, r, 503,
                            "The service cannot write its state, and its log says why. Nothing was "
@@ -261,8 +252,7 @@ static void put_config(const struct marathon_flags *flags, const char *hostname,
     JSON_KEY_I64(w, "decline_offer_duration", flags->decline_offer_duration);
     put_text(w, "default_network_name", flags->default_network_name);
     put_text(w, "env_vars_prefix", flags->env_vars_prefix);
-    DOC_OPEN_ARRAY(w, "features");
-    json_array_close(w);
+    DOC_KEY_RAW(w, "features", "[]");
     json_object_close(w);
 }
 
@@ -497,12 +487,9 @@ static void metrics(void *ctx, struct http_request *r)
     JSON_KEY_STRING(&w, "version", "5.0.0");
     put_numbers(numbers, true, &w);
     put_numbers(numbers, false, &w);
-    static const char *const others[] = {"histograms", "meters", "timers"};
-    for (size_t i = 0; i < ARRAY_COUNT(others); i++) {
-        json_key(&w, others[i]);
-        json_object_open(&w);
-        json_object_close(&w);
-    }
+    DOC_KEY_RAW(&w, "histograms", "{}");
+    DOC_KEY_RAW(&w, "meters", "{}");
+    DOC_KEY_RAW(&w, "timers", "{}");
     json_object_close(&w);
     respond(server, r, 200, JSON_TYPE, &body);
 }

@@ -118,6 +118,9 @@ void sandbox_look(void *ctx, struct http_request *r); // GET /agent/AGENT/files/
 // What the service says to the master who it is: a header's value, in the arena; NULL: nothing.
 const char *sandbox_login(const struct marathon_server *server, struct arena *arena);
 
+// The path at the master for the task that the request names with ?task=.
+const char *sandbox_task_target(const struct marathon_server *server, struct http_request *r);
+
 // ---- shell.c ----
 void shell_serve(void *ctx, struct http_request *r); // POST /shell
 

@@ -69,7 +69,7 @@ const char *sandbox_login(const struct marathon_server *server, struct arena *ar
     return arena_strdup(arena, header.data);
 }
 
-static const char *make_task_target(const struct marathon_server *server, struct http_request *r)
+const char *sandbox_task_target(const struct marathon_server *server, struct http_request *r)
 {
     AUTO_BUF struct buf target = BUF_INIT;
     buf_puts(&target, "/tasks?framework_id=");
@@ -100,7 +100,7 @@ void sandbox_look(void *ctx, struct http_request *r)
             .host = arena_strdup(arena, master.host),
             .port = master.port,
             .name = "The master",
-            .target = is_task ? make_task_target(server, r) : make_target(r, view),
+            .target = is_task ? sandbox_task_target(server, r) : make_target(r, view),
             .authorization = sandbox_login(server, arena),
             .own_realm = REALM,
         };

@@ -534,14 +534,11 @@ const char *server_scheme(const struct marathon_server *server)
 
 bool server_leader(const struct marathon_server *server, char *ret_address, size_t size)
 {
-    if (server->leads) {
-        snprintf(ret_address, size, "%s:%u", server->hostname,
-                 (unsigned)marathon_server_port(server));
-        return true;
-    }
-    if (server->leader == NULL || server->leader->hostname == NULL)
+    if (!server->leads && (server->leader == NULL || server->leader->hostname == NULL))
         return false;
-    snprintf(ret_address, size, "%s:%u", server->leader->hostname, (unsigned)server->leader->port);
+    snprintf(ret_address, size, "%s:%u",
+             server->leads ? server->hostname : server->leader->hostname,
+             (unsigned)(server->leads ? marathon_server_port(server) : server->leader->port));
     return true;
 }
 
@@ -552,20 +549,19 @@ static int join_election(struct marathon_server *server, struct error *err)
                                                         .on_failed = on_election_failed};
     Mesos__V1__MasterInfo info = MESOS__V1__MASTER_INFO__INIT;
     Mesos__V1__Address address = MESOS__V1__ADDRESS__INIT;
-    AUTO_FREE char *id =
-        mem_printf("%s:%u", server->hostname, (unsigned)marathon_server_port(server));
-    AUTO_FREE char *pid =
-        mem_printf("marathon@%s:%u", server->ip, (unsigned)marathon_server_port(server));
+    uint16_t port = marathon_server_port(server);
+    AUTO_FREE char *id = mem_printf("%s:%u", server->hostname, (unsigned)port);
+    AUTO_FREE char *pid = mem_printf("marathon@%s:%u", server->ip, (unsigned)port);
     struct in_addr number = {0};
     inet_pton(AF_INET, server->ip, &number);
     info.id = id;
     info.pid = pid;
     info.ip = number.s_addr;
-    info.port = marathon_server_port(server);
+    info.port = port;
     info.hostname = server->hostname;
     address.hostname = server->hostname;
     address.ip = server->ip;
-    address.port = marathon_server_port(server);
+    address.port = port;
     info.address = &address;
     struct election_options options = {
         .url = server->flags->zk,

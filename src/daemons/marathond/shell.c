@@ -21,7 +21,6 @@
 #include "base/uuid.h"
 #include "marathond/internal.h"
 #include "net/http_client.h"
-#include "wire/json_tree.h"
 #include "wire/recordio.h"
 
 #define SHELL_MAGIC UINT32_C(0x5348454c)
@@ -32,6 +31,20 @@
     "export TERM=dumb PROMPT_DIRTRIM=1; if command -v bash >/dev/null 2>&1; then exec bash "       \
     "--noediting -i; fi; "                                                                         \
     "exec sh -i"
+
+// Calls to the agent. Their arguments need no escapes: ids, numbers, base64, or JSON.
+#define CONTAINER_ID "\"container_id\":{\"value\":\"%s\",\"parent\":%s}"
+#define LAUNCH_SESSION                                                                             \
+    "{\"type\":\"LAUNCH_NESTED_CONTAINER_SESSION\",\"launch_nested_container_session\":"           \
+    "{" CONTAINER_ID ",\"command\":{\"shell\":true,\"value\":\"" COMMAND "\"},"                    \
+    "\"container\":{\"type\":\"MESOS\",\"tty_info\":{\"window_size\":{\"rows\":%d,\"columns\":%d}" \
+    "}}}}"
+#define ATTACH_INPUT(body)                                                                         \
+    "{\"type\":\"ATTACH_CONTAINER_INPUT\",\"attach_container_input\":{" body "}}"
+#define INPUT_TARGET ATTACH_INPUT("\"type\":\"CONTAINER_ID\"," CONTAINER_ID)
+#define INPUT_DATA                                                                                 \
+    ATTACH_INPUT("\"type\":\"PROCESS_IO\",\"process_io\":{\"type\":\"DATA\","                      \
+                 "\"data\":{\"type\":\"STDIN\",\"data\":\"%s\"}}")
 
 enum {
     SHELL_COUNT_MAX = 50,
@@ -212,38 +225,6 @@ static void on_session_end(void *ctx, struct http_call *call, const struct error
     fail(s, s->status == 401 ? 403 : 502, text);
 }
 
-static void put_container(const struct shell *s, struct json_writer *w)
-{
-    DOC_OPEN_OBJECT(w, "container_id");
-    JSON_KEY_STRING(w, "value", s->id);
-    DOC_KEY_RAW(w, "parent", s->container);
-    json_object_close(w);
-}
-
-static void put_session(const struct shell *s, struct buf *out)
-{
-    struct json_writer w;
-    doc_begin(&w, out);
-    JSON_KEY_STRING(&w, "type", "LAUNCH_NESTED_CONTAINER_SESSION");
-    DOC_OPEN_OBJECT(&w, "launch_nested_container_session");
-    put_container(s, &w);
-    DOC_OPEN_OBJECT(&w, "command");
-    JSON_KEY_BOOL(&w, "shell", true);
-    JSON_KEY_STRING(&w, "value", COMMAND);
-    json_object_close(&w);
-    DOC_OPEN_OBJECT(&w, "container");
-    JSON_KEY_STRING(&w, "type", "MESOS");
-    DOC_OPEN_OBJECT(&w, "tty_info");
-    DOC_OPEN_OBJECT(&w, "window_size");
-    JSON_KEY_I64(&w, "rows", s->rows);
-    JSON_KEY_I64(&w, "columns", s->columns);
-    json_object_close(&w);
-    json_object_close(&w);
-    json_object_close(&w);
-    json_object_close(&w);
-    json_object_close(&w);
-}
-
 // ---- the way there ----
 
 static void take_agent(struct shell *s, const struct json_tree *answer)
@@ -260,7 +241,7 @@ static void take_agent(struct shell *s, const struct json_tree *answer)
         fail(s, 502, "The agent of this task is away");
         return;
     }
-    put_session(s, &call);
+    buf_printf(&call, LAUNCH_SESSION, s->id, s->container, (int)s->rows, (int)s->columns);
     struct http_call_options options = {
         .method = "POST",
         .target = "/api/v1",
@@ -278,8 +259,7 @@ static void take_agent(struct shell *s, const struct json_tree *answer)
 static void take_task(struct shell *s, const struct json_tree *answer)
 {
     const struct json_tree *task = json_tree_get(answer, "tasks")->first, *container = NULL;
-    AUTO_BUF struct buf target = BUF_INIT, json = BUF_INIT;
-    struct json_writer w;
+    AUTO_BUF struct buf target = BUF_INIT;
     if (task != NULL) {
         JSON_TREE_FOREACH (json_tree_get(task, "statuses"), one) {
             const struct json_tree *id =
@@ -291,9 +271,7 @@ static void take_task(struct shell *s, const struct json_tree *answer)
         fail(s, 404, "This task does not run");
         return;
     }
-    json_begin(&w, &json);
-    json_tree_put(&w, container);
-    s->container = buf_take(&json);
+    s->container = doc_print(container);
     buf_puts(&target, "/slaves?slave_id=");
     text_percent_encode(&target, json_tree_text(task, "slave_id"));
     ask_master(s, target.data, take_agent);
@@ -333,7 +311,6 @@ static void open_shell(struct marathon_server *server, struct http_request *r)
     }
     struct shell *s = mem_zalloc(sizeof(*s));
     struct uuid uuid;
-    AUTO_BUF struct buf target = BUF_INIT;
     env_random(uuid.bytes, sizeof(uuid.bytes));
     uuid_text(&uuid, s->id);
     s->magic = SHELL_MAGIC;
@@ -347,11 +324,7 @@ static void open_shell(struct marathon_server *server, struct http_request *r)
     list_append(&server->shells, &s->link);
     http_on_abort(r, on_abort, s);
     s->client = http_client_new(server->env, master.host, master.port);
-    buf_puts(&target, "/tasks?framework_id=");
-    text_percent_encode(&target, marathon_framework_id(server->core));
-    buf_puts(&target, "&task_id=");
-    text_percent_encode(&target, task);
-    ask_master(s, target.data, take_task);
+    ask_master(s, sandbox_task_target(server, r), take_task);
 }
 
 // ---- what is typed ----
@@ -380,34 +353,6 @@ static void on_typed_end(void *ctx, struct http_call *call, const struct error *
     CHECK_CAST(shell, SHELL_MAGIC, ctx)->typed_count--;
 }
 
-// ATTACH_CONTAINER_INPUT as two records: where, and what.
-static void put_typed(const struct shell *s, const void *data, size_t size, struct buf *out)
-{
-    for (int is_data = 0; is_data <= 1; is_data++) {
-        AUTO_BUF struct buf record = BUF_INIT, text = BUF_INIT;
-        struct json_writer w;
-        doc_begin(&w, &record);
-        JSON_KEY_STRING(&w, "type", "ATTACH_CONTAINER_INPUT");
-        DOC_OPEN_OBJECT(&w, "attach_container_input");
-        JSON_KEY_STRING(&w, "type", is_data ? "PROCESS_IO" : "CONTAINER_ID");
-        if (is_data) {
-            base64_encode(data, size, &text);
-            DOC_OPEN_OBJECT(&w, "process_io");
-            JSON_KEY_STRING(&w, "type", "DATA");
-            DOC_OPEN_OBJECT(&w, "data");
-            JSON_KEY_STRING(&w, "type", "STDIN");
-            JSON_KEY_STRING(&w, "data", text.data);
-            json_object_close(&w);
-            json_object_close(&w);
-        } else {
-            put_container(s, &w);
-        }
-        json_object_close(&w);
-        json_object_close(&w);
-        recordio_put(out, record.data, record.size);
-    }
-}
-
 static void type(struct shell *s, struct http_request *r)
 {
     static const struct http_call_callbacks callbacks = {on_typed_head, on_typed_data,
@@ -422,7 +367,12 @@ static void type(struct shell *s, struct http_request *r)
         return;
     }
     if (size > 0) {
-        put_typed(s, data, size, &records);
+        AUTO_BUF struct buf base64 = BUF_INIT;
+        base64_encode(data, size, &base64);
+        AUTO_FREE char *target = mem_printf(INPUT_TARGET, s->id, s->container);
+        AUTO_FREE char *input = mem_printf(INPUT_DATA, base64.data);
+        recordio_put(&records, target, strlen(target));
+        recordio_put(&records, input, strlen(input));
         struct http_call_options options = {
             .method = "POST",
             .target = "/api/v1",
