@@ -70,8 +70,7 @@ static void note_failure(struct autoscale *a, const char *format, const char *te
 static void ask_later(struct autoscale *a)
 {
     struct marathon *m = a->app->marathon;
-    int64_t interval =
-        time_from_s(json_tree_integer(rules_of(a->app->definition), "intervalSeconds"));
+    int64_t interval = doc_duration_ns(rules_of(a->app->definition), "intervalSeconds");
     timer_set(&m->timers, &a->timer, time_add(m->now.mono, interval));
 }
 
@@ -187,7 +186,7 @@ static void take_amount(struct autoscale *a, double amount, bool has_waiting)
         a->low_most = a->wanted;
     }
     a->low_most = a->wanted > a->low_most ? a->wanted : a->low_most;
-    if (now - a->low_since < time_from_s(json_tree_integer(rules, "idleSeconds")))
+    if (now - a->low_since < doc_duration_ns(rules, "idleSeconds"))
         return;
     a->low_since = 0;
     autoscale_set_number(app, a->low_most);

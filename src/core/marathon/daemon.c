@@ -8,9 +8,7 @@
 // waits to be started there anew.
 
 #include <math.h>
-#include <string.h>
 
-#include "base/mem.h"
 #include "marathon/internal.h"
 
 #define LOST_NS (30 * NS_PER_S) // after which an agent that offers nothing has gone

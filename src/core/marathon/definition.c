@@ -8,7 +8,6 @@
 
 #include <string.h>
 
-#include "base/text.h"
 #include "marathon/check.h"
 #include "marathon/definition_fields.h"
 #include "marathon/id.h"

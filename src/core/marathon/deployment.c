@@ -5,7 +5,6 @@
 // and stop is settle.c's matter.
 
 #include <stdio.h>
-#include <string.h>
 
 #include "base/check.h"
 #include "base/mem.h"
@@ -286,18 +285,6 @@ static void end(struct marathon *m, struct deployment *d, const char *event)
     deployment_free(d);
 }
 
-// Its record has all actions, so it is not written for each of them. One that a new process finds
-// undone, and is done, takes it a look.
-static void note_done(struct marathon *m, struct deployment *d, struct plan_action *action)
-{
-    struct step *step = &d->steps[d->current];
-    action->is_done = true;
-    if (++step->unkept * 16 < step->count)
-        return;
-    step->unkept = 0;
-    marathon_keep(m, "deployment", d->id);
-}
-
 // True: all of them are done. There may be thousands, and what happens is about a few of them.
 static bool look_at_actions(struct marathon *m, struct deployment *d)
 {
@@ -314,7 +301,13 @@ static bool look_at_actions(struct marathon *m, struct deployment *d)
             is_done = false;
             continue;
         }
-        note_done(m, d, action);
+        action->is_done = true;
+        // The record holds all actions, so it is written only for each sixteenth of them. After a
+        // restart, a finished action that was stored as unfinished is merely checked again.
+        if (++step->unkept * 16 >= step->count) {
+            step->unkept = 0;
+            marathon_keep(m, "deployment", d->id);
+        }
         // From now on it is kept as it is.
         if (app != NULL && action->type != PLAN_STOP)
             app->plan = action->type == PLAN_START ? PLAN_NONE : PLAN_SCALE;

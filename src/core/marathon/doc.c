@@ -55,6 +55,11 @@ bool doc_is(const struct json_tree *object, const char *key, const char *text)
     return strcmp(json_tree_text(object, key), text) == 0;
 }
 
+int64_t doc_duration_ns(const struct json_tree *object, const char *key)
+{
+    return time_from_s(json_tree_integer(object, key));
+}
+
 char *doc_optional(const struct json_tree *object, const char *key)
 {
     const char *text = json_tree_text(object, key);

@@ -26,6 +26,7 @@ char *doc_print(const struct json_tree *tree); // the caller frees it; NULL for 
 // ---- reading ----
 struct json_tree *doc_parse(struct arena *arena, const char *text); // NULL: it is not JSON
 bool doc_is(const struct json_tree *object, const char *key, const char *text);
+int64_t doc_duration_ns(const struct json_tree *object, const char *key); // given in seconds
 // Returns the text of a member, or NULL if that is absent or empty.
 char *doc_optional(const struct json_tree *object, const char *key);
 // Copies an array of strings to the heap. Other items become NULL.

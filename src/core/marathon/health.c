@@ -51,11 +51,6 @@ static int32_t container_port_of(const struct json_tree *definition, size_t inde
     return 0;
 }
 
-static int64_t seconds_of(const struct json_tree *check, const char *key)
-{
-    return time_from_s(json_tree_integer(check, key));
-}
-
 static void read_check(struct health_plan *plan, const struct json_tree *definition,
                        const struct json_tree *from, struct health_check *check)
 {
@@ -70,10 +65,10 @@ static void read_check(struct health_plan *plan, const struct json_tree *definit
         .port = (int32_t)json_tree_integer(from, "port"),
         .index = (size_t)json_tree_integer(from, "portIndex"),
         .is_ipv6 = doc_is(from, "ipProtocol", "IPv6"),
-        .delay_ns = seconds_of(from, "delaySeconds"),
-        .interval_ns = seconds_of(from, "intervalSeconds"),
-        .timeout_ns = seconds_of(from, "timeoutSeconds"),
-        .grace_ms = seconds_of(from, "gracePeriodSeconds") / NS_PER_MS,
+        .delay_ns = doc_duration_ns(from, "delaySeconds"),
+        .interval_ns = doc_duration_ns(from, "intervalSeconds"),
+        .timeout_ns = doc_duration_ns(from, "timeoutSeconds"),
+        .grace_ms = doc_duration_ns(from, "gracePeriodSeconds") / NS_PER_MS,
         .failures_max = json_tree_integer(from, "maxConsecutiveFailures"),
         .shown = arena_strdup(plan->arena, shown),
     };

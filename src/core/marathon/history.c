@@ -3,7 +3,6 @@
 // How apps and groups were: each change is kept with what it replaced. A former state is today's,
 // with the changes since taken back, the newest first.
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/mem.h"

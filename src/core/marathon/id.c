@@ -23,14 +23,6 @@ static bool is_segment(const char *s, size_t size)
     return before != '.' && before != '-';
 }
 
-static void drop_last(struct buf *path)
-{
-    while (path->size > 0 && path->data[path->size - 1] != '/')
-        path->data[--path->size] = '\0';
-    if (path->size > 0)
-        path->data[--path->size] = '\0';
-}
-
 int id_resolve(struct arena *arena, const char *base, const char *text, const char **ret_id,
                struct error *err)
 {
@@ -40,7 +32,11 @@ int id_resolve(struct arena *arena, const char *base, const char *text, const ch
     for (const char *at = text; *at != '\0';) {
         size_t size = strcspn(at, "/");
         if (size == 2 && memcmp(at, "..", 2) == 0) {
-            drop_last(&path);
+            char *slash = path.size > 0 ? strrchr(path.data, '/') : NULL;
+            if (slash != NULL) {
+                *slash = '\0';
+                path.size = (size_t)(slash - path.data);
+            }
         } else if (size > 0 && !(size == 1 && at[0] == '.')) {
             if (!is_segment(at, size)) {
                 return error_set(

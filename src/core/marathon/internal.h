@@ -598,7 +598,6 @@ void jobs_resume(struct marathon *m); // all has been read
 int job_read(struct marathon *m, const char *id, const struct json_tree *json, struct error *err);
 int run_read(struct marathon *m, const char *ids, const struct json_tree *json, struct error *err);
 char *job_value_of(const struct marathon *m, const char *key); // of "job/" and "run/"
-struct app *run_app(const struct marathon *m, const char *id); // NULL: there is none
 // The end of the task of a run's instance, which may go with it.
 void run_take_end(struct marathon *m, struct instance *i, const Mesos__V1__TaskStatus *status);
 void run_forget_task(struct marathon *m, struct instance *i); // nobody will tell of it any more

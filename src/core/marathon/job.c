@@ -177,12 +177,8 @@ static void on_due(struct timer *timer, struct instant instant)
 static bool is_same_schedule(const struct json_tree *former, const struct json_tree *definition)
 {
     const struct json_tree *a = job_schedule(former), *b = job_schedule(definition);
-    static const char *const members[] = {"cron", "timezone"};
-    for (size_t i = 0; i < ARRAY_COUNT(members); i++)
-        if (a == NULL || b == NULL ||
-            !json_tree_is_equal(json_tree_get(a, members[i]), json_tree_get(b, members[i])))
-            return false;
-    return true;
+    return a != NULL && b != NULL && doc_is(a, "cron", json_tree_text(b, "cron")) &&
+           doc_is(a, "timezone", json_tree_text(b, "timezone"));
 }
 
 // A repetition whose start has passed begins at once.

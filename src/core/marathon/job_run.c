@@ -3,13 +3,10 @@
 // The course of a run. Its instance is like any other, but when its task has ended it is not
 // started again, unless the job's `restart` says so, or nothing ever ran.
 
-#include <stdio.h>
 #include <string.h>
 #include <time.h>
 
-#include "base/check.h"
 #include "base/mem.h"
-#include "marathon/id.h"
 #include "marathon/job.h"
 #include "model/task_state.h"
 
@@ -111,11 +108,6 @@ static void give_app(struct run *run, const struct json_tree *definition, int64_
     run->app->version = run->app->configured_at = run->app->scaled_at = version;
     app_define(run->app, definition);
     map_put(&m->run_apps, run->app->id, run->app);
-}
-
-struct app *run_app(const struct marathon *m, const char *id)
-{
-    return map_get(&m->run_apps, id);
 }
 
 struct run *run_start(struct job *job, const char *arguments, int64_t start_by,

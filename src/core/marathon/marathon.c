@@ -5,7 +5,6 @@
 #include "marathon/marathon.h"
 
 #include <errno.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>

@@ -8,7 +8,6 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "base/text.h"
 #include "marathon/internal.h"
 #include "marathon/pod.h"
 #include "marathon/reservation.h"
@@ -117,29 +116,24 @@ void marathon_take_offers(struct marathon *m, const Mesos__V1__Scheduler__Event_
     }
 }
 
-static void rescind(struct list *offers, const char *offer_id)
+// Frees the offer with that id; all of them if it is NULL.
+static void drop(struct list *offers, const char *id)
 {
     LIST_FOREACH (offers, struct offer, link, o)
-        if (strcmp(o->offer->id->value, offer_id) == 0)
+        if (id == NULL || strcmp(o->offer->id->value, id) == 0)
             free_offer(o);
 }
 
 void marathon_rescind(struct marathon *m, const char *offer_id)
 {
-    rescind(&m->offers, offer_id);
-    rescind(&m->new_offers, offer_id);
-}
-
-static void drop(struct list *offers)
-{
-    LIST_FOREACH (offers, struct offer, link, o)
-        free_offer(o);
+    drop(&m->offers, offer_id);
+    drop(&m->new_offers, offer_id);
 }
 
 void marathon_drop_offers(struct marathon *m)
 {
-    drop(&m->offers);
-    drop(&m->new_offers);
+    drop(&m->offers, NULL);
+    drop(&m->new_offers, NULL);
     m->is_placing = false;
 }
 
@@ -286,6 +280,15 @@ static enum why look(struct placing *p, struct offer *o)
         p->looks++;
     }
     return o->why;
+}
+
+static struct offer *choose(struct placing *p)
+{
+    struct offer *best = NULL;
+    LIST_FOREACH (&p->marathon->offers, struct offer, link, o)
+        if ((best == NULL || o->here < best->here) && look(p, o) == WHY_NOT)
+            best = o;
+    return best;
 }
 
 // ---- taking ----
@@ -511,8 +514,6 @@ static bool launch_at_home(struct placing *p, struct instance *i)
     return false;
 }
 
-static struct offer *choose(struct placing *p);
-
 // Has all that it needs reserved for it. It is launched when that is offered.
 static bool reserve(struct placing *p, struct instance *i)
 {
@@ -538,17 +539,6 @@ static bool reserve(struct placing *p, struct instance *i)
     o->is_converted = true;
     o->here++;
     return true;
-}
-
-static void sweep(struct marathon *m)
-{
-    LIST_FOREACH (&m->offers, struct offer, link, o) {
-        Mesos__V1__Offer__Operation *operations[RESERVATION_OPERATIONS];
-        size_t count = reservation_sweep(m, o->offer, o->arena, operations);
-        for (size_t i = 0; i < count; i++)
-            add_operation(o, operations[i]);
-        o->is_converted = o->is_converted || count > 0;
-    }
 }
 
 // ---- an app ----
@@ -584,15 +574,6 @@ static void count_others(struct placing *p)
     LIST_FOREACH (&p->marathon->offers, struct offer, link, offer)
         offer->here = (size_t)(uintptr_t)map_get(&agents, offer->offer->agent_id->value);
     map_free(&agents);
-}
-
-static struct offer *choose(struct placing *p)
-{
-    struct offer *best = NULL;
-    LIST_FOREACH (&p->marathon->offers, struct offer, link, o)
-        if ((best == NULL || o->here < best->here) && look(p, o) == WHY_NOT)
-            best = o;
-    return best;
 }
 
 // For /v2/queue: why these offers were of no use.
@@ -741,7 +722,7 @@ static void answer(struct marathon *m)
     call.decline = &body;
     if (body.n_offer_ids > 0)
         marathon_call(m, &call, MESOS__V1__SCHEDULER__CALL__TYPE__DECLINE);
-    drop(&m->offers);
+    drop(&m->offers, NULL);
 }
 
 // All that waits looks at the same offers, in as many steps as that takes.
@@ -753,7 +734,13 @@ void marathon_use_offers(struct marathon *m)
     if (!m->is_placing) {
         m->round++;
         m->launch_room = LAUNCHES_MAX;
-        sweep(m);
+        LIST_FOREACH (&m->offers, struct offer, link, o) {
+            Mesos__V1__Offer__Operation *operations[RESERVATION_OPERATIONS];
+            size_t count = reservation_sweep(m, o->offer, o->arena, operations);
+            for (size_t i = 0; i < count; i++)
+                add_operation(o, operations[i]);
+            o->is_converted = o->is_converted || count > 0;
+        }
     }
     m->is_placing = false;
     LIST_FOREACH (&m->waiting, struct app, waiting, app) {

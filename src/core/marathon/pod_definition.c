@@ -5,11 +5,9 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "base/text.h"
 #include "marathon/check.h"
 #include "marathon/constraint.h"
 #include "marathon/definition_fields.h"
-#include "marathon/id.h"
 #include "marathon/pod.h"
 #include "marathon/secret.h"
 #include "marathon/volume.h"

@@ -4,8 +4,6 @@
 // are nested in the executor's: they share its network and its sandbox, in which volumes without a
 // place of their own lie.
 
-#include <string.h>
-
 #include "base/check.h"
 #include "marathon/check.h"
 #include "marathon/pod.h"

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include <string.h>
-
 #include "marathon/pod.h"
 #include "model/value.h"
 

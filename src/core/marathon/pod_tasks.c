@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/utf8.h"
 #include "marathon/pod.h"
 #include "model/task_state.h"
 
@@ -60,15 +61,6 @@ struct pod_task *pod_find_task(const struct instance *i, const char *task_id)
             return &i->tasks[at];
     }
     return NULL;
-}
-
-// Not in the middle of a character.
-static char *copy_message(const char *text)
-{
-    size_t size = strnlen(text, MESSAGE_SIZE_MAX);
-    while (size > 0 && ((unsigned char)text[size] & 0xc0) == 0x80)
-        size--;
-    return mem_strndup(text, size);
 }
 
 // ---- the instance as one task ----
@@ -148,10 +140,10 @@ Mesos__V1__TaskStatus pod_take_status(struct marathon *m, struct instance *i, st
         task->since = marathon_now_ms(m);
         if (status->state == TASK(RUNNING) && task->started_at == 0)
             task->started_at = task->since;
+        const char *text = pod_task_is_over(task) ? status->message : NULL;
+        size_t size = text != NULL ? utf8_whole_size(text, strnlen(text, MESSAGE_SIZE_MAX)) : 0;
         mem_free(task->message);
-        task->message = status->message != NULL && pod_task_is_over(task)
-                            ? copy_message(status->message)
-                            : NULL;
+        task->message = text != NULL ? mem_strndup(text, size) : NULL;
         marathon_keep(m, "instance", i->id);
     }
     set_whole(i, &whole);

@@ -3,7 +3,6 @@
 #include "marathon/problems.h"
 
 #include <stdarg.h>
-#include <string.h>
 
 #include "base/buf.h"
 

@@ -3,7 +3,7 @@
 // Readiness checks: during a deployment a new instance counts once its check has had the right
 // answer. The service asks itself, by HTTP.
 
-#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/mem.h"
@@ -27,22 +27,11 @@ void instance_probe(struct marathon *m, struct instance *i)
         .host = is_mapped ? i->host : i->addresses[0],
         .port = (uint16_t)(is_mapped ? port : spec->ports[spec->readiness_port].container_port),
         .path = json_tree_text(spec->readiness, "path"),
-        .timeout_ns = time_from_s(json_tree_integer(spec->readiness, "timeoutSeconds")),
+        .timeout_ns = doc_duration_ns(spec->readiness, "timeoutSeconds"),
     };
-    int64_t interval = time_from_s(json_tree_integer(spec->readiness, "intervalSeconds"));
+    int64_t interval = doc_duration_ns(spec->readiness, "intervalSeconds");
     timer_set(&m->timers, &i->timer, time_add(m->now.mono, interval));
     m->effects.probe(m->ctx, &probe);
-}
-
-static bool is_right(const struct spec *spec, int status)
-{
-    JSON_TREE_FOREACH (json_tree_get(spec->readiness, "httpStatusCodesForReady"), one) {
-        char text[16];
-        snprintf(text, sizeof(text), "%d", status);
-        if (strcmp(one->text, text) == 0)
-            return true;
-    }
-    return false;
 }
 
 void marathon_take_probe(struct marathon *m, const char *id, int status, const char *type,
@@ -63,7 +52,10 @@ void marathon_take_probe(struct marathon *m, const char *id, int status, const c
         i->probe_type = mem_strdup(type != NULL ? type : "");
         i->probe_body = mem_strndup(body, strnlen(body, BODY_SIZE_MAX));
     }
-    if (!is_right(&i->app->spec, status))
+    bool is_ready = false;
+    JSON_TREE_FOREACH (json_tree_get(i->app->spec.readiness, "httpStatusCodesForReady"), one)
+        is_ready = is_ready || strtol(one->text, NULL, 10) == status;
+    if (!is_ready)
         return;
     i->readiness = READINESS_SHOWN;
     instance_set_timer(m, i);

@@ -168,29 +168,31 @@ static bool has_same_volumes(const struct spec *a, const struct spec *b)
     return is_same;
 }
 
-// What differs; NULL: nothing that is reserved.
-static const char *find_difference(const struct spec *a, const struct spec *b)
+// Names what `definition` would change of the app's reservations. Returns NULL if nothing.
+static const char *find_difference(const struct app *app, struct json_tree *definition)
 {
-    return !has_same_volumes(a, b)         ? "persistent volumes"
-           : strcmp(a->role, b->role) != 0 ? "'role'"
-           : a->cpus != b->cpus            ? "'cpus'"
-           : a->mem != b->mem              ? "'mem'"
-           : a->disk != b->disk            ? "'disk'"
-           : a->gpus != b->gpus            ? "'gpus'"
-           : !has_same_ports(a, b)         ? "ports of the host"
-                                           : NULL;
+    if (list_is_empty(&app->reservations))
+        return NULL;
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    const struct spec *a = &app->spec;
+    struct spec b;
+    spec_read(arena, definition, &b);
+    const char *what = !has_same_volumes(a, &b)       ? "persistent volumes"
+                       : strcmp(a->role, b.role) != 0 ? "'role'"
+                       : a->cpus != b.cpus            ? "'cpus'"
+                       : a->mem != b.mem              ? "'mem'"
+                       : a->disk != b.disk            ? "'disk'"
+                       : a->gpus != b.gpus            ? "'gpus'"
+                       : !has_same_ports(a, &b)       ? "ports of the host"
+                                                      : NULL;
+    spec_free(&b);
+    return what;
 }
 
 void reservation_wipe_unfit(struct app *app, struct json_tree *definition)
 {
-    AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    struct spec spec;
-    if (list_is_empty(&app->reservations))
-        return;
-    spec_read(arena, definition, &spec);
-    if (find_difference(&app->spec, &spec) != NULL)
+    if (find_difference(app, definition) != NULL)
         reservation_wipe_all(app);
-    spec_free(&spec);
 }
 
 int reservation_check_changes(const struct marathon *m, const struct change_set *set,
@@ -199,12 +201,8 @@ int reservation_check_changes(const struct marathon *m, const struct change_set 
     for (size_t i = 0; i < set->count; i++) {
         const struct app *app = app_find(m, set->changes[i].id);
         struct json_tree *definition = set->changes[i].definition;
-        struct spec spec;
-        if (app == NULL || definition == NULL || list_is_empty(&app->reservations))
-            continue;
-        spec_read(set->arena, definition, &spec);
-        const char *what = find_difference(&app->spec, &spec);
-        spec_free(&spec);
+        const char *what =
+            app != NULL && definition != NULL ? find_difference(app, definition) : NULL;
         if (what != NULL)
             return error_set(err, -EINVAL,
                              "'%s' has persistent volumes on agents, which its instances return "

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "base/text.h"
 #include "marathon/id.h"
 #include "marathon/internal.h"
 

@@ -173,17 +173,6 @@ static void define(struct rest_call *c, bool is_dependent)
     }
 }
 
-static void trigger(struct rest_call *c, struct job *job)
-{
-    struct problems p = {.arena = c->arena};
-    if (job->active_count > 0 && job_is_alone(job))
-        refuse(c, "The job is running, and is not 'concurrent'");
-    else if (run_start(job, rest_query(c, "arguments"), 0, &p) == NULL)
-        refuse_problems(c, &p);
-    else
-        c->answer->status = 204;
-}
-
 // Who followed the job follows those that it followed; if there are none, its schedule.
 static void pass_on(struct marathon *m, const struct job *job, struct job *child,
                     struct arena *arena)
@@ -204,15 +193,6 @@ static void pass_on(struct marathon *m, const struct job *job, struct job *child
     definition = job_definition_read(m, &p, definition, child->id);
     if (definition != NULL)
         job_define(m, definition);
-}
-
-static void delete_job(struct rest_call *c, struct job *job)
-{
-    MAP_FOREACH (&c->marathon->jobs, entry)
-        if (job_follows(entry->value, job->id))
-            pass_on(c->marathon, job, entry->value, c->arena);
-    job_remove(job);
-    c->answer->status = 204;
 }
 
 static void stop_runs(struct rest_call *c, struct job *job)
@@ -242,9 +222,19 @@ static void handle_job(struct rest_call *c, const char *name)
         rest_open(c, &w);
         chronos_show(job, &w);
     } else if (rest_is(c, "PUT")) {
-        trigger(c, job);
+        struct problems p = {.arena = c->arena};
+        if (job->active_count > 0 && job_is_alone(job))
+            refuse(c, "The job is running, and is not 'concurrent'");
+        else if (run_start(job, rest_query(c, "arguments"), 0, &p) == NULL)
+            refuse_problems(c, &p);
+        else
+            c->answer->status = 204;
     } else if (rest_is(c, "DELETE")) {
-        delete_job(c, job);
+        MAP_FOREACH (&c->marathon->jobs, entry)
+            if (job_follows(entry->value, job->id))
+                pass_on(c->marathon, job, entry->value, c->arena);
+        job_remove(job);
+        c->answer->status = 204;
     } else {
         rest_refuse_method(c, "GET, PUT, DELETE");
     }

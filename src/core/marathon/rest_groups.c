@@ -10,27 +10,45 @@
 #include "base/text.h"
 #include "marathon/id.h"
 #include "marathon/internal.h"
-#include "marathon/members.h"
 #include "marathon/pod.h"
 
 // ---- looking ----
 
-// What is shown, by the groups that it lies in.
-struct contents {
-    struct members apps, groups; // struct app, or how it was; struct group, or its dependencies
+// An app, a pod or a group, in the list of the group that directly contains it.
+struct member {
+    const char *id;
+    const void *value;
+    struct member *next;
+    struct member *last; // set in the first of a list
 };
 
-static void free_contents(struct contents *contents)
+// Built once for a response that shows many groups. Each map: a group's id -> its first member.
+struct contents {
+    struct map apps;   // the values are struct app, or its stored text
+    struct map groups; // the values are struct group, or its dependencies
+};
+
+// `id` is not copied.
+static void add_member(struct map *lists, const char *id, const void *value, struct arena *arena)
 {
-    members_free(&contents->apps);
-    members_free(&contents->groups);
+    if (strcmp(id, "/") == 0)
+        return;
+    const char *group = id_parent(arena, id);
+    struct member *first = map_get(lists, group), *member = arena_alloc(arena, sizeof(*member));
+    *member = (struct member){.id = id, .value = value, .last = member};
+    if (first == NULL) {
+        map_put(lists, group, member);
+    } else {
+        first->last->next = member;
+        first->last = member;
+    }
 }
 
 static void put_apps(const struct contents *contents, const char *id, unsigned what,
                      struct json_writer *w)
 {
     json_array_open(w);
-    for (const struct member *at = members_of(&contents->apps, id); at != NULL; at = at->next) {
+    for (const struct member *at = map_get(&contents->apps, id); at != NULL; at = at->next) {
         const struct app *app = at->value;
         if (!app->spec.is_pod)
             show_app(app, what, w);
@@ -68,13 +86,13 @@ static void put_group(struct rest_call *c, const struct contents *contents, cons
     DOC_KEY_RAW(w, "dependencies", group != NULL ? group->dependencies : "[]");
     if (parts & GROUP_GROUPS) {
         DOC_OPEN_ARRAY(w, "groups");
-        for (const struct member *at = members_of(&contents->groups, id); at != NULL; at = at->next)
+        for (const struct member *at = map_get(&contents->groups, id); at != NULL; at = at->next)
             put_group(c, contents, at->id, what, w);
         json_array_close(w);
     }
     if (parts & GROUP_PODS) {
         DOC_OPEN_ARRAY(w, "pods");
-        for (const struct member *at = members_of(&contents->apps, id); at != NULL; at = at->next)
+        for (const struct member *at = map_get(&contents->apps, id); at != NULL; at = at->next)
             if (((const struct app *)at->value)->spec.is_pod)
                 show_pod_status(at->value, w);
         json_array_close(w);
@@ -91,7 +109,7 @@ static void put_old(struct rest_call *c, const struct contents *contents, const 
                     bool wants_pods, struct json_writer *w)
 {
     json_array_open(w);
-    for (const struct member *at = members_of(&contents->apps, id); at != NULL; at = at->next) {
+    for (const struct member *at = map_get(&contents->apps, id); at != NULL; at = at->next) {
         const struct json_tree *stored = doc_parse(c->arena, at->value);
         if (stored == NULL)
             continue;
@@ -113,7 +131,7 @@ static void put_old_group(struct rest_call *c, const struct contents *contents, 
     put_old(c, contents, id, false, w);
     DOC_KEY_RAW(w, "dependencies", dependencies != NULL ? dependencies : "[]");
     DOC_OPEN_ARRAY(w, "groups");
-    for (const struct member *at = members_of(&contents->groups, id); at != NULL; at = at->next)
+    for (const struct member *at = map_get(&contents->groups, id); at != NULL; at = at->next)
         put_old_group(c, contents, at->id, at->value, version, w);
     json_array_close(w);
     JSON_KEY(w, "pods");
@@ -139,37 +157,39 @@ static bool find_state(struct rest_call *c, const char *time, int64_t *ret_versi
 
 static void look_back(struct rest_call *c)
 {
-    struct contents contents = {.apps.arena = c->arena, .groups.arena = c->arena};
+    struct contents contents = {0};
     struct former_state state;
     struct json_writer w;
     int64_t version;
     if (!find_state(c, c->item, &version, &state))
         return;
     MAP_FOREACH (&state.apps, entry)
-        members_add(&contents.apps, entry->key, entry->value);
+        add_member(&contents.apps, entry->key, entry->value, c->arena);
     MAP_FOREACH (&state.groups, entry)
-        members_add(&contents.groups, entry->key, entry->value);
+        add_member(&contents.groups, entry->key, entry->value, c->arena);
     rest_open(c, &w);
     put_old_group(c, &contents, c->id, map_get(&state.groups, c->id), version, &w);
-    free_contents(&contents);
+    map_free(&contents.apps);
+    map_free(&contents.groups);
     former_state_free(&state);
 }
 
 static void look_now(struct rest_call *c)
 {
-    struct contents contents = {.apps.arena = c->arena, .groups.arena = c->arena};
+    struct contents contents = {0};
     struct json_writer w;
     MAP_FOREACH (&c->marathon->apps, entry)
         if (!((const struct app *)entry->value)->is_removed)
-            members_add(&contents.apps, entry->key, entry->value);
+            add_member(&contents.apps, entry->key, entry->value, c->arena);
     MAP_FOREACH (&c->marathon->groups, entry)
-        members_add(&contents.groups, entry->key, entry->value);
+        add_member(&contents.groups, entry->key, entry->value, c->arena);
     rest_open(c, &w);
     if (c->verb == NULL)
         put_group(c, &contents, c->id, rest_embedded(c), &w);
     else
         put_apps(&contents, c->id, rest_embedded(c), &w);
-    free_contents(&contents);
+    map_free(&contents.apps);
+    map_free(&contents.groups);
 }
 
 static void look(struct rest_call *c)

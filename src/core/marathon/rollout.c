@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "base/timer.h"
 #include "marathon/definition.h"
 #include "marathon/id.h"
 #include "marathon/volume.h"
@@ -14,17 +13,6 @@
 static const struct json_tree *steps_of(const struct json_tree *app)
 {
     return json_tree_get(json_tree_get(app, "upgradeStrategy"), "steps");
-}
-
-static void check_daemon(struct problems *p, const struct json_tree *app, const struct place *at)
-{
-    struct place list = {.parent = at, .name = "constraints"}, item = {.parent = &list};
-    JSON_TREE_FOREACH (json_tree_get(app, "constraints"), one) {
-        if (one->first != NULL && one->first->next != NULL &&
-            strcasecmp(one->first->next->text, "GROUP_BY") == 0)
-            problem_add(p, &item, "GROUP_BY is not for an app that runs on every agent");
-        item.index++;
-    }
 }
 
 static void check_autoscale(struct problems *p, struct json_tree *app, const struct place *at)
@@ -63,8 +51,14 @@ void rollout_check(struct problems *p, struct json_tree *app, const struct place
             problem_add(p, &item, "must replace some instances");
         item.index++;
     }
-    if (rollout_is_daemon(app))
-        check_daemon(p, app, at);
+    struct place constraints = {.parent = at, .name = "constraints"},
+                 rule = {.parent = &constraints};
+    JSON_TREE_FOREACH (json_tree_get(app, "constraints"), one) {
+        if (rollout_is_daemon(app) && one->count > 1 &&
+            strcasecmp(one->first->next->text, "GROUP_BY") == 0)
+            problem_add(p, &rule, "GROUP_BY is not for an app that runs on every agent");
+        rule.index++;
+    }
     check_autoscale(p, app, at);
     bool has_home = volumes_have(app, "persistent") || volumes_have(app, "external");
     if (has_home && rollout_is_daemon(app))

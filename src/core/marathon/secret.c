@@ -2,8 +2,6 @@
 
 #include "marathon/secret.h"
 
-#include <string.h>
-
 #include "marathon/definition_fields.h"
 #include "wire/wire.h"
 

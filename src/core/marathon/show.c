@@ -2,12 +2,10 @@
 //
 // Apps, tasks, deployments and the queue as the API shows them.
 
-#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/mem.h"
-#include "marathon/check.h"
 #include "marathon/pod.h"
 #include "marathon/reservation.h"
 #include "model/task_state.h"

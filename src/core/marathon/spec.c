@@ -5,15 +5,9 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "base/timer.h"
 #include "marathon/pod.h"
 #include "marathon/rollout.h"
 #include "marathon/volume.h"
-
-static int64_t read_seconds(const struct json_tree *object, const char *key)
-{
-    return time_from_s(json_tree_integer(object, key));
-}
 
 static void read_ports(struct arena *arena, struct json_tree *definition, struct spec *spec)
 {
@@ -89,15 +83,6 @@ static void read_roles(const struct json_tree *definition, struct spec *spec)
     }
 }
 
-static void read_readiness(const struct json_tree *definition, struct spec *spec)
-{
-    spec->readiness = json_tree_get(definition, "readinessChecks")->first;
-    const char *name = spec->readiness != NULL ? json_tree_text(spec->readiness, "portName") : "";
-    for (size_t i = 0; spec->readiness != NULL && i < spec->port_count; i++)
-        if (spec->ports[i].name != NULL && strcmp(spec->ports[i].name, name) == 0)
-            spec->readiness_port = i;
-}
-
 void spec_read(struct arena *arena, struct json_tree *definition, struct spec *ret_spec)
 {
     const struct json_tree *upgrade = json_tree_get(definition, "upgradeStrategy");
@@ -110,13 +95,13 @@ void spec_read(struct arena *arena, struct json_tree *definition, struct spec *r
         .gpus = json_tree_number(definition, "gpus"),
         .instances = (uint32_t)json_tree_integer(definition, "instances"),
         .is_daemon = rollout_is_daemon(definition),
-        .backoff_ns = read_seconds(definition, "backoffSeconds"),
-        .backoff_max_ns = read_seconds(definition, "maxLaunchDelaySeconds"),
+        .backoff_ns = doc_duration_ns(definition, "backoffSeconds"),
+        .backoff_max_ns = doc_duration_ns(definition, "maxLaunchDelaySeconds"),
         .backoff_factor = json_tree_number(definition, "backoffFactor"),
         .minimum_health = json_tree_number(upgrade, "minimumHealthCapacity"),
         .maximum_over = json_tree_number(upgrade, "maximumOverCapacity"),
-        .inactive_ns = read_seconds(unreachable, "inactiveAfterSeconds"),
-        .expunge_ns = read_seconds(unreachable, "expungeAfterSeconds"),
+        .inactive_ns = doc_duration_ns(unreachable, "inactiveAfterSeconds"),
+        .expunge_ns = doc_duration_ns(unreachable, "expungeAfterSeconds"),
         .keeps_unreachable = unreachable->type == JSON_TREE_TEXT,
         .kills_oldest = doc_is(definition, "killSelection", "OLDEST_FIRST"),
         .requires_ports = json_tree_is_true(definition, "requirePorts"),
@@ -126,7 +111,11 @@ void spec_read(struct arena *arena, struct json_tree *definition, struct spec *r
     };
     read_roles(definition, ret_spec);
     read_ports(arena, definition, ret_spec);
-    read_readiness(definition, ret_spec);
+    ret_spec->readiness = json_tree_get(definition, "readinessChecks")->first;
+    for (size_t i = 0; ret_spec->readiness != NULL && i < ret_spec->port_count; i++)
+        if (ret_spec->ports[i].name != NULL &&
+            doc_is(ret_spec->readiness, "portName", ret_spec->ports[i].name))
+            ret_spec->readiness_port = i;
     ret_spec->constraints = read_constraints(arena, json_tree_get(definition, "constraints"),
                                              &ret_spec->constraint_count);
     spec_read_volumes(arena, json_tree_get(json_tree_get(definition, "container"), "volumes"),

@@ -3,8 +3,6 @@
 // What becomes of tasks: updates of their state, and the questions after it. An update is
 // acknowledged with the step that has kept what it says.
 
-#include <string.h>
-
 #include "base/mem.h"
 #include "marathon/check.h"
 #include "marathon/pod.h"

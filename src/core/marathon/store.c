@@ -261,7 +261,7 @@ static int read_instance(struct marathon *m, const char *id, const struct json_t
                          struct error *err)
 {
     const char *app_id = json_tree_text(json, "app");
-    struct app *app = map_has(&m->apps, app_id) ? map_get(&m->apps, app_id) : run_app(m, app_id);
+    struct app *app = map_get(map_has(&m->apps, app_id) ? &m->apps : &m->run_apps, app_id);
     int64_t state = json_tree_integer(json, "state");
     const struct json_tree *ports = json_tree_get(json, "ports");
     if (app == NULL || state < INSTANCE_SCHEDULED || state > INSTANCE_INACTIVE)
@@ -364,66 +364,57 @@ static const char *const kinds[] = {
     "format", "framework", "app/",         "version/", "failure/",    "group/", "job/",
     "run/",   "instance/", "reservation/", "reserver", "deployment/", "past/",  "subscribers"};
 
-static int read_item(struct marathon *m, size_t kind, const struct marathon_item *item,
-                     struct error *err)
+static int read_json(struct marathon *m, const struct marathon_item *item,
+                     const struct json_tree *json, struct error *err)
 {
-    AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    const char *rest = item->key + strcspn(item->key, "/");
-    struct json_tree *json = NULL;
-    if (kind == 0) {
-        AUTO_FREE char *text = mem_strndup(item->value, item->size);
-        return strtol(text, NULL, 10) <= FORMAT
-                   ? 0
-                   : error_set(err, -EBADMSG, "a newer release has written it");
-    }
-    if (kind == 1) {
-        mem_free(m->framework_id);
-        m->framework_id = mem_strndup(item->value, item->size);
-        return 0;
-    }
-    if (kind == 10) {
-        m->reserver = mem_strndup(item->value, item->size);
-        return 0;
-    }
-    int r = json_tree_read(arena, item->value, item->size, &json, err);
-    if (r != 0)
-        return r;
-    switch (kind) {
-    case 2:
+    const char *key = item->key, *rest = key + strcspn(key, "/");
+    if (text_starts_with(key, "app/"))
         return read_app(m, rest, json, err);
-    case 3:
+    if (text_starts_with(key, "version/"))
         return read_version(m, rest, item, err);
-    case 4: {
+    if (text_starts_with(key, "job/"))
+        return job_read(m, rest + 1, json, err);
+    if (text_starts_with(key, "run/"))
+        return run_read(m, rest + 1, json, err);
+    if (text_starts_with(key, "instance/"))
+        return read_instance(m, rest + 1, json, err);
+    if (text_starts_with(key, "failure/")) {
         struct app *app = map_get(&m->apps, rest);
         if (app != NULL && app->failure == NULL)
             app->failure = mem_strndup(item->value, item->size);
-        return 0;
-    }
-    case 5:
+    } else if (text_starts_with(key, "group/")) {
         read_group(m, rest, json);
-        return 0;
-    case 6:
-        return job_read(m, rest + 1, json, err);
-    case 7:
-        return run_read(m, rest + 1, json, err);
-    case 8:
-        return read_instance(m, rest + 1, json, err);
-    case 9:
+    } else if (text_starts_with(key, "reservation/")) {
         reservation_restore(m, rest + 1, json);
-        return 0;
-    case 12: {
+    } else if (text_starts_with(key, "deployment/")) {
+        read_deployment(m, rest + 1, json);
+    } else if (text_starts_with(key, "past/")) {
         int64_t version = strtoll(rest + 1, NULL, 10);
         note_version(m, version);
         history_read(m, version, json);
-        return 0;
-    }
-    case 13:
+    } else {
         subscribers_read(m, json);
-        return 0;
-    default:
-        read_deployment(m, rest + 1, json);
-        return 0;
     }
+    return 0;
+}
+
+static int read_item(struct marathon *m, const struct marathon_item *item, struct error *err)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct json_tree *json = NULL;
+    if (text_starts_with(item->key, "format")) {
+        if (strtol(arena_strndup(arena, item->value, item->size), NULL, 10) > FORMAT)
+            return error_set(err, -EBADMSG, "a newer release has written it");
+    } else if (text_starts_with(item->key, "framework")) {
+        mem_free(m->framework_id);
+        m->framework_id = mem_strndup(item->value, item->size);
+    } else if (text_starts_with(item->key, "reserver")) {
+        m->reserver = mem_strndup(item->value, item->size);
+    } else {
+        int r = json_tree_read(arena, item->value, item->size, &json, err);
+        return r == 0 ? read_json(m, item, json, err) : r;
+    }
+    return 0;
 }
 
 int marathon_recover(struct marathon *m, const struct marathon_item *items, size_t count,
@@ -435,7 +426,7 @@ int marathon_recover(struct marathon *m, const struct marathon_item *items, size
         for (size_t i = 0; i < count; i++) {
             if (!text_starts_with(items[i].key, kinds[kind]))
                 continue;
-            int r = read_item(m, kind, &items[i], err);
+            int r = read_item(m, &items[i], err);
             if (r != 0)
                 return error_wrap(err, -EBADMSG, "Failed to read '%s'", items[i].key);
             is_new = false;

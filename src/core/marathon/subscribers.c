@@ -5,7 +5,6 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "marathon/internal.h"
 
 enum { SUBSCRIBERS_MAX = 50, URL_SIZE_MAX = 2048 };

@@ -5,7 +5,6 @@
 #include <math.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "marathon/check.h"
 #include "marathon/id.h"
 #include "marathon/job.h"
@@ -327,7 +326,6 @@ Mesos__V1__TaskInfo *task_make(const struct marathon *m, const struct instance *
                                const Mesos__V1__AgentID *agent_id, struct arena *arena)
 {
     const struct json_tree *definition = i->app->definition;
-    const struct json_tree *grace = json_tree_get(definition, "taskKillGracePeriodSeconds");
     AUTO_BUF struct buf id = BUF_INIT;
     instance_put_task_id(i, &id);
     Mesos__V1__TaskInfo *task = WIRE_NEW(arena, Mesos__V1__TaskInfo, mesos__v1__task_info);
@@ -343,9 +341,9 @@ Mesos__V1__TaskInfo *task_make(const struct marathon *m, const struct instance *
     task_add_limits(task, json_tree_get(definition, "resourceLimits"), arena);
     task->labels = task_labels(json_tree_get(definition, "labels"), 0, arena);
     task->discovery = task_discovery(i, 0, i->app->spec.port_count, arena);
-    if (grace->type != JSON_TREE_NULL)
-        task->kill_policy = task_kill_policy(
-            time_from_s(json_tree_integer(definition, "taskKillGracePeriodSeconds")), arena);
+    if (json_tree_has(definition, "taskKillGracePeriodSeconds"))
+        task->kill_policy =
+            task_kill_policy(doc_duration_ns(definition, "taskKillGracePeriodSeconds"), arena);
     const struct run *run = i->app->run;
     int64_t most = run != NULL ? json_tree_integer(json_tree_get(run->job->definition, "run"),
                                                    "maxCompletionTime")

@@ -4,7 +4,6 @@
 
 #include <string.h>
 
-#include "base/mem.h"
 #include "base/text.h"
 #include "marathon/constraint.h"
 #include "marathon/definition_fields.h"

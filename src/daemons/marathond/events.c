@@ -7,7 +7,6 @@
 #include "base/log.h"
 #include "base/map.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "marathond/internal.h"
 #include "net/transport.h"
 

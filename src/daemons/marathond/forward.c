@@ -3,7 +3,6 @@
 // A service that does not lead hands requests on to the one that does, and its answers back. Both
 // are held whole.
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/mem.h"

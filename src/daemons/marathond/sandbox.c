@@ -9,7 +9,7 @@
 
 #include <string.h>
 
-#include "base/base64.h"
+#include "auth/credentials.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "marathond/flags.h"
@@ -62,11 +62,8 @@ const char *sandbox_login(const struct marathon_server *server, struct arena *ar
     const struct marathon_flags *flags = server->flags;
     if (flags->secret == NULL)
         return NULL;
-    AUTO_BUF struct buf header = BUF_INIT;
-    const char *pair = arena_printf(arena, "%s:%s", flags->principal, flags->secret);
-    buf_puts(&header, "Basic ");
-    base64_encode(pair, strlen(pair), &header);
-    return arena_strdup(arena, header.data);
+    AUTO_FREE char *header = credential_make_header(flags->principal, flags->secret);
+    return arena_strdup(arena, header);
 }
 
 const char *sandbox_task_target(const struct marathon_server *server, struct http_request *r)

@@ -7,7 +7,6 @@
 #include "marathond/server.h"
 
 #include <arpa/inet.h>
-#include <errno.h>
 #include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,7 +18,6 @@
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "marathond/asker.h"
 #include "marathond/internal.h"
 #include "store/store_threaded.h"

@@ -11,7 +11,6 @@
 // there (LAUNCH_NESTED_CONTAINER_SESSION). The agent is told no secret: it could be anybody's. One
 // that asks for a login refuses, and says so.
 
-#include <errno.h>
 #include <string.h>
 
 #include "base/base64.h"

@@ -4,9 +4,6 @@
 // reports each failure, the first success, and each success after a failure. Until the first
 // success, failures within the grace period do not count.
 
-#include <stdio.h>
-#include <string.h>
-
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"

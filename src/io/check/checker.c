@@ -39,6 +39,9 @@ void checker_finish(struct checker *checker, const struct probe_result *result)
         log_info("%s for task '%s' is not available", checker->name, checker->place.task_id);
         return;
     }
+    if (result->outcome == PROBE_SUCCEEDED)
+        log_info("%s for task '%s' returned: %d", checker->name, checker->place.task_id,
+                 result->value);
     checker->on_result(checker, result);
 }
 

@@ -8,8 +8,6 @@
 #include <unistd.h>
 
 #include "base/check.h"
-#include "base/log.h"
-#include "base/mem.h"
 #include "check/command.h"
 #include "check/internal.h"
 
@@ -19,8 +17,6 @@ static void finish(struct checker *checker, int status)
     if (WIFEXITED(status)) {
         result.outcome = PROBE_SUCCEEDED;
         result.value = WEXITSTATUS(status);
-        log_info("%s for task '%s' returned: %d", checker->name, checker->place.task_id,
-                 result.value);
     } else {
         snprintf(result.text, sizeof(result.text), "Command terminated with signal %d",
                  WTERMSIG(status));

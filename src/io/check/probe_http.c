@@ -8,7 +8,6 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "base/log.h"
 #include "base/mem.h"
 #include "check/internal.h"
 
@@ -22,8 +21,6 @@ static void on_end(void *ctx, struct program_result *program)
     if (program->end == PROGRAM_SUCCEEDED) {
         result.outcome = PROBE_SUCCEEDED;
         result.value = atoi(result.text);
-        log_info("%s for task '%s' returned: %d", checker->name, checker->place.task_id,
-                 result.value);
     } else if (result.text[0] == '\0') {
         snprintf(result.text, sizeof(result.text), "mesos-http-check ended with status %d",
                  program->status);

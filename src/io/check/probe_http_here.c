@@ -12,7 +12,6 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "base/log.h"
 #include "base/mem.h"
 #include "check/internal.h"
 
@@ -55,7 +54,6 @@ static void finish(struct http_probe *probe, int code)
     } else {
         result.outcome = PROBE_SUCCEEDED;
         result.value = code;
-        log_info("%s for task '%s' returned: %d", checker->name, checker->place.task_id, code);
     }
     probe_http_here_stop(checker);
     checker_finish(checker, &result);

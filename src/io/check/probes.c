@@ -2,10 +2,7 @@
 //
 // The probe for each kind of check (model/check_kind.h). The table is at the end.
 
-#include <string.h>
-
 #include "base/check.h"
-#include "base/log.h"
 #include "base/mem.h"
 #include "check/internal.h"
 
@@ -39,7 +36,6 @@ static void on_connected(uv_connect_t *request, int status)
     CHECK(checker->magic == CHECKER_MAGIC && checker->connection == probe);
     probe_tcp_stop(checker);
     struct probe_result result = {.outcome = PROBE_SUCCEEDED, .value = status == 0};
-    log_info("%s for task '%s' returned: %d", checker->name, checker->place.task_id, result.value);
     checker_finish(checker, &result);
 }
 
