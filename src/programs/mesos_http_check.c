@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// mesos-http-check URL: asks for it once and writes the status of the answer to standard output,
-// or, with exit status 1, why there was none. Redirects are followed; certificates are not looked
-// at. Who started it sees to the time.
+// mesos-http-check URL: requests the URL once, and prints the response's status to standard output.
+// If there is no response, it prints the reason and exits with status 1. It follows redirects and
+// does not verify certificates. The caller enforces the timeout.
 
 #include <curl/curl.h>
 #include <stdbool.h>
@@ -33,7 +33,7 @@ static CURLcode ask(CURL *curl, const char *url, long *ret_status, char *text)
     curl_easy_setopt(curl, CURLOPT_SSL_VERIFYHOST, 0L);
     CURLcode result = curl_easy_perform(curl);
     curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, ret_status);
-    // Many servers close a connection without TLS' farewell. What they said counts.
+    // Many servers close the connection without a TLS close_notify. Their response still counts.
     bool has_answer = *ret_status >= 200 && (*ret_status < 300 || *ret_status >= 400);
     return result == CURLE_RECV_ERROR && has_answer ? CURLE_OK : result;
 }

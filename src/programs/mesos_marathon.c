@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// mesos-marathon: services on a cluster, with Marathon's API. SIGTERM and SIGINT end it; the tasks
-// go on, and the next start finds them.
+// mesos-marathon runs services on a cluster, with Marathon's API. SIGTERM and SIGINT end it. Its
+// tasks keep running, and the next start finds them.
 
 #include <signal.h>
 #include <stdlib.h>

@@ -94,7 +94,7 @@ void app_define(struct app *app, const struct json_tree *definition)
 {
     struct arena *arena = arena_new(1024, 0);
     struct json_tree *copy = json_tree_copy(arena, definition);
-    marathon_note_role(app->marathon, app->spec.role); // its former one
+    marathon_note_role(app->marathon, app->spec.role); // the former role
     spec_free(&app->spec);
     arena_free(app->arena);
     app->arena = arena;
@@ -186,12 +186,12 @@ void app_delay(struct app *app)
 {
     struct marathon *m = app->marathon;
     const struct spec *spec = &app->spec;
-    // All has gone well for as long as it could have waited. The wait itself does not count.
+    // Reset the back-off if no task ended for the maximum delay, not counting the delay itself.
     int64_t since = app->delayed_until > app->last_end ? app->delayed_until : app->last_end;
     if (m->now.mono - since > spec->backoff_max_ns)
         app->delay_ns = 0;
     app->last_end = m->now.mono;
-    // Several that end while it waits already are one failure.
+    // Tasks that end during the delay count as one failure.
     if (app_is_delayed(app))
         return;
     app->delay_ns = app->delay_ns == 0 ? spec->backoff_ns

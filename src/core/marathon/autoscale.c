@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Apps whose number of instances follows a measure (`autoscale`): the service asks a task by HTTP
-// how much there is to do, and divides it by what an instance manages. More is given at once, less
-// only when less was needed for some time. What ends has its grace period, in which it can hand
-// over what it does.
+// Autoscaling (`autoscale`). The service reads a load figure from a task by HTTP, and divides it by
+// the load that one instance can take. It scales up at once. It scales down only after the load has
+// stayed low for a while. A stopped task has its grace period to hand over its work.
 
 #include <math.h>
 #include <stdio.h>
@@ -17,12 +16,12 @@
 
 struct autoscale {
     struct app *app;
-    struct timer timer; // the next question
-    bool is_known;      // there was a good answer
-    uint32_t wanted;    // by that
-    int64_t low_since;  // monotonic; fewer than there are were enough since then; 0: they are not
-    uint32_t low_most;  // the most that were needed meanwhile
-    char *failure;      // why the last question had no good answer; NULL: it had one
+    struct timer timer; // for the next request
+    bool is_known;      // a valid response has arrived
+    uint32_t wanted;    // instances, by the last valid response
+    int64_t low_since;  // monotonic; since when fewer instances would do; 0: they would not
+    uint32_t low_most;  // the most instances wanted since then
+    char *failure;      // why the last request failed; NULL: it succeeded
     char *claimant;     // a role whose guarantee comes first (yield.c); NULL: none does
 };
 
@@ -43,9 +42,9 @@ void autoscale_keep_number(const struct app *app, struct change *change, struct 
     json_tree_set(change->definition, "instances", json_tree_new_integer(arena, count));
 }
 
-// ---- asking ----
+// ---- requests ----
 
-// One that is well, if there is any.
+// Finds a running task to ask, preferably a ready one.
 static struct instance *find_task(const struct marathon *m, const char *app_id, size_t port)
 {
     struct app *app = app_find(m, app_id);
@@ -54,7 +53,7 @@ static struct instance *find_task(const struct marathon *m, const char *app_id, 
         return NULL;
     LIST_FOREACH (&app->instances, struct instance, in_app, i)
         if (i->state == INSTANCE_RUNNING && !i->is_stopping && port < i->port_count &&
-            port < app->spec.port_count && // its own definition may have had more
+            port < app->spec.port_count && // an outdated task may have more ports
             (found == NULL || (!instance_is_ready(found) && instance_is_ready(i))))
             found = i;
     return found;
@@ -64,7 +63,7 @@ static void note_failure(struct autoscale *a, const char *format, const char *te
 {
     mem_free(a->failure);
     a->failure = mem_printf(format, text);
-    a->low_since = 0; // nobody knows
+    a->low_since = 0; // the load is unknown
 }
 
 static void ask_later(struct autoscale *a)
@@ -89,7 +88,7 @@ static void on_timer(struct timer *timer, struct instant now)
     }
     bool is_mapped = i->ports[port] > 0 || i->address_count == 0;
     struct marathon_probe probe = {
-        .id = a->app->id, // those of instances have no slash at their beginning
+        .id = a->app->id, // starts with a slash, unlike an instance's id
         .host = is_mapped ? i->host : i->addresses[0],
         .port = (uint16_t)(is_mapped ? i->ports[port] : i->app->spec.ports[port].container_port),
         .path = json_tree_text(rules, "path"),
@@ -98,9 +97,9 @@ static void on_timer(struct timer *timer, struct instant now)
     m->effects.probe(m->ctx, &probe);
 }
 
-// ---- the answer ----
+// ---- responses ----
 
-// "clusterMetrics.pendingMB" in a JSON text. False: there is no such number.
+// Finds the number at a path such as "clusterMetrics.pendingMB". Returns false if there is none.
 static bool find_value(const struct json_tree *json, const char *path, double *ret_value)
 {
     for (const char *at = path; *at != '\0';) {
@@ -117,7 +116,7 @@ static bool find_value(const struct json_tree *json, const char *path, double *r
     return json->type == JSON_TREE_NUMBER && text_parse_double(json->text, ret_value, NULL) == 0;
 }
 
-// The sum of what the paths name.
+// Adds up the numbers at `paths`.
 static bool add_up(struct autoscale *a, const struct json_tree *json, const struct json_tree *paths,
                    double *ret_sum)
 {
@@ -158,8 +157,8 @@ void autoscale_set_number(struct app *app, uint32_t count)
     marathon_keep(app->marathon, "app", app->id);
 }
 
-// What waits although the sum would have room may be too big for what is left on each instance:
-// then one more helps, once all are there.
+// Work may be waiting although the total would fit, because each instance has too little room left.
+// In that case add one instance, once all the others are ready.
 static void take_amount(struct autoscale *a, double amount, bool has_waiting)
 {
     struct app *app = a->app;
@@ -200,7 +199,7 @@ bool autoscale_take_answer(struct marathon *m, const char *id, int status, const
         return false;
     const struct app *app = app_find(m, id);
     if (app == NULL || app->autoscale == NULL)
-        return true; // that has changed meanwhile
+        return true; // the app was changed or deleted meanwhile
     struct autoscale *a = app->autoscale;
     snprintf(text, sizeof(text), "%d", status);
     if (status == 0)
@@ -233,7 +232,7 @@ int64_t autoscale_yield_ms(const struct app *app)
     return json_tree_integer(rules_of(app->definition), "yieldSeconds") * 1000;
 }
 
-// ---- its life ----
+// ---- life cycle ----
 
 void autoscale_follow(struct app *app)
 {

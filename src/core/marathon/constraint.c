@@ -102,7 +102,7 @@ void tally_free(struct tally *tally)
     *tally = (struct tally){0};
 }
 
-// Once for all offers that are looked at until the next instance is placed.
+// Caches the sums for GROUP_BY until the next instance is placed.
 static void sum_up(struct tally *tally, size_t share)
 {
     if (tally->is_summed && tally->share == share)
@@ -118,7 +118,7 @@ static void sum_up(struct tally *tally, size_t share)
     }
 }
 
-// `number` groups, each of which gets its share; what remains goes to so many of them, one each.
+// GROUP_BY: each of `number` groups gets an equal share. The remainder is spread, one per group.
 static bool allows_group(const struct constraint *c, struct tally *tally, const char *value,
                          size_t instances)
 {

@@ -29,24 +29,24 @@ struct constraint {
     struct pattern *pattern; // of LIKE and UNLIKE, once constraint_compile has run
 };
 
-// One constraint as it is given, an array of texts. What is returned points into it.
+// Parses one constraint, an array of strings. The result points into `given`.
 int constraint_read(const struct json_tree *given, struct constraint *ret_constraint,
                     struct error *err);
-void constraint_compile(struct constraint *c); // one that constraint_read has passed
+void constraint_compile(struct constraint *c); // after constraint_read has accepted it
 void constraint_free(struct constraint *c);
 
-// How many of an app's instances have which value.
+// Counts an app's instances by their value of a constraint's field.
 struct tally {
     struct map counts; // value -> how many
     size_t total;
-    // What GROUP_BY asks of all values, for a share of `share` each.
+    // Cached for GROUP_BY: the smallest count, and the number of counts above `share`.
     bool is_summed;
     size_t share, least, full;
 };
 void tally_add(struct tally *tally, const char *value);
 void tally_free(struct tally *tally);
 
-// Whether one more instance may run where the field has that value (NULL: it has none there).
-// `instances` is how many there shall be.
+// Returns whether one more instance may run on an agent whose field has `value` (NULL: the agent
+// lacks the field). `instances` is the app's target count.
 bool constraint_allows(const struct constraint *c, struct tally *tally, const char *value,
                        size_t instances);

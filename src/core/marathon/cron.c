@@ -30,7 +30,7 @@ static const struct cron_field fields[] = {
 };
 enum { FIELD_MONTH = 3, FIELD_WEEKDAY = 4, FIELD_COUNT = 5 };
 
-// Takes a number or a name; false: there is none.
+// Parses a number or a name. Returns false if there is neither.
 static bool take_value(const struct cron_field *field, const char **at, int *ret_value)
 {
     size_t digits = strspn(*at, "0123456789");
@@ -148,7 +148,7 @@ int cron_read(const char *text, struct cron *ret_cron, struct error *err)
     return 0;
 }
 
-// ---- what comes next ----
+// ---- the next time ----
 
 static bool fits_day(const struct cron *cron, int64_t day)
 {
@@ -158,7 +158,7 @@ static bool fits_day(const struct cron *cron, int64_t day)
            (cron->days >> tm.tm_mday & 1) && (cron->weekdays >> tm.tm_wday & 1);
 }
 
-// On that day, a local one.
+// Finds the first matching time after `after` on one local day.
 static int64_t next_by_clock(const struct cron *cron, const struct zone *zone, int64_t day,
                              int64_t after)
 {
@@ -176,7 +176,7 @@ static int64_t next_by_clock(const struct cron *cron, const struct zone *zone, i
     return INT64_MAX;
 }
 
-// The same of a line for every hour, by hours as they pass.
+// The same for an hourly schedule, which follows elapsed hours instead of the wall clock.
 static int64_t next_by_hours(const struct cron *cron, const struct zone *zone, int64_t day,
                              int64_t after)
 {
@@ -192,7 +192,7 @@ static int64_t next_by_hours(const struct cron *cron, const struct zone *zone, i
 int64_t cron_next(const struct cron *cron, const struct zone *zone, int64_t after)
 {
     int64_t local = zone_local(zone, after);
-    // Yesterday's last hour may have been left out until now.
+    // Start a day early: a clock change may have moved yesterday's last hour into today.
     int64_t day = (local - (local % DAY + DAY) % DAY) / DAY - 1;
     for (int64_t last = day + TIME_NEVER_YEARS * 366; day < last; day++) {
         if (!fits_day(cron, day))

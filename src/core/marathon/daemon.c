@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Apps that run once on every agent (`"scheduler": "daemon"`). Agents are known by their offers:
-// one instance more than there are always waits, goes to the next agent that has none (offers.c),
-// and another one takes its place in the queue. `instances` says how many there are.
+// Apps that run once on every agent (`"scheduler": "daemon"`). The service learns of agents only
+// through offers, so one spare instance always waits in the queue. It goes to the next agent that
+// has none (offers.c), and a new spare replaces it. `instances` follows the actual count.
 //
-// In an upgrade the old instance of an agent ends first, since there may be only one on it; then it
-// waits to be started there anew.
+// In an upgrade an agent's old instance ends first, because the agent may have only one. The
+// instance then waits to start there again.
 
 #include <math.h>
 
 #include "marathon/internal.h"
 
-#define LOST_NS (30 * NS_PER_S) // after which an agent that offers nothing has gone
+#define LOST_NS (30 * NS_PER_S) // an agent that offers nothing for this long is gone
 
 static bool is_waiting(const struct instance *i)
 {
@@ -46,16 +46,17 @@ static void replace(struct marathon *m, struct app *app)
     size_t old = count_some(app, is_old), fresh = there > old ? there - old : 0;
     size_t left = target > fresh ? target - fresh : 0; // to be replaced in this part
     size_t idle = count_some(app, is_old_and_idle);
-    app_end_some(m, app, left, is_old_and_idle, false); // they serve nobody
+    app_end_some(m, app, left, is_old_and_idle, false); // they are not ready anyway
     left -= idle < left ? idle : left;
-    // One at a time, if none may be missing.
+    // If the minimum health allows no gap, replace one at a time.
     size_t room = there > low ? there - low : 1, away = there > c.ready ? there - c.ready : 0;
     room = room > away ? room - away : 0;
     app_end_some(m, app, room < left ? room : left, is_old, false);
 }
 
-// Whether those that wait for their agents do so in vain. An agent that is there, but has too
-// little room for the new definition, holds the change up instead: else it would end all of them.
+// Returns whether the waiting instances should give up on their agents. An agent that is present
+// but too small for the new definition blocks the upgrade instead. Otherwise the upgrade would end
+// every instance.
 static bool is_lost(struct marathon *m, struct app *app)
 {
     if (app->scheduled_count <= 1) {
@@ -73,7 +74,7 @@ static bool is_lost(struct marathon *m, struct app *app)
     return app->lacking_at < app->owed_since;
 }
 
-// ---- the whole ----
+// ---- settling ----
 
 void daemon_settle(struct marathon *m, struct app *app)
 {
@@ -97,7 +98,7 @@ bool daemon_is_settled(const struct app *app)
         return false;
     if (app->plan == PLAN_RESTART)
         return c.old <= rest && c.fresh_ready + c.old == there;
-    // Until agents have been looked at nobody knows how many it will be.
+    // The number of instances is unknown until some offers have been seen.
     return c.ready == there && app->last_unused_at != 0;
 }
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// In steps: old forms go, fields of the former definition fill in, ports and networks are made to
-// fit each other, the table of fields checks each, and then what only holds for several together is
-// checked.
+// Reads an app's definition in five steps: replace old forms, fill in the fields of the former
+// definition, make ports and networks agree, check each field by the table, and check the rules
+// that span several fields.
 
 #include "marathon/definition.h"
 
@@ -49,7 +49,7 @@ struct json_tree *definition_ports(struct json_tree *app, const char **ret_membe
 
 // ---- changes of a former definition ----
 
-// What was given stands in the place of the former fields, whole; what no longer fits goes.
+// Each given field replaces the former one entirely. Former fields that conflict are dropped.
 static struct json_tree *merge(struct problems *p, const struct json_tree *former,
                                const struct json_tree *given)
 {
@@ -62,7 +62,7 @@ static struct json_tree *merge(struct problems *p, const struct json_tree *forme
     JSON_TREE_FOREACH (given, one)
         if (one->type != JSON_TREE_NULL)
             json_tree_set(merged, one->key, json_tree_copy(p->arena, one));
-    // The defaults that come with volumes.
+    // The first persistent volume brings other defaults.
     if (volumes_have(merged, "persistent") && !volumes_have(former, "persistent")) {
         if (!json_tree_has(given, "upgradeStrategy"))
             json_tree_remove(merged, "upgradeStrategy");
@@ -77,7 +77,7 @@ static struct json_tree *merge(struct problems *p, const struct json_tree *forme
     }
     if (is_host && container != NULL && !json_tree_has(given, "container"))
         json_tree_remove(container, "portMappings");
-    // `ports` changes the numbers of the ports that there are.
+    // `ports` replaces the former port definitions.
     if (is_filled(given, "ports") && !json_tree_has(given, "portDefinitions"))
         json_tree_remove(merged, "portDefinitions");
     return merged;
@@ -141,7 +141,7 @@ static void fit_mappings(struct problems *p, struct json_tree *app, enum network
     json_tree_remove(app, "requirePorts");
     struct json_tree *container = doc_default(app, "container", doc_object(p->arena));
     if (container->type != JSON_TREE_OBJECT)
-        return; // the table tells
+        return; // the table of fields reports it
     if (!json_tree_has(container, "portMappings"))
         default_port(p, container, "portMappings", "containerPort");
     struct json_tree *mappings = json_tree_find(container, "portMappings");
@@ -198,7 +198,7 @@ static void fit(struct problems *p, const struct definition_rules *rules, struct
         volumes_set_defaults(p, app, "upgradeStrategy", volumes_have(app, "persistent"));
 }
 
-// ---- what holds for several fields together ----
+// ---- rules that span several fields ----
 
 static void check_command(struct problems *p, const struct json_tree *app, const struct place *at)
 {
@@ -260,7 +260,6 @@ static void check_limits(struct problems *p, const struct json_tree *app, const 
                                limit->key, json_tree_text(app, limit->key));
 }
 
-// To which of its networks a port belongs; with a port of the host there can be one only.
 void definition_check_port(struct problems *p, const struct json_tree *networks,
                            const struct json_tree *mapping, const struct place *at)
 {
@@ -368,7 +367,7 @@ static void check_readiness(struct problems *p, struct json_tree *app, const str
     }
 }
 
-// The service's own role, or that of the top group: the first part of an id that has several.
+// An app may have the service's role, or the name of its top-level group.
 void definition_check_role(struct problems *p, const struct definition_rules *rules,
                            struct json_tree *app, const struct place *at)
 {
@@ -429,13 +428,13 @@ void definition_check_number(struct problems *p, const struct json_tree *app,
 {
     if (json_tree_number(app, "instances") > INSTANCES_MAX)
         problem_add_member(p, at, "instances", "must be at most %d", INSTANCES_MAX);
-    if (json_tree_has(app, "containers")) // of a pod
+    if (json_tree_has(app, "containers")) // a pod
         return;
     check_single(p, app, at);
     volumes_check(p, app, at);
 }
 
-// ---- the whole ----
+// ---- reading ----
 
 const char *definition_id(struct problems *p, const struct json_tree *given,
                           const struct definition_order *order, const struct place *at)
@@ -486,7 +485,7 @@ struct json_tree *definition_read(struct problems *p, const struct definition_ru
     fit(p, rules, whole, at);
     struct json_tree *app = shape_object(p, whole, definition_fields, at);
     if (p->details != NULL)
-        return NULL; // the rest would only say it again
+        return NULL; // further checks would repeat these problems
     if (definition_mode(app) == NETWORK_HOST && !json_tree_has(app, "portDefinitions"))
         json_tree_set(app, "portDefinitions", doc_list(p->arena));
     check_command(p, app, at);

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// An app as users write it, in any form that Marathon ever took, becomes the one form that is kept
-// and shown: every field in its place, with its default. docs/services.md lists the fields.
+// Normalizes an app's definition. The input may have any form that Marathon ever accepted. The
+// result has all fields in a fixed order, with their defaults, and is what the service stores and
+// shows. docs/services.md lists the fields.
 
 #pragma once
 
@@ -9,41 +10,42 @@
 #include "marathon/problems.h"
 
 struct definition_rules {
-    const char *role;            // that the framework has
-    const char *default_network; // of a container network without a name; NULL: none
+    const char *role;            // the framework's
+    const char *default_network; // for a container network without a name; NULL: none
     bool has_gpus;               // the framework is offered GPUs
-    const struct map *enforcing; // top groups, as "/dev", whose name is the role of all in them
+    const struct map *enforcing; // top-level groups with `enforceRole`, such as "/dev"
 };
 
 struct definition_order {
-    const char *base;               // the group that relative ids count from
-    const char *id;                 // that the app has, by its path; NULL: it says so itself
-    const struct json_tree *former; // whose fields stand in for those not given; NULL: defaults do
+    const char *base;               // the group that relative ids are resolved against
+    const char *id;                 // from the request's path; NULL: the definition has it
+    const struct json_tree *former; // supplies the omitted fields; NULL: the defaults do
 };
 
-// `given` is changed. NULL: there are problems. Service ports that are to be found are 0.
+// Modifies `given`. Returns NULL if there are problems. Service ports that are still to be assigned
+// are 0.
 struct json_tree *definition_read(struct problems *p, const struct definition_rules *rules,
                                   struct json_tree *given, const struct definition_order *order,
                                   const struct place *at);
 
-// The id that it says, or that the order has. NULL: neither is good.
+// Returns the id from `given`, or else from `order`. Returns NULL if neither has a valid one.
 const char *definition_id(struct problems *p, const struct json_tree *given,
                           const struct definition_order *order, const struct place *at);
 
 // ---- checks that pods need, too ----
 void definition_check_networks(struct problems *p, const struct json_tree *networks,
-                               const struct place *at); // of the whole
-// To which networks a port belongs.
+                               const struct place *at); // `at` is the app or pod
+// Checks a port's `networkNames`. A port with a host port must belong to exactly one network.
 void definition_check_port(struct problems *p, const struct json_tree *networks,
                            const struct json_tree *mapping, const struct place *at);
-// The service's role, where none is given.
+// Checks `role`, and sets the default if it is absent.
 void definition_check_role(struct problems *p, const struct definition_rules *rules,
                            struct json_tree *app, const struct place *at);
-// `at` has the member acceptedResourceRoles.
+// `at` is the object that has acceptedResourceRoles.
 void definition_check_accepted(struct problems *p, const struct json_tree *accepted,
                                const char *role, const struct place *at);
 
-// Whether there may be as many instances as it says, where that is all that changes.
+// Checks `instances`, for a change that touches nothing else.
 void definition_check_number(struct problems *p, const struct json_tree *app,
                              const struct place *at);
 
@@ -51,9 +53,9 @@ bool definition_is_pod(const struct json_tree *definition);
 bool definition_is_single(const struct json_tree *app); // by the label MARATHON_SINGLE_INSTANCE_APP
 
 enum network_mode { NETWORK_HOST, NETWORK_BRIDGE, NETWORK_CONTAINER };
-enum network_mode definition_mode(const struct json_tree *app); // of a whole one
-// The list of ports, with the name of the member that has the service port ("port" or
-// "servicePort").
+enum network_mode definition_mode(const struct json_tree *app); // of a normalized definition
+// Returns the list of ports, or NULL. `ret_member` names the service port in each of them: "port"
+// or "servicePort".
 struct json_tree *definition_ports(struct json_tree *app, const char **ret_member);
 
 // ---- old_forms.c ----

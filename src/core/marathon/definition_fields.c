@@ -57,7 +57,7 @@ struct json_tree *definition_read_constraints(struct problems *p, const struct j
     return list;
 }
 
-// Answers that mean that an instance is ready; 200 where none is given.
+// Reads the HTTP statuses that mean "ready". The default is 200.
 static struct json_tree *read_statuses(struct problems *p, const struct json_tree *given,
                                        const struct place *at)
 {
@@ -80,7 +80,7 @@ static struct json_tree *read_statuses(struct problems *p, const struct json_tre
     return list;
 }
 
-// "disabled", or after how long an instance is replaced, and then forgotten.
+// Reads "disabled", or the times after which an unreachable instance is replaced and forgotten.
 struct json_tree *read_unreachable(struct problems *p, const struct json_tree *given,
                                    const struct place *at)
 {
@@ -102,7 +102,7 @@ struct json_tree *read_unreachable(struct problems *p, const struct json_tree *g
     return shaped;
 }
 
-// How much an instance may use beyond what it asks for: {"cpus": 2, "mem": "unlimited"}.
+// Reads `resourceLimits`, such as {"cpus": 2, "mem": "unlimited"}.
 struct json_tree *read_limits(struct problems *p, const struct json_tree *given,
                               const struct place *at)
 {
@@ -267,7 +267,7 @@ static const struct field autoscale_fields[] = {
     {0},
 };
 
-// In the order in which they are shown.
+// The API shows the fields in this order.
 const struct field definition_fields[] = {
     ROW("id", FIELD_TEXT, .is_required = true),
     ROW("acceptedResourceRoles", FIELD_TEXTS),

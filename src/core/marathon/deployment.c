@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A deployment leads apps from one set of definitions to another, step by step. The definitions are
-// the new ones at once; an app whose step has not come keeps what it runs. Which instances start
-// and stop is settle.c's matter.
+// A deployment moves apps from one set of definitions to another, step by step. The new definitions
+// are stored at once, but an app keeps its tasks until its step begins. settle.c decides which
+// instances start and stop.
 
 #include <stdio.h>
 
@@ -39,9 +39,9 @@ void deployment_free(struct deployment *d)
     mem_free(d);
 }
 
-// ---- making one ----
+// ---- creating a deployment ----
 
-// A step of those changes that ask for `type` (NONE: for SCALE or RESTART) at that depth.
+// Adds a step for the changes of `type`. PLAN_NONE selects scaling and restarts at `depth`.
 static void add_step(struct deployment *d, const struct change_set *set,
                      const enum plan_type *types, enum plan_type type, unsigned depth)
 {
@@ -49,7 +49,7 @@ static void add_step(struct deployment *d, const struct change_set *set,
     for (size_t i = 0; i < set->count; i++) {
         enum plan_type own = types[i];
         bool is_here = own == type;
-        if (type == PLAN_NONE) { // what was started has to be scaled
+        if (type == PLAN_NONE) { // a started app has to be scaled as well
             is_here = own >= PLAN_START && set->changes[i].depth == depth;
             own = own == PLAN_START ? PLAN_SCALE : own;
         }
@@ -75,7 +75,7 @@ static void add_steps(struct deployment *d, const struct change_set *set,
         deepest = set->changes[i].depth > deepest ? set->changes[i].depth : deepest;
     add_step(d, set, types, PLAN_STOP, 0);
     add_step(d, set, types, PLAN_START, 0);
-    // Only depths that somebody has.
+    // Skip the depths that no change has.
     for (unsigned depth = 0; depth <= deepest; depth = next) {
         add_step(d, set, types, PLAN_NONE, depth);
         next = deepest + 1;
@@ -98,7 +98,7 @@ static void make_change(struct marathon *m, struct deployment *d, const struct c
     history_note(m, change->id, changed->before, false);
     marathon_keep(m, "app", change->id);
     if (change->definition == NULL) {
-        CHECK(app != NULL); // else there is nothing to do
+        CHECK(app != NULL); // otherwise the type would be PLAN_NONE
         app->is_removed = true;
         return;
     }
@@ -150,7 +150,8 @@ static void begin_step(struct marathon *m, struct deployment *d)
 
 // ---- conflicts ----
 
-// Cancels those that are in the way, if all may. False: it is answered.
+// Cancels the deployments that lock these apps, if the change is forced. Returns false after it has
+// set an error response.
 static bool make_way(struct marathon *m, const struct change_set *set,
                      struct marathon_answer *answer)
 {
@@ -199,7 +200,7 @@ void deployment_answer(const struct deployment *d, struct marathon_answer *answe
     json_object_close(&w);
 }
 
-// The steps that there would be.
+// Responds with the steps that the change would take.
 static void answer_dry(const struct change_set *set, const enum plan_type *types,
                        struct marathon_answer *answer)
 {
@@ -261,11 +262,11 @@ bool marathon_change(struct marathon *m, struct change_set *set, struct marathon
     if (d->step_count > 0)
         begin_step(m, d);
     else
-        deployment_advance(m, d); // it ends
+        deployment_advance(m, d); // which ends it
     return true;
 }
 
-// ---- its course ----
+// ---- progress ----
 
 static void end(struct marathon *m, struct deployment *d, const char *event)
 {
@@ -277,7 +278,7 @@ static void end(struct marathon *m, struct deployment *d, const char *event)
         app->plan = PLAN_NONE;
         app->action = NULL;
         steps_end(app);
-        marathon_touch(m, app); // it goes if it was removed
+        marathon_touch(m, app); // frees it if it was removed
     }
     event_deployment(m, event, d);
     map_remove(&m->deployments, d->id);
@@ -285,7 +286,8 @@ static void end(struct marathon *m, struct deployment *d, const char *event)
     deployment_free(d);
 }
 
-// True: all of them are done. There may be thousands, and what happens is about a few of them.
+// Returns whether all actions of the step are done. There may be thousands, so only those whose app
+// has changed are checked.
 static bool look_at_actions(struct marathon *m, struct deployment *d)
 {
     struct step *step = &d->steps[d->current];
@@ -308,7 +310,7 @@ static bool look_at_actions(struct marathon *m, struct deployment *d)
             step->unkept = 0;
             marathon_keep(m, "deployment", d->id);
         }
-        // From now on it is kept as it is.
+        // From here on the app only keeps its number of instances.
         if (app != NULL && action->type != PLAN_STOP)
             app->plan = action->type == PLAN_START ? PLAN_NONE : PLAN_SCALE;
     }
@@ -366,7 +368,7 @@ bool deployment_revert(struct marathon *m, struct deployment *d, struct marathon
         struct json_tree *stored = before != NULL ? doc_parse(arena, before) : NULL;
         change->id = arena_strdup(arena, d->changed[i].id);
         if (stored == NULL)
-            continue; // it was new: it goes
+            continue; // the app was new, so it is removed
         change->definition = json_tree_find(stored, "definition");
         change->configured_at = json_tree_integer(stored, "configured");
     }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a task finds in its environment. The definition's own variables win.
+// Builds a task's environment. An app's own variables override the generated ones.
 
 #include <string.h>
 
@@ -22,7 +22,7 @@ static void set(struct variables *v, const char *name, const char *value)
     map_remove(&v->secrets, name);
 }
 
-// Those of a definition.
+// Sets the variables of a definition.
 static void set_given(struct variables *v, const struct json_tree *given)
 {
     JSON_TREE_FOREACH (given, one) {
@@ -35,7 +35,7 @@ static void set_given(struct variables *v, const struct json_tree *given)
     }
 }
 
-// Capitals; with `all`, what is neither letter nor digit becomes "_".
+// Converts to upper case. With `all`, every character but letters and digits becomes "_".
 static char *to_capitals(struct arena *arena, const char *text, bool all)
 {
     char *capitals = arena_strdup(arena, text);
@@ -104,7 +104,7 @@ static void set_own(struct variables *v, const struct instance *i, const char *t
     set_labels(v, json_tree_get(definition, "labels"), &labels);
 }
 
-// Those that Chronos gives to the task of a job's run.
+// Sets the variables that Chronos gives to a job's task.
 static void set_run(struct variables *v, const struct run *run)
 {
     const struct json_tree *given = json_tree_get(run->job->definition, "run");
@@ -158,7 +158,7 @@ Mesos__V1__Environment *task_environment(const struct marathon *m, const struct 
 
 // ---- pods ----
 
-// All of the pod's endpoints, for each of its containers.
+// Every container gets the endpoints of the whole pod.
 static void set_endpoints(struct variables *v, const struct instance *i)
 {
     const struct spec *spec = &i->app->spec;
@@ -190,7 +190,7 @@ Mesos__V1__Environment *task_pod_environment(const struct marathon *m, const str
     };
     set_given(&v, json_tree_get(i->app->definition, "env"));
     set_given(&v, json_tree_get(container, "environment"));
-    // Other than with apps these win.
+    // In a pod, unlike in an app, the generated variables override the user's.
     set(&v, "HOST", i->host);
     set(&v, "MESOS_TASK_ID", task_id);
     set(&v, "MESOS_EXECUTOR_ID", executor_id);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What /v2/events tells, one line of JSON each.
+// The events of /v2/events. Each is one line of JSON.
 
 #include <string.h>
 
@@ -61,7 +61,7 @@ void event_unknown_end(struct marathon *m, const char *task_id, const char *cond
     const char *end = strstr(task_id, ".instance-");
     if (!m->effects.is_heard(m->ctx) || end == NULL)
         return;
-    // "shop_web.instance-UUID._app.1": ids of apps have no underscores.
+    // The id is "shop_web.instance-UUID._app.1". App ids have no underscores, so each was a slash.
     char *app = arena_printf(arena, "/%.*s", (int)(end - task_id), task_id);
     for (char *at = app; *at != '\0'; at++)
         *at = *at == '_' ? '/' : *at;
@@ -69,7 +69,7 @@ void event_unknown_end(struct marathon *m, const char *task_id, const char *cond
     size += strcspn(task_id + size, ".");
     const char *instance = arena_strndup(arena, task_id, size);
     if (map_has(&m->instances, instance))
-        return; // a former task of one that we know
+        return; // an earlier task of a known instance
     struct event e;
     event_open(m, &e, "unknown_instance_terminated_event");
     JSON_KEY_STRING(&e.w, "instanceId", instance);
@@ -97,8 +97,8 @@ void event_health(struct marathon *m, const struct instance *i)
     event_close(&e);
 }
 
-// The root group as it was and as it will be. Clients for earlier releases, in which it was whole,
-// fail without the two.
+// Writes a stub of the root group. Clients for older Marathon releases, which sent the whole group,
+// fail without `original` and `target`.
 static void put_root(struct json_writer *w, int64_t version)
 {
     json_object_open(w);
@@ -147,7 +147,7 @@ void event_group_change(struct marathon *m)
 
 void event_api_post(struct marathon *m, const struct marathon_request *r, const struct app *app)
 {
-    if (!m->effects.is_heard(m->ctx) || app->spec.is_pod) // which has events of its own
+    if (!m->effects.is_heard(m->ctx) || app->spec.is_pod) // pods have their own events
         return;
     struct event e;
     event_open(m, &e, "api_post_event");

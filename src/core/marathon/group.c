@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Groups have no apps of their own: what lies in them follows from the ids. They are kept since one
-// may be empty, or depend on something.
+// Groups. A group holds no list of its apps: membership follows from the ids. Groups are stored
+// only because they can be empty, or have dependencies.
 
 #include <string.h>
 

@@ -14,20 +14,20 @@
 #include "marathon/check.h"
 #include "marathon/internal.h"
 
-// Between an instance's id and the rest of a question's id: its incarnation, and the check.
+// A probe's id is "<instance>#<incarnation>/<index of the check>".
 #define QUESTION_MARK '#'
 
 struct health_check {
     bool is_ours;
     enum marathon_protocol protocol;
     const char *path;
-    int32_t port; // 0: that of the app's port `index`
+    int32_t port; // 0: use the app's port `index`
     size_t index;
-    int32_t container_port; // of that
+    int32_t container_port; // of the port `index`
     bool is_ipv6;
     int64_t delay_ns, interval_ns, timeout_ns;
     int64_t grace_ms;
-    int64_t failures_max; // in a row; 0: they never end it
+    int64_t failures_max; // in a row; 0: failures never kill the task
     const char *shown;    // as JSON, for events
 };
 
@@ -39,7 +39,7 @@ struct health_plan {
     struct health_check *checks;
 };
 
-// ---- what is to be asked ----
+// ---- plans: the checks of a definition ----
 
 static int32_t container_port_of(const struct json_tree *definition, size_t index)
 {
@@ -78,7 +78,7 @@ static void read_check(struct health_plan *plan, const struct json_tree *definit
 struct health_plan *health_plan_new(const struct json_tree *definition, int64_t version)
 {
     const struct json_tree *list = json_tree_get(definition, "healthChecks");
-    bool has_containers_check = false; // of a pod: those of its containers are told of as one
+    bool has_containers_check = false; // the checks of a pod's containers count as one
     JSON_TREE_FOREACH (json_tree_get(definition, "containers"), one)
         has_containers_check =
             has_containers_check || json_tree_get(one, "healthCheck")->type == JSON_TREE_OBJECT;
@@ -128,7 +128,7 @@ void health_begin(struct instance *i)
     take_plan(i, i->app->health);
 }
 
-// Many instances may have the same former version: it is read once.
+// Many instances may share a former version, so the last plan that was read is cached.
 static struct health_plan *find_plan(const struct instance *i)
 {
     struct app *app = i->app;
@@ -207,7 +207,7 @@ static void note_failure(struct marathon *m, struct check_state *state, const ch
     state->health = HEALTH_BAD;
 }
 
-// ---- what the executor says ----
+// ---- checks that the executor runs ----
 
 void health_take_status(struct marathon *m, struct instance *i, const Mesos__V1__TaskStatus *status)
 {
@@ -223,10 +223,10 @@ void health_take_status(struct marathon *m, struct instance *i, const Mesos__V1_
     }
 }
 
-// ---- what we ask ----
+// ---- checks that the service runs ----
 
-// The first question comes after the delay. When the service has restarted, or many agents are
-// back, there are many at once: they are spread over an interval.
+// The first probe follows the delay. After a restart of the service, or when many agents return,
+// the probes are spread over one interval.
 void health_follow(struct marathon *m, struct instance *i)
 {
     for (size_t at = 0; i->plan != NULL && at < i->plan->count; at++) {
@@ -244,7 +244,7 @@ void health_follow(struct marathon *m, struct instance *i)
     }
 }
 
-// Where the task is reached from outside: at the host's port, or at the container's own address.
+// Chooses the address to probe: the host's port, or the container's own address.
 static void aim(const struct instance *i, const struct health_check *check,
                 struct marathon_probe *probe)
 {
@@ -284,7 +284,7 @@ static void on_timer(struct timer *timer, struct instant now)
     m->effects.probe(m->ctx, &probe);
 }
 
-// Another task takes its place.
+// Kills the task. The instance then gets a new one.
 static void end_unhealthy(struct marathon *m, struct instance *i, const struct check_state *state)
 {
     if (m->effects.is_heard(m->ctx)) {
@@ -325,7 +325,7 @@ static void take_failure(struct marathon *m, struct instance *i, size_t at, int 
     struct check_state *state = &i->checks[at];
     char cause[64];
     snprintf(cause, sizeof(cause), "The answer had the status %d", status);
-    // Who has just started may take his time.
+    // Until the first success, failures within the grace period do not count.
     if (state->first_success == 0 && marathon_age_ms(m, &i->started_at) < check->grace_ms) {
         sum_up(m, i);
         return;
@@ -352,7 +352,7 @@ bool health_take_answer(struct marathon *m, const char *id, int status, const ch
     i->checks[at].is_asked = i->checks[at].is_unheard = false;
     if (i->state != INSTANCE_RUNNING || i->is_killing)
         return true;
-    // Never quite the same, so that tasks which were started together drift apart.
+    // Add jitter, so that the probes of tasks that started together drift apart.
     int64_t interval =
         check->interval_ns - (int64_t)prng_below(&m->prng, (uint64_t)check->interval_ns / 10);
     timer_set(&m->timers, &i->checks[at].timer, time_add(m->now.mono, interval));
@@ -365,7 +365,7 @@ bool health_take_answer(struct marathon *m, const char *id, int status, const ch
     return true;
 }
 
-// ---- telling ----
+// ---- reporting ----
 
 const char *health_cause(const struct instance *i)
 {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How apps and groups were: each change is kept with what it replaced. A former state is today's,
-// with the changes since taken back, the newest first.
+// The history of apps and groups. Each change is stored with what it replaced. An earlier state is
+// rebuilt from the current one by undoing the later changes, newest first.
 
 #include <string.h>
 
@@ -26,7 +26,7 @@ void history_free(struct marathon *m)
     map_free(&m->past_groups);
 }
 
-// ---- keeping ----
+// ---- recording ----
 
 static void keep(struct marathon *m, int64_t version)
 {
@@ -65,10 +65,10 @@ static void add_item(struct past *past, const char *id, const char *before, bool
 void history_note(struct marathon *m, const char *id, const char *before, bool is_group)
 {
     if (!m->is_recovered)
-        return; // that is no change
+        return; // loading the state is not a change
     struct past *past = add(m, m->last_version);
     if (is_group && map_put(&m->past_groups, id, m) != NULL)
-        return; // it was something else before that
+        return; // this change has recorded the group already
     add_item(past, id, before, is_group);
     keep(m, past->version);
     AUTO_ARENA struct arena *arena = arena_new(0, 0);

@@ -11,11 +11,11 @@
 #include "marathon/reservation.h"
 
 #define KILL_AGAIN_NS (30 * NS_PER_S)
-#define APP_TASK "_app" // where a pod has the name of a container
+#define APP_TASK "_app" // in a task id; a pod has the container's name there
 
 static void on_timer(struct timer *timer, struct instant now);
 
-// ---- coming and going ----
+// ---- life cycle ----
 
 struct instance *instance_new(struct marathon *m, struct app *app, const char *id)
 {
@@ -27,7 +27,7 @@ struct instance *instance_new(struct marathon *m, struct app *app, const char *i
     list_init(&i->in_app);
     list_prepend(&app->instances, &i->in_app);
     app->instance_count++;
-    app->scheduled_count++; // until it has another state
+    app->scheduled_count++; // it starts as SCHEDULED
     CHECK(map_put(&m->instances, i->id, i) == NULL);
     return i;
 }
@@ -70,14 +70,14 @@ struct instance *instance_add(struct marathon *m, struct app *app)
     return i;
 }
 
-// Behind those that are SCHEDULED.
+// Moves the instance behind the SCHEDULED ones.
 static void put_last(struct instance *i)
 {
     list_remove(&i->in_app);
     list_append(&i->app->instances, &i->in_app);
 }
 
-// One that was read, whose members are set.
+// Registers an instance from the store. The caller has set its members.
 void instance_restore(struct marathon *m, struct instance *i, enum instance_state state)
 {
     i->app->stopping_count += i->is_stopping;
@@ -134,7 +134,7 @@ void instance_remove(struct marathon *m, struct instance *i)
     map_remove(&m->instances, i->id);
     marathon_keep(m, "instance", i->id);
     marathon_touch(m, app);
-    // Others may have been waiting for its place. Thousands that go ask only once.
+    // A waiting app may fit into the freed room. One revival serves any number of removals.
     for (struct list *at = m->waiting.next; at != &m->waiting && !m->wants_revival; at = at->next)
         m->wants_revival = !daemon_is_complete(LIST_ENTRY(at, struct app, waiting));
     reservation_leave(i);
@@ -276,7 +276,7 @@ void instance_kill_again(struct marathon *m, struct instance *i)
 
 void instance_kill(struct marathon *m, struct instance *i, bool for_good)
 {
-    // Nothing runs, or nobody can end it: should its task come back, it is unknown, and ended then.
+    // There is no task that a kill could reach. If one comes back, it is killed as unknown.
     if (for_good && (i->state == INSTANCE_SCHEDULED || i->state >= INSTANCE_UNREACHABLE)) {
         event_instance_changed(m, i, "Killed");
         instance_remove(m, i);
@@ -336,7 +336,7 @@ void instance_set_timer(struct marathon *m, struct instance *i)
     } else if (i->state >= INSTANCE_PROVISIONED && i->state <= INSTANCE_STARTING) {
         after = m->options.launch_timeout_ns;
     } else if (i->state == INSTANCE_RUNNING && i->readiness == READINESS_PENDING) {
-        after = 0; // and then by its interval
+        after = 0; // instance_probe sets the later times
     }
     if (after == INT64_MAX)
         timer_cancel(&m->timers, &i->timer);
@@ -359,7 +359,7 @@ static void on_timer(struct timer *timer, struct instant now)
     } else if (i->state == INSTANCE_RUNNING) {
         instance_probe(m, i);
     } else if (i->state != INSTANCE_SCHEDULED) {
-        // It has not started in time. Another agent may do better.
+        // The launch has timed out. Another agent may do better.
         instance_kill(m, i, false);
     }
 }

@@ -9,14 +9,14 @@
 
 enum {
     MS_PER_S = 1000,
-    LOOK_AGAIN_MS = 300 * MS_PER_S,      // the clock may have been set meanwhile
-    CLOCK_BACK_MS = 3 * 3600 * MS_PER_S, // by less nothing runs twice
-    DUE_MAX = 200,                       // jobs that start at one moment
+    LOOK_AGAIN_MS = 300 * MS_PER_S,      // the longest wait: the clock may be set meanwhile
+    CLOCK_BACK_MS = 3 * 3600 * MS_PER_S, // a smaller step back repeats no run
+    DUE_MAX = 200,                       // the most jobs that start in one step
 };
 
 static void on_due(struct timer *timer, struct instant now);
 
-// ---- coming and going ----
+// ---- life cycle ----
 
 struct job *job_find(const struct marathon *m, const char *id)
 {
@@ -77,7 +77,7 @@ void job_remove(struct job *job)
         job_free(job);
         return;
     }
-    // The last one that ends may take the job along.
+    // The last run that stops may free the job.
     size_t count = job->active_count;
     for (struct list *at = job->active.next, *next; count > 0; at = next, count--) {
         next = at->next;
@@ -88,7 +88,7 @@ void job_remove(struct job *job)
 int marathon_add_zone(struct marathon *m, const char *name, const void *bytes, size_t size,
                       struct error *err)
 {
-    // The file's bytes are behind the zone, which points into them.
+    // The zone points into the file's bytes, which follow it in the same allocation.
     struct zone *zone = mem_alloc(sizeof(*zone) + size), found;
     memcpy(zone + 1, bytes, size);
     int r = zone_read(zone + 1, size, &found, err);
@@ -132,7 +132,7 @@ void job_set_timer(struct job *job)
     timer_set(&m->timers, &job->timer, time_add(m->now.mono, wait * NS_PER_MS));
 }
 
-// Whether there is a run to be started, of all that were due since the last one. One is enough.
+// Returns whether any missed start is still within its deadline. One run makes up for all of them.
 static bool is_in_time(const struct job *job, int64_t now)
 {
     int64_t from = now - job->schedule.deadline_ms;
@@ -151,7 +151,7 @@ static void on_due(struct timer *timer, struct instant instant)
     struct job *job = CONTAINER_OF(timer, struct job, timer);
     struct marathon *m = job->marathon;
     m->now = instant;
-    // At midnight there may be thousands: the rest come a moment later.
+    // Thousands of jobs may be due at midnight. Those beyond DUE_MAX start a moment later.
     m->due_count = m->due_at == instant.mono ? m->due_count + 1 : 1;
     m->due_at = instant.mono;
     if (m->due_count > DUE_MAX) {
@@ -167,7 +167,7 @@ static void on_due(struct timer *timer, struct instant instant)
         }
         set_due(job, job_next(job, now));
     } else if (now < job->due_since - CLOCK_BACK_MS) {
-        set_due(job, job_next(job, now)); // the clock was wrong then, by hours or years
+        set_due(job, job_next(job, now)); // the clock was set back by hours or more
     }
     job_set_timer(job);
 }
@@ -219,12 +219,12 @@ struct job *job_define(struct marathon *m, const struct json_tree *definition)
     return job;
 }
 
-// ---- jobs that follow others ----
+// ---- jobs that depend on others ----
 
 bool job_follows(const struct job *job, const char *id)
 {
     if (job->parent_count == 0)
-        return false; // as most do
+        return false; // the common case
     JSON_TREE_FOREACH (json_tree_get(job->definition, "dependencies"), one)
         if (doc_is(one, "id", id))
             return true;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Jobs as Chronos writes and shows them.
+// Converts jobs from and to Chronos' format.
 
 #include <string.h>
 
@@ -10,7 +10,7 @@
 
 enum {
     RETRY_SECONDS = 60,
-    LATE_SECONDS = 86400, // Chronos runs late what it missed
+    LATE_SECONDS = 86400, // Chronos makes up for missed runs
     RETRIES_ENDLESS = 1000000000,
 };
 
@@ -31,7 +31,7 @@ static void copy_if_true(struct problems *p, struct json_tree *to, const struct 
         json_tree_set(to, name, json_tree_new_bool(p->arena, true));
 }
 
-// Also of a text: "0.5".
+// Accepts a string, too: "0.5".
 static double number_of(struct problems *p, const struct json_tree *given, const char *name,
                         double fallback)
 {
@@ -45,7 +45,7 @@ static double number_of(struct problems *p, const struct json_tree *given, const
     return number != 0 ? number : fallback;
 }
 
-// ---- what runs ----
+// ---- the command ----
 
 static void read_command(struct problems *p, const struct json_tree *given, struct json_tree *run,
                          struct json_tree *artifacts)
@@ -61,7 +61,7 @@ static void read_command(struct problems *p, const struct json_tree *given, stru
         json_tree_set(run, "args", args);
         return;
     }
-    // An address is fetched, and what comes is run.
+    // A command that is a URL is fetched and then run.
     if ((text_starts_with(command, "http") || text_starts_with(command, "ftp")) &&
         strstr(command, "://") != NULL && strpbrk(command, " ;|&") == NULL) {
         struct json_tree *artifact = doc_add_object(p->arena, artifacts);
@@ -93,7 +93,7 @@ static struct json_tree *read_artifacts(struct problems *p, const struct json_tr
         copy(p, artifact, "cache", one, "cache");
         copy(p, artifact, "destPath", one, "output_file");
     }
-    // A job that was shown has each in both lists.
+    // A job that was read from the API has each URI in both `fetch` and `uris`.
     JSON_TREE_FOREACH (json_tree_get(given, "uris"), uri) {
         if (uri->type != JSON_TREE_TEXT || is_fetched(artifacts, uri->text))
             continue;
@@ -192,9 +192,9 @@ static void read_container(struct problems *p, const struct json_tree *given, st
     json_tree_set(run, "docker", image);
 }
 
-// ---- when ----
+// ---- schedules ----
 
-// "2026-01-01T10:00:00" of "2026-01-01T10:00:00Z": the time zone that is named beside it counts.
+// Drops the UTC offset from a repetition's start, so that `scheduleTimeZone` applies instead.
 static const char *drop_offset(struct problems *p, const char *text)
 {
     const char *day = strchr(text, '/'), *end = day != NULL ? strchr(day + 1, '/') : NULL;
@@ -227,7 +227,7 @@ static void read_schedule(struct marathon *m, struct problems *p, const struct j
     const char *zone = json_tree_text(given, "scheduleTimeZone");
     bool is_alone = !json_tree_is_true(given, "concurrent");
     char time[TIME_TEXT_SIZE];
-    if (text[0] == '\0') // once, now
+    if (text[0] == '\0') // run once, now
         text = arena_printf(p->arena, "R1/%s/PT24H", marathon_time(marathon_now_ms(m), time));
     doc_set_text(p->arena, schedule, "id", "default");
     doc_set_text(p->arena, schedule, "cron", zone[0] != '\0' ? drop_offset(p, text) : text);
@@ -250,7 +250,7 @@ static void read_parents(struct problems *p, const struct json_tree *given, stru
     copy_if_true(p, job, given, "concurrent");
 }
 
-// ---- the whole ----
+// ---- reading a job ----
 
 static void refuse_unsupported(struct problems *p, const struct json_tree *given)
 {
@@ -374,7 +374,7 @@ static void put_container(const struct json_tree *run, struct json_writer *w)
     json_object_close(w);
 }
 
-// What is left of a repetition, from its next time on: "R3/2026-01-31T10:00:00.000Z/PT1H".
+// Formats the rest of a repetition, from its next time on: "R3/2026-01-31T10:00:00.000Z/PT1H".
 static const char *text_of_rest(const struct job *job, struct buf *out)
 {
     const struct schedule *s = &job->schedule;

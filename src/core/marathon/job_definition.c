@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Jobs as Metronome writes them, with a few members more, for what Chronos' jobs can say. What a
-// run starts is checked as an app: whatever apps can have, runs can.
+// Job definitions in Metronome's format, with a few more fields for Chronos' features. The `run`
+// part is converted to an app and validated as one.
 
 #include <string.h>
 
@@ -18,7 +18,7 @@ static const char *const restarts[] = {"NEVER", "ON_FAILURE", NULL};
 static const char *const operators[] = {"IS", "EQ", "LIKE", "UNLIKE", NULL};
 static const char *const kinds[] = {"docker", NULL};
 
-// What the app's own fields check.
+// Accepts any value. It is validated later, as a field of the run's app.
 static struct json_tree *read_any(struct problems *p, const struct json_tree *given,
                                   const struct place *at)
 {
@@ -134,7 +134,7 @@ static const struct field job_fields[] = {
     ROW("labels", FIELD_MAP, .fallback = "{}"),
     ROW("schedules", FIELD_OBJECTS, .fallback = "[]", .fields = schedule_fields),
     ROW("run", FIELD_OBJECT, .is_required = true, .fields = run_fields),
-    // Chronos'
+    // From Chronos.
     ROW("owner", FIELD_TEXT),
     ROW("ownerName", FIELD_TEXT),
     SWITCH("concurrent", NULL),
@@ -156,7 +156,7 @@ static void copy_member(struct problems *p, struct json_tree *to, const char *na
         json_tree_set(to, name, json_tree_copy(p->arena, value));
 }
 
-// EQ is the former name of IS. Without a value Metronome asks for nothing.
+// EQ is the former name of IS. Metronome ignores a constraint without a value.
 static struct json_tree *make_constraints(struct problems *p, const struct json_tree *run)
 {
     struct json_tree *list = doc_list(p->arena);
@@ -200,7 +200,7 @@ static struct json_tree *make_container(struct problems *p, const struct json_tr
     return container;
 }
 
-// A line gets them at its end, a program as its own.
+// Appends the arguments to `cmd`, or else splits them at spaces and adds them to `args`.
 static void add_arguments(struct problems *p, struct json_tree *app, const char *arguments)
 {
     const char *cmd = json_tree_text(app, "cmd");
@@ -263,10 +263,10 @@ struct json_tree *job_app_read(struct marathon *m, struct problems *p,
     return definition_read(p, &rules, app, &order, &place);
 }
 
-// ---- the whole ----
+// ---- reading a job ----
 
-// Words of letters, digits, hyphens and underscores, joined by dots or blanks: so are Metronome's
-// ids and Chronos' names.
+// Accepts Metronome's ids and Chronos' names: words of letters, digits, '-', '_' and '#', joined by
+// dots or spaces.
 static bool is_id(const char *id)
 {
     char before = '.';
@@ -285,10 +285,10 @@ static bool is_id(const char *id)
 static void refuse_unknown(struct problems *p, const struct json_tree *given,
                            const struct field *fields, const struct place *at)
 {
-    // Those that are shown only, so that an answer can be sent back.
+    // These only appear in responses. They are accepted so that a response can be sent back.
     static const char *const shown[] = {"activeRuns", "history", "historySummary"};
     if (given->type != JSON_TREE_OBJECT)
-        return; // which has been told
+        return; // shape_object has reported it
     JSON_TREE_FOREACH (given, one) {
         bool is_known = one->type == JSON_TREE_NULL;
         for (const struct field *f = fields; f->name != NULL && !is_known; f++)
@@ -318,7 +318,7 @@ static void check_schedules(struct marathon *m, struct problems *p, struct json_
                    *text = json_tree_text(schedule, "cron");
         if (strcmp(zone, "UTC") != 0 && map_get(&m->zones, zone) == NULL)
             problem_add_member(p, &item, "timezone", "no time zone is called '%s'", zone);
-        if (text_starts_with(text, "R") && strstr(text, "//") != NULL) { // it starts now
+        if (text_starts_with(text, "R") && strstr(text, "//") != NULL) { // an empty start means now
             char time[TIME_TEXT_SIZE];
             int digits = (int)(strstr(text, "//") - text);
             doc_set_text(p->arena, schedule, "cron",
@@ -329,7 +329,7 @@ static void check_schedules(struct marathon *m, struct problems *p, struct json_
     }
 }
 
-// What a run leaves in them would belong to nobody.
+// Jobs have no persistent or external volumes: the data would have no owner after the run.
 static void check_volumes(struct problems *p, const struct json_tree *job)
 {
     struct place run = {.name = "run"}, volumes = {.parent = &run, .name = "volumes"};
@@ -357,7 +357,7 @@ struct json_tree *job_definition_read(struct marathon *m, struct problems *p,
     refuse_unknown(p, given, job_fields, NULL);
     refuse_unknown(p, json_tree_get(given, "run"), run_fields, &run_place);
     if (p->details != NULL)
-        return NULL; // the rest would only say it again
+        return NULL; // further checks would repeat these problems
     if (!is_id(json_tree_text(job, "id")))
         problem_add(p, &id_place,
                     "must be words of letters, digits and hyphens, joined by dots, with at most %d "
@@ -385,7 +385,7 @@ void schedule_read(const struct marathon *m, const struct json_tree *definition,
     s.is_alone = doc_is(from, "concurrencyPolicy", "FORBID");
     const char *zone = json_tree_text(from, "timezone");
     s.zone = map_get(&m->zones, zone);
-    // Rather not at all than at another time.
+    // With an unknown time zone the job does not run, rather than run at the wrong time.
     s.is_there = s.is_there && (s.zone != NULL || strcmp(zone, "UTC") == 0);
     s.deadline_ms = json_tree_integer(from, "startingDeadlineSeconds") * 1000;
     *ret_schedule = s;

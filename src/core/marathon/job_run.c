@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The course of a run. Its instance is like any other, but when its task has ended it is not
-// started again, unless the job's `restart` says so, or nothing ever ran.
+// The life of a run. Its instance is like any other, except that an ended task is not restarted. A
+// retry happens only if the job's `restart` allows it, or if the task never ran.
 
 #include <string.h>
 #include <time.h>
@@ -13,13 +13,13 @@
 #define TASK(NAME) MESOS__V1__TASK_STATE__TASK_##NAME
 
 enum {
-    HISTORY_MAX = 50, // runs that are kept, of those that went well and of the others
+    HISTORY_MAX = 50, // ended runs that are kept: this many successes, and as many failures
     TASKS_MAX = 20,   // of a run
 };
 
 static void on_limit(struct timer *timer, struct instant now);
 
-// ---- coming and going ----
+// ---- life cycle ----
 
 static struct run *run_new(struct job *job, const char *id)
 {
@@ -37,7 +37,7 @@ static void keep(const struct run *run)
     marathon_keep(run->job->marathon, "run", key);
 }
 
-// The app goes with the next step: who called may still look at it.
+// The app is freed in the next step, because the caller may still use it.
 static void let_app_go(struct run *run)
 {
     struct marathon *m = run->job->marathon;
@@ -54,7 +54,7 @@ static void let_app_go(struct run *run)
 void run_free(struct run *run)
 {
     struct marathon *m = run->job->marathon;
-    if (run->app != NULL) { // the whole core goes
+    if (run->app != NULL) { // only when the core is freed
         struct app *app = run->app;
         LIST_FOREACH (&app->instances, struct instance, in_app, i)
             instance_remove(m, i);
@@ -74,7 +74,7 @@ void run_free(struct run *run)
     mem_free(run);
 }
 
-// "20260131103000Ab3dE": apps' ids have no capitals, so none is called so.
+// Draws an id such as "20260131103000Ab3dE". It has a capital letter, so no app's id can equal it.
 static const char *draw_id(struct marathon *m, struct arena *arena)
 {
     static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
@@ -153,12 +153,12 @@ struct run *run_restore(struct job *job, const char *id, struct json_tree *app_d
         give_app(run, app_definition, version);
     } else {
         list_prepend(&job->ended,
-                     &run->in_job); // they are read by their ids, which begin with the time
+                     &run->in_job); // the store yields the oldest first
     }
     return run;
 }
 
-// ---- looking ----
+// ---- lookup ----
 
 struct run *run_find(const struct job *job, const char *id)
 {
@@ -189,7 +189,7 @@ enum run_state run_state(const struct run *run)
 
 // ---- the end ----
 
-// The last thing that is done with a run: it may take its job along.
+// Call this last: it may free the run and its job.
 static void finish(struct run *run, bool is_success)
 {
     struct job *job = run->job;
@@ -261,10 +261,10 @@ static void try_again(struct run *run, struct instance *i)
     run_set_timer(run);
 }
 
-// Its launch never reached an agent, or it was ended before it ran, to be started elsewhere.
+// Returns whether the launch never reached an agent, or the task was killed before it ran.
 static bool never_ran(const struct instance *i, const Mesos__V1__TaskStatus *status)
 {
-    // Asked after it, nobody knows of it.
+    // Reconciliation found no such task.
     bool is_unknown =
         status->state == TASK(UNKNOWN) ||
         ((status->state == TASK(GONE) || status->state == TASK(LOST)) && status->has_reason &&
@@ -321,7 +321,7 @@ static void lose_task(struct marathon *m, struct run *run, struct instance *i)
 void run_forget_task(struct marathon *m, struct instance *i)
 {
     i->unreachable_at = marathon_now_ms(m);
-    instance_set_state(m, i, INSTANCE_INACTIVE); // the next step sees to it
+    instance_set_state(m, i, INSTANCE_INACTIVE); // run_settle handles it in the next step
 }
 
 void run_settle(struct marathon *m, struct run *run)
@@ -345,14 +345,14 @@ void run_stop(struct run *run, const char *why)
     timer_cancel(&m->timers, &run->timer);
     bool has_task = i != NULL && i->state != INSTANCE_SCHEDULED && i->state < INSTANCE_UNREACHABLE;
     if (i != NULL)
-        instance_kill(m, i, true); // without a task it is gone
+        instance_kill(m, i, true); // frees an instance that has no task
     if (!has_task)
         finish(run, false);
 }
 
-// ---- limits ----
+// ---- deadlines ----
 
-// When it is no longer to be started, or tried again; 0: never.
+// Returns the deadline for the first start, or for retries. 0 means none.
 static int64_t find_limit(const struct run *run)
 {
     const struct instance *i = run_instance(run);

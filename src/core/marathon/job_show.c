@@ -7,7 +7,7 @@
 #include "marathon/job.h"
 #include "model/task_state.h"
 
-// "2026-01-31T10:30:00.000+0000"
+// Writes "2026-01-31T10:30:00.000+0000", or null.
 static void put_time(struct json_writer *w, const char *key, int64_t ms)
 {
     char time[TIME_TEXT_SIZE];
@@ -89,7 +89,7 @@ void show_schedule(const struct job *job, struct json_writer *w)
         json_key(w, one->key);
         json_tree_put(w, one);
     }
-    // One that is disabled has none, but this is when it would be.
+    // A disabled schedule shows when it would run next.
     put_time(w, "nextRunAt",
              job->schedule.is_enabled ? job->due : job_next(job, marathon_now_ms(job->marathon)));
     json_object_close(w);

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What is kept of jobs, in JSON, beside what store.c keeps:
+// The stored form of jobs, in JSON. store.c has the other keys.
 //
-//   job/ID       {"definition", "due", "dueSince", "left", "removed", "done" and the numbers of
-//   ended runs} run/ID/RUN   a run and its tasks; "app" and "version" are those of its app while it
-//   is active
+//   job/ID       {"definition", "due", "dueSince", "left", "removed", "done"} and the counters
+//   run/ID/RUN   a run and its tasks; an active one also has its "app" and that app's "version"
 
 #include <errno.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The frame of the core: its making, its step, and what its files need of one another.
+// Creates, steps and frees the core. Also has the small helpers that its files share.
 
 #include "marathon/marathon.h"
 
@@ -28,12 +28,12 @@ void marathon_options_init(struct marathon_options *options)
     };
 }
 
-enum { ADDS_MAX = 2000 }; // new instances in a step
+enum { ADDS_MAX = 2000 }; // the most new instances in one step
 
 static void on_revive_timer(struct timer *timer, struct instant now)
 {
     (void)timer;
-    (void)now; // the step that runs it asks for offers
+    (void)now; // the step that runs this timer asks for offers
 }
 
 static void on_reconcile_timer(struct timer *timer, struct instant now)
@@ -90,7 +90,7 @@ struct marathon *marathon_free(struct marathon *m)
     MAP_FOREACH (&m->deployments, entry)
         deployment_free(entry->value);
     jobs_free(m);
-    m->is_recovered = false; // it is the end, no change
+    m->is_recovered = false; // so that freeing is not recorded as history
     group_remove(m, "/");
     MAP_FOREACH (&m->reservations, entry)
         reservation_free(entry->value);
@@ -336,7 +336,7 @@ void marathon_step(struct marathon *m, struct instant now)
     marathon_tell_roles(m);
     marathon_ask_for_offers(m);
     marathon_write(m);
-    // Who is first had all the room that was left, and goes behind the others now.
+    // The first app used up this step's room for new instances, so it goes to the back.
     if (!list_is_empty(&m->later))
         move_first(&m->later, &m->later);
     while (!list_is_empty(&m->later))
@@ -356,7 +356,7 @@ struct marathon_counts marathon_count(const struct marathon *m)
         const struct app *app = entry->value;
         counts.apps += !app->is_removed;
         if (daemon_is_complete(app))
-            counts.instances -= app->scheduled_count; // none that anybody misses
+            counts.instances -= app->scheduled_count; // the spare instance does not count
         else
             counts.waiting += app->scheduled_count;
         counts.running += app_count(app).running;

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Places instances on what the master offers. All offers of a turn are looked at together, and an
-// instance goes where the fewest of its app are. What is of no use is declined at once, for long:
-// as soon as there is something new to place, REVIVE brings it back. Instances with persistent
-// volumes go where these are (reservation.c).
+// Places instances on the master's offers. All offers of a turn are considered together. An
+// instance goes to the agent with the fewest instances of its app. Unused offers are declined at
+// once and for a long time; REVIVE brings them back when there is something new to place. An
+// instance with persistent volumes goes to the agent that has them (reservation.c).
 
 #include <string.h>
 
@@ -16,9 +16,9 @@
 #include "model/value.h"
 
 enum {
-    LAUNCHES_MAX = 2000, // in a round, whose end holds up all else
-    LOOKS_MAX = 10000,   // in a step, likewise; a single app may need more
-    CROWD = 1000,        // instances of an app that are too many to look at each
+    LAUNCHES_MAX = 2000, // per round, because the end of a round blocks the loop
+    LOOKS_MAX = 10000,   // offers examined per step; a single app may exceed it
+    CROWD = 1000,        // above this, an app's instances are not counted by agent
 };
 
 struct port_range {
@@ -30,18 +30,18 @@ struct offer {
     struct list link;
     struct arena *arena;
     Mesos__V1__Offer *offer;
-    struct resources *left; // without what was taken
+    struct resources *left; // what no instance has taken yet
     size_t range_count, range_capacity;
-    struct port_range *ranges; // the ports among them
+    struct port_range *ranges; // the ports that are left
     size_t task_count;
     Mesos__V1__TaskInfo **tasks;
     size_t operation_count;
-    Mesos__V1__Offer__Operation **operations; // beside the launch of `tasks`
-    bool is_converted;                        // what is reserved is asked for again
-    struct offer_text *text;                  // for those who could not use it; NULL: nobody yet
+    Mesos__V1__Offer__Operation **operations; // other than the launch of `tasks`
+    bool is_converted;       // it reserves or unreserves; the result is to be offered at once
+    struct offer_text *text; // made when an app first cannot use it; or NULL
     // For the app that is being placed:
     size_t here;  // its instances on this agent
-    bool is_seen; // it was looked at, with this result
+    bool is_seen; // `why` is valid
     enum why why;
 };
 
@@ -85,7 +85,8 @@ static void find_ports(struct offer *o)
     }
 }
 
-// What any instance may have: not what is kept for one, nor a disk of its own or a volume.
+// Returns the resources that any instance may use: no instance's reservation, no PATH or MOUNT
+// disk, and no volume.
 static struct resources *find_plain(const struct offer *o)
 {
     size_t count = 0;
@@ -99,7 +100,7 @@ static struct resources *find_plain(const struct offer *o)
     }
     return resources_from_proto(list, count, &plain, NULL) == 0
                ? plain
-               : resources_new(); // of no use, but it is declined
+               : resources_new(); // an invalid offer is unusable, but still declined
 }
 
 void marathon_take_offers(struct marathon *m, const Mesos__V1__Scheduler__Event__Offers *offers)
@@ -147,7 +148,7 @@ static const char *find_zone(const Mesos__V1__Offer *offer, bool wants_region)
     return wants_region ? domain->fault_domain->region->name : domain->fault_domain->zone->name;
 }
 
-// What the agent has for a constraint's field, in the offer's arena; NULL: nothing.
+// Returns the agent's value for a constraint's field, in the offer's arena, or NULL.
 static const char *value_of(const struct offer *o, const char *field)
 {
     if (strcmp(field, "@hostname") == 0)
@@ -184,12 +185,12 @@ static bool names_domain(const struct spec *spec)
 
 // ---- does it fit ----
 
-// What an app is being placed with.
+// The state while one app is being placed.
 struct placing {
     struct marathon *marathon;
     struct app *app;
-    struct tally *tallies; // of each constraint
-    bool may_allow_again;  // one of them: where it had enough when others had fewer
+    struct tally *tallies; // one per constraint
+    bool may_allow_again;  // GROUP_BY may later allow an agent that it has refused
     size_t looks;
 };
 
@@ -268,8 +269,8 @@ static enum why find_reason(const struct placing *p, const struct offer *o)
     return has_ports(spec, o) ? WHY_NOT : WHY_PORTS;
 }
 
-// What an offer lacks does not come while an app is placed, nor does a constraint allow it later,
-// but for GROUP_BY.
+// Returns why the offer does not fit. A refusal is cached: while one app is placed, an offer gains
+// no resources, and only GROUP_BY can change its verdict.
 static enum why look(struct placing *p, struct offer *o)
 {
     bool is_known =
@@ -325,7 +326,7 @@ static int32_t draw_port(struct marathon *m, const struct spec *spec, const stru
     return 0;
 }
 
-// Ports of the host, one for each of the app's; 0: it has none.
+// Takes a host port for each of the app's ports. An entry is 0 if that port needs none.
 static int32_t *take_ports(struct marathon *m, const struct spec *spec, struct offer *o)
 {
     int32_t *ports = mem_calloc(spec->port_count + 1, sizeof(*ports));
@@ -352,7 +353,7 @@ static void put_amount(struct buf *out, const char *name, double amount)
     scalar_put_text(scalar_from_double(amount), out);
 }
 
-// What the instance gets of the offer. NULL: it is not there after all.
+// Takes the instance's resources from the offer. Returns NULL if they are not there after all.
 static struct resources *take_resources(const struct spec *spec, struct offer *o,
                                         const int32_t *ports)
 {
@@ -410,7 +411,7 @@ static void fill(struct placing *p, struct instance *i, const struct offer *o, i
         pod_start_tasks(i);
 }
 
-// The instance's task starts on `found`.
+// Launches the instance's task on the resources `found`.
 static void start(struct placing *p, struct instance *i, struct offer *o,
                   const struct resources *found)
 {
@@ -455,11 +456,11 @@ static bool is_fixed(const struct spec *spec, int32_t port)
     return false;
 }
 
-// Those that are kept for the instance, one for each that its app asks for.
+// Assigns the reserved host ports to the app's ports.
 static int32_t *kept_ports(const struct spec *spec, Mesos__V1__Resource *const *kept, size_t count)
 {
     int32_t *ports = mem_calloc(spec->port_count + 1, sizeof(*ports));
-    size_t next = 0; // of the app's
+    size_t next = 0; // index into the app's ports
     for (size_t i = 0; i < spec->port_count; i++)
         ports[i] = spec->ports[i].host_port > 0 ? spec->ports[i].host_port : 0;
     for (size_t i = 0; i < count; i++) {
@@ -485,7 +486,8 @@ static int64_t sum_of(Mesos__V1__Resource *const *kept, size_t count, const char
     return sum;
 }
 
-// Beside the volumes. A part is missing while a task, or its executor, is ending.
+// Returns whether the offer has all reserved amounts besides the volumes. Some are missing while a
+// task or its executor is still ending.
 static bool is_whole(const struct spec *spec, Mesos__V1__Resource *const *kept, size_t count)
 {
     return sum_of(kept, count, "cpus") >= scalar_from_double(spec->cpus) &&
@@ -494,7 +496,7 @@ static bool is_whole(const struct spec *spec, Mesos__V1__Resource *const *kept, 
            sum_of(kept, count, "gpus") >= scalar_from_double(spec->gpus);
 }
 
-// Launches it on what is kept for it. False: that is not offered now.
+// Launches the instance on its reservation. Returns false if that is not on offer.
 static bool launch_at_home(struct placing *p, struct instance *i)
 {
     LIST_FOREACH (&p->marathon->offers, struct offer, link, o) {
@@ -514,7 +516,7 @@ static bool launch_at_home(struct placing *p, struct instance *i)
     return false;
 }
 
-// Has all that it needs reserved for it. It is launched when that is offered.
+// Reserves all that the instance needs. The launch follows when the reservation is offered.
 static bool reserve(struct placing *p, struct instance *i)
 {
     const struct spec *spec = &p->app->spec;
@@ -543,7 +545,7 @@ static bool reserve(struct placing *p, struct instance *i)
 
 // ---- an app ----
 
-// Where the others are.
+// Counts the app's other instances, by agent and by the values of its constraints.
 static void count_others(struct placing *p)
 {
     struct map agents = MAP_INIT;
@@ -553,7 +555,7 @@ static void count_others(struct placing *p)
     }
     bool is_daemon = p->app->spec.is_daemon;
     if (p->app->instance_count > CROWD && p->app->spec.constraint_count == 0 && !is_daemon)
-        return; // offers come in no order: chance spreads them as well
+        return; // offers come in random order, which spreads instances well enough
     LIST_FOREACH (&p->app->instances, struct instance, in_app, i) {
         const struct reservation *kept = i->state == INSTANCE_SCHEDULED ? i->reservation : NULL;
         bool is_old = instance_is_outdated(i) || i->is_stopping;
@@ -576,7 +578,7 @@ static void count_others(struct placing *p)
     map_free(&agents);
 }
 
-// For /v2/queue: why these offers were of no use.
+// Records for /v2/queue why the offers were not used.
 static void note_reasons(struct placing *p, bool waits_for_home)
 {
     struct app *app = p->app;
@@ -592,10 +594,11 @@ static void note_reasons(struct placing *p, bool waits_for_home)
     }
     app->last_unused_at = marathon_now_ms(p->marathon);
     if (app->spec.is_daemon)
-        marathon_touch(p->marathon, app); // now it is known how many there are
+        marathon_touch(p->marathon, app); // the number of instances is known now
 }
 
-// Each goes to an offer of its own: one that finds nothing does not hold up the others.
+// Places instances with persistent volumes. One that has to wait for its agent does not block the
+// others.
 static void place_at_home(struct placing *p, size_t *room)
 {
     bool is_full = false, has_waiting = false;
@@ -622,11 +625,11 @@ static void place_anywhere(struct placing *p, size_t *room)
 {
     struct app *app = p->app;
     while (app->scheduled_count > 0 && *room > 0) {
-        // Those that wait come first.
+        // SCHEDULED instances are first in the list.
         struct instance *i = LIST_ENTRY(app->instances.next, struct instance, in_app);
         struct offer *o = choose(p);
         if (o != NULL && app->spec.is_daemon && app->scheduled_count == 1)
-            instance_add(p->marathon, app); // for the next agent
+            instance_add(p->marathon, app); // the spare, for the next agent
         if (o == NULL || !launch(p, i, o)) {
             note_reasons(p, false);
             break;
@@ -654,8 +657,8 @@ static size_t place(struct marathon *m, struct app *app, size_t *room)
     return p.looks;
 }
 
-// During a change in steps some of them get the former definition. Returns how many offers were
-// looked at.
+// During a change in steps, some instances get the former definition. Returns how many offers were
+// examined.
 static size_t place_all(struct marathon *m, struct app *app, size_t *room)
 {
     size_t waiting = app->scheduled_count, fresh = steps_room(app);
@@ -673,7 +676,7 @@ static size_t place_all(struct marathon *m, struct app *app, size_t *room)
     return looks;
 }
 
-// ---- answers ----
+// ---- accepting and declining ----
 
 static void accept(struct marathon *m, struct offer *o, Mesos__V1__Filters *filters)
 {
@@ -725,7 +728,7 @@ static void answer(struct marathon *m)
     drop(&m->offers, NULL);
 }
 
-// All that waits looks at the same offers, in as many steps as that takes.
+// One round shows the same offers to all waiting apps. It may take several steps.
 void marathon_use_offers(struct marathon *m)
 {
     size_t looks = 0;
@@ -755,7 +758,7 @@ void marathon_use_offers(struct marathon *m)
     }
     answer(m);
     if (m->launch_room == 0)
-        m->wants_revival = true; // the rest goes on what is offered next
+        m->wants_revival = true; // the remaining instances need new offers
     while (!list_is_empty(&m->new_offers)) {
         struct list *first = m->new_offers.next;
         list_remove(first);

@@ -8,7 +8,7 @@
 #include "base/text.h"
 #include "marathon/definition.h"
 
-// What was given for that key, and says something. It is taken out in any case.
+// Removes the member. Returns it, unless it was null or an empty array or object.
 static struct json_tree *take(struct json_tree *object, const char *key)
 {
     struct json_tree *value = json_tree_find(object, key);
@@ -101,7 +101,7 @@ static void replace_docker(struct problems *p, struct json_tree *app, struct jso
         set_network(p, app, mode, address);
 }
 
-// {"discovery": {"ports": [{"number", "name", "protocol"}]}} as port mappings.
+// Converts {"discovery": {"ports": [{"number", "name", "protocol"}]}} to port mappings.
 static void take_discovery(struct problems *p, struct json_tree *container,
                            const struct json_tree *address)
 {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a change of definitions needs before it is made: an order among apps that depend on one
-// another, service ports, and what is to be done with each app.
+// Prepares a change of definitions: orders the apps by their dependencies, assigns service ports,
+// and decides what happens to each app.
 
 #include <errno.h>
 #include <string.h>
@@ -14,13 +14,13 @@
 
 enum { DEPTH_MAX = 1000, UNDER_WAY = -1 };
 
-// Definitions as they will be.
+// The graph of dependencies, as it will be after the change.
 struct graph {
     const struct marathon *marathon;
     const struct change_set *set;
     struct map changes; // id -> struct change
-    struct map depths; // id of an app, or of a group that is depended on -> depth + 1, or UNDER_WAY
-    struct map bases;  // id of a group -> the same of what it depends on itself
+    struct map depths;  // id of an app or a group -> its depth + 1, or UNDER_WAY
+    struct map bases;   // id of a group -> the depth of its dependencies + 1, or UNDER_WAY
 };
 
 static const struct json_tree *definition_of(const struct graph *g, const char *id)
@@ -30,7 +30,7 @@ static const struct json_tree *definition_of(const struct graph *g, const char *
     return change != NULL ? change->definition : app != NULL ? app->definition : NULL;
 }
 
-// How many apps have to be there first, one after another; negative: a circle.
+// Returns the length of the longest chain of dependencies that ends at the app, or -1 for a cycle.
 static int find_depth(struct graph *g, const char *id, unsigned level);
 
 static int deeper(int a, int b)
@@ -55,7 +55,7 @@ static int find_depth_of_group(struct graph *g, const char *id, unsigned level)
     return deepest;
 }
 
-// What `id` names, an app or all apps of a group.
+// Returns the depth of a dependency. `id` is an app, or a group that stands for all its apps.
 static int look_at(struct graph *g, const char *id, const char *asker, unsigned level)
 {
     if (definition_of(g, id) != NULL)
@@ -73,7 +73,7 @@ static int look_at_all(struct graph *g, const struct json_tree *dependencies, co
     return deepest;
 }
 
-// What a group depends on, and those around it, has to be there before any app in it.
+// Returns the depth of the dependencies of a group and its ancestors. They apply to all its apps.
 static int find_base(struct graph *g, const char *id, unsigned level)
 {
     const struct group *group = map_get(&g->marathon->groups, id);
@@ -96,7 +96,7 @@ static int find_depth(struct graph *g, const char *id, unsigned level)
     intptr_t known = (intptr_t)map_get(&g->depths, id);
     const struct json_tree *definition = definition_of(g, id);
     if (definition == NULL)
-        return 0; // it goes, and what is known of its id is of a group without apps
+        return 0; // the app is removed; `known` would describe an empty group
     if (known == UNDER_WAY || level > DEPTH_MAX)
         return -1;
     if (known > 0)
@@ -110,7 +110,7 @@ static int find_depth(struct graph *g, const char *id, unsigned level)
     return deepest + 1;
 }
 
-// ---- places ----
+// ---- ids that collide ----
 
 static int check_group(const struct graph *g, const char *id, struct error *err)
 {
@@ -121,7 +121,7 @@ static int check_group(const struct graph *g, const char *id, struct error *err)
                      definition_is_pod(definition) ? "Pods" : "Applications", id);
 }
 
-// Those that it lies in, up to one that was seen.
+// Checks the ancestors of `id`, up to the first one in `seen`.
 static int check_groups_around(const struct graph *g, const char *id, struct map *seen,
                                struct error *err)
 {
@@ -133,7 +133,7 @@ static int check_groups_around(const struct graph *g, const char *id, struct map
     return r;
 }
 
-// Whether there will be a group where an app or a pod is. One that is empty may make room for it.
+// Checks that no group will share its id with an app or a pod. An app may replace an empty group.
 static int check_places(const struct graph *g, struct change_set *set, struct error *err)
 {
     const struct marathon *m = g->marathon;
@@ -183,7 +183,7 @@ int plan_order(const struct marathon *m, struct change_set *set, struct error *e
 
 enum { PORT_COUNT = 65536 };
 
-// There is no free one before *next.
+// Assigns one app's service ports. All ports below *next are taken.
 static int assign(const struct marathon *m, struct change *change, bool *is_taken, int32_t *next,
                   struct arena *arena, struct error *err)
 {
@@ -198,7 +198,7 @@ static int assign(const struct marathon *m, struct change *change, bool *is_take
             continue;
         int32_t port = 0;
         if (app != NULL && index < app->spec.port_count)
-            port = app->spec.ports[index].service_port; // its former one
+            port = app->spec.ports[index].service_port; // prefer its former port
         bool is_free = port >= m->options.port_min && port <= m->options.port_max;
         for (const struct json_tree *other = ports->first; is_free && other != NULL;
              other = other->next)
@@ -244,10 +244,10 @@ int plan_ports(const struct marathon *m, struct change_set *set, struct error *e
     return r;
 }
 
-// Those that change by themselves count as they are now.
+// Daemon apps and autoscaled apps count with their current number.
 int plan_count(const struct marathon *m, const struct change_set *set, struct error *err)
 {
-    enum { TOTAL_MAX = 500000 }; // half a gigabyte
+    enum { TOTAL_MAX = 500000 }; // about half a gigabyte of memory
     int64_t before = 0, after = 0;
     MAP_FOREACH (&m->apps, entry) {
         const struct app *app = entry->value;
@@ -311,7 +311,7 @@ bool plan_is_scaling_only(const struct json_tree *a, const struct json_tree *b)
     return true;
 }
 
-// A change that was broken off has left some.
+// A cancelled deployment may have left outdated instances.
 static bool has_outdated(const struct app *app)
 {
     bool is_found = false;
@@ -328,7 +328,7 @@ enum plan_type plan_of(const struct app *app, const struct change *change, bool 
         return PLAN_START;
     int64_t instances = json_tree_integer(change->definition, "instances");
     bool is_same = plan_is_scaling_only(app->definition, change->definition);
-    // Where a restart is taken back, or that is, the definition is the same, and yet others are
+    // Rolling back a restart leaves the definition the same, but changes which instances are
     // outdated.
     bool is_return = change->configured_at != 0 && change->configured_at != app->configured_at;
     if (app->is_removed || change->is_restart || is_return ||

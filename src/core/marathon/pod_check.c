@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What only holds for several fields of a pod together.
+// Checks the rules that span several fields of a pod.
 
 #include <string.h>
 
@@ -52,7 +52,7 @@ static void check_endpoint(struct problems *p, const struct json_tree *pod,
     definition_check_port(p, json_tree_get(pod, "networks"), endpoint, at);
 }
 
-// Names, and ports of the host, are those of the whole pod.
+// Endpoint names and host ports must be unique in the whole pod.
 static void check_endpoints(struct problems *p, const struct json_tree *pod, const struct place *at)
 {
     struct place containers = {.parent = at, .name = "containers"}, item = {.parent = &containers};
@@ -158,7 +158,7 @@ static void check_containers(struct problems *p, const struct definition_rules *
     }
 }
 
-// ---- the rest ----
+// ---- volumes, and the whole pod ----
 
 static void check_residence(struct problems *p, const struct json_tree *pod, const struct place *at)
 {

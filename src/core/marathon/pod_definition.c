@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A pod as users write and see it, and as it is kept.
+// Converts a pod between the API's form and the stored form.
 
 #include <string.h>
 
@@ -18,7 +18,7 @@ enum { NAME_SIZE_MAX = 63 };
 
 // ---- fields that are neither text nor number ----
 
-// Of a container, an endpoint or a volume.
+// Reads the name of a container, an endpoint or a volume.
 static struct json_tree *read_name(struct problems *p, const struct json_tree *given,
                                    const struct place *at)
 {
@@ -54,7 +54,7 @@ struct json_tree *pod_read_command(struct problems *p, const struct json_tree *g
     return shaped;
 }
 
-// [{"fieldName", "operator", "value"}] as an app has them.
+// Converts [{"fieldName", "operator", "value"}] to an app's form of constraints.
 static struct json_tree *read_constraints(struct problems *p, const struct json_tree *given,
                                           const struct place *at)
 {
@@ -199,7 +199,7 @@ static const struct field scheduling_fields[] = {
     {0},
 };
 
-// The master asks for as much.
+// The lower limits are the master's minimums for an executor.
 static const struct field executor_fields[] = {
     ROW("cpus", FIELD_NUMBER, .fallback = "0.1", .least = 0.01, .most = 1e6),
     ROW("mem", FIELD_NUMBER, .fallback = "32.0", .least = 32, .most = 1e12),
@@ -225,11 +225,11 @@ static const struct field pod_fields[] = {
     {0},
 };
 
-// ---- the form that is kept ----
+// ---- the stored form ----
 
-// What a pod and an app share, by where a pod has it and by its name in an app.
+// Maps the fields of a pod to their names in the stored form, which are an app's.
 static const struct {
-    const char *part; // of `scheduling`; "": it is there itself; NULL: in the pod itself
+    const char *part; // the object in `scheduling`; "": `scheduling` itself; NULL: the pod
     const char *name;
     const char *kept;
 } shared[] = {
@@ -316,9 +316,9 @@ struct json_tree *pod_show(struct arena *arena, const struct json_tree *definiti
     return pod;
 }
 
-// ---- the whole ----
+// ---- reading a pod ----
 
-// As with apps, instances come back to their persistent volumes.
+// Persistent volumes bring the same defaults as in an app.
 static void fit_scheduling(struct problems *p, struct json_tree *given)
 {
     bool is_persistent = false;
@@ -331,7 +331,7 @@ static void fit_scheduling(struct problems *p, struct json_tree *given)
         volumes_set_defaults(p, scheduling, "upgrade", true);
 }
 
-// The host's, where none is given; and a container's network gets the name that it has by default.
+// Defaults to the host's network, and gives an unnamed container network the default name.
 static void fit_networks(struct problems *p, const struct definition_rules *rules,
                          struct json_tree *pod)
 {
@@ -358,7 +358,7 @@ struct json_tree *pod_read(struct problems *p, const struct definition_rules *ru
     fit_scheduling(p, whole);
     struct json_tree *pod = shape_object(p, whole, pod_fields, at);
     if (p->details != NULL)
-        return NULL; // the rest would only say it again
+        return NULL; // further checks would repeat these problems
     fit_networks(p, rules, pod);
     definition_check_role(p, rules, pod, at);
     pod_check(p, rules, pod, at);

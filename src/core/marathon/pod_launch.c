@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// An instance of a pod as the master gets it: a task group for Mesos' own executor. The containers
-// are nested in the executor's: they share its network and its sandbox, in which volumes without a
-// place of their own lie.
+// Builds the launch of a pod's instance: a task group for Mesos' default executor. The containers
+// are nested in the executor's, and share its network and sandbox. Volumes without a host path lie
+// in that sandbox.
 
 #include "base/check.h"
 #include "marathon/check.h"
@@ -15,7 +15,7 @@
 
 // ---- resources ----
 
-// What is left of all that was found for the instance.
+// The instance's resources that no container has taken yet.
 struct pool {
     const struct marathon *marathon;
     const struct spec *spec;
@@ -31,7 +31,7 @@ static void put_amount(struct buf *out, const char *name, int64_t amount)
     scalar_put_text(amount, out);
 }
 
-// Each amount is a part of a sum that is there, so it is there as well.
+// Takes a container's share. That cannot fail, because the pool was sized as the sum of all shares.
 static Mesos__V1__Resource **take(struct pool *pool, struct pod_amounts amounts, size_t *ret_count)
 {
     AUTO_BUF struct buf text = BUF_INIT;
@@ -59,7 +59,7 @@ static Mesos__V1__CommandInfo *make_command(const struct json_tree *pod,
     const struct json_tree *exec = json_tree_get(container, "exec");
     bool has_image = json_tree_has(container, "image");
     Mesos__V1__CommandInfo *command = task_command(json_tree_get(exec, "command"), arena);
-    // The image says what is started, and these are its arguments.
+    // The image's entrypoint runs, with these arguments.
     if (!command->shell && has_image && !json_tree_is_true(exec, "overrideEntrypoint"))
         command->value = NULL;
     command->user = doc_optional(doc_optional(container, "user") != NULL ? container : pod, "user");
@@ -119,7 +119,7 @@ static Mesos__V1__ContainerInfo *make_container(const struct json_tree *pod,
     }
     if (json_tree_is_true(container, "tty"))
         info->tty_info = WIRE_NEW(arena, Mesos__V1__TTYInfo, mesos__v1__ttyinfo);
-    // Limits of its own, rather than those of all together.
+    // Each container has its own limits, unless the pod asks for shared control groups.
     info->linux_info = task_linux_info(json_tree_get(container, "linuxInfo"), arena);
     if (info->linux_info == NULL)
         info->linux_info = WIRE_NEW(arena, Mesos__V1__LinuxInfo, mesos__v1__linux_info);
@@ -128,7 +128,7 @@ static Mesos__V1__ContainerInfo *make_container(const struct json_tree *pod,
     return info;
 }
 
-// `first` of the pod's ports is the container's.
+// `first` is the index of the container's first port among the pod's ports.
 static Mesos__V1__TaskInfo *make_task(struct pool *pool, const struct instance *i,
                                       const struct pod_task *task,
                                       const struct json_tree *container, size_t first,
@@ -176,7 +176,7 @@ static Mesos__V1__ExecutorInfo *make_executor(struct pool *pool, const struct in
     executor->executor_id->value = TEXT(id);
     executor->framework_id = WIRE_NEW(arena, Mesos__V1__FrameworkID, mesos__v1__framework_id);
     executor->framework_id->value = pool->marathon->framework_id;
-    // Its own amounts, the ports and the persistent volumes.
+    // The executor gets the rest: its own amounts, the ports and the persistent volumes.
     executor->n_resources =
         resources_to_proto(pool->left, arena, RESOURCES_OLD_FORM, false, &executor->resources);
     executor->labels = task_labels(json_tree_get(pod, "labels"), 0, arena);
@@ -201,7 +201,8 @@ Mesos__V1__Offer__Operation *pod_make_launch(const struct marathon *m, const str
 {
     AUTO_RESOURCES struct resources *left = resources_copy(found);
     struct pool pool = {.marathon = m, .spec = &i->app->spec, .left = left, .arena = arena};
-    // The next one may come to the same agent before this one's executor has gone.
+    // The id has the incarnation, because the next launch may reach the agent before this executor
+    // has gone.
     const char *executor_id = arena_printf(arena, "%s.%u", i->id, i->incarnation);
     Mesos__V1__Offer__Operation *operation =
         WIRE_NEW(arena, Mesos__V1__Offer__Operation, mesos__v1__offer__operation);
@@ -220,6 +221,6 @@ Mesos__V1__Offer__Operation *pod_make_launch(const struct marathon *m, const str
         launch->task_group->tasks[at] = task;
         port += json_tree_get(one, "endpoints")->count;
     }
-    launch->executor = make_executor(&pool, i, executor_id); // what the containers leave
+    launch->executor = make_executor(&pool, i, executor_id); // it takes what is left
     return operation;
 }

@@ -22,7 +22,7 @@ static const char *read_protocols(struct arena *arena, const struct json_tree *l
     return text;
 }
 
-// The endpoints of all containers, one after another.
+// Appends one container's endpoints to the pod's ports.
 static void add_ports(struct arena *arena, const struct json_tree *endpoints, struct spec *spec)
 {
     JSON_TREE_FOREACH (endpoints, one) {
@@ -83,7 +83,7 @@ void pod_read_spec(struct arena *arena, const struct json_tree *definition, stru
     spec->disk = scalar_to_double(sum.disk);
     spec->gpus = scalar_to_double(sum.gpus);
     read_volumes(arena, json_tree_get(definition, "volumes"), spec);
-    // Parts of a second count, too.
+    // A pod's back-off may have fractions of a second.
     spec->backoff_ns =
         time_from_ns(json_tree_number(definition, "backoffSeconds") * (double)NS_PER_S);
     spec->backoff_max_ns =

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The tasks of a pod's instance, one for each container, and what their states mean for the
-// instance: it runs when all of them do, or did and finished; with one that failed or was killed go
-// the others; and it has ended when none is left.
+// The tasks of a pod's instance, one per container. The instance runs when every task runs or has
+// finished. If one task fails or is killed, the others are killed too. The instance has ended when
+// no task is left.
 
 #include <string.h>
 
@@ -15,7 +15,7 @@
 
 enum { HISTORY_COUNT_MAX = 10, MESSAGE_SIZE_MAX = 1000 };
 
-// ---- coming and going ----
+// ---- life cycle ----
 
 void pod_start_tasks(struct instance *i)
 {
@@ -65,7 +65,7 @@ struct pod_task *pod_find_task(const struct instance *i, const char *task_id)
 
 // ---- the instance as one task ----
 
-// How much an end says about why the instance ended; 0: it has not.
+// Ranks how well a task's end explains the instance's end. 0 means that the task has not ended.
 static int rank_end(const struct pod_task *task)
 {
     return !pod_task_is_over(task)         ? 0
@@ -75,7 +75,7 @@ static int rank_end(const struct pod_task *task)
                                            : 2;
 }
 
-// How far a task is that lives; the instance is as far as the last of them.
+// Ranks the progress of a live task. The instance has the state of its least advanced task.
 static int rank_life(const struct pod_task *task)
 {
     return task->state == TASK(UNREACHABLE) ? 0
@@ -95,7 +95,7 @@ static void set_whole_health(const struct instance *i, Mesos__V1__TaskStatus *wh
         is_known = is_known && task->health != HEALTH_UNKNOWN;
         is_good = is_good && task->health != HEALTH_BAD;
     }
-    // Of a container that finished nothing is asked any more.
+    // A container that has finished counts as healthy.
     whole->has_healthy = !is_good || (is_known && (has_check || i->has_check));
     whole->healthy = is_good;
 }
@@ -120,14 +120,14 @@ static void set_whole(const struct instance *i, Mesos__V1__TaskStatus *whole)
     set_whole_health(i, whole);
     whole->state = last->state;
     if (rank_end(culprit) > 1 && last->state != TASK(UNREACHABLE))
-        whole->state = TASK(KILLING); // the others are on their way out
+        whole->state = TASK(KILLING); // the other tasks are being killed
 }
 
 Mesos__V1__TaskStatus pod_take_status(struct marathon *m, struct instance *i, struct pod_task *task,
                                       const Mesos__V1__TaskStatus *status)
 {
     Mesos__V1__TaskStatus whole = *status;
-    // It lived, and nobody knows it now; or it is over, and an old answer says what was before.
+    // Pass TASK_UNKNOWN on unchanged. For a task that has ended, any other status is stale.
     if (status->state == TASK(UNKNOWN) || pod_task_is_over(task)) {
         if (status->state != TASK(UNKNOWN))
             set_whole(i, &whole);

@@ -6,7 +6,7 @@
 
 #include "base/buf.h"
 
-enum { PROBLEM_COUNT_MAX = 100 }; // more are not told
+enum { PROBLEM_COUNT_MAX = 100 }; // further ones are dropped
 
 static void put_place(const struct place *at, struct buf *out)
 {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Readiness checks: during a deployment a new instance counts once its check has had the right
-// answer. The service asks itself, by HTTP.
+// Readiness checks. During a deployment, a new instance counts as ready only after its check has
+// returned an expected status. The service sends these HTTP requests itself.
 
 #include <stdlib.h>
 #include <string.h>
@@ -9,13 +9,13 @@
 #include "base/mem.h"
 #include "marathon/internal.h"
 
-enum { BODY_SIZE_MAX = 16 * 1024 }; // of an answer that is kept
+enum { BODY_SIZE_MAX = 16 * 1024 }; // of a preserved response
 
 void instance_probe(struct marathon *m, struct instance *i)
 {
     const struct spec *spec = &i->app->spec;
     if (spec->readiness == NULL || spec->readiness_port >= i->port_count) {
-        // The definition has none any more.
+        // The current definition has no such check.
         i->readiness = READINESS_SHOWN;
         marathon_touch(m, i->app);
         return;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Repetitions of ISO 8601, as Chronos takes them: R, how often (nothing: for ever), the start
-// (nothing: now) and the period.
+// ISO 8601 repetitions as Chronos accepts them: "R<count>/<start>/<period>". An empty count means
+// for ever, and an empty start means now.
 
 #include <errno.h>
 #include <string.h>
@@ -13,7 +13,7 @@ enum { PART_MAX = 1000000000, MONTHS_MAX = 1200, DAYS_MAX = 36600, YEAR_MAX = 99
 
 // ---- reading ----
 
-// Exactly so many digits.
+// Parses exactly `count` digits.
 static bool take_digits(const char **at, size_t count, int *ret_value)
 {
     int value = 0;
@@ -25,7 +25,7 @@ static bool take_digits(const char **at, size_t count, int *ret_value)
     return true;
 }
 
-// "Z", "+02:00", "-0330", "+02", or nothing: then the time is local.
+// Parses "Z", "+02:00", "-0330" or "+02". Without an offset the time is local.
 static bool take_offset(const char **at, int *ret_offset, bool *ret_is_local)
 {
     int hours, minutes = 0;
@@ -72,7 +72,7 @@ int time_read(const char *text, int64_t *ret_time, bool *ret_is_local, struct er
     tm.tm_year = wanted.tm_year = year - 1900;
     tm.tm_mon = wanted.tm_mon = month - 1;
     int64_t time = timegm(&tm);
-    // What does not exist has become another day.
+    // timegm normalizes an impossible date, so a changed field reveals one.
     if (!is_right || tm.tm_mday != wanted.tm_mday || tm.tm_mon != wanted.tm_mon ||
         tm.tm_hour != wanted.tm_hour || tm.tm_min != wanted.tm_min || tm.tm_sec != wanted.tm_sec)
         return error_set(err, -EINVAL, "'%s' is no time like 2026-01-31T10:30:00Z", text);
@@ -82,12 +82,12 @@ int time_read(const char *text, int64_t *ret_time, bool *ret_is_local, struct er
     return 0;
 }
 
-// "P1Y2M10DT2H30M5S", any of it.
+// Parses "P1Y2M10DT2H30M5S". Each unit is optional.
 static int read_period(const char *text, struct repetition *r, struct error *err)
 {
     static const struct {
         char letter;
-        bool is_of_day; // behind the T
+        bool is_of_day; // it comes after the T
         int32_t months, days, seconds;
     } units[] = {{'Y', false, 12, 0, 0}, {'M', false, 1, 0, 0},   {'W', false, 0, 7, 0},
                  {'D', false, 0, 1, 0},  {'H', true, 0, 0, 3600}, {'M', true, 0, 0, 60},
@@ -107,7 +107,7 @@ static int read_period(const char *text, struct repetition *r, struct error *err
         for (size_t i = 0; i < digits && value < PART_MAX; i++)
             value = value * 10 + at[i] - '0';
         at += digits;
-        // In this order, each once.
+        // Units must come in this order, each at most once.
         while (unit < sizeof(units) / sizeof(units[0]) &&
                (units[unit].letter != *at || units[unit].is_of_day != is_of_day))
             unit++;
@@ -158,9 +158,9 @@ int repetition_read(const char *text, struct repetition *ret_repetition, struct 
     return result;
 }
 
-// ---- what comes next ----
+// ---- the next time ----
 
-// The start, and so many periods behind it. A month without that day gives its last one.
+// Returns the start plus `count` periods. In a month that is too short, the last day is used.
 static int64_t time_at(const struct repetition *r, const struct zone *zone, int64_t count)
 {
     int64_t start = r->is_local ? zone_time(zone, r->start) : r->start;
@@ -195,7 +195,7 @@ int64_t repetition_next(const struct repetition *r, const struct zone *zone, int
         low = high;
         high *= 2;
     }
-    while (high - low > 1) { // at `low` it is not yet later, at `high` it is
+    while (high - low > 1) { // period `low` is not later than `after`; period `high` is
         int64_t middle = low + (high - low) / 2;
         if (time_at(r, zone, middle) <= after)
             low = middle;

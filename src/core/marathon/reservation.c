@@ -10,13 +10,13 @@
 #include "base/text.h"
 #include "marathon/id.h"
 
-#define ASKED_MAX_NS (20 * NS_PER_S)          // until it has to be offered
-#define FREED_NS (10 * NS_PER_S)              // for which it has not been offered again
-#define FREEING_MAX_NS (24 * 3600 * NS_PER_S) // for which offers are asked for to free it
+#define ASKED_MAX_NS (20 * NS_PER_S)          // a new reservation must be offered within this
+#define FREED_NS (10 * NS_PER_S)              // a freed one that stays away for this long is gone
+#define FREEING_MAX_NS (24 * 3600 * NS_PER_S) // then we stop trying to free it
 
 static void on_timer(struct timer *timer, struct instant now);
 
-// ---- coming and going ----
+// ---- life cycle ----
 
 static struct reservation *new_reservation(struct marathon *m, const char *id)
 {
@@ -85,10 +85,10 @@ static void on_timer(struct timer *timer, struct instant now)
     struct reservation *r = CONTAINER_OF(timer, struct reservation, timer);
     r->marathon->now = now;
     if (r->app == NULL) {
-        reservation_free(r); // it is gone, or its agent is
+        reservation_free(r); // it was freed, or its agent is gone
     } else {
         marathon_touch(r->marathon, r->app);
-        give_up(r); // its instance asks anew
+        give_up(r); // its instance will reserve again
     }
 }
 
@@ -132,7 +132,7 @@ void reservation_leave(struct instance *i)
     if (r->is_used)
         marathon_keep(r->marathon, "reservation", r->id);
     else
-        give_up(r); // there is nothing to come back to
+        give_up(r); // it holds no data
 }
 
 void reservation_wipe(struct instance *i)
@@ -217,7 +217,7 @@ int reservation_check_changes(const struct marathon *m, const struct change_set 
 #define FRAMEWORK_LABEL "marathon_framework_id"
 #define TASK_LABEL "marathon_task_id"
 
-// NULL: it has none of that name.
+// Returns the value of a reservation's label, or NULL.
 static const char *label_of(const Mesos__V1__Resource *resource, const char *key)
 {
     const Mesos__V1__Resource__ReservationInfo *info =
@@ -235,7 +235,7 @@ bool reservation_has(const Mesos__V1__Resource *resource)
     return label_of(resource, TASK_LABEL) != NULL;
 }
 
-// Its label, if it is one of this service.
+// Returns the reservation's id if this service made it, and NULL otherwise.
 static const char *own_label(const struct marathon *m, const Mesos__V1__Resource *resource)
 {
     const char *framework = label_of(resource, FRAMEWORK_LABEL);
@@ -261,14 +261,14 @@ size_t reservation_find(const struct reservation *r, const Mesos__V1__Offer *off
         if (label == NULL || strcmp(label, r->id) != 0)
             continue;
         found[count] = WIRE_COPY(arena, Mesos__V1__Resource, offer->resources[i]);
-        found[count++]->allocation_info = NULL; // the offer's, which the master knows
+        found[count++]->allocation_info = NULL; // the master fills it in
         volumes += is_volume(offer->resources[i]);
     }
     *ret_resources = found;
     return volumes == r->volume_count ? count : 0;
 }
 
-// ---- disks of their own ----
+// ---- PATH and MOUNT disks ----
 
 static const char *path_of(const Mesos__V1__Resource *disk)
 {
@@ -301,7 +301,7 @@ bool reservation_find_disks(const struct spec *spec, const Mesos__V1__Offer *off
                             struct arena *arena, Mesos__V1__Resource ***ret_disks)
 {
     Mesos__V1__Resource **disks = arena_calloc(arena, spec->volume_count + 1, sizeof(*disks));
-    double *left = NULL; // of each resource
+    double *left = NULL; // the remaining size of each resource
     for (size_t i = 0; i < spec->volume_count; i++) {
         const struct spec_volume *volume = &spec->volumes[i];
         if (volume->disk == DISK_ROOT)
@@ -326,7 +326,7 @@ bool reservation_find_disks(const struct spec *spec, const Mesos__V1__Offer *off
     return true;
 }
 
-// Others that look at the offer find less.
+// Subtracts the disk from the offer, so that other instances cannot take it.
 static void take_disk(const Mesos__V1__Offer *offer, const Mesos__V1__Resource *disk)
 {
     for (size_t i = 0; i < offer->n_resources; i++) {
@@ -341,7 +341,7 @@ static void take_disk(const Mesos__V1__Offer *offer, const Mesos__V1__Resource *
     }
 }
 
-// ---- making ----
+// ---- creating a reservation ----
 
 #define RESERVE_MARK "/reserve" // at the end of the operation's id
 
@@ -368,7 +368,7 @@ static Mesos__V1__Offer__Operation *new_operation(Mesos__V1__Offer__Operation__T
     return operation;
 }
 
-// The disk as the volume that is to lie on it.
+// Returns a copy of the disk, with the persistent volume on it.
 static Mesos__V1__Resource *make_volume(const struct reservation *r, const struct kept_volume *kept,
                                         const Mesos__V1__Resource *disk, struct arena *arena)
 {
@@ -401,7 +401,7 @@ static Mesos__V1__Resource *make_root_disk(const struct reservation *r, double s
 
 static void name_volumes(struct reservation *r, const struct spec *spec, struct arena *arena)
 {
-    enum { NAME_SIZE_MAX = 255 }; // of a file
+    enum { NAME_SIZE_MAX = 255 }; // of a file name
     r->volumes = mem_calloc(spec->volume_count, sizeof(*r->volumes));
     for (; r->volume_count < spec->volume_count; r->volume_count++) {
         struct kept_volume *volume = &r->volumes[r->volume_count];
@@ -410,7 +410,7 @@ static void name_volumes(struct reservation *r, const struct spec *spec, struct 
         uuid_text(&uuid, text);
         volume->path = mem_strdup(spec->volumes[r->volume_count].path);
         volume->uuid = mem_strdup(text);
-        // It is a part of paths itself; those of pods lie in a folder.
+        // The id becomes a file name, so drop the folder that a pod's volumes lie in.
         const char *slash = strrchr(volume->path, '/');
         const char *id = arena_printf(arena, "%s#%s#%s", id_join(arena, r->app->id, '_'),
                                       slash != NULL ? slash + 1 : volume->path, text);
@@ -491,7 +491,7 @@ void reservation_make(struct instance *i, const Mesos__V1__Offer *offer,
     ret_operations[1] = create;
 }
 
-// ---- what became of it ----
+// ---- operation feedback ----
 
 static void acknowledge(struct marathon *m, const Mesos__V1__OperationStatus *status)
 {
@@ -519,9 +519,9 @@ void reservation_take_status(struct marathon *m, const Mesos__V1__OperationStatu
          status->state != MESOS__V1__OPERATION_STATE__OPERATION_DROPPED) ||
         r == NULL || r->app == NULL || r->is_used)
         return;
-    // An agent of an early release does not tell, and refuses to be asked.
+    // Agents of older releases refuse operations that ask for feedback.
     m->asks_no_feedback = m->asks_no_feedback || strstr(message, "requested feedback") != NULL;
-    // Its offer was gone already: nobody is to blame.
+    // If only the offer had expired, the app has not failed.
     if (!m->asks_no_feedback && strstr(message, "invalid offers") == NULL) {
         struct task_failure failure = {
             .task_id = r->holder != NULL ? r->holder->id : r->id,
@@ -552,7 +552,8 @@ static bool has_volume(const struct reservation *r, const Mesos__V1__Resource *r
     return false;
 }
 
-// Volumes outlive their agent's id: an operator may have it forget that. What ran there has ended.
+// Follows volumes to their agent's new id, which it gets when an operator resets its state. The
+// tasks that ran there have ended.
 static void follow_agent(struct marathon *m, const Mesos__V1__Offer *offer)
 {
     for (size_t i = 0; i < offer->n_resources; i++) {
@@ -572,7 +573,7 @@ static void follow_agent(struct marathon *m, const Mesos__V1__Offer *offer)
 static bool is_kept(struct marathon *m, const Mesos__V1__Offer *offer, const char *label)
 {
     struct reservation *r = map_get(&m->reservations, label);
-    if (r != NULL && r->app == NULL) // once more, should it be offered again
+    if (r != NULL && r->app == NULL) // wait and see whether it is offered again
         timer_set(&m->timers, &r->timer, time_add(m->now.mono, FREED_NS));
     return r != NULL && r->app != NULL && strcmp(r->agent_id, offer->agent_id->value) == 0;
 }
@@ -620,7 +621,7 @@ size_t reservation_sweep(struct marathon *m, const Mesos__V1__Offer *offer, stru
     return count;
 }
 
-// ---- stored and shown ----
+// ---- storage and the API ----
 
 char *reservation_store(const struct reservation *r)
 {

@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What is kept on agents for apps with persistent volumes: for each instance its resources, with
-// the volumes among them. It outlives the instance, and the next one of the app takes it over:
+// Reservations for apps with persistent volumes. Each holds one instance's resources on an agent,
+// including its volumes. It outlives the instance, and the app's next instance takes it over:
 //
-//   (none) ──RESERVE, CREATE──> ASKED ──offered again, launched on──> USED <──> IDLE (no instance)
-//                                 │ not offered in time                 │ the app goes, or
-//                                 ?wipe=true v                                     v
-//                               FREEING ──offered: DESTROY, UNRESERVE──> (none)
+//   (none) ──RESERVE, CREATE──> ASKED ──launched on──> USED <──> IDLE (no instance)
+//                                 │ not offered          │ the app is removed,
+//                                 v in time              │ or ?wipe=true
+//   (none) <─DESTROY, UNRESERVE─ FREEING <───────────────┘
 //
-// The rule that keeps it right: a reservation is stored before the master hears of it, and
-// forgotten after it is gone. What bears this service's labels and is not known is freed when it is
-// offered. So a crash between any two steps leaves nothing behind.
+// Invariant: a reservation is stored before the master hears of it, and is deleted only after it is
+// gone. An offered reservation that has this service's labels but is not stored is freed. So a
+// crash between any two steps leaks nothing.
 
 #pragma once
 
@@ -30,56 +30,57 @@ struct reservation {
     struct list in_app;      // those without an instance come first
     struct instance *holder; // NULL: none
     char *role, *agent_id;
-    bool is_used;  // a task was launched on it: there may be data
-    int64_t since; // ms: when it was asked for, or given up
+    bool is_used;  // a task was launched on it, so it may hold data
+    int64_t since; // ms: when it was requested, or given up
     size_t volume_count;
     struct kept_volume *volumes;
-    size_t value_count; // of constraints, when it was made
-    char **values;      // NULL where the agent has none
+    size_t value_count; // one per constraint
+    char **values;      // the agent's values; NULL where it has none
     struct timer timer;
 };
 
-// ---- its life ----
-// Takes over one that has no instance, if there is any: `i->reservation`.
+// ---- life cycle ----
+// Gives the instance an idle reservation of its app, if there is one.
 void reservation_take_over(struct instance *i);
-void reservation_add_value(struct reservation *r, const char *value); // NULL: there is none
-void reservation_use(struct reservation *r);                          // its instance is launched
-// Instances that go leave theirs behind.
+void reservation_add_value(struct reservation *r, const char *value); // `value` may be NULL
+void reservation_use(struct reservation *r); // call when a task is launched on it
+// Detaches the reservation from an instance that is being removed.
 void reservation_leave(struct instance *i);
-void reservation_wipe(struct instance *i); // the instance's is freed as soon as its task has ended
+void reservation_wipe(struct instance *i); // frees its reservation once its task has ended
 void reservation_wipe_all(struct app *app);
-void reservation_free(struct reservation *r); // of memory alone
-// A deleted app comes again before all of it has gone: what was reserved for the former one is of
-// use only if it asks for the same.
+void reservation_free(struct reservation *r); // only forgets it; tells the master nothing
+// Call when a deleted app is created again before it is gone. Its old reservations are given up,
+// unless the new definition needs the same resources.
 void reservation_wipe_unfit(struct app *app, struct json_tree *definition);
-// An app that has some cannot change what they consist of. -EINVAL.
+// Returns -EINVAL if a change would alter the resources that an app has reserved.
 int reservation_check_changes(const struct marathon *m, const struct change_set *set,
                               struct error *err);
 
 // ---- offers ----
-// Whether somebody keeps that for a service like this: it is not for any other instance.
+// Returns whether the resource is reserved for one instance, by this or any other Marathon.
 bool reservation_has(const Mesos__V1__Resource *resource);
-// What the offer has of it, in the arena. 0: not all of it.
+// Copies the reservation's resources from the offer into the arena, and returns their number.
+// Returns 0 if a volume is missing.
 size_t reservation_find(const struct reservation *r, const Mesos__V1__Offer *offer,
                         struct arena *arena, Mesos__V1__Resource ***ret_resources);
-// Chooses a disk of the offer for each volume that asks for one of its own (the others' are NULL),
-// in the right size. False: there are none.
+// Chooses a disk from the offer for each PATH or MOUNT volume. The entries for root volumes are
+// NULL. Returns false if some volume finds no disk.
 bool reservation_find_disks(const struct spec *spec, const Mesos__V1__Offer *offer,
                             struct arena *arena, Mesos__V1__Resource ***ret_disks);
-// Operations in the arena: what makes one for the instance, out of unreserved resources and disks,
-// which are taken out of the offer.
+// Creates a reservation for the instance from unreserved resources and disks, and subtracts the
+// disks from the offer. Returns RESERVE and CREATE operations in the arena.
 enum { RESERVATION_OPERATIONS = 2 };
 void reservation_make(struct instance *i, const Mesos__V1__Offer *offer,
                       const struct resources *found, Mesos__V1__Resource **disks,
                       struct arena *arena,
                       Mesos__V1__Offer__Operation *ret_operations[RESERVATION_OPERATIONS]);
-// What became of one of them.
+// Handles the status of one of these operations.
 void reservation_take_status(struct marathon *m, const Mesos__V1__OperationStatus *status);
-// What frees all in the offer that is kept for nobody; returns how many operations that takes.
+// Builds the operations that free the offer's abandoned reservations. Returns their number.
 size_t reservation_sweep(struct marathon *m, const Mesos__V1__Offer *offer, struct arena *arena,
                          Mesos__V1__Offer__Operation *ret_operations[RESERVATION_OPERATIONS]);
 
-// ---- stored and shown ----
+// ---- storage and the API ----
 char *reservation_store(const struct reservation *r);
 void reservation_restore(struct marathon *m, const char *id, const struct json_tree *stored);
 void reservation_show(const struct instance *i, struct json_writer *w); // a list: "localVolumes"

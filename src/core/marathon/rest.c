@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Marathon's REST API, without HTTP: a request in, an answer out. This file has the ways to the
-// handlers and what they share; the other rest_*.c have them.
+// Marathon's REST API without HTTP: a request goes in, an answer comes out. This file has the
+// routes and the shared helpers. The rest_*.c files have the handlers.
 
 #include <errno.h>
 #include <stdarg.h>
@@ -99,7 +99,7 @@ void rest_refuse_method(struct rest_call *c, const char *allowed)
     c->answer->allow = allowed;
 }
 
-// ---- what was asked ----
+// ---- requests ----
 
 const char *marathon_query_next(struct arena *arena, const char *query, const char *name,
                                 size_t *at)
@@ -134,13 +134,13 @@ bool rest_is_set(const struct rest_call *c, const char *name, bool fallback)
     return value == NULL || value[0] == '\0' ? fallback : text_is_equal_nocase(value, "true");
 }
 
-// Texts end at a NUL: what stands behind one would be lost.
+// Finds an escaped NUL in JSON. It would cut a C string short.
 static bool has_nul(const char *text, size_t size)
 {
     static const char nul[] = "\\u0000";
     for (const char *at = text; (at = memmem(at, size - (size_t)(at - text), nul, 6)) != NULL;
          at++) {
-        size_t slashes = 0; // before it; two of them are one that was meant
+        size_t slashes = 0; // an odd number before it escapes its backslash
         while (at - slashes > text && at[-1 - (ptrdiff_t)slashes] == '\\')
             slashes++;
         if (slashes % 2 == 0)
@@ -223,7 +223,7 @@ unsigned rest_embedded(const struct rest_call *c)
 
 // ---- changes ----
 
-// The definition that an app had at that time.
+// Makes a change that restores the app's definition of version `time`.
 static bool read_old_version(struct rest_call *c, const struct app *app, const char *time,
                              struct change *ret_change)
 {
@@ -259,7 +259,7 @@ bool rest_read_app(struct rest_call *c, struct rest_update *update, struct chang
     const char *id = update->id;
     const char *text = json_tree_text(update->given, "id");
     if (id == NULL && text[0] != '\0' && id_resolve(c->arena, update->base, text, &id, &err) < 0)
-        id = NULL; // the definition's reader tells
+        id = NULL; // definition_read reports it
     const struct app *app = id != NULL ? app_find(m, id) : NULL;
     if (app != NULL && app->spec.is_daemon && update->is_partial && update->given->count == 1 &&
         json_tree_get(update->given, "instances")->type == JSON_TREE_NUMBER) {
@@ -281,7 +281,7 @@ bool rest_read_app(struct rest_call *c, struct rest_update *update, struct chang
     };
     struct definition_rules rules = m->rules;
     if (order.former != NULL && !json_tree_has(update->given, "role"))
-        rules.enforcing = NULL; // what is there keeps its role
+        rules.enforcing = NULL; // an existing app keeps its role
     ret_change->definition =
         definition_read(&problems, &rules, update->given, &order, update->place);
     if (rest_refuse(c, &problems))
@@ -313,12 +313,12 @@ bool rest_change(struct rest_call *c, struct change *changes, size_t count,
     return true;
 }
 
-// ---- the way to the handlers ----
+// ---- routes ----
 
 static const struct route {
     const char *path;
     void (*handler)(struct rest_call *c);
-    // That may stand behind an id, with spaces around each. NULL: the handler takes the path apart.
+    // The verbs that may follow an id, with spaces around each. NULL: the handler parses the path.
     const char *verbs;
 } routes[] = {
     {"/v2/apps", rest_apps, " restart tasks versions "},
@@ -362,7 +362,7 @@ static char *cut_last(char *path)
     return slash != NULL ? slash + 1 : path;
 }
 
-// "/shop/web/versions/T" is an id, a verb and an item.
+// Splits "/shop/web/versions/T" into an id, a verb and an item.
 static bool split(struct rest_call *c, const struct route *route)
 {
     char *path = arena_strdup(c->arena, c->request->path + strlen(route->path));

@@ -8,9 +8,9 @@
 #include "marathon/id.h"
 #include "marathon/internal.h"
 
-// ---- looking ----
+// ---- reading ----
 
-// False: the answer is an error.
+// Applies the query's filters. Returns false after it has set an error response.
 static bool is_wanted(struct rest_call *c, const struct app *app, bool *ret_is_wanted)
 {
     const char *cmd = rest_query(c, "cmd"), *id = rest_query(c, "id");

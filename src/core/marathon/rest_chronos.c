@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The API of Chronos: /v1/scheduler, and /scheduler as it was before. Its errors are its own.
+// The API of Chronos, at /v1/scheduler and at the older /scheduler. Errors have Chronos' format.
 
 #include <string.h>
 
@@ -35,7 +35,7 @@ static struct job *find(struct rest_call *c, const char *name)
     return job;
 }
 
-// ---- looking ----
+// ---- reading ----
 
 static bool is_searched(struct rest_call *c, const struct job *job)
 {
@@ -119,7 +119,7 @@ static void summarize(struct rest_call *c)
     json_object_close(&w);
 }
 
-// Who follows whom.
+// Writes the graph of dependencies, as DOT or CSV.
 static void draw(struct rest_call *c, bool is_dot)
 {
     struct buf *out = &c->answer->body;
@@ -173,7 +173,8 @@ static void define(struct rest_call *c, bool is_dependent)
     }
 }
 
-// Who followed the job follows those that it followed; if there are none, its schedule.
+// A deleted job's child inherits the job's parents. If the child then has none, it inherits the
+// job's schedule.
 static void pass_on(struct marathon *m, const struct job *job, struct job *child,
                     struct arena *arena)
 {
@@ -210,7 +211,7 @@ static void mark_success(struct rest_call *c, struct job *job)
     buf_printf(&c->answer->body, "marked job %s as successful: true", job->id);
 }
 
-// ---- the ways there ----
+// ---- routes ----
 
 static void handle_job(struct rest_call *c, const char *name)
 {
@@ -240,7 +241,7 @@ static void handle_job(struct rest_call *c, const char *name)
     }
 }
 
-// Those of one job, by its name.
+// Handles the paths that end with a job's name. Returns false for other paths.
 static bool handle_named(struct rest_call *c, const char *path)
 {
     static const struct {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// /v2/groups. A group that is put says what lies in it: apps and groups that a given list leaves
-// out are removed.
+// /v2/groups. A PUT declares a group's contents: if it has a list of apps, pods or groups, then
+// those that are not in the list are removed.
 
 #include <math.h>
 #include <string.h>
@@ -12,7 +12,7 @@
 #include "marathon/internal.h"
 #include "marathon/pod.h"
 
-// ---- looking ----
+// ---- reading ----
 
 // An app, a pod or a group, in the list of the group that directly contains it.
 struct member {
@@ -56,7 +56,7 @@ static void put_apps(const struct contents *contents, const char *id, unsigned w
     json_array_close(w);
 }
 
-// Which of what lies in a group is shown: all of it, unless ?embed= names some.
+// The parts of a group to show: all, unless ?embed= names some.
 enum { GROUP_GROUPS = 1, GROUP_APPS = 2, GROUP_PODS = 4, GROUP_ALL = 7 };
 
 static unsigned find_parts(const struct rest_call *c)
@@ -102,9 +102,9 @@ static void put_group(struct rest_call *c, const struct contents *contents, cons
     json_object_close(w);
 }
 
-// ---- looking back ----
+// ---- earlier versions ----
 
-// The apps that lay right in the group, or the pods.
+// Writes the apps, or the pods, that were directly in the group.
 static void put_old(struct rest_call *c, const struct contents *contents, const char *id,
                     bool wants_pods, struct json_writer *w)
 {
@@ -141,7 +141,7 @@ static void put_old_group(struct rest_call *c, const struct contents *contents, 
     json_object_close(w);
 }
 
-// False: the answer says why.
+// Returns false after it has set an error response.
 static bool find_state(struct rest_call *c, const char *time, int64_t *ret_version,
                        struct former_state *ret_state)
 {
@@ -211,21 +211,21 @@ static void look(struct rest_call *c)
 
 #define NO_CHILD "Identifier is not child of '%s'. Hint: use relative paths."
 
-// What a group's definition says, put together.
+// The changes that a group's definition asks for.
 struct wish {
     struct rest_call *call;
     struct change *changes;
     size_t count, capacity;
-    struct map kept;         // ids of apps and pods that are named
+    struct map kept;         // ids of the apps and pods that it names
     struct map enforcing;    // groups whose `enforceRole` changes
-    struct map dependencies; // id of a group -> those that it will have, as JSON
+    struct map dependencies; // id of a group -> its future dependencies, as JSON
     struct map groups;       // id -> struct wished_group
 };
 
 struct wished_group {
     const char *id;
-    const char *dependencies;            // JSON; NULL: they stay
-    bool has_apps, has_pods, has_groups; // it names those in it: others go
+    const char *dependencies;            // JSON; NULL: unchanged
+    bool has_apps, has_pods, has_groups; // that list is given, and others are removed
 };
 
 static void add_change(struct wish *wish, struct change change)
@@ -339,7 +339,7 @@ static bool read_groups(struct wish *wish, const char *id, const struct json_tre
     return true;
 }
 
-// Whether a group is not named where it should be, or one that it lies in.
+// Returns whether a given list of groups omits this group, or one of its ancestors.
 static bool is_left_out(const struct wish *wish, const char *id)
 {
     while (strcmp(id, "/") != 0) {
@@ -352,7 +352,7 @@ static bool is_left_out(const struct wish *wish, const char *id)
     return false;
 }
 
-// What lies in the groups and was not named goes, as far as the lists were given.
+// Removes the apps and pods that the given lists omit.
 static void remove_rest(struct wish *wish)
 {
     struct arena *arena = wish->call->arena;
@@ -392,7 +392,7 @@ static bool read_group(struct wish *wish, const char *id, struct json_tree *give
            read_apps(wish, id, pods, true, at) && read_groups(wish, id, groups, at);
 }
 
-// All apps in the group, with so many times their instances.
+// Multiplies the instances of all apps in the group by `factor`.
 static bool scale(struct wish *wish, const char *id, double factor)
 {
     struct rest_call *c = wish->call;
@@ -440,7 +440,7 @@ static void keep_groups(const struct wish *wish)
     }
 }
 
-// All that lies in the group becomes what it was after that change.
+// Restores the group's contents to the version `time`.
 static bool roll_back(struct wish *wish, const char *time)
 {
     struct rest_call *c = wish->call;
@@ -487,7 +487,7 @@ static bool read_wish(struct wish *wish, struct json_tree *given, const char *id
     return true;
 }
 
-// {"enforceRole": true} for a top group.
+// Takes {"enforceRole": true or false} for a top-level group.
 static void patch_group(struct rest_call *c)
 {
     struct json_tree *given = rest_body(c);

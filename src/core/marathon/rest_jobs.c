@@ -12,8 +12,8 @@ enum { PARTS_MAX = 6 }; // of a path: "prod.email/runs/20260131103000Ab3dE/actio
 
 struct jobs_call {
     struct rest_call *rest;
-    const char *parts[PARTS_MAX + 1]; // NULL behind the last
-    bool has_schedules;               // those of the body count
+    const char *parts[PARTS_MAX + 1]; // ends with NULL
+    bool has_schedules;               // the body's schedules replace the job's
 };
 
 static void not_found(const struct jobs_call *c, const char *what)
@@ -45,10 +45,10 @@ static void answer_schedule(const struct jobs_call *c, const struct job *job, in
     c->rest->answer->status = status;
 }
 
-// ---- what others let a job be ----
+// ---- dependencies ----
 
-// Whether the job `id` follows `ancestor`, at any distance. Many ways may lead to a job: it is
-// looked at once.
+// Returns whether job `id` depends on `ancestor`, directly or not. `seen` keeps a job from being
+// visited twice.
 static bool comes_after(const struct marathon *m, const char *id, const char *ancestor,
                         struct map *seen)
 {
@@ -85,7 +85,7 @@ bool job_check_parents(struct marathon *m, const struct json_tree *definition, s
 
 // ---- jobs ----
 
-// Without `former` it has to be new. NULL: it is answered.
+// Creates a job, or replaces `former`. Returns NULL after it has set an error response.
 static struct job *take_job(const struct jobs_call *c, const struct job *former,
                             struct json_tree *given)
 {
@@ -109,7 +109,7 @@ static struct job *take_job(const struct jobs_call *c, const struct job *former,
     return job_define(m, definition);
 }
 
-// False: it is answered.
+// Parses ?embed=. Returns false after it has set an error response.
 static bool read_embedded(const struct jobs_call *c, unsigned *ret_what)
 {
     static const struct {
@@ -117,7 +117,7 @@ static bool read_embedded(const struct jobs_call *c, unsigned *ret_what)
         unsigned what;
     } parts[] = {
         {"activeRuns", SHOW_RUNS},
-        {"schedules", 0}, // always there
+        {"schedules", 0}, // always shown
         {"history", SHOW_HISTORY},
         {"historySummary", SHOW_SUMMARY},
     };
@@ -244,7 +244,7 @@ static void handle_run(const struct jobs_call *c, struct job *job)
 
 // ---- schedules ----
 
-// The job's definition with this schedule; NULL: with none.
+// Replaces the job's schedule. NULL removes it.
 static void set_schedule(const struct jobs_call *c, struct job *job, struct json_tree *schedule,
                          const char *id, int status)
 {
@@ -308,7 +308,7 @@ static void handle_schedule(const struct jobs_call *c, struct job *job)
     }
 }
 
-// ---- the ways there ----
+// ---- routes ----
 
 static void split(struct jobs_call *c, const char *path)
 {
@@ -344,7 +344,7 @@ void rest_jobs(struct rest_call *rest)
         not_found(&c, "This address was");
 }
 
-// Runs that wait for resources.
+// Lists the runs that wait for resources.
 void rest_job_queue(struct rest_call *c)
 {
     struct json_writer w;

@@ -44,8 +44,7 @@ void rest_queue(struct rest_call *c)
     c->answer->status = 204;
 }
 
-// POST /v2/deployments/<id>/continue: a change in steps that waits for somebody's word, or for a
-// time.
+// POST /v2/deployments/<id>/continue resumes a paused change in steps.
 static void go_on(struct rest_call *c, struct deployment *d)
 {
     if (!rest_is(c, "POST")) {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// /v2/pods. What is asked of a pod stands behind two colons: /v2/pods/shop/web::status.
+// /v2/pods. A verb follows the pod's id after two colons: /v2/pods/shop/web::status.
 
 #include <string.h>
 
@@ -9,15 +9,14 @@
 #include "marathon/pod.h"
 #include "marathon/reservation.h"
 
-// ---- what was asked ----
+// ---- requests ----
 
-// Makes a change of a pod out of what was given for it. False: the answer is an error.
 bool rest_read_pod(struct rest_call *c, struct rest_update *update, struct change *ret_change)
 {
     struct marathon *m = c->marathon;
     struct problems problems = {.arena = c->arena};
     struct definition_order order = {.base = update->base, .id = update->id};
-    // A group shows its pods with their states; so it can be put back as it is.
+    // Accept a pod's status with its `spec`, so that a group's response can be sent back unchanged.
     const struct json_tree *spec = json_tree_get(update->given, "spec");
     *ret_change = (struct change){
         .definition =
@@ -44,7 +43,7 @@ static struct app *find_pod(struct rest_call *c)
     return NULL;
 }
 
-// ---- looking ----
+// ---- reading ----
 
 static void list(struct rest_call *c, void (*show)(const struct app *pod, struct json_writer *w))
 {
@@ -141,7 +140,8 @@ static struct instance *find_instance(const struct app *pod, const char *id)
     return i != NULL && i->app == pod && i->state != INSTANCE_SCHEDULED ? i : NULL;
 }
 
-// It starts again; with ?wipe=true elsewhere perhaps, and without its persistent volumes.
+// Kills the instance, which then starts again. ?wipe=true destroys its persistent volumes, so it
+// may start elsewhere.
 static void end(struct rest_call *c, struct instance *i)
 {
     if (rest_is_set(c, "wipe", false))
@@ -191,9 +191,9 @@ static void end_instance(struct rest_call *c, const struct app *pod)
     end(c, i);
 }
 
-// ---- the ways ----
+// ---- routes ----
 
-// "/shop/web::versions/T" is an id, a verb and an item. False: the answer is an error.
+// Splits "/shop/web::versions/T" into an id, a verb and an item. Returns false after a 404.
 static bool split(struct rest_call *c)
 {
     static const char *const verbs[] = {"status", "versions", "instances"};

@@ -12,12 +12,12 @@
 
 // ---- ending tasks ----
 
-// Those that were chosen, and what is to become of them.
+// The instances to kill, and how.
 struct selection {
     struct instance **instances;
     size_t count;
     bool is_scaling; // they are not started again
-    bool is_wiping;  // their persistent volumes go with them
+    bool is_wiping;  // their persistent volumes are destroyed
 };
 
 static bool read_options(struct rest_call *c, struct selection *selection)
@@ -31,8 +31,8 @@ static bool read_options(struct rest_call *c, struct selection *selection)
     return true;
 }
 
-// Lowers the number of instances of each app by those that are chosen, but for those that do not
-// count any more: they are ending already, or replaced.
+// Kills the selected instances, and lowers each app's `instances` to match. Instances that are
+// already stopping or replaced do not lower it.
 static bool scale_down(struct rest_call *c, const struct selection *selection)
 {
     struct map apps = MAP_INIT; // id -> struct change
@@ -96,7 +96,7 @@ static void end_tasks(struct rest_call *c, const struct selection *selection, bo
     }
 }
 
-// By the task's id, or the instance's. None of a pod.
+// Finds an instance by its own id or its task's. Pods and jobs are not found.
 static struct instance *find_task(const struct marathon *m, const char *id)
 {
     uint32_t incarnation = 0;
@@ -142,7 +142,7 @@ static void end_app_tasks(struct rest_call *c, struct app *app)
         if (i->state != INSTANCE_SCHEDULED && !i->is_stopping &&
             (host == NULL || strcmp(host, "*") == 0 || strcmp(host, i->host) == 0))
             selection.instances[selection.count++] = i;
-    // Also those that no task uses now.
+    // This includes idle reservations.
     if (selection.is_wiping && (host == NULL || strcmp(host, "*") == 0))
         reservation_wipe_all(app);
     end_tasks(c, &selection, false);
@@ -193,7 +193,7 @@ static bool has_status(struct rest_call *c, const struct instance *i)
     return !is_asked;
 }
 
-// A line for each service port: the app, the port, and where its tasks listen.
+// Writes a line for each service port: the app, the port, and the addresses of its tasks.
 static void list_as_text(struct rest_call *c)
 {
     struct buf *out = &c->answer->body;

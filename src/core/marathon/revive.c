@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Tells the master when offers are wanted: REVIVE brings them, also those that were declined, and
-// SUPPRESS keeps them away while nothing waits.
+// Tells the master whether the service wants offers. REVIVE asks for them, including declined ones.
+// SUPPRESS stops them while no instance waits.
 
 #include "marathon/internal.h"
 
-#define REVIVE_MIN_NS (20 * NS_PER_MS) // between two
+#define REVIVE_MIN_NS (20 * NS_PER_MS) // the least time between two REVIVEs
 
 void marathon_ask_for_offers(struct marathon *m)
 {
     bool is_needed = m->freeing_count > 0;
     Mesos__V1__Scheduler__Call call = MESOS__V1__SCHEDULER__CALL__INIT;
-    if (!m->is_subscribed || m->is_placing) // what is declined at its end is to come again
+    if (!m->is_subscribed || m->is_placing) // REVIVE must follow the round's DECLINE
         return;
     LIST_FOREACH (&m->waiting, struct app, waiting, app)
         is_needed = is_needed || !app_is_delayed(app);

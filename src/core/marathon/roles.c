@@ -33,7 +33,7 @@ size_t marathon_roles(const struct marathon *m, struct arena *arena, char ***ret
     return count;
 }
 
-// Most have the service's own: then there is nothing to count.
+// Most objects have the service's own role, which needs no recount.
 void marathon_note_role(struct marathon *m, const char *role)
 {
     m->may_have_other_roles =
@@ -49,7 +49,7 @@ void marathon_tell_roles(struct marathon *m)
     char **roles;
     size_t count = marathon_roles(m, arena, &roles);
     m->may_have_other_roles = false;
-    CHECK(count > 0); // the service's own
+    CHECK(count > 0); // the service's own role is always there
     for (size_t i = 0; i < count; i++)
         buf_printf(&text, "%s\n", roles[i]);
     if (m->roles != NULL && strcmp(m->roles, text.data) == 0)
@@ -58,8 +58,8 @@ void marathon_tell_roles(struct marathon *m)
     mem_free(m->roles);
     m->roles = buf_take(&text);
     if (is_first)
-        return;               // it is subscribed with them
-    m->is_suppressed = false; // the master begins anew with all of them
+        return;               // the first subscription has them
+    m->is_suppressed = false; // an update of the roles lifts the suppression
     m->has_unheard_roles = !m->is_subscribed;
     if (m->effects.set_roles != NULL)
         m->effects.set_roles(m->ctx, roles, count);

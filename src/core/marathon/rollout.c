@@ -31,7 +31,7 @@ static void check_autoscale(struct problems *p, struct json_tree *app, const str
         problem_add(p, &place, "is not for a single instance app");
     if (json_tree_get(rules, "waiting")->count > 0 && json_tree_get(rules, "values")->count == 0)
         problem_add_member(p, &place, "waiting", "needs 'values'");
-    // Relative ones count from the app's group, as dependencies do.
+    // A relative id starts at the app's group, as in `dependencies`.
     const char *id = json_tree_text(app, "id"), *text = json_tree_text(rules, "app");
     if (id_resolve(p->arena, id_parent(p->arena, id), text[0] != '\0' ? text : id, &measured,
                    &err) < 0)
@@ -82,7 +82,7 @@ size_t rollout_target(const struct json_tree *app, size_t step, size_t instances
     size_t target = 0, index = 0;
     if (step >= rollout_count(app))
         return instances;
-    // A later step that asks for fewer takes nothing back.
+    // The target never falls, even if a later step names fewer instances.
     JSON_TREE_FOREACH (steps_of(app), one) {
         double part = json_tree_has(one, "share")
                           ? ceil((double)instances * json_tree_number(one, "share"))

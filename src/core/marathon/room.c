@@ -13,7 +13,7 @@
 #include "wire/json_tree.h"
 #include "wire/wire.h"
 
-#define AMOUNT_MAX INT64_C(100000000000000) // sums of many are numbers, too
+#define AMOUNT_MAX INT64_C(100000000000000) // low enough that sums do not overflow
 
 static const char *const names[ROOM_KINDS] = {"cpus", "mem", "disk", "gpus"};
 
@@ -73,7 +73,7 @@ static struct amounts read_amounts(const struct json_tree *json)
     return amounts;
 }
 
-// Mesos before 1.9 does not say what of a quota is in use: its roles are left out.
+// Mesos before 1.9 does not report a quota's consumption. Such roles are skipped.
 int room_read_roles(struct room *room, const char *text, struct error *err)
 {
     struct json_tree *json;
@@ -101,7 +101,7 @@ int room_read_roles(struct room *room, const char *text, struct error *err)
 
 #define FRAMEWORKS "master/frameworks/"
 
-// "master/frameworks/NAME/ID" of a metric of a framework; 0: it is none.
+// Returns the length of the key's prefix "master/frameworks/NAME/ID", or 0 if it has none.
 static size_t size_of_framework(const char *key)
 {
     if (!text_starts_with(key, FRAMEWORKS))
@@ -125,8 +125,8 @@ static bool is_of(const char *key, size_t size, const char *id)
            memcmp(key + size - id_size, id, id_size) == 0;
 }
 
-// A framework asks in a role as long as it is connected and has not suppressed offers there. Where
-// the master publishes no metrics of frameworks nobody is known to ask.
+// A framework asks in a role while it is connected and has not suppressed offers for that role. If
+// the master publishes no metrics of frameworks, no role counts as asking.
 int room_read_metrics(struct room *room, const char *text, const char *own_id, struct error *err)
 {
     struct map connected = MAP_INIT;
@@ -160,7 +160,7 @@ int room_read_metrics(struct room *room, const char *text, const char *own_id, s
 
 // ---- GET_AGENTS ----
 
-// Without what is reserved, and without what is lent.
+// Reads the resources that are neither reserved nor revocable.
 static int read_firm(Mesos__V1__Resource *const *list, size_t count, struct resources **ret_firm,
                      struct error *err)
 {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the master tells of guarantees and of room, read from its answers: to `GET /roles` first,
-// then, while a guarantee is not met, to `GET /metrics/snapshot` and the operator call GET_AGENTS.
-// All of these Mesos has, too. For yield.c, which decides what comes of it.
+// Guarantees and free resources, parsed from the master's responses for yield.c. The service asks
+// `GET /roles` first. While a guarantee is unmet, it also asks `GET /metrics/snapshot` and the
+// operator call GET_AGENTS. Apache Mesos has all three, too.
 
 #pragma once
 
@@ -19,7 +19,7 @@ struct amounts {
     int64_t of[ROOM_KINDS]; // thousandths
 };
 
-// One with a guarantee. Those beneath it count as it.
+// A role with a guarantee. Its amounts include those of its subroles.
 struct room_role {
     const char *name;
     struct amounts guarantee, held;
@@ -31,13 +31,13 @@ struct room_share {
     struct amounts amounts;
 };
 
-// One that takes tasks. Of what is reserved nothing counts.
+// An agent that accepts tasks. Reserved resources are not counted.
 struct room_agent {
     const char *id;
-    struct amounts free; // or offered
-    struct amounts most; // that could be free: yield.c's
+    struct amounts free; // includes what is on offer
+    struct amounts most; // what could become free; set by yield.c
     size_t share_count;
-    struct room_share *shares; // what is in use
+    struct room_share *shares; // what each role uses
 };
 
 struct room {
@@ -51,18 +51,18 @@ struct room {
 struct room *room_new(void);
 struct room *room_free(struct room *room); // NULL is fine; returns NULL
 
-// Each after the one before. -EINVAL: it is no such answer.
+// Call these three in order. Each returns -EINVAL for an unexpected response.
 int room_read_roles(struct room *room, const char *text, struct error *err);
-// `own_id` is the framework that asks in all its roles as soon as it needs anything: it does not
-// count. "": none.
+// `own_id` is this service's framework, or "". It is ignored, because it asks in all its roles
+// whenever it needs anything.
 int room_read_metrics(struct room *room, const char *text, const char *own_id, struct error *err);
 int room_read_agents(struct room *room, const char *text, size_t size, struct error *err);
 
-// Somebody asks in that role.
+// Marks `role` and its ancestors as asking for offers.
 void room_note_asking(struct room *room, const char *role);
-// Whether a guarantee is not met; with `is_asking`, one that somebody asks for.
+// Returns whether any guarantee is unmet. With `is_asking`, only roles that ask for offers count.
 bool room_is_owed(const struct room *room, bool is_asking);
-// What it lacks.
+// Returns the unmet part of the role's guarantee.
 struct amounts room_lack(const struct room_role *role);
-// Whether it is that role, or lies beneath it.
+// Returns whether `role` is `parent` or a subrole of it.
 bool room_is_in(const char *role, const char *parent);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ?label= of /v2/apps. A backslash before a character takes it as it is.
+// Label selectors, for ?label= of /v2/apps. A backslash escapes the next character.
 
 #include <errno.h>
 #include <string.h>

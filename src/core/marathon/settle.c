@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Brings an app closer to its definition. What is missing follows from what there is, each time
-// anew: so it does not matter what was lost, who died or which program did the first half.
+// Moves an app towards its definition. Each call works out what is missing from the current state
+// alone. So lost messages, dead tasks and restarts of the service need no special handling.
 
 #include <math.h>
 #include <stdlib.h>
@@ -11,10 +11,10 @@
 #include "base/mem.h"
 #include "marathon/internal.h"
 
-// ---- whom to end first ----
+// ---- which instances to kill first ----
 
-// Those that matter least: away, then those without a task, or whose task is ending anyway, then
-// those that are starting, then those that run.
+// Lower ranks are killed first: unreachable, then without a task or already being killed, then
+// starting, then unhealthy, then running.
 static int rank(const struct instance *i)
 {
     return i->state >= INSTANCE_UNREACHABLE                  ? 0
@@ -63,7 +63,7 @@ static size_t least(size_t a, size_t b)
     return a < b ? a : b;
 }
 
-// Without looking at each: most apps are as they should be.
+// Uses the counters instead of walking the list, because most apps need no change.
 static size_t count_alive(const struct app *app)
 {
     return app->instance_count - app->stopping_count - app->inactive_count;
@@ -75,7 +75,7 @@ struct census app_census(const struct app *app)
     LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i) {
         bool is_alive = instance_is_alive(i), is_ready = instance_is_ready(i);
         bool is_old = instance_is_outdated(i);
-        c.total += i->state != INSTANCE_INACTIVE; // which was replaced
+        c.total += i->state != INSTANCE_INACTIVE; // an inactive one has been replaced
         c.ending += i->is_stopping;
         c.alive += is_alive;
         c.waiting += i->state == INSTANCE_SCHEDULED && is_alive;
@@ -89,9 +89,9 @@ struct census app_census(const struct app *app)
     return c;
 }
 
-// ---- the ways ----
+// ---- scaling and upgrades ----
 
-// As many as this step has room for; the rest come with the next ones.
+// Adds as many instances as this step allows. Later steps add the rest.
 static void add_some(struct marathon *m, struct app *app, size_t count)
 {
     for (; count > 0 && m->add_room > 0; count--, m->add_room--)
@@ -100,8 +100,8 @@ static void add_some(struct marathon *m, struct app *app, size_t count)
         marathon_touch_later(m, app);
 }
 
-// Those that are ending count towards what there may be at a time: else an app that may have one
-// instance would have two when it is scaled down and up again, or its upgrade is taken back.
+// Instances that are ending count towards the maximum. Otherwise an app that may have only one
+// instance would have two after scaling down and up again, or after a rollback.
 static void scale(struct marathon *m, struct app *app)
 {
     size_t alive = count_alive(app), wanted = app->spec.instances;
@@ -113,15 +113,16 @@ static void scale(struct marathon *m, struct app *app)
         stop_some(m, app, alive - wanted, instance_is_alive);
 }
 
-// Whether its checks have told of it since the service started is another matter: then it may well
-// be of use.
+// Selects outdated instances that are not ready. A running task without a health result since the
+// service started is spared, because it may well be healthy.
 static bool is_old_and_idle(const struct instance *i)
 {
     return instance_is_alive(i) && instance_is_outdated(i) && !instance_is_ready(i) &&
            !(i->is_unheard && i->state == INSTANCE_RUNNING);
 }
 
-// Should its agent come back with it after the change, it would stay as it was.
+// Selects outdated, inactive instances. If their agent came back after the change, they would stay
+// outdated.
 static bool is_old_and_away(const struct instance *i)
 {
     return i->state == INSTANCE_INACTIVE && instance_is_outdated(i);
@@ -152,8 +153,8 @@ static size_t above(size_t a, size_t b)
     return a > b ? a - b : 0;
 }
 
-// What a part of a change comes to: so many instances with today's definition, and the rest with
-// the former one. Those that wait are counted as what they will be.
+// The number of instances with the current and with the former definition. A waiting instance
+// counts for the definition that it will get.
 struct mix {
     struct census all;
     size_t fresh, old;
@@ -169,23 +170,23 @@ static struct mix mix_of(const struct app *app, size_t target, size_t rest)
     return mix;
 }
 
-// Never fewer that are ready than `low`, nor more in all than `high`.
+// Replaces outdated instances. At least `low` instances stay ready, and at most `high` exist.
 static void replace(struct marathon *m, struct app *app)
 {
     size_t wanted = app->spec.instances;
     size_t target = steps_target(app, wanted), rest = wanted - target;
     size_t low = (size_t)ceil((double)wanted * app->spec.minimum_health);
     size_t high = (size_t)floor((double)wanted * (1 + app->spec.maximum_over));
-    // A volume is free for the new instance when the old one has ended.
+    // The new instance can use a volume only after the old one has ended.
     if (app->spec.ends_first && low >= high && low > 0)
         low = high - 1;
     struct mix mix = mix_of(app, target, rest);
-    if (rest > 0) { // those that would become old ones, and are too many
+    if (rest > 0) { // drop surplus waiting instances that would get the former definition
         size_t surplus = above(mix.old, rest), waiting = mix.old - mix.all.old;
         stop_some(m, app, least(surplus, waiting), is_waiting);
         mix = mix_of(app, target, rest);
     }
-    // What serves nobody is in the way only.
+    // Outdated instances that are not ready serve nobody, so they go first.
     stop_some(m, app, above(mix.old, rest), is_old_and_idle);
     mix = mix_of(app, target, rest);
     if (rest == 0 && mix.fresh > wanted) {
@@ -197,7 +198,7 @@ static void replace(struct marathon *m, struct app *app)
         stop_some(m, app, least(spare, mix.all.old_ready), is_old);
         mix = mix_of(app, target, rest);
     }
-    // With no room above and none below, one more is the only way on.
+    // If the limits leave no room to add or to kill, allow one extra instance.
     if (high <= low && mix.all.old_ready > 0)
         high = low + 1;
     size_t missing = above(target, mix.fresh) + above(rest, mix.old), total = mix.all.total;
@@ -215,7 +216,7 @@ void app_settle(struct marathon *m, struct app *app)
         stop_some(m, app, SIZE_MAX, is_any);
         return;
     }
-    // It waits for its step, and each instance for a new task when it loses one.
+    // The app waits for its step. Meanwhile its instances only replace tasks that end.
     if (app->deployment != NULL && app->plan != PLAN_RESTART && app->plan != PLAN_SCALE)
         return;
     if (app->plan == PLAN_RESTART)

@@ -8,7 +8,7 @@
 #include "base/map.h"
 #include "base/text.h"
 
-enum { DETAIL_SIZE_MAX = 200 }; // of a value that an error repeats
+enum { DETAIL_SIZE_MAX = 200 }; // of a value that an error message quotes
 
 static struct json_tree *read_text(struct problems *p, const struct field *f,
                                    const struct json_tree *given, const struct place *at)
@@ -73,7 +73,7 @@ static struct json_tree *read_list(struct problems *p, const struct field *f,
     return list;
 }
 
-// A value of a map; NULL: it is wrong.
+// Reads one value of a map. Returns NULL if it is invalid.
 static struct json_tree *read_value(struct problems *p, const struct field *f,
                                     const struct json_tree *given, const struct place *at)
 {
@@ -91,7 +91,7 @@ static struct json_tree *read_map(struct problems *p, const struct field *f,
     if (!problem_expect(p, at, given, JSON_TREE_OBJECT))
         return NULL;
     struct json_tree *object = doc_object(p->arena);
-    struct map seen = MAP_INIT; // of a key that comes twice the last counts
+    struct map seen = MAP_INIT; // of duplicate keys, the last wins
     JSON_TREE_FOREACH (given, one) {
         struct place member = {.parent = at, .name = one->key};
         struct json_tree *value =
@@ -106,7 +106,7 @@ static struct json_tree *read_map(struct problems *p, const struct field *f,
             continue;
         }
         map_put(&seen, one->key, value);
-        // Appended as it is: json_tree_set would look for the key once more.
+        // Append directly, because json_tree_set would search for the key again.
         if (object->last != NULL)
             object->last->next = value;
         else

@@ -121,7 +121,7 @@ static int compare_ages(const void *left, const void *right)
     return x < y ? -1 : x > y;
 }
 
-// Of those tasks that `is_in` takes; nothing when there are none.
+// Writes statistics of the tasks for which `is_in` is true. Writes nothing if there are none.
 static void put_stats(const struct app *app, const char *key,
                       bool (*is_in)(const struct instance *i), struct json_writer *w)
 {
@@ -313,7 +313,7 @@ const char *why_name(enum why why)
     return why_names[why];
 }
 
-// Each reason with the offers that came so far, and those that it was the end of.
+// For each reason, writes how many offers reached its check and how many failed it.
 static void put_reasons(const char *key, const uint64_t offers[WHY_COUNT], struct json_writer *w)
 {
     uint64_t processed = 0;
@@ -340,7 +340,7 @@ void show_queue_item(const struct app *app, bool with_offers, struct json_writer
         unused += app->offers[why];
     json_object_open(w);
     JSON_KEY_U64(w, "count", app->scheduled_count);
-    JSON_KEY(w, "delay"); // without the role, at which the Python client breaks
+    JSON_KEY(w, "delay"); // without `role`, which breaks the Python client
     json_object_open(w);
     JSON_KEY_I64(w, "timeLeftSeconds", (left + NS_PER_S - 1) / NS_PER_S);
     JSON_KEY_BOOL(w, "overdue", left == 0);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Pods as the API shows them: the definition, and how its instances and their containers are.
+// Pods as the API shows them: the status of their instances and containers.
 
 #include <string.h>
 
@@ -11,7 +11,7 @@
 
 #define TASK(NAME) MESOS__V1__TASK_STATE__TASK_##NAME
 
-// When it changed last, and that it is so until now.
+// Writes the three timestamps of a status. All are the time of its last change.
 static void put_changes(struct json_writer *w, int64_t since)
 {
     DOC_KEY_TIME(w, "statusSince", since);
@@ -130,7 +130,8 @@ static void put_networks(const struct instance *i, struct json_writer *w)
     const struct json_tree *networks = json_tree_get(i->app->definition, "networks");
     size_t at = 0;
     DOC_OPEN_ARRAY(w, "networks");
-    // They come in the networks' order; when each has several, it is not known which is whose.
+    // Addresses come in the order of the networks. They can be matched only if each network has
+    // one.
     if (networks->count == i->address_count)
         JSON_TREE_FOREACH (networks, one)
             put_network(json_tree_text(one, "name"), &i->addresses[at++], 1, w);
@@ -210,7 +211,7 @@ void show_pod_instance(const struct instance *i, struct json_writer *w)
     json_object_close(w);
 }
 
-// ---- the whole ----
+// ---- a pod ----
 
 void show_pod_status(const struct app *pod, struct json_writer *w)
 {

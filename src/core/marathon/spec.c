@@ -66,7 +66,7 @@ void spec_read_volumes(struct arena *arena, const struct json_tree *list, struct
         volume->constraints = read_constraints(arena, json_tree_get(persistent, "constraints"),
                                                &volume->constraint_count);
     }
-    // What is to be reserved for them must not be reserved already.
+    // An app with persistent volumes makes its own reservations, so it needs unreserved resources.
     if (spec->volume_count > 0) {
         spec->takes_unreserved = true;
         spec->takes_reserved = false;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What decisions need of an app's definition, read out of it once.
+// The parts of an app's definition that scheduling needs, parsed once.
 
 #pragma once
 
@@ -17,16 +17,16 @@ struct spec_port {
     const char *name; // NULL: none
     const char *protocol;
     const struct json_tree *labels;
-    const struct json_tree *networks; // names of those that it belongs to; none: to all
+    const struct json_tree *networks; // the names of its networks; empty: all
 };
 
-// A persistent one.
+// A persistent volume.
 struct spec_volume {
     const char *path; // in the sandbox
     enum spec_disk { DISK_ROOT, DISK_PATH, DISK_MOUNT } disk;
     double size, most; // MB; `most` 0: no limit
     size_t constraint_count;
-    struct constraint *constraints; // of the disk's path
+    struct constraint *constraints; // on the disk's path
 };
 
 struct spec {
@@ -34,17 +34,17 @@ struct spec {
     bool is_pod;                  // its instances have several containers (pod.h)
     double cpus, mem, disk, gpus; // mem and disk in MB
     uint32_t instances;
-    bool is_daemon; // one on every agent; `instances` follows
+    bool is_daemon; // one instance per agent; `instances` follows the count
     int64_t backoff_ns, backoff_max_ns;
     double backoff_factor;
-    double minimum_health, maximum_over;   // shares of `instances` during an upgrade
+    double minimum_health, maximum_over;   // fractions of `instances`, in an upgrade
     int64_t inactive_ns, expunge_ns;       // of unreachable instances
-    bool keeps_unreachable;                // for ever
-    bool kills_oldest;                     // first
-    bool ends_first;                       // the old instance, then the new one starts
-    bool requires_ports;                   // those of the definition
+    bool keeps_unreachable;                // never replaces them
+    bool kills_oldest;                     // instead of the youngest
+    bool ends_first;                       // the old instance ends before the new one starts
+    bool requires_ports;                   // the host ports must be those in the definition
     const struct json_tree *readiness;     // the check that new instances have to pass; NULL: none
-    size_t readiness_port;                 // in `ports`
+    size_t readiness_port;                 // index into `ports`
     bool takes_unreserved, takes_reserved; // resources
     enum network_mode mode;
     size_t constraint_count;
@@ -53,11 +53,11 @@ struct spec {
     struct spec_port *ports;
     size_t volume_count;
     struct spec_volume *volumes;
-    double volume_disk; // MB: those of them that lie on the agent's own disk
+    double volume_disk; // MB of volumes on the agent's root disk
 };
 
-// Its parts are in the arena, or point into the definition, which is a normal one.
+// `definition` is normalized. The spec's parts are in the arena, or point into the definition.
 void spec_read(struct arena *arena, struct json_tree *definition, struct spec *ret_spec);
-// Those of a list, as an app has it, that are persistent.
+// Reads the persistent volumes from a list in an app's form.
 void spec_read_volumes(struct arena *arena, const struct json_tree *list, struct spec *spec);
-void spec_free(struct spec *spec); // what the arena does not free
+void spec_free(struct spec *spec); // frees what is not in the arena

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What becomes of tasks: updates of their state, and the questions after it. An update is
-// acknowledged with the step that has kept what it says.
+// Task status updates and reconciliation. An update is acknowledged in the step that stores its
+// effect.
 
 #include "base/mem.h"
 #include "marathon/check.h"
@@ -10,8 +10,8 @@
 #include "model/task_state.h"
 
 #define TASK(NAME) MESOS__V1__TASK_STATE__TASK_##NAME
-#define ASK_AGAIN_NS (10 * NS_PER_S)   // after a task that nobody knows
-#define UNKNOWN_MAX_NS (60 * NS_PER_S) // an agent may still come back to a new master with it
+#define ASK_AGAIN_NS (10 * NS_PER_S)   // reconcile again this soon after TASK_UNKNOWN
+#define UNKNOWN_MAX_NS (60 * NS_PER_S) // time for its agent to reach a new master
 
 static void acknowledge(struct marathon *m, const Mesos__V1__TaskStatus *status)
 {
@@ -47,7 +47,7 @@ static const char *end_condition(Mesos__V1__TaskState state)
     }
 }
 
-// A task of ours that no instance has: it was given up while its agent was away.
+// Kills a task that belongs to no instance. Such a task was given up while its agent was away.
 static void end_unknown(struct marathon *m, const Mesos__V1__TaskStatus *status)
 {
     if (task_state_is_terminal(status->state) && status->state != TASK(UNKNOWN))
@@ -95,21 +95,21 @@ static void end_task(struct marathon *m, struct instance *i, const Mesos__V1__Ta
     bool was_killed = status->state == TASK(KILLED);
     bool is_unhealthy =
         was_killed && (i->is_condemned || (status->has_healthy && !status->healthy));
-    // Its offer was gone when the launch arrived: nobody is to blame.
+    // If the offer expired before the launch arrived, the app has not failed.
     bool was_late = status->has_reason &&
                     status->reason == MESOS__V1__TASK_STATUS__REASON__REASON_INVALID_OFFERS;
     bool is_pod = i->task_count > 0;
     m->ended++;
     if ((!was_killed && (is_pod || status->state != TASK(FINISHED)) && !was_late) || is_unhealthy)
         note_failure(i, status);
-    if (is_pod && status->state == TASK(UNKNOWN)) { // others of its tasks may run
+    if (is_pod && status->state == TASK(UNKNOWN)) { // its other tasks may still run
         i->is_killing = true;
         instance_kill_again(m, i);
     }
     event_instance_changed(m, i, end_condition(status->state));
     if (status->state == TASK(GONE_BY_OPERATOR))
         reservation_wipe(i); // its agent will not come back
-    // An agent that has gone needs no daemon.
+    // A daemon's instance is removed with its agent.
     bool is_gone = i->app->spec.is_daemon &&
                    (status->state == TASK(GONE) || status->state == TASK(GONE_BY_OPERATOR));
     if (i->is_stopping || is_gone) {
@@ -122,9 +122,9 @@ static void end_task(struct marathon *m, struct instance *i, const Mesos__V1__Ta
     instance_set_state(m, i, INSTANCE_SCHEDULED);
 }
 
-// ---- a task that lives ----
+// ---- live tasks ----
 
-// Those in all its networks.
+// Records the container's addresses in all its networks.
 static void take_addresses(struct marathon *m, struct instance *i,
                            const Mesos__V1__TaskStatus *status)
 {
@@ -146,7 +146,7 @@ static void take_addresses(struct marathon *m, struct instance *i,
 
 static void move(struct marathon *m, struct instance *i, enum instance_state state)
 {
-    // An answer to an old question may say what was before.
+    // Ignore a step backwards: it is a stale reply to a reconciliation.
     bool was_away = i->state >= INSTANCE_UNREACHABLE;
     if (state < i->state && !was_away)
         return;
@@ -171,7 +171,8 @@ static void lose_sight(struct marathon *m, struct instance *i, const Mesos__V1__
     instance_set_state(m, i, INSTANCE_UNREACHABLE);
 }
 
-// A new master may not know the agent yet. What never ran was never launched.
+// Handles TASK_UNKNOWN. A new master may not know the agent yet, so wait a while. A task that never
+// reported any state was never launched, and ends at once.
 static void miss_task(struct marathon *m, struct instance *i, const Mesos__V1__TaskStatus *status)
 {
     if (i->unknown_since == 0)
@@ -246,7 +247,7 @@ void marathon_take_status(struct marathon *m, const Mesos__V1__TaskStatus *statu
     acknowledge(m, status);
 }
 
-// ---- questions ----
+// ---- reconciliation ----
 
 static void ask_about(Mesos__V1__Scheduler__Call__Reconcile *body, const struct instance *i,
                       char *task_id, struct arena *arena)
@@ -270,7 +271,7 @@ void marathon_reconcile(struct marathon *m)
     Mesos__V1__Scheduler__Call__Reconcile body = MESOS__V1__SCHEDULER__CALL__RECONCILE__INIT;
     Mesos__V1__Scheduler__Call call = MESOS__V1__SCHEDULER__CALL__INIT;
     call.reconcile = &body;
-    // All that the master knows, among which may be tasks that we do not.
+    // The empty list asks about all tasks that the master knows, including any that we do not.
     marathon_call(m, &call, MESOS__V1__SCHEDULER__CALL__TYPE__RECONCILE);
     size_t count = 0;
     MAP_FOREACH (&m->instances, entry)

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A change in steps: a part of the instances gets the new definition, then it waits for somebody's
-// word or for a time. Meanwhile an instance of the others that ends comes back as it was. And the
-// limit in time, after which a deployment is taken back.
+// Changes in steps, and their timeouts. Some instances get the new definition; then the deployment
+// pauses for a set time, or until a user resumes it. Meanwhile the other instances restart with the
+// former definition. A step that times out rolls the deployment back.
 
 #include <string.h>
 
@@ -85,7 +85,7 @@ static void set_part(struct app *app, size_t part)
     app->part = part;
     if (part >= rollout_count(app->definition) ||
         rollout_target(app->definition, part, app->spec.instances) >= app->spec.instances)
-        free_former(app); // all of them
+        free_former(app); // this part replaces all instances
 }
 
 void steps_begin(struct marathon *m, struct deployment *d, struct plan_action *action)
@@ -103,7 +103,7 @@ void steps_begin(struct marathon *m, struct deployment *d, struct plan_action *a
             app->former = read_former(d->changed[i].before);
         }
     if (app->former != NULL && app->former->spec.instances == 0)
-        free_former(app); // there is nobody who could stay as he is
+        free_former(app); // no instance could keep the former definition
     if (app->former != NULL)
         set_part(app, action->part);
 }
@@ -154,15 +154,15 @@ size_t steps_continue(struct marathon *m, struct deployment *d)
 
 // ---- time ----
 
-// When something is to be done about it, in ms; INT64_MAX: never.
+// Returns when the action's pause ends or it times out, in ms. INT64_MAX means never.
 static int64_t find_end(const struct marathon *m, struct plan_action *action)
 {
     if (action->is_done || (action->paused_at == 0 && action->limit_ms == 0))
-        return INT64_MAX; // as most
+        return INT64_MAX; // the common case
     const struct app *app = map_get(&m->apps, action->app_id);
     if (app == NULL || app->is_removed)
         return INT64_MAX;
-    // Not for the ages: a time that a clock has left ahead is put right.
+    // These calls reset times that lie in the future because the clock was set back.
     marathon_age_ms(m, &action->paused_at);
     marathon_age_ms(m, &action->begun_at);
     if (action->paused_at != 0) {
@@ -179,7 +179,8 @@ static void take_back(struct marathon *m, struct deployment *d)
     d->reason = "A step took longer than upgradeStrategy.timeoutSeconds";
     deployment_revert(m, d, &answer);
     if (map_has(&m->deployments, id)) {
-        // Too many others are under way, or the former definitions cannot be had any more.
+        // The rollback was refused: too many deployments run, or the former definitions are invalid
+        // by now. Try again later.
         struct step *step = &d->steps[d->current];
         for (size_t i = 0; i < step->count; i++)
             step->actions[i].begun_at += TRY_AGAIN_MS;

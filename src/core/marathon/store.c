@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What is kept, in JSON, a key for each object:
+// The stored state: one key for each object, with values in JSON.
 //
 //   format                    1
 //   framework                 the framework's id
@@ -8,15 +8,15 @@
 //   version/ID/MILLISECONDS   the same, as it was then
 //   group/ID                  {"dependencies", "version"}
 //   instance/ID               its state and its task
-//   reservation/ID            what an agent keeps for an instance, with its persistent volumes
-//   reserver                  the framework's id in the labels of these
+//   reservation/ID            an instance's reserved resources and persistent volumes
+//   reserver                  the framework id in the labels of reservations
 //   deployment/ID             {"version", "current", "changed", "steps"}
 //   past/MILLISECONDS         what a change replaced: {"apps", "groups"}
 //   subscribers               a list of URLs that events are sent to
 //   failure/ID                the last failure of an app, as the API shows it
 //   job/ID, run/ID/RUN        jobs and their runs: job_store.c
 //
-// Members that a reader does not know are left alone; those that are missing have a default.
+// A reader ignores members that it does not know. Missing members have a default.
 
 #include <errno.h>
 #include <stdio.h>
@@ -144,7 +144,7 @@ static char *store_version(const struct marathon *m, const char *rest)
     return found != NULL ? mem_strdup(found->text) : NULL;
 }
 
-// The value of a key, from mem_alloc; NULL: it goes.
+// Returns a key's value, which the caller frees. NULL means that the key is to be deleted.
 static char *value_of(const struct marathon *m, const char *key)
 {
     const char *rest = key + strcspn(key, "/");
@@ -231,7 +231,7 @@ static int read_app(struct marathon *m, const char *id, const struct json_tree *
     return 0;
 }
 
-// Keys come in order: the oldest is the first, since all have as many digits.
+// Keys are sorted, and all versions have as many digits, so the oldest comes first.
 static int read_version(struct marathon *m, const char *rest, const struct marathon_item *item,
                         struct error *err)
 {
@@ -359,7 +359,7 @@ static void read_group(struct marathon *m, const char *id, const struct json_tre
         group_enforce_role(m, id, true);
 }
 
-// Apps come before what belongs to them.
+// The order of loading: an app comes before the objects that refer to it.
 static const char *const kinds[] = {
     "format", "framework", "app/",         "version/", "failure/",    "group/", "job/",
     "run/",   "instance/", "reservation/", "reserver", "deployment/", "past/",  "subscribers"};
@@ -432,14 +432,14 @@ int marathon_recover(struct marathon *m, const struct marathon_item *items, size
             is_new = false;
         }
     }
-    map_clear(&m->unwritten); // all of it is written
+    map_clear(&m->unwritten); // what was just loaded need not be written
     m->is_recovered = true;
     if (is_new)
         marathon_keep(m, "format", "");
     m->may_have_other_roles = true;
-    marathon_tell_roles(m); // those that it starts with
+    marathon_tell_roles(m); // records the initial roles
     jobs_resume(m);
-    // One whose last app had gone would never be looked at again.
+    // Nothing else would advance a deployment whose last app is gone.
     MAP_FOREACH (&m->deployments, entry)
         deployment_advance(m, entry->value);
     return 0;

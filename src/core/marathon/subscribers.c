@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// /v2/eventSubscriptions: the URLs that events are POSTed to. They are kept; the shell sends.
+// /v2/eventSubscriptions: the URLs that events are POSTed to. The core stores them, and the shell
+// sends the events.
 
 #include <errno.h>
 #include <string.h>
@@ -69,7 +70,7 @@ static void put_change(const struct rest_call *c, const char *url, struct json_w
     JSON_KEY_STRING(w, "callbackUrl", url);
 }
 
-// The answer is the event that all others get.
+// Publishes the event, and responds with the same content.
 static void tell(struct rest_call *c, const char *type, const char *url)
 {
     struct marathon *m = c->marathon;

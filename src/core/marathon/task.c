@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// An instance's task, as the master gets it.
+// Builds the TaskInfo for an app's instance.
 
 #include <math.h>
 #include <string.h>
@@ -33,7 +33,6 @@ Mesos__V1__Labels *task_labels(const struct json_tree *from, size_t room, struct
 
 // ---- ports ----
 
-// The port that is reached from where checks are made: in the container's own network its own.
 int32_t task_inner_port(const struct instance *i, size_t at)
 {
     const struct spec_port *port = &i->app->spec.ports[at];
@@ -41,7 +40,7 @@ int32_t task_inner_port(const struct instance *i, size_t at)
                                                                          : i->ports[at];
 }
 
-// "udp,tcp" stands for two.
+// Splits "udp,tcp" into two protocols.
 static size_t protocols_of(const struct spec_port *port, const char *ret_protocols[2])
 {
     bool has_tcp = strstr(port->protocol, "tcp") != NULL;
@@ -134,7 +133,7 @@ static Mesos__V1__CommandInfo *make_command(const struct json_tree *definition, 
     const struct json_tree *docker =
         json_tree_get(json_tree_get(definition, "container"), "docker");
     if (args->count > 0 && docker->type == JSON_TREE_NULL)
-        command->value = command->arguments[0]; // else the image says what is started
+        command->value = command->arguments[0]; // otherwise the image's entrypoint runs
     command->user = doc_optional(definition, "user");
     command->uris = task_uris(json_tree_get(definition, "fetch"), &command->n_uris, arena);
     return command;
@@ -180,7 +179,7 @@ Mesos__V1__LinuxInfo *task_linux_info(const struct json_tree *given, struct aren
     return info;
 }
 
-// A port without names belongs to all networks.
+// A port without `networkNames` belongs to all networks.
 static bool is_in_network(const struct spec_port *port, const struct json_tree *network)
 {
     bool is_in = port->networks->count == 0;
@@ -275,7 +274,7 @@ Mesos__V1__Image *task_image(const struct json_tree *definition, const char *nam
     return image;
 }
 
-// NULL: it needs none.
+// Returns NULL if the app needs no ContainerInfo.
 static Mesos__V1__ContainerInfo *make_container(const struct instance *i, const char *task_id,
                                                 struct arena *arena)
 {
@@ -312,7 +311,7 @@ static Mesos__V1__ContainerInfo *make_container(const struct instance *i, const 
     return container;
 }
 
-// ---- the whole ----
+// ---- the task ----
 
 Mesos__V1__KillPolicy *task_kill_policy(int64_t grace_ns, struct arena *arena)
 {

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The offers that were of no use to an app when it was placed last, for
-// /v2/queue?embed=lastUnusedOffers. Many apps may wait for the same ones: their text is made once.
+// The offers that an app could not use in its last round, for /v2/queue?embed=lastUnusedOffers.
+// Many apps may refuse the same offer, so they share its JSON text.
 
 #include <string.h>
 
 #include "base/mem.h"
 #include "marathon/internal.h"
 
-enum { UNUSED_MAX = 100 }; // of an app
+enum { UNUSED_MAX = 100 }; // per app
 
 struct offer_text {
     size_t users;
@@ -86,7 +86,7 @@ struct offer_text *offer_text_drop(struct offer_text *text)
     return NULL;
 }
 
-// ---- an app's ----
+// ---- an app's unused offers ----
 
 void unused_note(struct app *app, const Mesos__V1__Offer *offer, struct offer_text **text,
                  enum why why)

@@ -226,7 +226,7 @@ void volumes_check(struct problems *p, const struct json_tree *app, const struct
 
 // ---- messages ----
 
-// Options are "dvdi/driver", and for the driver itself "dvdi/size" or any other name.
+// The option "dvdi/driver" names the driver. All other options go to the driver, without "dvdi/".
 static Mesos__V1__Volume__Source *make_external(const struct json_tree *external,
                                                 struct arena *arena)
 {

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Room for others' guarantees. The master keeps what is free for a role whose guarantee is not met,
-// but it ends no task. So apps whose number follows a measure give instances back, down to their
-// least number, when somebody asks for what his role was promised and there is no room. They get
-// them back by their measure, once there is.
+// Makes room for other roles' guarantees. The master holds free resources back for a role whose
+// guarantee is unmet, but it never kills a task. So autoscaled apps give up instances, down to
+// their minimum, when such a role asks for offers and there is no room. Autoscaling adds the
+// instances again once there is room.
 //
-// What is free counts in pieces that an instance would fit into: smaller ones are what full agents
-// have left over, and whoever asks could have taken them. Instances go from the agents where most
-// becomes free, so that it is together. Those that are ending slowly are hurried before others have
-// to go.
+// An agent's free resources count only if an instance would fit into them. Smaller amounts are
+// leftovers on full agents, which the asking role could have taken already. Instances go first from
+// the agents where the most can become free, so that the room is in one place. Instances that are
+// already stopping are hurried before any others are killed.
 
 #include <stdlib.h>
 #include <string.h>
@@ -19,15 +19,15 @@
 #include "model/value.h"
 
 #define LOOK_NS (10 * NS_PER_S)
-#define LOOK_AGAIN_NS (5 * NS_PER_S) // when something is lacking: tasks of others come and go
+#define LOOK_AGAIN_NS (5 * NS_PER_S) // during a shortage, which may be brief
 
 struct elastic {
     struct app *app;
     struct amounts size;  // of an instance
-    struct amounts need;  // what others' guarantees lack
-    struct amounts room;  // what is free, in pieces of use
-    const char *claimant; // a role that is owed something; NULL: none is
-    size_t launched;      // of its instances, that are to stay
+    struct amounts need;  // the unmet part of other roles' guarantees
+    struct amounts room;  // free resources, on agents where an instance would fit
+    const char *claimant; // a role with an unmet guarantee; NULL: none
+    size_t launched;      // instances that have a task and are not stopping
     size_t least;
     bool has_given;
 };
@@ -41,13 +41,13 @@ struct candidate {
 struct look {
     struct marathon *marathon;
     struct room *room;
-    struct amounts *owed; // to each role, without what is owed to roles beneath it
+    struct amounts *owed; // per role, without what its subroles are owed
     size_t elastic_count;
     struct elastic *elastics;
     struct map agents; // id -> struct room_agent
     size_t candidate_count;
     struct candidate *candidates;
-    size_t given; // of those
+    size_t given; // candidates that were told to stop
 };
 
 // ---- amounts ----
@@ -68,7 +68,7 @@ static bool contains(const struct amounts *whole, const struct amounts *part)
 
 static const struct amounts nothing;
 
-// Whether something is lacking that an instance has.
+// Returns whether there is a shortage of a resource that the app's instances use.
 static bool is_lacking(const struct elastic *e)
 {
     for (size_t i = 0; i < ROOM_KINDS; i++)
@@ -77,7 +77,7 @@ static bool is_lacking(const struct elastic *e)
     return false;
 }
 
-// ---- what there is ----
+// ---- the current state ----
 
 static size_t depth_of(const char *role)
 {
@@ -87,7 +87,7 @@ static size_t depth_of(const char *role)
     return depth;
 }
 
-// A guarantee holds those of the roles beneath it, which come first.
+// A role's guarantee includes those of its subroles, so the deepest roles are computed first.
 static void find_owed(struct look *l)
 {
     const struct room *room = l->room;
@@ -133,7 +133,8 @@ static void add_elastic(struct look *l, struct app *app)
     *e = (struct elastic){.app = app, .least = autoscale_least(app)};
     for (size_t i = 0; i < ROOM_KINDS; i++)
         e->size.of[i] = scalar_from_double(sizes[i]);
-    // What a role is owed that the app belongs to, its instances are a part of.
+    // Skip the app's own role and its ancestors: the app's instances count towards their
+    // guarantees.
     for (size_t i = 0; i < l->room->role_count; i++) {
         const char *role = l->room->roles[i].name;
         if (room_is_in(spec->role, role) || contains(&nothing, &l->owed[i]))
@@ -145,7 +146,7 @@ static void add_elastic(struct look *l, struct app *app)
         count_free(e, &l->room->agents[i].free, 1);
 }
 
-// ---- whom to end ----
+// ---- which instances to kill ----
 
 static struct room_share *share_of(const struct candidate *c)
 {
@@ -155,7 +156,8 @@ static struct room_share *share_of(const struct candidate *c)
     return NULL;
 }
 
-// An agent that takes no tasks is of no use to others, and neither is what is reserved.
+// Skips instances on reserved resources, or on agents that take no tasks: no other role could use
+// that room.
 static void add_candidates(struct look *l, struct elastic *e)
 {
     LIST_FOREACH (&e->app->instances, struct instance, in_app, i) {
@@ -174,7 +176,7 @@ static void add_candidates(struct look *l, struct elastic *e)
     }
 }
 
-// How much of what is lacking the agent could have free.
+// Rates how much of the shortage the candidate's agent could cover.
 static double worth_of(const struct candidate *c)
 {
     const struct amounts *need = &c->owner->need;
@@ -192,7 +194,7 @@ static int compare(const void *left, const void *right)
     const struct instance *a = x->instance, *b = y->instance;
     if (a->is_stopping != b->is_stopping)
         return a->is_stopping ? -1 : 1;
-    if (a->is_killing != b->is_killing) // it would come back
+    if (a->is_killing != b->is_killing) // such an instance would start again
         return a->is_killing ? -1 : 1;
     double worth = worth_of(x) - worth_of(y);
     if (worth != 0)
@@ -204,8 +206,8 @@ static int compare(const void *left, const void *right)
     return strcmp(a->id, b->id);
 }
 
-// Whether the app's own roles keep what they were promised; but one that holds who asks loses
-// nothing by it.
+// Returns whether the app's role and its ancestors keep their guarantees without one instance. An
+// ancestor that also contains the claimant loses nothing.
 static bool keeps_own(const struct look *l, const struct elastic *e)
 {
     const struct room *room = l->room;
@@ -221,7 +223,7 @@ static bool keeps_own(const struct look *l, const struct elastic *e)
     return true;
 }
 
-// Of an app that is being changed only those go that are ending anyway.
+// During an upgrade, only instances that are already stopping may go.
 static bool may_go(const struct look *l, const struct candidate *c)
 {
     const struct elastic *e = c->owner;
@@ -256,7 +258,7 @@ static void give_back(struct look *l)
         if (is_lacking(c->owner) && may_go(l, c))
             give(l, c);
     }
-    // Those that wait for room would only wait on.
+    // Lower `instances` to those that were launched. The waiting ones would find no room anyway.
     for (size_t i = 0; i < l->elastic_count; i++) {
         struct elastic *e = &l->elastics[i];
         size_t count = e->launched > e->least ? e->launched : e->least;
@@ -265,9 +267,9 @@ static void give_back(struct look *l)
     }
 }
 
-// ---- looking ----
+// ---- deciding ----
 
-// Who is owed what another instance would need.
+// Returns a role whose guarantee needs the room that another instance would take, or NULL.
 static const char *who_comes_first(const struct elastic *e)
 {
     for (size_t i = 0; i < ROOM_KINDS; i++)
@@ -322,7 +324,7 @@ size_t marathon_take_room(struct marathon *m, struct room *room, struct instant 
     size_t given = room != NULL ? decide(m, room) : 0;
     MAP_FOREACH (&m->apps, entry)
         if (room == NULL)
-            autoscale_wait_for(entry->value, NULL); // nobody knows
+            autoscale_wait_for(entry->value, NULL); // no claims are known
     timer_set(&m->timers, &m->look_timer,
               time_add(now.mono, m->was_short ? LOOK_AGAIN_NS : LOOK_NS));
     return given;

@@ -92,10 +92,10 @@ static bool take_change(const char **at, struct zone_change *ret_change)
 static bool read_rule(const char *text, struct zone *zone)
 {
     if (*text == '\0')
-        return true; // the last offset stays
+        return true; // no rule: the last offset stays
     if (!take_name(&text) || !take_time(&text, &zone->standard))
         return false;
-    zone->standard = -zone->standard; // it counts to the west
+    zone->standard = -zone->standard; // POSIX counts offsets westwards
     zone->has_rule = true;
     if (*text == '\0')
         return true;
@@ -117,7 +117,7 @@ static int64_t first_of_year(int year)
     return timegm(&tm);
 }
 
-// In local time.
+// Returns the local time of the change in that year.
 static int64_t time_of_change(const struct zone_change *change, int year)
 {
     if (change->kind != 'M') {
@@ -145,17 +145,17 @@ static int32_t offset_by_rule(const struct zone *zone, int64_t time)
         return zone->standard;
     int64_t begin = time_of_change(&zone->begin, tm.tm_year) - zone->standard;
     int64_t end = time_of_change(&zone->end, tm.tm_year) - zone->summer;
-    // In the south a year begins in summer.
+    // In the southern hemisphere the year begins in summer time.
     bool is_summer = begin < end ? time >= begin && time < end : time >= begin || time < end;
     return is_summer ? zone->summer : zone->standard;
 }
 
 // ---- the file ----
 
-// Of the lists behind a header. `width` is that of a time.
+// Returns the size of the data block after a header. `width` is the size of a timestamp.
 static size_t size_of_lists(const unsigned char *header, size_t width)
 {
-    size_t counts[6]; // of marks for UTC and standard time, leap seconds, changes, kinds, letters
+    size_t counts[6]; // UTC flags, standard flags, leap seconds, transitions, types, characters
     for (size_t i = 0; i < 6; i++)
         counts[i] = (uint32_t)read_number(header + 20 + 4 * i, 4);
     return counts[0] + counts[1] + counts[2] * (width + 4) + counts[3] * (width + 1) +
@@ -167,7 +167,7 @@ int zone_read(const void *bytes, size_t size, struct zone *ret_zone, struct erro
     const unsigned char *at = bytes, *end = at + size;
     struct zone zone = {0};
     char rule[RULE_SIZE_MAX] = "";
-    // First comes the old form, whose times end in 2038.
+    // Skip the version 1 block, whose 32-bit times end in 2038.
     if (size < HEADER_SIZE || memcmp(at, "TZif", 4) != 0 || at[4] < '2')
         return error_set(err, -EBADMSG, "it is no file of a time zone");
     size_t lists = size_of_lists(at, 4);
@@ -203,7 +203,7 @@ int32_t zone_offset(const struct zone *zone, int64_t time)
 {
     if (zone == NULL)
         return 0;
-    size_t low = 0, high = zone->time_count; // how many changes there were until then
+    size_t low = 0, high = zone->time_count; // search for the number of transitions up to `time`
     while (low < high) {
         size_t middle = low + (high - low) / 2;
         if (read_number(zone->times + 8 * middle, 8) <= time)
@@ -224,13 +224,13 @@ int64_t zone_local(const struct zone *zone, int64_t time)
 
 int64_t zone_time(const struct zone *zone, int64_t local)
 {
-    // No clock is a day away from UTC, and none is changed twice in two days.
+    // This assumes that an offset is less than a day, and that no zone changes twice in two days.
     int32_t before = zone_offset(zone, local - DAY), after = zone_offset(zone, local + DAY);
     if (zone_offset(zone, local - before) == before)
         return local - before;
     if (zone_offset(zone, local - after) == after)
         return local - after;
-    int64_t low = local - after, high = local - before; // the change is behind `low`
+    int64_t low = local - after, high = local - before; // the transition is after `low`
     while (high - low > 1) {
         int64_t middle = low + (high - low) / 2;
         if (zone_offset(zone, middle) == before)

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Time zones, out of the files that every system has (TZif, RFC 8536), whose bytes the shell reads.
-// Times are seconds since 1970. A local time is what a clock on the wall shows, counted as if that
-// were UTC: so its fields are those of gmtime_r.
+// Time zones from TZif files (RFC 8536), which the shell reads. Times are seconds since 1970. A
+// local time is the wall clock's reading, counted as if it were UTC, so gmtime_r gives its fields.
 
 #pragma once
 
@@ -12,30 +11,30 @@
 
 #include "base/error.h"
 
-// The day of a year on which a clock is changed, as POSIX' TZ writes it.
+// The day on which the clock changes each year, as in a POSIX TZ string.
 struct zone_change {
     char kind;            // 'M': a weekday of a month; 'J': a day without 29 February; 'n': any day
     int month, week, day; // week 5 is the last
-    int32_t time;         // of that day, by the clock as it is before
+    int32_t time;         // of day, by the clock before the change
 };
 
 struct zone {
     size_t time_count;
-    const unsigned char *times;   // of changes, 8 bytes each
-    const unsigned char *kinds;   // the offset that begins with each
+    const unsigned char *times;   // of the transitions, 8 bytes each
+    const unsigned char *kinds;   // for each transition, an index into `offsets`
     const unsigned char *offsets; // 6 bytes each
-    // What holds after the last change.
+    // The rule for times after the last transition.
     bool has_rule, has_summer;
     int32_t standard, summer; // offsets
     struct zone_change begin, end;
 };
 
-// The zone points into `bytes`. -EBADMSG: it is no such file, or damaged.
+// The zone points into `bytes`. Returns -EBADMSG for an invalid file.
 int zone_read(const void *bytes, size_t size, struct zone *ret_zone, struct error *err);
 
-// In all of these NULL is UTC.
-int32_t zone_offset(const struct zone *zone, int64_t time); // what local clocks are ahead, then
+// In these functions a NULL zone means UTC.
+int32_t zone_offset(const struct zone *zone, int64_t time); // seconds ahead of UTC at `time`
 int64_t zone_local(const struct zone *zone, int64_t time);
-// When the local time is. One that comes twice is the first of both; for one that is left out, it
-// is the moment at which the clock is moved.
+// Converts a local time to UTC. A repeated local time gives its first occurrence. A skipped one
+// gives the moment of the clock change.
 int64_t zone_time(const struct zone *zone, int64_t local);

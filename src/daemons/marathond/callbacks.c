@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Events are POSTed to the URLs that the core keeps, one after another to each, in their order. One
-// that gets no answer is sent again, after longer and longer pauses; one that is refused is not.
-// Who takes none for too long is dropped. What waits for a subscriber is bounded: the oldest go.
+// POSTs events to the subscribed URLs, in order and one at a time for each URL. An event that gets
+// no response is retried with a growing back-off; a refused one is not. A subscriber that fails for
+// too long is dropped. Each subscriber's queue is bounded, and drops its oldest events.
 
 #include <string.h>
 
@@ -15,9 +15,9 @@
 #define PAUSE_MAX_NS (60 * NS_PER_S)
 
 enum {
-    EVENTS_MAX = 1024, // that wait for a subscriber
+    EVENTS_MAX = 1024, // in one subscriber's queue
     EVENTS_SIZE_MAX = 1024 * 1024,
-    FAILURES_MIN = 3, // before anybody is dropped: a single one may be long ago
+    FAILURES_MIN = 3, // before a subscriber is dropped, however old its first failure is
     UNDER_WAY_MAX = 64,
 };
 
@@ -29,13 +29,13 @@ struct waiting_event {
 struct subscriber {
     struct marathon_server *server;
     char *url;
-    char *shown;        // the same without a password
+    char *shown;        // the URL without its password, for the log
     struct list events; // struct waiting_event
-    size_t count, size; // of those
-    bool is_full;       // and the log has said so
-    uint64_t lost;      // since the last that it took
+    size_t count, size; // of `events`
+    bool is_full;       // the overflow has been logged
+    uint64_t lost;      // events dropped since the last success
     const struct question *sent;
-    uint64_t failures;     // since then
+    uint64_t failures;     // since the last success
     int64_t failing_since; // monotonic
     struct timer pause;
 };
@@ -81,12 +81,12 @@ static void add_event(struct subscriber *s, struct buf json, bool is_first)
 
 static void on_answer(void *ctx, struct question *q);
 
-// May free it.
+// May free the subscriber.
 static void send_next(struct subscriber *s)
 {
     struct marathon_server *server = s->server;
     if (!map_has(marathon_subscribers(server->core), s->url)) {
-        free_subscriber(s); // it has ended its subscription
+        free_subscriber(s); // it has unsubscribed
         return;
     }
     if (s->sent != NULL || list_is_empty(&s->events) || timer_is_set(&s->pause))
@@ -148,7 +148,7 @@ static void on_answer(void *ctx, struct question *q)
     struct marathon_server *server = ctx;
     struct subscriber *s = map_get(&server->subscribers, q->id);
     if (s == NULL || s->sent != q)
-        return; // it is another subscription's
+        return; // the response belongs to an earlier subscription
     s->sent = NULL;
     if (q->status < 200 || q->status > 299) {
         take_failure(s, q);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// GET /v2/events: server-sent events. Who is too slow is cut off, and asks for the state anew.
+// GET /v2/events: server-sent events. A client that reads too slowly is disconnected, and has to
+// fetch the state again.
 
 #include <string.h>
 
@@ -10,7 +11,7 @@
 #include "marathond/internal.h"
 #include "net/transport.h"
 
-#define BEAT_NS (10 * NS_PER_S) // between two empty lines, so that nobody takes the stream for dead
+#define BEAT_NS (10 * NS_PER_S) // the interval of empty lines that keep a stream alive
 
 enum { LISTENER_COUNT_MAX = 1000, QUEUE_SIZE_MAX = 4 * 1024 * 1024 };
 
@@ -18,7 +19,7 @@ struct event_listener {
     struct list link;
     struct marathon_server *server;
     struct http_stream *stream;
-    struct map types; // that are wanted; empty: all
+    struct map types; // the event types to send; empty: all
     char peer[TRANSPORT_NAME_SIZE];
 };
 
@@ -41,7 +42,7 @@ void events_publish(struct marathon_server *server, const char *type, const char
     callbacks_publish(server, json, size);
 }
 
-// To everybody, the one that it is about included.
+// Tells all listeners that a stream was attached or detached, including the attached one.
 static void tell(struct marathon_server *server, const char *type, const char *peer)
 {
     AUTO_BUF struct buf json = BUF_INIT;

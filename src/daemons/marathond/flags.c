@@ -157,7 +157,7 @@ static const struct flag *find_row(const char *argument)
     return NULL;
 }
 
-// The row whose value stands in the next argument; NULL: it does not.
+// Returns the flag's row if argv[i] is "--name" and its value is the next argument. Otherwise NULL.
 static const struct flag *find_pair(int argc, char *const argv[], int i)
 {
     if (i == 0 || i + 1 >= argc || !text_starts_with(argv[i], "--") ||
@@ -167,7 +167,8 @@ static const struct flag *find_pair(int argc, char *const argv[], int i)
     return flag != NULL && flag->type != FLAG_BOOL ? flag : NULL;
 }
 
-// Marathon took "--name value", too. The copy's strings are the caller's to free.
+// Rewrites "--name value", which Marathon accepted, as "--name=value". The caller frees the array
+// and its strings.
 static char **join_values(int argc, char *const argv[], int *ret_argc)
 {
     char **joined = mem_calloc((size_t)argc + 1, sizeof(*joined));
@@ -181,7 +182,7 @@ static char **join_values(int argc, char *const argv[], int *ret_argc)
     return joined;
 }
 
-// The rest of what flags_hide_secrets does.
+// Hides secrets in the "--name value" form, which flags_hide_secrets does not know.
 static void hide_secrets(int argc, char *const argv[])
 {
     for (int i = 0; i < argc; i++) {
@@ -286,7 +287,7 @@ static int read_secret(struct marathon_flags *f, struct error *err)
     return 0;
 }
 
-// Marathon had these variables beside its own.
+// Marathon read these variables in addition to MARATHON_....
 static void read_variables(struct marathon_flags *f, char *const environment[])
 {
     const struct {
@@ -304,9 +305,9 @@ static void read_variables(struct marathon_flags *f, char *const environment[])
                 *variables[i].value = mem_strdup(*environment + strlen(variables[i].name));
 }
 
-// To the master the service speaks as LIBPROCESS_SSL_... and the master's address say. HTTPS has a
-// port of its own with a keystore; without one the only port speaks TLS when there is a
-// certificate, as those of the other daemons do.
+// TLS to the master follows LIBPROCESS_SSL_... and the master's address. With a keystore, HTTPS has
+// its own port. Without one, the only port uses TLS if there is a certificate, as in the other
+// daemons.
 static int read_tls(struct marathon_flags *f, bool *given, char *const environment[],
                     struct error *err)
 {
@@ -338,7 +339,7 @@ static int read_tls(struct marathon_flags *f, bool *given, char *const environme
     return 0;
 }
 
-// Marathon's names of levels are in small letters.
+// Maps Marathon's names of log levels to ours.
 static void name_level(struct marathon_flags *f)
 {
     const char *level = f->daemon.logging_level;
@@ -350,7 +351,7 @@ static void name_level(struct marathon_flags *f)
             ? "INFO"
             : NULL;
     if (name == NULL)
-        return; // the log refuses it
+        return; // the log's set-up reports it
     mem_free(f->daemon.logging_level);
     f->daemon.logging_level = mem_strdup(name);
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The flags of mesos-marathon: Marathon's names, with its defaults. Numbers of milliseconds stay
-// such. Each can be given in the environment, too, as MARATHON_NAME.
+// The flags of mesos-marathon, with Marathon's names and defaults. Durations are plain
+// milliseconds, as in Marathon. Each flag can also be set in the environment, as MARATHON_NAME.
 
 #pragma once
 
@@ -13,10 +13,10 @@
 enum { MARATHON_FLAGS_MISSING_MAX = 24 };
 
 struct marathon_flags {
-    struct daemon_flags daemon; // of it only TLS and the log are in use
+    struct daemon_flags daemon; // only its TLS and log settings are used
     char *master;
     char *work_dir; // NULL: state is in ZooKeeper
-    char *zk;       // NULL: the only one
+    char *zk;       // NULL: the service runs alone
     char *http_address;
     int64_t http_port;
     bool disable_http;
@@ -25,11 +25,11 @@ struct marathon_flags {
     char *ssl_keystore_path; // NULL: no HTTPS beside HTTP
     char *ssl_keystore_password;
     bool serves_tls;        // at http_port, by --ssl_cert_file
-    char *http_credentials; // "user:password"; NULL: nobody is asked
+    char *http_credentials; // "user:password"; NULL: no login is required
     char *hostname;
     char *framework_name;
     char *mesos_role;
-    char *mesos_user; // NULL: as whom we run
+    char *mesos_user; // NULL: the user that the service runs as
     char *principal;
     char *secret;
     char *secret_file;
@@ -40,7 +40,7 @@ struct marathon_flags {
     int64_t local_port_min, local_port_max;
     char *default_network_name;
     char *env_vars_prefix;
-    int64_t task_launch_timeout; // ms, as all below
+    int64_t task_launch_timeout; // ms, like the durations below
     int64_t reconciliation_interval;
     int64_t decline_offer_duration;
     int64_t http_event_request_timeout;
@@ -54,11 +54,11 @@ struct marathon_flags {
     char *allowed_origins;
     char *http_endpoints; // NULL: none
     char *enable_features;
-    bool has_gpus, has_killing_state; // of those features
+    bool has_gpus, has_killing_state; // from enable_features
     uint64_t missing[MARATHON_FLAGS_MISSING_MAX];
 };
 
-// As flags_parse. `--name value` counts as `--name=value`. After an error `flags` owns nothing.
+// Like flags_parse, but also accepts `--name value`. After an error `flags` owns nothing.
 int marathon_flags_parse(struct marathon_flags *flags, int argc, char *const argv[],
                          char *const environment[], struct error *err);
 size_t marathon_flags_tables(const struct flag_table **ret_tables);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A service that does not lead hands requests on to the one that does, and its answers back. Both
-// are held whole.
+// A service that is not the leader proxies requests to the leader. Requests and responses are
+// buffered whole.
 
 #include <string.h>
 
@@ -10,7 +10,7 @@
 #include "net/http_client.h"
 #include "net/transport.h"
 
-#define VIA "X-Marathon-Via" // on requests that were handed on
+#define VIA "X-Marathon-Via" // marks a proxied request
 
 enum { FORWARD_COUNT_MAX = 200, ANSWER_SIZE_MAX = 64 * 1024 * 1024 };
 
@@ -22,7 +22,7 @@ struct forward {
     int status;
     char *type, *deployment, *location, *challenge;
     struct buf body;
-    struct env_hook end; // frees the client, which a callback may not
+    struct env_hook end; // frees the client outside its callbacks
 };
 
 static void free_forward(struct forward *f)
@@ -123,7 +123,7 @@ void forward_request(struct marathon_server *server, struct http_request *r)
     list_append(&server->forwards, &f->link);
     f->client = http_client_new(server->env, server->leader->address->ip,
                                 (uint16_t)server->leader->address->port);
-    if (strcmp(server_scheme(server), "http") == 0) // as the leader's port is
+    if (strcmp(server_scheme(server), "http") == 0) // assume that the leader's port is like ours
         http_client_speak_plainly(f->client);
     http_client_send(f->client, &options, &callbacks, f);
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Marathon's paths. What is about apps goes to the core (src/core/marathon/rest.c); the rest is
-// here.
+// The HTTP routes of mesos-marathon. Requests about apps, pods and jobs go to the core
+// (src/core/marathon/rest.c). This file handles the others.
 
 #include <stdlib.h>
 #include <string.h>
@@ -16,13 +16,13 @@
 
 #define JSON_TYPE "application/json"
 #define TEXT_TYPE "text/plain; charset=utf-8"
-#define ABDICATE_NS (500 * NS_PER_MS) // for the answer to leave
+#define ABDICATE_NS (500 * NS_PER_MS) // time for the response to be sent
 
 // ---- answers ----
 
 enum { HEADERS_MAX = 16 };
 
-// Who asks in a browser, from a page of another site, if it may read here; NULL: it may not.
+// Returns the value for Access-Control-Allow-Origin, or NULL if the request's origin may not read.
 static const char *allowed_origin(const struct marathon_server *server, struct http_request *r)
 {
     const char *allowed = server->flags->access_control_allow_origin;
@@ -130,16 +130,16 @@ void http_put_off_answer(struct marathon_server *server, struct held_answer *hel
     free_answer(held);
 }
 
-// ---- the core's ----
+// ---- requests for the core ----
 
-// Behind the process' name, by which the router finds paths, too.
+// Returns the path without the prefix "/marathon", which the router accepts as well.
 static const char *own_path(const struct http_request *r)
 {
     const char *path = http_path(r);
     return text_starts_with(path, "/marathon/") ? path + strlen("/marathon") : path;
 }
 
-// False: it has been answered, or is with the leader.
+// Returns false if the request has been answered, or forwarded to the leader.
 static bool is_ready(struct marathon_server *server, struct http_request *r)
 {
     if (!server->leads)
@@ -208,7 +208,7 @@ void http_serve(void *ctx, struct http_request *r)
         server_answer_later(server, held);
 }
 
-// ---- small ones ----
+// ---- small endpoints ----
 
 static void ping(void *ctx, struct http_request *r)
 {
@@ -349,7 +349,7 @@ static void plugins(void *ctx, struct http_request *r)
     respond(ctx, r, 200, JSON_TYPE, &body);
 }
 
-// The page (web/services.html), and its parts.
+// Serves the page (web/services.html).
 static void front(void *ctx, struct http_request *r)
 {
     (void)ctx;
@@ -362,7 +362,7 @@ static void asset(void *ctx, struct http_request *r)
     asset_respond(r, own_path(r));
 }
 
-// Where Marathon had its page.
+// Redirects from /ui, where Marathon had its page.
 static void old_front(void *ctx, struct http_request *r)
 {
     static const struct http_header header = {"Location", "/"};
@@ -372,7 +372,7 @@ static void old_front(void *ctx, struct http_request *r)
 
 // ---- the log ----
 
-// Marathon's names of levels; those that it had below "info" are one.
+// Marathon's names of log levels. All levels below "info" count as "debug".
 static const char *const level_names[] = {[LOG_LEVEL_DEBUG] = "debug",
                                           [LOG_LEVEL_INFO] = "info",
                                           [LOG_LEVEL_WARNING] = "warn",
@@ -385,7 +385,7 @@ static void on_logging_over(struct timer *timer, struct instant now)
     log_set_level(server->log_level);
 }
 
-// False: the answer says what is wrong.
+// Returns false after it has sent an error response.
 static bool set_logging(struct marathon_server *server, struct http_request *r)
 {
     size_t size;
@@ -408,7 +408,7 @@ static bool set_logging(struct marathon_server *server, struct http_request *r)
         return false;
     }
     if (!timer_is_set(&server->logging))
-        server->log_level = log_get_level(); // to which it goes back
+        server->log_level = log_get_level(); // to restore it later
     env_timer_cancel(server->env, &server->logging);
     server->logging.run = on_logging_over;
     if (seconds > 0)
@@ -511,7 +511,7 @@ static void prometheus(void *ctx, struct http_request *r)
     respond(server, r, 200, "text/plain; version=0.0.4; charset=utf-8", &body);
 }
 
-// ---- about itself ----
+// ---- flags and help ----
 
 static void config(void *ctx, struct http_request *r)
 {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Asks the master what it owes to roles, and where there is room: three questions one after
-// another, as far as the answers make the next one needed. A thread reads them.
+// Asks the master about unmet guarantees and free resources. There are up to three requests, and
+// each is sent only if the previous response calls for it. A worker thread parses the responses.
 //
 //   GET /roles ──a guarantee is not met──> GET /metrics/snapshot ──a framework asks──> GET_AGENTS
 
@@ -14,14 +14,14 @@
 #include "marathond/internal.h"
 #include "net/http_client.h"
 
-#define PATIENCE_NS (20 * NS_PER_S) // for one answer
+#define PATIENCE_NS (20 * NS_PER_S) // the timeout of one request
 
 enum { ANSWER_SIZE_MAX = 256 * 1024 * 1024 };
 
 struct look {
     struct env_work work;
     struct marathon_server *server;
-    struct http_client *client; // NULL while a thread reads
+    struct http_client *client; // NULL while the thread parses
     struct timer timer;
     enum look_step { LOOK_ROLES, LOOK_METRICS, LOOK_AGENTS } step;
     bool is_reading;
@@ -29,7 +29,7 @@ struct look {
     struct buf answer;
     struct room *room;
     char *own_id; // the framework's
-    int result;   // of reading
+    int result;   // of parsing
     struct error err;
 };
 
@@ -46,7 +46,7 @@ static void drop(struct env_work *work)
     free_look(CONTAINER_OF(work, struct look, work));
 }
 
-// `why` is NULL when all is known that matters; "": there is no master to ask.
+// `why` is NULL on success, "" if there is no master to ask, and otherwise the error.
 static void finish(struct look *look, const char *why)
 {
     struct marathon_server *server = look->server;
@@ -67,7 +67,7 @@ static void finish(struct look *look, const char *why)
     free_look(look);
 }
 
-// ---- reading ----
+// ---- parsing ----
 
 static void read_answer(struct env_work *work)
 {
@@ -99,7 +99,7 @@ static void on_read(struct env_work *work)
     }
 }
 
-// ---- asking ----
+// ---- requests ----
 
 static const char *const names[] = {
     [LOOK_ROLES] = "GET /roles",

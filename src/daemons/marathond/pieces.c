@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ZooKeeper takes a megabyte at a time, and a single change may be more: thousands of instances, or
-// the definitions of a whole group. It also keeps its last 500 writes in memory, about three times
-// each: with the gigabyte that it has by default, a row of large ones would end it. So all are
-// small.
+// Splits large writes for ZooKeeper. It accepts a megabyte at a time, but one change may be larger:
+// thousands of instances, or the definitions of a whole group. It also keeps its last 500 writes in
+// memory, about three times each, so a series of large writes would exhaust its default heap of a
+// gigabyte. Therefore every write is kept small.
 //
-// A value that is too long by itself lies in entries of its own, "part/ID/0000" and so on, and
-// {"parts": "ID", "count": 2} stands in its place. Each new value has a new ID, so that the former
-// one can be read until the new one is there.
+// A value that is too long is stored in parts, "part/ID/0000" and so on. Its own key then holds
+// {"parts": "ID", "count": 2}. Each new value gets a new ID, so the former value stays readable
+// until the new one is complete.
 //
-// A change that is too much for one batch is first written down as such a value, under the key
-// "change". From then on it is there as a whole: it is carried out in several batches, and whoever
-// finds it after a crash does so again. Its last batch removes it.
+// A change that exceeds one batch is first journaled as such a value, under the key "change". That
+// commits it. It is then applied in several batches, and the last one deletes the journal. After a
+// crash, the next leader replays the journal.
 
 #include "marathond/pieces.h"
 
@@ -29,7 +29,7 @@
 #define CHANGE "change"
 
 enum {
-    ENTRY_SIZE = 1000, // what an entry costs beside its value, generously
+    ENTRY_SIZE = 1000, // a generous estimate of an entry's overhead
     PIECE_SIZE_MAX = 128 * 1024,
 };
 
@@ -43,7 +43,7 @@ struct division {
 struct entries {
     struct store_item *items;
     size_t count, capacity;
-    size_t size; // what all of them cost
+    size_t size; // their total size, with overhead
 };
 
 static void add(struct entries *e, const char *key, const void *value, size_t size)
@@ -58,7 +58,8 @@ static void add(struct entries *e, const char *key, const void *value, size_t si
 
 // ---- writing ----
 
-// Should one of the batches fail, so do all behind it, and the last one tells.
+// Writes the entries in batches. If one batch fails, all later ones fail, so only the last needs a
+// callback.
 static void apply(struct pieces *p, const struct entries *e, store_durable_fn *durable, void *ctx)
 {
     size_t first = 0, size = 0;
@@ -79,7 +80,7 @@ static const char *part_key(struct arena *arena, const struct division *d, size_
     return arena_printf(arena, "part/%s/%04zu", d->id, at);
 }
 
-// Writes the parts of a value, and returns what is to stand in its place.
+// Writes the parts of a value. Returns the reference to store under its key.
 static const char *divide(struct pieces *p, struct arena *arena, const char *key, const char *value,
                           size_t size)
 {
@@ -98,7 +99,7 @@ static const char *divide(struct pieces *p, struct arena *arena, const char *key
     return arena_printf(arena, MARK "\"%s\",\"count\":%zu}", d->id, d->count);
 }
 
-// The parts that the key's present value has, if any, are to go.
+// Adds deletions for the parts of the key's current value, if it has any.
 static void remove_parts(struct pieces *p, struct arena *arena, const char *key, struct entries *e)
 {
     struct division *d = p->divisions.count > 0 ? map_remove(&p->divisions, key) : NULL;
@@ -107,7 +108,8 @@ static void remove_parts(struct pieces *p, struct arena *arena, const char *key,
     mem_free(d);
 }
 
-// For each entry the size of its value, or -1 if it goes, then its key, and the value.
+// Journals a change. Each entry is the value's size (-1 for a deletion), a space, the key, a NUL,
+// and the value.
 static void write_down(struct pieces *p, struct arena *arena, const struct entries *e)
 {
     AUTO_BUF struct buf text = BUF_INIT;
@@ -157,7 +159,7 @@ void pieces_apply(struct pieces *p, const struct marathon_item *items, size_t co
 
 // ---- reading ----
 
-// All that is stored, by its key: struct store_item.
+// The stored entries. Both maps: key -> struct store_item.
 struct found {
     struct arena *arena;
     struct map parts, values;
@@ -191,20 +193,20 @@ static int join(struct pieces *p, struct found *found, struct store_item *item, 
             return error_set(err, -EBADMSG, "Part %zu of '%s' is missing", at, item->key);
         buf_append(&whole, part->value, part->size);
     }
-    buf_putc(&whole, '\0'); // which read_change relies on
+    buf_putc(&whole, '\0'); // read_change needs the NUL
     item->size = whole.size - 1;
     item->value = arena_dup(found->arena, whole.data, whole.size);
     return 0;
 }
 
-// What write_down wrote. False: it is damaged.
+// Parses the journal that write_down wrote. Returns false if it is damaged.
 static bool read_change(const struct store_item *change, struct entries *e)
 {
     const char *at = change->value, *end = at + change->size;
     while (at < end) {
         char *key;
         long long size = strtoll(at, &key, 10);
-        const char *value = key + strlen(key) + 1; // a NUL is behind the change
+        const char *value = key + strlen(key) + 1; // safe: join has appended a NUL
         if (*key != ' ' || value > end || size > end - value)
             return false;
         add(e, key + 1, size >= 0 ? value : NULL, size >= 0 ? (size_t)size : 0);
@@ -213,7 +215,7 @@ static bool read_change(const struct store_item *change, struct entries *e)
     return true;
 }
 
-// A crash came in its midst.
+// Replays a change that a crash interrupted.
 static int end_change(struct pieces *p, struct found *found, struct store_item *change,
                       struct error *err)
 {
@@ -266,7 +268,7 @@ int pieces_read(struct pieces *p, struct arena *arena, const struct store_item *
     for (size_t i = 0; i < count; i++)
         note(&found, &stored[i]);
     int r = read_values(p, &found, ret_items, ret_count, err);
-    // What is left was written when a service ended, or is of a value that was replaced then.
+    // The remaining parts are orphans from an interrupted write. Delete them.
     MAP_FOREACH (&found.parts, entry)
         add(&rest, entry->key, NULL, 0);
     if (r == 0 && rest.count > 0)

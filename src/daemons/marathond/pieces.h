@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the core writes, in a store that takes about a megabyte at a time.
+// Fits the core's writes into a store that accepts about a megabyte at a time.
 
 #pragma once
 
@@ -11,14 +11,14 @@
 
 struct pieces {
     struct store *store;
-    struct map divisions; // key -> struct division, of values that lie in several entries
+    struct map divisions; // key -> struct division, for values that are stored in parts
 };
 
-// As store_apply: after a crash all of it is there, or nothing, however much it is.
+// Like store_apply, and just as atomic, for a change of any size.
 void pieces_apply(struct pieces *p, const struct marathon_item *items, size_t count,
                   store_durable_fn *durable, void *ctx);
-// What pieces_apply wrote, by all that is stored; in the arena, ordered by key. It also ends what a
-// crash left half done. -EBADMSG: a part is lost.
+// Reassembles the items from all stored entries, in the arena and sorted by key. Also finishes a
+// change that a crash interrupted. Returns -EBADMSG if a part is missing.
 int pieces_read(struct pieces *p, struct arena *arena, const struct store_item *stored,
                 size_t count, struct marathon_item **ret_items, size_t *ret_count,
                 struct error *err);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Asks tasks whether they are ready, or healthy. Those that let the time of a question pass are
-// asked apart from then on, until they answer: however many they are, nobody else waits for them.
+// Sends readiness, health and autoscaling probes to tasks. After a probe times out, that task is
+// probed through a second pool until it responds. So silent tasks never delay the others.
 
 #include <string.h>
 #include <sys/resource.h>
@@ -12,7 +12,7 @@
 
 enum {
     UNDER_WAY_MAX = 1024,
-    SILENT_MAX = 10000, // tasks that are over are among them: then it is found out anew
+    SILENT_MAX = 10000, // ended tasks stay in the map, so it is cleared at this size
 };
 
 static void on_answer(void *ctx, struct question *q)
@@ -29,7 +29,7 @@ static void on_answer(void *ctx, struct question *q)
     server_touch(server);
 }
 
-// Each has a connection, and most files are for others.
+// Each probe needs a socket. A pool may use an eighth of the limit on open files.
 static struct asker *make_asker(struct marathon_server *server)
 {
     struct rlimit files = {.rlim_cur = UNDER_WAY_MAX};
@@ -38,7 +38,7 @@ static struct asker *make_asker(struct marathon_server *server)
     return asker_new(server->env, most > 0 ? most : 1, on_answer, server);
 }
 
-// Users write paths as they come; a request has neither spaces nor control characters.
+// Percent-encodes spaces and control characters, which users may write in a path.
 static void put_path(struct buf *url, const char *path)
 {
     if (path[0] != '/')
@@ -68,7 +68,7 @@ void probe_send(void *ctx, const struct marathon_probe *order)
     q->url = buf_take(&url);
     q->is_connection = order->protocol == MARATHON_TCP;
     q->is_ipv6 = order->is_ipv6;
-    q->takes_any_peer = true; // as Marathon
+    q->takes_any_peer = true; // Marathon does not verify certificates either
     q->timeout_ns = order->timeout_ns;
     asker_ask(*asker, q);
 }

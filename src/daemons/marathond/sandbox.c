@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// GET /agent/AGENT_ID/files/browse, /read and /download: sandboxes, for the page. A browser that is
-// on this service's page may ask neither the agents nor the master, and knows no password there. So
-// the service asks the master, as the principal that it is, and for sandboxes of its own tasks
-// alone: whoever reaches this API could read these by an app of his, too.
+// GET /agent/AGENT_ID/files/browse, /read and /download show sandboxes to the page. A browser on
+// this service's page may not call the agents or the master, and has no password for them. So the
+// service asks the master with its own principal, but only for sandboxes of its own tasks. Anybody
+// with access to this API could read those through an app anyway.
 //
-// GET /agent?task=ID is what the master knows of a task, its agent above all.
+// GET /agent?task=ID returns what the master knows about a task, above all its agent.
 
 #include <string.h>
 
@@ -19,7 +19,7 @@
 
 static const char *const views[] = {"files/browse", "files/read", "files/download"};
 
-// "ID/files/read" of the request's path; NULL: it is none of the views.
+// Returns the "ID/files/read" part of the request's path, or NULL if the path names no view.
 static const char *find_view(const struct http_request *r)
 {
     const char *at = strstr(http_path(r), "/agent/");
@@ -38,7 +38,7 @@ static bool is_ours(const struct marathon_server *server, struct arena *arena, c
            strstr(path, "/../") == NULL && !text_ends_with(path, "/..");
 }
 
-// Written anew, so that what was checked is what the agent reads.
+// Rebuilds the query, so that the agent sees exactly the path that was checked.
 static const char *make_target(struct http_request *r, const char *view)
 {
     static const char *const names[] = {"path", "offset", "length"};

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The frame: makes the parts, steps the core at each turn's end, and writes what it keeps. What the
-// core asks for besides (calls, events, answers) is held until that is durable, in the order in
-// which it was asked for.
+// The server: creates its parts, steps the core at the end of each turn, and writes the core's
+// state. The core's other effects (calls, events, answers) are held, in order, until that write is
+// durable.
 
 #include "marathond/server.h"
 
@@ -24,7 +24,7 @@
 #include "store/store_zookeeper.h"
 #include "wire/wire.h"
 
-#define WRITE_PATIENCE_NS (5 * NS_PER_S) // then clients are told that the state is not written
+#define WRITE_PATIENCE_NS (5 * NS_PER_S) // after this, waiting clients get 503
 
 // ---- effects ----
 
@@ -59,7 +59,7 @@ static void let_go(struct marathon_server *server, struct effect *e)
     struct error err;
     switch (e->kind) {
     case EFFECT_CALL:
-        // Not connected: the core asks after all tasks with the next subscription.
+        // A call is dropped while disconnected. The core reconciles after the next subscription.
         if (server->scheduler != NULL)
             scheduler_send_packed(server->scheduler, e->call, &e->bytes, &err);
         break;
@@ -94,7 +94,7 @@ static void on_call(void *ctx, const Mesos__V1__Scheduler__Call *call)
     wire_encode(&call->base, &e->bytes);
 }
 
-// Who comes later is told what comes later.
+// A later listener gets only later events, so none need to be kept.
 static bool is_heard(void *ctx)
 {
     const struct marathon_server *server = ctx;
@@ -142,14 +142,15 @@ static void on_durable(void *ctx, int result, const struct error *err)
         server_give_up(server);
     } else {
         let_all_go(server, &batch->effects);
-        server_touch(server); // it may have waited for this
+        server_touch(server); // a new subscription may have waited for this
     }
     LIST_FOREACH (&batch->effects, struct effect, link, e)
         free_effect(e);
     mem_free(batch);
 }
 
-// The disk may be full, or ZooKeeper away: what has changed waits for it, but nobody does.
+// A write is slow: the disk may be full, or ZooKeeper down. The write goes on, but the clients that
+// wait for it get 503.
 static void on_late(struct timer *timer, struct instant now)
 {
     struct marathon_server *server = CONTAINER_OF(timer, struct marathon_server, late);
@@ -206,7 +207,7 @@ static void step(struct marathon_server *server, struct instant now)
 {
     if (marathon_next(server->core) <= now.mono)
         marathon_step(server->core, now);
-    // Without a write they go at once, but not before those that wait for one.
+    // Effects without a write go out at once, but never ahead of those that wait for one.
     if (list_is_empty(&server->batches))
         let_all_go(server, &server->effects);
     else
@@ -267,8 +268,8 @@ static void on_event(void *ctx, const Mesos__V1__Scheduler__Event *event)
     server_touch(server);
 }
 
-// Roles that apps have may be none for the master: those apps wait, and all others go on. Its text
-// names them in the end: "Roles { a, b } are not ...". False: it is about something else.
+// The master may refuse an app's role. Such apps wait, and all others go on. The error's text ends
+// with the roles: "Roles { a, b } are not ...". Returns false for any other error.
 static bool note_refused_roles(struct marathon_server *server, const char *text)
 {
     const char *begin = strstr(text, "{ ");
@@ -297,7 +298,7 @@ static bool note_refused_roles(struct marathon_server *server, const char *text)
     return found > 0;
 }
 
-// Without those that the master refuses.
+// Returns the core's roles, without those that the master refuses.
 static size_t find_roles(const struct marathon_server *server, struct arena *arena,
                          char ***ret_roles)
 {
@@ -415,7 +416,7 @@ static Mesos__V1__FrameworkInfo *make_framework(const struct marathon_server *se
     return info;
 }
 
-// From the next subscription on; one that there is changes at once.
+// Sets the roles for the next subscription. With `is_subscribed`, also updates the current one.
 static void subscribe_with_roles(struct marathon_server *server, bool is_subscribed)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
@@ -440,7 +441,7 @@ static void subscribe_with_roles(struct marathon_server *server, bool is_subscri
 static void on_roles(void *ctx, char **roles, size_t count)
 {
     (void)roles;
-    (void)count; // the core's present ones
+    (void)count; // subscribe_with_roles asks the core for them
     subscribe_with_roles(ctx, true);
 }
 
@@ -466,7 +467,7 @@ static int connect_to_master(struct marathon_server *server, struct error *err)
     return scheduler_new(server->env, &options, &callbacks, server, &server->scheduler, err);
 }
 
-// ---- who leads ----
+// ---- leadership ----
 
 static void on_loaded(void *ctx, int result, const struct store_item *items, size_t count,
                       const struct error *err)
@@ -540,7 +541,7 @@ bool server_leader(const struct marathon_server *server, char *ret_address, size
     return true;
 }
 
-// The leader's znode has the form of a master's.
+// The leader's znode has the same format as a master's.
 static int join_election(struct marathon_server *server, struct error *err)
 {
     static const struct election_callbacks callbacks = {.on_leader = on_leader,
@@ -569,7 +570,7 @@ static int join_election(struct marathon_server *server, struct error *err)
     return election_new(server->env, &options, &callbacks, server, &server->election, err);
 }
 
-// ---- life ----
+// ---- life cycle ----
 
 static int open_store(struct marathon_server *server, struct error *err)
 {
@@ -600,8 +601,8 @@ static void find_names(struct marathon_server *server)
     char ip[INET_ADDRSTRLEN];
     if (flags->hostname != NULL)
         snprintf(server->hostname, sizeof(server->hostname), "%s", flags->hostname);
-    // Debian gives the machine's name to 127.0.1.1, where nobody listens then. A certificate may
-    // hold nothing but the name.
+    // Prefer the address: Debian maps the machine's name to 127.0.1.1, where we would not listen.
+    // With TLS use the name, because the certificate may have only that.
     else if (has_address && !flags->serves_tls && flags->ssl_keystore_path == NULL)
         snprintf(server->hostname, sizeof(server->hostname), "%s", flags->http_address);
     else if (gethostname(server->hostname, sizeof(server->hostname) - 1) != 0)
@@ -613,7 +614,7 @@ static void find_names(struct marathon_server *server)
         snprintf(server->ip, sizeof(server->ip), "%s", ip);
 }
 
-// "user:password" as a file of credentials would have it.
+// Converts "user:password" to the format of a credentials file.
 static char *make_credentials(const char *text)
 {
     const char *colon = strchr(text, ':');
@@ -744,7 +745,7 @@ struct marathon_server *marathon_server_free(struct marathon_server *server)
     env_timer_cancel(server->env, &server->abdicate);
     env_timer_cancel(server->env, &server->logging);
     env_hook_cancel(&server->turn);
-    // Batches that are not durable never will be: whoever waits for one is told so.
+    // Pending batches will never be durable. Their clients get 503.
     LIST_FOREACH (&server->batches, struct batch, link, batch) {
         LIST_FOREACH (&batch->effects, struct effect, link, e)
             free_effect(e);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The shell of the services core: its turn, its state, the connection to the master, who leads, and
-// Marathon's API.
+// The shell of the services core: its steps, its storage, the connection to the master, leader
+// election, and the HTTP API.
 
 #pragma once
 
@@ -10,7 +10,7 @@
 
 struct marathon_server;
 
-// `flags` stay where they are.
+// `flags` must outlive the server.
 int marathon_server_new(struct env *env, const struct marathon_flags *flags,
                         struct marathon_server **ret_server, struct error *err);
 // NULL is fine; returns NULL.

@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A shell in the container of one of this service's tasks, for the page, which cannot speak to
-// agents:
+// Opens a shell in a task's container for the page, which cannot call agents itself:
 //
-//   POST /shell?task=TASK   the answer is what the shell's terminal shows, as it comes; its header
-//                           Shell-Id names the shell, which ends when the connection does
+//   POST /shell?task=TASK   streams the terminal's output. The header Shell-Id names the shell,
+//                           which ends when this connection closes
 //   POST /shell/SHELL_ID    the body is typed into it
 //
-// The master is asked where the task runs, and in which container; then its agent for a session
-// there (LAUNCH_NESTED_CONTAINER_SESSION). The agent is told no secret: it could be anybody's. One
-// that asks for a login refuses, and says so.
+// The service asks the master for the task's agent and container, and then asks that agent for a
+// session (LAUNCH_NESTED_CONTAINER_SESSION). It sends no credentials to the agent, which could be
+// anybody's. So an agent that requires a login refuses the shell.
 
 #include <string.h>
 
@@ -25,7 +24,7 @@
 #define SHELL_MAGIC UINT32_C(0x5348454c)
 #define JSON "application/json"
 #define RECORDS "application/recordio"
-// The page's terminal is a dumb one: it shows lines.
+// The page's terminal only shows lines, hence TERM=dumb.
 #define COMMAND                                                                                    \
     "export TERM=dumb PROMPT_DIRTRIM=1; if command -v bash >/dev/null 2>&1; then exec bash "       \
     "--noediting -i; fi; "                                                                         \
@@ -47,11 +46,11 @@
 
 enum {
     SHELL_COUNT_MAX = 50,
-    BODY_SIZE_MAX = 4 * 1024 * 1024, // of an answer that is held whole
+    BODY_SIZE_MAX = 4 * 1024 * 1024, // of a buffered response
     RECORD_SIZE_MAX = 1024 * 1024,
-    QUEUE_SIZE = 256 * 1024, // waiting for the browser: from here on the shell waits
+    QUEUE_SIZE = 256 * 1024, // above this backlog for the browser, the shell is paused
     TYPED_SIZE_MAX = 64 * 1024,
-    TYPED_COUNT_MAX = 100, // not taken by the agent yet
+    TYPED_COUNT_MAX = 100, // input requests that the agent has not answered
 };
 
 struct shell {
@@ -62,14 +61,14 @@ struct shell {
     char id[UUID_TEXT_SIZE];
     int64_t rows, columns;
     struct http_client *client;   // to the master, then to the agent
-    struct http_client *typist;   // to the agent
-    unsigned typed_count;         // requests of his that are under way
+    struct http_client *typist;   // sends input to the agent
+    unsigned typed_count;         // its requests in flight
     struct http_request *request; // until it is answered
     struct http_stream *stream;   // from then on
     void (*next)(struct shell *s, const struct json_tree *answer);
     int status;
     struct buf body;
-    char *container; // the task's, as JSON
+    char *container; // the task's ContainerID, as JSON
     struct address agent;
     struct recordio_reader records;
     struct arena *arena; // of one record
@@ -89,7 +88,7 @@ static void shell_free(struct shell *s)
     mem_free(s);
 }
 
-// It is gone after this.
+// Frees the shell.
 static void fail(struct shell *s, int status, const char *text)
 {
     if (s->stream != NULL)
@@ -99,7 +98,7 @@ static void fail(struct shell *s, int status, const char *text)
     shell_free(s);
 }
 
-// ---- answers that are held whole ----
+// ---- requests to the master ----
 
 static void on_head(void *ctx, struct http_call *call, int status)
 {
@@ -142,7 +141,7 @@ static void ask_master(struct shell *s, const char *target,
     http_client_send(s->client, &options, &callbacks, s);
 }
 
-// ---- what the terminal shows ----
+// ---- output ----
 
 static int on_record(void *ctx, const void *record, size_t size)
 {
@@ -224,7 +223,7 @@ static void on_session_end(void *ctx, struct http_call *call, const struct error
     fail(s, s->status == 401 ? 403 : 502, text);
 }
 
-// ---- the way there ----
+// ---- finding the task's agent ----
 
 static void take_agent(struct shell *s, const struct json_tree *answer)
 {
@@ -326,7 +325,7 @@ static void open_shell(struct marathon_server *server, struct http_request *r)
     ask_master(s, sandbox_task_target(server, r), take_task);
 }
 
-// ---- what is typed ----
+// ---- input ----
 
 static void on_typed_head(void *ctx, struct http_call *call, int status)
 {
@@ -348,7 +347,7 @@ static void on_typed_data(void *ctx, struct http_call *call, const void *data, s
 static void on_typed_end(void *ctx, struct http_call *call, const struct error *err)
 {
     (void)call;
-    (void)err; // the session ends as well then
+    (void)err; // an error ends the session, too
     CHECK_CAST(shell, SHELL_MAGIC, ctx)->typed_count--;
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The time zones of this machine, for jobs. They are read before the loop begins.
+// Loads this machine's time zones for jobs, before the loop starts.
 
 #include <dirent.h>
 #include <stdlib.h>
@@ -13,7 +13,7 @@
 
 enum { DEPTH_MAX = 3, FILE_SIZE_MAX = 64 * 1024 }; // "America/Argentina/Ushuaia"
 
-// Returns how many there are.
+// Loads a file, or a directory recursively. Returns the number of zones.
 static size_t load(struct marathon *core, const char *root, const char *name, unsigned depth)
 {
     AUTO_FREE char *path = mem_printf("%s/%s", root, name);
@@ -24,14 +24,14 @@ static size_t load(struct marathon *core, const char *root, const char *name, un
         struct error err;
         if (file_read(path, FILE_SIZE_MAX, &data, &size, &err) < 0 || size < 4 ||
             memcmp(data, "TZif", 4) != 0)
-            return 0; // lists of zones lie there, too
+            return 0; // the directory has other files, too
         if (marathon_add_zone(core, name, data, size, &err) == 0)
             return 1;
         log_warning("Time zone %s is not known to jobs: %s", name, err.text);
         return 0;
     }
     for (const struct dirent *entry; (entry = readdir(directory)) != NULL;) {
-        // The two have all zones once more.
+        // These two directories repeat all zones.
         bool is_other = strcmp(entry->d_name, "posix") == 0 || strcmp(entry->d_name, "right") == 0;
         if (entry->d_name[0] == '.' || (depth == 0 && is_other))
             continue;

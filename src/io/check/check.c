@@ -10,7 +10,7 @@
 #include "check/internal.h"
 #include "wire/wire.h"
 
-#define NS_MAX_SECONDS 9.0e9 // what fits into 64 bits
+#define NS_MAX_SECONDS 9.0e9 // the most that fits into int64_t as ns
 
 static int64_t to_ns(double seconds)
 {
@@ -19,14 +19,14 @@ static int64_t to_ns(double seconds)
                                                    : 0;
 }
 
-// An interval that never passes is as good as a very long one; timers add it to `now`.
+// Caps a delay, so that adding it to the current time cannot overflow.
 static int64_t to_delay_ns(double seconds)
 {
     int64_t ns = to_ns(seconds);
     return ns < INT64_MAX / 4 ? ns : INT64_MAX / 4;
 }
 
-// ---- making ----
+// ---- set-up ----
 
 // `check` is a CheckInfo or a HealthCheck; `noun` says which, for the log.
 static struct checker *make(const struct check_place *place, const ProtobufCMessage *check,
@@ -63,7 +63,7 @@ static void set_times(struct checker *checker, double delay, double interval, do
     checker->interval_ns = to_delay_ns(interval);
     int64_t timeout_ns = to_ns(timeout);
     checker->timeout_ns =
-        timeout_ns > 0 && timeout_ns < INT64_MAX / 4 ? timeout_ns : INT64_MAX; // 0: none
+        timeout_ns > 0 && timeout_ns < INT64_MAX / 4 ? timeout_ns : INT64_MAX; // 0 means no timeout
 }
 
 // ---- checks ----

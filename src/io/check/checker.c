@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The rhythm of a checker: after the delay, and then an interval after each result, one probe. A
-// probe that takes longer than the timeout is stopped and has failed.
+// A checker's timing. The first probe follows the delay, and each later one starts an interval
+// after the last result. A probe that exceeds the timeout is stopped and counts as failed.
 
 #include <stdio.h>
 #include <unistd.h>

@@ -14,7 +14,7 @@
 
 #define PATH_DEFAULT "/usr/local/bin:/usr/bin:/bin:/usr/local/sbin:/usr/sbin:/sbin"
 
-// For the executor alone.
+// Only the executor may see these variables.
 static const char *const hidden[] = {"MESOS_EXECUTOR_AUTHENTICATION_TOKEN=",
                                      IMAGE_RUNTIME_VARIABLE "="};
 
@@ -95,7 +95,7 @@ static char **command_arguments(const Mesos__V1__CommandInfo *command, struct ar
         arguments[2] = command->value;
         return arguments;
     }
-    // The first argument is the program's own name, as in execvp; without any it is the value.
+    // The first argument is the program's own name, as in execvp. It defaults to `value`.
     char **arguments = arena_calloc(arena, command->n_arguments + 2, sizeof(*arguments));
     arguments[0] = command->value;
     for (size_t i = 0; i < command->n_arguments; i++)
@@ -123,7 +123,7 @@ int command_prepare(const Mesos__V1__CommandInfo *command, char **environment, s
 
 // ---- programs ----
 
-// 0 when `file` is a regular file that may be executed.
+// Returns 0 if `file` is a regular, executable file.
 static int check_program(const char *file)
 {
     struct stat st;

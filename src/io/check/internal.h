@@ -25,15 +25,15 @@ enum { CHECKER_MAGIC = 0x43484b52, CHECK_TEXT_SIZE = 1024 };
 enum checker_state { CHECKER_WAITING, CHECKER_PROBING, CHECKER_PAUSED };
 
 enum probe_outcome {
-    PROBE_SUCCEEDED,   // `value` says with what
+    PROBE_SUCCEEDED,   // `value` has the result
     PROBE_FAILED,      // `text` says why
     PROBE_UNAVAILABLE, // does not count
 };
 
-// What one look found out.
+// The result of one probe.
 struct probe_result {
     enum probe_outcome outcome;
-    int value; // exit status, HTTP status, or whether the connection came about
+    int value; // exit status, HTTP status, or whether the connection succeeded
     char text[CHECK_TEXT_SIZE];
 };
 
@@ -49,27 +49,27 @@ struct checker {
     struct arena *arena; // owns the messages and texts
     struct check_place place;
     const char *name; // "HTTP health check"
-    // What is looked at.
+    // The target.
     const struct check_kind *kind;
     const Mesos__V1__CommandInfo *command;
     const char *url;
-    struct sockaddr_storage address;           // of HTTP and TCP
+    struct sockaddr_storage address;           // for network probes
     int64_t delay_ns, interval_ns, timeout_ns; // no timeout: INT64_MAX
-    // What is done with it.
+    // Interprets each result.
     void (*on_result)(struct checker *checker, const struct probe_result *result);
     void *ctx;
-    // A check's.
+    // For a check.
     checker_status_fn *on_status;
-    bool was_known; // the last look told something,
-    int last_value; // namely this
-    // A health check's.
+    bool was_known; // the last probe had a result
+    int last_value; // that result
+    // For a health check.
     checker_health_fn *on_health;
     int64_t grace_ns;
     int64_t start; // monotonic
     uint32_t failures, failures_max;
-    bool was_healthy; // ever
-    // The rhythm, and the probe under way.
-    struct timer timer;        // WAITING: the next look; PROBING: the end of patience
+    bool was_healthy; // at least once
+    // Timing, and the running probe.
+    struct timer timer;        // WAITING: the next probe; PROBING: the timeout
     struct program *program;   // a command, or mesos-http-check
     void *connection;          // the state of a probe that connects from this process
     bool is_command_elsewhere; // command_ops.start was called
@@ -77,11 +77,11 @@ struct checker {
 
 // ---- checker.c ----
 void checker_start(struct checker *checker);
-// The probe's end; not from within its start.
+// A probe calls this when it ends, but never from within its `start`.
 void checker_finish(struct checker *checker, const struct probe_result *result);
 
 // ---- network.c ----
-// From now on this thread is in the network of that process (0: its own), until network_leave.
+// Moves this thread into the network namespace of `pid`, until network_leave. 0 does nothing.
 int network_enter(pid_t pid, int *ret_own_fd, struct error *err);
 void network_leave(int own_fd);
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Looks from within a task's network. What begins there stays there: the socket of a connection,
-// and the process that asks by HTTP.
+// Enters a task's network namespace to start a probe. A socket or a child process that is created
+// there stays in that namespace.
 
 #include <errno.h>
 #include <fcntl.h>
@@ -22,7 +22,7 @@ int network_enter(pid_t pid, int *ret_own_fd, struct error *err)
     if (pid == 0)
         return 0;
     snprintf(path, sizeof(path), "/proc/%d/ns/net", (int)pid);
-    // Without root nobody gets into another one, and nobody may look which one it is.
+    // Without root we can neither inspect nor enter another namespace, so stay in our own.
     if (stat(path, &other) < 0)
         return errno == EACCES ? 0 : error_errno(err, -errno, "Failed to find the task's network");
     AUTO_CLOSE int own_fd = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// HTTP and HTTPS asked for by this process itself: where mesos-http-check cannot run, as within an
-// image. The status line is all that is read; redirects are not followed, and count as what they
-// are. Certificates are not looked at, as by that program.
+// An HTTP and HTTPS probe within this process, for places where mesos-http-check cannot run, such
+// as inside an image. It reads only the status line, so a redirect counts by its own status. Like
+// mesos-http-check, it does not verify certificates.
 
 #include <errno.h>
 #include <openssl/err.h>
@@ -17,19 +17,19 @@
 
 enum { STATUS_LINE_SIZE = 13 }; // "HTTP/1.1 200" and a NUL
 
-// Outlives a checker that does not want it any more.
+// Outlives the checker's interest in it, until the handle is closed.
 struct http_probe {
     uv_tcp_t handle;
     uv_connect_t connect;
     uv_write_t write;
-    struct checker *checker; // NULL: nobody asks
+    struct checker *checker; // NULL: stopped
     char *request;
     char line[STATUS_LINE_SIZE];
     size_t size;
-    // Of HTTPS.
+    // For HTTPS.
     SSL *ssl;      // NULL: HTTP
-    BIO *in, *out; // sealed bytes, the session's
-    bool is_asked; // the request is sealed
+    BIO *in, *out; // encrypted bytes; `ssl` owns both
+    bool is_asked; // the request has been passed to SSL_write
     char sealed[16 * 1024];
 };
 
@@ -41,7 +41,7 @@ static void on_closed(uv_handle_t *handle)
     mem_free(probe);
 }
 
-// `code` negative: there was no answer.
+// `code` is the HTTP status, or -errno if there was no response.
 static void finish(struct http_probe *probe, int code)
 {
     struct checker *checker = probe->checker;
@@ -71,7 +71,7 @@ static void take_status(struct http_probe *probe)
 
 static void start_tls(struct http_probe *probe)
 {
-    static SSL_CTX *context; // one is enough
+    static SSL_CTX *context; // shared by all probes
     if (context == NULL)
         context = SSL_CTX_new(TLS_client_method());
     CHECK(context != NULL);
@@ -83,7 +83,7 @@ static void start_tls(struct http_probe *probe)
     SSL_set_connect_state(probe->ssl);
 }
 
-// What little there is fits into the socket.
+// Sends the pending encrypted bytes. They are few enough to fit into the socket's buffer.
 static int send_sealed(struct http_probe *probe)
 {
     char *data;
@@ -96,7 +96,7 @@ static int send_sealed(struct http_probe *probe)
     return r < 0 ? r : r < size ? -EIO : 0;
 }
 
-// Handshake, request and answer, as far as what has come goes.
+// Advances the handshake, the request and the response as far as the received bytes allow.
 static void go_on_by_tls(struct http_probe *probe)
 {
     size_t size = 0;
@@ -119,7 +119,7 @@ static void go_on_by_tls(struct http_probe *probe)
         take_status(probe);
 }
 
-// ---- both ----
+// ---- HTTP and HTTPS ----
 
 static void give_room(uv_handle_t *handle, size_t suggested, uv_buf_t *ret_room)
 {

@@ -21,9 +21,9 @@ struct task_checks {
     struct task_checks_callbacks callbacks;
     void *ctx;
     struct checker *check;  // NULL: none, or not started
-    struct checker *health; // likewise
+    struct checker *health; // the same
     bool is_stopped;
-    char **environment;  // of command checks: this process's own, without its token
+    char **environment;  // for command checks: our own, without the executor's token
     struct arena *arena; // of `last`
     Mesos__V1__TaskStatus *last;
 };
@@ -76,7 +76,7 @@ void task_checks_complete(struct task_checks *checks, Mesos__V1__TaskStatus *sta
     }
 }
 
-// The newest update with a change, as a new one.
+// Sends the latest update again, with a new reason.
 static void tell(struct task_checks *checks, Mesos__V1__TaskStatus__Reason reason)
 {
     checks->last->has_reason = true;
