@@ -448,8 +448,8 @@ static int start_server(struct agent_daemon *d, struct error *err)
 static int start_core(struct agent_daemon *d, struct error *err)
 {
     const struct agent_flags *f = d->flags;
-    Mesos__V1__AgentInfo *info;
-    char **environment;
+    Mesos__V1__AgentInfo *info = NULL;
+    char **environment = NULL;
     int r = agent_setup_info(d, http_server_port(d->server), &info, err);
     if (r == 0)
         r = agent_setup_environment(d, info->hostname, &environment, err);
