@@ -158,7 +158,6 @@ int cli_parse(struct cli *cli, int argc, char **argv, bool *ret_help, struct err
 
 // ---- help, completion, the page (cli_help.c, cli_completion.c) ----
 
-void cli_put_usage(const struct cli_command *command, struct buf *out); // one line
 void cli_put_help(const struct cli_command *command, unsigned width, struct buf *out);
 void cli_put_overview(const char *group, unsigned width, struct buf *out); // NULL: of all groups
 void cli_put_page(struct buf *out); // the part of docs/cli.md that is made from the table
@@ -210,16 +209,26 @@ int cli_master_ask(struct cli *cli, struct cli_request *request, struct cli_answ
                    struct error *err);
 int cli_master_get(struct cli *cli, const char *target, struct cli_answer *ret_answer,
                    struct error *err);
-// A call of the operator API in protobuf. `ret_response` may be NULL where there is none.
+// A call of the operator API, as in MASTER_CALL(TEARDOWN, .teardown = &body). It is valid until the
+// end of the enclosing block.
+#define MASTER_CALL(name, ...)                                                                     \
+    (&(Mesos__V1__Master__Call){PROTOBUF_C_MESSAGE_INIT(&mesos__v1__master__call__descriptor),     \
+                                .has_type = true, .type = MESOS__V1__MASTER__CALL__TYPE__##name,   \
+                                __VA_ARGS__})
+#define AGENT_CALL(name, ...)                                                                      \
+    (&(Mesos__V1__Agent__Call){PROTOBUF_C_MESSAGE_INIT(&mesos__v1__agent__call__descriptor),       \
+                               .has_type = true, .type = MESOS__V1__AGENT__CALL__TYPE__##name,     \
+                               __VA_ARGS__})
+// Sends a call as protobuf. `ret_response` may be NULL where there is none.
 int cli_master_call(struct cli *cli, const Mesos__V1__Master__Call *call,
-                    Mesos__V1__Master__Response **ret_response, struct error *err);
-// A call that is a type alone.
-int cli_master_look(struct cli *cli, Mesos__V1__Master__Call__Type type,
                     Mesos__V1__Master__Response **ret_response, struct error *err);
 
 // Where an agent listens, by what the master knows.
 int cli_agent_address(const Mesos__V1__Master__Response__GetAgents__Agent *agent,
                       struct address *ret_address, struct error *err);
+// One request to an agent, with the configured login. Any status but 200 and 202 is an error.
+int cli_agent_ask(struct cli *cli, struct cli_request *request, struct cli_answer *ret_answer,
+                  struct error *err);
 int cli_agent_call(struct cli *cli, const struct address *address,
                    const Mesos__V1__Agent__Call *call, Mesos__V1__Agent__Response **ret_response,
                    struct error *err);
@@ -258,12 +267,15 @@ int cli_match_end(const struct cli_match *match, struct error *err);
 
 int cli_find_agent(struct cli *cli, const char *wanted,
                    Mesos__V1__Master__Response__GetAgents__Agent **ret_agent, struct error *err);
+int cli_find_agent_address(struct cli *cli, const char *wanted, struct address *ret_address,
+                           struct error *err);
 int cli_find_framework(struct cli *cli, const char *wanted,
                        Mesos__V1__Master__Response__GetFrameworks__Framework **ret_framework,
                        bool *ret_is_completed, struct error *err);
-// A task of that framework (an id as above; NULL: of any).
-int cli_find_task(struct cli *cli, const char *wanted, const char *framework,
-                  Mesos__V1__Task **ret_task, struct error *err);
+// The id of the framework that --framework names, or NULL without that flag.
+int cli_find_framework_id(struct cli *cli, const char **ret_id, struct error *err);
+// The task that the first word names, within --framework if that is given.
+int cli_find_task(struct cli *cli, Mesos__V1__Task **ret_task, struct error *err);
 // The agent whose id that is, exactly; CLI_ERROR_UNREACHABLE when the master has it not.
 int cli_agent_of(struct cli *cli, const char *agent_id,
                  Mesos__V1__Master__Response__GetAgents__Agent **ret_agent, struct error *err);
@@ -301,24 +313,17 @@ void cli_heading(struct cli *cli, const char *text);
 // A line that tells what was done; not with -q.
 void cli_say(const struct cli *cli, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
-// A JSON array on standard output, an element a line. Nothing is written before the first element
-// or the end, so that what fails before leaves no half of one.
-struct cli_json_list {
-    bool has_items;
-};
-void cli_json_list_open(struct cli_json_list *list);
-void cli_json_list_put(struct cli_json_list *list, const ProtobufCMessage *message);
-void cli_json_list_put_text(struct cli_json_list *list, const char *text);
-void cli_json_list_close(struct cli_json_list *list);
-void cli_json_put(const ProtobufCMessage *message); // one object and a line's end
-// {"agent_id": "...", "done": "drain"}: the outcome of an operation.
-void cli_json_put_done(const char *key, const char *id, const char *done);
+// Reports a finished operation: as {"<key>": id, "done": verb} with -o json, else like cli_say.
+void cli_done(const struct cli *cli, const char *key, const char *id, const char *verb,
+              const char *format, ...) __attribute__((format(printf, 5, 6)));
+void cli_json_put(const ProtobufCMessage *message); // one object and a newline
 
-// Items as they were asked for: ids one a line, elements of a JSON array, or rows of a table.
+// Prints items in the chosen format: one id a line, a JSON array, or a table. The array is not
+// opened before its first item, so an earlier failure leaves no half-written JSON.
 struct cli_list {
     struct cli *cli;
     struct cli_table *table;
-    struct cli_json_list json;
+    bool has_items;
 };
 void cli_list_open(struct cli_list *list, struct cli *cli, const struct cli_column *columns,
                    size_t column_count);
@@ -328,6 +333,8 @@ void cli_list_close(struct cli_list *list, const char *text_if_empty); // see cl
 
 // Writes to standard output; ends the program quietly when nobody reads any more.
 void cli_write(const void *data, size_t size);
+void cli_print(const char *format, ...) __attribute__((format(printf, 1, 2)));
+int cli_write_body(void *ctx, const void *data, size_t size); // for cli_request.on_data
 void cli_flush(void);
 
 // ---- texts (cli_text.c); results lie in the arena ----
@@ -347,13 +354,15 @@ double cli_now(void); // seconds since 1970
 double cli_seconds(const Mesos__V1__TimeInfo *time);
 // "TASK_RUNNING" as "running".
 const char *cli_text_state(struct arena *arena, Mesos__V1__TaskState state);
+const char *cli_text_state_name(struct arena *arena, const char *name); // the same from a string
 const char *cli_text_container_id(struct arena *arena, const Mesos__V1__ContainerID *id);
 size_t cli_text_width(const char *text); // columns of a terminal
 // --grace=1mins: CLI_ERROR_USAGE names the flag.
 int cli_read_duration(const char *flag, const char *text, int64_t *ret_ns, struct error *err);
 
 // Asks on a terminal; elsewhere only --yes will do. CLI_ERROR_USAGE, CLI_ERROR_FAILED.
-int cli_confirm(struct cli *cli, const char *question, struct error *err);
+int cli_confirm(struct cli *cli, struct error *err, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
 
 // ---- sandboxes (cli_sandbox.c) ----
 

@@ -56,28 +56,6 @@ static void add_agent(struct cli *cli, struct cli_table *table, const agent_mess
     cli_table_add(table, agent->version);
 }
 
-void cli_count_add(struct map *counts, struct arena *arena, const char *id)
-{
-    size_t *count = map_get(counts, id);
-    if (count == NULL) {
-        count = arena_zalloc(arena, sizeof(*count));
-        map_put(counts, id, count);
-    }
-    (*count)++;
-}
-
-struct counting {
-    struct map counts;
-    struct arena *arena;
-};
-
-static void count_task(void *ctx, enum cli_task_list list, const Mesos__V1__Task *task)
-{
-    struct counting *counting = ctx;
-    if (list == CLI_TASKS_ACTIVE)
-        cli_count_add(&counting->counts, counting->arena, task->agent_id->value);
-}
-
 static int run_agent_list(struct cli *cli, struct error *err)
 {
     static const struct cli_column columns[] = {
@@ -92,31 +70,20 @@ static int run_agent_list(struct cli *cli, struct error *err)
         return r;
     struct cli_list list;
     cli_list_open(&list, cli, columns, ARRAY_COUNT(columns));
-    struct counting counting = {.arena = cli->arena};
-    if (cli->output == CLI_TABLE && !cli->ids_only)
-        r = cli_master_walk_tasks(cli, count_task, &counting, err);
+    struct map counts = MAP_INIT;
+    r = cli_count_tasks(cli, true, &counts, err);
     for (size_t i = 0; r == 0 && i < count; i++) {
         const char *id = id_of(agents[i]);
         if (cli_list_put(&list, id, &agents[i]->base))
-            add_agent(cli, list.table, agents[i], map_get(&counting.counts, id));
+            add_agent(cli, list.table, agents[i], map_get(&counts, id));
     }
-    map_free(&counting.counts);
+    map_free(&counts);
     if (r == 0)
         cli_list_close(&list, "There are no agents.");
     return r;
 }
 
 // ---- info ----
-
-static void put_attributes(struct cli *cli, const Mesos__V1__AgentInfo *info)
-{
-    AUTO_BUF struct buf out = BUF_INIT;
-    for (size_t i = 0; i < info->n_attributes; i++) {
-        buf_printf(&out, "%s%s:", i > 0 ? "; " : "", info->attributes[i]->name);
-        attribute_put_text(info->attributes[i], &out);
-    }
-    cli_field(cli, "Attributes", out.data);
-}
 
 static void put_drain(struct cli *cli, const agent_message *agent)
 {
@@ -152,7 +119,12 @@ static void put_agent(struct cli *cli, const agent_message *agent)
         cli_fieldf(cli, "Domain", "%s, %s", info->domain->fault_domain->region->name,
                    info->domain->fault_domain->zone->name);
     }
-    put_attributes(cli, info);
+    AUTO_BUF struct buf attributes = BUF_INIT;
+    for (size_t i = 0; i < info->n_attributes; i++) {
+        buf_printf(&attributes, "%s%s:", i > 0 ? "; " : "", info->attributes[i]->name);
+        attribute_put_text(info->attributes[i], &attributes);
+    }
+    cli_field(cli, "Attributes", attributes.data);
     cli_field(cli, "Resources",
               cli_text_resources(arena, agent->total_resources, agent->n_total_resources));
     cli_field(cli, "Allocated",
@@ -193,13 +165,14 @@ static int resolve(struct cli *cli, Mesos__V1__AgentID *ret_id, struct error *er
     return r;
 }
 
-static int done(struct cli *cli, const char *id, const char *verb, const char *text)
+// Sends a call about the agent `id`, and reports it.
+static int send_call(struct cli *cli, const Mesos__V1__Master__Call *call, const char *id,
+                     const char *text, struct error *err)
 {
-    if (cli->output == CLI_JSON)
-        cli_json_put_done("agent_id", id, verb);
-    else
-        cli_say(cli, "Agent %s %s", id, text);
-    return 0;
+    int r = cli_master_call(cli, call, NULL, err);
+    if (r == 0)
+        cli_done(cli, "agent_id", id, cli_command_word(cli->command), "Agent %s %s", id, text);
+    return r;
 }
 
 static int run_agent_drain(struct cli *cli, struct error *err)
@@ -207,7 +180,6 @@ static int run_agent_drain(struct cli *cli, struct error *err)
     Mesos__V1__AgentID id = MESOS__V1__AGENT_ID__INIT;
     Google__Protobuf__Duration grace = GOOGLE__PROTOBUF__DURATION__INIT;
     Mesos__V1__Master__Call__DrainAgent drain = MESOS__V1__MASTER__CALL__DRAIN_AGENT__INIT;
-    Mesos__V1__Master__Call call = MESOS__V1__MASTER__CALL__INIT;
     const char *text = cli_flag_value(cli, "grace");
     int64_t ns = 0;
     int r = text != NULL ? cli_read_duration("grace", text, &ns, err) : 0;
@@ -221,70 +193,41 @@ static int run_agent_drain(struct cli *cli, struct error *err)
         drain.max_grace_period = &grace;
     }
     drain.agent_id = &id;
-    drain.has_mark_gone = cli_has_flag(cli, "mark-gone");
-    drain.mark_gone = drain.has_mark_gone;
-    call.has_type = true;
-    call.type = MESOS__V1__MASTER__CALL__TYPE__DRAIN_AGENT;
-    call.drain_agent = &drain;
-    r = cli_master_call(cli, &call, NULL, err);
-    return r != 0 ? r : done(cli, id.value, "drain", "is draining");
-}
-
-// What needs nothing but the agent: the word's call is sent, and what it came to is told.
-static int call_about_agent(struct cli *cli, Mesos__V1__Master__Call *call,
-                            Mesos__V1__AgentID *id /* in the call */, const char *verb,
-                            const char *text, struct error *err)
-{
-    int r = resolve(cli, id, err);
-    if (r == 0) {
-        call->has_type = true;
-        r = cli_master_call(cli, call, NULL, err);
-    }
-    return r != 0 ? r : done(cli, id->value, verb, text);
+    drain.has_mark_gone = drain.mark_gone = cli_has_flag(cli, "mark-gone");
+    return send_call(cli, MASTER_CALL(DRAIN_AGENT, .drain_agent = &drain), id.value, "is draining",
+                     err);
 }
 
 static int run_agent_deactivate(struct cli *cli, struct error *err)
 {
     Mesos__V1__AgentID id = MESOS__V1__AGENT_ID__INIT;
     Mesos__V1__Master__Call__DeactivateAgent body = MESOS__V1__MASTER__CALL__DEACTIVATE_AGENT__INIT;
-    Mesos__V1__Master__Call call = MESOS__V1__MASTER__CALL__INIT;
+    const Mesos__V1__Master__Call *call = MASTER_CALL(DEACTIVATE_AGENT, .deactivate_agent = &body);
     body.agent_id = &id;
-    call.type = MESOS__V1__MASTER__CALL__TYPE__DEACTIVATE_AGENT;
-    call.deactivate_agent = &body;
-    return call_about_agent(cli, &call, &id, "deactivate", "is deactivated", err);
+    int r = resolve(cli, &id, err);
+    return r != 0 ? r : send_call(cli, call, id.value, "is deactivated", err);
 }
 
 static int run_agent_reactivate(struct cli *cli, struct error *err)
 {
     Mesos__V1__AgentID id = MESOS__V1__AGENT_ID__INIT;
     Mesos__V1__Master__Call__ReactivateAgent body = MESOS__V1__MASTER__CALL__REACTIVATE_AGENT__INIT;
-    Mesos__V1__Master__Call call = MESOS__V1__MASTER__CALL__INIT;
+    const Mesos__V1__Master__Call *call = MASTER_CALL(REACTIVATE_AGENT, .reactivate_agent = &body);
     body.agent_id = &id;
-    call.type = MESOS__V1__MASTER__CALL__TYPE__REACTIVATE_AGENT;
-    call.reactivate_agent = &body;
-    return call_about_agent(cli, &call, &id, "reactivate", "is active again", err);
+    int r = resolve(cli, &id, err);
+    return r != 0 ? r : send_call(cli, call, id.value, "is active again", err);
 }
 
 static int run_agent_gone(struct cli *cli, struct error *err)
 {
     Mesos__V1__AgentID id = MESOS__V1__AGENT_ID__INIT;
     Mesos__V1__Master__Call__MarkAgentGone body = MESOS__V1__MASTER__CALL__MARK_AGENT_GONE__INIT;
-    Mesos__V1__Master__Call call = MESOS__V1__MASTER__CALL__INIT;
-    int r = resolve(cli, &id, err);
-    if (r == 0) {
-        r = cli_confirm(
-            cli,
-            arena_printf(cli->arena, "Mark agent %s as gone for good, with its tasks?", id.value),
-            err);
-    }
-    if (r != 0)
-        return r;
+    const Mesos__V1__Master__Call *call = MASTER_CALL(MARK_AGENT_GONE, .mark_agent_gone = &body);
     body.agent_id = &id;
-    call.has_type = true;
-    call.type = MESOS__V1__MASTER__CALL__TYPE__MARK_AGENT_GONE;
-    call.mark_agent_gone = &body;
-    r = cli_master_call(cli, &call, NULL, err);
-    return r != 0 ? r : done(cli, id.value, "gone", "is gone for good");
+    int r = resolve(cli, &id, err);
+    if (r == 0)
+        r = cli_confirm(cli, err, "Mark agent %s as gone for good, with its tasks?", id.value);
+    return r != 0 ? r : send_call(cli, call, id.value, "is gone for good", err);
 }
 
 // ---- the commands ----

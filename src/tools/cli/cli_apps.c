@@ -18,9 +18,14 @@ enum { DEFINITION_SIZE_MAX = 16 * 1024 * 1024, PORT_DEFAULT = 8080 };
 
 // ---- the service ----
 
-// Of the active frameworks of that name the newest that has a page.
-static int find_by_framework(struct cli *cli, struct address *ret_service, struct error *err)
+// Uses --service, or else the web URL of the newest active framework called "marathon".
+static int find_service(struct cli *cli, struct address *ret_service, struct error *err)
 {
+    const char *given = cli_flag_value(cli, "service");
+    if (given != NULL)
+        return address_parse(given, PORT_DEFAULT, ret_service, err) < 0
+                   ? cli_wrap(err, CLI_ERROR_USAGE, "--service")
+                   : 0;
     Mesos__V1__Master__Response__GetFrameworks *frameworks;
     int r = cli_master_frameworks(cli, &frameworks, err);
     if (r != 0)
@@ -38,23 +43,6 @@ static int find_by_framework(struct cli *cli, struct address *ret_service, struc
                      "it is by --service");
 }
 
-static int find_service(struct cli *cli, struct address *ret_service, struct error *err)
-{
-    const char *given = cli_flag_value(cli, "service");
-    if (given == NULL)
-        return find_by_framework(cli, ret_service, err);
-    int r = address_parse(given, PORT_DEFAULT, ret_service, err);
-    return r < 0 ? cli_wrap(err, CLI_ERROR_USAGE, "--service") : 0;
-}
-
-static bool takes_force(const struct cli_command *command)
-{
-    for (size_t i = 0; i < CLI_FLAGS_MAX && command->flags[i].name != NULL; i++)
-        if (strcmp(command->flags[i].name, "force") == 0)
-            return true;
-    return false;
-}
-
 // {"message", "details": [{"path", "errors"}]} as a sentence.
 static void put_trouble(struct cli *cli, const struct cli_answer *answer, struct buf *out)
 {
@@ -66,8 +54,9 @@ static void put_trouble(struct cli *cli, const struct cli_answer *answer, struct
     }
     if (answer->status == 409 && json_tree_get(json, "deployments")->count > 0) {
         buf_puts(out, "another change is under way; `mesos app list` shows where");
-        if (takes_force(cli->command))
-            buf_puts(out, ", and --force puts this one in its place");
+        for (size_t i = 0; cli_flag_at(cli->command, i) != NULL; i++)
+            if (strcmp(cli_flag_at(cli->command, i)->name, "force") == 0)
+                buf_puts(out, ", and --force puts this one in its place");
         return;
     }
     buf_puts(out, json_tree_text(json, "message"));
@@ -170,27 +159,27 @@ const char *cli_app_state(const struct json_tree *app)
                                                                : "running";
 }
 
-void cli_app_put_json(const struct json_tree *json)
+const char *cli_json_text(struct cli *cli, const struct json_tree *json)
 {
     AUTO_BUF struct buf text = BUF_INIT;
     struct json_writer w;
     json_begin(&w, &text);
     json_tree_put(&w, json);
-    cli_write(text.data, text.size);
-    cli_write("\n", 1);
+    return arena_strdup(cli->arena, text.data);
 }
 
-static void add_pods(struct cli *cli, struct cli_table *table, const struct json_tree *pods)
+void cli_app_put_json(struct cli *cli, const struct json_tree *json)
 {
-    JSON_TREE_FOREACH (pods, pod) {
-        const char *id = cli_clean(cli->arena, json_tree_text(pod, "id"));
-        if (cli->ids_only) {
-            cli_write(id, strlen(id));
-            cli_write("\n", 1);
-        } else {
-            cli_pod_add_row(cli, table, pod);
-        }
-    }
+    cli_print("%s\n", cli_json_text(cli, json));
+}
+
+struct cli_table *cli_app_task_table(struct cli *cli)
+{
+    static const struct cli_column columns[] = {{"TASK", CLI_COLUMN_TEXT},
+                                                {"STATE", CLI_COLUMN_STATE},
+                                                {"HOST", CLI_COLUMN_TEXT},
+                                                {"PORTS", CLI_COLUMN_TEXT}};
+    return cli_table_new(cli, columns, ARRAY_COUNT(columns));
 }
 
 static int run_app_list(struct cli *cli, struct error *err)
@@ -209,18 +198,16 @@ static int run_app_list(struct cli *cli, struct error *err)
     if (r != 0)
         return r;
     if (cli->output == CLI_JSON) {
-        if (pods != NULL)
-            JSON_TREE_FOREACH (pods, pod)
-                json_tree_add(apps, json_tree_copy(cli->arena, pod));
-        cli_app_put_json(apps);
+        JSON_TREE_FOREACH (pods, pod)
+            json_tree_add(apps, json_tree_copy(cli->arena, pod));
+        cli_app_put_json(cli, apps);
         return 0;
     }
     struct cli_table *table = cli_table_new(cli, columns, ARRAY_COUNT(columns));
     JSON_TREE_FOREACH (apps, app) {
         const char *id = cli_clean(cli->arena, json_tree_text(app, "id"));
         if (cli->ids_only) {
-            cli_write(id, strlen(id));
-            cli_write("\n", 1);
+            cli_print("%s\n", id);
             continue;
         }
         cli_table_add(table, id);
@@ -230,8 +217,11 @@ static int run_app_list(struct cli *cli, struct error *err)
         cli_table_add(table, cli_text_amount(cli->arena, json_tree_number(app, "cpus")));
         cli_table_add(table, cli_text_megabytes(cli->arena, json_tree_number(app, "mem")));
     }
-    if (pods != NULL)
-        add_pods(cli, table, pods);
+    JSON_TREE_FOREACH (pods, pod)
+        if (cli->ids_only)
+            cli_print("%s\n", cli_clean(cli->arena, json_tree_text(pod, "id")));
+        else
+            cli_pod_add_row(cli, table, pod);
     if (!cli->ids_only)
         cli_table_print_or(table, "There are no apps");
     return 0;
@@ -271,10 +261,6 @@ static const char *short_command(struct cli *cli, const char *cmd)
 
 static int run_app_info(struct cli *cli, struct error *err)
 {
-    static const struct cli_column columns[] = {{"TASK", CLI_COLUMN_TEXT},
-                                                {"STATE", CLI_COLUMN_STATE},
-                                                {"HOST", CLI_COLUMN_TEXT},
-                                                {"PORTS", CLI_COLUMN_TEXT}};
     struct json_tree *json, *pod;
     int r = cli_pod_find(cli, cli->words[0], &pod, err);
     if (r == 0 && pod != NULL)
@@ -285,7 +271,7 @@ static int run_app_info(struct cli *cli, struct error *err)
         return r;
     const struct json_tree *app = json_tree_get(json, "app");
     if (cli->output == CLI_JSON) {
-        cli_app_put_json(app);
+        cli_app_put_json(cli, app);
         return 0;
     }
     const char *id = json_tree_text(app, "id");
@@ -305,20 +291,17 @@ static int run_app_info(struct cli *cli, struct error *err)
         r = cli_app_put_waiting(cli, id, err);
     if (r != 0)
         return r;
-    struct cli_table *table = cli_table_new(cli, columns, ARRAY_COUNT(columns));
+    struct cli_table *table = cli_app_task_table(cli);
     JSON_TREE_FOREACH (json_tree_get(app, "tasks"), task) {
-        const char *state = json_tree_text(task, "state");
         AUTO_BUF struct buf ports = BUF_INIT;
         JSON_TREE_FOREACH (json_tree_get(task, "ports"), port)
             buf_printf(&ports, "%s%s", ports.size > 0 ? "," : "", port->text);
         cli_table_add(table, json_tree_text(task, "id"));
-        cli_table_add(
-            table, text_lower(arena_strdup(cli->arena,
-                                           text_starts_with(state, "TASK_") ? state + 5 : state)));
+        cli_table_add(table, cli_text_state_name(cli->arena, json_tree_text(task, "state")));
         cli_table_add(table, json_tree_text(task, "host"));
         cli_table_add(table, ports.size > 0 ? ports.data : "");
     }
-    cli_write("\n", 1);
+    cli_print("\n");
     cli_table_print(table);
     return 0;
 }
@@ -401,8 +384,12 @@ static int run_app_scale(struct cli *cli, struct error *err)
         return error_set(err, CLI_ERROR_USAGE, "'%s' is no number of instances", cli->words[1]);
     struct json_tree *pod;
     int r = cli_pod_find(cli, cli->words[0], &pod, err);
-    if (r != 0 || pod != NULL)
-        return r != 0 ? r : cli_pod_scale(cli, pod, instances, err);
+    if (r != 0)
+        return r;
+    if (pod != NULL) {
+        cli_pod_set_instances(cli, pod, instances);
+        return cli_pod_put(cli, pod, "Scaled", err);
+    }
     const char *body =
         arena_printf(cli->arena, "{\"instances\":%llu}", (unsigned long long)instances);
     return change(cli, "PUT", path_of(cli, cli->words[0], query_of(cli)), body, "Scaled", err);
@@ -437,20 +424,15 @@ static int run_app_rollback(struct cli *cli, struct error *err)
         version = cli_former_version(json_tree_get(json, "versions"));
     if (version == NULL)
         return error_set(err, CLI_ERROR_NOT_FOUND, "The app has no former version");
-    AUTO_BUF struct buf body = BUF_INIT;
-    struct json_writer w;
-    json_begin(&w, &body);
-    json_object_open(&w);
-    JSON_KEY_STRING(&w, "version", version);
-    json_object_close(&w);
-    return change(cli, "PUT", path_of(cli, cli->words[0], query_of(cli)), body.data, "Rolled back",
-                  err);
+    struct json_tree *body = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL);
+    json_tree_set(body, "version", json_tree_new(cli->arena, JSON_TREE_TEXT, version));
+    return change(cli, "PUT", path_of(cli, cli->words[0], query_of(cli)), cli_json_text(cli, body),
+                  "Rolled back", err);
 }
 
 static int run_app_delete(struct cli *cli, struct error *err)
 {
-    int r = cli_confirm(
-        cli, arena_printf(cli->arena, "Delete %s and end all its instances?", cli->words[0]), err);
+    int r = cli_confirm(cli, err, "Delete %s and end all its instances?", cli->words[0]);
     struct json_tree *pod = NULL;
     if (r == 0)
         r = cli_pod_find(cli, cli->words[0], &pod, err);

@@ -15,13 +15,6 @@
 
 // ---- state ----
 
-static int write_data(void *ctx, const void *data, size_t size)
-{
-    (void)ctx;
-    cli_write(data, size);
-    return 0;
-}
-
 static int put_whole_state(struct cli *cli, struct error *err)
 {
     static const char body[] = "{\"type\":\"GET_STATE\"}";
@@ -31,24 +24,21 @@ static int put_whole_state(struct cli *cli, struct error *err)
         .accept = CONTENT_JSON_NAME,
         .body = body,
         .body_size = sizeof(body) - 1,
-        .on_data = write_data,
+        .on_data = cli_write_body,
     };
     struct cli_answer answer;
     int r = cli_master_ask(cli, &request, &answer, err);
     if (r == 0)
-        cli_write("\n", 1);
+        cli_print("\n");
     return r;
 }
 
-struct metrics {
-    const Mesos__V1__Master__Response__GetMetrics *message;
-    struct arena *arena;
-};
+typedef Mesos__V1__Master__Response__GetMetrics metrics_message;
 
-static double metric(const struct metrics *metrics, const char *name)
+static double metric(const metrics_message *metrics, const char *name)
 {
-    for (size_t i = 0; i < metrics->message->n_metrics; i++) {
-        const Mesos__V1__Metric *one = metrics->message->metrics[i];
+    for (size_t i = 0; i < metrics->n_metrics; i++) {
+        const Mesos__V1__Metric *one = metrics->metrics[i];
         if (strcmp(one->name, name) == 0)
             return one->has_value ? one->value : 0;
     }
@@ -56,7 +46,7 @@ static double metric(const struct metrics *metrics, const char *name)
 }
 
 // "3 active, 1 inactive": those of the names whose metric is not 0.
-static void put_counts(struct cli *cli, const struct metrics *metrics, const char *title,
+static void put_counts(struct cli *cli, const metrics_message *metrics, const char *title,
                        const char *const (*names)[2], size_t count)
 {
     AUTO_BUF struct buf out = BUF_INIT;
@@ -68,7 +58,7 @@ static void put_counts(struct cli *cli, const struct metrics *metrics, const cha
     cli_field(cli, title, out.data);
 }
 
-static void put_use(struct cli *cli, const struct metrics *metrics, const char *title,
+static void put_use(struct cli *cli, const metrics_message *metrics, const char *title,
                     const char *name, const char *(*text)(struct arena *arena, double value))
 {
     struct arena *arena = cli->arena;
@@ -83,7 +73,7 @@ static void put_use(struct cli *cli, const struct metrics *metrics, const char *
 }
 
 static void put_summary(struct cli *cli, const Mesos__V1__Master__Response__GetMaster *master,
-                        const struct metrics *metrics)
+                        const metrics_message *metrics)
 {
     static const char *const agents[][2] = {
         {"master/slaves_active", "active"},
@@ -133,61 +123,41 @@ int cli_state(struct cli *cli, struct error *err)
     if (cli->output == CLI_JSON)
         return put_whole_state(cli, err);
     Mesos__V1__Master__Response *master, *metrics;
-    int r = cli_master_look(cli, MESOS__V1__MASTER__CALL__TYPE__GET_MASTER, &master, err);
+    int r = cli_master_call(cli, MASTER_CALL(GET_MASTER), &master, err);
     Mesos__V1__Master__Call__GetMetrics body = MESOS__V1__MASTER__CALL__GET_METRICS__INIT;
-    Mesos__V1__Master__Call call = MESOS__V1__MASTER__CALL__INIT;
-    call.has_type = true;
-    call.type = MESOS__V1__MASTER__CALL__TYPE__GET_METRICS;
-    call.get_metrics = &body;
     if (r == 0)
-        r = cli_master_call(cli, &call, &metrics, err);
+        r = cli_master_call(cli, MASTER_CALL(GET_METRICS, .get_metrics = &body), &metrics, err);
     if (r != 0)
         return r;
     if (master->get_master == NULL || metrics->get_metrics == NULL)
         return error_set(err, CLI_ERROR_FAILED, "The master's answer lacks what was asked for");
-    struct metrics all = {metrics->get_metrics, cli->arena};
-    put_summary(cli, master->get_master, &all);
+    put_summary(cli, master->get_master, metrics->get_metrics);
     return 0;
 }
 
-// ---- one daemon ----
-
-// The agent that --agent names; *ret_has_agent is false without it.
-static int find_daemon(struct cli *cli, struct address *ret_agent, bool *ret_has_agent,
-                       struct error *err)
-{
-    const char *name = cli_flag_value(cli, "agent");
-    Mesos__V1__Master__Response__GetAgents__Agent *agent;
-    *ret_has_agent = name != NULL;
-    if (name == NULL)
-        return 0;
-    int r = cli_find_agent(cli, name, &agent, err);
-    return r < 0 ? r : cli_agent_address(agent, ret_agent, err);
-}
+// ---- one daemon: the master, or the agent that --agent names ----
 
 static int get_flags(struct cli *cli, Mesos__V1__Flag ***ret_flags, size_t *ret_count,
                      struct error *err)
 {
-    struct address agent;
-    bool has_agent;
-    int r = find_daemon(cli, &agent, &has_agent, err);
-    if (r == 0 && has_agent) {
-        Mesos__V1__Agent__Call call = MESOS__V1__AGENT__CALL__INIT;
-        Mesos__V1__Agent__Response *response;
-        call.has_type = true;
-        call.type = MESOS__V1__AGENT__CALL__TYPE__GET_FLAGS;
-        r = cli_agent_call(cli, &agent, &call, &response, err);
-        if (r == 0 && response->get_flags != NULL) {
-            *ret_flags = response->get_flags->flags;
-            *ret_count = response->get_flags->n_flags;
-        }
-    } else if (r == 0) {
+    const char *name = cli_flag_value(cli, "agent");
+    if (name == NULL) {
         Mesos__V1__Master__Response *response;
-        r = cli_master_look(cli, MESOS__V1__MASTER__CALL__TYPE__GET_FLAGS, &response, err);
+        int r = cli_master_call(cli, MASTER_CALL(GET_FLAGS), &response, err);
         if (r == 0 && response->get_flags != NULL) {
             *ret_flags = response->get_flags->flags;
             *ret_count = response->get_flags->n_flags;
         }
+        return r;
+    }
+    struct address agent;
+    Mesos__V1__Agent__Response *response;
+    int r = cli_find_agent_address(cli, name, &agent, err);
+    if (r == 0)
+        r = cli_agent_call(cli, &agent, AGENT_CALL(GET_FLAGS), &response, err);
+    if (r == 0 && response->get_flags != NULL) {
+        *ret_flags = response->get_flags->flags;
+        *ret_count = response->get_flags->n_flags;
     }
     return r;
 }
@@ -217,85 +187,68 @@ int cli_flags(struct cli *cli, struct error *err)
     for (size_t i = 0; i < count; i++)
         json_key_string(&w, flags[i]->name, flags[i]->value);
     json_object_close(&w);
-    buf_putc(&out, '\n');
-    cli_write(out.data, out.size);
+    cli_print("%s\n", out.data);
     return 0;
 }
 
 // ---- log level ----
 
-static int get_level(struct cli *cli, const struct address *agent, uint32_t *ret_level,
-                     struct error *err)
+// These two set the level unless `duration` is NULL, and then read it back.
+static int agent_level(struct cli *cli, const char *name, Mesos__V1__DurationInfo *duration,
+                       uint32_t *level, struct error *err)
 {
-    if (agent != NULL) {
-        Mesos__V1__Agent__Call call = MESOS__V1__AGENT__CALL__INIT;
-        Mesos__V1__Agent__Response *response;
-        call.has_type = true;
-        call.type = MESOS__V1__AGENT__CALL__TYPE__GET_LOGGING_LEVEL;
-        int r = cli_agent_call(cli, agent, &call, &response, err);
-        *ret_level =
-            r == 0 && response->get_logging_level != NULL ? response->get_logging_level->level : 0;
-        return r;
-    }
-    Mesos__V1__Master__Response *response;
-    int r = cli_master_look(cli, MESOS__V1__MASTER__CALL__TYPE__GET_LOGGING_LEVEL, &response, err);
-    *ret_level =
-        r == 0 && response->get_logging_level != NULL ? response->get_logging_level->level : 0;
+    Mesos__V1__Agent__Call__SetLoggingLevel body = MESOS__V1__AGENT__CALL__SET_LOGGING_LEVEL__INIT;
+    Mesos__V1__Agent__Response *response;
+    struct address agent;
+    body.level = *level;
+    body.duration = duration;
+    int r = cli_find_agent_address(cli, name, &agent, err);
+    if (r == 0 && duration != NULL)
+        r = cli_agent_call(cli, &agent, AGENT_CALL(SET_LOGGING_LEVEL, .set_logging_level = &body),
+                           NULL, err);
+    if (r == 0)
+        r = cli_agent_call(cli, &agent, AGENT_CALL(GET_LOGGING_LEVEL), &response, err);
+    *level = r == 0 && response->get_logging_level != NULL ? response->get_logging_level->level : 0;
     return r;
 }
 
-static int set_level(struct cli *cli, const struct address *agent, uint32_t level, int64_t ns,
-                     struct error *err)
+static int master_level(struct cli *cli, Mesos__V1__DurationInfo *duration, uint32_t *level,
+                        struct error *err)
 {
-    Mesos__V1__DurationInfo duration = MESOS__V1__DURATION_INFO__INIT;
-    duration.nanoseconds = ns;
-    if (agent != NULL) {
-        Mesos__V1__Agent__Call__SetLoggingLevel body =
-            MESOS__V1__AGENT__CALL__SET_LOGGING_LEVEL__INIT;
-        Mesos__V1__Agent__Call call = MESOS__V1__AGENT__CALL__INIT;
-        body.level = level;
-        body.duration = &duration;
-        call.has_type = true;
-        call.type = MESOS__V1__AGENT__CALL__TYPE__SET_LOGGING_LEVEL;
-        call.set_logging_level = &body;
-        return cli_agent_call(cli, agent, &call, NULL, err);
-    }
     Mesos__V1__Master__Call__SetLoggingLevel body =
         MESOS__V1__MASTER__CALL__SET_LOGGING_LEVEL__INIT;
-    Mesos__V1__Master__Call call = MESOS__V1__MASTER__CALL__INIT;
-    body.level = level;
-    body.duration = &duration;
-    call.has_type = true;
-    call.type = MESOS__V1__MASTER__CALL__TYPE__SET_LOGGING_LEVEL;
-    call.set_logging_level = &body;
-    return cli_master_call(cli, &call, NULL, err);
+    Mesos__V1__Master__Response *response;
+    int r = 0;
+    body.level = *level;
+    body.duration = duration;
+    if (duration != NULL)
+        r = cli_master_call(cli, MASTER_CALL(SET_LOGGING_LEVEL, .set_logging_level = &body), NULL,
+                            err);
+    if (r == 0)
+        r = cli_master_call(cli, MASTER_CALL(GET_LOGGING_LEVEL), &response, err);
+    *level = r == 0 && response->get_logging_level != NULL ? response->get_logging_level->level : 0;
+    return r;
 }
 
 int cli_log_level(struct cli *cli, struct error *err)
 {
     const char *duration = cli_flag_value(cli, "duration");
     const char *word = cli->words[0];
-    struct address at;
-    bool has_agent;
-    uint64_t level = 0;
-    uint32_t level_now = 0;
-    int64_t ns = LEVEL_DURATION_NS;
-    if (word != NULL && (text_parse_u64(word, &level, NULL) < 0 || level > INT32_MAX))
+    const char *agent = cli_flag_value(cli, "agent");
+    uint64_t number = 0;
+    Mesos__V1__DurationInfo info = MESOS__V1__DURATION_INFO__INIT;
+    info.nanoseconds = LEVEL_DURATION_NS;
+    if (word != NULL && (text_parse_u64(word, &number, NULL) < 0 || number > INT32_MAX))
         return error_set(err, CLI_ERROR_USAGE, "LEVEL must be a number from 0 up, not '%s'", word);
     if (duration != NULL && word == NULL)
         return error_set(err, CLI_ERROR_USAGE, "--duration wants a LEVEL");
-    int r = duration != NULL ? cli_read_duration("duration", duration, &ns, err) : 0;
+    int r = duration != NULL ? cli_read_duration("duration", duration, &info.nanoseconds, err) : 0;
+    uint32_t level = (uint32_t)number;
+    if (r == 0 && agent != NULL)
+        r = agent_level(cli, agent, word != NULL ? &info : NULL, &level, err);
+    else if (r == 0)
+        r = master_level(cli, word != NULL ? &info : NULL, &level, err);
     if (r == 0)
-        r = find_daemon(cli, &at, &has_agent, err);
-    if (r == 0 && word != NULL)
-        r = set_level(cli, has_agent ? &at : NULL, (uint32_t)level, ns, err);
-    if (r == 0)
-        r = get_level(cli, has_agent ? &at : NULL, &level_now, err);
-    if (r != 0)
-        return r;
-    const char *text = cli->output == CLI_JSON
-                           ? arena_printf(cli->arena, "{\"level\":%u}\n", level_now)
-                           : arena_printf(cli->arena, "%u\n", level_now);
-    cli_write(text, strlen(text));
-    return 0;
+        cli_print(cli->output == CLI_JSON ? "{\"level\":%u}\n" : "%u\n", level);
+    return r;
 }

@@ -135,30 +135,15 @@ static int read_values(const struct toml *toml, struct arena *arena, struct cli_
     return 0;
 }
 
-static void set_defaults(struct cli_config *config)
-{
-    *config = (struct cli_config){.path = config->path, .agent_timeout_s = AGENT_TIMEOUT_S};
-}
-
 int cli_config_read_text(struct arena *arena, const char *text, size_t size,
                          struct cli_config *config, struct error *err)
 {
-    set_defaults(config);
+    *config = (struct cli_config){.path = config->path, .agent_timeout_s = AGENT_TIMEOUT_S};
     struct toml toml;
     int r = toml_parse(arena, text, size, &toml, err);
     for (size_t i = 0; r == 0 && i < toml.count; i++)
         r = check_entry(&toml.entries[i], err);
     return r < 0 ? r : read_values(&toml, arena, config, err);
-}
-
-const char *cli_config_path(struct arena *arena)
-{
-    const char *path = getenv("MESOS_CLI_CONFIG");
-    if (path != NULL && path[0] != '\0')
-        return arena_strdup(arena, path);
-    const char *home = getenv("HOME");
-    return home != NULL && home[0] != '\0' ? arena_printf(arena, "%s/.mesos/config.toml", home)
-                                           : NULL;
 }
 
 // The file's text; "" when there is none.
@@ -182,8 +167,11 @@ static int read_file(struct arena *arena, const char *path, const char **ret_tex
 
 int cli_config_read(struct arena *arena, struct cli_config *ret_config, struct error *err)
 {
-    ret_config->path = cli_config_path(arena);
-    set_defaults(ret_config);
+    const char *path = getenv("MESOS_CLI_CONFIG"), *home = getenv("HOME");
+    if (path == NULL || path[0] == '\0')
+        path = home != NULL && home[0] != '\0' ? arena_printf(arena, "%s/.mesos/config.toml", home)
+                                               : NULL;
+    *ret_config = (struct cli_config){.path = path, .agent_timeout_s = AGENT_TIMEOUT_S};
     const char *text;
     bool exists;
     int r = read_file(arena, ret_config->path, &text, &exists, err);
@@ -230,8 +218,7 @@ static int show(struct cli *cli, const struct toml *toml)
     }
     json_object_close(&w);
     if (cli->output == CLI_JSON) {
-        buf_putc(&out, '\n');
-        cli_write(out.data, out.size);
+        cli_print("%s\n", out.data);
         return 0;
     }
     cli_field(cli, "File",
@@ -241,7 +228,7 @@ static int show(struct cli *cli, const struct toml *toml)
     cli_field(cli, "Master", cli_master_shown(cli));
     cli_field(cli, "Master from", cli->master_source);
     if (toml->count > 0) {
-        cli_write("\n", 1);
+        cli_print("\n");
         cli_table_print(table);
     }
     return 0;
@@ -280,12 +267,6 @@ static int make_value(const struct cli_config_key *key, const char *text, struct
     return 0;
 }
 
-// The first key of a pair that only makes sense whole is let through.
-static bool is_half(const char *name)
-{
-    return text_starts_with(name, "master.zookeeper.");
-}
-
 static int change(struct cli *cli, const struct toml *toml, const char *text,
                   const struct cli_config_key *key, const char *value, struct error *err)
 {
@@ -300,18 +281,17 @@ static int change(struct cli *cli, const struct toml *toml, const char *text,
     toml_put_changed(toml, text, strlen(text), key->name, value != NULL ? made.data : NULL, &out);
     struct cli_config config = cli->config;
     r = cli_config_read_text(cli->arena, out.size > 0 ? out.data : "", out.size, &config, err);
-    if (r < 0 && !is_half(key->name))
+    // master.zookeeper needs two keys, which are set one after the other: allow the state between.
+    if (r < 0 && !text_starts_with(key->name, "master.zookeeper."))
         return r;
     char real[PATH_MAX]; // a link stays one: it leads to where somebody keeps such files
     if (realpath(path, real) != NULL)
         path = real;
     const char *slash = strrchr(path, '/');
-    if (slash != NULL && slash != path) {
+    r = 0;
+    if (slash != NULL && slash != path)
         r = path_make_directories(arena_strndup(cli->arena, path, (size_t)(slash - path)),
                                   FOLDER_MODE, err);
-    } else {
-        r = 0;
-    }
     if (r == 0)
         r = file_replace(path, out.size > 0 ? out.data : "", out.size, FILE_MODE, err);
     return r < 0 ? cli_wrap(err, CLI_ERROR_FAILED, "Cannot write the configuration") : 0;

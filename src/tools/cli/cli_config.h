@@ -15,7 +15,7 @@
 #include "cli/cli_toml.h"
 
 struct cli_config {
-    const char *path;
+    const char *path; // NULL if there is no home directory
     bool exists;
     const char *master; // as --master takes it; NULL
     const char *principal, *secret;
@@ -34,8 +34,6 @@ struct cli_config_key {
 extern const struct cli_config_key cli_config_keys[];
 extern const size_t cli_config_key_count;
 
-// Where the file is; NULL when there is no home directory. In the arena.
-const char *cli_config_path(struct arena *arena);
 // A file that is not there gives the defaults. -EINVAL with a text that names the file and line.
 int cli_config_read(struct arena *arena, struct cli_config *ret_config, struct error *err);
 // Reads a text as cli_config_read does the file.

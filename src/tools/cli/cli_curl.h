@@ -15,6 +15,7 @@ void cli_curl_set_url(CURL *curl, const struct address *address, const char *tar
 void cli_curl_set_user(CURL *curl, const char *principal, const char *secret);
 // Appends "name: value".
 struct curl_slist *cli_curl_header(struct curl_slist *list, const char *name, const char *value);
+int cli_curl_status(CURL *curl); // of the response; 0 before it arrives
 // CLI_ERROR_UNREACHABLE; `text` is the error buffer's.
 int cli_curl_error(CURLcode code, const char *text, const struct address *address,
                    struct error *err);

@@ -25,6 +25,7 @@ struct events {
     bool follows;
     bool has_snapshot; // of this stream
     struct recordio_reader records;
+    struct error *err;
 };
 
 // Ends a stream from within: nothing went wrong.
@@ -37,9 +38,8 @@ static void put_line(struct events *e, const char *kind, const char *id, const c
     struct tm tm;
     time_t now = time(NULL);
     strftime(clock, sizeof(clock), "%H:%M:%S", localtime_r(&now, &tm));
-    const char *line = arena_printf(arena, "%s  %-17s  %s%s%s\n", clock, kind, cli_clean(arena, id),
-                                    text[0] != '\0' ? "  " : "", cli_clean(arena, text));
-    cli_write(line, strlen(line));
+    cli_print("%s  %-17s  %s%s%s\n", clock, kind, cli_clean(arena, id), text[0] != '\0' ? "  " : "",
+              cli_clean(arena, text));
 }
 
 // ---- things ----
@@ -201,24 +201,18 @@ static int decode_event(struct events *e, const void *data, size_t size, struct 
     return 0;
 }
 
-struct feed {
-    struct events *events;
-    struct error *err;
-};
-
 static int on_record(void *ctx, const void *record, size_t size)
 {
-    struct feed *feed = ctx;
-    struct events *e = feed->events;
+    struct events *e = ctx;
     int r = 0;
     if (e->cli->output == CLI_JSON) {
         static const char heartbeat[] = "\"type\":\"HEARTBEAT\"";
         if (size > 200 || memmem(record, size, heartbeat, sizeof(heartbeat) - 1) == NULL) {
             cli_write(record, size);
-            cli_write("\n", 1);
+            cli_print("\n");
         }
     } else {
-        r = decode_event(e, record, size, feed->err);
+        r = decode_event(e, record, size, e->err);
     }
     cli_flush();
     arena_reset(e->cli->arena);
@@ -228,8 +222,8 @@ static int on_record(void *ctx, const void *record, size_t size)
 
 static int on_data(void *ctx, const void *data, size_t size)
 {
-    struct feed *feed = ctx;
-    return recordio_feed(&feed->events->records, data, size, on_record, feed, feed->err);
+    struct events *e = ctx;
+    return recordio_feed(&e->records, data, size, on_record, e, e->err);
 }
 
 // One stream, to its end: IS_OVER when that was ours.
@@ -238,7 +232,6 @@ static int subscribe(struct events *e, struct error *err)
     bool is_json = e->cli->output == CLI_JSON;
     static const char json[] = "{\"type\":\"SUBSCRIBE\"}";
     static const char protobuf[] = {0x08, MESOS__V1__MASTER__CALL__TYPE__SUBSCRIBE};
-    struct feed feed = {e, err};
     struct cli_request request = {
         .target = "/api/v1",
         .content_type = is_json ? CONTENT_JSON_NAME : CONTENT_PROTOBUF_NAME,
@@ -246,7 +239,7 @@ static int subscribe(struct events *e, struct error *err)
         .body = is_json ? json : protobuf,
         .body_size = is_json ? sizeof(json) - 1 : sizeof(protobuf),
         .on_data = on_data,
-        .ctx = &feed,
+        .ctx = e,
     };
     struct cli_answer answer;
     // What a record needs goes with it; what the request needs stays until its end.
@@ -262,7 +255,7 @@ static int subscribe(struct events *e, struct error *err)
 
 int cli_events(struct cli *cli, struct error *err)
 {
-    struct events e = {.cli = cli, .follows = cli_has_flag(cli, "follow")};
+    struct events e = {.cli = cli, .follows = cli_has_flag(cli, "follow"), .err = err};
     bool was_there = false;
     for (int retries = 0; retries <= RETRIES_MAX; retries++) {
         e.has_snapshot = false;

@@ -90,6 +90,14 @@ int cli_find_agent(struct cli *cli, const char *wanted,
     return r;
 }
 
+int cli_find_agent_address(struct cli *cli, const char *wanted, struct address *ret_address,
+                           struct error *err)
+{
+    Mesos__V1__Master__Response__GetAgents__Agent *agent;
+    int r = cli_find_agent(cli, wanted, &agent, err);
+    return r != 0 ? r : cli_agent_address(agent, ret_address, err);
+}
+
 int cli_agent_of(struct cli *cli, const char *agent_id,
                  Mesos__V1__Master__Response__GetAgents__Agent **ret_agent, struct error *err)
 {
@@ -139,6 +147,16 @@ int cli_find_framework(struct cli *cli, const char *wanted,
     return r;
 }
 
+int cli_find_framework_id(struct cli *cli, const char **ret_id, struct error *err)
+{
+    const char *wanted = cli_flag_value(cli, "framework");
+    Mesos__V1__Master__Response__GetFrameworks__Framework *found = NULL;
+    bool is_completed;
+    int r = wanted != NULL ? cli_find_framework(cli, wanted, &found, &is_completed, err) : 0;
+    *ret_id = found != NULL ? found->framework_info->id->value : NULL;
+    return r;
+}
+
 // ---- tasks ----
 
 struct task_search {
@@ -174,19 +192,12 @@ static void consider(void *ctx, enum cli_task_list list, const Mesos__V1__Task *
                     is_first ? WIRE_COPY(arena, Mesos__V1__Task, task) : NULL);
 }
 
-int cli_find_task(struct cli *cli, const char *wanted, const char *framework,
-                  Mesos__V1__Task **ret_task, struct error *err)
+int cli_find_task(struct cli *cli, Mesos__V1__Task **ret_task, struct error *err)
 {
-    struct task_search search = {.cli = cli, .match = {.wanted = wanted, .what = "task"}};
-    if (framework != NULL) {
-        Mesos__V1__Master__Response__GetFrameworks__Framework *found;
-        bool is_completed;
-        int r = cli_find_framework(cli, framework, &found, &is_completed, err);
-        if (r != 0)
-            return r;
-        search.framework_id = found->framework_info->id->value;
-    }
-    int r = cli_master_walk_tasks(cli, consider, &search, err);
+    struct task_search search = {.cli = cli, .match = {.wanted = cli->words[0], .what = "task"}};
+    int r = cli_find_framework_id(cli, &search.framework_id, err);
+    if (r == 0)
+        r = cli_master_walk_tasks(cli, consider, &search, err);
     if (r == 0)
         r = cli_match_end(&search.match, err);
     map_free(&search.seen);

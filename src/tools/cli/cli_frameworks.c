@@ -40,18 +40,6 @@ static const char *roles_of(struct arena *arena, const Mesos__V1__FrameworkInfo 
 
 // ---- list ----
 
-struct counting {
-    struct map counts;
-    struct arena *arena;
-};
-
-static void count_task(void *ctx, enum cli_task_list list, const Mesos__V1__Task *task)
-{
-    struct counting *counting = ctx;
-    if (list == CLI_TASKS_ACTIVE)
-        cli_count_add(&counting->counts, counting->arena, task->framework_id->value);
-}
-
 static void add_framework(struct cli *cli, struct cli_table *table,
                           const framework_message *framework, bool is_completed,
                           const size_t *task_count)
@@ -84,18 +72,17 @@ static int run_framework_list(struct cli *cli, struct error *err)
     size_t count = all->n_frameworks + (cli_has_flag(cli, "all") ? all->n_completed_frameworks : 0);
     struct cli_list list;
     cli_list_open(&list, cli, columns, ARRAY_COUNT(columns));
-    struct counting counting = {.arena = cli->arena};
-    if (cli->output == CLI_TABLE && !cli->ids_only)
-        r = cli_master_walk_tasks(cli, count_task, &counting, err);
+    struct map counts = MAP_INIT;
+    r = cli_count_tasks(cli, false, &counts, err);
     for (size_t i = 0; r == 0 && i < count; i++) {
         bool is_completed = i >= all->n_frameworks;
         const framework_message *framework =
             is_completed ? all->completed_frameworks[i - all->n_frameworks] : all->frameworks[i];
         const char *id = id_of(framework);
         if (cli_list_put(&list, id, &framework->base))
-            add_framework(cli, list.table, framework, is_completed, map_get(&counting.counts, id));
+            add_framework(cli, list.table, framework, is_completed, map_get(&counts, id));
     }
-    map_free(&counting.counts);
+    map_free(&counts);
     if (r == 0)
         cli_list_close(&list, "There are no frameworks.");
     return r;
@@ -171,25 +158,17 @@ static int run_framework_teardown(struct cli *cli, struct error *err)
         r = error_set(err, CLI_ERROR_FAILED, "The framework %s has ended already",
                       id_of(framework));
     }
-    if (r == 0) {
-        r = cli_confirm(cli,
-                        arena_printf(cli->arena, "Tear down framework %s (%s) and kill its tasks?",
-                                     id_of(framework), framework->framework_info->name),
-                        err);
-    }
+    if (r == 0)
+        r = cli_confirm(cli, err, "Tear down framework %s (%s) and kill its tasks?",
+                        id_of(framework), framework->framework_info->name);
     if (r != 0)
         return r;
     Mesos__V1__Master__Call__Teardown body = MESOS__V1__MASTER__CALL__TEARDOWN__INIT;
-    Mesos__V1__Master__Call call = MESOS__V1__MASTER__CALL__INIT;
     body.framework_id = framework->framework_info->id;
-    call.has_type = true;
-    call.type = MESOS__V1__MASTER__CALL__TYPE__TEARDOWN;
-    call.teardown = &body;
-    r = cli_master_call(cli, &call, NULL, err);
-    if (r == 0 && cli->output == CLI_JSON)
-        cli_json_put_done("framework_id", id_of(framework), "teardown");
-    else if (r == 0)
-        cli_say(cli, "Framework %s is torn down", id_of(framework));
+    r = cli_master_call(cli, MASTER_CALL(TEARDOWN, .teardown = &body), NULL, err);
+    if (r == 0)
+        cli_done(cli, "framework_id", id_of(framework), "teardown", "Framework %s is torn down",
+                 id_of(framework));
     return r;
 }
 
@@ -198,8 +177,7 @@ static int run_framework_teardown(struct cli *cli, struct error *err)
 static const char *put_free(struct arena *arena, const struct json_tree *group)
 {
     AUTO_BUF struct buf out = BUF_INIT;
-    for (const struct json_tree *at = json_tree_get(group, "free")->first; at != NULL;
-         at = at->next) {
+    JSON_TREE_FOREACH (json_tree_get(group, "free"), at) {
         double value = 0;
         if (at->text != NULL)
             text_parse_double(at->text, &value, NULL);
@@ -222,8 +200,7 @@ static void put_why_role(struct cli *cli, const struct json_tree *role)
     if (json_tree_number(role, "filters") > 0)
         cli_fieldf(cli, "Filters", "%s", json_tree_text(role, "filters"));
     struct cli_table *table = cli_table_new(cli, columns, ARRAY_COUNT(columns));
-    for (const struct json_tree *group = json_tree_get(role, "not_offered")->first; group != NULL;
-         group = group->next) {
+    JSON_TREE_FOREACH (json_tree_get(role, "not_offered"), group) {
         cli_table_add(table, json_tree_text(group, "agents"));
         cli_table_add(table, put_free(arena, group));
         cli_table_add(table, json_tree_text(group, "text"));
@@ -249,7 +226,7 @@ static void put_why_offers(struct cli *cli, const struct json_tree *offers)
         return;
     cli_heading(cli, "Latest offers");
     struct cli_table *table = cli_table_new(cli, columns, ARRAY_COUNT(columns));
-    for (const struct json_tree *offer = latest->first; offer != NULL; offer = offer->next) {
+    JSON_TREE_FOREACH (latest, offer) {
         cli_table_add(table, cli_text_since(cli->arena, json_tree_number(offer, "time")));
         cli_table_add(table, json_tree_text(offer, "role"));
         cli_table_add(table, json_tree_text(offer, "agent_id"));
@@ -278,8 +255,7 @@ static int run_framework_why(struct cli *cli, struct error *err)
     if (r != 0)
         return r;
     if (cli->output == CLI_JSON) {
-        cli_write(answer.body, answer.size);
-        cli_write("\n", 1);
+        cli_print("%s\n", answer.body);
         return 0;
     }
     struct json_tree *json;
@@ -294,8 +270,7 @@ static int run_framework_why(struct cli *cli, struct error *err)
                json_tree_text(offers, "outstanding"), json_tree_text(offers, "made"),
                json_tree_text(offers, "accepted"), json_tree_text(offers, "declined"),
                json_tree_text(offers, "rescinded"));
-    for (const struct json_tree *role = json_tree_get(json, "roles")->first; role != NULL;
-         role = role->next) {
+    JSON_TREE_FOREACH (json_tree_get(json, "roles"), role) {
         put_why_role(cli, role);
     }
     put_why_offers(cli, offers);
@@ -304,38 +279,30 @@ static int run_framework_why(struct cli *cli, struct error *err)
 
 // ---- offers ----
 
-static void add_offer(struct cli *cli, struct cli_table *table, const Mesos__V1__Offer *offer)
-{
-    const char *role = offer->allocation_info != NULL ? offer->allocation_info->role : NULL;
-    cli_table_add(table, offer->id->value);
-    cli_table_add(table, offer->framework_id->value);
-    cli_table_add(table, offer->hostname);
-    cli_table_add(table, role);
-    cli_table_add(table, cli_text_resources(cli->arena, offer->resources, offer->n_resources));
-}
-
-static void add_inverse(struct cli *cli, struct cli_table *table,
-                        const Mesos__V1__InverseOffer *offer)
-{
-    cli_table_add(table, offer->id->value);
-    cli_table_add(table, offer->framework_id->value);
-    cli_table_add(table, offer->agent_id != NULL ? offer->agent_id->value : NULL);
-    cli_table_add(table, "-");
-    cli_table_addf(table, "inverse: %s",
-                   cli_text_resources(cli->arena, offer->resources, offer->n_resources));
-}
-
 static void put_offers(struct cli_list *list, const framework_message *framework)
 {
+    struct arena *arena = list->cli->arena;
+    struct cli_table *table = list->table;
     for (size_t i = 0; i < framework->n_offers; i++) {
         const Mesos__V1__Offer *offer = framework->offers[i];
-        if (cli_list_put(list, offer->id->value, &offer->base))
-            add_offer(list->cli, list->table, offer);
+        if (!cli_list_put(list, offer->id->value, &offer->base))
+            continue;
+        cli_table_add(table, offer->id->value);
+        cli_table_add(table, offer->framework_id->value);
+        cli_table_add(table, offer->hostname);
+        cli_table_add(table, offer->allocation_info != NULL ? offer->allocation_info->role : NULL);
+        cli_table_add(table, cli_text_resources(arena, offer->resources, offer->n_resources));
     }
     for (size_t i = 0; i < framework->n_inverse_offers; i++) {
-        const Mesos__V1__InverseOffer *inverse = framework->inverse_offers[i];
-        if (cli_list_put(list, inverse->id->value, &inverse->base))
-            add_inverse(list->cli, list->table, inverse);
+        const Mesos__V1__InverseOffer *offer = framework->inverse_offers[i];
+        if (!cli_list_put(list, offer->id->value, &offer->base))
+            continue;
+        cli_table_add(table, offer->id->value);
+        cli_table_add(table, offer->framework_id->value);
+        cli_table_add(table, offer->agent_id != NULL ? offer->agent_id->value : NULL);
+        cli_table_add(table, "-");
+        cli_table_addf(table, "inverse: %s",
+                       cli_text_resources(arena, offer->resources, offer->n_resources));
     }
 }
 

@@ -10,7 +10,7 @@
 #include "base/text.h"
 #include "cli/cli_commands.h"
 
-enum { WIDTH_DEFAULT = 100, WIDTH_MAX = 100, NAME_WIDTH = 26, COMMAND_WIDTH = 22 };
+enum { WIDTH_MAX = 100, NAME_WIDTH = 26, COMMAND_WIDTH = 22 };
 
 static const struct {
     int status;
@@ -47,12 +47,7 @@ static void put_wrapped(const char *text, size_t indent, size_t width, struct bu
     buf_putc(out, '\n');
 }
 
-static size_t page_width(unsigned width)
-{
-    return width == 0 ? WIDTH_DEFAULT : width < WIDTH_MAX ? width : WIDTH_MAX;
-}
-
-void cli_put_usage(const struct cli_command *command, struct buf *out)
+static void put_usage(const struct cli_command *command, struct buf *out)
 {
     buf_printf(out, "mesos %s", command->name);
     if (command->flags[0].name != NULL)
@@ -90,20 +85,11 @@ static void put_flag(const struct cli_flag *flag, size_t width, struct buf *out)
     put_wrapped(help.data, NAME_WIDTH, width, out);
 }
 
-static void put_config_keys(size_t width, struct buf *out)
-{
-    buf_puts(out, "\nKeys:\n");
-    for (size_t i = 0; i < cli_config_key_count; i++) {
-        buf_printf(out, "  %-28s", cli_config_keys[i].name);
-        put_wrapped(cli_config_keys[i].help, 30, width, out);
-    }
-}
-
 void cli_put_help(const struct cli_command *command, unsigned width, struct buf *out)
 {
-    size_t columns = page_width(width);
+    size_t columns = width > 0 && width < WIDTH_MAX ? width : WIDTH_MAX;
     buf_puts(out, "Usage: ");
-    cli_put_usage(command, out);
+    put_usage(command, out);
     buf_puts(out, "\n\n");
     put_wrapped(command->summary, 0, columns, out);
     put_wrapped(command->help, 0, columns, out);
@@ -111,8 +97,10 @@ void cli_put_help(const struct cli_command *command, unsigned width, struct buf 
     const struct cli_flag *flag;
     for (size_t i = 0; (flag = cli_flag_at(command, i)) != NULL; i++)
         put_flag(flag, columns, out);
-    if (command->run == cli_config_run)
-        put_config_keys(columns, out);
+    for (size_t i = 0; command->run == cli_config_run && i < cli_config_key_count; i++) {
+        buf_printf(out, "%s  %-28s", i == 0 ? "\nKeys:\n" : "", cli_config_keys[i].name);
+        put_wrapped(cli_config_keys[i].help, 30, columns, out);
+    }
     buf_puts(out, "\nExamples:\n");
     for (size_t i = 0; i < CLI_EXAMPLES_MAX && command->examples[i].command != NULL; i++) {
         buf_printf(out, "  # %s\n  mesos %s\n", command->examples[i].what,
@@ -132,7 +120,7 @@ static void put_group(const struct cli_group *group, size_t width, struct buf *o
 
 void cli_put_overview(const char *group, unsigned width, struct buf *out)
 {
-    size_t columns = page_width(width);
+    size_t columns = width > 0 && width < WIDTH_MAX ? width : WIDTH_MAX;
     buf_printf(out, "Usage: mesos %s COMMAND [FLAG...] [WORD...]\n\n",
                group != NULL ? group : "[GROUP]");
     for (size_t i = 0; group == NULL && cli_groups[i].name != NULL; i++)
@@ -183,7 +171,7 @@ static void put_page_command(const struct cli_command *command, struct buf *out)
 {
     buf_printf(out, "\n### mesos %s\n\n%s %s\n\n    ", command->name, command->summary,
                command->help);
-    cli_put_usage(command, out);
+    put_usage(command, out);
     buf_puts(out, "\n");
     put_page_flags(command, out);
     if (command->run == cli_config_run) {

@@ -105,6 +105,13 @@ struct curl_slist *cli_curl_header(struct curl_slist *list, const char *name, co
     return longer;
 }
 
+int cli_curl_status(CURL *curl)
+{
+    long status = 0;
+    curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
+    return (int)status;
+}
+
 int cli_curl_error(CURLcode code, const char *text, const struct address *address,
                    struct error *err)
 {
@@ -126,9 +133,7 @@ static size_t take_data(char *data, size_t size, size_t count, void *ctx)
 {
     struct taking *taking = ctx;
     size *= count;
-    long status = 0;
-    curl_easy_getinfo(taking->curl, CURLINFO_RESPONSE_CODE, &status);
-    if (taking->request->on_data != NULL && status == 200) {
+    if (taking->request->on_data != NULL && cli_curl_status(taking->curl) == 200) {
         taking->has_begun = true;
         taking->result = taking->request->on_data(taking->request->ctx, data, size);
         return taking->result < 0 ? 0 : size;
@@ -154,24 +159,6 @@ static void set_body(CURL *curl, const struct cli_request *request)
     curl_easy_setopt(curl, CURLOPT_POSTFIELDS, request->body != NULL ? request->body : "");
 }
 
-static struct curl_slist *make_headers(const struct cli_request *request)
-{
-    struct curl_slist *headers = curl_slist_append(NULL, "Expect:");
-    if (request->content_type != NULL)
-        headers = cli_curl_header(headers, "Content-Type", request->content_type);
-    return cli_curl_header(headers, "Accept", request->accept != NULL ? request->accept : "*/*");
-}
-
-// The bytes, some of which may be NUL, with one more behind them.
-static const char *keep(struct arena *arena, const struct buf *body)
-{
-    char *copy = arena_alloc(arena, body->size + 1);
-    if (body->size > 0)
-        memcpy(copy, body->data, body->size);
-    copy[body->size] = '\0';
-    return copy;
-}
-
 int cli_http_ask(struct cli *cli, const struct cli_request *request, struct cli_answer *ret_answer,
                  struct error *err)
 {
@@ -182,7 +169,10 @@ int cli_http_ask(struct cli *cli, const struct cli_request *request, struct cli_
     cli_curl_set_url(curl, request->address, request->target);
     cli_curl_set_user(curl, request->principal, request->secret);
     set_body(curl, request);
-    struct curl_slist *headers = make_headers(request);
+    struct curl_slist *headers = curl_slist_append(NULL, "Expect:");
+    if (request->content_type != NULL)
+        headers = cli_curl_header(headers, "Content-Type", request->content_type);
+    headers = cli_curl_header(headers, "Accept", request->accept != NULL ? request->accept : "*/*");
     curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
     curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, text);
     curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, take_data);
@@ -200,15 +190,14 @@ int cli_http_ask(struct cli *cli, const struct cli_request *request, struct cli_
         cli_curl_set_url(curl, request->address, request->target);
         code = curl_easy_perform(curl);
     }
-    long status = 0;
     char *location = NULL;
-    curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
     curl_easy_getinfo(curl, CURLINFO_REDIRECT_URL, &location);
     *ret_answer = (struct cli_answer){
-        .status = (int)status,
+        .status = cli_curl_status(curl),
         .location = arena_strdup(cli->arena, location),
         .size = taking.body.size,
-        .body = keep(cli->arena, &taking.body),
+        .body = arena_dup(cli->arena, taking.body.size > 0 ? taking.body.data : "",
+                          taking.body.size + 1),
         .has_begun = taking.has_begun,
     };
     buf_free(&taking.body);

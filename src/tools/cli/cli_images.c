@@ -42,28 +42,11 @@ static int run_helper(struct cli *cli, const char *command, struct error *err)
 
 // ---- an agent ----
 
-static int find_agent(struct cli *cli, struct address *ret_agent, struct error *err)
-{
-    Mesos__V1__Master__Response__GetAgents__Agent *agent;
-    int r = cli_find_agent(cli, cli_flag_value(cli, "agent"), &agent, err);
-    return r != 0 ? r : cli_agent_address(agent, ret_agent, err);
-}
-
 static int ask(struct cli *cli, const struct address *agent, const char *method, const char *target,
                struct cli_answer *ret_answer, struct error *err)
 {
-    const struct cli_request request = {
-        .method = method,
-        .address = agent,
-        .target = target,
-        .principal = cli->config.agent_principal,
-        .secret = cli->config.agent_secret,
-        .connect_ms = cli->config.agent_timeout_s * 1000,
-    };
-    int r = cli_http_ask(cli, &request, ret_answer, err);
-    if (r < 0)
-        return cli_wrap(err, r, "Cannot reach the agent");
-    return cli_http_check(ret_answer, "The agent", err);
+    struct cli_request request = {.method = method, .address = agent, .target = target};
+    return cli_agent_ask(cli, &request, ret_answer, err);
 }
 
 static int get_images(struct cli *cli, const struct address *agent, struct cli_answer *ret_answer,
@@ -86,29 +69,24 @@ static int run_image_list(struct cli *cli, struct error *err)
     struct json_tree *json;
     if (!cli_has_flag(cli, "agent"))
         return run_helper(cli, "list", err);
-    int r = find_agent(cli, &agent, err);
+    int r = cli_find_agent_address(cli, cli_flag_value(cli, "agent"), &agent, err);
     if (r == 0)
         r = get_images(cli, &agent, &answer, &json, err);
     if (r != 0)
         return r;
     if (cli->output == CLI_JSON) {
-        cli_write(answer.body, answer.size);
-        cli_write("\n", 1);
+        cli_print("%s\n", answer.body);
         return 0;
     }
     struct cli_table *table = cli_table_new(cli, columns, ARRAY_COUNT(columns));
-    const struct json_tree *images = json_tree_get(json, "images");
-    for (const struct json_tree *one = images != NULL ? images->first : NULL; one != NULL;
-         one = one->next) {
+    JSON_TREE_FOREACH (json_tree_get(json, "images"), one) {
         cli_table_add(table, json_tree_text(one, "name"));
         cli_table_addf(table, "%.0f", json_tree_number(one, "layers"));
         cli_table_add(table, cli_text_bytes(cli->arena, (uint64_t)json_tree_number(one, "size")));
         cli_table_addf(table, "%.0f", json_tree_number(one, "containers"));
     }
     cli_table_print_or(table, "There are no images");
-    const struct json_tree *pulls = json_tree_get(json, "pulls");
-    for (const struct json_tree *one = pulls != NULL ? pulls->first : NULL; one != NULL;
-         one = one->next)
+    JSON_TREE_FOREACH (json_tree_get(json, "pulls"), one)
         cli_say(cli, "%s is being pulled: %s", json_tree_text(one, "name"),
                 json_tree_text(one, "progress"));
     return 0;
@@ -116,9 +94,7 @@ static int run_image_list(struct cli *cli, struct error *err)
 
 static bool is_pulled(const struct json_tree *json, const char *name)
 {
-    const struct json_tree *pulls = json_tree_get(json, "pulls");
-    for (const struct json_tree *one = pulls != NULL ? pulls->first : NULL; one != NULL;
-         one = one->next)
+    JSON_TREE_FOREACH (json_tree_get(json, "pulls"), one)
         if (strcmp(json_tree_text(one, "name"), name) == 0)
             return true;
     return false;
@@ -151,7 +127,7 @@ static int run_image_pull(struct cli *cli, struct error *err)
     struct address agent;
     if (!cli_has_flag(cli, "agent"))
         return run_helper(cli, "pull", err);
-    int r = find_agent(cli, &agent, err);
+    int r = cli_find_agent_address(cli, cli_flag_value(cli, "agent"), &agent, err);
     for (size_t i = 0; r == 0 && i < cli->word_count; i++)
         r = pull_one(cli, &agent, cli->words[i], err);
     return r;
@@ -162,11 +138,10 @@ static int run_image_prune(struct cli *cli, struct error *err)
     struct address agent;
     if (!cli_has_flag(cli, "agent"))
         return run_helper(cli, "prune", err);
-    int r = find_agent(cli, &agent, err);
+    int r = cli_find_agent_address(cli, cli_flag_value(cli, "agent"), &agent, err);
     if (r != 0)
         return r;
     Mesos__V1__Agent__Call__PruneImages body = MESOS__V1__AGENT__CALL__PRUNE_IMAGES__INIT;
-    Mesos__V1__Agent__Call call = MESOS__V1__AGENT__CALL__INIT;
     body.excluded_images =
         arena_calloc(cli->arena, cli->word_count + 1, sizeof(*body.excluded_images));
     for (size_t i = 0; i < cli->word_count; i++) {
@@ -176,10 +151,7 @@ static int run_image_prune(struct cli *cli, struct error *err)
         image->docker->name = cli->words[i];
         body.excluded_images[body.n_excluded_images++] = image;
     }
-    call.has_type = true;
-    call.type = MESOS__V1__AGENT__CALL__TYPE__PRUNE_IMAGES;
-    call.prune_images = &body;
-    r = cli_agent_call(cli, &agent, &call, NULL, err);
+    r = cli_agent_call(cli, &agent, AGENT_CALL(PRUNE_IMAGES, .prune_images = &body), NULL, err);
     if (r == 0)
         cli_say(cli, "Removed the images that no container has");
     return r;

@@ -156,14 +156,12 @@ static int on_record(void *ctx, const void *record, size_t size)
 static size_t take_output(char *data, size_t size, size_t count, void *ctx)
 {
     struct io *io = ctx;
-    long status = 0;
     size *= count;
     if (io->to_write.size >= QUEUE_MAX) {
         io->output_is_paused = true;
         return CURL_WRITEFUNC_PAUSE;
     }
-    curl_easy_getinfo(io->output, CURLINFO_RESPONSE_CODE, &status);
-    if (status != 200) {
+    if (cli_curl_status(io->output) != 200) {
         buf_append(&io->refusal, data, io->refusal.size < 4096 ? size : 0);
         return size;
     }
@@ -195,13 +193,6 @@ static size_t give_input(char *data, size_t size, size_t count, void *ctx)
     return now;
 }
 
-static size_t drop_answer(char *data, size_t size, size_t count, void *ctx)
-{
-    (void)data;
-    (void)ctx;
-    return size * count;
-}
-
 static int64_t now_ms(void)
 {
     struct timespec now;
@@ -211,25 +202,12 @@ static int64_t now_ms(void)
 
 static void send_input(struct io *io, Mesos__V1__Agent__Call__AttachContainerInput *body)
 {
-    Mesos__V1__Agent__Call call = MESOS__V1__AGENT__CALL__INIT;
     const void *packed;
-    call.has_type = true;
-    call.type = MESOS__V1__AGENT__CALL__TYPE__ATTACH_CONTAINER_INPUT;
-    call.attach_container_input = body;
-    size_t size = wire_pack(&call.base, &packed);
+    size_t size = wire_pack(
+        &AGENT_CALL(ATTACH_CONTAINER_INPUT, .attach_container_input = body)->base, &packed);
     recordio_put(&io->to_send, packed, size);
     io->sent_at_ms = now_ms();
     resume_input(io);
-}
-
-static void send_container_id(struct io *io)
-{
-    Mesos__V1__Agent__Call__AttachContainerInput body =
-        MESOS__V1__AGENT__CALL__ATTACH_CONTAINER_INPUT__INIT;
-    body.has_type = true;
-    body.type = MESOS__V1__AGENT__CALL__ATTACH_CONTAINER_INPUT__TYPE__CONTAINER_ID;
-    body.container_id = (Mesos__V1__ContainerID *)(uintptr_t)io->options->container_id;
-    send_input(io, &body);
 }
 
 static void send_process_io(struct io *io, Mesos__V1__Agent__ProcessIO *piece)
@@ -408,6 +386,13 @@ static int close_input_fd(void *ctx, curl_socket_t fd)
     return close(fd);
 }
 
+static size_t drop_answer(char *data, size_t size, size_t count, void *ctx)
+{
+    (void)data;
+    (void)ctx;
+    return size * count;
+}
+
 static void begin_input(struct io *io)
 {
     io->input = make_request(io, io->input_error);
@@ -426,7 +411,12 @@ static void begin_input(struct io *io)
     curl_easy_setopt(io->input, CURLOPT_CLOSESOCKETDATA, io);
     // A connection of its own: the other one is busy as long as there is output.
     curl_easy_setopt(io->input, CURLOPT_FRESH_CONNECT, 1L);
-    send_container_id(io);
+    Mesos__V1__Agent__Call__AttachContainerInput first =
+        MESOS__V1__AGENT__CALL__ATTACH_CONTAINER_INPUT__INIT;
+    first.has_type = true;
+    first.type = MESOS__V1__AGENT__CALL__ATTACH_CONTAINER_INPUT__TYPE__CONTAINER_ID;
+    first.container_id = (Mesos__V1__ContainerID *)(uintptr_t)io->options->container_id;
+    send_input(io, &first);
     if (io->options->is_terminal)
         send_window_size(io);
     if (!io->options->takes_input)
@@ -434,20 +424,14 @@ static void begin_input(struct io *io)
     curl_multi_add_handle(io->multi, io->input);
 }
 
-static bool wants_input(const struct io *io)
-{
-    return io->options->takes_input || io->options->ends_input || io->options->is_terminal;
-}
-
 static void finish_output(struct io *io, CURLcode code)
 {
-    long status = 0;
     io->output_has_ended = true;
-    curl_easy_getinfo(io->output, CURLINFO_RESPONSE_CODE, &status);
+    int status = cli_curl_status(io->output);
     if (io->err.code != 0)
         return;
     if (status != 0 && status != 200) {
-        struct cli_answer answer = {.status = (int)status,
+        struct cli_answer answer = {.status = status,
                                     .body = io->refusal.size > 0 ? io->refusal.data : "",
                                     .size = io->refusal.size};
         cli_http_check(&answer, "The agent", &io->err);
@@ -461,8 +445,7 @@ static void finish_output(struct io *io, CURLcode code)
 // or the connection broke. Then the command would wait for the rest for ever.
 static void finish_input(struct io *io)
 {
-    long status = 0;
-    curl_easy_getinfo(io->input, CURLINFO_RESPONSE_CODE, &status);
+    int status = cli_curl_status(io->input);
     io->input_has_ended = true;
     io->input_is_paused = false;
     if (status == 409)
@@ -473,20 +456,13 @@ static void finish_input(struct io *io)
         io->broken_at_ms = now_ms();
 }
 
-static bool is_input_closed(const struct io *io)
-{
-    struct pollfd end = {.fd = io->input_fd, .events = POLLRDHUP};
-    return io->input_fd >= 0 && poll(&end, 1, 0) > 0;
-}
-
 // A refusal, or the connection's end, may come while libcurl waits for more to send: then it does
 // not say so. `was_closed`: before libcurl read what there was, so that no answer is overlooked.
 static void look_for_refusal(struct io *io, bool was_closed)
 {
-    long status = 0;
     if (io->input == NULL || io->input_has_ended)
         return;
-    curl_easy_getinfo(io->input, CURLINFO_RESPONSE_CODE, &status);
+    int status = cli_curl_status(io->input);
     if (status >= 400 || (status == 0 && was_closed))
         finish_input(io);
 }
@@ -504,9 +480,10 @@ static void look_at_requests(struct io *io, bool input_was_closed)
             finish_input(io);
     }
     look_for_refusal(io, input_was_closed);
-    long status = 0;
-    curl_easy_getinfo(io->output, CURLINFO_RESPONSE_CODE, &status);
-    if (status == 200 && io->input == NULL && wants_input(io) && !io->output_has_ended)
+    bool wants_input =
+        io->options->takes_input || io->options->ends_input || io->options->is_terminal;
+    if (cli_curl_status(io->output) == 200 && io->input == NULL && wants_input &&
+        !io->output_has_ended)
         begin_input(io);
 }
 
@@ -572,12 +549,10 @@ static void take_signals(struct io *io)
 // What does not come, though nobody says so.
 static void look_at_clock(struct io *io)
 {
-    long status = 0;
     int64_t now = now_ms();
     if (io->output_has_ended || io->err.code != 0)
         return;
-    curl_easy_getinfo(io->output, CURLINFO_RESPONSE_CODE, &status);
-    if (status == 0 && now - io->began_at_ms >= ANSWER_MS)
+    if (cli_curl_status(io->output) == 0 && now - io->began_at_ms >= ANSWER_MS)
         fail(io, CLI_ERROR_UNREACHABLE, "The agent does not answer");
     else if (io->broken_at_ms != 0 && now - io->broken_at_ms >= PATIENCE_MS)
         fail(io, CLI_ERROR_FAILED, "The connection for the container's input broke");
@@ -592,7 +567,8 @@ static bool is_over(const struct io *io)
 static void turn(struct io *io)
 {
     int running;
-    bool input_was_closed = is_input_closed(io);
+    struct pollfd end = {.fd = io->input_fd, .events = POLLRDHUP};
+    bool input_was_closed = io->input_fd >= 0 && poll(&end, 1, 0) > 0;
     curl_multi_perform(io->multi, &running);
     look_at_requests(io, input_was_closed);
     write_output(io);

@@ -13,6 +13,8 @@
 
 enum { DEFINITION_SIZE_MAX = 1024 * 1024 };
 
+static const char *const ended_lists[] = {"successfulFinishedRuns", "failedFinishedRuns"};
+
 static const char *path_of(struct cli *cli, const char *rest)
 {
     AUTO_BUF struct buf path = BUF_INIT;
@@ -42,13 +44,6 @@ static const char *time_of(struct cli *cli, const struct json_tree *json, const 
     return time;
 }
 
-static const char *last_of(const struct json_tree *history)
-{
-    const char *good = json_tree_text(history, "lastSuccessAt");
-    const char *bad = json_tree_text(history, "lastFailureAt");
-    return good[0] == '\0' && bad[0] == '\0' ? "" : strcmp(good, bad) >= 0 ? "finished" : "failed";
-}
-
 static const char *schedule_of(struct cli *cli, const struct json_tree *job)
 {
     const struct json_tree *schedule = json_tree_get(job, "schedules")->first;
@@ -75,7 +70,7 @@ static int run_job_list(struct cli *cli, struct error *err)
     if (r != 0)
         return r;
     if (cli->output == CLI_JSON) {
-        cli_app_put_json(jobs);
+        cli_app_put_json(cli, jobs);
         return 0;
     }
     struct cli_table *table = cli_table_new(cli, columns, ARRAY_COUNT(columns));
@@ -83,13 +78,14 @@ static int run_job_list(struct cli *cli, struct error *err)
         const char *id = cli_clean(cli->arena, json_tree_text(job, "id"));
         const struct json_tree *schedule = json_tree_get(job, "schedules")->first;
         if (cli->ids_only) {
-            cli_write(id, strlen(id));
-            cli_write("\n", 1);
+            cli_print("%s\n", id);
             continue;
         }
         cli_table_add(table, id);
         cli_table_addf(table, "%zu", json_tree_get(job, "activeRuns")->count);
-        cli_table_add(table, last_of(json_tree_get(job, "historySummary")));
+        const char *good = json_tree_text(json_tree_get(job, "historySummary"), "lastSuccessAt");
+        const char *bad = json_tree_text(json_tree_get(job, "historySummary"), "lastFailureAt");
+        cli_table_add(table, strcmp(good, bad) < 0 ? "failed" : good[0] != '\0' ? "finished" : "");
         cli_table_add(table, schedule != NULL ? time_of(cli, schedule, "nextRunAt") : "");
         cli_table_add(table, schedule_of(cli, job));
     }
@@ -105,9 +101,6 @@ static void put_runs(struct cli *cli, const struct json_tree *job)
                                                 {"BEGAN", CLI_COLUMN_TEXT},
                                                 {"ENDED", CLI_COLUMN_TEXT},
                                                 {"WHY", CLI_COLUMN_TEXT}};
-    static const struct {
-        const char *name, *state;
-    } lists[] = {{"successfulFinishedRuns", "finished"}, {"failedFinishedRuns", "failed"}};
     struct cli_table *table = cli_table_new(cli, columns, ARRAY_COUNT(columns));
     JSON_TREE_FOREACH (json_tree_get(job, "activeRuns"), run) {
         cli_table_add(table, json_tree_text(run, "id"));
@@ -117,10 +110,10 @@ static void put_runs(struct cli *cli, const struct json_tree *job)
         cli_table_add(table, "");
     }
     const struct json_tree *history = json_tree_get(job, "history");
-    for (size_t i = 0; i < ARRAY_COUNT(lists); i++) {
-        JSON_TREE_FOREACH (json_tree_get(history, lists[i].name), ended) {
+    for (size_t i = 0; i < ARRAY_COUNT(ended_lists); i++) {
+        JSON_TREE_FOREACH (json_tree_get(history, ended_lists[i]), ended) {
             cli_table_add(table, json_tree_text(ended, "id"));
-            cli_table_add(table, lists[i].state);
+            cli_table_add(table, i == 0 ? "finished" : "failed");
             cli_table_add(table, time_of(cli, ended, "createdAt"));
             cli_table_add(table, time_of(cli, ended, "finishedAt"));
             cli_table_add(table, cli_clean(cli->arena, json_tree_text(ended, "message")));
@@ -136,7 +129,7 @@ static int run_job_info(struct cli *cli, struct error *err)
     if (r != 0)
         return r;
     if (cli->output == CLI_JSON) {
-        cli_app_put_json(job);
+        cli_app_put_json(cli, job);
         return 0;
     }
     const struct json_tree *history = json_tree_get(job, "history");
@@ -149,14 +142,13 @@ static int run_job_info(struct cli *cli, struct error *err)
     cli_field(cli, "Next run", schedule != NULL ? time_of(cli, schedule, "nextRunAt") : NULL);
     cli_fieldf(cli, "Runs", "%.0f finished, %.0f failed", json_tree_number(history, "successCount"),
                json_tree_number(history, "failureCount"));
-    cli_write("\n", 1);
+    cli_print("\n");
     put_runs(cli, job);
     return 0;
 }
 
 static int run_job_runs(struct cli *cli, struct error *err)
 {
-    static const char *const lists[] = {"successfulFinishedRuns", "failedFinishedRuns"};
     struct json_tree *job;
     int r = get_job(cli, &job, err);
     if (r != 0)
@@ -164,16 +156,14 @@ static int run_job_runs(struct cli *cli, struct error *err)
     struct json_tree *all = json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL);
     JSON_TREE_FOREACH (json_tree_get(job, "activeRuns"), run)
         json_tree_add(all, json_tree_copy(cli->arena, run));
-    for (size_t i = 0; i < ARRAY_COUNT(lists); i++)
-        JSON_TREE_FOREACH (json_tree_get(json_tree_get(job, "history"), lists[i]), ended)
+    for (size_t i = 0; i < ARRAY_COUNT(ended_lists); i++)
+        JSON_TREE_FOREACH (json_tree_get(json_tree_get(job, "history"), ended_lists[i]), ended)
             json_tree_add(all, json_tree_copy(cli->arena, ended));
     if (cli->output == CLI_JSON) {
-        cli_app_put_json(all);
+        cli_app_put_json(cli, all);
     } else if (cli->ids_only) {
         JSON_TREE_FOREACH (all, one) {
-            const char *id = json_tree_text(one, "id");
-            cli_write(id, strlen(id));
-            cli_write("\n", 1);
+            cli_print("%s\n", json_tree_text(one, "id"));
         }
     } else {
         put_runs(cli, job);
@@ -235,12 +225,6 @@ static int look_at_run(struct cli *cli, void *ctx, bool *ret_is_over, struct err
                       : 0;
 }
 
-static int wait_for_run(struct cli *cli, const char *id, struct error *err)
-{
-    const char *target = path_of(cli, arena_printf(cli->arena, "/runs/%s", id));
-    return cli_app_look_on(cli, look_at_run, (void *)(uintptr_t)target, err);
-}
-
 static int run_job_run(struct cli *cli, struct error *err)
 {
     struct json_tree *run;
@@ -248,10 +232,12 @@ static int run_job_run(struct cli *cli, struct error *err)
     if (r != 0)
         return r;
     const char *id = json_tree_text(run, "id");
-    cli_write(id, strlen(id));
-    cli_write("\n", 1);
+    cli_print("%s\n", id);
     cli_flush();
-    return cli_has_flag(cli, "wait") ? wait_for_run(cli, id, err) : 0;
+    if (!cli_has_flag(cli, "wait"))
+        return 0;
+    const char *target = path_of(cli, arena_printf(cli->arena, "/runs/%s", id));
+    return cli_app_look_on(cli, look_at_run, (void *)(uintptr_t)target, err);
 }
 
 static int run_job_stop(struct cli *cli, struct error *err)
@@ -279,8 +265,7 @@ static int run_job_stop(struct cli *cli, struct error *err)
 
 static int run_job_remove(struct cli *cli, struct error *err)
 {
-    int r = cli_confirm(cli, arena_printf(cli->arena, "Remove %s and end its runs?", cli->words[0]),
-                        err);
+    int r = cli_confirm(cli, err, "Remove %s and end its runs?", cli->words[0]);
     if (r == 0)
         r = cli_app_ask(cli, "DELETE", path_of(cli, "?stopCurrentJobRuns=true"), NULL, NULL, err);
     if (r == 0)
@@ -293,12 +278,12 @@ static int run_job_remove(struct cli *cli, struct error *err)
 // The last task of the newest run, or of the one that is named.
 static const char *find_task(const struct cli *cli, const struct json_tree *job)
 {
-    static const char *const lists[] = {"successfulFinishedRuns", "failedFinishedRuns"};
     const struct json_tree *history = json_tree_get(job, "history");
     const char *newest = "", *task = NULL;
-    for (size_t i = 0; i <= ARRAY_COUNT(lists); i++) {
-        const struct json_tree *list = i < ARRAY_COUNT(lists) ? json_tree_get(history, lists[i])
-                                                              : json_tree_get(job, "activeRuns");
+    for (size_t i = 0; i <= ARRAY_COUNT(ended_lists); i++) {
+        const struct json_tree *list = i < ARRAY_COUNT(ended_lists)
+                                           ? json_tree_get(history, ended_lists[i])
+                                           : json_tree_get(job, "activeRuns");
         JSON_TREE_FOREACH (list, run) {
             const struct json_tree *last = json_tree_get(run, "tasks")->last;
             const char *id = json_tree_text(run, "id");

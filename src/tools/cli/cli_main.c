@@ -333,18 +333,6 @@ static int complain(struct cli *cli, int code, const struct error *err)
     return (int)cli_exit_status(code);
 }
 
-static int print_help(struct cli *cli)
-{
-    AUTO_BUF struct buf out = BUF_INIT;
-    if (cli->command != NULL)
-        cli_put_help(cli->command, cli->width, &out);
-    else
-        cli_put_overview(cli->words[0], cli->width, &out);
-    cli_write(out.data, out.size);
-    cli_flush();
-    return CLI_DONE;
-}
-
 static int run(struct cli *cli, int argc, char **argv)
 {
     struct error err = {0};
@@ -359,8 +347,14 @@ static int run(struct cli *cli, int argc, char **argv)
         return status;
     }
     if (wants_help) {
-        // Nobody asked for it who only forgot to name a command.
-        return print_help(cli) + (argc == 1 ? CLI_USAGE : 0);
+        AUTO_BUF struct buf out = BUF_INIT;
+        if (cli->command != NULL)
+            cli_put_help(cli->command, cli->width, &out);
+        else
+            cli_put_overview(cli->words[0], cli->width, &out);
+        cli_write(out.data, out.size);
+        cli_flush();
+        return argc == 1 ? CLI_USAGE : CLI_DONE; // a bare `mesos` is a usage error
     }
     if (config_code < 0 && !cli->command->needs_no_master)
         return complain(cli, config_code, &config_err);

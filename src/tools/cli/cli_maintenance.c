@@ -46,25 +46,11 @@ static const char *name_of(struct arena *arena, const Mesos__V1__MachineID *mach
 static int get_schedule(struct cli *cli, schedule_message **ret, struct error *err)
 {
     Mesos__V1__Master__Response *response;
-    int r = cli_master_look(cli, MESOS__V1__MASTER__CALL__TYPE__GET_MAINTENANCE_SCHEDULE, &response,
-                            err);
+    int r = cli_master_call(cli, MASTER_CALL(GET_MAINTENANCE_SCHEDULE), &response, err);
     if (r == 0 && response->get_maintenance_schedule == NULL)
         return error_set(err, CLI_ERROR_FAILED, "The master's answer holds no schedule");
     if (r == 0)
         *ret = response->get_maintenance_schedule->schedule;
-    return r;
-}
-
-static int get_status(struct cli *cli, Mesos__V1__Maintenance__ClusterStatus **ret,
-                      struct error *err)
-{
-    Mesos__V1__Master__Response *response;
-    int r =
-        cli_master_look(cli, MESOS__V1__MASTER__CALL__TYPE__GET_MAINTENANCE_STATUS, &response, err);
-    if (r == 0 && response->get_maintenance_status == NULL)
-        return error_set(err, CLI_ERROR_FAILED, "The master's answer holds no status");
-    if (r == 0)
-        *ret = response->get_maintenance_status->status;
     return r;
 }
 
@@ -117,21 +103,8 @@ static void add_machine(struct cli *cli, struct cli_table *table, const window_m
     cli_table_add(table, answers_of(arena, draining));
 }
 
-static void put_ids(struct cli *cli, const schedule_message *schedule)
-{
-    for (size_t i = 0; i < schedule->n_windows; i++) {
-        for (size_t j = 0; j < schedule->windows[i]->n_machine_ids; j++) {
-            const char *name = name_of(cli->arena, schedule->windows[i]->machine_ids[j]);
-            cli_write(name, strlen(name));
-            cli_write("\n", 1);
-        }
-    }
-}
-
-static int show(struct cli *cli,
-                const ProtobufCMessage *(*pick)(const schedule_message *schedule,
-                                                const void *status),
-                struct error *err)
+// The table is the same for both commands. As JSON, `is_status` picks status or schedule.
+static int show(struct cli *cli, bool is_status, struct error *err)
 {
     static const struct cli_column columns[] = {{"MACHINE", CLI_COLUMN_TEXT},
                                                 {"MODE", CLI_COLUMN_STATE},
@@ -139,45 +112,36 @@ static int show(struct cli *cli,
                                                 {"FOR", CLI_COLUMN_NUMBER},
                                                 {"ANSWERS", CLI_COLUMN_TEXT}};
     schedule_message *schedule = NULL;
-    Mesos__V1__Maintenance__ClusterStatus *status = NULL;
+    Mesos__V1__Master__Response *response;
     int r = get_schedule(cli, &schedule, err);
     if (r == 0)
-        r = get_status(cli, &status, err);
+        r = cli_master_call(cli, MASTER_CALL(GET_MAINTENANCE_STATUS), &response, err);
     if (r != 0)
         return r;
+    if (response->get_maintenance_status == NULL)
+        return error_set(err, CLI_ERROR_FAILED, "The master's answer holds no status");
+    const Mesos__V1__Maintenance__ClusterStatus *status = response->get_maintenance_status->status;
     if (cli->output == CLI_JSON) {
-        cli_json_put(pick(schedule, status));
-        return 0;
-    }
-    if (cli->ids_only) {
-        put_ids(cli, schedule);
+        cli_json_put(is_status ? &status->base : &schedule->base);
         return 0;
     }
     struct cli_table *table = cli_table_new(cli, columns, ARRAY_COUNT(columns));
     for (size_t i = 0; i < schedule->n_windows; i++) {
         const window_message *window = schedule->windows[i];
         for (size_t j = 0; j < window->n_machine_ids; j++)
-            add_machine(cli, table, window, window->machine_ids[j], status);
+            if (cli->ids_only)
+                cli_print("%s\n", name_of(cli->arena, window->machine_ids[j]));
+            else
+                add_machine(cli, table, window, window->machine_ids[j], status);
     }
-    cli_table_print_or(table, "No maintenance is scheduled.");
+    if (!cli->ids_only)
+        cli_table_print_or(table, "No maintenance is scheduled.");
     return 0;
-}
-
-static const ProtobufCMessage *pick_status(const schedule_message *schedule, const void *status)
-{
-    (void)schedule;
-    return &((const Mesos__V1__Maintenance__ClusterStatus *)status)->base;
-}
-
-static const ProtobufCMessage *pick_schedule(const schedule_message *schedule, const void *status)
-{
-    (void)status;
-    return &schedule->base;
 }
 
 static int run_maintenance_status(struct cli *cli, struct error *err)
 {
-    return show(cli, pick_status, err);
+    return show(cli, true, err);
 }
 
 // ---- which machines ----
@@ -222,15 +186,19 @@ static int read_machine(struct cli *cli, const char *text, const schedule_messag
     return r;
 }
 
-static int read_machines(struct cli *cli, const schedule_message *schedule,
+// Fetches the schedule, and resolves the command's words to machines.
+static int read_machines(struct cli *cli, schedule_message **ret_schedule,
                          struct machines *ret_machines, struct error *err)
 {
+    int r = get_schedule(cli, ret_schedule, err);
+    if (r != 0)
+        return r;
     struct machines machines = {
         arena_calloc(cli->arena, cli->word_count + 1, sizeof(machines.items[0])), 0};
     for (size_t i = 0; i < cli->word_count; i++) {
         Mesos__V1__MachineID *machine =
             WIRE_NEW(cli->arena, Mesos__V1__MachineID, mesos__v1__machine_id);
-        int r = read_machine(cli, cli->words[i], schedule, machine, err);
+        r = read_machine(cli, cli->words[i], *ret_schedule, machine, err);
         if (r != 0)
             return r;
         if (!holds(&machines, machine))
@@ -240,16 +208,17 @@ static int read_machines(struct cli *cli, const schedule_message *schedule,
     return 0;
 }
 
-static void tell(struct cli *cli, const struct machines *machines, const char *verb,
-                 const char *text)
+// Sends a call about these machines, and reports it for each.
+static int send_call(struct cli *cli, const Mesos__V1__Master__Call *call,
+                     const struct machines *machines, const char *verb, const char *text,
+                     struct error *err)
 {
-    for (size_t i = 0; i < machines->count; i++) {
+    int r = cli_master_call(cli, call, NULL, err);
+    for (size_t i = 0; r == 0 && i < machines->count; i++) {
         const char *name = name_of(cli->arena, machines->items[i]);
-        if (cli->output == CLI_JSON)
-            cli_json_put_done("machine", name, verb);
-        else
-            cli_say(cli, "Machine %s %s", name, text);
+        cli_done(cli, "machine", name, verb, "Machine %s %s", name, text);
     }
+    return r;
 }
 
 // ---- schedule ----
@@ -300,18 +269,6 @@ static void take_out(struct arena *arena, schedule_message *schedule,
     schedule->windows = windows;
 }
 
-static int update_schedule(struct cli *cli, schedule_message *schedule, struct error *err)
-{
-    Mesos__V1__Master__Call__UpdateMaintenanceSchedule body =
-        MESOS__V1__MASTER__CALL__UPDATE_MAINTENANCE_SCHEDULE__INIT;
-    Mesos__V1__Master__Call call = MESOS__V1__MASTER__CALL__INIT;
-    body.schedule = schedule;
-    call.has_type = true;
-    call.type = MESOS__V1__MASTER__CALL__TYPE__UPDATE_MAINTENANCE_SCHEDULE;
-    call.update_maintenance_schedule = &body;
-    return cli_master_call(cli, &call, NULL, err);
-}
-
 static int check_scheduled(struct cli *cli, const schedule_message *schedule,
                            const struct machines *machines, struct error *err)
 {
@@ -357,7 +314,7 @@ static int run_maintenance_schedule(struct cli *cli, struct error *err)
     if (cli->word_count == 0) {
         return start != NULL || duration != NULL || removes
                    ? error_set(err, CLI_ERROR_USAGE, "No MACHINE is named")
-                   : show(cli, pick_schedule, err);
+                   : show(cli, false, err);
     }
     if (removes && (start != NULL || duration != NULL))
         return error_set(err, CLI_ERROR_USAGE, "--remove takes no --start and no --duration");
@@ -368,9 +325,7 @@ static int run_maintenance_schedule(struct cli *cli, struct error *err)
     if (r == 0 && duration != NULL)
         r = cli_read_duration("duration", duration, &duration_ns, err);
     if (r == 0)
-        r = get_schedule(cli, &schedule, err);
-    if (r == 0)
-        r = read_machines(cli, schedule, &machines, err);
+        r = read_machines(cli, &schedule, &machines, err);
     if (r == 0 && removes)
         r = check_scheduled(cli, schedule, &machines, err);
     if (r != 0)
@@ -380,12 +335,13 @@ static int run_maintenance_schedule(struct cli *cli, struct error *err)
         schedule->windows[schedule->n_windows++] =
             make_window(cli->arena, &machines, start_ns, duration != NULL ? &duration_ns : NULL);
     }
-    r = update_schedule(cli, schedule, err);
-    if (r == 0) {
-        tell(cli, &machines, removes ? "unschedule" : "schedule",
-             removes ? "is out of the schedule" : "is scheduled");
-    }
-    return r;
+    Mesos__V1__Master__Call__UpdateMaintenanceSchedule body =
+        MESOS__V1__MASTER__CALL__UPDATE_MAINTENANCE_SCHEDULE__INIT;
+    body.schedule = schedule;
+    return send_call(cli,
+                     MASTER_CALL(UPDATE_MAINTENANCE_SCHEDULE, .update_maintenance_schedule = &body),
+                     &machines, removes ? "unschedule" : "schedule",
+                     removes ? "is out of the schedule" : "is scheduled", err);
 }
 
 // ---- start, stop ----
@@ -394,53 +350,35 @@ static int run_maintenance_start(struct cli *cli, struct error *err)
 {
     schedule_message *schedule = NULL;
     struct machines machines;
-    int r = get_schedule(cli, &schedule, err);
-    if (r == 0)
-        r = read_machines(cli, schedule, &machines, err);
+    int r = read_machines(cli, &schedule, &machines, err);
     if (r == 0)
         r = check_scheduled(cli, schedule, &machines, err);
     if (r == 0) {
-        r = cli_confirm(cli,
-                        arena_printf(cli->arena, "Take down %zu machine%s, with all tasks there?",
-                                     machines.count, machines.count == 1 ? "" : "s"),
-                        err);
+        r = cli_confirm(cli, err, "Take down %zu machine%s, with all tasks there?", machines.count,
+                        machines.count == 1 ? "" : "s");
     }
     if (r != 0)
         return r;
     Mesos__V1__Master__Call__StartMaintenance body =
         MESOS__V1__MASTER__CALL__START_MAINTENANCE__INIT;
-    Mesos__V1__Master__Call call = MESOS__V1__MASTER__CALL__INIT;
     body.machines = machines.items;
     body.n_machines = machines.count;
-    call.has_type = true;
-    call.type = MESOS__V1__MASTER__CALL__TYPE__START_MAINTENANCE;
-    call.start_maintenance = &body;
-    r = cli_master_call(cli, &call, NULL, err);
-    if (r == 0)
-        tell(cli, &machines, "start", "is down");
-    return r;
+    return send_call(cli, MASTER_CALL(START_MAINTENANCE, .start_maintenance = &body), &machines,
+                     "start", "is down", err);
 }
 
 static int run_maintenance_stop(struct cli *cli, struct error *err)
 {
     schedule_message *schedule = NULL;
     struct machines machines;
-    int r = get_schedule(cli, &schedule, err);
-    if (r == 0)
-        r = read_machines(cli, schedule, &machines, err);
+    int r = read_machines(cli, &schedule, &machines, err);
     if (r != 0)
         return r;
     Mesos__V1__Master__Call__StopMaintenance body = MESOS__V1__MASTER__CALL__STOP_MAINTENANCE__INIT;
-    Mesos__V1__Master__Call call = MESOS__V1__MASTER__CALL__INIT;
     body.machines = machines.items;
     body.n_machines = machines.count;
-    call.has_type = true;
-    call.type = MESOS__V1__MASTER__CALL__TYPE__STOP_MAINTENANCE;
-    call.stop_maintenance = &body;
-    r = cli_master_call(cli, &call, NULL, err);
-    if (r == 0)
-        tell(cli, &machines, "stop", "may come back");
-    return r;
+    return send_call(cli, MASTER_CALL(STOP_MAINTENANCE, .stop_maintenance = &body), &machines,
+                     "stop", "may come back", err);
 }
 
 // ---- the commands ----

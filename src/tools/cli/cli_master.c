@@ -92,40 +92,27 @@ static int ask_around(struct cli *cli, struct cli_request *request, struct cli_a
     // Not in the arena: a stream of events clears that while it runs.
     AUTO_FREE char *copy = mem_strdup(cli->master);
     char *rest = copy;
-    struct buf why = BUF_INIT;
-    int r = 0;
+    AUTO_BUF struct buf why = BUF_INIT;
     size_t count = 0;
     for (char *text; (text = strsep(&rest, ",")) != NULL;) {
         struct address address;
         struct error one;
-        if (++count > ADDRESSES_MAX) {
-            r = error_set(err, CLI_ERROR_USAGE, "--master names more than %d addresses",
-                          ADDRESSES_MAX);
-            break;
-        }
-        r = address_parse_master(text_trim(text), &address, err);
-        if (r < 0) {
-            r = cli_wrap(err, CLI_ERROR_USAGE, "The master from %s", cli->master_source);
-            break;
-        }
-        r = tls_start_client(environ, address.is_tls, err);
-        if (r < 0) {
-            r = cli_wrap(err, CLI_ERROR_USAGE, "TLS");
-            break;
-        }
-        r = ask_at(cli, &address, request, ret_answer, &one);
+        if (++count > ADDRESSES_MAX)
+            return error_set(err, CLI_ERROR_USAGE, "--master names more than %d addresses",
+                             ADDRESSES_MAX);
+        if (address_parse_master(text_trim(text), &address, err) < 0)
+            return cli_wrap(err, CLI_ERROR_USAGE, "The master from %s", cli->master_source);
+        if (tls_start_client(environ, address.is_tls, err) < 0)
+            return cli_wrap(err, CLI_ERROR_USAGE, "TLS");
+        int r = ask_at(cli, &address, request, ret_answer, &one);
         if (r == 0)
-            break;
+            return 0;
+        if (r < 0 && (r != CLI_ERROR_UNREACHABLE || ret_answer->has_begun))
+            return error_set(err, r, "%s", one.text);
         buf_printf(&why, "%s%s", why.size > 0 ? "; " : "", one.text);
-        if (r < 0 && (r != CLI_ERROR_UNREACHABLE || ret_answer->has_begun)) {
-            r = error_set(err, r, "%s", one.text);
-            break;
-        }
-        r = error_set(err, CLI_ERROR_UNREACHABLE, "Cannot reach a leading master (%s, from %s): %s",
-                      cli->master, cli->master_source, why.data);
     }
-    buf_free(&why);
-    return r;
+    return error_set(err, CLI_ERROR_UNREACHABLE, "Cannot reach a leading master (%s, from %s): %s",
+                     cli->master, cli->master_source, why.data);
 }
 
 int cli_master_ask(struct cli *cli, struct cli_request *request, struct cli_answer *ret_answer,
@@ -139,11 +126,10 @@ int cli_master_ask(struct cli *cli, struct cli_request *request, struct cli_answ
         if (tls_start_client(environ, false, err) < 0)
             return cli_wrap(err, CLI_ERROR_USAGE, "TLS");
         r = find_elected(cli, err);
-        if (r < 0) {
+        if (r < 0)
             return r == -EINVAL
                        ? cli_wrap(err, CLI_ERROR_USAGE, "The master from %s", cli->master_source)
                        : r;
-        }
     }
     if (cli->has_leader) {
         struct address leader = cli->leader;
@@ -203,13 +189,15 @@ int cli_master_call(struct cli *cli, const Mesos__V1__Master__Call *call,
                            (ProtobufCMessage **)ret_response, err);
 }
 
-int cli_master_look(struct cli *cli, Mesos__V1__Master__Call__Type type,
-                    Mesos__V1__Master__Response **ret_response, struct error *err)
+int cli_agent_ask(struct cli *cli, struct cli_request *request, struct cli_answer *ret_answer,
+                  struct error *err)
 {
-    Mesos__V1__Master__Call call = MESOS__V1__MASTER__CALL__INIT;
-    call.has_type = true;
-    call.type = type;
-    return cli_master_call(cli, &call, ret_response, err);
+    request->connect_ms = cli->config.agent_timeout_s * 1000;
+    request->principal = cli->config.agent_principal;
+    request->secret = cli->config.agent_secret;
+    int r = cli_http_ask(cli, request, ret_answer, err);
+    return r < 0 ? cli_wrap(err, r, "Cannot reach the agent")
+                 : cli_http_check(ret_answer, "The agent", err);
 }
 
 int cli_agent_call(struct cli *cli, const struct address *address,
@@ -223,17 +211,11 @@ int cli_agent_call(struct cli *cli, const struct address *address,
         .target = API,
         .content_type = CONTENT_PROTOBUF_NAME,
         .accept = CONTENT_PROTOBUF_NAME,
-        .connect_ms = cli->config.agent_timeout_s * 1000,
-        .principal = cli->config.agent_principal,
-        .secret = cli->config.agent_secret,
         .body = body.data,
         .body_size = body.size,
     };
     struct cli_answer answer;
-    int r = cli_http_ask(cli, &request, &answer, err);
-    if (r < 0)
-        return cli_wrap(err, r, "Cannot reach the agent");
-    r = cli_http_check(&answer, "The agent", err);
+    int r = cli_agent_ask(cli, &request, &answer, err);
     return r != 0 ? r
                   : decode(cli, &mesos__v1__agent__response__descriptor, &answer,
                            (ProtobufCMessage **)ret_response, err);
@@ -274,11 +256,8 @@ int cli_master_walk_tasks(struct cli *cli, cli_task_fn *on_task, void *ctx, stru
         {CLI_TASKS_UNREACHABLE, &mesos__v1__task__descriptor},
         {CLI_TASKS_COMPLETED, &mesos__v1__task__descriptor},
     };
-    Mesos__V1__Master__Call call = MESOS__V1__MASTER__CALL__INIT;
-    call.has_type = true;
-    call.type = MESOS__V1__MASTER__CALL__TYPE__GET_TASKS;
     struct cli_answer answer;
-    int r = call_master(cli, &call, &answer, err);
+    int r = call_master(cli, MASTER_CALL(GET_TASKS), &answer, err);
     if (r != 0)
         return r;
     struct task_walk walk = {on_task, ctx};
@@ -290,21 +269,13 @@ int cli_master_walk_tasks(struct cli *cli, cli_task_fn *on_task, void *ctx, stru
 struct agents {
     struct arena *arena;
     Mesos__V1__Master__Response__GetAgents__Agent **items;
-    size_t count, capacity;
+    size_t count;
 };
 
 static void on_agent_message(void *ctx, unsigned number, const ProtobufCMessage *message)
 {
     (void)number;
     struct agents *agents = ctx;
-    if (agents->count + 1 >= agents->capacity) {
-        size_t capacity = agents->capacity * 2 + 16;
-        void **items = arena_calloc(agents->arena, capacity, sizeof(items[0]));
-        if (agents->count > 0)
-            memcpy(items, agents->items, agents->count * sizeof(items[0]));
-        agents->items = (void *)items;
-        agents->capacity = capacity;
-    }
     agents->items[agents->count++] = (void *)wire_copy(agents->arena, message);
 }
 
@@ -314,18 +285,15 @@ int cli_master_agents(struct cli *cli, Mesos__V1__Master__Response__GetAgents__A
     static const unsigned path[] = {10, 0}; // get_agents
     static const struct cli_walk_list lists[] = {
         {1, &mesos__v1__master__response__get_agents__agent__descriptor}};
-    Mesos__V1__Master__Call call = MESOS__V1__MASTER__CALL__INIT;
-    call.has_type = true;
-    call.type = MESOS__V1__MASTER__CALL__TYPE__GET_AGENTS;
     struct cli_answer answer;
-    int r = call_master(cli, &call, &answer, err);
+    int r = call_master(cli, MASTER_CALL(GET_AGENTS), &answer, err);
+    if (r != 0)
+        return r;
     struct agents agents = {.arena = cli->arena};
-    agents.items = arena_calloc(cli->arena, 1, sizeof(agents.items[0]));
+    size_t count = cli_walk_count(answer.body, answer.size, path, 1);
+    agents.items = arena_calloc(cli->arena, count + 1, sizeof(agents.items[0]));
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    if (r == 0) {
-        r = cli_walk(answer.body, answer.size, path, lists, 1, arena, on_agent_message, &agents,
-                     err);
-    }
+    r = cli_walk(answer.body, answer.size, path, lists, 1, arena, on_agent_message, &agents, err);
     *ret_agents = agents.items;
     *ret_count = agents.count;
     return r;
@@ -335,7 +303,7 @@ int cli_master_frameworks(struct cli *cli, Mesos__V1__Master__Response__GetFrame
                           struct error *err)
 {
     Mesos__V1__Master__Response *response;
-    int r = cli_master_look(cli, MESOS__V1__MASTER__CALL__TYPE__GET_FRAMEWORKS, &response, err);
+    int r = cli_master_call(cli, MASTER_CALL(GET_FRAMEWORKS), &response, err);
     if (r == 0 && response->get_frameworks == NULL)
         return error_set(err, CLI_ERROR_FAILED, "The master's answer holds no frameworks");
     if (r == 0)

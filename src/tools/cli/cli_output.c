@@ -36,6 +36,22 @@ void cli_write(const void *data, size_t size)
         no_reader();
 }
 
+void cli_print(const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    if (vprintf(format, args) < 0)
+        no_reader();
+    va_end(args);
+}
+
+int cli_write_body(void *ctx, const void *data, size_t size)
+{
+    (void)ctx;
+    cli_write(data, size);
+    return 0;
+}
+
 void cli_flush(void)
 {
     if (fflush(stdout) != 0)
@@ -45,16 +61,6 @@ void cli_flush(void)
 static void put(const char *text)
 {
     cli_write(text, strlen(text));
-}
-
-static void put_spaces(size_t count)
-{
-    static const char spaces[] = "                                ";
-    while (count > 0) {
-        size_t now = count < sizeof(spaces) - 1 ? count : sizeof(spaces) - 1;
-        cli_write(spaces, now);
-        count -= now;
-    }
 }
 
 // ---- tables ----
@@ -88,8 +94,7 @@ void cli_table_add(struct cli_table *table, const char *text)
         table->cells = cells;
         table->capacity = capacity;
     }
-    const char *clean = text != NULL && text[0] != '\0' ? cli_clean(arena, text) : "-";
-    table->cells[table->count++] = arena_strdup(arena, clean);
+    table->cells[table->count++] = text != NULL && text[0] != '\0' ? cli_clean(arena, text) : "-";
 }
 
 void cli_table_addf(struct cli_table *table, const char *format, ...)
@@ -207,17 +212,14 @@ static void put_cell(const struct cli_table *table, size_t column, const char *t
     bool is_right = table->columns[column].kind == CLI_COLUMN_NUMBER;
     bool is_last = column + 1 == table->shown_count;
     if (is_right)
-        put_spaces(pad);
-    if (colour != NULL) {
-        put("\033[");
-        put(colour);
-        put("m");
-    }
+        cli_print("%*s", (int)pad, "");
+    if (colour != NULL)
+        cli_print("\033[%sm", colour);
     put_cut(text, width);
     if (colour != NULL)
         put("\033[0m");
     if (!is_right && !is_last)
-        put_spaces(pad);
+        cli_print("%*s", (int)pad, "");
     put(is_last ? "\n" : GAP);
 }
 
@@ -230,16 +232,12 @@ void cli_table_print(struct cli_table *table)
     bool has_colours = table->cli->has_colours;
     for (size_t c = 0; c < table->shown_count; c++)
         put_cell(table, c, table->columns[c].title, widths[c], has_colours ? "1" : NULL);
-    for (size_t i = 0, c = 0; i < table->count; i++, c = c < table->column_count ? c : 0) {
-        if (c >= table->shown_count) {
-            c++;
-            continue;
+    for (size_t row = 0; row < table->count; row += table->column_count) {
+        for (size_t c = 0; c < table->shown_count && row + c < table->count; c++) {
+            const char *text = table->cells[row + c];
+            bool is_coloured = has_colours && table->columns[c].kind == CLI_COLUMN_STATE;
+            put_cell(table, c, text, widths[c], is_coloured ? colour_of(text) : NULL);
         }
-        const char *colour = has_colours && table->columns[c].kind == CLI_COLUMN_STATE
-                                 ? colour_of(table->cells[i])
-                                 : NULL;
-        put_cell(table, c, table->cells[i], widths[c], colour);
-        c++;
     }
     cli_flush();
 }
@@ -258,13 +256,10 @@ void cli_field(struct cli *cli, const char *name, const char *value)
 {
     if (value == NULL || value[0] == '\0')
         return;
-    put(cli->has_colours ? "\033[1m" : "");
-    put(name);
-    put(cli->has_colours ? ":\033[0m" : ":");
+    cli_print(cli->has_colours ? "\033[1m%s:\033[0m" : "%s:", name);
     size_t width = strlen(name) + 1;
-    put_spaces(width < FIELD_WIDTH ? FIELD_WIDTH - width : 1);
-    put(cli_clean(cli->arena, value));
-    put("\n");
+    cli_print("%*s%s\n", width < FIELD_WIDTH ? (int)(FIELD_WIDTH - width) : 1, "",
+              cli_clean(cli->arena, value));
 }
 
 void cli_fieldf(struct cli *cli, const char *name, const char *format, ...)
@@ -279,9 +274,7 @@ void cli_fieldf(struct cli *cli, const char *name, const char *format, ...)
 
 void cli_heading(struct cli *cli, const char *text)
 {
-    put(cli->has_colours ? "\n\033[1m" : "\n");
-    put(text);
-    put(cli->has_colours ? "\033[0m\n" : "\n");
+    cli_print(cli->has_colours ? "\n\033[1m%s\033[0m\n" : "\n%s\n", text);
 }
 
 void cli_say(const struct cli *cli, const char *format, ...)
@@ -293,72 +286,55 @@ void cli_say(const struct cli *cli, const char *format, ...)
     va_start(args, format);
     buf_vprintf(&text, format, args);
     va_end(args);
-    put(cli_clean(cli->arena, text.data));
-    put("\n");
+    cli_print("%s\n", cli_clean(cli->arena, text.data));
     cli_flush();
 }
 
-// ---- JSON ----
-
-void cli_json_list_open(struct cli_json_list *list)
+void cli_done(const struct cli *cli, const char *key, const char *id, const char *verb,
+              const char *format, ...)
 {
-    list->has_items = false;
-}
-
-void cli_json_list_put_text(struct cli_json_list *list, const char *text)
-{
-    put(list->has_items ? ",\n" : "[\n");
-    list->has_items = true;
-    put(text);
-}
-
-void cli_json_list_put(struct cli_json_list *list, const ProtobufCMessage *message)
-{
-    AUTO_BUF struct buf out = BUF_INIT;
-    wire_json_encode(message, &out);
-    cli_json_list_put_text(list, out.data);
-}
-
-void cli_json_list_close(struct cli_json_list *list)
-{
-    put(list->has_items ? "\n]\n" : "[]\n");
-    cli_flush();
+    AUTO_BUF struct buf text = BUF_INIT;
+    if (cli->output != CLI_JSON) {
+        va_list args;
+        va_start(args, format);
+        buf_vprintf(&text, format, args);
+        va_end(args);
+        cli_say(cli, "%s", text.data);
+        return;
+    }
+    struct json_writer w;
+    json_begin(&w, &text);
+    json_object_open(&w);
+    json_key_string(&w, key, id);
+    json_key_string(&w, "done", verb);
+    json_object_close(&w);
+    cli_print("%s\n", text.data);
 }
 
 void cli_json_put(const ProtobufCMessage *message)
 {
     AUTO_BUF struct buf out = BUF_INIT;
     wire_json_encode(message, &out);
-    buf_putc(&out, '\n');
-    cli_write(out.data, out.size);
-    cli_flush();
-}
-
-void cli_json_put_done(const char *key, const char *id, const char *done)
-{
-    AUTO_BUF struct buf out = BUF_INIT;
-    struct json_writer w;
-    json_begin(&w, &out);
-    json_object_open(&w);
-    json_key_string(&w, key, id);
-    json_key_string(&w, "done", done);
-    json_object_close(&w);
-    buf_putc(&out, '\n');
-    cli_write(out.data, out.size);
+    cli_print("%s\n", out.data);
     cli_flush();
 }
 
 // ---- questions ----
 
-int cli_confirm(struct cli *cli, const char *question, struct error *err)
+int cli_confirm(struct cli *cli, struct error *err, const char *format, ...)
 {
     if (cli_has_flag(cli, "yes"))
         return 0;
+    AUTO_BUF struct buf text = BUF_INIT;
+    va_list args;
+    va_start(args, format);
+    buf_vprintf(&text, format, args);
+    va_end(args);
     if (!isatty(STDIN_FILENO) || !isatty(STDERR_FILENO)) {
         return error_set(err, CLI_ERROR_USAGE, "%s There is no terminal to ask at: give --yes",
-                         question);
+                         text.data);
     }
-    fprintf(stderr, "%s [y/N] ", cli_clean(cli->arena, question));
+    fprintf(stderr, "%s [y/N] ", cli_clean(cli->arena, text.data));
     char answer[16];
     if (fgets(answer, sizeof(answer), stdin) == NULL || (answer[0] != 'y' && answer[0] != 'Y'))
         return error_set(err, CLI_ERROR_FAILED, "Nothing was done");
@@ -370,29 +346,27 @@ int cli_confirm(struct cli *cli, const char *question, struct error *err)
 void cli_list_open(struct cli_list *list, struct cli *cli, const struct cli_column *columns,
                    size_t column_count)
 {
-    list->cli = cli;
-    list->table = cli_table_new(cli, columns, column_count);
-    cli_json_list_open(&list->json);
+    *list = (struct cli_list){.cli = cli, .table = cli_table_new(cli, columns, column_count)};
 }
 
 bool cli_list_put(struct cli_list *list, const char *id, const ProtobufCMessage *message)
 {
     if (list->cli->output == CLI_JSON) {
-        cli_json_list_put(&list->json, message);
-        return false;
+        AUTO_BUF struct buf out = BUF_INIT;
+        wire_json_encode(message, &out);
+        put(list->has_items ? ",\n" : "[\n");
+        cli_write(out.data, out.size);
+        list->has_items = true;
+    } else if (list->cli->ids_only) {
+        cli_print("%s\n", id);
     }
-    if (list->cli->ids_only) {
-        put(id);
-        put("\n");
-        return false;
-    }
-    return true;
+    return list->cli->output != CLI_JSON && !list->cli->ids_only;
 }
 
 void cli_list_close(struct cli_list *list, const char *text_if_empty)
 {
     if (list->cli->output == CLI_JSON)
-        cli_json_list_close(&list->json);
+        put(list->has_items ? "\n]\n" : "[]\n");
     else if (!list->cli->ids_only)
         cli_table_print_or(list->table, text_if_empty);
 }

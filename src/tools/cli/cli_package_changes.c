@@ -14,15 +14,6 @@
 
 // ---- changing ----
 
-static const char *tree_text(struct cli *cli, const struct json_tree *json)
-{
-    AUTO_BUF struct buf text = BUF_INIT;
-    struct json_writer w;
-    json_begin(&w, &text);
-    json_tree_put(&w, json);
-    return arena_strdup(cli->arena, text.data);
-}
-
 // For people: a member a line.
 static void put_pretty(const struct json_tree *json, int depth, struct buf *out)
 {
@@ -56,10 +47,8 @@ static void put_steps(struct cli *cli, const struct json_tree *plan)
         JSON_TREE_FOREACH (json_tree_get(step, "actions"), action) {
             const char *id = json_tree_text(action, "app");
             const char *what = json_tree_text(action, "action");
-            const char *line = arena_printf(
-                cli->arena, "%zu. %s %s\n", number, what[0] != '\0' ? what : "change",
-                cli_clean(cli->arena, id[0] != '\0' ? id : json_tree_text(action, "pod")));
-            cli_write(line, strlen(line));
+            cli_print("%zu. %s %s\n", number, what[0] != '\0' ? what : "change",
+                      cli_clean(cli->arena, id[0] != '\0' ? id : json_tree_text(action, "pod")));
         }
     }
 }
@@ -71,7 +60,8 @@ static int show_dry_run(struct cli *cli, const struct json_tree *group, struct e
     struct error trouble;
     const struct address *service;
     bool has_service = cli_app_service(cli, &service, &trouble) == 0;
-    int r = has_service ? cli_app_ask(cli, "PUT", target, tree_text(cli, group), &plan, err) : 0;
+    int r =
+        has_service ? cli_app_ask(cli, "PUT", target, cli_json_text(cli, group), &plan, err) : 0;
     if (r != 0)
         return r;
     if (cli->output == CLI_JSON) {
@@ -79,13 +69,12 @@ static int show_dry_run(struct cli *cli, const struct json_tree *group, struct e
         json_tree_set(both, "group", json_tree_copy(cli->arena, group));
         if (plan != NULL)
             json_tree_set(both, "plan", plan);
-        cli_app_put_json(both);
+        cli_app_put_json(cli, both);
         return 0;
     }
     AUTO_BUF struct buf text = BUF_INIT;
     put_pretty(group, 0, &text);
-    buf_putc(&text, '\n');
-    cli_write(text.data, text.size);
+    cli_print("%s\n", text.data);
     if (plan != NULL)
         put_steps(cli, plan);
     else if (!has_service)
@@ -98,20 +87,13 @@ static int change_group(struct cli *cli, const struct json_tree *group, const ch
                         struct error *err)
 {
     const char *target = cli_app_path(cli, "/v2/groups", json_tree_text(group, "id"), query);
-    const char *body = tree_text(cli, group);
+    const char *body = cli_json_text(cli, group);
     struct json_tree *json;
     int r = cli_app_ask(cli, "PUT", target, body, &json, err);
     if (r != 0 || cli_has_flag(cli, "no-wait"))
         return r;
     r = cli_app_wait(cli, json_tree_text(json, "deploymentId"), err);
     return r == 0 ? cli_app_check(cli, target, body, json_tree_text(json, "version"), err) : r;
-}
-
-static const char *url_of(struct cli *cli, const struct address *address)
-{
-    bool is_ipv6 = strchr(address->host, ':') != NULL;
-    return arena_printf(cli->arena, "%s://%s%s%s:%u", address->is_tls ? "https" : "http",
-                        is_ipv6 ? "[" : "", address->host, is_ipv6 ? "]" : "", address->port);
 }
 
 // As its tasks can say it: by ZooKeeper, or the leader by its own name. NULL: nobody knows. A
@@ -121,7 +103,7 @@ static const char *find_master(struct cli *cli)
     Mesos__V1__Master__Response *response;
     if (text_starts_with(cli->master, "zk://"))
         return strchr(cli->master, '@') == NULL ? cli->master : NULL;
-    if (cli_master_look(cli, MESOS__V1__MASTER__CALL__TYPE__GET_MASTER, &response, NULL) != 0 ||
+    if (cli_master_call(cli, MASTER_CALL(GET_MASTER), &response, NULL) != 0 ||
         response->get_master == NULL || response->get_master->master_info == NULL)
         return NULL;
     const Mesos__V1__MasterInfo *info = response->get_master->master_info;
@@ -136,8 +118,13 @@ static void add_places(struct cli *cli, const struct package *package, struct js
     const struct address *service;
     const char *master;
     if (package_uses(cli->arena, package, "service") && json_tree_find(given, "service") == NULL &&
-        cli_app_service(cli, &service, NULL) == 0)
-        json_tree_set(given, "service", cli_text_tree(cli, url_of(cli, service)));
+        cli_app_service(cli, &service, NULL) == 0) {
+        bool is_ipv6 = strchr(service->host, ':') != NULL;
+        const char *url =
+            arena_printf(cli->arena, is_ipv6 ? "%s://[%s]:%u" : "%s://%s:%u",
+                         service->is_tls ? "https" : "http", service->host, service->port);
+        json_tree_set(given, "service", cli_text_tree(cli, url));
+    }
     if (package_uses(cli->arena, package, "master") && json_tree_find(given, "master") == NULL &&
         (master = find_master(cli)) != NULL)
         json_tree_set(given, "master", cli_text_tree(cli, master));
@@ -306,7 +293,7 @@ static int finish(struct cli *cli, const struct package *package, const struct j
     if (r != 0)
         return r;
     if (cli->output == CLI_JSON)
-        cli_app_put_json(group);
+        cli_app_put_json(cli, group);
     else
         cli_say(cli, cli_has_flag(cli, "no-wait") ? "%s starts as %s" : "%s runs as %s",
                 package->name, id);
@@ -484,7 +471,7 @@ static int list_changes(struct cli *cli, const struct json_tree *installed,
                         struct json_tree **ret_changes, struct error *err)
 {
     struct json_tree *json, *changes = json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL);
-    const char *options = tree_text(cli, given);
+    const char *options = cli_json_text(cli, given);
     int r = cli_app_ask(cli, "GET", "/v2/apps", NULL, &json, err);
     if (r != 0)
         return r;
@@ -516,7 +503,7 @@ static int make_changes(struct cli *cli, const struct json_tree *changes, bool w
     const char *target = arena_printf(cli->arena, "/v2/apps?restart=false%s", force_of(cli, "&"));
     if (changes->count == 0)
         return 0;
-    int r = cli_app_ask(cli, "PUT", target, tree_text(cli, changes), &json, err);
+    int r = cli_app_ask(cli, "PUT", target, cli_json_text(cli, changes), &json, err);
     return r == 0 && waits ? cli_app_wait(cli, json_tree_text(json, "deploymentId"), err) : r;
 }
 
@@ -547,7 +534,7 @@ int cli_package_update(struct cli *cli, struct error *err)
     if (cli_has_flag(cli, "dry-run"))
         return show_dry_run(cli, group, err);
     const char *target = cli_app_path(cli, "/v2/groups", id, "?plan=true");
-    r = cli_app_ask(cli, "PUT", target, tree_text(cli, group), &plan, err); // is it accepted?
+    r = cli_app_ask(cli, "PUT", target, cli_json_text(cli, group), &plan, err); // is it accepted?
     if (r == 0)
         r = list_changes(cli, installed, given, group, &changes, err);
     if (r == 0)
@@ -658,26 +645,6 @@ static int ask_and_wait(struct cli *cli, const char *method, const char *target,
     return r == 0 ? cli_app_wait(cli, json_tree_text(json, "deploymentId"), err) : r;
 }
 
-// Of pods the answer does not name the deployment.
-static int change_pod(struct cli *cli, const char *method, const char *id, const char *body,
-                      struct error *err)
-{
-    int r = cli_app_ask(cli, method, cli_app_path(cli, "/v2/pods", id, ""), body, NULL, err);
-    return r == 0 ? cli_pod_wait(cli, id, err) : r;
-}
-
-static int take_down_pod(struct cli *cli, const char *id, struct json_tree *pod, bool has_data,
-                         struct error *err)
-{
-    if (!has_data)
-        return change_pod(cli, "DELETE", id, NULL, err);
-    struct json_tree *scaling = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL);
-    json_tree_set(scaling, "kind", json_tree_new(cli->arena, JSON_TREE_TEXT, "fixed"));
-    json_tree_set(scaling, "instances", json_tree_new_integer(cli->arena, 0));
-    json_tree_set(pod, "scaling", scaling);
-    return change_pod(cli, "PUT", id, tree_text(cli, pod), err);
-}
-
 // One of its apps, or pods: removed, or left without instances if it has data.
 static int take_down(struct cli *cli, const char *id, bool wants_data, struct error *err)
 {
@@ -690,11 +657,16 @@ static int take_down(struct cli *cli, const char *id, bool wants_data, struct er
         return r == CLI_ERROR_NOT_FOUND ? 0 : r; // it is gone already
     if (has_volumes(pod != NULL ? pod : json_tree_get(json, "app")) != wants_data)
         return 0;
-    if (pod != NULL)
-        r = take_down_pod(cli, id, pod, wants_data, err);
-    else
-        r = ask_and_wait(cli, wants_data ? "PUT" : "DELETE", target,
-                         wants_data ? "{\"instances\":0}" : NULL, err);
+    const char *method = wants_data ? "PUT" : "DELETE";
+    if (pod != NULL) {
+        cli_pod_set_instances(cli, pod, 0);
+        r = cli_app_ask(cli, method, target, wants_data ? cli_json_text(cli, pod) : NULL, NULL,
+                        err);
+        if (r == 0)
+            r = cli_pod_wait(cli, id, err); // the response for a pod names no deployment
+    } else {
+        r = ask_and_wait(cli, method, target, wants_data ? "{\"instances\":0}" : NULL, err);
+    }
     if (r == 0 && wants_data)
         cli_say(cli, "%s stays, without instances, as it has data", id);
     return r;
@@ -710,7 +682,7 @@ static int remove_group(struct cli *cli, const struct json_tree *installed, stru
     int r = add_others(cli, installed, rest, &has_others, err);
     if (r != 0)
         return r == CLI_ERROR_NOT_FOUND ? 0 : r; // it is gone already
-    return has_others ? ask_and_wait(cli, "PUT", target, tree_text(cli, rest), err)
+    return has_others ? ask_and_wait(cli, "PUT", target, cli_json_text(cli, rest), err)
                       : ask_and_wait(cli, "DELETE", target, NULL, err);
 }
 
@@ -722,9 +694,7 @@ int cli_package_uninstall(struct cli *cli, struct error *err)
     if (r != 0)
         return r;
     const char *id = json_tree_text(installed, "id");
-    r = cli_confirm(
-        cli, arena_printf(cli->arena, is_all ? "End %s and destroy its data?" : "End %s?", id),
-        err);
+    r = cli_confirm(cli, err, is_all ? "End %s and destroy its data?" : "End %s?", id);
     if (r == 0 && is_all)
         r = remove_group(cli, installed, err);
     for (int wants_data = 0; wants_data < 2 && !is_all; wants_data++)

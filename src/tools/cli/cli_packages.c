@@ -3,12 +3,12 @@
 // mesos package: what there is, and what is installed.
 
 #include <errno.h>
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/cli_commands.h"
@@ -23,19 +23,17 @@
 static const char *find_catalogue(struct cli *cli)
 {
     const char *given = cli_flag_value(cli, "catalogue");
-    char program[PATH_MAX];
     if (given != NULL)
         return given;
-    ssize_t size = readlink("/proc/self/exe", program, sizeof(program) - 1);
-    program[size > 0 ? size : 0] = '\0';
-    for (int i = 0; i < 2 && strrchr(program, '/') != NULL; i++)
-        *strrchr(program, '/') = '\0';
-    const char *build = arena_printf(cli->arena, "%s/build.ninja", program);
-    return access(build, F_OK) == 0 ? arena_printf(cli->arena, "%s/../catalogue", program)
-                                    : CATALOGUE_INSTALLED;
+    AUTO_FREE char *build = path_own_directory(); // its "bin" is cut off next
+    if (strrchr(build, '/') != NULL)
+        *strrchr(build, '/') = '\0';
+    bool is_build = access(arena_printf(cli->arena, "%s/build.ninja", build), F_OK) == 0;
+    return is_build ? arena_printf(cli->arena, "%s/../catalogue", build) : CATALOGUE_INSTALLED;
 }
 
-int cli_package_error(int code)
+// Maps an error code of package.h to one of this program.
+static int error_of(int code)
 {
     return code >= 0 ? code : code == -ENOENT ? CLI_ERROR_NOT_FOUND : CLI_ERROR_USAGE;
 }
@@ -46,7 +44,7 @@ int cli_package_read(struct cli *cli, const char *name, struct package *ret_pack
     const char *catalogue = find_catalogue(cli);
     int r = package_read(cli->arena, catalogue, name, ret_package, err);
     if (r != -ENOENT)
-        return cli_package_error(r);
+        return error_of(r);
     struct json_tree *names = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL);
     struct error error;
     if (package_list(cli->arena, catalogue, &names, &error) < 0)
@@ -125,10 +123,9 @@ int cli_package_list_installed(struct cli *cli, struct json_tree **ret_all, stru
         return r;
     JSON_TREE_FOREACH (json_tree_get(json, "apps"), app)
         add_installed(cli, all, app, json_tree_text(app, "id"), cli_app_state(app));
-    if (pods != NULL)
-        JSON_TREE_FOREACH (pods, pod)
-            add_installed(cli, all, json_tree_get(pod, "spec"), json_tree_text(pod, "id"),
-                          cli_pod_state(pod));
+    JSON_TREE_FOREACH (pods, pod)
+        add_installed(cli, all, json_tree_get(pod, "spec"), json_tree_text(pod, "id"),
+                      cli_pod_state(pod));
     *ret_all = all;
     return 0;
 }
@@ -212,10 +209,10 @@ static int run_package_list(struct cli *cli, struct error *err)
     struct error trouble;
     int r = package_list(cli->arena, find_catalogue(cli), &names, err);
     if (r < 0)
-        return cli_package_error(r);
+        return error_of(r);
     if (cli->ids_only) {
         JSON_TREE_FOREACH (names, name)
-            cli_write(arena_printf(cli->arena, "%s\n", name->key), strlen(name->key) + 1);
+            cli_print("%s\n", name->key);
         return 0;
     }
     if (cli_package_list_installed(cli, &installed, &trouble) != 0) {
@@ -228,21 +225,15 @@ static int run_package_list(struct cli *cli, struct error *err)
     struct json_tree *both = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL);
     json_tree_set(both, "packages", names);
     json_tree_set(both, "installed", installed);
-    cli_app_put_json(both);
+    cli_app_put_json(cli, both);
     return 0;
 }
 
 const char *cli_package_value_text(struct cli *cli, const struct json_tree *value)
 {
-    AUTO_BUF struct buf text = BUF_INIT;
-    struct json_writer w;
     if (value->type == JSON_TREE_NULL)
         return "";
-    if (value->text != NULL)
-        return cli_clean(cli->arena, value->text);
-    json_begin(&w, &text);
-    json_tree_put(&w, value);
-    return arena_strdup(cli->arena, text.data);
+    return value->text != NULL ? cli_clean(cli->arena, value->text) : cli_json_text(cli, value);
 }
 
 // What it is for, and what may be said.
@@ -271,15 +262,12 @@ static int run_package_describe(struct cli *cli, struct error *err)
     if (r != 0)
         return r;
     if (cli->output == CLI_JSON) {
-        cli_app_put_json(package.json);
+        cli_app_put_json(cli, package.json);
         return 0;
     }
     cli_field(cli, "Package", package.name);
     cli_field(cli, "What", cli_clean(cli->arena, json_tree_text(package.json, "title")));
-    cli_write("\n", 1);
-    const char *description = json_tree_text(package.json, "description");
-    cli_write(description, strlen(description));
-    cli_write("\n\n", 2);
+    cli_print("\n%s\n\n", json_tree_text(package.json, "description"));
     struct cli_table *table = cli_table_new(cli, columns, ARRAY_COUNT(columns));
     JSON_TREE_FOREACH (json_tree_get(package.json, "options"), option) {
         cli_table_add(table, option->key);
@@ -327,7 +315,7 @@ int cli_package_put_notes(struct cli *cli, const struct package *package,
     AUTO_BUF struct buf out = BUF_INIT;
     int r = package_make_notes(cli->arena, package, given, &notes, err);
     if (r < 0)
-        return cli_package_error(r);
+        return error_of(r);
     for (const char *at = notes, *begin; *at != '\0'; at = begin) {
         begin = strstr(at, "${address:");
         const char *end = begin != NULL ? strchr(begin, '}') : NULL;
@@ -341,11 +329,8 @@ int cli_package_put_notes(struct cli *cli, const struct package *package,
             buf_printf(&out, "<address of %s/%.*s>", group, (int)strcspn(what, ":"), what);
         begin = end + 1;
     }
-    if (out.size > 0 && !cli->ids_only && cli->output != CLI_JSON) {
-        cli_write("\n", 1);
-        cli_write(out.data, out.size);
-        cli_write("\n", 1);
-    }
+    if (out.size > 0 && !cli->ids_only && cli->output != CLI_JSON)
+        cli_print("\n%s\n", out.data);
     return 0;
 }
 

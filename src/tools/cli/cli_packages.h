@@ -8,8 +8,6 @@
 #include "cli/cli.h"
 #include "cli/package.h"
 
-// Of what package.h returns.
-int cli_package_error(int code);
 // From the catalogue that the command line names.
 int cli_package_read(struct cli *cli, const char *name, struct package *ret_package,
                      struct error *err);

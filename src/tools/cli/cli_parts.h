@@ -8,17 +8,14 @@
 #include "cli/cli.h"
 #include "wire/json_tree.h"
 
-// Counts by id: values of the map are size_t, in the arena.
-void cli_count_add(struct map *counts, struct arena *arena, const char *id);
+// Counts the active tasks of each agent id, or each framework id, for a table's TASKS column.
+// The map's values are size_t in the arena. Leaves the map empty unless a table is printed.
+int cli_count_tasks(struct cli *cli, bool by_agent, struct map *counts, struct error *err);
 
 // Prints the tasks, that have not ended, of a framework or an agent (NULL: of any) as a table
 // behind an empty line.
 int cli_task_table_of(struct cli *cli, const char *framework_id, const char *agent_id,
                       struct error *err);
-
-// "cpus:4;mem:1024" as the amounts of a quota; CLI_ERROR_USAGE names the flag.
-int cli_read_amounts(const char *flag, const char *text, struct arena *arena,
-                     Mesos__V1__Resource ***ret_resources, size_t *ret_count, struct error *err);
 
 // The container that a task runs, or ran, in, by what its statuses tell; NULL when they do not.
 const Mesos__V1__ContainerID *cli_task_container(const Mesos__V1__Task *task);
@@ -42,19 +39,22 @@ int cli_app_read_file(struct cli *cli, size_t size_max, char **ret_text,
                       struct json_tree **ret_json, struct error *err);
 // "/v2/apps/shop/web?force=true" of "/v2/apps", "shop/web" and "?force=true".
 const char *cli_app_path(struct cli *cli, const char *root, const char *id, const char *rest);
-void cli_app_put_json(const struct json_tree *json);
+const char *cli_json_text(struct cli *cli, const struct json_tree *json); // in the arena
+void cli_app_put_json(struct cli *cli, const struct json_tree *json);
+// An empty table for the tasks of an app or a pod: TASK, STATE, HOST, PORTS.
+struct cli_table *cli_app_task_table(struct cli *cli);
 int cli_app_put_waiting(struct cli *cli, const char *id, struct error *err); // what the queue says
 
 // ---- pods, which are shown among the apps (cli_pods.c) ----
 
-int cli_pod_list(struct cli *cli, struct json_tree **ret_pods, struct error *err); // NULL: none
+int cli_pod_list(struct cli *cli, struct json_tree **ret_pods, struct error *err);
 int cli_pod_find(struct cli *cli, const char *id, struct json_tree **ret_pod,
                  struct error *err); // NULL: it is none
 const char *cli_pod_state(const struct json_tree *status);
 void cli_pod_add_row(struct cli *cli, struct cli_table *table, const struct json_tree *status);
 int cli_pod_info(struct cli *cli, const char *id, struct error *err);
 int cli_pod_put(struct cli *cli, const struct json_tree *pod, const char *done, struct error *err);
-int cli_pod_scale(struct cli *cli, struct json_tree *pod, uint64_t instances, struct error *err);
+void cli_pod_set_instances(struct cli *cli, struct json_tree *pod, uint64_t instances);
 // The one before the newest, of a list of versions; NULL: there is none.
 const char *cli_former_version(const struct json_tree *versions);
 int cli_pod_rollback(struct cli *cli, const char *id, const char *version, struct error *err);

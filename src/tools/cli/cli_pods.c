@@ -24,7 +24,10 @@ static int look(struct cli *cli, const char *target, struct json_tree **ret_json
 
 int cli_pod_list(struct cli *cli, struct json_tree **ret_pods, struct error *err)
 {
-    return look(cli, "/v2/pods::status", ret_pods, err);
+    int r = look(cli, "/v2/pods::status", ret_pods, err);
+    if (r == 0 && *ret_pods == NULL)
+        *ret_pods = json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL);
+    return r;
 }
 
 int cli_pod_find(struct cli *cli, const char *id, struct json_tree **ret_pod, struct error *err)
@@ -78,16 +81,13 @@ static void add_containers(struct cli *cli, struct cli_table *table,
                            const struct json_tree *instance)
 {
     JSON_TREE_FOREACH (json_tree_get(instance, "containers"), one) {
-        const char *state = json_tree_text(one, "status");
         AUTO_BUF struct buf ports = BUF_INIT;
         JSON_TREE_FOREACH (json_tree_get(one, "endpoints"), endpoint)
             if (json_tree_number(endpoint, "allocatedHostPort") > 0)
                 buf_printf(&ports, "%s%.0f", ports.size > 0 ? "," : "",
                            json_tree_number(endpoint, "allocatedHostPort"));
         cli_table_add(table, json_tree_text(one, "containerId"));
-        cli_table_add(
-            table, text_lower(arena_strdup(cli->arena,
-                                           text_starts_with(state, "TASK_") ? state + 5 : state)));
+        cli_table_add(table, cli_text_state_name(cli->arena, json_tree_text(one, "status")));
         cli_table_add(table, cli_clean(cli->arena, json_tree_text(instance, "agentHostname")));
         cli_table_add(table, ports.size > 0 ? ports.data : "");
     }
@@ -95,17 +95,13 @@ static void add_containers(struct cli *cli, struct cli_table *table,
 
 int cli_pod_info(struct cli *cli, const char *id, struct error *err)
 {
-    static const struct cli_column columns[] = {{"TASK", CLI_COLUMN_TEXT},
-                                                {"STATE", CLI_COLUMN_STATE},
-                                                {"HOST", CLI_COLUMN_TEXT},
-                                                {"PORTS", CLI_COLUMN_TEXT}};
     struct json_tree *status;
     int r =
         cli_app_ask(cli, "GET", cli_app_path(cli, "/v2/pods", id, "::status"), NULL, &status, err);
     if (r != 0)
         return r;
     if (cli->output == CLI_JSON) {
-        cli_app_put_json(status);
+        cli_app_put_json(cli, status);
         return 0;
     }
     const struct json_tree *last = json_tree_get(status, "terminationHistory")->first;
@@ -119,10 +115,10 @@ int cli_pod_info(struct cli *cli, const char *id, struct error *err)
     r = cli_app_put_waiting(cli, json_tree_text(status, "id"), err);
     if (r != 0)
         return r;
-    struct cli_table *table = cli_table_new(cli, columns, ARRAY_COUNT(columns));
+    struct cli_table *table = cli_app_task_table(cli);
     JSON_TREE_FOREACH (json_tree_get(status, "instances"), one)
         add_containers(cli, table, one);
-    cli_write("\n", 1);
+    cli_print("\n");
     cli_table_print(table);
     return 0;
 }
@@ -155,14 +151,10 @@ static int wait_done(struct cli *cli, const char *id, struct error *err)
 
 int cli_pod_put(struct cli *cli, const struct json_tree *pod, const char *done, struct error *err)
 {
-    AUTO_BUF struct buf body = BUF_INIT;
-    struct json_writer w;
     struct json_tree *kept;
     const char *query = cli_has_flag(cli, "force") ? "?force=true" : "";
-    json_begin(&w, &body);
-    json_tree_put(&w, pod);
     int r = cli_app_ask(cli, "PUT", cli_app_path(cli, "/v2/pods", json_tree_text(pod, "id"), query),
-                        body.data, &kept, err);
+                        cli_json_text(cli, pod), &kept, err);
     if (r == 0)
         r = wait_done(cli, json_tree_text(kept, "id"), err);
     if (r == 0)
@@ -170,14 +162,13 @@ int cli_pod_put(struct cli *cli, const struct json_tree *pod, const char *done, 
     return r;
 }
 
-int cli_pod_scale(struct cli *cli, struct json_tree *pod, uint64_t instances, struct error *err)
+void cli_pod_set_instances(struct cli *cli, struct json_tree *pod, uint64_t instances)
 {
     struct json_tree *scaling = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL);
     json_tree_set(scaling, "kind", json_tree_new(cli->arena, JSON_TREE_TEXT, "fixed"));
     json_tree_set(scaling, "instances",
                   json_tree_new_integer(cli->arena, (int64_t)(instances & INT64_MAX)));
     json_tree_set(pod, "scaling", scaling);
-    return cli_pod_put(cli, pod, "Scaled", err);
 }
 
 const char *cli_former_version(const struct json_tree *versions)

@@ -13,26 +13,25 @@
 
 typedef Mesos__V1__Quota__QuotaConfig quota_message;
 
-static int done(struct cli *cli, const char *role, const char *verb, const char *text)
-{
-    if (cli->output == CLI_JSON)
-        cli_json_put_done("role", role, verb);
-    else
-        cli_say(cli, "%s of role %s", text, role);
-    return 0;
-}
-
 // ---- quotas ----
 
 static int get_quotas(struct cli *cli, Mesos__V1__Quota__QuotaStatus **ret, struct error *err)
 {
     Mesos__V1__Master__Response *response;
-    int r = cli_master_look(cli, MESOS__V1__MASTER__CALL__TYPE__GET_QUOTA, &response, err);
+    int r = cli_master_call(cli, MASTER_CALL(GET_QUOTA), &response, err);
     if (r == 0 && response->get_quota == NULL)
         return error_set(err, CLI_ERROR_FAILED, "The master's answer holds no quotas");
     if (r == 0)
         *ret = response->get_quota->status;
     return r;
+}
+
+static const quota_message *quota_of(const Mesos__V1__Quota__QuotaStatus *status, const char *role)
+{
+    for (size_t i = 0; i < status->n_configs; i++)
+        if (strcmp(status->configs[i]->role, role) == 0)
+            return status->configs[i];
+    return NULL;
 }
 
 static void put_amount(struct arena *arena, const char *name, double value, struct buf *out)
@@ -42,20 +41,16 @@ static void put_amount(struct arena *arena, const char *name, double value, stru
                is_size ? cli_text_megabytes(arena, value) : cli_text_amount(arena, value));
 }
 
-static const char *guarantees_of(struct arena *arena, const quota_message *config)
+// Adds the cells GUARANTEE and LIMIT. `config` may be NULL.
+static void add_quota(struct arena *arena, struct cli_table *table, const quota_message *config)
 {
-    AUTO_BUF struct buf out = BUF_INIT;
+    AUTO_BUF struct buf low = BUF_INIT, high = BUF_INIT;
     for (size_t i = 0; config != NULL && i < config->n_guarantees; i++)
-        put_amount(arena, config->guarantees[i]->key, config->guarantees[i]->value->value, &out);
-    return arena_strdup(arena, out.data);
-}
-
-static const char *limits_of(struct arena *arena, const quota_message *config)
-{
-    AUTO_BUF struct buf out = BUF_INIT;
+        put_amount(arena, config->guarantees[i]->key, config->guarantees[i]->value->value, &low);
     for (size_t i = 0; config != NULL && i < config->n_limits; i++)
-        put_amount(arena, config->limits[i]->key, config->limits[i]->value->value, &out);
-    return arena_strdup(arena, out.data);
+        put_amount(arena, config->limits[i]->key, config->limits[i]->value->value, &high);
+    cli_table_add(table, low.data);
+    cli_table_add(table, high.data);
 }
 
 static int run_quota_list(struct cli *cli, struct error *err)
@@ -72,83 +67,72 @@ static int run_quota_list(struct cli *cli, struct error *err)
         const quota_message *config = status->configs[i];
         if (cli_list_put(&list, config->role, &config->base)) {
             cli_table_add(list.table, config->role);
-            cli_table_add(list.table, guarantees_of(cli->arena, config));
-            cli_table_add(list.table, limits_of(cli->arena, config));
+            add_quota(cli->arena, list.table, config);
         }
     }
     cli_list_close(&list, "There are no quotas.");
     return 0;
 }
 
-int cli_read_amounts(const char *flag, const char *text, struct arena *arena,
-                     Mesos__V1__Resource ***ret_resources, size_t *ret_count, struct error *err)
+// Parses "cpus:4;mem:1024". The error names the flag.
+static int read_amounts(struct cli *cli, const char *flag, Mesos__V1__Resource ***ret_resources,
+                        size_t *ret_count, struct error *err)
 {
     AUTO_RESOURCES struct resources *resources = NULL;
-    int r = resources_parse(text, "*", &resources, err);
-    if (r < 0)
+    *ret_count = 0;
+    if (!cli_has_flag(cli, flag))
+        return 0;
+    if (resources_parse(cli_flag_value(cli, flag), "*", &resources, err) < 0)
         return cli_wrap(err, CLI_ERROR_USAGE, "--%s", flag);
-    *ret_count = resources_to_proto(resources, arena, RESOURCES_OLD_FORM, false, ret_resources);
-    for (size_t i = 0; i < *ret_count; i++) {
-        if ((*ret_resources)[i]->scalar == NULL) {
+    *ret_count =
+        resources_to_proto(resources, cli->arena, RESOURCES_OLD_FORM, false, ret_resources);
+    for (size_t i = 0; i < *ret_count; i++)
+        if ((*ret_resources)[i]->scalar == NULL)
             return error_set(err, CLI_ERROR_USAGE, "--%s: '%s' is no amount, such as cpus:4", flag,
                              (*ret_resources)[i]->name);
-        }
-    }
     return 0;
 }
 
 static int update_quota(struct cli *cli, quota_message *config, bool is_forced, struct error *err)
 {
     Mesos__V1__Master__Call__UpdateQuota body = MESOS__V1__MASTER__CALL__UPDATE_QUOTA__INIT;
-    Mesos__V1__Master__Call call = MESOS__V1__MASTER__CALL__INIT;
     body.quota_configs = &config;
     body.n_quota_configs = 1;
     body.has_force = body.force = is_forced;
-    call.has_type = true;
-    call.type = MESOS__V1__MASTER__CALL__TYPE__UPDATE_QUOTA;
-    call.update_quota = &body;
-    return cli_master_call(cli, &call, NULL, err);
+    return cli_master_call(cli, MASTER_CALL(UPDATE_QUOTA, .update_quota = &body), NULL, err);
 }
 
 static int run_quota_set(struct cli *cli, struct error *err)
 {
-    const char *guarantee = cli_flag_value(cli, "guarantee");
-    const char *limit = cli_flag_value(cli, "limit");
     struct arena *arena = cli->arena;
-    Mesos__V1__Resource **amounts;
-    size_t count;
+    Mesos__V1__Resource **guarantees, **limits;
     quota_message config = MESOS__V1__QUOTA__QUOTA_CONFIG__INIT;
     config.role = cli->words[0];
-    if (guarantee == NULL && limit == NULL)
+    if (!cli_has_flag(cli, "guarantee") && !cli_has_flag(cli, "limit"))
         return error_set(err, CLI_ERROR_USAGE, "Neither --guarantee nor --limit is given");
-    if (guarantee != NULL) {
-        int r = cli_read_amounts("guarantee", guarantee, arena, &amounts, &count, err);
-        if (r != 0)
-            return r;
-        config.guarantees = arena_calloc(arena, count + 1, sizeof(config.guarantees[0]));
-        for (; config.n_guarantees < count; config.n_guarantees++) {
-            config.guarantees[config.n_guarantees] =
-                WIRE_NEW(arena, Mesos__V1__Quota__QuotaConfig__GuaranteesEntry,
-                         mesos__v1__quota__quota_config__guarantees_entry);
-            config.guarantees[config.n_guarantees]->key = amounts[config.n_guarantees]->name;
-            config.guarantees[config.n_guarantees]->value = amounts[config.n_guarantees]->scalar;
-        }
+    int r = read_amounts(cli, "guarantee", &guarantees, &config.n_guarantees, err);
+    if (r == 0)
+        r = read_amounts(cli, "limit", &limits, &config.n_limits, err);
+    if (r != 0)
+        return r;
+    config.guarantees = arena_calloc(arena, config.n_guarantees + 1, sizeof(config.guarantees[0]));
+    for (size_t i = 0; i < config.n_guarantees; i++) {
+        config.guarantees[i] = WIRE_NEW(arena, Mesos__V1__Quota__QuotaConfig__GuaranteesEntry,
+                                        mesos__v1__quota__quota_config__guarantees_entry);
+        config.guarantees[i]->key = guarantees[i]->name;
+        config.guarantees[i]->value = guarantees[i]->scalar;
     }
-    if (limit != NULL) {
-        int r = cli_read_amounts("limit", limit, arena, &amounts, &count, err);
-        if (r != 0)
-            return r;
-        config.limits = arena_calloc(arena, count + 1, sizeof(config.limits[0]));
-        for (; config.n_limits < count; config.n_limits++) {
-            config.limits[config.n_limits] =
-                WIRE_NEW(arena, Mesos__V1__Quota__QuotaConfig__LimitsEntry,
-                         mesos__v1__quota__quota_config__limits_entry);
-            config.limits[config.n_limits]->key = amounts[config.n_limits]->name;
-            config.limits[config.n_limits]->value = amounts[config.n_limits]->scalar;
-        }
+    config.limits = arena_calloc(arena, config.n_limits + 1, sizeof(config.limits[0]));
+    for (size_t i = 0; i < config.n_limits; i++) {
+        config.limits[i] = WIRE_NEW(arena, Mesos__V1__Quota__QuotaConfig__LimitsEntry,
+                                    mesos__v1__quota__quota_config__limits_entry);
+        config.limits[i]->key = limits[i]->name;
+        config.limits[i]->value = limits[i]->scalar;
     }
-    int r = update_quota(cli, &config, cli_has_flag(cli, "force"), err);
-    return r != 0 ? r : done(cli, config.role, "quota-set", "Set the quota");
+    r = update_quota(cli, &config, cli_has_flag(cli, "force"), err);
+    if (r == 0)
+        cli_done(cli, "role", config.role, "quota-set", "Set the quota of role %s", config.role);
+    return r;
 }
 
 static int run_quota_remove(struct cli *cli, struct error *err)
@@ -159,13 +143,13 @@ static int run_quota_remove(struct cli *cli, struct error *err)
     int r = get_quotas(cli, &status, err);
     if (r != 0)
         return r;
-    size_t i = 0;
-    while (i < status->n_configs && strcmp(status->configs[i]->role, config.role) != 0)
-        i++;
-    if (i == status->n_configs)
+    if (quota_of(status, config.role) == NULL)
         return error_set(err, CLI_ERROR_NOT_FOUND, "The role '%s' has no quota", config.role);
     r = update_quota(cli, &config, false, err);
-    return r != 0 ? r : done(cli, config.role, "quota-remove", "Removed the quota");
+    if (r == 0)
+        cli_done(cli, "role", config.role, "quota-remove", "Removed the quota of role %s",
+                 config.role);
+    return r;
 }
 
 // ---- weights ----
@@ -175,7 +159,7 @@ static int run_weight_list(struct cli *cli, struct error *err)
     static const struct cli_column columns[] = {{"ROLE", CLI_COLUMN_TEXT},
                                                 {"WEIGHT", CLI_COLUMN_NUMBER}};
     Mesos__V1__Master__Response *response;
-    int r = cli_master_look(cli, MESOS__V1__MASTER__CALL__TYPE__GET_WEIGHTS, &response, err);
+    int r = cli_master_call(cli, MASTER_CALL(GET_WEIGHTS), &response, err);
     if (r != 0)
         return r;
     const Mesos__V1__Master__Response__GetWeights *weights = response->get_weights;
@@ -197,7 +181,6 @@ static int run_weight_set(struct cli *cli, struct error *err)
     Mesos__V1__WeightInfo weight = MESOS__V1__WEIGHT_INFO__INIT;
     Mesos__V1__WeightInfo *weights = &weight;
     Mesos__V1__Master__Call__UpdateWeights body = MESOS__V1__MASTER__CALL__UPDATE_WEIGHTS__INIT;
-    Mesos__V1__Master__Call call = MESOS__V1__MASTER__CALL__INIT;
     weight.role = cli->words[0];
     if (text_parse_double(cli->words[1], &weight.weight, NULL) < 0 || !(weight.weight > 0)) {
         return error_set(err, CLI_ERROR_USAGE, "WEIGHT must be a number above 0, not '%s'",
@@ -205,28 +188,18 @@ static int run_weight_set(struct cli *cli, struct error *err)
     }
     body.weight_infos = &weights;
     body.n_weight_infos = 1;
-    call.has_type = true;
-    call.type = MESOS__V1__MASTER__CALL__TYPE__UPDATE_WEIGHTS;
-    call.update_weights = &body;
-    int r = cli_master_call(cli, &call, NULL, err);
-    return r != 0 ? r : done(cli, weight.role, "weight-set", "Set the weight");
+    int r = cli_master_call(cli, MASTER_CALL(UPDATE_WEIGHTS, .update_weights = &body), NULL, err);
+    if (r == 0)
+        cli_done(cli, "role", weight.role, "weight-set", "Set the weight of role %s", weight.role);
+    return r;
 }
 
 // ---- roles ----
-
-static const quota_message *quota_of(const Mesos__V1__Quota__QuotaStatus *status, const char *role)
-{
-    for (size_t i = 0; i < status->n_configs; i++)
-        if (strcmp(status->configs[i]->role, role) == 0)
-            return status->configs[i];
-    return NULL;
-}
 
 static void add_role(struct cli *cli, struct cli_table *table, const Mesos__V1__Role *role,
                      const Mesos__V1__Quota__QuotaStatus *quotas)
 {
     struct arena *arena = cli->arena;
-    const quota_message *quota = quota_of(quotas, role->name);
     cli_table_add(table, role->name);
     cli_table_add(table, cli_text_amount(arena, role->weight));
     cli_table_addf(table, "%zu", role->n_frameworks);
@@ -234,8 +207,7 @@ static void add_role(struct cli *cli, struct cli_table *table, const Mesos__V1__
                   cli_text_amount(arena, cli_scalar(role->resources, role->n_resources, "cpus")));
     cli_table_add(table,
                   cli_text_megabytes(arena, cli_scalar(role->resources, role->n_resources, "mem")));
-    cli_table_add(table, guarantees_of(arena, quota));
-    cli_table_add(table, limits_of(arena, quota));
+    add_quota(arena, table, quota_of(quotas, role->name));
 }
 
 static int run_role_list(struct cli *cli, struct error *err)
@@ -247,7 +219,7 @@ static int run_role_list(struct cli *cli, struct error *err)
         {"LIMIT", CLI_COLUMN_TEXT}};
     Mesos__V1__Master__Response *response;
     Mesos__V1__Quota__QuotaStatus *quotas = NULL;
-    int r = cli_master_look(cli, MESOS__V1__MASTER__CALL__TYPE__GET_ROLES, &response, err);
+    int r = cli_master_call(cli, MASTER_CALL(GET_ROLES), &response, err);
     if (r == 0)
         r = get_quotas(cli, &quotas, err);
     if (r != 0)

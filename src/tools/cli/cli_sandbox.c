@@ -30,13 +30,12 @@ int cli_sandbox_open(struct cli *cli, const Mesos__V1__Task *task, struct cli_sa
         return r;
     ret_sandbox->has_address = cli_agent_address(agent, &ret_sandbox->agent, NULL) == 0;
     ret_sandbox->is_by_master = !ret_sandbox->has_address;
-    ret_sandbox->path = arena_printf(cli->arena, "/frameworks/%s/executors/%s/runs/latest",
-                                     task->framework_id->value, executor);
     // A container within the executor's has its own place there.
     const char *inner = "";
     for (; container != NULL && container->parent != NULL; container = container->parent)
         inner = arena_printf(cli->arena, "/containers/%s%s", container->value, inner);
-    ret_sandbox->path = arena_printf(cli->arena, "%s%s", ret_sandbox->path, inner);
+    ret_sandbox->path = arena_printf(cli->arena, "/frameworks/%s/executors/%s/runs/latest%s",
+                                     task->framework_id->value, executor, inner);
     return 0;
 }
 
@@ -85,14 +84,13 @@ int cli_sandbox_get(struct cli_sandbox *sandbox, const char *endpoint, const cha
         if (ret_answer->has_begun || !goes_by_master(sandbox, r, &direct))
             return error_set(err, r, "%s", direct.text);
     }
-    struct buf through = BUF_INIT;
+    AUTO_BUF struct buf through = BUF_INIT;
     buf_puts(&through, "/agent/");
     text_percent_encode(&through, sandbox->task->agent_id->value);
     buf_puts(&through, target.data);
     request.target = through.data;
     request.connect_ms = 0;
     r = cli_master_ask(cli, &request, ret_answer, err);
-    buf_free(&through);
     bool is_away = r == CLI_ERROR_UNREACHABLE || (r < 0 && ret_answer->status == 502);
     if (is_away && sandbox->direct.code != 0) {
         cli_wrap(err, r, "Neither the agent answers (%s), nor the master for it",
@@ -107,16 +105,13 @@ static int read_direct(struct cli_sandbox *sandbox, const char *file, uint64_t o
                        struct buf *out, uint64_t *ret_size, struct error *err)
 {
     Mesos__V1__Agent__Call__ReadFile body = MESOS__V1__AGENT__CALL__READ_FILE__INIT;
-    Mesos__V1__Agent__Call call = MESOS__V1__AGENT__CALL__INIT;
     Mesos__V1__Agent__Response *response;
     body.path = (char *)(uintptr_t)path_of(sandbox, file);
     body.offset = offset;
     body.has_length = true;
     body.length = PIECE_SIZE;
-    call.has_type = true;
-    call.type = MESOS__V1__AGENT__CALL__TYPE__READ_FILE;
-    call.read_file = &body;
-    int r = cli_agent_call(sandbox->cli, &sandbox->agent, &call, &response, err);
+    int r = cli_agent_call(sandbox->cli, &sandbox->agent, AGENT_CALL(READ_FILE, .read_file = &body),
+                           &response, err);
     if (r != 0)
         return r;
     if (response->read_file == NULL)
@@ -163,12 +158,6 @@ static int read_text(struct cli_sandbox *sandbox, const char *file, int64_t offs
     return r == 0 ? take_text(sandbox->cli->arena, &answer, data, ret_offset, err) : r;
 }
 
-// A character that was cut reads as U+FFFD at the end.
-static bool ends_cut(const struct buf *data)
-{
-    return data->size >= 3 && memcmp(data->data + data->size - 3, "\xef\xbf\xbd", 3) == 0;
-}
-
 static int read_by_master(struct cli_sandbox *sandbox, const char *file, uint64_t offset,
                           struct buf *out, uint64_t *ret_used, uint64_t *ret_size,
                           struct error *err)
@@ -181,7 +170,9 @@ static int read_by_master(struct cli_sandbox *sandbox, const char *file, uint64_
     uint64_t left = size > offset ? size - offset : 0;
     uint64_t length = left < PIECE_SIZE ? left : PIECE_SIZE;
     for (unsigned less = 0; length > 0 && less < CHARACTER_MAX; less++) {
-        if (less > 0 && (length <= 1 || !ends_cut(&data)))
+        // A character that was cut in two arrives as U+FFFD. Then ask again for one byte less.
+        bool is_cut = data.size >= 3 && memcmp(data.data + data.size - 3, "\xef\xbf\xbd", 3) == 0;
+        if (less > 0 && (length <= 1 || !is_cut))
             break;
         length -= less > 0;
         r = read_text(sandbox, file, (int64_t)offset, length, &data, &at, err);

@@ -33,7 +33,7 @@ static int check_path(const char *path, struct error *err)
 static int open_sandbox(struct cli *cli, struct cli_sandbox *ret_sandbox, struct error *err)
 {
     Mesos__V1__Task *task;
-    int r = cli_find_task(cli, cli->words[0], cli_flag_value(cli, "framework"), &task, err);
+    int r = cli_find_task(cli, &task, err);
     return r < 0 ? r : cli_sandbox_open(cli, task, ret_sandbox, err);
 }
 
@@ -132,7 +132,7 @@ static bool has_ended(struct cli *cli, const Mesos__V1__Task *task)
     const struct json_tree *tasks = json_tree_get(json, "tasks");
     if (tasks->count == 0)
         return cli_agent_of(cli, task->agent_id->value, &agent, NULL) == 0;
-    for (const struct json_tree *one = tasks->first; one != NULL; one = one->next) {
+    JSON_TREE_FOREACH (tasks, one) {
         int state =
             wire_enum_value(&mesos__v1__task_state__descriptor, json_tree_text(one, "state"));
         if (state >= 0 && !task_state_is_terminal((Mesos__V1__TaskState)state))
@@ -194,13 +194,6 @@ int cli_task_logs(struct cli *cli, struct error *err)
 
 // ---- files ----
 
-static int write_data(void *ctx, const void *data, size_t size)
-{
-    (void)ctx;
-    cli_write(data, size);
-    return 0;
-}
-
 static const char *base_name(const char *path)
 {
     const char *slash = strrchr(path, '/');
@@ -215,7 +208,7 @@ static void put_files(struct cli *cli, const struct json_tree *files)
                                                 {"CHANGED", CLI_COLUMN_TEXT},
                                                 {"NAME", CLI_COLUMN_TEXT}};
     struct cli_table *table = cli_table_new(cli, columns, ARRAY_COUNT(columns));
-    for (const struct json_tree *file = files->first; file != NULL; file = file->next) {
+    JSON_TREE_FOREACH (files, file) {
         const char *mode = json_tree_text(file, "mode");
         const char *name = base_name(json_tree_text(file, "path"));
         cli_table_add(table, mode);
@@ -241,13 +234,12 @@ int cli_task_files(struct cli *cli, struct error *err)
     if (r != 0)
         return r;
     if (cli_has_flag(cli, "get"))
-        return cli_sandbox_get(&sandbox, "download", path, "", write_data, NULL, &answer, err);
+        return cli_sandbox_get(&sandbox, "download", path, "", cli_write_body, NULL, &answer, err);
     r = cli_sandbox_get(&sandbox, "browse", path, "", NULL, NULL, &answer, err);
     if (r != 0)
         return r;
     if (cli->output == CLI_JSON) {
-        cli_write(answer.body, answer.size);
-        cli_write("\n", 1);
+        cli_print("%s\n", answer.body);
         return 0;
     }
     r = json_tree_read(cli->arena, answer.body, answer.size, &files, err);
@@ -257,10 +249,8 @@ int cli_task_files(struct cli *cli, struct error *err)
         put_files(cli, files);
         return 0;
     }
-    for (const struct json_tree *file = files->first; file != NULL; file = file->next) {
-        const char *name = base_name(json_tree_text(file, "path"));
-        cli_write(name, strlen(name));
-        cli_write("\n", 1);
+    JSON_TREE_FOREACH (files, file) {
+        cli_print("%s\n", base_name(json_tree_text(file, "path")));
     }
     return 0;
 }

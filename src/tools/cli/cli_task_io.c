@@ -28,18 +28,6 @@ static Mesos__V1__ContainerID *make_inner(struct arena *arena, const char *value
 
 // ---- exec ----
 
-static Mesos__V1__CommandInfo *make_command(struct cli *cli)
-{
-    Mesos__V1__CommandInfo *command =
-        WIRE_NEW(cli->arena, Mesos__V1__CommandInfo, mesos__v1__command_info);
-    command->has_shell = true;
-    command->shell = false;
-    command->value = cli->words[1];
-    command->arguments = cli->words + 1;
-    command->n_arguments = cli->word_count - 1;
-    return command;
-}
-
 static Mesos__V1__ContainerInfo *make_terminal(struct arena *arena)
 {
     Mesos__V1__ContainerInfo *info =
@@ -53,36 +41,15 @@ static Mesos__V1__ContainerInfo *make_terminal(struct arena *arena)
     return info;
 }
 
-static int status_of(int wait_status)
-{
-    return WIFSIGNALED(wait_status) ? SIGNAL_BASE + WTERMSIG(wait_status)
-                                    : WEXITSTATUS(wait_status);
-}
-
-// What a container leaves at its agent goes. If not now, with its task.
-static void forget(struct cli *cli, const struct address *agent, Mesos__V1__ContainerID *id)
-{
-    Mesos__V1__Agent__Call__RemoveContainer remove = MESOS__V1__AGENT__CALL__REMOVE_CONTAINER__INIT;
-    Mesos__V1__Agent__Call call = MESOS__V1__AGENT__CALL__INIT;
-    remove.container_id = id;
-    call.has_type = true;
-    call.type = MESOS__V1__AGENT__CALL__TYPE__REMOVE_CONTAINER;
-    call.remove_container = &remove;
-    cli_agent_call(cli, agent, &call, NULL, NULL);
-}
-
 // How the command ended.
 static int collect(struct cli *cli, const struct address *agent, Mesos__V1__ContainerID *id,
                    int *ret_status, struct error *err)
 {
     Mesos__V1__Agent__Call__WaitContainer wait = MESOS__V1__AGENT__CALL__WAIT_CONTAINER__INIT;
-    Mesos__V1__Agent__Call call = MESOS__V1__AGENT__CALL__INIT;
     Mesos__V1__Agent__Response *response;
     wait.container_id = id;
-    call.has_type = true;
-    call.type = MESOS__V1__AGENT__CALL__TYPE__WAIT_CONTAINER;
-    call.wait_container = &wait;
-    int r = cli_agent_call(cli, agent, &call, &response, err);
+    int r = cli_agent_call(cli, agent, AGENT_CALL(WAIT_CONTAINER, .wait_container = &wait),
+                           &response, err);
     if (r < 0)
         return cli_wrap(err, r, "The command has ended, but not its status is known");
     const Mesos__V1__Agent__Response__WaitContainer *end = response->wait_container;
@@ -90,7 +57,8 @@ static int collect(struct cli *cli, const struct address *agent, Mesos__V1__Cont
         return error_set(err, CLI_ERROR_FAILED, "The command could not be run: %s",
                          end != NULL && end->message != NULL ? end->message : "no reason is known");
     }
-    *ret_status = status_of(end->exit_status);
+    int status = end->exit_status;
+    *ret_status = WIFSIGNALED(status) ? SIGNAL_BASE + WTERMSIG(status) : WEXITSTATUS(status);
     return 0;
 }
 
@@ -108,18 +76,20 @@ int cli_task_exec(struct cli *cli, struct error *err)
     Mesos__V1__ContainerID *id = make_inner(cli->arena, name, parent);
     Mesos__V1__Agent__Call__LaunchNestedContainerSession body =
         MESOS__V1__AGENT__CALL__LAUNCH_NESTED_CONTAINER_SESSION__INIT;
-    Mesos__V1__Agent__Call call = MESOS__V1__AGENT__CALL__INIT;
     bool is_terminal = cli_has_flag(cli, "tty");
     bool is_interactive = cli_has_flag(cli, "interactive");
     body.container_id = id;
-    body.command = make_command(cli);
+    body.command = WIRE_NEW(cli->arena, Mesos__V1__CommandInfo, mesos__v1__command_info);
+    body.command->has_shell = true;
+    body.command->shell = false;
+    body.command->value = cli->words[1];
+    body.command->arguments = cli->words + 1;
+    body.command->n_arguments = cli->word_count - 1;
     body.container = is_terminal ? make_terminal(cli->arena) : NULL;
-    call.has_type = true;
-    call.type = MESOS__V1__AGENT__CALL__TYPE__LAUNCH_NESTED_CONTAINER_SESSION;
-    call.launch_nested_container_session = &body;
     struct cli_io_options options = {
         .agent = &agent,
-        .call = &call,
+        .call =
+            AGENT_CALL(LAUNCH_NESTED_CONTAINER_SESSION, .launch_nested_container_session = &body),
         .container_id = id,
         .takes_input = is_interactive,
         .ends_input = !is_interactive && !is_terminal,
@@ -135,8 +105,11 @@ int cli_task_exec(struct cli *cli, struct error *err)
     // can be removed only then.
     bool has_ended = r == 0 && end != CLI_IO_SIGNALLED;
     int waited = collect(cli, &agent, id, &status, has_ended ? err : NULL);
-    if (waited != CLI_ERROR_UNREACHABLE)
-        forget(cli, &agent, id);
+    Mesos__V1__Agent__Call__RemoveContainer remove = MESOS__V1__AGENT__CALL__REMOVE_CONTAINER__INIT;
+    remove.container_id = id;
+    if (waited != CLI_ERROR_UNREACHABLE) // if this fails, the remains go with the task
+        cli_agent_call(cli, &agent, AGENT_CALL(REMOVE_CONTAINER, .remove_container = &remove), NULL,
+                       NULL);
     if (!has_ended)
         return r < 0 ? r : SIGNAL_BASE + signal;
     return waited < 0 ? waited : status;
@@ -156,15 +129,11 @@ int cli_task_attach(struct cli *cli, struct error *err)
         container = make_inner(cli->arena, inner, container);
     Mesos__V1__Agent__Call__AttachContainerOutput body =
         MESOS__V1__AGENT__CALL__ATTACH_CONTAINER_OUTPUT__INIT;
-    Mesos__V1__Agent__Call call = MESOS__V1__AGENT__CALL__INIT;
     body.container_id = (Mesos__V1__ContainerID *)(uintptr_t)container;
-    call.has_type = true;
-    call.type = MESOS__V1__AGENT__CALL__TYPE__ATTACH_CONTAINER_OUTPUT;
-    call.attach_container_output = &body;
     bool takes_input = !cli_has_flag(cli, "no-stdin");
     struct cli_io_options options = {
         .agent = &agent,
-        .call = &call,
+        .call = AGENT_CALL(ATTACH_CONTAINER_OUTPUT, .attach_container_output = &body),
         .container_id = container,
         .takes_input = takes_input,
         .is_terminal = takes_input && isatty(STDIN_FILENO),

@@ -16,12 +16,6 @@ static const Mesos__V1__TaskStatus *last_status(const Mesos__V1__Task *task)
     return task->n_statuses > 0 ? task->statuses[task->n_statuses - 1] : NULL;
 }
 
-static double since_of(const Mesos__V1__Task *task)
-{
-    const Mesos__V1__TaskStatus *status = last_status(task);
-    return status != NULL && status->has_timestamp ? status->timestamp : 0;
-}
-
 // The first container that a status tells of, from the newest back.
 static const Mesos__V1__ContainerStatus *container_of(const Mesos__V1__Task *task)
 {
@@ -45,7 +39,7 @@ int cli_find_container(struct cli *cli, const Mesos__V1__Task **ret_task,
 {
     Mesos__V1__Task *task;
     Mesos__V1__Master__Response__GetAgents__Agent *agent;
-    int r = cli_find_task(cli, cli->words[0], cli_flag_value(cli, "framework"), &task, err);
+    int r = cli_find_task(cli, &task, err);
     if (r != 0)
         return r;
     if (task_state_is_terminal(task->state)) {
@@ -65,12 +59,36 @@ int cli_find_container(struct cli *cli, const Mesos__V1__Task **ret_task,
     return r;
 }
 
+struct counting {
+    struct map *counts;
+    struct arena *arena;
+    bool by_agent;
+};
+
+static void count_task(void *ctx, enum cli_task_list list, const Mesos__V1__Task *task)
+{
+    struct counting *counting = ctx;
+    const char *id = counting->by_agent ? task->agent_id->value : task->framework_id->value;
+    size_t *count = map_get(counting->counts, id);
+    if (count == NULL) {
+        count = arena_zalloc(counting->arena, sizeof(*count));
+        map_put(counting->counts, id, count);
+    }
+    *count += list == CLI_TASKS_ACTIVE;
+}
+
+int cli_count_tasks(struct cli *cli, bool by_agent, struct map *counts, struct error *err)
+{
+    struct counting counting = {counts, cli->arena, by_agent};
+    bool is_table = cli->output == CLI_TABLE && !cli->ids_only;
+    return is_table ? cli_master_walk_tasks(cli, count_task, &counting, err) : 0;
+}
+
 // ---- list ----
 
 struct listing {
     struct cli *cli;
-    struct cli_table *table; // NULL: ids or JSON
-    struct cli_json_list json;
+    struct cli_list out;
     bool takes_ended;
     const char *state;        // as cli_text_state gives it; NULL: any
     const char *framework_id; // NULL: any
@@ -96,28 +114,22 @@ static void add_task(void *ctx, enum cli_task_list list, const Mesos__V1__Task *
 {
     struct listing *l = ctx;
     struct cli *cli = l->cli;
-    if (!is_wanted(l, list, task))
+    if (!is_wanted(l, list, task) || !cli_list_put(&l->out, task->task_id->value, &task->base))
         return;
-    if (cli->output == CLI_JSON) {
-        cli_json_list_put(&l->json, &task->base);
-        return;
-    }
-    if (l->table == NULL) {
-        cli_write(task->task_id->value, strlen(task->task_id->value));
-        cli_write("\n", 1);
-        return;
-    }
+    struct cli_table *table = l->out.table;
+    const Mesos__V1__TaskStatus *status = last_status(task);
+    double since = status != NULL && status->has_timestamp ? status->timestamp : 0;
     const char *name = map_get(&l->names, task->framework_id->value);
     const char *host = map_get(&l->hosts, task->agent_id->value);
-    cli_table_add(l->table, task->task_id->value);
-    cli_table_add(l->table, cli_text_state(cli->arena, task->state));
-    cli_table_add(l->table, cli_text_since(cli->arena, since_of(task)));
-    cli_table_add(l->table, name != NULL ? name : task->framework_id->value);
-    cli_table_add(l->table, host != NULL ? host : task->agent_id->value);
-    cli_table_add(l->table, cli_text_amount(cli->arena, cli_scalar(task->resources,
-                                                                   task->n_resources, "cpus")));
-    cli_table_add(l->table, cli_text_megabytes(
-                                cli->arena, cli_scalar(task->resources, task->n_resources, "mem")));
+    cli_table_add(table, task->task_id->value);
+    cli_table_add(table, cli_text_state(cli->arena, task->state));
+    cli_table_add(table, cli_text_since(cli->arena, since));
+    cli_table_add(table, name != NULL ? name : task->framework_id->value);
+    cli_table_add(table, host != NULL ? host : task->agent_id->value);
+    cli_table_add(
+        table, cli_text_amount(cli->arena, cli_scalar(task->resources, task->n_resources, "cpus")));
+    cli_table_add(table, cli_text_megabytes(cli->arena,
+                                            cli_scalar(task->resources, task->n_resources, "mem")));
 }
 
 static const struct cli_column task_columns[] = {
@@ -151,17 +163,16 @@ static int learn_names(struct listing *l, struct error *err)
     return 0;
 }
 
-// Fills a table and prints it.
-static int print_table(struct listing *l, struct error *err)
+static int print_tasks(struct listing *l, struct error *err)
 {
-    l->table = cli_table_new(l->cli, task_columns, ARRAY_COUNT(task_columns));
-    int r = learn_names(l, err);
+    cli_list_open(&l->out, l->cli, task_columns, ARRAY_COUNT(task_columns));
+    int r = l->cli->output == CLI_TABLE && !l->cli->ids_only ? learn_names(l, err) : 0;
     if (r == 0)
         r = cli_master_walk_tasks(l->cli, add_task, l, err);
     map_free(&l->hosts);
     map_free(&l->names);
     if (r == 0)
-        cli_table_print_or(l->table, "There are no tasks.");
+        cli_list_close(&l->out, "There are no tasks.");
     return r;
 }
 
@@ -172,30 +183,14 @@ static int run_task_list(struct cli *cli, struct error *err)
         .takes_ended = cli_has_flag(cli, "all"),
         .state = cli_flag_value(cli, "state"),
     };
-    int r = 0;
-    const char *framework = cli_flag_value(cli, "framework");
     const char *agent = cli_flag_value(cli, "agent");
-    if (framework != NULL) {
-        Mesos__V1__Master__Response__GetFrameworks__Framework *found;
-        bool is_completed;
-        r = cli_find_framework(cli, framework, &found, &is_completed, err);
-        l.framework_id = r == 0 ? found->framework_info->id->value : NULL;
-    }
+    int r = cli_find_framework_id(cli, &l.framework_id, err);
     if (r == 0 && agent != NULL) {
         Mesos__V1__Master__Response__GetAgents__Agent *found;
         r = cli_find_agent(cli, agent, &found, err);
         l.agent_id = r == 0 ? found->agent_info->id->value : NULL;
     }
-    if (r != 0)
-        return r;
-    if (cli->output == CLI_TABLE && !cli->ids_only)
-        return print_table(&l, err);
-    if (cli->output == CLI_JSON)
-        cli_json_list_open(&l.json);
-    r = cli_master_walk_tasks(cli, add_task, &l, err);
-    if (r == 0 && cli->output == CLI_JSON)
-        cli_json_list_close(&l.json);
-    return r;
+    return r != 0 ? r : print_tasks(&l, err);
 }
 
 int cli_task_table_of(struct cli *cli, const char *framework_id, const char *agent_id,
@@ -203,7 +198,8 @@ int cli_task_table_of(struct cli *cli, const char *framework_id, const char *age
 {
     struct listing l = {.cli = cli, .framework_id = framework_id, .agent_id = agent_id};
     cli_heading(cli, "Tasks");
-    return print_table(&l, err);
+    cli->ids_only = false; // `mesos -q agent info` gets here, and prints the table too
+    return print_tasks(&l, err);
 }
 
 // ---- info ----
@@ -266,7 +262,7 @@ static void put_labels(struct cli *cli, const Mesos__V1__Task *task)
 static int run_task_info(struct cli *cli, struct error *err)
 {
     Mesos__V1__Task *task;
-    int r = cli_find_task(cli, cli->words[0], cli_flag_value(cli, "framework"), &task, err);
+    int r = cli_find_task(cli, &task, err);
     if (r != 0)
         return r;
     if (cli->output == CLI_JSON) {
@@ -306,23 +302,16 @@ static int run_task_kill(struct cli *cli, struct error *err)
     const char *id = task->task_id->value;
     bool is_shared = container->parent == NULL && task->executor_id != NULL &&
                      strcmp(task->executor_id->value, id) != 0;
-    r = cli_confirm(cli,
-                    arena_printf(cli->arena, "Kill the container of task %s%s?", id,
-                                 is_shared ? ", with all tasks of its executor" : ""),
-                    err);
+    r = cli_confirm(cli, err, "Kill the container of task %s%s?", id,
+                    is_shared ? ", with all tasks of its executor" : "");
     if (r != 0)
         return r;
     Mesos__V1__Agent__Call__KillContainer body = MESOS__V1__AGENT__CALL__KILL_CONTAINER__INIT;
-    Mesos__V1__Agent__Call call = MESOS__V1__AGENT__CALL__INIT;
     body.container_id = (Mesos__V1__ContainerID *)(uintptr_t)container;
-    call.has_type = true;
-    call.type = MESOS__V1__AGENT__CALL__TYPE__KILL_CONTAINER;
-    call.kill_container = &body;
-    r = cli_agent_call(cli, &address, &call, NULL, err);
-    if (r == 0 && cli->output == CLI_JSON)
-        cli_json_put_done("task_id", id, "kill");
-    else if (r == 0)
-        cli_say(cli, "The container of task %s is killed", id);
+    r = cli_agent_call(cli, &address, AGENT_CALL(KILL_CONTAINER, .kill_container = &body), NULL,
+                       err);
+    if (r == 0)
+        cli_done(cli, "task_id", id, "kill", "The container of task %s is killed", id);
     return r;
 }
 

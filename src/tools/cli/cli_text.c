@@ -157,12 +157,15 @@ const char *cli_text_resources(struct arena *arena, Mesos__V1__Resource *const *
     return out.size > 0 ? cli_clean(arena, arena_strdup(arena, out.data)) : "-";
 }
 
+const char *cli_text_state_name(struct arena *arena, const char *name)
+{
+    return text_lower(arena_strdup(arena, text_starts_with(name, "TASK_") ? name + 5 : name));
+}
+
 const char *cli_text_state(struct arena *arena, Mesos__V1__TaskState state)
 {
     const char *name = task_state_name(state);
-    if (name == NULL)
-        return "?";
-    return text_lower(arena_strdup(arena, text_starts_with(name, "TASK_") ? name + 5 : name));
+    return name != NULL ? cli_text_state_name(arena, name) : "?";
 }
 
 const char *cli_text_container_id(struct arena *arena, const Mesos__V1__ContainerID *id)

@@ -67,41 +67,29 @@ static bool is_bare(char c)
 static int read_string(struct reader *r, const char **ret_text)
 {
     char quote = *r->at++;
-    struct buf out = BUF_INIT;
-    int result = 0;
-    for (;; r->at++) {
-        char c = peek(r);
-        if (c == quote && r->at < r->end) {
-            r->at++;
-            break;
-        }
-        if ((unsigned char)c < ' ' && c != '\t') {
-            result = fail(r, "a string does not end on its line");
-            break;
-        }
+    AUTO_BUF struct buf out = BUF_INIT;
+    for (char c; (c = peek(r)) != quote; r->at++) {
+        if ((unsigned char)c < ' ' && c != '\t')
+            return fail(r, "a string does not end on its line");
         if (c == '\\' && quote == '"') {
             static const char from[] = "\"\\tnr", to[] = "\"\\\t\n\r";
             r->at++;
             const char *found = peek(r) != '\0' ? strchr(from, peek(r)) : NULL;
-            if (found == NULL) {
-                result = fail(r, "an unknown escape in a string");
-                break;
-            }
+            if (found == NULL)
+                return fail(r, "an unknown escape in a string");
             c = to[found - from];
         }
         buf_putc(&out, c);
     }
-    if (result == 0)
-        *ret_text = arena_strndup(r->arena, out.size > 0 ? out.data : "", out.size);
-    buf_free(&out);
-    return result;
+    r->at++;
+    *ret_text = arena_strndup(r->arena, out.size > 0 ? out.data : "", out.size);
+    return 0;
 }
 
 // "a.b.c", with blanks around the dots and quotes around the parts, as its plain text.
 static int read_key(struct reader *r, const char **ret_key)
 {
-    struct buf key = BUF_INIT;
-    int result = 0;
+    AUTO_BUF struct buf key = BUF_INIT;
     do {
         if (key.size > 0) {
             r->at++;
@@ -111,23 +99,21 @@ static int read_key(struct reader *r, const char **ret_key)
         const char *begin = r->at;
         const char *part = NULL;
         if (peek(r) == '"' || peek(r) == '\'') {
-            result = read_string(r, &part);
+            int result = read_string(r, &part);
+            if (result < 0)
+                return result;
         } else {
             while (r->at < r->end && is_bare(*r->at))
                 r->at++;
             part = arena_strndup(r->arena, begin, (size_t)(r->at - begin));
         }
-        if (result == 0 && part[0] == '\0')
-            result = fail(r, "a name is missing");
-        if (result == 0) {
-            buf_puts(&key, part);
-            skip_blanks(r);
-        }
-    } while (result == 0 && peek(r) == '.');
-    if (result == 0)
-        *ret_key = arena_strndup(r->arena, key.data, key.size);
-    buf_free(&key);
-    return result;
+        if (part[0] == '\0')
+            return fail(r, "a name is missing");
+        buf_puts(&key, part);
+        skip_blanks(r);
+    } while (peek(r) == '.');
+    *ret_key = arena_strndup(r->arena, key.data, key.size);
+    return 0;
 }
 
 // Blanks, line ends and comments within a list.

@@ -258,18 +258,16 @@ static void print_update(const Mesos__V1__TaskStatus *status)
     }
 }
 
-static int send_kill(struct execute *e, const Mesos__V1__TaskID *task_id)
-{
-    printf("Asked to kill task '%s' on agent '%s'\n", task_id->value, e->agent_id);
-    return scheduler_kill(e->scheduler, task_id->value, e->agent_id);
-}
-
 static void run_kill(struct timer *timer, struct instant now)
 {
     (void)now;
     struct execute *e = CONTAINER_OF(timer, struct execute, kill_timer);
     for (size_t i = 0; i < e->tasks->n_tasks && !e->is_ending; i++) {
-        if (!e->views[i].has_ended && send_kill(e, e->tasks->tasks[i]->task_id) < 0) {
+        const char *id = e->tasks->tasks[i]->task_id->value;
+        if (e->views[i].has_ended)
+            continue;
+        printf("Asked to kill task '%s' on agent '%s'\n", id, e->agent_id);
+        if (scheduler_kill(e->scheduler, id, e->agent_id) < 0) {
             env_timer_set(e->env, &e->kill_timer, NS_PER_S);
             return;
         }
@@ -282,8 +280,11 @@ static void ask_soon(struct execute *e)
     env_timer_set(e->env, &e->ask_timer, e->ask_delay_ns);
 }
 
-static void ask(struct execute *e)
+// Reconciles the tasks whose state is in doubt.
+static void run_ask(struct timer *timer, struct instant now)
 {
+    (void)now;
+    struct execute *e = CONTAINER_OF(timer, struct execute, ask_timer);
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     Mesos__V1__AgentID agent_id = MESOS__V1__AGENT_ID__INIT;
     agent_id.value = e->agent_id;
@@ -305,20 +306,6 @@ static void ask(struct execute *e)
     // There is no answer while the master waits for agents.
     env_timer_set(e->env, &e->ask_timer, e->ask_delay_ns);
     e->ask_delay_ns = e->ask_delay_ns * 2 < ASK_MAX_NS ? e->ask_delay_ns * 2 : ASK_MAX_NS;
-}
-
-static void run_ask(struct timer *timer, struct instant now)
-{
-    (void)now;
-    ask(CONTAINER_OF(timer, struct execute, ask_timer));
-}
-
-// Another master may know nothing of the tasks.
-static void doubt_all(struct execute *e)
-{
-    for (size_t i = 0; i < e->tasks->n_tasks; i++)
-        e->views[i].is_doubtful = true;
-    ask_soon(e);
 }
 
 static void note_end(struct execute *e, size_t index, Mesos__V1__TaskState state)
@@ -388,8 +375,11 @@ static void on_event(void *ctx, const Mesos__V1__Scheduler__Event *event)
     case MESOS__V1__SCHEDULER__EVENT__TYPE__SUBSCRIBED:
         e->was_told_of_trouble = false;
         printf("Subscribed with ID %s\n", scheduler_framework_id(e->scheduler));
-        if (e->agent_id != NULL)
-            doubt_all(e);
+        if (e->agent_id != NULL) { // a new master may not know the tasks
+            for (size_t i = 0; i < e->tasks->n_tasks; i++)
+                e->views[i].is_doubtful = true;
+            ask_soon(e);
+        }
         break;
     case MESOS__V1__SCHEDULER__EVENT__TYPE__OFFERS:
         if (event->offers != NULL)
@@ -449,8 +439,14 @@ static void on_signal(void *ctx, int signal)
         printf("Tearing down framework %s\n", scheduler_framework_id(e->scheduler));
 }
 
-int execute_run(const struct execute_options *options, const Mesos__V1__TaskGroupInfo *tasks,
-                const Mesos__V1__FrameworkInfo *framework)
+static bool names_type(const struct execute_options *options, const char *word, const char *type)
+{
+    return text_is_equal(options->content_type, word) || text_is_equal(options->content_type, type);
+}
+
+// Runs the tasks to their end. Returns the exit status: 0 if all of them finished.
+static int execute_run(const struct execute_options *options, const Mesos__V1__TaskGroupInfo *tasks,
+                       const Mesos__V1__FrameworkInfo *framework)
 {
     static const struct scheduler_callbacks callbacks = {
         .on_event = on_event,
@@ -466,8 +462,7 @@ int execute_run(const struct execute_options *options, const Mesos__V1__TaskGrou
     e.kill_timer.run = run_kill;
     e.exit_timer.run = run_exit;
     e.ask_timer.run = run_ask;
-    bool is_json = text_is_equal(options->content_type, "json") ||
-                   text_is_equal(options->content_type, CONTENT_JSON_NAME);
+    bool is_json = names_type(options, "json", CONTENT_JSON_NAME);
     struct scheduler_options scheduler_options = {
         .master = options->master,
         .content = is_json ? CONTENT_JSON : CONTENT_PROTOBUF,
@@ -500,16 +495,6 @@ int execute_run(const struct execute_options *options, const Mesos__V1__TaskGrou
     mem_free(e.agent_id);
     mem_free(e.views);
     return status;
-}
-
-static int check_content_type(const struct execute_options *options, struct error *err)
-{
-    static const char *const known[] = {"json", "protobuf", CONTENT_JSON_NAME,
-                                        CONTENT_PROTOBUF_NAME};
-    for (size_t i = 0; i < ARRAY_COUNT(known); i++)
-        if (text_is_equal(options->content_type, known[i]))
-            return 0;
-    return error_set(err, -EINVAL, "Invalid content type '%s'", options->content_type);
 }
 
 // Whoever asks for "cpu:1" may wait for ever. No error: an agent may have a resource of that name.
@@ -553,8 +538,9 @@ int execute_main(int argc, char **argv)
     bool was_parsed = r == FLAGS_DONE;
     if (r == 0 && !options.quiet && !text_is_equal_nocase(options.logging_level, "ERROR"))
         env_log_print_warnings();
-    if (r == 0)
-        r = check_content_type(&options, &err);
+    if (r == 0 && !names_type(&options, "json", CONTENT_JSON_NAME) &&
+        !names_type(&options, "protobuf", CONTENT_PROTOBUF_NAME))
+        r = error_set(&err, -EINVAL, "Invalid content type '%s'", options.content_type);
     if (r == 0)
         r = execute_make_tasks(&options, arena, &tasks, &err);
     if (r == 0)

@@ -67,9 +67,5 @@ struct resources;
 bool execute_take(const char *role, struct resources *left, struct arena *arena,
                   Mesos__V1__Resource ***resources, size_t *count);
 
-// Runs the tasks to their end. Returns the exit status of the program: 0 when all finished.
-int execute_run(const struct execute_options *options, const Mesos__V1__TaskGroupInfo *tasks,
-                const Mesos__V1__FrameworkInfo *framework);
-
 // The whole program.
 int execute_main(int argc, char **argv);

@@ -17,13 +17,11 @@ static const struct flag rows[] = {
         "masters elect their leader, or file:///path to a file that holds one of these."),
     ROW(task, FLAG_TEXT, NULL, 0,
         "A TaskInfo as JSON, or a file that holds it (file:///path or /path). Its agent_id need "
-        "not "
-        "be set. Takes the place of --name, --command and --env."),
+        "not be set. Takes the place of --name, --command and --env."),
     ROW(task_group, FLAG_TEXT, NULL, 0,
         "A TaskGroupInfo as JSON, {\"tasks\": [...]}, or a file that holds it (file:///path or "
         "/path): tasks that run together in one executor. Their agent_id need not be set. Takes "
-        "the "
-        "place of --task."),
+        "the place of --task."),
     ROW(name, FLAG_TEXT, NULL, 0, "Name of the task, and its id."),
     ROW(shell, FLAG_BOOL, "true", 0,
         "Whether /bin/sh runs the command. If not, the command is the program to run, without "

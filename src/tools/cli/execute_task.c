@@ -120,12 +120,32 @@ static void put_with_agent_ids(struct buf *out, const char *text, int depth)
     }
 }
 
-// Whether it names a file: then it does not look like JSON, with or without a byte order mark.
-static bool is_path(const char *flag)
+// Decodes a flag's JSON. The message is NULL if the flag was not given.
+static int read_part(const char *flag, const char *name,
+                     const ProtobufCMessageDescriptor *descriptor, struct arena *arena,
+                     ProtobufCMessage **ret_message, struct error *err)
 {
-    const char *text = text_starts_with(flag, "\xef\xbb\xbf") ? flag + 3 : flag;
+    *ret_message = NULL;
+    if (flag == NULL)
+        return 0;
+    int r = wire_json_decode(descriptor, arena, flag, strlen(flag), ret_message, err);
+    return r < 0 ? error_wrap(err, r, "Failed to load --%s", name) : 0;
+}
+
+// Replaces a flag's value by the content of the file that it names, unless it looks like JSON.
+static int load(const char **flag, const char *name, struct arena *arena, struct error *err)
+{
+    const char *text =
+        text_starts_with(*flag, "\xef\xbb\xbf") ? *flag + 3 : *flag; // byte order mark
     char first = text[strspn(text, " \t\r\n")];
-    return first != '{' && first != '[' && first != '\0';
+    AUTO_FREE char *data = NULL;
+    if (first == '{' || first == '[' || first == '\0')
+        return 0;
+    int r = text_file_read(*flag, TASK_FILE_SIZE_MAX, &data, err);
+    if (r < 0)
+        return error_wrap(err, r, "Failed to load --%s", name);
+    *flag = arena_strdup(arena, data);
+    return 0;
 }
 
 // What a flag holds, or the file that it names.
@@ -133,28 +153,12 @@ static int read_message(const char *flag, const char *name, int depth,
                         const ProtobufCMessageDescriptor *descriptor, struct arena *arena,
                         ProtobufCMessage **ret_message, struct error *err)
 {
-    AUTO_FREE char *data = NULL;
-    if (is_path(flag)) {
-        int r = text_file_read(flag, TASK_FILE_SIZE_MAX, &data, err);
-        if (r < 0)
-            return error_wrap(err, r, "Failed to load --%s", name);
-        flag = data;
-    }
+    int r = load(&flag, name, arena, err);
+    if (r < 0)
+        return r;
     AUTO_BUF struct buf json = BUF_INIT;
     put_with_agent_ids(&json, flag, depth);
-    int r = wire_json_decode(descriptor, arena, json.data != NULL ? json.data : "", json.size,
-                             ret_message, err);
-    return r < 0 ? error_wrap(err, r, "Failed to load --%s", name) : 0;
-}
-
-static int read_task(const char *flag, struct arena *arena, Mesos__V1__TaskInfo **ret_task,
-                     struct error *err)
-{
-    ProtobufCMessage *message;
-    int r = read_message(flag, "task", 1, &mesos__v1__task_info__descriptor, arena, &message, err);
-    if (r == 0)
-        *ret_task = (Mesos__V1__TaskInfo *)message;
-    return r;
+    return read_part(json.data != NULL ? json.data : "", name, descriptor, arena, ret_message, err);
 }
 
 static int read_group(const char *flag, struct arena *arena, Mesos__V1__TaskGroupInfo **ret_group,
@@ -227,37 +231,20 @@ static int read_environment(const char *text, struct arena *arena,
 
 // ---- the container ----
 
-// What a flag holds, as that message. NULL without the flag.
-static int read_part(const char *flag, const char *name,
-                     const ProtobufCMessageDescriptor *descriptor, struct arena *arena,
-                     ProtobufCMessage **ret_message, struct error *err)
-{
-    *ret_message = NULL;
-    if (flag == NULL)
-        return 0;
-    int r = wire_json_decode(descriptor, arena, flag, strlen(flag), ret_message, err);
-    return r < 0 ? error_wrap(err, r, "Failed to load --%s", name) : 0;
-}
-
 // A list is no message: it is read as the member of one.
 static int read_volumes(const char *flag, struct arena *arena, Mesos__V1__ContainerInfo *container,
                         struct error *err)
 {
-    AUTO_FREE char *data = NULL;
-    if (is_path(flag)) {
-        int r = text_file_read(flag, TASK_FILE_SIZE_MAX, &data, err);
-        if (r < 0)
-            return error_wrap(err, r, "Failed to load --volumes");
-        flag = data;
-    }
+    int r = load(&flag, "volumes", arena, err);
+    if (r < 0)
+        return r;
     if (flag[strspn(flag, " \t\r\n")] != '[')
         return error_set(err, -EINVAL, "Failed to load --volumes: it is not a JSON list");
     const char *text = arena_printf(arena, "{\"type\":\"MESOS\",\"volumes\":%s}", flag);
     ProtobufCMessage *message;
-    int r = wire_json_decode(&mesos__v1__container_info__descriptor, arena, text, strlen(text),
-                             &message, err);
+    r = read_part(text, "volumes", &mesos__v1__container_info__descriptor, arena, &message, err);
     if (r < 0)
-        return error_wrap(err, r, "Failed to load --volumes");
+        return r;
     container->volumes = ((Mesos__V1__ContainerInfo *)message)->volumes;
     container->n_volumes = ((Mesos__V1__ContainerInfo *)message)->n_volumes;
     return 0;
@@ -365,20 +352,6 @@ static int make_container(const struct execute_options *o, struct arena *arena,
 
 // ---- the task ----
 
-static int set_package(const char *package, Mesos__V1__CommandInfo *command, struct arena *arena,
-                       struct error *err)
-{
-    if (text_starts_with(package, "hdfs://"))
-        return error_set(err, -ENOTSUP, "--package=%s: HDFS is not supported", package);
-    Mesos__V1__CommandInfo__URI *uri =
-        WIRE_NEW(arena, Mesos__V1__CommandInfo__URI, mesos__v1__command_info__uri);
-    uri->value = arena_strdup(arena, package);
-    command->uris = arena_calloc(arena, 1, sizeof(*command->uris));
-    command->uris[0] = uri;
-    command->n_uris = 1;
-    return 0;
-}
-
 static int set_command(const struct execute_options *o, Mesos__V1__CommandInfo *command,
                        struct arena *arena, struct error *err)
 {
@@ -390,12 +363,17 @@ static int set_command(const struct execute_options *o, Mesos__V1__CommandInfo *
         command->arguments[0] = command->value;
         command->n_arguments = 1;
     }
-    int r = 0;
-    if (o->env != NULL)
-        r = read_environment(o->env, arena, &command->environment, err);
-    if (r == 0 && o->package != NULL)
-        r = set_package(o->package, command, arena, err);
-    return r;
+    int r = o->env != NULL ? read_environment(o->env, arena, &command->environment, err) : 0;
+    if (r != 0 || o->package == NULL)
+        return r;
+    if (text_starts_with(o->package, "hdfs://"))
+        return error_set(err, -ENOTSUP, "--package=%s: HDFS is not supported", o->package);
+    Mesos__V1__CommandInfo__URI *uri =
+        WIRE_NEW(arena, Mesos__V1__CommandInfo__URI, mesos__v1__command_info__uri);
+    uri->value = arena_strdup(arena, o->package);
+    command->uris = arena_dup(arena, &uri, sizeof(uri));
+    command->n_uris = 1;
+    return 0;
 }
 
 static int make_task(const struct execute_options *o, struct arena *arena,
@@ -431,10 +409,11 @@ int execute_make_tasks(const struct execute_options *o, struct arena *arena,
     if (r == 0 && o->task_group != NULL)
         return read_group(o->task_group, arena, ret_tasks, err);
     Mesos__V1__TaskInfo *task = NULL;
-    if (r == 0) {
-        r = o->task != NULL ? read_task(o->task, arena, &task, err)
-                            : make_task(o, arena, &task, err);
-    }
+    if (r == 0 && o->task != NULL)
+        r = read_message(o->task, "task", 1, &mesos__v1__task_info__descriptor, arena,
+                         (ProtobufCMessage **)&task, err);
+    else if (r == 0)
+        r = make_task(o, arena, &task, err);
     if (r < 0)
         return r;
     Mesos__V1__TaskGroupInfo *tasks =

@@ -83,7 +83,8 @@ const struct json_tree *package_option(const struct package *package, const char
     return NULL;
 }
 
-const char *package_option_type(const struct json_tree *option)
+// "text", "number", "boolean", "list" or "object".
+static const char *option_type(const struct json_tree *option)
 {
     const char *type = json_tree_text(option, "type");
     return type[0] != '\0' ? type : type_names[json_tree_get(option, "default")->type];
@@ -92,7 +93,7 @@ const char *package_option_type(const struct json_tree *option)
 static int check_value(const struct json_tree *option, const struct json_tree *value,
                        struct error *err)
 {
-    const char *type = package_option_type(option);
+    const char *type = option_type(option);
     const struct json_tree *choices = json_tree_get(option, "choices");
     AUTO_BUF struct buf all = BUF_INIT;
     if (strcmp(type, type_names[value->type]) != 0)
@@ -123,7 +124,7 @@ static int check_option(const struct json_tree *option, struct error *err)
     }
     if (json_tree_text(option, "help")[0] == '\0')
         return error_set(err, -EINVAL, "its 'help' is missing");
-    const char *type = package_option_type(option);
+    const char *type = option_type(option);
     bool is_type = false;
     for (size_t i = JSON_TREE_BOOL; i < ARRAY_COUNT(type_names); i++)
         is_type = is_type || strcmp(type, type_names[i]) == 0;
@@ -171,7 +172,7 @@ static int check_scale(const struct package *package, struct error *err)
         return error_set(err, -EINVAL, "its 'app' has to be the name of an app in group.json");
     const struct json_tree *option = package_option(package, json_tree_text(scale, "option"));
     return !json_tree_has(scale, "option") ||
-                   (option != NULL && strcmp(package_option_type(option), "number") == 0)
+                   (option != NULL && strcmp(option_type(option), "number") == 0)
                ? 0
                : error_set(err, -EINVAL, "its 'option' has to be that of a number");
 }
@@ -244,10 +245,8 @@ int package_read(struct arena *arena, const char *catalogue, const char *name,
                  struct package *ret_package, struct error *err)
 {
     const char *text;
-    if (!is_name(name))
-        return error_set(err, -ENOENT, "There is no package '%s' in %s", name, catalogue);
     const char *folder = arena_printf(arena, "%s/%s", catalogue, name);
-    int r = read_file(arena, name, folder, "package.json", &text, err);
+    int r = is_name(name) ? read_file(arena, name, folder, "package.json", &text, err) : -ENOENT;
     if (r == -ENOENT)
         return error_set(err, -ENOENT, "There is no package '%s' in %s", name, catalogue);
     return r < 0 ? r : package_parse(arena, name, folder, text, ret_package, err);
@@ -265,7 +264,7 @@ int package_list(struct arena *arena, const char *catalogue, struct json_tree **
         struct package package;
         struct error trouble;
         const char *name = arena_strdup(arena, entries[i]->d_name);
-        int r = is_name(name) ? package_read(arena, catalogue, name, &package, &trouble) : -ENOENT;
+        int r = package_read(arena, catalogue, name, &package, &trouble);
         if (r == 0)
             json_tree_set(
                 *ret_names, name,
@@ -297,7 +296,7 @@ static struct json_tree *read_list(struct arena *arena, const char *text)
 static int read_value(struct arena *arena, const struct json_tree *option, const char *text,
                       struct json_tree **ret_value, struct error *err)
 {
-    const char *type = package_option_type(option);
+    const char *type = option_type(option);
     struct json_tree *value;
     if (strcmp(type, "text") == 0)
         value = json_tree_new(arena, JSON_TREE_TEXT, arena_strdup(arena, text));
@@ -374,39 +373,41 @@ struct filling {
 
 static const struct json_tree nothing = {.type = JSON_TREE_NULL};
 
+// An option's value: the given one, or else its default.
+static const struct json_tree *value_of(const struct json_tree *given,
+                                        const struct json_tree *option)
+{
+    const struct json_tree *value = json_tree_get(given, option->key);
+    return value->type != JSON_TREE_NULL ? value : json_tree_get(option, "default");
+}
+
 static int find_value(const struct filling *f, const char *name, const struct json_tree **ret_value)
 {
     const struct json_tree *option = package_option(f->package, name);
-    const struct json_tree *value = json_tree_get(f->given, name);
     if (option == NULL)
         return error_set(f->err, -EINVAL,
                          "%s/%s: there is no option for ${%s}; variables of the shell are written "
                          "$NAME",
                          f->package->name, f->file, name);
-    *ret_value = value->type != JSON_TREE_NULL ? value : json_tree_get(option, "default");
+    *ret_value = value_of(f->given, option);
     return 0;
-}
-
-static int find_file(const struct filling *f, const char *name, const char **ret_text)
-{
-    if (f->package->folder == NULL || name[0] == '\0' || name[0] == '/' ||
-        strstr(name, "..") != NULL)
-        return error_set(f->err, -EINVAL, "%s/%s: '%s' is no file of the package", f->package->name,
-                         f->file, name);
-    return read_file(f->arena, f->package->name, f->package->folder, name, ret_text, f->err);
 }
 
 // What stands between "${" and "}". A file's text stays as it is.
 static int find_part(const struct filling *f, const char *name, const struct json_tree **ret_value)
 {
     const char *text;
-    if (text_starts_with(name, "file:")) {
-        int r = find_file(f, name + 5, &text);
-        if (r == 0)
-            *ret_value = json_tree_new(f->arena, JSON_TREE_TEXT, text);
-        return r < 0 ? -EINVAL : 0;
-    }
-    return find_value(f, name, ret_value);
+    if (!text_starts_with(name, "file:"))
+        return find_value(f, name, ret_value);
+    name += strlen("file:");
+    if (f->package->folder == NULL || name[0] == '\0' || name[0] == '/' ||
+        strstr(name, "..") != NULL)
+        return error_set(f->err, -EINVAL, "%s/%s: '%s' is no file of the package", f->package->name,
+                         f->file, name);
+    if (read_file(f->arena, f->package->name, f->package->folder, name, &text, f->err) < 0)
+        return -EINVAL;
+    *ret_value = json_tree_new(f->arena, JSON_TREE_TEXT, text);
+    return 0;
 }
 
 static void put_value(const struct json_tree *value, struct buf *out)
@@ -536,14 +537,6 @@ static int fill(struct filling *f, const struct json_tree *json, struct json_tre
     else
         *ret_json = value->type != JSON_TREE_NULL ? json_tree_copy(f->arena, value) : NULL;
     return 0;
-}
-
-// What an option is, as far as somebody has set it or it has a default.
-static const struct json_tree *value_of(const struct json_tree *given,
-                                        const struct json_tree *option)
-{
-    const struct json_tree *value = json_tree_get(given, option->key);
-    return value->type != JSON_TREE_NULL ? value : json_tree_get(option, "default");
 }
 
 static double read_number(const struct json_tree *value)

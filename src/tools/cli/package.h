@@ -37,8 +37,6 @@ int package_parse(struct arena *arena, const char *name, const char *folder, con
 
 // An option's row; NULL: there is none.
 const struct json_tree *package_option(const struct package *package, const char *name);
-// "text", "number", "boolean", "list" or "object".
-const char *package_option_type(const struct json_tree *option);
 
 // Reads "option=value" by the option's type into `given`, an object with a member for each option
 // that somebody set.
