@@ -5,8 +5,8 @@
 // them. The program uses only the public HTTP APIs of masters and agents, one request at a time. It
 // runs a single command, and allocates from one arena.
 //
-// A function that fails returns one of errno's codes with a text; the code becomes the exit status
-// (cli_exit_status), the text a line on standard error.
+// A failing function returns a negative errno code and an error text. The code becomes the exit
+// status (cli_exit_status), and the text goes to standard error.
 
 #pragma once
 
@@ -26,16 +26,16 @@
 // Exit statuses. Scripts rely on them; docs/cli.md lists them from cli_exit_help.
 enum cli_exit {
     CLI_DONE = 0,
-    CLI_FAILED = 1,      // refused by the master or the agent, or went wrong there
+    CLI_FAILED = 1,      // the master or agent refused the request, or failed
     CLI_USAGE = 2,       // the command line or the configuration is wrong
-    CLI_UNREACHABLE = 3, // no master, or not the agent
+    CLI_UNREACHABLE = 3, // the master or the agent cannot be reached
     CLI_NOT_FOUND = 4,
-    CLI_AMBIGUOUS = 5, // an id that could mean several
+    CLI_AMBIGUOUS = 5, // an id matches several things
     CLI_DENIED = 6,    // 401 and 403
-    CLI_NOT_RUN = 125, // task exec: its own failure, not the command's
+    CLI_NOT_RUN = 125, // `task exec` itself failed, not the command it ran
 };
 
-// What an error code means for the caller of the program. Codes that are not listed: CLI_FAILED.
+// The error codes that map to the exit statuses above. Any other code maps to CLI_FAILED.
 #define CLI_ERROR_USAGE (-EINVAL)
 #define CLI_ERROR_UNREACHABLE (-EHOSTUNREACH)
 #define CLI_ERROR_NOT_FOUND (-ENOENT)
@@ -43,7 +43,7 @@ enum cli_exit {
 #define CLI_ERROR_DENIED (-EACCES)
 #define CLI_ERROR_FAILED (-EREMOTEIO)
 enum cli_exit cli_exit_status(int code);
-// Puts `<formatted>: ` before the text, and makes the error one of that code, which it returns.
+// Prefixes the error's text with `<formatted>: `, sets its code, and returns that code.
 int cli_wrap(struct error *err, int code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 #ifdef __clang_analyzer__
@@ -52,8 +52,8 @@ int cli_wrap(struct error *err, int code, const char *format, ...)
 
 // ---- the tables of commands (cli_commands.c) ----
 
-// What a word or a flag's value is: completion offers what there is of it.
-// CLI_TEXTS: a flag that may be given several times (cli->many).
+// The kind of value that a word or flag takes. Shell completion offers values of that kind. A
+// CLI_TEXTS flag may be repeated (cli->many).
 enum cli_kind {
     CLI_TEXT,
     CLI_TEXTS,
@@ -68,9 +68,9 @@ enum cli_kind {
 struct cli_flag {
     char letter;         // 0: none
     const char *name;    // without dashes; NULL ends a list
-    const char *value;   // what its value is called; NULL: it is a switch
+    const char *value;   // the value's name in the help; NULL for a switch
     const char *help;    // one sentence
-    const char *choices; // with CLI_CHOICE: the values that there are, with a space between
+    const char *choices; // for CLI_CHOICE: the allowed values, separated by spaces
     enum cli_kind kind;
 };
 
@@ -78,7 +78,7 @@ struct cli_word {
     const char *name; // NULL ends a list
     enum cli_kind kind;
     bool is_optional;
-    bool is_many;        // this one and all that follow
+    bool is_many;        // takes all remaining words
     const char *choices; // with CLI_CHOICE
 };
 
@@ -97,15 +97,15 @@ struct cli_command {
     struct cli_word words[CLI_WORDS_MAX];
     struct cli_flag flags[CLI_FLAGS_MAX];
     struct cli_example examples[CLI_EXAMPLES_MAX];
-    bool has_output;  // knows -o
-    bool has_ids;     // knows -q
-    bool passes_rest; // what follows the second word is not looked at: another program's words
+    bool has_output;  // accepts -o
+    bool has_ids;     // accepts -q
+    bool passes_rest; // words after the first go unparsed to another program
     bool needs_no_master;
-    // 0 or another exit status, or a negative code.
+    // Returns an exit status, or a negative error code.
     int (*run)(struct cli *cli, struct error *err);
 };
 
-extern const struct cli_flag cli_global_flags[]; // of every command; a NULL name ends them
+extern const struct cli_flag cli_global_flags[]; // ends with a NULL name
 
 struct cli_group {
     const char *name; // NULL in the last group, which holds the commands of one word
@@ -129,23 +129,23 @@ const char *cli_command_word(const struct cli_command *command); // "list" for "
 enum cli_output { CLI_TABLE, CLI_JSON };
 
 struct cli {
-    struct arena *arena; // as long as the run
+    struct arena *arena; // lives as long as the command runs
     const struct cli_command *command;
     char **words; // NULL-terminated
     size_t word_count;
-    const char *flags[CLI_FLAGS_MAX]; // values in the order of the command's; NULL: not given
-    const char **many;                // all values of the flag that may be given several times
+    const char *flags[CLI_FLAGS_MAX]; // by index in the command's flags; NULL if not given
+    const char **many;                // all values of the repeatable flag
     size_t many_count;
     enum cli_output output;
     bool ids_only;
     bool has_colours;
-    unsigned width;     // of the terminal; 0: as wide as it comes
+    unsigned width;     // of the terminal; 0: unlimited
     const char *master; // as given
     const char *master_source;
     struct cli_config config;
     struct cli_http *http;
     bool has_leader;
-    struct address leader; // once it was found
+    struct address leader; // valid if has_leader
 };
 
 // The value of one of the command's flags, NULL when it was not given; "" for a switch.
@@ -153,14 +153,15 @@ const char *cli_flag_value(const struct cli *cli, const char *name);
 bool cli_has_flag(const struct cli *cli, const char *name);
 
 int cli_main(int argc, char **argv);
-// Reads the command line into `cli`: CLI_ERROR_USAGE. `ret_help`: help was asked for.
+// Parses the command line into `cli`, or returns CLI_ERROR_USAGE. Sets `ret_help` if the help is to
+// be printed instead.
 int cli_parse(struct cli *cli, int argc, char **argv, bool *ret_help, struct error *err);
 
 // ---- help, completion, the page (cli_help.c, cli_completion.c) ----
 
 void cli_put_help(const struct cli_command *command, unsigned width, struct buf *out);
 void cli_put_overview(const char *group, unsigned width, struct buf *out); // NULL: of all groups
-void cli_put_page(struct buf *out); // the part of docs/cli.md that is made from the table
+void cli_put_page(struct buf *out); // the generated part of docs/cli.md
 int cli_put_completion(const char *shell, struct buf *out, struct error *err);
 
 // ---- HTTP (cli_http.c) ----
@@ -178,33 +179,34 @@ struct cli_request {
     const char *principal, *secret;
     const void *body;
     size_t body_size;
-    int64_t connect_ms; // to connect; 0: 5 seconds
-    // A body with status 200 as it comes, instead of into the answer. A negative code ends it all.
+    int64_t connect_ms; // connect timeout; 0: 5 seconds
+    // If set, receives the body of a 200 response as it arrives, in place of cli_answer.body. A
+    // negative result aborts the request.
     int (*on_data)(void *ctx, const void *data, size_t size);
     void *ctx;
 };
 
 struct cli_answer {
     int status;
-    char *location; // in the arena; NULL
+    char *location; // the redirect's target, in the arena; may be NULL
     const char *body;
     size_t size;    // `body` is followed by a NUL
-    bool has_begun; // on_data got some of it: asking again would bring that twice
+    bool has_begun; // on_data was called, so a retry would repeat data
 };
 
-// One request. The answer lies in the arena. CLI_ERROR_UNREACHABLE with the reason.
+// Sends one request. The response is in the arena. CLI_ERROR_UNREACHABLE if none came.
 int cli_http_ask(struct cli *cli, const struct cli_request *request, struct cli_answer *ret_answer,
                  struct error *err);
-// An answer's status as an error: 0 for 200 and 202. `who` begins the text.
+// Turns a response's status into an error, or 0 for 200 and 202. The text starts with `who`.
 int cli_http_check(const struct cli_answer *answer, const char *who, struct error *err);
 
 // ---- masters and agents (cli_master.c) ----
 
-// cli->master without its password, for people.
+// cli->master with its password hidden, for display.
 const char *cli_master_shown(struct cli *cli);
 
-// One request to the leading master, wherever it is: `address` is filled in, redirects are
-// followed. An answer other than 200 and 202 is an error with the master's text.
+// Sends one request to the leading master. Fills in `address` and follows redirects. Any status but
+// 200 and 202 is an error with the master's text.
 int cli_master_ask(struct cli *cli, struct cli_request *request, struct cli_answer *ret_answer,
                    struct error *err);
 int cli_master_get(struct cli *cli, const char *target, struct cli_answer *ret_answer,
@@ -223,7 +225,7 @@ int cli_master_get(struct cli *cli, const char *target, struct cli_answer *ret_a
 int cli_master_call(struct cli *cli, const Mesos__V1__Master__Call *call,
                     Mesos__V1__Master__Response **ret_response, struct error *err);
 
-// Where an agent listens, by what the master knows.
+// Gets an agent's address from the master's record of it.
 int cli_agent_address(const Mesos__V1__Master__Response__GetAgents__Agent *agent,
                       struct address *ret_address, struct error *err);
 // One request to an agent, with the configured login. Any status but 200 and 202 is an error.
@@ -235,8 +237,8 @@ int cli_agent_call(struct cli *cli, const struct address *address,
 
 // Lists of a GET_TASKS response, by their field numbers.
 enum cli_task_list { CLI_TASKS_ACTIVE = 2, CLI_TASKS_UNREACHABLE = 5, CLI_TASKS_COMPLETED = 3 };
-// Every task that the master knows, one after another, so that a big cluster's fit. The message
-// lives until the callback returns.
+// Calls `on_task` for every task that the master knows. Tasks are decoded one at a time, to save
+// memory in a big cluster. The message is valid until the callback returns.
 typedef void cli_task_fn(void *ctx, enum cli_task_list list, const Mesos__V1__Task *task);
 int cli_master_walk_tasks(struct cli *cli, cli_task_fn *on_task, void *ctx, struct error *err);
 // All agents, in the arena; the array is NULL-terminated.
@@ -247,22 +249,21 @@ int cli_master_frameworks(struct cli *cli, Mesos__V1__Master__Response__GetFrame
 
 // ---- ids (cli_find.c) ----
 
-// Looks for what a user means by an id: the id itself, a name, the id's beginning, or its last part
-// (the "S3" of an agent, the "0007" of a framework). What fits better wins; of two that fit equally
-// well neither.
+// Resolves an id that a user typed. It may be the whole id, a name, a prefix of the id, or its last
+// part ("S3" of an agent, "0007" of a framework). The best match wins; a tie is an error.
 struct cli_match {
     const char *wanted;
     const char *what; // "agent"
-    int rank;         // of the candidates
+    int rank;         // of the best candidates so far
     size_t count;
     void *value;         // of the first candidate
-    const char *ids[10]; // of the first ones, for the text
+    const char *ids[10]; // of the first ten, for the error text
 };
-// 0: it does not fit.
+// Higher is better; 0 is no match.
 int cli_match_rank(const char *wanted, const char *id, const char *name);
 void cli_match_offer(struct cli_match *match, struct arena *arena, int rank, const char *id,
                      void *value);
-// CLI_ERROR_NOT_FOUND, CLI_ERROR_AMBIGUOUS.
+// Returns 0 for exactly one best match, else CLI_ERROR_NOT_FOUND or CLI_ERROR_AMBIGUOUS.
 int cli_match_end(const struct cli_match *match, struct error *err);
 
 int cli_find_agent(struct cli *cli, const char *wanted,
@@ -276,7 +277,7 @@ int cli_find_framework(struct cli *cli, const char *wanted,
 int cli_find_framework_id(struct cli *cli, const char **ret_id, struct error *err);
 // The task that the first word names, within --framework if that is given.
 int cli_find_task(struct cli *cli, Mesos__V1__Task **ret_task, struct error *err);
-// The agent whose id that is, exactly; CLI_ERROR_UNREACHABLE when the master has it not.
+// Finds the agent with exactly this id. CLI_ERROR_UNREACHABLE if the master doesn't list it.
 int cli_agent_of(struct cli *cli, const char *agent_id,
                  Mesos__V1__Master__Response__GetAgents__Agent **ret_agent, struct error *err);
 
@@ -284,9 +285,9 @@ int cli_agent_of(struct cli *cli, const char *agent_id,
 
 enum cli_column_kind {
     CLI_COLUMN_TEXT,
-    CLI_COLUMN_NUMBER, // to the right
-    CLI_COLUMN_ID,     // shown by its last part where there is no room
-    CLI_COLUMN_STATE,  // coloured by what it says
+    CLI_COLUMN_NUMBER, // right-aligned
+    CLI_COLUMN_ID,     // shortened to its last part if space is tight
+    CLI_COLUMN_STATE,  // coloured by its value
 };
 struct cli_column {
     const char *title;
@@ -294,23 +295,23 @@ struct cli_column {
 };
 
 struct cli_table;
-// Columns are borrowed. Rows are printed by cli_table_print, each column as wide as it needs; on a
-// terminal that is too narrow the widest give way.
+// `columns` is not copied. cli_table_print makes each column as wide as its content. On a narrow
+// terminal it cuts the widest columns.
 struct cli_table *cli_table_new(struct cli *cli, const struct cli_column *columns, size_t count);
-// One cell after another, row by row. The text is copied.
+// Adds the next cell, filling the table row by row. The text is copied.
 void cli_table_add(struct cli_table *table, const char *text);
 void cli_table_addf(struct cli_table *table, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 void cli_table_print(struct cli_table *table);
-// Without rows, says so on standard error, if that is a person's.
+// For an empty table, prints the text to standard error instead, if that is a terminal.
 void cli_table_print_or(struct cli_table *table, const char *text_if_empty);
 
-// "Name:   value" lines of one thing. NULL values are left out.
+// Prints a "Name:   value" line. A NULL or empty value prints nothing.
 void cli_field(struct cli *cli, const char *name, const char *value);
 void cli_fieldf(struct cli *cli, const char *name, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 void cli_heading(struct cli *cli, const char *text);
-// A line that tells what was done; not with -q.
+// Prints a line that says what was done, unless -q was given.
 void cli_say(const struct cli *cli, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 // Reports a finished operation: as {"<key>": id, "done": verb} with -o json, else like cli_say.
@@ -327,17 +328,17 @@ struct cli_list {
 };
 void cli_list_open(struct cli_list *list, struct cli *cli, const struct cli_column *columns,
                    size_t column_count);
-// True: it is to be a row of `table`, which the caller adds.
+// Prints the item as an id or JSON. For table output it returns true, and the caller adds the row.
 bool cli_list_put(struct cli_list *list, const char *id, const ProtobufCMessage *message);
 void cli_list_close(struct cli_list *list, const char *text_if_empty); // see cli_table_print_or
 
-// Writes to standard output; ends the program quietly when nobody reads any more.
+// These write to standard output. They exit quietly if the pipe was closed.
 void cli_write(const void *data, size_t size);
 void cli_print(const char *format, ...) __attribute__((format(printf, 1, 2)));
 int cli_write_body(void *ctx, const void *data, size_t size); // for cli_request.on_data
 void cli_flush(void);
 
-// ---- texts (cli_text.c); results lie in the arena ----
+// ---- formatting (cli_text.c); results are in the arena ----
 
 // Control characters, which a framework could have put into a name, become '?'.
 const char *cli_clean(struct arena *arena, const char *text);
@@ -346,7 +347,7 @@ const char *cli_text_megabytes(struct arena *arena, double megabytes);
 const char *cli_text_bytes(struct arena *arena, uint64_t bytes);
 const char *cli_text_age(struct arena *arena, double seconds);  // "3m12s"
 const char *cli_text_time(struct arena *arena, double seconds); // "2026-11-28 20:18:12 (3m12s ago)"
-const char *cli_text_since(struct arena *arena, double seconds); // its age now
+const char *cli_text_since(struct arena *arena, double seconds); // the age of a timestamp
 const char *cli_text_resources(struct arena *arena, Mesos__V1__Resource *const *resources,
                                size_t count);
 double cli_scalar(Mesos__V1__Resource *const *resources, size_t count, const char *name);
@@ -356,11 +357,12 @@ double cli_seconds(const Mesos__V1__TimeInfo *time);
 const char *cli_text_state(struct arena *arena, Mesos__V1__TaskState state);
 const char *cli_text_state_name(struct arena *arena, const char *name); // the same from a string
 const char *cli_text_container_id(struct arena *arena, const Mesos__V1__ContainerID *id);
-size_t cli_text_width(const char *text); // columns of a terminal
-// --grace=1mins: CLI_ERROR_USAGE names the flag.
+size_t cli_text_width(const char *text); // in terminal columns
+// Parses a flag's value like "1mins". The CLI_ERROR_USAGE text names the flag.
 int cli_read_duration(const char *flag, const char *text, int64_t *ret_ns, struct error *err);
 
-// Asks on a terminal; elsewhere only --yes will do. CLI_ERROR_USAGE, CLI_ERROR_FAILED.
+// Asks a yes/no question, unless --yes was given. Returns CLI_ERROR_FAILED for "no", and
+// CLI_ERROR_USAGE if there is no terminal.
 int cli_confirm(struct cli *cli, struct error *err, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
@@ -371,9 +373,9 @@ struct cli_sandbox {
     const Mesos__V1__Task *task;
     struct address agent;
     bool has_address;
-    bool is_by_master;   // the agent cannot be reached: its master passes it on
-    struct error direct; // why it cannot
-    char *path;          // virtual, at the agent
+    bool is_by_master;   // the agent is unreachable, so go through the master
+    struct error direct; // why the agent is unreachable
+    char *path;          // the sandbox's virtual path in the agent's /files API
 };
 int cli_sandbox_open(struct cli *cli, const Mesos__V1__Task *task, struct cli_sandbox *ret_sandbox,
                      struct error *err);
@@ -382,8 +384,8 @@ int cli_sandbox_open(struct cli *cli, const Mesos__V1__Task *task, struct cli_sa
 int cli_sandbox_get(struct cli_sandbox *sandbox, const char *endpoint, const char *file,
                     const char *more, int (*on_data)(void *ctx, const void *data, size_t size),
                     void *ctx, struct cli_answer *ret_answer, struct error *err);
-// Bytes of a file from `offset` on, as many as come at once, and its size. None: there are no more
-// yet.
+// Appends one piece of a file from `offset` to `out`, and returns the next offset and the file's
+// size. Appends nothing at the end of the file.
 int cli_sandbox_read(struct cli_sandbox *sandbox, const char *file, uint64_t offset,
                      struct buf *out, uint64_t *ret_next, uint64_t *ret_size, struct error *err);
 
@@ -393,14 +395,14 @@ struct cli_io_options {
     const struct address *agent;
     const Mesos__V1__Agent__Call *call; // LAUNCH_..._SESSION or ATTACH_CONTAINER_OUTPUT
     const Mesos__V1__ContainerID *container_id;
-    bool takes_input; // what comes from standard input goes there
-    bool ends_input;  // without takes_input: the container's input ends at once
-    bool is_terminal; // standard input is put into raw mode, sizes of the window are passed on
+    bool takes_input; // forward standard input to the container
+    bool ends_input;  // without takes_input: close the container's input at once
+    bool is_terminal; // use raw mode, and forward window size changes
     bool may_detach;  // ctrl-p ctrl-q
 };
 enum cli_io_end { CLI_IO_ENDED, CLI_IO_DETACHED, CLI_IO_SIGNALLED };
-// Until the output ends, the user detaches, or a signal comes (its number in `ret_signal`).
+// Runs until the output ends, the user detaches, or a signal arrives (see `ret_signal`).
 int cli_io_run(struct cli *cli, const struct cli_io_options *options, enum cli_io_end *ret_end,
                int *ret_signal, struct error *err);
-// Of the terminal at standard input; false: there is none.
+// Gets the size of the terminal on standard input. Returns false if there is none.
 bool cli_io_window_size(uint32_t *ret_rows, uint32_t *ret_columns);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// mesos agent ...
+// The `mesos agent` commands.
 
 #include <errno.h>
 #include <string.h>
@@ -149,8 +149,8 @@ static int run_agent_info(struct cli *cli, struct error *err)
 
 // ---- operations ----
 
-// The id of the agent that the first word means. A whole id that nobody has stands for itself,
-// since an agent that is unreachable is in no list.
+// Resolves the first word to an agent id. An unknown word that looks like a whole id is used as it
+// is, because the master doesn't list unreachable agents.
 static int resolve(struct cli *cli, Mesos__V1__AgentID *ret_id, struct error *err)
 {
     agent_message *agent;

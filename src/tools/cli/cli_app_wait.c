@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Changes of services while they are under way: `--wait` tells what they wait for, and whether they
-// still stand when they are over; `mesos app continue` lets one go on.
+// Follows running deployments. `--wait` reports what a deployment waits for, and then checks that
+// it was not undone. `mesos app continue` resumes a paused one.
 
 #include <errno.h>
 #include <stdio.h>
@@ -18,11 +18,11 @@ enum { LOOK_EVERY = 10, FAILURES_MAX = 100 }; // rounds
 int cli_app_look_on(struct cli *cli, cli_app_look_fn *look, void *ctx, struct error *err)
 {
     const struct timespec pause = {.tv_nsec = 300 * 1000 * 1000};
-    unsigned failures = 0; // in a row: the service may be starting anew, or another one leads
+    unsigned failures = 0; // in a row; the service may be restarting or failing over
     for (;;) {
         bool is_over = false;
         nanosleep(&pause, NULL);
-        // It may take days: what one look needed goes with it.
+        // Waiting may take days, so each poll gets its own arena.
         struct arena *arena = TAKE_PTR(cli->arena);
         cli->arena = arena_new(0, 0);
         int r = look(cli, ctx, &is_over, err);
@@ -34,7 +34,7 @@ int cli_app_look_on(struct cli *cli, cli_app_look_fn *look, void *ctx, struct er
     }
 }
 
-// ---- why ----
+// ---- what a deployment waits for ----
 
 static void put_pause(const char *id, const struct json_tree *pause, struct buf *out)
 {
@@ -60,7 +60,7 @@ static void put_reasons(const struct json_tree *item, struct buf *out)
     }
 }
 
-// How an instance of this very definition has failed: it may do so again and again.
+// Adds the last failure if it was of the current version, since it may keep recurring.
 static void put_failure(const struct json_tree *app, struct buf *out)
 {
     const struct json_tree *failure = json_tree_get(app, "lastTaskFailure");
@@ -69,7 +69,7 @@ static void put_failure(const struct json_tree *app, struct buf *out)
         buf_printf(out, " (the last one failed: %s)", json_tree_text(failure, "message"));
 }
 
-// Those that are too many may take their time.
+// Reports surplus instances, which may take their grace period to end.
 static void put_ending(const struct json_tree *app, const char *id, struct buf *out)
 {
     double count = json_tree_number(app, "tasksRunning") - json_tree_number(app, "instances");
@@ -81,7 +81,8 @@ static void put_ending(const struct json_tree *app, const char *id, struct buf *
                    json_tree_number(app, "taskKillGracePeriodSeconds"));
 }
 
-// An app that is being changed: who waits for an offer, is not healthy, or has not started.
+// Describes why an app's change is not done: instances wait for an offer, are starting, are
+// unhealthy, or are ending.
 static int put_state(struct cli *cli, const char *id, struct buf *out, struct error *err)
 {
     struct json_tree *queue, *json;
@@ -153,7 +154,7 @@ static int find_deployment(struct cli *cli, const char *id, const struct json_tr
 struct waiting {
     const char *deployment;
     unsigned round;
-    char *told; // why it takes its time; NULL: nothing
+    char *told; // the reason that was printed last, or NULL
 };
 
 static int look_at_deployment(struct cli *cli, void *ctx, bool *ret_is_over, struct error *err)
@@ -197,9 +198,9 @@ int cli_app_put_change(struct cli *cli, const struct json_tree *app, struct erro
     return r;
 }
 
-// ---- what came of it ----
+// ---- the outcome ----
 
-// An app or a group whose version is a later one was changed since, or is gone.
+// Fails if the app or group is gone, or has a newer version than ours.
 static int look_at(struct cli *cli, const char *path, const char *version, struct error *err)
 {
     struct json_tree *json;
@@ -240,7 +241,7 @@ int cli_app_check(struct cli *cli, const char *target, const char *body, const c
     return 0;
 }
 
-// ---- going on ----
+// ---- mesos app continue ----
 
 int cli_app_continue(struct cli *cli, struct error *err)
 {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// mesos app: services, by the API of mesos-marathon (or of Marathon). Where that is, its framework
-// says to the master.
+// The `mesos app` commands, which use the API of mesos-marathon (or Marathon). The service's
+// address comes from its FrameworkInfo at the master.
 
 #include <errno.h>
 #include <stdlib.h>
@@ -43,7 +43,7 @@ static int find_service(struct cli *cli, struct address *ret_service, struct err
                      "it is by --service");
 }
 
-// {"message", "details": [{"path", "errors"}]} as a sentence.
+// Turns an error response, {"message", "details": [{"path", "errors"}]}, into a sentence.
 static void put_trouble(struct cli *cli, const struct cli_answer *answer, struct buf *out)
 {
     struct json_tree *json;
@@ -69,14 +69,14 @@ static void put_trouble(struct cli *cli, const struct cli_answer *answer, struct
                        error->text != NULL ? error->text : "");
 }
 
-static struct address service; // while it answers
+static struct address service; // cached until a request to it fails
 static bool was_found;
 
 int cli_app_service(struct cli *cli, const struct address **ret_service, struct error *err)
 {
     *ret_service = &service;
     int r = service.host[0] == '\0' ? find_service(cli, &service, err) : 0;
-    // "Not found" would be taken for an answer of the service.
+    // Callers would mistake "not found" for a 404 from the service.
     if (r == CLI_ERROR_NOT_FOUND && was_found)
         r = cli_wrap(err, CLI_ERROR_UNREACHABLE, "The service is away");
     was_found = was_found || r == 0;
@@ -91,7 +91,7 @@ int cli_app_ask(struct cli *cli, const char *method, const char *target, const c
     int r = cli_app_service(cli, &address, err);
     if (r != 0)
         return r;
-    // As the service itself takes it.
+    // The same variable that configures the service's login.
     const char *login = getenv("MARATHON_HTTP_CREDENTIALS");
     const char *colon = login != NULL ? strchr(login, ':') : NULL;
     const struct cli_request request = {
@@ -108,7 +108,7 @@ int cli_app_ask(struct cli *cli, const char *method, const char *target, const c
     };
     r = cli_http_ask(cli, &request, &answer, err);
     if (r < 0) {
-        service = (struct address){0}; // another machine may have taken its place
+        service = (struct address){0}; // it may have moved to another machine
         return cli_wrap(err, r, "Cannot reach the service");
     }
     if (answer.status >= 300) {
@@ -247,7 +247,7 @@ int cli_app_put_waiting(struct cli *cli, const char *id, struct error *err)
     return 0;
 }
 
-// A long script by its first line.
+// Shortens a script of several lines to its first line.
 static const char *short_command(struct cli *cli, const char *cmd)
 {
     size_t size = strcspn(cmd, "\n"), lines = 1;

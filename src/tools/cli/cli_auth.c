@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// mesos auth: tries the rules of --acls, without a master.
+// `mesos auth`: evaluates the rules of an --acls file locally, without a master.
 
 #include <errno.h>
 #include <stdio.h>

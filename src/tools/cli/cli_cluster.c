@@ -45,7 +45,7 @@ static double metric(const metrics_message *metrics, const char *name)
     return 0;
 }
 
-// "3 active, 1 inactive": those of the names whose metric is not 0.
+// Prints a field like "3 active, 1 inactive". Metrics that are 0 are left out, except the first.
 static void put_counts(struct cli *cli, const metrics_message *metrics, const char *title,
                        const char *const (*names)[2], size_t count)
 {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Reads the configuration file, and `mesos config`, which shows and changes it.
+// Reads the configuration file, and implements `mesos config`, which shows and edits it.
 
 #include "cli/cli_config.h"
 
@@ -234,7 +234,7 @@ static int show(struct cli *cli, const struct toml *toml)
     return 0;
 }
 
-// What the user wrote as TOML of that type.
+// Converts the user's text to a TOML value of the key's type.
 static int make_value(const struct cli_config_key *key, const char *text, struct buf *out,
                       struct error *err)
 {
@@ -284,7 +284,7 @@ static int change(struct cli *cli, const struct toml *toml, const char *text,
     // master.zookeeper needs two keys, which are set one after the other: allow the state between.
     if (r < 0 && !text_starts_with(key->name, "master.zookeeper."))
         return r;
-    char real[PATH_MAX]; // a link stays one: it leads to where somebody keeps such files
+    char real[PATH_MAX]; // if the file is a symbolic link, replace its target
     if (realpath(path, real) != NULL)
         path = real;
     const char *slash = strrchr(path, '/');

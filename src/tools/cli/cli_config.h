@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The configuration file of `mesos`: ~/.mesos/config.toml, or what MESOS_CLI_CONFIG names. Its keys
-// are those of Apache Mesos' command line, and a few more. One table (cli_config_keys) says what
-// they are; a key that is not in it is an error.
+// The configuration file of `mesos`: ~/.mesos/config.toml, or the file that MESOS_CLI_CONFIG names.
+// It has the keys of Apache Mesos' CLI and a few more. cli_config_keys lists them; any other key is
+// an error.
 
 #pragma once
 
@@ -17,10 +17,10 @@
 struct cli_config {
     const char *path; // NULL if there is no home directory
     bool exists;
-    const char *master; // as --master takes it; NULL
+    const char *master; // in the format of --master; may be NULL
     const char *principal, *secret;
     const char *agent_principal, *agent_secret;
-    int64_t agent_timeout_s;      // to connect to an agent
+    int64_t agent_timeout_s;      // connect timeout for agents
     const char *ssl, *ssl_verify; // "true", "false", or NULL
     bool is_json;                 // core.output
 };
@@ -34,8 +34,8 @@ struct cli_config_key {
 extern const struct cli_config_key cli_config_keys[];
 extern const size_t cli_config_key_count;
 
-// A file that is not there gives the defaults. -EINVAL with a text that names the file and line.
+// A missing file gives the defaults. The -EINVAL text names the file and the line.
 int cli_config_read(struct arena *arena, struct cli_config *ret_config, struct error *err);
-// Reads a text as cli_config_read does the file.
+// Like cli_config_read, but from a string.
 int cli_config_read_text(struct arena *arena, const char *text, size_t size,
                          struct cli_config *config, struct error *err);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// mesos events: the master's stream of SUBSCRIBE. As JSON, records pass through as they came. In
-// words, each event is a line; the snapshot, which may be larger than what is decoded in one piece,
-// is walked.
+// `mesos events`: prints the master's SUBSCRIBE stream. JSON records pass through unchanged. As
+// text, each event is a line. The first event, the snapshot, may be too large to decode at once, so
+// it is decoded item by item.
 
 #include <errno.h>
 #include <stdio.h>
@@ -16,19 +16,19 @@
 #include "wire/content.h"
 #include "wire/recordio.h"
 
-// Of one event; the snapshot of a big cluster is the largest.
+// The limit for one event. The largest is the snapshot of a big cluster.
 #define RECORD_SIZE_MAX ((size_t)4 * 1024 * 1024 * 1024 - 1)
 enum { RETRIES_MAX = 30, SECONDS_BETWEEN = 1 };
 
 struct events {
     struct cli *cli;
     bool follows;
-    bool has_snapshot; // of this stream
+    bool has_snapshot; // the current stream has delivered its snapshot
     struct recordio_reader records;
     struct error *err;
 };
 
-// Ends a stream from within: nothing went wrong.
+// The code that a callback returns to end the stream without an error.
 #define IS_OVER (-ECANCELED)
 
 static void put_line(struct events *e, const char *kind, const char *id, const char *text)
@@ -42,9 +42,9 @@ static void put_line(struct events *e, const char *kind, const char *id, const c
               cli_clean(arena, text));
 }
 
-// ---- things ----
+// ---- agents, frameworks, tasks ----
 
-// On a terminal, where lines are to be short, the last part of an id of Mesos': "S3", "0002".
+// On a terminal, shortens an id to its last part: "S3", "0002".
 static const char *short_id(const struct events *e, const char *id)
 {
     const char *dash = strrchr(id, '-');
@@ -117,7 +117,7 @@ static void on_task(void *ctx, unsigned number, const ProtobufCMessage *message)
     arena_reset(e->cli->arena);
 }
 
-// Numbers in messages: Event.subscribed, Subscribed.get_state, GetState.get_....
+// Protobuf field numbers: Event.subscribed, Subscribed.get_state, then GetState.get_*.
 static const unsigned agents_path[] = {2, 1, 4, 0};
 static const unsigned frameworks_path[] = {2, 1, 3, 0};
 static const unsigned tasks_path[] = {2, 1, 1, 0};
@@ -180,14 +180,14 @@ static void put_event(struct events *e, const Mesos__V1__Master__Event *event)
                      info->name);
         }
         break;
-    default: // heartbeats say nothing
+    default: // heartbeats are not printed
         break;
     }
 }
 
 static int decode_event(struct events *e, const void *data, size_t size, struct error *err)
 {
-    // The type alone says whether it is the snapshot; it stands first.
+    // Recognize the snapshot by its type, which is the first field.
     const unsigned char *bytes = data;
     bool is_snapshot = size >= 2 && bytes[0] == 0x08 && bytes[1] == 1;
     if (is_snapshot)
@@ -226,7 +226,7 @@ static int on_data(void *ctx, const void *data, size_t size)
     return recordio_feed(&e->records, data, size, on_record, e, e->err);
 }
 
-// One stream, to its end: IS_OVER when that was ours.
+// Reads one stream to its end. Returns IS_OVER if we ended it.
 static int subscribe(struct events *e, struct error *err)
 {
     bool is_json = e->cli->output == CLI_JSON;
@@ -242,7 +242,7 @@ static int subscribe(struct events *e, struct error *err)
         .ctx = e,
     };
     struct cli_answer answer;
-    // What a record needs goes with it; what the request needs stays until its end.
+    // Use a temporary arena, because it is reset after each record.
     struct arena *arena = TAKE_PTR(e->cli->arena);
     e->cli->arena = arena_new(0, 0);
     recordio_reader_init(&e->records, RECORD_SIZE_MAX);
@@ -270,7 +270,7 @@ int cli_events(struct cli *cli, struct error *err)
             fprintf(stderr, "mesos: the master is gone, looking for its successor\n");
             retries = 0;
         }
-        // Who leads now?
+        // Look for the leader again.
         cli->has_leader = false;
         nanosleep(&(struct timespec){.tv_sec = SECONDS_BETWEEN}, NULL);
     }

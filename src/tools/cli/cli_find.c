@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a user means by an id.
+// Resolves the ids, prefixes and names that users type.
 
 #include <errno.h>
 #include <string.h>
@@ -11,7 +11,7 @@
 #include "base/text.h"
 #include "cli/cli.h"
 
-// The better it fits the higher. Twice the step, so that callers may add one for what is alive.
+// Better matches rank higher. The steps are 2, so that callers can add 1 for a live object.
 enum { RANK_PART = 2, RANK_NAME = 4, RANK_ID = 6 };
 
 int cli_match_rank(const char *wanted, const char *id, const char *name)
@@ -180,7 +180,7 @@ static void consider(void *ctx, enum cli_task_list list, const Mesos__V1__Task *
     if (rank > search->match.rank)
         map_clear(&search->seen);
     const char *id = arena_printf(arena, "%s (framework %s)", task->task_id->value, framework_id);
-    // A task that ran twice is one; the later run counts.
+    // A task id that was used twice counts once, and the later run wins.
     if (map_has(&search->seen, id)) {
         if (search->match.count == 1)
             search->match.value = WIRE_COPY(arena, Mesos__V1__Task, task);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// mesos framework ..., mesos offer ...
+// The `mesos framework` and `mesos offer` commands.
 
 #include <errno.h>
 #include <string.h>
@@ -206,7 +206,7 @@ static void put_why_role(struct cli *cli, const struct json_tree *role)
         cli_table_add(table, json_tree_text(group, "text"));
     }
     if (json_tree_get(role, "not_offered")->count > 0) {
-        // Sentences are read whole: they may wrap.
+        // Don't cut the sentences to the terminal's width; let them wrap.
         unsigned width = cli->width;
         cli->width = 0;
         cli_table_print(table);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Help texts and the generated part of docs/cli.md, both from the table.
+// Writes the help texts and the generated part of docs/cli.md from the tables of commands.
 
 #include <errno.h>
 #include <stdio.h>
@@ -26,7 +26,7 @@ static const struct {
     {CLI_NOT_RUN, "`task exec` alone: the command could not be run, for any of these reasons"},
 };
 
-// Wraps `text` to `width`, each line behind `indent` spaces; the first one is begun already.
+// Wraps `text` to `width` and indents each line but the first, which the caller has started.
 static void put_wrapped(const char *text, size_t indent, size_t width, struct buf *out)
 {
     size_t column = indent;

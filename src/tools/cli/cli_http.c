@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// HTTP requests, one after another, on libcurl. Connections are kept for the next request.
+// Blocking HTTP requests with libcurl. Connections are kept open for the next request.
 
 #include <curl/curl.h>
 #include <errno.h>
@@ -14,9 +14,9 @@
 #include "cli/cli_curl.h"
 #include "net/tls.h"
 
-// Beyond this an answer is refused: the tasks of a very big cluster take a tenth of it.
+// Larger responses are refused. The tasks of a very big cluster take a tenth of this.
 #define ANSWER_SIZE_MAX (4ull * 1024 * 1024 * 1024)
-#define SILENCE_S 60 // without any byte: it is given up; events have a heartbeat each 15 seconds
+#define SILENCE_S 60 // idle timeout; event streams have a heartbeat every 15 seconds
 #define CONNECT_MS 5000
 
 struct cli_http {
@@ -42,7 +42,7 @@ struct cli_http *cli_http_free(struct cli_http *http)
     return NULL;
 }
 
-// Whoever spoke no TLS when it was asked, and may speak plainly.
+// The last peer whose TLS handshake failed. If downgrades are allowed, it gets plain HTTP.
 static struct address plain_one;
 
 static bool is_plain(const struct address *address)
@@ -165,7 +165,7 @@ int cli_http_ask(struct cli *cli, const struct cli_request *request, struct cli_
     CURL *curl = cli->http->curl;
     struct taking taking = {.request = request, .curl = curl};
     char text[CURL_ERROR_SIZE] = "";
-    curl_easy_reset(curl); // its connections stay
+    curl_easy_reset(curl); // keeps its connections
     cli_curl_set_url(curl, request->address, request->target);
     cli_curl_set_user(curl, request->principal, request->secret);
     set_body(curl, request);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// mesos image: the images of an agent, by its own endpoints; or those in a store on this machine,
-// by the program that agents use (mesos-image).
+// The `mesos image` commands. With --agent they use that agent's endpoints. Otherwise they run
+// mesos-image on a local store.
 
 #include <errno.h>
 #include <string.h>
@@ -17,7 +17,7 @@
 
 // ---- a store on this machine ----
 
-// Goes on as that program; returns only when it cannot be started.
+// Executes mesos-image. Returns only if that fails.
 static int run_helper(struct cli *cli, const char *command, struct error *err)
 {
     const char *store = cli_flag_value(cli, "store");
@@ -100,8 +100,8 @@ static bool is_pulled(const struct json_tree *json, const char *name)
     return false;
 }
 
-// A pull may take longer than a connection stays without a word: then it is asked for again, which
-// waits for the same one, or hears at once what has become of it.
+// A pull may outlast the connection's idle timeout. Then the request is repeated: it joins the
+// running pull, or returns its result at once.
 static int pull_one(struct cli *cli, const struct address *agent, const char *name,
                     struct error *err)
 {

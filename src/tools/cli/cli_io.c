@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A container's input and output at this program's own: two requests at once. The output's answer
-// is a stream of records; once it has begun, the input's request is one, which ends with standard
-// input. On a terminal, keys go through as they are (raw mode), and a new size of the window is
-// told to the container. The terminal is put back whatever happens.
+// Connects a container's input and output to this program's, with two concurrent requests. The
+// output request's response is a stream of records. Once it starts, the input request streams
+// standard input as records. On a terminal, keys are sent unprocessed (raw mode), and so are window
+// size changes. The terminal's mode is always restored.
 //
-// What comes out waits in a queue until somebody reads it here, so that signals and heartbeats need
-// not wait, too.
+// Output is queued while our reader is slow, so that signals and heartbeats are not held up.
 
 #include <curl/curl.h>
 #include <errno.h>
@@ -31,10 +30,10 @@
 
 enum {
     RECORD_SIZE_MAX = 4 * 1024 * 1024,
-    QUEUE_MAX = 256 * 1024, // with more than this unsent, standard input waits; likewise the output
+    QUEUE_MAX = 256 * 1024, // each direction pauses while this much is queued
     HEARTBEAT_MS = 15000,   // agents drop an input that is silent for a minute
-    PATIENCE_MS = 3000,     // with a container that may have ended, once its input broke
-    ANSWER_MS = 60000,      // until the agent says whether there is an output
+    PATIENCE_MS = 3000,     // after the input broke, wait this long for the output to end
+    ANSWER_MS = 60000,      // timeout for the output request's status line
     TURN_MS = 1000,
     END_PAUSE_MS = 500,
     KEY_CTRL_D = 0x04,
@@ -42,7 +41,7 @@ enum {
     KEY_CTRL_Q = 0x11,
 };
 
-// Stands before its bytes in the queue.
+// A header in the output queue. `size` bytes for `fd` follow it.
 struct piece {
     int fd;
     size_t size;
@@ -53,26 +52,26 @@ struct io {
     const struct cli_io_options *options;
     CURLM *multi;
     CURL *output, *input; // input: NULL until it is wanted
-    int input_fd;         // its connection, or -1
+    int input_fd;         // the input request's socket, or -1
     struct curl_slist *output_headers, *input_headers;
     char output_error[CURL_ERROR_SIZE], input_error[CURL_ERROR_SIZE];
     struct buf call; // the body of the output's request
     struct recordio_reader records;
-    struct buf refusal;    // the body of an output's answer that is no stream
-    struct buf to_write;   // pieces of output that nobody has read here yet
-    struct piece piece;    // the first of them, without what was written; its header is gone
-    struct buf to_send;    // input that was framed and not taken yet
+    struct buf refusal;    // the output response's body, if it is an error
+    struct buf to_write;   // output that is not written yet, as pieces
+    struct piece piece;    // what is left of the first piece; its header is consumed
+    struct buf to_send;    // input records that libcurl has not taken yet
     bool input_is_paused;  // libcurl waits for to_send
     bool input_has_ended;  // nothing will be added to to_send
     bool output_is_paused; // libcurl waits for to_write to become shorter
     bool output_has_ended;
-    bool is_given_up; // what is still to be written does not matter any more
+    bool is_given_up; // stop now, and drop the queued output
     bool saw_ctrl_p;
-    int64_t sent_at_ms; // the last record of input
+    int64_t sent_at_ms; // when the last input record was queued
     int64_t began_at_ms;
-    int64_t end_again_at_ms; // to tell the container's terminal of its end; 0: it has not ended
+    int64_t end_again_at_ms; // when to send ctrl-d again; 0 while standard input is open
     int64_t end_pause_ms;
-    int64_t broken_at_ms; // the input's connection; 0: it did not
+    int64_t broken_at_ms; // when the input's connection broke, or 0
     bool is_raw;
     struct termios before;
     sigset_t signals_before;
@@ -87,7 +86,7 @@ static int fail(struct io *io, int code, const char *text)
     return error_set(&io->err, code, "%s", text);
 }
 
-// ---- what comes out ----
+// ---- output ----
 
 static void end_by_signal(struct io *io, int number)
 {
@@ -96,17 +95,17 @@ static void end_by_signal(struct io *io, int number)
     io->is_given_up = true;
 }
 
-// So much of the first piece as can be written without a wait. Returns that size; 0: no more now.
+// Writes as much of the first piece as possible without blocking. Returns the size written.
 static size_t write_some(struct io *io, const char *data)
 {
     struct pollfd room = {.fd = io->piece.fd, .events = POLLOUT};
-    // A pipe that has room has it for so many bytes.
+    // A writable pipe takes at least PIPE_BUF bytes without blocking.
     size_t size = io->piece.size < PIPE_BUF ? io->piece.size : PIPE_BUF;
     ssize_t written = poll(&room, 1, 0) > 0 ? write(io->piece.fd, data, size) : 0;
     if (written >= 0)
         return (size_t)written;
     if (errno == EPIPE)
-        end_by_signal(io, SIGPIPE); // as programs that know nothing of it end
+        end_by_signal(io, SIGPIPE); // end as if SIGPIPE had killed us
     else if (errno != EINTR && errno != EAGAIN)
         error_set(&io->err, CLI_ERROR_FAILED, "The output cannot be written: %s", strerror(errno));
     return 0;
@@ -169,7 +168,7 @@ static size_t take_output(char *data, size_t size, size_t count, void *ctx)
     return r < 0 ? 0 : size;
 }
 
-// ---- what goes in ----
+// ---- input ----
 
 static void resume_input(struct io *io)
 {
@@ -220,7 +219,7 @@ static void send_process_io(struct io *io, Mesos__V1__Agent__ProcessIO *piece)
     send_input(io, &body);
 }
 
-// No bytes: the input's end.
+// A size of 0 means end of input.
 static void send_data(struct io *io, const void *data, size_t size)
 {
     Mesos__V1__Agent__ProcessIO__Data body = MESOS__V1__AGENT__PROCESS_IO__DATA__INIT;
@@ -272,9 +271,9 @@ static void send_heartbeat(struct io *io)
     send_control(io, &control);
 }
 
-// A terminal has no other end of its input than this key. It takes a second one where a line has
-// begun; and shells that edit lines hear only of what is pressed while they wait for one. So it is
-// pressed again, ever more seldom. The request stays: new sizes of the window may come.
+// On a terminal, only ctrl-d ends the input. After a partial line it takes two. Shells with line
+// editing notice it only at their prompt, so it is repeated at growing intervals. The request stays
+// open for window size changes.
 static void end_terminal(struct io *io)
 {
     static const char keys[] = {KEY_CTRL_D, KEY_CTRL_D};
@@ -294,7 +293,7 @@ static void end_input(struct io *io)
     resume_input(io);
 }
 
-// ctrl-p ctrl-q detaches; ctrl-p alone waits for the next key and goes before it.
+// Returns true for ctrl-p ctrl-q. A ctrl-p is held back, and is sent with any other next key.
 static bool detaches(struct io *io, char key, struct buf *keys)
 {
     if (io->saw_ctrl_p) {
@@ -316,7 +315,7 @@ static void read_input(struct io *io)
     ssize_t size = read(STDIN_FILENO, data, sizeof(data));
     if (size < 0 && (errno == EINTR || errno == EAGAIN))
         return;
-    if (size <= 0 && io->is_raw) { // no key does that: the terminal has hung up
+    if (size <= 0 && io->is_raw) { // in raw mode, end of file means the terminal hung up
         end_by_signal(io, SIGHUP);
         return;
     }
@@ -409,7 +408,7 @@ static void begin_input(struct io *io)
     curl_easy_setopt(io->input, CURLOPT_SOCKOPTDATA, io);
     curl_easy_setopt(io->input, CURLOPT_CLOSESOCKETFUNCTION, close_input_fd);
     curl_easy_setopt(io->input, CURLOPT_CLOSESOCKETDATA, io);
-    // A connection of its own: the other one is busy as long as there is output.
+    // The input needs its own connection, because the output's is busy.
     curl_easy_setopt(io->input, CURLOPT_FRESH_CONNECT, 1L);
     Mesos__V1__Agent__Call__AttachContainerInput first =
         MESOS__V1__AGENT__CALL__ATTACH_CONTAINER_INPUT__INIT;
@@ -441,8 +440,9 @@ static void finish_output(struct io *io, CURLcode code)
     }
 }
 
-// An input that ends before the output does was refused, the container has ended or reads no more,
-// or the connection broke. Then the command would wait for the rest for ever.
+// Handles an input request that ends before the output. It was refused, the container ended or
+// stopped reading, or the connection broke. In the last case the command would wait for more input
+// forever.
 static void finish_input(struct io *io)
 {
     int status = cli_curl_status(io->input);
@@ -456,8 +456,9 @@ static void finish_input(struct io *io)
         io->broken_at_ms = now_ms();
 }
 
-// A refusal, or the connection's end, may come while libcurl waits for more to send: then it does
-// not say so. `was_closed`: before libcurl read what there was, so that no answer is overlooked.
+// libcurl doesn't report an error status or a closed connection while the upload is paused, so
+// check for them here. `was_closed` is sampled before libcurl reads, so that a response just before
+// the close is not missed.
 static void look_for_refusal(struct io *io, bool was_closed)
 {
     if (io->input == NULL || io->input_has_ended)
@@ -522,7 +523,7 @@ static void leave(struct io *io)
     if (io->is_raw)
         tcsetattr(STDIN_FILENO, TCSADRAIN, &io->before);
     close(io->signals);
-    // One that waits would end this program before the container is cleared away.
+    // Discard pending SIGPIPEs. They would kill us before the container is removed.
     sigset_t pipe;
     sigemptyset(&pipe);
     sigaddset(&pipe, SIGPIPE);
@@ -546,7 +547,7 @@ static void take_signals(struct io *io)
 
 // ---- the run ----
 
-// What does not come, though nobody says so.
+// Checks the timeouts: no response from the agent, or a broken input connection.
 static void look_at_clock(struct io *io)
 {
     int64_t now = now_ms();
@@ -563,7 +564,7 @@ static bool is_over(const struct io *io)
     return io->is_given_up || io->err.code != 0 || (io->output_has_ended && io->to_write.size == 0);
 }
 
-// What is ready is done first: libcurl does not wake for what it knows already.
+// Does pending work before polling, because libcurl doesn't wake for data that it has buffered.
 static void turn(struct io *io)
 {
     int running;

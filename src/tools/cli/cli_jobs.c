@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// mesos job: programs that run to their end, by the API of mesos-marathon (or of Metronome).
+// The `mesos job` commands, which use the API of mesos-marathon (or Metronome).
 
 #include <errno.h>
 #include <string.h>
@@ -32,7 +32,7 @@ static int get_job(struct cli *cli, struct json_tree **ret_job, struct error *er
 
 // ---- looking ----
 
-// "2026-01-31 10:30:00" of "2026-01-31T10:30:00.000+0000", in UTC as it came.
+// Turns "2026-01-31T10:30:00.000+0000" into "2026-01-31 10:30:00". The time stays in UTC.
 static const char *time_of(struct cli *cli, const struct json_tree *json, const char *key)
 {
     const char *text = json_tree_text(json, key);
@@ -181,7 +181,8 @@ static int run_job_add(struct cli *cli, struct error *err)
     if (r != 0)
         return r;
     const char *id = json_tree_text(json, "id");
-    if (id[0] == '\0' && json_tree_text(json, "name")[0] != '\0') { // Chronos calls it so
+    // Chronos' format has "name" in place of "id"
+    if (id[0] == '\0' && json_tree_text(json, "name")[0] != '\0') {
         const char *target = json_tree_get(json, "parents")->count > 0 ? "/v1/scheduler/dependency"
                                                                        : "/v1/scheduler/iso8601";
         r = cli_app_ask(cli, "POST", target, text, NULL, err);
@@ -209,7 +210,7 @@ static int run_job_add(struct cli *cli, struct error *err)
     return r;
 }
 
-// `ctx`: its path.
+// `ctx` is the run's URL path.
 static int look_at_run(struct cli *cli, void *ctx, bool *ret_is_over, struct error *err)
 {
     struct json_tree *run;
@@ -273,9 +274,9 @@ static int run_job_remove(struct cli *cli, struct error *err)
     return r;
 }
 
-// ---- what it writes ----
+// ---- logs ----
 
-// The last task of the newest run, or of the one that is named.
+// Returns the last task of the run that the second word names, or else of the newest run.
 static const char *find_task(const struct cli *cli, const struct json_tree *job)
 {
     const struct json_tree *history = json_tree_get(job, "history");

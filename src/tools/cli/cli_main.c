@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// From words to a command and its end. Flags may stand anywhere after "mesos"; "--" ends them.
+// Parses the command line, runs the command, and returns its exit status. Flags may appear anywhere
+// after "mesos"; "--" ends them.
 
 #include <errno.h>
 #include <fcntl.h>
@@ -47,7 +48,7 @@ static size_t flag_index(const struct cli_command *command, const char *name)
     for (size_t i = 0; i < CLI_FLAGS_MAX && command->flags[i].name != NULL; i++)
         if (strcmp(command->flags[i].name, name) == 0)
             return i;
-    CHECK(strcmp(name, "yes") == 0); // a question whose command has no such flag
+    CHECK(strcmp(name, "yes") == 0); // cli_confirm may ask for a flag that the command lacks
     return CLI_FLAGS_MAX;
 }
 
@@ -62,7 +63,7 @@ bool cli_has_flag(const struct cli *cli, const char *name)
     return cli_flag_value(cli, name) != NULL;
 }
 
-// The words of the command line, with what was found of them.
+// The parser's state.
 struct parse {
     struct cli *cli;
     char **at; // the next word
@@ -133,7 +134,7 @@ static const char *command_name(const struct parse *p)
     return name != NULL ? arena_printf(p->cli->arena, "mesos %s", name) : "mesos";
 }
 
-// "; is 'list' meant?" of the name that is most like the word, or nothing.
+// Returns a hint like "; is 'list' meant?" with the most similar name, or "".
 static const char *guess(const struct parse *p, const struct json_tree *names, const char *word)
 {
     const char *like = package_find_like(names, word);
@@ -212,7 +213,7 @@ static int unknown_command(const struct parse *p, const char *word)
                      word, guess(p, names, word));
 }
 
-// The command's own name; flags of the program may stand before and within it.
+// Takes a word of the command's name. Global flags may come before and between such words.
 static int take_name(struct parse *p, const char *word)
 {
     if (p->group->name == NULL && cli_group_find(word) != NULL) {
@@ -232,7 +233,7 @@ static int take_word(struct parse *p, char *word)
         return error_set(p->err, CLI_ERROR_USAGE, "`%s`: a word is empty", command_name(p));
     cli->words[cli->word_count++] = word;
     if (cli->command->passes_rest) {
-        // TASK was it: all that follows is the command's.
+        // That was TASK. All remaining words belong to the program to run.
         if (*p->at != NULL && strcmp(*p->at, "--") == 0)
             p->at++;
         while (*p->at != NULL)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// mesos maintenance ...
+// The `mesos maintenance` commands.
 
 #include <errno.h>
 #include <math.h>
@@ -146,7 +146,7 @@ static int run_maintenance_status(struct cli *cli, struct error *err)
 
 // ---- which machines ----
 
-// HOSTNAME/IP as it is written; else a machine of the schedule; else an agent's.
+// Resolves a word to a machine: a literal HOSTNAME/IP, else a scheduled machine, else an agent.
 static int read_machine(struct cli *cli, const char *text, const schedule_message *schedule,
                         Mesos__V1__MachineID *ret, struct error *err)
 {
@@ -223,7 +223,7 @@ static int send_call(struct cli *cli, const Mesos__V1__Master__Call *call,
 
 // ---- schedule ----
 
-// "now", "2hrs" from now, or a local time.
+// Parses "now", a duration from now like "2hrs", or a local time.
 static int read_start(const char *text, int64_t *ret_ns, struct error *err)
 {
     int64_t from_now = 0;
@@ -246,7 +246,7 @@ static int read_start(const char *text, int64_t *ret_ns, struct error *err)
     return 0;
 }
 
-// The schedule without these machines. Windows that had no others go.
+// Removes these machines from the schedule, and any windows that become empty.
 static void take_out(struct arena *arena, schedule_message *schedule,
                      const struct machines *machines)
 {
@@ -262,7 +262,7 @@ static void take_out(struct arena *arena, schedule_message *schedule,
             schedule->windows[kept++] = window;
     }
     schedule->n_windows = kept;
-    // One more has room.
+    // Leave room for the caller to add a window.
     window_message **windows = arena_calloc(arena, kept + 1, sizeof(windows[0]));
     for (size_t i = 0; i < kept; i++)
         windows[i] = schedule->windows[i];

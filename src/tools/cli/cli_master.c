@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Finds the leading master and calls it; calls agents. Several addresses are tried in turn; a
-// master that does not lead says who does. With zk:// the election tells.
+// Finds the leading master, and sends requests to it and to agents. The addresses of --master are
+// tried in order, and redirects are followed. With zk://, ZooKeeper names the leader.
 
 #include <errno.h>
 #include <stdio.h>
@@ -55,8 +55,8 @@ static int find_elected(struct cli *cli, struct error *err)
 
 // ---- the leader ----
 
-// The same request to `address`, and to whom it sends us. A positive result: this one knows no
-// leader, so another may.
+// Sends the request to `address` and follows redirects. Returns 1 if that master knows no leader,
+// so that the caller tries the next.
 static int ask_at(struct cli *cli, const struct address *address, struct cli_request *request,
                   struct cli_answer *ret_answer, struct error *err)
 {
@@ -89,7 +89,7 @@ static int ask_at(struct cli *cli, const struct address *address, struct cli_req
 static int ask_around(struct cli *cli, struct cli_request *request, struct cli_answer *ret_answer,
                       struct error *err)
 {
-    // Not in the arena: a stream of events clears that while it runs.
+    // Not in the arena, which `mesos events` resets while its stream runs.
     AUTO_FREE char *copy = mem_strdup(cli->master);
     char *rest = copy;
     AUTO_BUF struct buf why = BUF_INIT;
@@ -163,7 +163,7 @@ static int decode(struct cli *cli, const ProtobufCMessageDescriptor *descriptor,
     return r < 0 ? cli_wrap(err, CLI_ERROR_FAILED, "The answer cannot be read") : 0;
 }
 
-// The call's answer as it came.
+// Sends a call, and returns the response undecoded.
 static int call_master(struct cli *cli, const Mesos__V1__Master__Call *call,
                        struct cli_answer *ret_answer, struct error *err)
 {
@@ -224,7 +224,8 @@ int cli_agent_call(struct cli *cli, const struct address *address,
 int cli_agent_address(const Mesos__V1__Master__Response__GetAgents__Agent *agent,
                       struct address *ret_address, struct error *err)
 {
-    // "slave(1)@10.0.0.7:5051". Certificates have names rather than addresses.
+    // The pid looks like "slave(1)@10.0.0.7:5051". Use the hostname instead if certificates are
+    // checked by name.
     const struct tls_settings *tls = tls_client_settings();
     bool needs_name = tls != NULL && tls->verify_server_cert && !tls->verify_ipadd;
     const char *at = agent->pid != NULL && !needs_name ? strchr(agent->pid, '@') : NULL;

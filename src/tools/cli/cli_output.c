@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What goes to standard output: tables, fields, JSON. A table on a terminal never wraps: ids give
-// up all but their last part, the last columns go where there is no room at all, and then the
-// widest are cut. Elsewhere nothing is ever cut.
+// Writes tables, fields and JSON to standard output. A table is fitted to a terminal in three
+// steps: shorten ids to their last part, drop the last columns, cut the widest columns. Output to a
+// file or pipe is never cut.
 
 #include <errno.h>
 #include <stdarg.h>
@@ -118,7 +118,7 @@ static void measure(const struct cli_table *table, size_t *widths)
     }
 }
 
-// What the shown columns take when none is wider than `most`.
+// The table's width if no shown column is wider than `most`.
 static size_t sum_of(const struct cli_table *table, const size_t *widths, size_t most)
 {
     size_t sum = (table->shown_count - 1) * strlen(GAP);
@@ -127,8 +127,8 @@ static size_t sum_of(const struct cli_table *table, const size_t *widths, size_t
     return sum;
 }
 
-// "f1b2...-S3" as "S3", where no other row would be called so. A whole id stays typeable, and so
-// does its last part.
+// Shortens "f1b2...-S3" to "S3", if all ids in the column stay distinct. Commands accept the last
+// part as an id, but not an id that was cut.
 static void shorten_ids(struct cli_table *table, size_t column)
 {
     struct map seen = MAP_INIT; // last part -> the id that has it
@@ -186,7 +186,7 @@ static const char *colour_of(const char *state)
     return NULL;
 }
 
-// At most `width` columns of the text; what is cut ends with "…".
+// Prints at most `width` columns of the text. A cut text ends with "…".
 static void put_cut(const char *text, size_t width)
 {
     size_t shown = 0;
@@ -250,7 +250,7 @@ void cli_table_print_or(struct cli_table *table, const char *text_if_empty)
         fprintf(stderr, "%s\n", text_if_empty);
 }
 
-// ---- one thing ----
+// ---- fields and messages ----
 
 void cli_field(struct cli *cli, const char *name, const char *value)
 {

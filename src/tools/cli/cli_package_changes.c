@@ -14,7 +14,7 @@
 
 // ---- changing ----
 
-// For people: a member a line.
+// Writes indented JSON, one member a line.
 static void put_pretty(const struct json_tree *json, int depth, struct buf *out)
 {
     bool is_object = json->type == JSON_TREE_OBJECT;
@@ -96,8 +96,8 @@ static int change_group(struct cli *cli, const struct json_tree *group, const ch
     return r == 0 ? cli_app_check(cli, target, body, json_tree_text(json, "version"), err) : r;
 }
 
-// As its tasks can say it: by ZooKeeper, or the leader by its own name. NULL: nobody knows. A
-// password stays here.
+// Returns the master's address for a package's tasks: the zk:// URL, or the leader's hostname and
+// port. Returns NULL if it is unknown, or if the URL holds a password.
 static const char *find_master(struct cli *cli)
 {
     Mesos__V1__Master__Response *response;
@@ -112,7 +112,7 @@ static const char *find_master(struct cli *cli)
                                   : NULL;
 }
 
-// Where its apps reach service and master, if they have to and nobody said so.
+// Fills in the options "service" and "master", if the package uses them and they were not set.
 static void add_places(struct cli *cli, const struct package *package, struct json_tree *given)
 {
     const struct address *service;
@@ -130,8 +130,8 @@ static void add_places(struct cli *cli, const struct package *package, struct js
         json_tree_set(given, "master", cli_text_tree(cli, master));
 }
 
-// A group of that name which is something else would lose what lies in it. What `uninstall` left of
-// this package goes on with the options that it had.
+// Checks that the group is free, since installing would remove its other apps. A stopped
+// installation of this package, as `uninstall` leaves it, is allowed and returned in `ret_left`.
 static int check_free(struct cli *cli, const char *id, const char *name,
                       const struct json_tree **ret_left, struct error *err)
 {
@@ -163,7 +163,7 @@ static int check_free(struct cli *cli, const char *id, const char *name,
                      "The group %s has other apps in it: choose another one by --set id=/NAME", id);
 }
 
-// ---- what others have put into the group ----
+// ---- apps in the group that are not the package's ----
 
 static bool is_own(const struct json_tree *definition, const struct json_tree *installed)
 {
@@ -183,7 +183,7 @@ static struct json_tree *new_group(struct cli *cli, const char *id)
     return group;
 }
 
-// `id` is a whole one. Those in group.json are short.
+// Finds a subgroup by its absolute `id`. Ids in group.json are relative.
 static struct json_tree *find_group(struct cli *cli, const struct json_tree *group,
                                     const char *parent, const char *id)
 {
@@ -196,8 +196,8 @@ static struct json_tree *find_group(struct cli *cli, const struct json_tree *gro
     return NULL;
 }
 
-// The service ends what the lists of a group leave out: they get all that lies there now and is not
-// the package's. True: there is such.
+// Copies the apps and pods of `present` that are not the package's into `group`, because the
+// service removes whatever a PUT leaves out. Returns true if there are any.
 static bool keep_others(struct cli *cli, const struct json_tree *installed,
                         const struct json_tree *present, struct json_tree *group)
 {
@@ -240,7 +240,8 @@ static int add_others(struct cli *cli, const struct json_tree *installed, struct
 
 // ---- options ----
 
-// Options of before that are not set anew. Those that the package has no more are left out.
+// Carries over earlier options that were not set again, and refuses a change of a fixed one.
+// Options that the package has lost are dropped.
 static int keep_options(struct cli *cli, const struct package *package,
                         const struct json_tree *before, struct json_tree *given, struct error *err)
 {
@@ -313,7 +314,7 @@ static bool is_set_so(const struct package *package, const struct json_tree *bef
     return true;
 }
 
-// The deployment that the same command has begun, if its waiting was broken off; else NULL.
+// Finds the deployment that an interrupted run of the same command started, or NULL.
 static int find_begun(struct cli *cli, const struct package *package, const char *id,
                       const struct json_tree *given, const struct json_tree **ret_options,
                       const char **ret_deployment, struct error *err)
@@ -341,7 +342,7 @@ static int find_begun(struct cli *cli, const struct package *package, const char
     return 0;
 }
 
-// Waits for what the same command has begun. `ret_runs`: and so the system is there.
+// Waits for that deployment. Sets `ret_runs` if the package is running afterwards.
 static int wait_again(struct cli *cli, const struct package *package, const char *id,
                       const char *deployment, bool *ret_runs, struct error *err)
 {
@@ -403,7 +404,7 @@ static const char *force_of(struct cli *cli, const char *before)
     return cli_has_flag(cli, "force") ? arena_printf(cli->arena, "%sforce=true", before) : "";
 }
 
-// An app of a group by its id. Those in package.json are short ones.
+// Finds an app in a group by its absolute id. Ids in group.json are relative.
 static struct json_tree *find_definition(struct cli *cli, const struct json_tree *group,
                                          const char *parent, const char *id)
 {
@@ -424,7 +425,7 @@ static struct json_tree *find_definition(struct cli *cli, const struct json_tree
     return NULL;
 }
 
-// How the group wants the number of that app to follow a measure; NULL: it does not.
+// Returns the "autoscale" rules that the group gives this app, or NULL.
 static const struct json_tree *find_rules(struct cli *cli, const struct json_tree *group,
                                           const char *id)
 {
@@ -441,7 +442,7 @@ static bool is_of(const struct json_tree *installed, const struct json_tree *app
     return false;
 }
 
-// A number that follows a measure stays what it is, within its new bounds.
+// Keeps the current instance count of autoscaled apps, clamped to their new bounds.
 static int keep_measured(struct cli *cli, const struct json_tree *installed,
                          struct json_tree *group, struct error *err)
 {
@@ -464,8 +465,8 @@ static int keep_measured(struct cli *cli, const struct json_tree *installed,
     return 0;
 }
 
-// Each definition has the options in a label. These changes give it to all whose label is another
-// one, and what else of `group` (NULL: nothing) may change while they run on.
+// Lists the changes that need no restart, for each app whose options label is out of date: the new
+// label, and the autoscale rules from `group`, which may be NULL.
 static int list_changes(struct cli *cli, const struct json_tree *installed,
                         const struct json_tree *given, const struct json_tree *group,
                         struct json_tree **ret_changes, struct error *err)
@@ -495,7 +496,7 @@ static int list_changes(struct cli *cli, const struct json_tree *installed,
     return 0;
 }
 
-// Makes them without a restart.
+// Applies these changes without restarting instances.
 static int make_changes(struct cli *cli, const struct json_tree *changes, bool waits,
                         struct error *err)
 {
@@ -542,9 +543,10 @@ int cli_package_update(struct cli *cli, struct error *err)
     return r == 0 ? finish(cli, &package, given, group, force_of(cli, "?"), err) : r;
 }
 
-// ---- a number ----
+// ---- scaling ----
 
-// An update finds the number among the options, unless it follows a measure.
+// Sets the instance count. Unless the app is autoscaled, the count is also stored as an option, so
+// that a later update keeps it.
 static int set_number(struct cli *cli, const struct json_tree *installed, const char *option,
                       const struct json_tree *app, uint64_t number, struct error *err)
 {
@@ -645,7 +647,8 @@ static int ask_and_wait(struct cli *cli, const char *method, const char *target,
     return r == 0 ? cli_app_wait(cli, json_tree_text(json, "deploymentId"), err) : r;
 }
 
-// One of its apps, or pods: removed, or left without instances if it has data.
+// Takes down one app or pod, if `wants_data` matches whether it has persistent volumes. With
+// volumes it is scaled to 0; without, it is deleted.
 static int take_down(struct cli *cli, const char *id, bool wants_data, struct error *err)
 {
     struct json_tree *json, *pod;
@@ -672,7 +675,7 @@ static int take_down(struct cli *cli, const char *id, bool wants_data, struct er
     return r;
 }
 
-// All that is left of it. A group in which others have something stays.
+// Removes the rest of the installation. The group stays if it has other apps.
 static int remove_group(struct cli *cli, const struct json_tree *installed, struct error *err)
 {
     const char *id = json_tree_text(installed, "id");

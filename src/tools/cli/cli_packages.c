@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// mesos package: what there is, and what is installed.
+// `mesos package`: lists and describes packages, and finds their installations.
 
 #include <errno.h>
 #include <stdio.h>
@@ -19,7 +19,8 @@
 
 // ---- the catalogue ----
 
-// That beside the build which this program belongs to, or the installed one.
+// Uses --catalogue, else the source tree's catalogue if we run from a build, else the installed
+// one.
 static const char *find_catalogue(struct cli *cli)
 {
     const char *given = cli_flag_value(cli, "catalogue");
@@ -236,7 +237,7 @@ const char *cli_package_value_text(struct cli *cli, const struct json_tree *valu
     return value->text != NULL ? cli_clean(cli->arena, value->text) : cli_json_text(cli, value);
 }
 
-// What it is for, and what may be said.
+// An option's help, followed by its allowed values.
 static const char *meaning_of(struct cli *cli, const struct json_tree *option)
 {
     AUTO_BUF struct buf text = BUF_INIT;
@@ -280,7 +281,8 @@ static int run_package_describe(struct cli *cli, struct error *err)
 
 // ---- notes ----
 
-// "host:port,host:port" of "APP" or "APP:PORT", a port's name. False: nobody knows.
+// Writes "host:port,host:port" for the tasks of "APP" or "APP:PORT_NAME". Returns false if there
+// are none.
 static bool put_addresses(struct cli *cli, const char *group, const char *what, struct buf *out)
 {
     const char *colon = strchr(what, ':');

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Pods among the apps of `mesos app`: instances of several containers. The service has them at
-// /v2/pods.
+// The pod side of `mesos app`. A pod's instance has several containers. Its API is /v2/pods.
 
 #include <errno.h>
 #include <string.h>
@@ -12,7 +11,7 @@
 
 // ---- looking ----
 
-// NULL: there is no such pod, as with all of them where the service knows none.
+// A GET that returns NULL for 404: the pod doesn't exist, or the service has no pods at all.
 static int look(struct cli *cli, const char *target, struct json_tree **ret_json, struct error *err)
 {
     int r = cli_app_ask(cli, "GET", target, NULL, ret_json, err);
@@ -58,7 +57,7 @@ const char *cli_pod_state(const struct json_tree *status)
                                                                         : "running";
 }
 
-// Of all containers; the executor beside them has a little more.
+// Sums a resource over the pod's containers. The executor's share is not included.
 static double sum_of(const struct json_tree *status, const char *name)
 {
     double sum = 0;

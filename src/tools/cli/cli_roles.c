@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// mesos role, quota, weight.
+// The `mesos role`, `mesos quota` and `mesos weight` commands.
 
 #include <errno.h>
 #include <string.h>

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Files of a task's sandbox: from its agent, or, where that cannot be reached from here, through
-// the master, which passes on what an agent answers. An agent gives bytes as they are (READ_FILE);
-// through the master they come as text, so a piece ends where a character does.
+// Reads files of a task's sandbox from its agent. If the agent is unreachable, the master forwards
+// the requests. An agent returns raw bytes (READ_FILE). Through the master they arrive as JSON
+// text, so each piece must end at a character boundary.
 
 #include <errno.h>
 #include <stdio.h>
@@ -30,7 +30,7 @@ int cli_sandbox_open(struct cli *cli, const Mesos__V1__Task *task, struct cli_sa
         return r;
     ret_sandbox->has_address = cli_agent_address(agent, &ret_sandbox->agent, NULL) == 0;
     ret_sandbox->is_by_master = !ret_sandbox->has_address;
-    // A container within the executor's has its own place there.
+    // A nested container's sandbox is a subdirectory of its parent's.
     const char *inner = "";
     for (; container != NULL && container->parent != NULL; container = container->parent)
         inner = arena_printf(cli->arena, "/containers/%s%s", container->value, inner);
@@ -45,7 +45,7 @@ static const char *path_of(const struct cli_sandbox *sandbox, const char *file)
                            : sandbox->path;
 }
 
-// The agent does not answer: from now on the master is asked.
+// Switches to the master if `r` says that the agent is unreachable. Returns true if it did.
 static bool goes_by_master(struct cli_sandbox *sandbox, int r, const struct error *direct)
 {
     if (r != CLI_ERROR_UNREACHABLE || sandbox->is_by_master)
@@ -99,7 +99,7 @@ int cli_sandbox_get(struct cli_sandbox *sandbox, const char *endpoint, const cha
     return is_away ? CLI_ERROR_UNREACHABLE : r;
 }
 
-// ---- reading on ----
+// ---- reading a piece ----
 
 static int read_direct(struct cli_sandbox *sandbox, const char *file, uint64_t offset,
                        struct buf *out, uint64_t *ret_size, struct error *err)
@@ -121,8 +121,7 @@ static int read_direct(struct cli_sandbox *sandbox, const char *file, uint64_t o
     return 0;
 }
 
-// {"data": "...", "offset": 0}. The data may have NUL bytes in it, which a tree of JSON would end
-// at.
+// Parses {"data": "...", "offset": 0}. json_tree won't do, because the data may hold NUL bytes.
 static int take_text(struct arena *arena, const struct cli_answer *answer, struct buf *data,
                      uint64_t *ret_offset, struct error *err)
 {

@@ -16,11 +16,11 @@
 
 #define POLL_MS 500
 enum {
-    LOOK_EVERY = 4,    // polls without news, until the task's state is asked for
-    FAILURES_MAX = 120 // polls in a row, once one has succeeded: the agent may be starting anew
+    LOOK_EVERY = 4,    // ask for the task's state every this many polls without new data
+    FAILURES_MAX = 120 // failed polls to tolerate in a row; the agent may be restarting
 };
 
-// A path that stays within the sandbox, as the agent would insist anyway.
+// Refuses absolute paths early. The agent checks the rest.
 static int check_path(const char *path, struct error *err)
 {
     if (path[0] == '/') {
@@ -46,7 +46,7 @@ struct log {
     struct buf piece;
 };
 
-// A log may be larger than the memory: what a piece needed goes with it.
+// A log may be larger than memory, so each piece gets its own arena.
 static int read_piece(struct log *log, struct error *err)
 {
     struct cli *cli = log->sandbox.cli;
@@ -60,11 +60,11 @@ static int read_piece(struct log *log, struct error *err)
     return r;
 }
 
-// Where the last `lines` lines begin, looking back piece by piece.
+// Sets log->at to the start of the last `lines` lines, reading backwards piece by piece.
 static int seek_lines(struct log *log, uint64_t lines, struct error *err)
 {
     enum { BACK = 32 * 1024 };
-    log->at = UINT64_MAX / 4; // beyond the end: tells the size alone
+    log->at = UINT64_MAX / 4; // a read past the end returns only the size
     int r = read_piece(log, err);
     uint64_t end = log->size;
     uint64_t begin = end;
@@ -76,7 +76,7 @@ static int seek_lines(struct log *log, uint64_t lines, struct error *err)
         size_t size = begin - from < log->piece.size ? (size_t)(begin - from) : log->piece.size;
         while (r == 0 && size > 0) {
             size--;
-            // The line end that ends the file begins no line.
+            // A newline at the very end of the file starts no line.
             if (log->piece.data[size] == '\n' && from + size + 1 < end && ++seen >= lines) {
                 log->at = from + size + 1;
                 return 0;
@@ -88,7 +88,7 @@ static int seek_lines(struct log *log, uint64_t lines, struct error *err)
     return r;
 }
 
-// All that is there now; what is added meanwhile might be without end.
+// Prints up to the file's current size, and no further: the file may grow without end.
 static int print_all(struct log *log, bool *ret_has_news, struct error *err)
 {
     uint64_t end = UINT64_MAX;
@@ -100,7 +100,7 @@ static int print_all(struct log *log, bool *ret_has_news, struct error *err)
             return r;
         cli_write(log->piece.data, log->piece.size);
         if (log->size < before) {
-            log->at = 0; // it was cut off or replaced, as by a rotation
+            log->at = 0; // the file was truncated or rotated
             end = log->size;
         } else if (log->at == before) {
             break;
@@ -113,8 +113,8 @@ static int print_all(struct log *log, bool *ret_has_news, struct error *err)
     return 0;
 }
 
-// Whether the task has ended, or is not known any more. Asks for this one alone. A new master knows
-// no task before its agent has come back.
+// Returns true if the task has ended or the master has forgotten it. An unknown task counts only if
+// its agent is registered, because a new master learns of tasks from their agents.
 static bool has_ended(struct cli *cli, const Mesos__V1__Task *task)
 {
     Mesos__V1__Master__Response__GetAgents__Agent *agent;
@@ -127,7 +127,7 @@ static bool has_ended(struct cli *cli, const Mesos__V1__Task *task)
     text_percent_encode(&target, task->task_id->value);
     if (cli_master_get(cli, target.data, &answer, NULL) < 0 ||
         json_tree_read(cli->arena, answer.body, answer.size, &json, NULL) < 0) {
-        return false; // a failover, perhaps: the next look will tell
+        return false; // maybe a failover; the next poll will tell
     }
     const struct json_tree *tasks = json_tree_get(json, "tasks");
     if (tasks->count == 0)
@@ -146,7 +146,7 @@ static int follow(struct cli *cli, struct log *log, struct error *err)
     bool was_last = false, was_there = false;
     unsigned quiet = 0, failures = 0;
     for (;;) {
-        // A run may be long: what one poll needed goes with it.
+        // This may run for long, so each poll gets its own arena.
         struct arena *arena = TAKE_PTR(cli->arena);
         cli->arena = arena_new(0, 0);
         bool has_news;

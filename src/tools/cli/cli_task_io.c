@@ -41,7 +41,7 @@ static Mesos__V1__ContainerInfo *make_terminal(struct arena *arena)
     return info;
 }
 
-// How the command ended.
+// Waits for the container, and gets the command's exit status.
 static int collect(struct cli *cli, const struct address *agent, Mesos__V1__ContainerID *id,
                    int *ret_status, struct error *err)
 {
@@ -101,8 +101,8 @@ int cli_task_exec(struct cli *cli, struct error *err)
     r = cli_io_run(cli, &options, &end, &signal, err);
     if (r == CLI_ERROR_UNREACHABLE)
         return r;
-    // However that came about, the command ends with its connection at the latest; what it leaves
-    // can be removed only then.
+    // The command ends when its connection closes, at the latest. Its container can be removed only
+    // after that, so wait in every case.
     bool has_ended = r == 0 && end != CLI_IO_SIGNALLED;
     int waited = collect(cli, &agent, id, &status, has_ended ? err : NULL);
     Mesos__V1__Agent__Call__RemoveContainer remove = MESOS__V1__AGENT__CALL__REMOVE_CONTAINER__INIT;

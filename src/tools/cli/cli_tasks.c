@@ -16,7 +16,7 @@ static const Mesos__V1__TaskStatus *last_status(const Mesos__V1__Task *task)
     return task->n_statuses > 0 ? task->statuses[task->n_statuses - 1] : NULL;
 }
 
-// The first container that a status tells of, from the newest back.
+// Returns the newest container status that has a container id, or NULL.
 static const Mesos__V1__ContainerStatus *container_of(const Mesos__V1__Task *task)
 {
     for (size_t i = task->n_statuses; i > 0; i--) {
@@ -138,7 +138,7 @@ static const struct cli_column task_columns[] = {
     {"MEM", CLI_COLUMN_NUMBER},
 };
 
-// Names of frameworks and hosts for the table.
+// Fetches the framework names and hostnames that the table shows.
 static int learn_names(struct listing *l, struct error *err)
 {
     Mesos__V1__Master__Response__GetAgents__Agent **agents;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Values as people read them. What came from frameworks is cleaned before it meets a terminal.
+// Formats values for display. Text from frameworks is cleaned before it reaches a terminal.
 
 #include <errno.h>
 #include <math.h>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Reads the file in one pass, line by line where TOML has lines. Time is linear in its size but for
-// the look for keys that come twice, of which a file of this size has few enough.
+// A one-pass TOML parser. Only the check for duplicate keys is quadratic, and ENTRIES_MAX bounds
+// it.
 
 #include "cli/cli_toml.h"
 
@@ -19,7 +19,7 @@ struct reader {
     const char *start, *at, *end;
     unsigned line;
     struct toml *toml;
-    const char *table; // the current one's name
+    const char *table; // the current table's name
     struct error *err;
 };
 
@@ -39,7 +39,7 @@ static void skip_blanks(struct reader *r)
         r->at++;
 }
 
-// Blanks and a comment up to the line's end, and the end itself.
+// Skips blanks, a comment and the newline. Anything else is an error.
 static int skip_line_end(struct reader *r)
 {
     skip_blanks(r);
@@ -63,7 +63,7 @@ static bool is_bare(char c)
            c == '-';
 }
 
-// "text" with the escapes that have one character, or 'text' as it is.
+// Reads "text" with one-character escapes, or a literal 'text'.
 static int read_string(struct reader *r, const char **ret_text)
 {
     char quote = *r->at++;
@@ -86,7 +86,7 @@ static int read_string(struct reader *r, const char **ret_text)
     return 0;
 }
 
-// "a.b.c", with blanks around the dots and quotes around the parts, as its plain text.
+// Reads a dotted key like a.b.c. Blanks around the dots and quotes around the parts are removed.
 static int read_key(struct reader *r, const char **ret_key)
 {
     AUTO_BUF struct buf key = BUF_INIT;
@@ -116,7 +116,7 @@ static int read_key(struct reader *r, const char **ret_key)
     return 0;
 }
 
-// Blanks, line ends and comments within a list.
+// Skips blanks, newlines and comments within a list.
 static int skip_in_list(struct reader *r)
 {
     skip_blanks(r);
@@ -286,7 +286,7 @@ void toml_put_string(const char *text, struct buf *out)
     buf_putc(out, '"');
 }
 
-// Where the line that holds `at` ends, its end included.
+// Returns the offset just after the line that contains `at`.
 static size_t line_end(const char *text, size_t size, size_t at)
 {
     while (at < size && text[at] != '\n')

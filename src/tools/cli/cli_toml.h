@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The part of TOML that a configuration file needs: tables, strings, whole numbers, booleans, lists
-// of strings, comments. What goes beyond (inline tables, dates, fractions, text of several lines)
-// is an error that names its line. A value can be replaced in the text, comments and all else left
-// as they are.
+// The subset of TOML that the configuration needs: tables, strings, integers, booleans, lists of
+// strings and comments. Anything else (inline tables, dates, floats, multi-line strings) is an
+// error that names its line. A value can be replaced without changing the rest of the text.
 
 #pragma once
 
@@ -16,9 +15,9 @@
 enum toml_type { TOML_TEXT, TOML_NUMBER, TOML_BOOL, TOML_LIST };
 
 struct toml_entry {
-    const char *key; // with its table's: "master.zookeeper.path"
+    const char *key; // including the table: "master.zookeeper.path"
     enum toml_type type;
-    const char *text; // the string; or the number, or true or false, as it is written
+    const char *text; // the string's value, or the number or boolean as written
     const char **items;
     size_t item_count; // of a list
     unsigned line;
@@ -27,8 +26,8 @@ struct toml_entry {
 };
 
 struct toml_table {
-    const char *name; // "" above all headers
-    size_t end;       // offset behind the line of its header or of its last entry
+    const char *name; // "" for the keys before the first header
+    size_t end;       // offset after its last entry's line, or its header's
 };
 
 struct toml {
@@ -40,12 +39,12 @@ struct toml {
 
 enum { TOML_SIZE_MAX = 64 * 1024 };
 
-// Everything lives in the arena, nothing borrows from `text`. -EINVAL: "line 3: ...".
+// The result is in the arena and doesn't point into `text`. -EINVAL: "line 3: ...".
 int toml_parse(struct arena *arena, const char *text, size_t size, struct toml *ret_toml,
                struct error *err);
 const struct toml_entry *toml_get(const struct toml *toml, const char *key); // NULL: absent
 
-// Appends the text with the key set to `value`, which is TOML already; or, with NULL, without it.
+// Appends `text` with the key set to `value`, which is in TOML syntax. NULL removes the key.
 void toml_put_changed(const struct toml *toml, const char *text, size_t size, const char *key,
                       const char *value, struct buf *out);
 void toml_put_string(const char *text, struct buf *out); // with its quotes

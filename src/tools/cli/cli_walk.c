@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Which fields there are wire/raw.h says; what is in them, wire/wire.h.
+// Splits a message into fields with wire/raw.h, and decodes single items with wire/wire.h.
 
 #include "cli/cli_walk.h"
 
@@ -16,7 +16,8 @@ static int broken(struct error *err)
     return error_set(err, -EREMOTEIO, "The answer cannot be read: it is no protobuf message");
 }
 
-// Goes down the path; the last message of a name counts. An absent one is empty.
+// Follows the path into nested messages. Of a repeated field the last counts; a missing one is
+// empty.
 static int descend(const uint8_t **data, const uint8_t **end, const unsigned *path,
                    struct error *err)
 {

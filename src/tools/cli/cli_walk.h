@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Walks the lists in a big protobuf message, an item at a time: an answer with the tasks of a whole
-// cluster may be larger than what is decoded in one piece, and need not be in memory as messages at
-// once.
+// Decodes the lists in a big protobuf message one item at a time. A response with all tasks of a
+// cluster may exceed the decoder's size limit, and would need much memory at once.
 
 #pragma once
 
@@ -17,11 +16,11 @@ struct cli_walk_list {
     const ProtobufCMessageDescriptor *descriptor;
 };
 
-// `path`: numbers of the message fields that lead to the one with the lists, ended by 0. Each item
-// is decoded into `arena`, which is reset after it. -EREMOTEIO when something cannot be read.
+// `path` holds the field numbers that lead to the message with the lists, and ends with 0. Each
+// item is decoded into `arena`, which is then reset. Returns -EREMOTEIO for malformed input.
 int cli_walk(const void *data, size_t size, const unsigned *path, const struct cli_walk_list *lists,
              size_t list_count, struct arena *arena,
              void (*on_item)(void *ctx, unsigned number, const ProtobufCMessage *item), void *ctx,
              struct error *err);
-// How many items of that field there are behind the path.
+// Counts the items of field `number` in the message at `path`.
 size_t cli_walk_count(const void *data, size_t size, const unsigned *path, unsigned number);

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Runs one task: subscribes, takes the first offer that fits, prints each update, acknowledges it,
-// and ends with the task, or early on SIGINT, SIGTERM and SIGHUP. It takes its framework down then.
+// Runs one task: subscribes, accepts the first offer that fits, and prints and acknowledges each
+// update. It ends with the task, or on SIGINT, SIGTERM or SIGHUP, and tears its framework down.
 //
-// Who was disconnected, or hears that a task cannot be reached, asks after its tasks until it is
-// told: the master may never have got the launch, and an agent may come back without them.
+// After a disconnect, or when a task is unreachable, it reconciles until it gets an answer. The
+// master may never have got the launch, or the agent may return without the task.
 
 #include "cli/execute.h"
 
@@ -25,19 +25,19 @@
 #include "model/resources.h"
 #include "model/task_state.h"
 
-#define EXIT_TIMEOUT_NS (5 * NS_PER_S) // for the answer to the last call
-#define ASK_MIN_NS (5 * NS_PER_S)      // until tasks are asked after; doubles. Agents return sooner
+#define EXIT_TIMEOUT_NS (5 * NS_PER_S) // for the response to the last call
+#define ASK_MIN_NS (5 * NS_PER_S)      // first delay before reconciling; most agents return sooner
 #define ASK_MAX_NS (60 * NS_PER_S)
-#define UNKNOWN_MAX_NS (600 * NS_PER_S) // for which nobody may know a task
+#define UNKNOWN_MAX_NS (600 * NS_PER_S) // a task that stays TASK_UNKNOWN this long has failed
 
 enum { EXECUTE_MAGIC = 0x45786375 };
 
 struct task_view {
-    bool is_known;  // `state` was told
-    bool has_ended; // and was counted
+    bool is_known;  // `state` is valid
+    bool has_ended; // and is counted in ended_count
     bool is_doubtful;
     Mesos__V1__TaskState state;
-    int64_t unknown_since; // while nobody knows it; else 0
+    int64_t unknown_since; // when it became TASK_UNKNOWN, or 0
 };
 
 struct execute {
@@ -51,18 +51,18 @@ struct execute {
     size_t ended_count;
     bool has_failed; // one of them did not finish
     const char *role;
-    char *agent_id;           // where the tasks were launched; NULL before
+    char *agent_id;           // where the tasks were launched; NULL until then
     bool is_ending;           // the last call was sent
     bool was_told_of_trouble; // since the last subscription
     int status;               // exit status once it ends
     struct timer kill_timer;
     struct timer exit_timer;
-    struct timer ask_timer; // while there is a doubtful task
+    struct timer ask_timer; // set while a task's state is in doubt
     int64_t ask_delay_ns;
 };
 
-// Takes the framework down, which the master would else keep for a while. Ends as soon as the calls
-// that were sent are answered, or after some seconds. False: there is no master to be asked.
+// Sends TEARDOWN, so that the master doesn't keep the framework. The program ends when all calls
+// are answered, or after a timeout. Returns false if no master is connected.
 static bool end_soon(struct execute *e, int status)
 {
     if (e->is_ending)
@@ -93,7 +93,7 @@ static void on_calls_answered(void *ctx)
 
 // ---- offers ----
 
-// The amounts as they are to be looked for: reserved to our role first, when we have one.
+// Marks the resources as reserved for `role`, so that resources_find prefers reserved ones.
 static int wanted_resources(const char *role, Mesos__V1__Resource *const *resources, size_t count,
                             struct arena *arena, struct resources **ret_wanted)
 {
@@ -146,7 +146,7 @@ static Mesos__V1__ExecutorInfo *make_executor(const struct execute *e, struct ar
     return executor;
 }
 
-// The operation with resources of this offer, or NULL when they do not suffice.
+// Builds the launch operation from this offer, or returns NULL if the offer is too small.
 static Mesos__V1__Offer__Operation *fit(const struct execute *e, const Mesos__V1__Offer *offer,
                                         struct arena *arena)
 {
@@ -303,7 +303,7 @@ static void run_ask(struct timer *timer, struct instant now)
     if (body.n_tasks == 0 || e->is_ending)
         return;
     scheduler_reconcile(e->scheduler, &body);
-    // There is no answer while the master waits for agents.
+    // The master doesn't answer while it waits for agents to return, so retry.
     env_timer_set(e->env, &e->ask_timer, e->ask_delay_ns);
     e->ask_delay_ns = e->ask_delay_ns * 2 < ASK_MAX_NS ? e->ask_delay_ns * 2 : ASK_MAX_NS;
 }
@@ -318,7 +318,7 @@ static void note_end(struct execute *e, size_t index, Mesos__V1__TaskState state
         end_soon(e, e->has_failed ? EXIT_FAILURE : EXIT_SUCCESS);
 }
 
-// Keeps what was told of a task. False: it is the answer to a question, and says nothing new.
+// Records a task's state. Returns false for a reconciliation update that says nothing new.
 static bool note_state(struct execute *e, struct task_view *view,
                        const Mesos__V1__TaskStatus *status)
 {
@@ -338,7 +338,7 @@ static bool note_state(struct execute *e, struct task_view *view,
     return is_news;
 }
 
-// Also when its agent, which a new master may not know yet, had time enough to return.
+// A task has also ended if it stayed unknown for so long that its agent could have returned.
 static bool is_end(const struct execute *e, const struct task_view *view)
 {
     return task_state_is_terminal(view->state) ||
@@ -432,7 +432,7 @@ static void on_signal(void *ctx, int signal)
 {
     struct execute *e = CHECK_CAST(execute, EXECUTE_MAGIC, ctx);
     if (e->is_ending) {
-        env_stop(e->env, 128 + signal); // asked twice
+        env_stop(e->env, 128 + signal); // a second signal
         return;
     }
     if (end_soon(e, 128 + signal))
@@ -497,7 +497,8 @@ static int execute_run(const struct execute_options *options, const Mesos__V1__T
     return status;
 }
 
-// Whoever asks for "cpu:1" may wait for ever. No error: an agent may have a resource of that name.
+// Warns of likely typos such as "cpu:1", which would wait forever. It is no error, because an agent
+// may have a resource of that name.
 static void warn_of_names(const Mesos__V1__TaskGroupInfo *tasks)
 {
     for (size_t i = 0; i < tasks->n_tasks; i++) {

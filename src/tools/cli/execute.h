@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// mesos-execute: runs one task, or one task group, from the shell and tells how it goes, in Mesos'
-// words.
+// mesos-execute: runs one task or task group from the shell, and prints its progress as Mesos does.
 
 #pragma once
 
@@ -52,17 +51,16 @@ struct execute_options {
 
 extern const struct flag_table execute_flag_table;
 
-// What the flags ask for, checked. The messages live in the arena. -EINVAL, -ENOTSUP for what is
-// not there yet, each with a text that names the flag.
-// One task comes as a group of its own; whether it is to be launched as a group is another question
-// (`task_group` is given).
+// These check the flags and build messages in the arena. Errors are -EINVAL, or -ENOTSUP for an
+// unsupported feature; the text names the flag. A single task is returned as a group of one, but
+// only --task_group launches a group.
 int execute_make_tasks(const struct execute_options *options, struct arena *arena,
                        Mesos__V1__TaskGroupInfo **ret_tasks, struct error *err);
 int execute_make_framework(const struct execute_options *options, struct arena *arena,
                            Mesos__V1__FrameworkInfo **ret_framework, struct error *err);
 
-// Takes the amounts out of what is left of an offer, reserved to `role` first, and puts what was
-// found in their place. False: they are not there. For all who launch tasks from the shell.
+// Subtracts `resources` from `left`, the rest of an offer, preferring those reserved for `role`.
+// Replaces `resources` by the ones taken. Returns false if the offer lacks them.
 struct resources;
 bool execute_take(const char *role, struct resources *left, struct arena *arena,
                   Mesos__V1__Resource ***resources, size_t *count);

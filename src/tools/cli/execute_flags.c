@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The flags of mesos-execute. Those that ask for what no agent has are rows as well, so that
-// whoever gives one is told what is missing, rather than that it does not exist.
+// The flags of mesos-execute. Unsupported flags of Mesos have rows too, so that the error can say
+// what is missing.
 
 #include "base/mem.h"
 #include "cli/execute.h"

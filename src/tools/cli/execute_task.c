@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// From flags to a task and a framework.
+// Builds the TaskInfo and the FrameworkInfo from the flags.
 
 #include <errno.h>
 #include <pwd.h>
@@ -95,8 +95,8 @@ static int check_together(const struct execute_options *o, struct error *err)
 
 // ---- --task ----
 
-// The messages need an agent_id, which only the offer brings. It is put first into each object at
-// that depth: of two equal keys the last counts, so one that the user gave wins.
+// A TaskInfo requires an agent_id, which only the offer brings. This inserts an empty one as the
+// first key of each object at `depth`. The last duplicate key counts, so the user's own wins.
 static void put_with_agent_ids(struct buf *out, const char *text, int depth)
 {
     int level = 0;
@@ -148,7 +148,7 @@ static int load(const char **flag, const char *name, struct arena *arena, struct
     return 0;
 }
 
-// What a flag holds, or the file that it names.
+// Decodes a flag's JSON, or the file that the flag names.
 static int read_message(const char *flag, const char *name, int depth,
                         const ProtobufCMessageDescriptor *descriptor, struct arena *arena,
                         ProtobufCMessage **ret_message, struct error *err)
@@ -165,7 +165,7 @@ static int read_group(const char *flag, struct arena *arena, Mesos__V1__TaskGrou
                       struct error *err)
 {
     ProtobufCMessage *message;
-    // A task's object stands in the list of "tasks".
+    // Tasks are at depth 3: {"tasks": [{...}]}.
     int r = read_message(flag, "task_group", 3, &mesos__v1__task_group_info__descriptor, arena,
                          &message, err);
     if (r < 0)
@@ -231,7 +231,7 @@ static int read_environment(const char *text, struct arena *arena,
 
 // ---- the container ----
 
-// A list is no message: it is read as the member of one.
+// A JSON list is not a message, so it is wrapped in a ContainerInfo for decoding.
 static int read_volumes(const char *flag, struct arena *arena, Mesos__V1__ContainerInfo *container,
                         struct error *err)
 {
@@ -250,7 +250,7 @@ static int read_volumes(const char *flag, struct arena *arena, Mesos__V1__Contai
     return 0;
 }
 
-// A name that is not known reads as the enumeration's first.
+// The decoder turns an unknown enum name into UNKNOWN. This refuses it.
 static int check_names(const char *name, const Mesos__V1__CapabilityInfo *capabilities,
                        const Mesos__V1__RLimitInfo *rlimits, struct error *err)
 {
@@ -276,7 +276,7 @@ static Mesos__V1__ContainerInfo__MesosInfo *make_image(const char *name, struct 
     return mesos;
 }
 
-// The same for the Docker engine.
+// Makes it a container for the Docker engine.
 static void make_docker(const char *image, struct arena *arena, Mesos__V1__ContainerInfo *container)
 {
     typedef Mesos__V1__ContainerInfo__DockerInfo DockerInfo;
@@ -357,7 +357,7 @@ static int set_command(const struct execute_options *o, Mesos__V1__CommandInfo *
 {
     command->value = arena_strdup(arena, o->command);
     command->has_shell = true;
-    command->shell = o->shell && o->command != NULL; // else it is the image's own
+    command->shell = o->shell && o->command != NULL; // no command: run the image's own
     if (!o->shell && o->command != NULL) {
         command->arguments = arena_calloc(arena, 1, sizeof(*command->arguments));
         command->arguments[0] = command->value;
@@ -462,7 +462,7 @@ static int add_asked_capabilities(const char *text, Mesos__V1__FrameworkInfo *in
     return 0;
 }
 
-#define FAILOVER_TIMEOUT_S 60.0 // a new master, or a broken connection, costs no task
+#define FAILOVER_TIMEOUT_S 60.0 // tasks survive a failover or a broken connection
 
 int execute_make_framework(const struct execute_options *o, struct arena *arena,
                            Mesos__V1__FrameworkInfo **ret_framework, struct error *err)

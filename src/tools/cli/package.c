@@ -19,11 +19,11 @@ static const char *const type_names[] = {
     [JSON_TREE_TEXT] = "text", [JSON_TREE_ARRAY] = "list",   [JSON_TREE_OBJECT] = "object",
 };
 
-// ---- names that are alike ----
+// ---- similar names ----
 
 enum { LIKE_SIZE_MAX = 64 };
 
-// How many letters have to be changed, added, left out or swapped.
+// The edit distance: how many letters must be changed, added, removed or swapped.
 static size_t find_distance(const char *a, const char *b)
 {
     size_t a_size = strlen(a), b_size = strlen(b);
@@ -142,7 +142,7 @@ static int check_option(const struct json_tree *option, struct error *err)
     return value->type == JSON_TREE_NULL ? 0 : check_value(option, value, err);
 }
 
-// Options of every package.
+// Adds an option that every package has, unless package.json defines it.
 static void add_common(struct arena *arena, struct json_tree *options, const char *name,
                        const char *value, const char *help)
 {
@@ -158,7 +158,8 @@ static void add_common(struct arena *arena, struct json_tree *options, const cha
     json_tree_set(options, name, option);
 }
 
-// {"app", "option"}: whose number `mesos package scale` changes, and where an update finds it.
+// Checks "scale": {"app", "option"}. They name the app that `mesos package scale` scales, and the
+// option that stores its count.
 static int check_scale(const struct package *package, struct error *err)
 {
     const struct json_tree *scale = json_tree_get(package->json, "scale");
@@ -281,7 +282,7 @@ int package_list(struct arena *arena, const char *catalogue, struct json_tree **
 
 // ---- options ----
 
-// "a,b" is a list, too.
+// Parses the short form of a list: "a,b".
 static struct json_tree *read_list(struct arena *arena, const char *text)
 {
     struct json_tree *list = json_tree_new(arena, JSON_TREE_ARRAY, NULL);
@@ -353,7 +354,7 @@ int package_add_random(struct arena *arena, const struct package *package, struc
     return 0;
 }
 
-// ---- values in their places ----
+// ---- substitution of ${...} ----
 
 bool package_uses(struct arena *arena, const struct package *package, const char *name)
 {
@@ -366,8 +367,8 @@ struct filling {
     struct arena *arena;
     const struct package *package;
     const struct json_tree *given;
-    const char *file; // that is filled in
-    size_t size;      // of what was written into it
+    const char *file; // the file being filled in, for error texts
+    size_t size;      // bytes substituted so far
     struct error *err;
 };
 
@@ -393,7 +394,7 @@ static int find_value(const struct filling *f, const char *name, const struct js
     return 0;
 }
 
-// What stands between "${" and "}". A file's text stays as it is.
+// Resolves the name between "${" and "}". The text of a "file:" is not expanded further.
 static int find_part(const struct filling *f, const char *name, const struct json_tree **ret_value)
 {
     const char *text;
@@ -421,7 +422,8 @@ static void put_value(const struct json_tree *value, struct buf *out)
     }
 }
 
-// `ret_value`: the whole text was one "${...}"; else NULL, and the text is in `out`.
+// Expands `text` into `out`. If the whole text is one "${...}", sets `ret_value` to that value
+// instead, so that it keeps its type.
 static int fill_text(struct filling *f, const char *text, struct buf *out,
                      const struct json_tree **ret_value)
 {
@@ -478,7 +480,7 @@ static bool is_on(const struct json_tree *value)
 
 static int fill(struct filling *f, const struct json_tree *json, struct json_tree **ret_json);
 
-// Variables of the environment and labels are texts.
+// Converts a value to a string, as environment variables and labels require.
 static struct json_tree *as_text(struct arena *arena, struct json_tree *value)
 {
     AUTO_BUF struct buf text = BUF_INIT;
@@ -488,7 +490,7 @@ static struct json_tree *as_text(struct arena *arena, struct json_tree *value)
     return json_tree_new(arena, JSON_TREE_TEXT, arena_strdup(arena, text.data));
 }
 
-// *ret_json is NULL when its "when" or "unless" takes it out.
+// *ret_json is NULL if the object's "when" or "unless" removes it.
 static int fill_object(struct filling *f, const struct json_tree *json, struct json_tree **ret_json)
 {
     struct json_tree *copy = json_tree_new(f->arena, json->type, NULL);
@@ -517,7 +519,7 @@ static int fill_object(struct filling *f, const struct json_tree *json, struct j
     return 0;
 }
 
-// *ret_json is NULL when it is taken out, as a member whose option has no value.
+// *ret_json is NULL if the value is removed, for example because its option is not set.
 static int fill(struct filling *f, const struct json_tree *json, struct json_tree **ret_json)
 {
     AUTO_BUF struct buf text = BUF_INIT;
@@ -547,7 +549,8 @@ static double read_number(const struct json_tree *value)
                : 0;
 }
 
-// A number, or the sum of a list of numbers and names of options. `why` gets the names.
+// Evaluates a bound: a number, or a list of numbers and option names to add up. Writes that sum's
+// terms to `why`.
 static double read_bound(const struct package *package, const struct json_tree *given,
                          const struct json_tree *bound, struct buf *why)
 {
@@ -562,7 +565,7 @@ static double read_bound(const struct package *package, const struct json_tree *
     return sum;
 }
 
-// Of a text its letters count, if it has any. A `max` of 0 is none.
+// Checks "min" and "max". For a non-empty text they bound its length. A "max" of 0 means no limit.
 static int check_range(const struct package *package, const struct json_tree *given,
                        const struct json_tree *option, struct error *err)
 {
@@ -612,7 +615,7 @@ static bool is_group_id(const struct json_tree *id)
            strspn(text, "abcdefghijklmnopqrstuvwxyz0123456789-./") == strlen(text);
 }
 
-// ---- marks ----
+// ---- labels ----
 
 static void mark(struct arena *arena, struct json_tree *app, const char *name, const char *value)
 {
@@ -626,8 +629,8 @@ static void mark(struct arena *arena, struct json_tree *app, const char *name, c
 
 struct marks {
     const char *name, *id, *options;
-    const char *role;  // NULL: that of the service
-    bool is_pods_only; // then they say what was set
+    const char *role;  // NULL: the service's role
+    bool is_pods_only; // without apps, the pods must carry the options label
 };
 
 static bool has_apps(const struct json_tree *group)
@@ -638,15 +641,15 @@ static bool has_apps(const struct json_tree *group)
     return json_tree_get(group, "apps")->count > 0;
 }
 
-// What each app of a group says of its package. Pods start anew whenever a label changes, so they
-// don't say what was set.
+// Labels each app and pod with its package. Pods restart when a label changes, so they get the
+// options label only if there are no apps.
 static void mark_all(struct arena *arena, struct json_tree *group, const struct marks *marks)
 {
     static const char *const lists[] = {"apps", "pods"};
     for (size_t i = 0; i < ARRAY_COUNT(lists); i++) {
         JSON_TREE_FOREACH (json_tree_get(group, lists[i]), app) {
             if (app->type != JSON_TREE_OBJECT)
-                continue; // the service says so
+                continue; // the service will report the error
             mark(arena, app, PACKAGE_LABEL, marks->name);
             mark(arena, app, PACKAGE_GROUP_LABEL, marks->id);
             if (i == 0 || marks->is_pods_only)

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A system of the catalogue: a folder with package.json (what it is, its options) and group.json
-// (its apps, as mesos-marathon takes them). Here the two become one group: options are read,
-// checked and written into it. catalogue/README.md has the form. Errors name file and option; their
-// code is -EINVAL, or -ENOENT where there is no such package.
+// A package is a folder with package.json (description and options) and group.json (its apps, for
+// mesos-marathon). This module checks the options and substitutes them into the group.
+// catalogue/README.md describes the format. Errors name the file and the option. Their code is
+// -EINVAL, or -ENOENT for an unknown package.
 
 #pragma once
 
@@ -13,10 +13,10 @@
 
 enum { PACKAGE_FILE_SIZE_MAX = 1024 * 1024, PACKAGE_GROUP_SIZE_MAX = 8 * 1024 * 1024 };
 
-// Labels by which the apps of a package are known.
+// The labels that identify a package's apps.
 #define PACKAGE_LABEL "MESOS_PACKAGE"
 #define PACKAGE_GROUP_LABEL "MESOS_PACKAGE_GROUP"
-#define PACKAGE_OPTIONS_LABEL "MESOS_PACKAGE_OPTIONS" // what was set, as JSON
+#define PACKAGE_OPTIONS_LABEL "MESOS_PACKAGE_OPTIONS" // the options that were set, as JSON
 
 struct package {
     const char *name;
@@ -24,37 +24,36 @@ struct package {
     struct json_tree *json; // package.json, with the options that every package has
 };
 
-// Of the folder `name` in `catalogue`.
+// Reads the package in the folder `name` of `catalogue`.
 int package_read(struct arena *arena, const char *catalogue, const char *name,
                  struct package *ret_package, struct error *err);
-// Names and titles of all in the catalogue, as an object, in order. Of one that is broken the title
-// says why.
+// Lists the catalogue as a sorted object of names and titles. A broken package's title is its
+// error.
 int package_list(struct arena *arena, const char *catalogue, struct json_tree **ret_names,
                  struct error *err);
-// package.json from a text.
+// Parses the text of a package.json.
 int package_parse(struct arena *arena, const char *name, const char *folder, const char *text,
                   struct package *ret_package, struct error *err);
 
-// An option's row; NULL: there is none.
+// Returns an option's definition, or NULL.
 const struct json_tree *package_option(const struct package *package, const char *name);
 
-// Reads "option=value" by the option's type into `given`, an object with a member for each option
-// that somebody set.
+// Parses "option=value" according to the option's type, and stores it in the object `given`.
 int package_set(struct arena *arena, const struct package *package, const char *assignment,
                 struct json_tree *given, struct error *err);
-// Gives each option that is `random`, and that nobody set, a value that nobody can guess.
+// Gives each unset `random` option an unguessable value.
 int package_add_random(struct arena *arena, const struct package *package, struct json_tree *given,
                        struct error *err);
-// Whether group.json has the option in it.
+// Returns true if group.json refers to the option.
 bool package_uses(struct arena *arena, const struct package *package, const char *name);
-// The group of group.json, or of `text`, with the options' values in it: those of `given`, then the
-// defaults.
+// Builds the group from `text`, or from group.json if that is NULL. Options take their values from
+// `given`, else their defaults.
 int package_make_group(struct arena *arena, const struct package *package,
                        const struct json_tree *given, const char *text,
                        struct json_tree **ret_group, struct error *err);
-// The notes, likewise. `${address:APP}` in them is left for who knows where apps run.
+// Expands the notes in the same way. `${address:APP}` is left for the caller.
 int package_make_notes(struct arena *arena, const struct package *package,
                        const struct json_tree *given, const char **ret_notes, struct error *err);
 
-// The name in the object that is most like `word`; NULL: none is.
+// Returns the key of `names` that is most similar to `word`, or NULL if none is close.
 const char *package_find_like(const struct json_tree *names, const char *word);
