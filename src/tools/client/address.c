@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Reads addresses. The texts name what the user wrote, since they are printed as they are.
+// Error texts quote the user's input, because they are printed without further context.
 
 #include "client/address.h"
 
@@ -13,7 +13,7 @@
 
 enum { ADDRESS_FILE_SIZE_MAX = 4096 };
 
-// Takes the host from `host`, `size` bytes, and the port from `port` (NULL: the default).
+// Checks and stores `size` bytes of `host`, and `port`. A NULL port means the default.
 static int address_fill(const char *text, const char *host, size_t size, const char *port,
                         uint16_t default_port, struct address *ret_address, struct error *err)
 {

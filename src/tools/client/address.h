@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Where a master or an agent is, as users and redirects write it.
+// Parses the addresses of masters and agents, as users and redirects write them.
 
 #pragma once
 
@@ -18,17 +18,17 @@ struct address {
     bool is_tls; // it was written with https://
 };
 
-// "host:port", "[::1]:5050", "host" (then `default_port`). -EINVAL with a text that quotes the
+// Parses "host:port", "[::1]:5050", or "host" with `default_port`. The -EINVAL text quotes the
 // input.
 int address_parse(const char *text, uint16_t default_port, struct address *ret_address,
                   struct error *err);
 
-// The path of a domain socket takes the place of the host; the port is 0.
+// Makes the address of a Unix domain socket: `host` is its path, and the port is 0.
 int address_of_socket(const char *path, struct address *ret_address, struct error *err);
 
-// What --master takes: an address, "http://host:port", "https://host:port", or "file:///path" whose
-// content is one of these. -ENOTSUP: zk:// is the election's (election.h).
+// Parses a value of --master: an address, "http://host:port", "https://host:port", or
+// "file:///path" to a file with one of these. Returns -ENOTSUP for zk://, which election.h handles.
 int address_parse_master(const char *text, struct address *ret_address, struct error *err);
 
-// The address in a Location header: "//host:port/path", or with http: or https: before it.
+// Parses a Location header: "//host:port/path", with an optional http: or https: in front.
 int address_parse_location(const char *location, struct address *ret_address, struct error *err);

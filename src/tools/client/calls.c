@@ -4,17 +4,11 @@
 
 #include <stdint.h>
 
-static Mesos__V1__Scheduler__Call make_call(Mesos__V1__Scheduler__Call__Type type)
+int scheduler_call(struct scheduler *scheduler, Mesos__V1__Scheduler__Call__Type type)
 {
     Mesos__V1__Scheduler__Call call = MESOS__V1__SCHEDULER__CALL__INIT;
     call.has_type = true;
     call.type = type;
-    return call;
-}
-
-int scheduler_call(struct scheduler *scheduler, Mesos__V1__Scheduler__Call__Type type)
-{
-    Mesos__V1__Scheduler__Call call = make_call(type);
     return scheduler_send(scheduler, &call, NULL);
 }
 
@@ -26,9 +20,7 @@ int scheduler_accept(struct scheduler *scheduler, Mesos__V1__OfferID **offer_ids
     accept.n_offer_ids = count;
     accept.operations = &operation;
     accept.n_operations = 1;
-    Mesos__V1__Scheduler__Call call = make_call(MESOS__V1__SCHEDULER__CALL__TYPE__ACCEPT);
-    call.accept = &accept;
-    return scheduler_send(scheduler, &call, NULL);
+    return scheduler_send(scheduler, SCHEDULER_CALL(ACCEPT, .accept = &accept), NULL);
 }
 
 int scheduler_decline(struct scheduler *scheduler, Mesos__V1__OfferID **offer_ids, size_t count,
@@ -41,9 +33,7 @@ int scheduler_decline(struct scheduler *scheduler, Mesos__V1__OfferID **offer_id
     body.offer_ids = offer_ids;
     body.n_offer_ids = count;
     body.filters = refuse_seconds >= 0 ? &filters : NULL;
-    Mesos__V1__Scheduler__Call call = make_call(MESOS__V1__SCHEDULER__CALL__TYPE__DECLINE);
-    call.decline = &body;
-    return scheduler_send(scheduler, &call, NULL);
+    return scheduler_send(scheduler, SCHEDULER_CALL(DECLINE, .decline = &body), NULL);
 }
 
 int scheduler_acknowledge(struct scheduler *scheduler, const Mesos__V1__TaskStatus *status)
@@ -54,16 +44,12 @@ int scheduler_acknowledge(struct scheduler *scheduler, const Mesos__V1__TaskStat
     body.agent_id = status->agent_id;
     body.task_id = status->task_id;
     body.uuid = status->uuid;
-    Mesos__V1__Scheduler__Call call = make_call(MESOS__V1__SCHEDULER__CALL__TYPE__ACKNOWLEDGE);
-    call.acknowledge = &body;
-    return scheduler_send(scheduler, &call, NULL);
+    return scheduler_send(scheduler, SCHEDULER_CALL(ACKNOWLEDGE, .acknowledge = &body), NULL);
 }
 
 int scheduler_reconcile(struct scheduler *scheduler, Mesos__V1__Scheduler__Call__Reconcile *body)
 {
-    Mesos__V1__Scheduler__Call call = make_call(MESOS__V1__SCHEDULER__CALL__TYPE__RECONCILE);
-    call.reconcile = body;
-    return scheduler_send(scheduler, &call, NULL);
+    return scheduler_send(scheduler, SCHEDULER_CALL(RECONCILE, .reconcile = body), NULL);
 }
 
 int scheduler_kill(struct scheduler *scheduler, const char *task_id, const char *agent_id)
@@ -76,7 +62,5 @@ int scheduler_kill(struct scheduler *scheduler, const char *task_id, const char 
     Mesos__V1__Scheduler__Call__Kill body = MESOS__V1__SCHEDULER__CALL__KILL__INIT;
     body.task_id = &task;
     body.agent_id = &agent;
-    Mesos__V1__Scheduler__Call call = make_call(MESOS__V1__SCHEDULER__CALL__TYPE__KILL);
-    call.kill = &body;
-    return scheduler_send(scheduler, &call, NULL);
+    return scheduler_send(scheduler, SCHEDULER_CALL(KILL, .kill = &body), NULL);
 }

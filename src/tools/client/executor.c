@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The executor client's state machine; the picture is in executor.h. Updates leave one at a time,
-// so that a retry cannot change their order. Streams and posters are only ever freed from a timer
-// or from the stream's end, never from within their own callbacks.
+// The executor client's state machine; executor.h has the diagram. Updates are sent one at a time,
+// so that a retry cannot reorder them. Streams and posters are freed only from a timer or from
+// on_end, never from their other callbacks.
 
 #include "client/executor.h"
 
@@ -40,7 +40,7 @@ enum executor_state {
 enum update_state {
     UPDATE_QUEUED,  // to be sent
     UPDATE_SENT,    // the agent took it, or got it with SUBSCRIBE
-    UPDATE_REFUSED, // the agent will not have it
+    UPDATE_REFUSED, // the agent rejected it
 };
 
 struct executor_update {
@@ -72,13 +72,13 @@ struct executor {
     size_t update_count;
     struct list tasks;               // of struct executor_task: without an acknowledged update
     bool is_sending;                 // an UPDATE waits for its answer
-    struct executor_update *sending; // which; NULL when it was acknowledged meanwhile
+    struct executor_update *sending; // that update; NULL if it was acknowledged meanwhile
     unsigned send_tries;             // of the update that is being sent
     struct timer retry_timer;        // WAITING: until the next try; also breaks a stream
     struct timer send_timer;         // until an update is tried again
     struct timer heartbeat_timer;    // until a HEARTBEAT call is due
-    struct timer recovery_timer;     // since the agent was lost
-    struct error broken;             // why the retry timer is to break the connection
+    struct timer recovery_timer;     // runs while the agent is lost
+    struct error broken;             // if set, the retry timer closes the connection
     struct prng prng;                // for uuids
 };
 
@@ -122,8 +122,8 @@ static void executor_end(struct executor *x, const struct error *why)
     x->callbacks.on_ended(x->ctx, &copy);
 }
 
-// `is_gone`: the agent does not serve at all; else it answered and asks for patience. Not from
-// within a callback of the stream or of the poster, but for the stream's end.
+// `is_gone` means that the agent is unreachable; otherwise it answered with a temporary error. Of
+// the stream's and poster's callbacks, only on_end may call this.
 static void executor_disconnect(struct executor *x, const struct error *why, bool is_gone)
 {
     struct error copy = *why;
@@ -142,7 +142,7 @@ static void executor_disconnect(struct executor *x, const struct error *why, boo
         x->callbacks.on_disconnected(x->ctx);
 }
 
-// Breaks the connection as soon as no callback of it is running.
+// Closes the connection from a timer, which makes it safe to call from a callback.
 static void executor_break(struct executor *x, int code, const char *text)
 {
     if (x->state != EXECUTOR_SUBSCRIBED || x->broken.code != 0)
@@ -204,15 +204,6 @@ static void executor_run_send(struct timer *timer, struct instant now)
     executor_send_next(CONTAINER_OF(timer, struct executor, send_timer));
 }
 
-static struct executor_update *executor_first_queued(struct executor *x)
-{
-    LIST_FOREACH (&x->updates, struct executor_update, link, update) {
-        if (update->state == UPDATE_QUEUED)
-            return update;
-    }
-    return NULL;
-}
-
 static void executor_on_update_answer(void *ctx, int tag, int status, const char *text)
 {
     (void)tag;
@@ -225,7 +216,7 @@ static void executor_on_update_answer(void *ctx, int tag, int status, const char
         x->send_tries = 0;
         executor_send_next(x);
     } else if (status == 403) {
-        executor_break(x, -EAGAIN, text); // not subscribed any more, it says
+        executor_break(x, -EAGAIN, text); // the agent says that we are not subscribed
     } else if (status >= 400 && status < 500 && status != 404) {
         log_warning("The agent refused an update with status %d: %s", status, text);
         update->state = UPDATE_REFUSED;
@@ -242,7 +233,13 @@ static void executor_send_next(struct executor *x)
 {
     if (x->state != EXECUTOR_SUBSCRIBED || x->is_sending || x->broken.code != 0)
         return;
-    struct executor_update *update = executor_first_queued(x);
+    struct executor_update *update = NULL;
+    LIST_FOREACH (&x->updates, struct executor_update, link, one) {
+        if (one->state == UPDATE_QUEUED) {
+            update = one;
+            break;
+        }
+    }
     if (update == NULL)
         return;
     EXECUTOR_CALL(x, UPDATE);
@@ -255,9 +252,9 @@ static void executor_send_next(struct executor *x)
     poster_send(x->poster, &call.base, 0, executor_on_update_answer, x);
 }
 
-static void executor_on_open(void *ctx, struct event_stream *stream)
+static void executor_on_open(void *ctx, const char *stream_id)
 {
-    (void)stream;
+    (void)stream_id;
     struct executor *x = CHECK_CAST(executor, EXECUTOR_MAGIC, ctx);
     struct poster_order order = {
         .address = &x->environment.agent_api,
@@ -304,10 +301,8 @@ static void executor_note_task(struct executor *x, const Mesos__V1__TaskInfo *in
     list_append(&x->tasks, &task->link);
 }
 
-static void executor_on_event(void *ctx, struct event_stream *stream,
-                              const ProtobufCMessage *message)
+static void executor_on_event(void *ctx, const ProtobufCMessage *message)
 {
-    (void)stream;
     struct executor *x = CHECK_CAST(executor, EXECUTOR_MAGIC, ctx);
     const Mesos__V1__Executor__Event *event = (const Mesos__V1__Executor__Event *)message;
     if (x->state != EXECUTOR_SUBSCRIBED || x->broken.code != 0)
@@ -326,20 +321,18 @@ static void executor_on_event(void *ctx, struct event_stream *stream,
     x->callbacks.on_event(x->ctx, event);
 }
 
-static void executor_on_end(void *ctx, struct event_stream *stream, int status,
-                            const char *location, const struct error *why)
+static void executor_on_end(void *ctx, int status, const char *location, const struct error *why)
 {
-    (void)stream;
     (void)location;
     struct executor *x = CHECK_CAST(executor, EXECUTOR_MAGIC, ctx);
     if (x->broken.code != 0)
-        return; // the retry timer is about to see to it
+        return; // the retry timer will handle it
     if (status == STATUS_NEEDS_TLS) {
         tls_follow();
         executor_disconnect(x, why, false);
         return;
     }
-    if (status >= 400 && status < 500 && status != 404 && status != 408 && status != 429)
+    if (event_stream_is_refusal(status))
         executor_end(x, why);
     else
         executor_disconnect(x, why, status == 0 || status == 200);
@@ -367,15 +360,12 @@ static void executor_subscribe(struct executor *x)
             update->state = UPDATE_SENT;
     }
     size_t task_count = 0;
-    LIST_FOREACH (&x->tasks, struct executor_task, link, task) {
-        (void)task;
+    for (const struct list *at = x->tasks.next; at != &x->tasks; at = at->next)
         task_count++;
-    }
     subscribe.unacknowledged_tasks =
         arena_calloc(arena, task_count + 1, sizeof(*subscribe.unacknowledged_tasks));
-    LIST_FOREACH (&x->tasks, struct executor_task, link, task) {
+    LIST_FOREACH (&x->tasks, struct executor_task, link, task)
         subscribe.unacknowledged_tasks[subscribe.n_unacknowledged_tasks++] = task->info;
-    }
     struct event_stream_order order = {
         .address = &x->environment.agent_api,
         .target = EXECUTOR_TARGET,
@@ -423,12 +413,10 @@ struct executor *executor_free(struct executor *x)
     executor_drop_connection(x);
     env_timer_cancel(x->env, &x->retry_timer);
     env_timer_cancel(x->env, &x->recovery_timer);
-    LIST_FOREACH (&x->updates, struct executor_update, link, update) {
+    LIST_FOREACH (&x->updates, struct executor_update, link, update)
         update_free(x, update);
-    }
-    LIST_FOREACH (&x->tasks, struct executor_task, link, task) {
+    LIST_FOREACH (&x->tasks, struct executor_task, link, task)
         task_free(task);
-    }
     mem_free(x->authorization);
     x->magic = 0;
     mem_free(x);

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The executor developer's side of the v1 executor API. It subscribes with the agent that its
-// environment names, keeps each task until one of its updates was acknowledged and each update
-// until it was acknowledged itself, and tells both to the agent at each new subscription. With
-// checkpointing it comes back to a restarted agent until the recovery timeout has passed; without,
-// it ends when the agent goes.
+// A client for the v1 executor API. It subscribes with the agent that its environment names. It
+// keeps each update until it is acknowledged, and each task until one of its updates is, and sends
+// both with each new subscription. With checkpointing, it reconnects to a restarted agent until the
+// recovery timeout passes. Without, it ends when the agent is lost.
 //
 //   (start) ──> SUBSCRIBING ── 200 ──> SUBSCRIBED
 //                 ^   │ 503, 404, lost     │ lost
@@ -29,32 +28,32 @@ struct executor_environment {
     const char *framework_id;         // MESOS_FRAMEWORK_ID
     const char *executor_id;          // MESOS_EXECUTOR_ID
     struct address agent;             // MESOS_AGENT_ENDPOINT, or the end of MESOS_SLAVE_PID
-    struct address agent_api;         // where to ask it: MESOS_DOMAIN_SOCKET, or the same
+    struct address agent_api;         // MESOS_DOMAIN_SOCKET if set, else `agent`
     const char *directory;            // MESOS_DIRECTORY, or NULL
     const char *sandbox;              // MESOS_SANDBOX, or NULL
     const char *token;                // MESOS_EXECUTOR_AUTHENTICATION_TOKEN, or NULL
     bool is_local;                    // MESOS_LOCAL
     bool checkpoint;                  // MESOS_CHECKPOINT is "1"
-    int64_t recovery_timeout_ns;      // MESOS_RECOVERY_TIMEOUT; asked for with checkpoint
-    int64_t backoff_max_ns;           // MESOS_SUBSCRIPTION_BACKOFF_MAX; asked for likewise
+    int64_t recovery_timeout_ns;      // MESOS_RECOVERY_TIMEOUT; required with checkpoint
+    int64_t backoff_max_ns;           // MESOS_SUBSCRIPTION_BACKOFF_MAX; likewise
     int64_t shutdown_grace_period_ns; // MESOS_EXECUTOR_SHUTDOWN_GRACE_PERIOD; 5 s when not there
 };
 
-// -EINVAL with Mesos' text ("Expecting 'MESOS_FRAMEWORK_ID' to be set in the environment"). Also
-// starts TLS, if the agent speaks it (tls_start_client).
+// Reads the variables, and starts TLS if the agent uses it (tls_start_client). Returns -EINVAL with
+// Mesos' text, such as "Expecting 'MESOS_FRAMEWORK_ID' to be set in the environment".
 int executor_environment_read(char *const environment[], struct executor_environment *ret,
                               struct error *err);
 
 struct executor;
 
 struct executor_callbacks {
-    // One event, in order. The message lives until the callback returns. An acknowledged update and
-    // its task were already forgotten.
+    // Gets each event in order. The message is valid until the callback returns. For ACKNOWLEDGED,
+    // the update and its task have already been removed.
     void (*on_event)(void *ctx, const Mesos__V1__Executor__Event *event);
-    // It was subscribed and is not any more; it goes on trying, until a SUBSCRIBED event or
-    // on_ended. May be NULL.
+    // The subscription was lost. The client retries until a SUBSCRIBED event or on_ended. May be
+    // NULL.
     void (*on_disconnected)(void *ctx);
-    // The agent is gone for good, or will not have this executor: shut down. The last callback.
+    // The agent is gone for good or refused this executor, so shut down. This is the last callback.
     void (*on_ended)(void *ctx, const struct error *why);
 };
 
@@ -65,12 +64,12 @@ struct executor *executor_new(struct env *env, const struct executor_environment
                               void *ctx);
 struct executor *executor_free(struct executor *executor);
 
-// Sends an update, now or after the next subscription, until it is acknowledged. Filled in when
-// unset: uuid, timestamp, source (SOURCE_EXECUTOR), executor_id. The status is copied.
+// Copies a status and sends it, again after each reconnect, until it is acknowledged. Fills in
+// unset fields: uuid, timestamp, source (SOURCE_EXECUTOR) and executor_id.
 void executor_update(struct executor *executor, const Mesos__V1__TaskStatus *status);
-// Bytes to the scheduler, best effort; -ENOTCONN while not subscribed.
+// Sends bytes to the scheduler, best effort. Returns -ENOTCONN while not subscribed.
 int executor_message(struct executor *executor, const void *data, size_t size, struct error *err);
 
 bool executor_is_subscribed(const struct executor *executor);
-// Updates that were not acknowledged yet.
+// Returns the number of unacknowledged updates.
 size_t executor_unacknowledged(const struct executor *executor);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The environment of an executor.
+// Reads the variables that an agent sets for an executor.
 
 #include <errno.h>
 #include <string.h>
@@ -31,7 +31,7 @@ static int lookup_text(char *const environment[], const char *name, const char *
     return 0;
 }
 
-// `default_ns` below 0: it must be there.
+// A negative `default_ns` makes the variable required.
 static int lookup_duration(char *const environment[], const char *name, int64_t default_ns,
                            int64_t *ret_ns, struct error *err)
 {

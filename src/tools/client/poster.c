@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Calls beside the stream of events. Each remembers who waits for its answer.
+// Each call is a struct post, which holds its callback until the response arrives.
 
 #include "client/poster.h"
 
@@ -12,8 +12,8 @@
 #include "base/mem.h"
 #include "net/http_client.h"
 
-// Of silence. A master that is flooded may take its time, while its events come; whether it is
-// there at all is known by the stream's heartbeats.
+// An idle timeout. It is long, because a flooded master may be slow to respond. A dead master is
+// detected earlier, by the stream's heartbeats.
 #define POST_TIMEOUT_NS (120 * NS_PER_S)
 
 enum {
@@ -23,13 +23,12 @@ enum {
 };
 
 struct poster {
-    struct env *env;
     struct http_client *http;
     char *target;
     char *authorization;
     char *stream_id;
     enum content_type content;
-    struct list posts; // of struct post, that wait for an answer
+    struct list posts; // of struct post, awaiting their responses
 };
 
 struct post {
@@ -84,7 +83,6 @@ static void post_on_end(void *ctx, struct http_call *call, const struct error *e
 struct poster *poster_new(struct env *env, const struct poster_order *order)
 {
     struct poster *p = mem_zalloc(sizeof(*p));
-    p->env = env;
     p->http = http_client_new(env, order->address->host, order->address->port);
     http_client_pipeline(p->http, POSTS_UNDER_WAY_MAX);
     p->target = mem_strdup(order->target);
@@ -100,9 +98,8 @@ struct poster *poster_free(struct poster *p)
     if (p == NULL)
         return NULL;
     p->http = http_client_free(p->http);
-    LIST_FOREACH (&p->posts, struct post, link, post) {
+    LIST_FOREACH (&p->posts, struct post, link, post)
         post_free(post);
-    }
     mem_free(p->target);
     mem_free(p->authorization);
     mem_free(p->stream_id);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Calls beside the stream of events: POSTs on one connection, answered in order.
+// Sends all calls other than SUBSCRIBE, as POSTs on one connection. Responses come in order.
 
 #pragma once
 
@@ -19,17 +19,16 @@ struct poster_order {
     enum content_type content;
 };
 
-// The answer to one call: the `tag` that it was sent with, its status (0 when none came) and its
-// text, one line. When no answer came `text` says why.
+// Gets the response to one call: the `tag` it was sent with, the status, and the body's first line.
+// If no response came, `status` is 0 and `text` says why.
 typedef void poster_answer_fn(void *ctx, int tag, int status, const char *text);
 
 struct poster *poster_new(struct env *env, const struct poster_order *order);
-// Calls that were not answered are forgotten without callback. NULL is fine; returns NULL. Not from
-// within an answer.
+// Drops unanswered calls without a callback. Don't call it from one. NULL is fine; returns NULL.
 struct poster *poster_free(struct poster *poster);
 // `on_answer` may be NULL.
 void poster_send(struct poster *poster, const ProtobufCMessage *call, int tag,
                  poster_answer_fn *on_answer, void *ctx);
-// The same with the call's bytes, in the poster's content type.
+// The same for a call that is already encoded in the poster's content type.
 void poster_send_body(struct poster *poster, const struct buf *body, int tag,
                       poster_answer_fn *on_answer, void *ctx);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The scheduler client's state machine; the picture is in scheduler.h. Streams and posters are only
-// ever freed from a timer or from the stream's end, never from within their own callbacks.
+// The scheduler client's state machine; scheduler.h has the diagram. Streams and posters are freed
+// only from a timer or from on_end, never from their other callbacks.
 
 #include "client/scheduler.h"
 
@@ -45,18 +45,18 @@ struct scheduler {
     struct election *election; // NULL: the master was given by its address
     bool has_address;          // false until a leader was found
     struct address configured; // where to begin: the address given, or the elected leader's
-    struct address address;    // where we are, or were sent to
+    struct address address;    // the current master, after redirects
     unsigned redirects;        // in a row
     struct backoff backoff;
     struct event_stream *stream;  // SUBSCRIBING, SUBSCRIBED
     struct poster *poster;        // SUBSCRIBED
     struct timer retry_timer;     // WAITING: until the next try; also breaks a stream
     struct timer heartbeat_timer; // SUBSCRIBED: until the silence is too long
-    int64_t silence_max_ns;       // 0 while the master told no interval
-    struct http_client *probe;    // WAITING, with on_ready: whether there is a master
-    bool has_answered;            // there is
+    int64_t silence_max_ns;       // 0 until the master sends its heartbeat interval
+    struct http_client *probe;    // WAITING, with on_ready: checks for a master
+    bool has_answered;            // the probe got a response
     unsigned pending;
-    struct error broken; // why the retry timer is to break the connection
+    struct error broken; // if set, the retry timer closes the connection
 };
 
 static void scheduler_send_subscribe(struct scheduler *s);
@@ -71,7 +71,7 @@ static void scheduler_drop_connection(struct scheduler *s)
     env_timer_cancel(s->env, &s->heartbeat_timer);
 }
 
-// Not from within a callback of the stream or of the poster, but for the stream's end.
+// Of the stream's and poster's callbacks, only on_end may call this.
 static void scheduler_disconnect(struct scheduler *s, const struct error *why)
 {
     struct error copy = *why;
@@ -98,7 +98,7 @@ static void scheduler_close(struct scheduler *s, const struct error *why)
     s->callbacks.on_refused(s->ctx, &copy);
 }
 
-// Breaks the connection as soon as no callback of it is running.
+// Closes the connection from a timer, which makes it safe to call from a callback.
 static void scheduler_break(struct scheduler *s, int code, const char *text)
 {
     bool has_begun = s->state == SCHEDULER_SUBSCRIBED || s->state == SCHEDULER_READY;
@@ -120,29 +120,11 @@ static void scheduler_on_probed(void *ctx, struct http_call *call, const struct 
     env_timer_set(s->env, &s->retry_timer, err == NULL ? 0 : backoff_next(&s->backoff));
 }
 
-static void scheduler_ignore_head(void *ctx, struct http_call *call, int status)
-{
-    (void)ctx;
-    (void)call;
-    (void)status;
-}
-
-static void scheduler_ignore_data(void *ctx, struct http_call *call, const void *data, size_t size)
-{
-    (void)ctx;
-    (void)call;
-    (void)data;
-    (void)size;
-}
-
-// Asks whether there is a master at all, and then the framework.
+// Starts an attempt to subscribe. With on_ready, it probes the master first, then tells the
+// framework.
 static void scheduler_begin(struct scheduler *s)
 {
-    static const struct http_call_callbacks callbacks = {
-        .on_head = scheduler_ignore_head,
-        .on_data = scheduler_ignore_data,
-        .on_end = scheduler_on_probed,
-    };
+    static const struct http_call_callbacks callbacks = {.on_end = scheduler_on_probed};
     static const struct http_call_options options = {.method = "GET", .target = "/health"};
     s->probe = http_client_free(s->probe);
     if (s->callbacks.on_ready == NULL) {
@@ -176,14 +158,14 @@ static void scheduler_run_heartbeat(struct timer *timer, struct instant now)
     scheduler_break(s, -ETIMEDOUT, "The master went silent: no heartbeat came");
 }
 
-static void scheduler_on_open(void *ctx, struct event_stream *stream)
+static void scheduler_on_open(void *ctx, const char *stream_id)
 {
     struct scheduler *s = CHECK_CAST(scheduler, SCHEDULER_MAGIC, ctx);
     struct poster_order order = {
         .address = &s->address,
         .target = SCHEDULER_TARGET,
         .authorization = s->authorization,
-        .stream_id = event_stream_header(stream, "Mesos-Stream-Id"),
+        .stream_id = stream_id,
         .content = s->content,
     };
     s->poster = poster_new(s->env, &order);
@@ -192,7 +174,7 @@ static void scheduler_on_open(void *ctx, struct event_stream *stream)
     s->silence_max_ns = 0;
 }
 
-// Keeps the id for the next subscription, and the rhythm of heartbeats.
+// Saves the framework id for the next subscription, and the heartbeat interval.
 static void scheduler_note_subscribed(struct scheduler *s,
                                       const Mesos__V1__Scheduler__Event__Subscribed *subscribed)
 {
@@ -208,10 +190,8 @@ static void scheduler_note_subscribed(struct scheduler *s,
         s->silence_max_ns = (int64_t)(seconds * (double)NS_PER_S) * SCHEDULER_HEARTBEATS_MISSED_MAX;
 }
 
-static void scheduler_on_event(void *ctx, struct event_stream *stream,
-                               const ProtobufCMessage *message)
+static void scheduler_on_event(void *ctx, const ProtobufCMessage *message)
 {
-    (void)stream;
     struct scheduler *s = CHECK_CAST(scheduler, SCHEDULER_MAGIC, ctx);
     const Mesos__V1__Scheduler__Event *event = (const Mesos__V1__Scheduler__Event *)message;
     if (s->state != SCHEDULER_SUBSCRIBED || s->broken.code != 0)
@@ -227,10 +207,8 @@ static void scheduler_on_event(void *ctx, struct event_stream *stream,
     s->callbacks.on_event(s->ctx, event);
 }
 
-static bool scheduler_on_record(void *ctx, struct event_stream *stream, const void *record,
-                                size_t size)
+static bool scheduler_on_record(void *ctx, const void *record, size_t size)
 {
-    (void)stream;
     struct scheduler *s = CHECK_CAST(scheduler, SCHEDULER_MAGIC, ctx);
     if (s->callbacks.on_packed == NULL || s->state != SCHEDULER_SUBSCRIBED || s->broken.code != 0 ||
         !s->callbacks.on_packed(s->ctx, record, size))
@@ -240,21 +218,13 @@ static bool scheduler_on_record(void *ctx, struct event_stream *stream, const vo
     return true;
 }
 
-// A refusal that the same request would meet again.
-static bool is_final(int status)
+static void scheduler_on_end(void *ctx, int status, const char *location, const struct error *why)
 {
-    return status >= 400 && status < 500 && status != 404 && status != 408 && status != 429;
-}
-
-static void scheduler_on_end(void *ctx, struct event_stream *stream, int status,
-                             const char *location, const struct error *why)
-{
-    (void)stream;
     struct scheduler *s = CHECK_CAST(scheduler, SCHEDULER_MAGIC, ctx);
     if (s->broken.code != 0)
-        return; // the retry timer is about to see to it
+        return; // the retry timer will handle it
     struct error err = *why;
-    // With an election its outcome counts, not what a master that does not lead yet has heard.
+    // With ZooKeeper, ignore redirects: the election's result is more reliable.
     if ((status == 307 || status == 308) && s->election == NULL) {
         struct address leader;
         int r = address_parse_location(location, &leader, &err);
@@ -267,7 +237,7 @@ static void scheduler_on_end(void *ctx, struct event_stream *stream, int status,
         if (r == 0)
             error_set(&err, -ELOOP, "Redirected %d times in a row", SCHEDULER_REDIRECTS_MAX);
     }
-    if (is_final(status))
+    if (event_stream_is_refusal(status))
         scheduler_close(s, &err);
     else
         scheduler_disconnect(s, &err);
@@ -307,7 +277,7 @@ static void scheduler_on_leader(void *ctx, const Mesos__V1__MasterInfo *leader, 
     struct address address;
     if (leader == NULL || s->state == SCHEDULER_CLOSED ||
         !election_address(leader, address.host, &address.port)) {
-        return; // a master that leads no more ends, and its stream with it
+        return; // a deposed master exits, which ends our stream
     }
     s->configured = address;
     s->has_address = true;
@@ -410,7 +380,7 @@ int scheduler_subscribe(struct scheduler *s, const Mesos__V1__Scheduler__Call__S
 {
     if (s->state != SCHEDULER_READY || s->broken.code != 0)
         return error_set(err, -EALREADY, "Not the moment to subscribe");
-    s->subscribe = NULL; // and with it the id that it had
+    s->subscribe = NULL; // forget the old framework id
     scheduler_set_subscribe(s, subscribe);
     scheduler_send_subscribe(s);
     return 0;
@@ -441,7 +411,7 @@ static void scheduler_on_answer(void *ctx, int type, int status, const char *tex
     struct scheduler *s = CHECK_CAST(scheduler, SCHEDULER_MAGIC, ctx);
     s->pending--;
     if (status == 0) {
-        // Whether the master has seen the call is unknown: a new subscription makes it plain.
+        // The master may or may not have got the call. Resubscribe to get a known state.
         scheduler_break(s, -EPIPE, text);
     } else if (status != 200 && status != 202 && s->callbacks.on_call_refused != NULL) {
         s->callbacks.on_call_refused(s->ctx, (Mesos__V1__Scheduler__Call__Type)type, status, text);
@@ -476,7 +446,7 @@ int scheduler_send_packed(struct scheduler *s, Mesos__V1__Scheduler__Call__Type 
     if (r < 0)
         return r;
     CHECK(s->content == CONTENT_PROTOBUF);
-    // The last of two fields counts.
+    // Append framework_id as a further field. It overrides one that is already in the call.
     Mesos__V1__Scheduler__Call rest = MESOS__V1__SCHEDULER__CALL__INIT;
     rest.framework_id = s->subscribe->framework_info->id;
     wire_encode(&rest.base, call);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The framework developer's side of the v1 scheduler API. It subscribes, follows redirects to the
-// leading master, notices a master that went silent, subscribes again with back-off, and sends
-// calls. It does not acknowledge updates or answer offers: that is the framework's business.
+// A client for the v1 scheduler API. It subscribes, follows redirects to the leading master,
+// detects a silent master, resubscribes with back-off, and sends calls. The framework itself must
+// acknowledge updates and answer offers.
 //
 //                 new                    200                  stream lost, call unanswered
 //   (start) ──> SUBSCRIBING ─────────> SUBSCRIBED ──────────────────────┐
@@ -12,8 +12,8 @@
 //                 ^    └───────────────^                                │
 //                 └─────────────────────────────────────────────────────┘
 //
-// A framework may subscribe by itself (on_ready): then it is READY between WAITING and SUBSCRIBING,
-// and never CLOSED.
+// A framework with on_ready subscribes by itself. It is READY between WAITING and SUBSCRIBING, and
+// is never CLOSED.
 
 #pragma once
 
@@ -30,7 +30,7 @@ struct scheduler;
 
 enum scheduler_state {
     SCHEDULER_WAITING,     // for the back-off to pass
-    SCHEDULER_READY,       // for the framework to say scheduler_subscribe
+    SCHEDULER_READY,       // waiting for scheduler_subscribe
     SCHEDULER_SUBSCRIBING, // SUBSCRIBE was sent
     SCHEDULER_SUBSCRIBED,  // the stream of events is open
     SCHEDULER_CLOSED,      // for good
@@ -39,7 +39,7 @@ enum scheduler_state {
 struct scheduler_options {
     const char *master; // as address_parse_master takes it, or a ZooKeeper URL (election.h)
     enum content_type content;
-    // Copied; with `id`: subscribes under it. NULL with on_ready.
+    // Copied. If it has an `id`, that id is used. NULL with on_ready.
     const Mesos__V1__FrameworkInfo *framework_info;
     const char *principal; // with secret: HTTP Basic; NULL: none
     const char *secret;
@@ -50,21 +50,21 @@ struct scheduler_options {
 struct scheduler_callbacks {
     // One event, in order; SUBSCRIBED included. The message lives until the callback returns.
     void (*on_event)(void *ctx, const Mesos__V1__Scheduler__Event *event);
-    // Before an event is decoded, for who can do with the bytes of some. True: it is done with, and
-    // on_event is not called. Not for SUBSCRIBED and ERROR. May be NULL.
+    // Gets an event before it is decoded. Returning true skips on_event; never do that for
+    // SUBSCRIBED or ERROR. May be NULL.
     bool (*on_packed)(void *ctx, const void *event, size_t size);
     // The stream was lost, or a try to subscribe failed; it will be tried again.
     void (*on_disconnected)(void *ctx, const struct error *why);
-    // The master will not have this framework (a 4xx to SUBSCRIBE, or an ERROR event). Nothing is
-    // tried again.
+    // The master refused this framework, with a 4xx to SUBSCRIBE or an ERROR event. There is no
+    // retry.
     void (*on_refused)(void *ctx, const struct error *why);
     // A call was answered with something else than 200 or 202. May be NULL.
     void (*on_call_refused)(void *ctx, Mesos__V1__Scheduler__Call__Type type, int status,
                             const char *text);
     // Every call that was sent has been answered. May be NULL.
     void (*on_calls_answered)(void *ctx);
-    // There is a master to subscribe with, for a framework that does so by itself: the first time,
-    // and after each on_disconnected. NULL: the scheduler subscribes.
+    // A master was found, so the framework may call scheduler_subscribe. It comes at the start and
+    // after each on_disconnected. If it is NULL, the client subscribes by itself.
     void (*on_ready)(void *ctx);
 };
 
@@ -75,28 +75,27 @@ int scheduler_new(struct env *env, const struct scheduler_options *options,
                   struct scheduler **ret_scheduler, struct error *err);
 struct scheduler *scheduler_free(struct scheduler *scheduler);
 
-// What it subscribes with from now on: copied. The framework's id stays as it is once there is one.
+// Sets the content of future SUBSCRIBE calls, and copies it. An existing framework id is kept.
 void scheduler_set_subscribe(struct scheduler *scheduler,
                              const Mesos__V1__Scheduler__Call__Subscribe *subscribe);
-// With on_ready: subscribes under the id that `subscribe` has, or a new one. -EALREADY: not READY.
+// With on_ready: subscribes under the id in `subscribe`, or a new one. -EALREADY unless READY.
 int scheduler_subscribe(struct scheduler *scheduler,
                         const Mesos__V1__Scheduler__Call__Subscribe *subscribe, struct error *err);
 // Ends the subscription, if there is one, and subscribes again. Offers that were not answered are
 // void then, and their resources free. May be called from a callback.
 void scheduler_reconnect(struct scheduler *scheduler);
 
-// Sends a call; `framework_id` is filled in. -ENOTCONN while not subscribed: the call is dropped,
-// since what it is about (offers, above all) may be gone by the next subscription.
+// Sends a call, with `framework_id` filled in. While not subscribed it returns -ENOTCONN and drops
+// the call, because its offers or tasks may be gone by the next subscription.
 int scheduler_send(struct scheduler *scheduler, const Mesos__V1__Scheduler__Call *call,
                    struct error *err);
-// The same with the bytes of a call, for who has them, when `content` is protobuf. Grows them by
-// `framework_id`.
+// The same for an encoded call, if `content` is protobuf. Appends `framework_id` to `call`.
 int scheduler_send_packed(struct scheduler *scheduler, Mesos__V1__Scheduler__Call__Type type,
                           struct buf *call, struct error *err);
 
 enum scheduler_state scheduler_get_state(const struct scheduler *scheduler);
 const char *scheduler_framework_id(const struct scheduler *scheduler); // "" before the first one
-// The master that it is subscribed with. False: with none.
+// Gets the current master's address. Returns false while not subscribed.
 bool scheduler_master(const struct scheduler *scheduler, struct address *ret_address);
 // Calls that were sent and not answered yet.
 unsigned scheduler_pending(const struct scheduler *scheduler);

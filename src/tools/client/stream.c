@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Opens the stream, cuts its records and decodes them. Whatever ends it (a refusal, a lost
-// connection, a record that cannot be read) is told once, from a hook at the end of the turn, so
-// that on_end may free everything.
+// Opens the stream, splits it into records and decodes them. A refusal, a lost connection or a bad
+// record ends it. on_end is called once, from a hook at the end of the turn, so it may free
+// everything.
 
 #include "client/stream.h"
 
@@ -30,7 +30,7 @@ struct event_stream {
     struct buf text;     // body of a refusal
     int status;          // of the answer, 0 before its head
     char location[STREAM_LOCATION_SIZE];
-    bool is_ending; // end_hook was asked for
+    bool is_ending; // end_hook is scheduled
     struct error failure;
     struct env_hook end_hook;
 };
@@ -52,7 +52,7 @@ static void stream_run_end(struct env_hook *hook, struct instant now)
         http_call_cancel(s->call);
         s->call = NULL;
     }
-    s->callbacks.on_end(s->ctx, s, s->status, s->location, &s->failure);
+    s->callbacks.on_end(s->ctx, s->status, s->location, &s->failure);
 }
 
 static void stream_on_head(void *ctx, struct http_call *call, int status)
@@ -63,7 +63,7 @@ static void stream_on_head(void *ctx, struct http_call *call, int status)
         return;
     if (status == 200) {
         s->call = call;
-        s->callbacks.on_open(s->ctx, s);
+        s->callbacks.on_open(s->ctx, http_call_header(call, "Mesos-Stream-Id"));
         return;
     }
     const char *location = http_call_header(call, "Location");
@@ -75,7 +75,7 @@ static int stream_on_record(void *ctx, const void *record, size_t size)
 {
     struct event_stream *s = CHECK_CAST(event_stream, STREAM_MAGIC, ctx);
     ProtobufCMessage *event;
-    if (s->callbacks.on_record != NULL && s->callbacks.on_record(s->ctx, s, record, size))
+    if (s->callbacks.on_record != NULL && s->callbacks.on_record(s->ctx, record, size))
         return s->is_ending ? -ECANCELED : 0;
     struct error err = {0};
     int r = content_decode(s->content, s->descriptor, s->arena, record, size, &event, &err);
@@ -84,7 +84,7 @@ static int stream_on_record(void *ctx, const void *record, size_t size)
         stream_fail(s, &err);
         return r;
     }
-    s->callbacks.on_event(s->ctx, s, event);
+    s->callbacks.on_event(s->ctx, event);
     arena_reset(s->arena);
     return s->is_ending ? -ECANCELED : 0;
 }
@@ -123,6 +123,11 @@ static void stream_on_end(void *ctx, struct http_call *call, const struct error 
                   s->text.data != NULL ? s->text.data : "");
     }
     stream_fail(s, &err);
+}
+
+bool event_stream_is_refusal(int status)
+{
+    return status >= 400 && status < 500 && status != 404 && status != 408 && status != 429;
 }
 
 struct event_stream *event_stream_new(struct env *env, const struct event_stream_order *order,
@@ -179,9 +184,4 @@ struct event_stream *event_stream_free(struct event_stream *s)
     s->magic = 0;
     mem_free(s);
     return NULL;
-}
-
-const char *event_stream_header(const struct event_stream *s, const char *name)
-{
-    return s->call != NULL ? http_call_header(s->call, name) : NULL;
 }

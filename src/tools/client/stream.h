@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A stream of events: one POST whose answer is RecordIO that stays open. Both APIs subscribe so.
+// A stream of events: one POST whose response is an open-ended RecordIO stream. Schedulers and
+// executors both subscribe this way.
 
 #pragma once
 
@@ -25,22 +26,23 @@ struct event_stream_order {
 };
 
 struct event_stream_callbacks {
-    // The answer is 200; event_stream_header may be asked now.
-    void (*on_open)(void *ctx, struct event_stream *stream);
-    // An event's bytes. True: that was all, and on_event is not called. May be NULL.
-    bool (*on_record)(void *ctx, struct event_stream *stream, const void *record, size_t size);
+    // The response's status is 200. `stream_id` is its Mesos-Stream-Id header, or NULL.
+    void (*on_open)(void *ctx, const char *stream_id);
+    // Gets an event before it is decoded. Returning true skips on_event. May be NULL.
+    bool (*on_record)(void *ctx, const void *record, size_t size);
     // One event; the message lives until the callback returns.
-    void (*on_event)(void *ctx, struct event_stream *stream, const ProtobufCMessage *event);
-    // The last callback. `status` is the answer's, 0 when none came. `err` says why the stream is
-    // no more; for another status than 200 its text is the answer's. `location` is the header, or
-    // "". The stream may be freed from within this one (not from the others).
-    void (*on_end)(void *ctx, struct event_stream *stream, int status, const char *location,
-                   const struct error *err);
+    void (*on_event)(void *ctx, const ProtobufCMessage *event);
+    // The last callback, and the only one that may free the stream. `status` is the response's, or
+    // 0 if none came. `err` says why the stream ended; for a status other than 200 it holds the
+    // body. `location` is the Location header, or "".
+    void (*on_end)(void *ctx, int status, const char *location, const struct error *err);
 };
 
-// Everything of the order is copied.
+// True for a 4xx status that a retry would get again.
+bool event_stream_is_refusal(int status);
+
+// Copies everything in `order`.
 struct event_stream *event_stream_new(struct env *env, const struct event_stream_order *order,
                                       const struct event_stream_callbacks *callbacks, void *ctx);
 // No callback comes after it. NULL is fine; returns NULL.
 struct event_stream *event_stream_free(struct event_stream *stream);
-const char *event_stream_header(const struct event_stream *stream, const char *name);

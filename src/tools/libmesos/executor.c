@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The public executor on src/tools/client's: events go to the callback of their kind; an end waits
-// for the acknowledgements of what was said before.
+// The public executor API, built on client/executor.h. It dispatches events to the user's
+// callbacks. A stop waits until the updates are acknowledged.
 
 #include <mesos/executor.h>
 
@@ -15,7 +15,7 @@
 #include "libmesos/host.h"
 
 #define MAGIC 0x6c657863u
-#define STOP_MAX_NS (10 * NS_PER_S) // while the agent is there
+#define STOP_MAX_NS (10 * NS_PER_S) // for acknowledgements at stop, while connected
 
 struct mesos_executor {
     uint32_t magic;
@@ -25,7 +25,7 @@ struct mesos_executor {
     void *ctx;
     bool is_stopping;
     int status;
-    struct env_hook stop; // looks whether all is acknowledged
+    struct env_hook stop; // checks whether all updates are acknowledged
     struct timer patience;
 };
 
@@ -45,7 +45,8 @@ static void on_stop_due(struct env_hook *hook, struct instant now)
     env_stop(x->host.env, x->status);
 }
 
-// An agent that is away may come back within its recovery timeout, and hears of the end then.
+// Starts the timeout only while connected. An absent agent may return within its recovery timeout,
+// and should get the last updates then.
 static void await_agent(struct mesos_executor *x)
 {
     if (x->is_stopping && executor_is_subscribed(x->executor))
@@ -75,15 +76,6 @@ static void launch(struct mesos_executor *x, const Mesos__V1__TaskInfo *task)
         x->callbacks.launch(x->ctx, x, host_message(task));
 }
 
-static void kill_task(struct mesos_executor *x, const Mesos__V1__Executor__Event__Kill *kill)
-{
-    double grace = -1;
-    if (kill->kill_policy != NULL && kill->kill_policy->grace_period != NULL)
-        grace = (double)kill->kill_policy->grace_period->nanoseconds / (double)NS_PER_S;
-    if (x->callbacks.kill != NULL)
-        x->callbacks.kill(x->ctx, x, kill->task_id->value, grace);
-}
-
 static void on_event(void *ctx, const Mesos__V1__Executor__Event *event)
 {
     struct mesos_executor *x = CHECK_CAST(mesos_executor, MAGIC, ctx);
@@ -100,8 +92,13 @@ static void on_event(void *ctx, const Mesos__V1__Executor__Event *event)
         for (size_t i = 0; i < group->n_tasks; i++)
             launch(x, group->tasks[i]);
     }
-    if (event->kill != NULL)
-        kill_task(x, event->kill);
+    if (event->kill != NULL && x->callbacks.kill != NULL) {
+        const Mesos__V1__KillPolicy *policy = event->kill->kill_policy;
+        double grace = -1;
+        if (policy != NULL && policy->grace_period != NULL)
+            grace = (double)policy->grace_period->nanoseconds / (double)NS_PER_S;
+        x->callbacks.kill(x->ctx, x, event->kill->task_id->value, grace);
+    }
     if (event->message != NULL && x->callbacks.message != NULL)
         x->callbacks.message(x->ctx, x, event->message->data.data, event->message->data.len);
     if (event->type == MESOS__V1__EXECUTOR__EVENT__TYPE__SHUTDOWN)
@@ -119,7 +116,7 @@ static void on_ended(void *ctx, const struct error *why)
 {
     struct mesos_executor *x = CHECK_CAST(mesos_executor, MAGIC, ctx);
     shut_down(x, why->text);
-    // Nobody will acknowledge anything any more.
+    // Don't wait for acknowledgements: the agent is gone.
     env_stop(x->host.env, x->status);
 }
 
@@ -194,7 +191,7 @@ void mesos_executor_wake(struct mesos_executor *x)
     host_wake(&x->host);
 }
 
-// ---- what it says ----
+// ---- updates and messages ----
 
 static int make_status(const char *task_id, const char *state, const char *text, const char *more,
                        struct arena *arena, Mesos__V1__TaskStatus **ret_status, struct error *err)
@@ -205,10 +202,7 @@ static int make_status(const char *task_id, const char *state, const char *text,
     struct json_writer w;
     json_begin(&w, &json);
     json_object_open(&w);
-    json_key(&w, "task_id");
-    json_object_open(&w);
-    json_key_string(&w, "value", task_id);
-    json_object_close(&w);
+    host_put_value(&w, "task_id", task_id);
     json_key_string(&w, "state", state);
     if (text != NULL)
         json_key_string(&w, "message", text);

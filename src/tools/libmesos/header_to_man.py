@@ -19,7 +19,7 @@ def paragraphs(comment):
 
 
 def put_block(block, out):
-    """Declarations with what is said of them before and within."""
+    """Writes a block of declarations with their comments."""
     comment = []
     while block and block[0].startswith("//"):
         comment.append(block.pop(0))

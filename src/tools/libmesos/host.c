@@ -107,6 +107,14 @@ int host_put_more(struct json_writer *w, const char *more, const char *what, str
     return 0;
 }
 
+void host_put_value(struct json_writer *w, const char *key, const char *value)
+{
+    json_key(w, key);
+    json_object_open(w);
+    json_key_string(w, "value", value);
+    json_object_close(w);
+}
+
 const struct mesos_message *host_message(const void *message)
 {
     return message;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What schedulers and executors of the library have in common: a loop of their own, waking it from
-// elsewhere, errors in the public form, and JSON that users add to.
+// Shared by the library's schedulers and executors: an event loop that other threads can wake,
+// public errors, and the user's extra JSON fields.
 
 #pragma once
 
@@ -15,23 +15,25 @@
 
 struct host {
     struct env *env;
-    uv_async_t *async; // its memory goes with its closing
+    uv_async_t *async; // freed by its close callback
     void (*woken)(void *ctx);
     void *ctx;
 };
 
 int host_open(struct host *host, void (*woken)(void *ctx), void *ctx, struct error *err);
-// Everything else on the loop is closed before.
+// Close all other handles on the loop first.
 void host_close(struct host *host);
 void host_wake(struct host *host); // from any thread, and from a signal's handler
 
-// Hands an error over; returns `r`, also when `to` is NULL.
+// Copies an error to the caller's struct, which may be NULL. Returns `r`.
 int host_fail(struct mesos_error *to, int r, const struct error *err);
 
-// Copies a caller's struct, which may be older (shorter) or newer than ours: its first member is
-// its size. What it does not have is zero.
+// Copies a caller's struct, whose first member is its size. It may be from an older (shorter) or
+// newer header than ours. Missing members become zero.
 void host_copy(void *to, size_t to_size, const void *from);
-// `more` is a JSON object, or NULL: its members are put behind those that `w`, whose object is
-// open, has written; the last of two with one name counts. -EINVAL: it is no object.
+// Appends the members of the JSON object `more`, which may be NULL, to the open object in `w`. They
+// override earlier members, because the last duplicate key counts. -EINVAL if it is no object.
 int host_put_more(struct json_writer *w, const char *more, const char *what, struct error *err);
-const struct mesos_message *host_message(const void *message); // a protobuf-c message as public one
+// Writes `key`: {"value": `value`}, the form of all ids.
+void host_put_value(struct json_writer *w, const char *key, const char *value);
+const struct mesos_message *host_message(const void *message); // casts a protobuf-c message

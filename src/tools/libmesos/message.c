@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Looking into messages by paths, over protobuf-c's descriptors. A public message is a
-// ProtobufCMessage, which knows its own descriptor.
+// Reads fields by path, using protobuf-c's descriptors. A struct mesos_message is really a
+// ProtobufCMessage, which points to its descriptor.
 
 #include <stdlib.h>
 #include <string.h>
@@ -15,8 +15,8 @@ enum { NAME_MAX_SIZE = 128 };
 // One value that a path leads to.
 struct found {
     const ProtobufCFieldDescriptor *field;
-    const void *value; // the element: a pointer to it, as it lies in the message
-    size_t count;      // of the list; 1 when it is none
+    const void *value; // points to the value inside the message
+    size_t count;      // the list's length; 1 for other fields
 };
 
 static const ProtobufCMessage *message_of(const struct mesos_message *message)
@@ -86,7 +86,7 @@ static const ProtobufCMessage *message_at(const struct found *found)
     return *(const ProtobufCMessage *const *)found->value;
 }
 
-// Takes "name" or "name[index]" off the path's front; false when it is neither.
+// Parses "name" or "name[index]" from the start of the path. Returns false if it is malformed.
 static bool take_part(const char **path, char ret_name[NAME_MAX_SIZE], size_t *ret_index)
 {
     size_t size = strcspn(*path, ".[");

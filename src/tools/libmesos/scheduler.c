@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The public scheduler on src/tools/client's: options and calls are put together as JSON, which
-// Mesos' users know, and decoded as a master would; events are handed to the callback of their
-// kind.
+// The public scheduler API, built on client/scheduler.h. Options and calls are assembled as JSON,
+// so that users can add fields, and are then decoded as a master would. Events are dispatched to
+// the user's callbacks.
 
 #include <mesos/scheduler.h>
 
@@ -13,7 +13,7 @@
 
 #include "base/check.h"
 #include "base/mem.h"
-#include "client/scheduler.h"
+#include "client/calls.h"
 #include "libmesos/host.h"
 #include "wire/content.h"
 
@@ -29,27 +29,10 @@ struct mesos_scheduler {
     bool explicit_acknowledgements;
     bool is_stopping;
     int status;
-    struct env_hook stop; // looks whether all calls are answered
+    struct env_hook stop; // checks whether all calls are answered
 };
 
 // ---- events ----
-
-static void on_update(struct mesos_scheduler *s, const Mesos__V1__TaskStatus *status)
-{
-    if (s->callbacks.update != NULL)
-        s->callbacks.update(s->ctx, s, host_message(status));
-    if (!s->explicit_acknowledgements)
-        mesos_acknowledge(s, host_message(status), NULL);
-}
-
-static void on_failure(struct mesos_scheduler *s,
-                       const Mesos__V1__Scheduler__Event__Failure *failure)
-{
-    if (s->callbacks.failure != NULL)
-        s->callbacks.failure(s->ctx, s, failure->agent_id != NULL ? failure->agent_id->value : NULL,
-                             failure->executor_id != NULL ? failure->executor_id->value : NULL,
-                             failure->has_status ? failure->status : 0);
-}
 
 static void on_offers(struct mesos_scheduler *s, const Mesos__V1__Scheduler__Event__Offers *offers)
 {
@@ -71,14 +54,19 @@ static void on_event(void *ctx, const Mesos__V1__Scheduler__Event *event)
         on_offers(s, event->offers);
     if (event->rescind != NULL && s->callbacks.rescinded != NULL)
         s->callbacks.rescinded(s->ctx, s, event->rescind->offer_id->value);
-    if (event->update != NULL)
-        on_update(s, event->update->status);
+    if (event->update != NULL && s->callbacks.update != NULL)
+        s->callbacks.update(s->ctx, s, host_message(event->update->status));
+    if (event->update != NULL && !s->explicit_acknowledgements)
+        mesos_acknowledge(s, host_message(event->update->status), NULL);
     if (event->message != NULL && s->callbacks.message != NULL)
         s->callbacks.message(s->ctx, s, event->message->agent_id->value,
                              event->message->executor_id->value, event->message->data.data,
                              event->message->data.len);
-    if (event->failure != NULL)
-        on_failure(s, event->failure);
+    const Mesos__V1__Scheduler__Event__Failure *failure = event->failure;
+    if (failure != NULL && s->callbacks.failure != NULL)
+        s->callbacks.failure(s->ctx, s, failure->agent_id != NULL ? failure->agent_id->value : NULL,
+                             failure->executor_id != NULL ? failure->executor_id->value : NULL,
+                             failure->has_status ? failure->status : 0);
 }
 
 static void look_whether_done(struct mesos_scheduler *s)
@@ -134,30 +122,14 @@ static void on_woken(void *ctx)
 
 // ---- life ----
 
-static void put_list(struct json_writer *w, const char *key, const char *member,
-                     const char *const *names)
+// Refuses an unknown name, which the decoder would drop silently.
+static int put_capability(struct json_writer *w, const char *name, struct error *err)
 {
-    json_key(w, key);
-    json_array_open(w);
-    for (size_t i = 0; names != NULL && names[i] != NULL; i++) {
-        if (member == NULL) {
-            json_string(w, names[i]);
-            continue;
-        }
-        json_object_open(w);
-        json_key_string(w, member, names[i]);
-        json_object_close(w);
-    }
-    json_array_close(w);
-}
-
-// Every capability must be one that is known: an unknown name would be dropped by the decoder.
-static int check_capabilities(const char *const *names, struct error *err)
-{
-    for (size_t i = 0; names != NULL && names[i] != NULL; i++)
-        if (wire_enum_value(&mesos__v1__framework_info__capability__type__descriptor, names[i]) <=
-            0)
-            return error_set(err, -EINVAL, "Unknown capability '%s'", names[i]);
+    if (wire_enum_value(&mesos__v1__framework_info__capability__type__descriptor, name) <= 0)
+        return error_set(err, -EINVAL, "Unknown capability '%s'", name);
+    json_object_open(w);
+    json_key_string(w, "type", name);
+    json_object_close(w);
     return 0;
 }
 
@@ -165,39 +137,35 @@ static int make_framework(const struct mesos_scheduler_options *o, struct arena 
                           Mesos__V1__FrameworkInfo **ret_info, struct error *err)
 {
     static const char *const any_role[] = {"*", NULL};
-    static const char *const always[] = {"MULTI_ROLE", NULL};
     const struct passwd *entry = o->user == NULL ? getpwuid(geteuid()) : NULL;
     const char *user = o->user != NULL ? o->user : entry != NULL ? entry->pw_name : NULL;
     if (o->master == NULL || o->name == NULL || user == NULL)
         return error_set(err, -EINVAL, "A scheduler needs a master, a name and a user");
-    int r = check_capabilities(o->capabilities, err);
-    if (r < 0)
-        return r;
     AUTO_BUF struct buf text = BUF_INIT;
     struct json_writer w;
     json_begin(&w, &text);
     json_object_open(&w);
     json_key_string(&w, "name", o->name);
     json_key_string(&w, "user", user);
-    put_list(&w, "roles", NULL, o->roles != NULL ? o->roles : any_role);
-    size_t count = 0;
-    while (o->capabilities != NULL && o->capabilities[count] != NULL)
-        count++;
-    const char **names = arena_calloc(arena, count + ARRAY_COUNT(always), sizeof(*names));
-    names[0] = always[0];
-    for (size_t i = 0; i < count; i++)
-        names[1 + i] = o->capabilities[i];
-    put_list(&w, "capabilities", "type", names);
+    json_key(&w, "roles");
+    json_array_open(&w);
+    for (const char *const *role = o->roles != NULL ? o->roles : any_role; *role != NULL; role++)
+        json_string(&w, *role);
+    json_array_close(&w);
+    json_key(&w, "capabilities");
+    json_array_open(&w);
+    int r = put_capability(&w, "MULTI_ROLE", err);
+    for (size_t i = 0; r == 0 && o->capabilities != NULL && o->capabilities[i] != NULL; i++)
+        r = put_capability(&w, o->capabilities[i], err);
+    if (r < 0)
+        return r;
+    json_array_close(&w);
     json_key_double(&w, "failover_timeout", o->failover_timeout);
     json_key_bool(&w, "checkpoint", o->checkpoint);
     if (o->principal != NULL)
         json_key_string(&w, "principal", o->principal);
-    if (o->framework_id != NULL) {
-        json_key(&w, "id");
-        json_object_open(&w);
-        json_key_string(&w, "value", o->framework_id);
-        json_object_close(&w);
-    }
+    if (o->framework_id != NULL)
+        host_put_value(&w, "id", o->framework_id);
     r = host_put_more(&w, o->framework_info, "FrameworkInfo", err);
     if (r < 0)
         return r;
@@ -315,46 +283,38 @@ static int send_call(struct mesos_scheduler *s, const Mesos__V1__Scheduler__Call
     return r < 0 ? host_fail(err, r, &why) : 0;
 }
 
-static int send_decoded(struct mesos_scheduler *s, int r, const ProtobufCMessage *message,
-                        const struct error *why, struct mesos_error *err)
+// Decodes a call, which checks it, and sends it.
+static int send_encoded(struct mesos_scheduler *s, enum content_type content, const void *data,
+                        size_t size, struct mesos_error *err)
 {
-    struct error copy = *why;
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    const ProtobufCMessageDescriptor *descriptor = &mesos__v1__scheduler__call__descriptor;
+    ProtobufCMessage *message = NULL;
+    struct error why = {0};
+    int r = content == CONTENT_JSON
+                ? wire_json_decode(descriptor, arena, data, size, &message, &why)
+                : wire_decode(descriptor, arena, data, size, &message, &why);
     if (r < 0) {
-        error_wrap(&copy, -EINVAL, "Not a call of a scheduler");
-        return host_fail(err, -EINVAL, &copy);
+        error_wrap(&why, -EINVAL, "Not a call of a scheduler");
+        return host_fail(err, -EINVAL, &why);
     }
     const Mesos__V1__Scheduler__Call *call = (const Mesos__V1__Scheduler__Call *)message;
     if (!call->has_type || call->type == CALL(UNKNOWN) || call->type == CALL(SUBSCRIBE)) {
-        error_set(&copy, -EINVAL, "A call needs a type other than SUBSCRIBE");
-        return host_fail(err, -EINVAL, &copy);
+        error_set(&why, -EINVAL, "A call needs a type other than SUBSCRIBE");
+        return host_fail(err, -EINVAL, &why);
     }
     return send_call(s, call, err);
 }
 
-static int send_text(struct mesos_scheduler *s, const char *text, size_t size,
-                     struct mesos_error *err)
-{
-    AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    ProtobufCMessage *message = NULL;
-    struct error why = {0};
-    int r = wire_json_decode(&mesos__v1__scheduler__call__descriptor, arena, text, size, &message,
-                             &why);
-    return send_decoded(s, r, message, &why, err);
-}
-
 int mesos_call(struct mesos_scheduler *s, const char *json, struct mesos_error *err)
 {
-    return send_text(s, json, strlen(json), err);
+    return send_encoded(s, CONTENT_JSON, json, strlen(json), err);
 }
 
 int mesos_call_protobuf(struct mesos_scheduler *s, const void *data, size_t size,
                         struct mesos_error *err)
 {
-    AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    ProtobufCMessage *message = NULL;
-    struct error why = {0};
-    int r = wire_decode(&mesos__v1__scheduler__call__descriptor, arena, data, size, &message, &why);
-    return send_decoded(s, r, message, &why, err);
+    return send_encoded(s, CONTENT_PROTOBUF, data, size, err);
 }
 
 static const Mesos__V1__Offer *offer_of(const struct mesos_message *message)
@@ -378,35 +338,23 @@ static void put_resource(struct json_writer *w, const char *name, double amount)
     json_object_close(w);
 }
 
-static void put_id(struct json_writer *w, const char *key, const char *id)
-{
-    json_key(w, key);
-    json_object_open(w);
-    json_key_string(w, "value", id);
-    json_object_close(w);
-}
-
 static int put_task(struct json_writer *w, const struct mesos_task *t, const char *agent_id,
                     struct error *err)
 {
     if (t->task_id == NULL)
         return error_set(err, -EINVAL, "A task needs an id");
     json_object_open(w);
-    put_id(w, "task_id", t->task_id);
+    host_put_value(w, "task_id", t->task_id);
     json_key_string(w, "name", t->name != NULL ? t->name : t->task_id);
-    put_id(w, "agent_id", agent_id);
+    host_put_value(w, "agent_id", agent_id);
     json_key(w, "resources");
     json_array_open(w);
     put_resource(w, "cpus", t->cpus);
     put_resource(w, "mem", t->mem);
     put_resource(w, "disk", t->disk);
     json_array_close(w);
-    if (t->command != NULL) {
-        json_key(w, "command");
-        json_object_open(w);
-        json_key_string(w, "value", t->command);
-        json_object_close(w);
-    }
+    if (t->command != NULL)
+        host_put_value(w, "command", t->command);
     int r = host_put_more(w, t->more, "TaskInfo", err);
     json_object_close(w);
     return r;
@@ -425,7 +373,7 @@ static int close_call(struct mesos_scheduler *s, struct json_writer *w, struct m
 {
     json_object_close(w);
     json_object_close(w);
-    return send_text(s, w->out->data, w->out->size, err);
+    return send_encoded(s, CONTENT_JSON, w->out->data, w->out->size, err);
 }
 
 static void put_filters(struct json_writer *w, double refuse_seconds)
@@ -446,7 +394,7 @@ int mesos_launch(struct mesos_scheduler *s, const struct mesos_message *message,
     AUTO_BUF struct buf text = BUF_INIT;
     struct json_writer w;
     open_call(&w, &text, "ACCEPT", "accept");
-    put_id(&w, "offer_ids", offer->id->value);
+    host_put_value(&w, "offer_ids", offer->id->value);
     json_key(&w, "operations");
     json_object_open(&w);
     json_key_string(&w, "type", "LAUNCH");
@@ -479,7 +427,7 @@ int mesos_decline(struct mesos_scheduler *s, const struct mesos_message *message
     AUTO_BUF struct buf text = BUF_INIT;
     struct json_writer w;
     open_call(&w, &text, "DECLINE", "decline");
-    put_id(&w, "offer_ids", offer_of(message)->id->value);
+    host_put_value(&w, "offer_ids", offer_of(message)->id->value);
     put_filters(&w, refuse_seconds);
     return close_call(s, &w, err);
 }
@@ -490,9 +438,9 @@ int mesos_kill(struct mesos_scheduler *s, const char *task_id, const char *agent
     AUTO_BUF struct buf text = BUF_INIT;
     struct json_writer w;
     open_call(&w, &text, "KILL", "kill");
-    put_id(&w, "task_id", task_id);
+    host_put_value(&w, "task_id", task_id);
     if (agent_id != NULL)
-        put_id(&w, "agent_id", agent_id);
+        host_put_value(&w, "agent_id", agent_id);
     return close_call(s, &w, err);
 }
 
@@ -505,7 +453,7 @@ int mesos_reconcile(struct mesos_scheduler *s, const char *const *task_ids, stru
     json_array_open(&w);
     for (size_t i = 0; task_ids != NULL && task_ids[i] != NULL; i++) {
         json_object_open(&w);
-        put_id(&w, "task_id", task_ids[i]);
+        host_put_value(&w, "task_id", task_ids[i]);
         json_object_close(&w);
     }
     json_array_close(&w);
@@ -519,40 +467,27 @@ int mesos_acknowledge(struct mesos_scheduler *s, const struct mesos_message *mes
     CHECK(status != NULL && status->base.descriptor == &mesos__v1__task_status__descriptor);
     if (!status->has_uuid || status->agent_id == NULL)
         return 0;
-    Mesos__V1__Scheduler__Call call = MESOS__V1__SCHEDULER__CALL__INIT;
     Mesos__V1__Scheduler__Call__Acknowledge acknowledge =
         MESOS__V1__SCHEDULER__CALL__ACKNOWLEDGE__INIT;
     acknowledge.agent_id = status->agent_id;
     acknowledge.task_id = status->task_id;
     acknowledge.uuid = status->uuid;
-    call.has_type = true;
-    call.type = CALL(ACKNOWLEDGE);
-    call.acknowledge = &acknowledge;
-    return send_call(s, &call, err);
-}
-
-static int send_bare(struct mesos_scheduler *s, Mesos__V1__Scheduler__Call__Type type,
-                     struct mesos_error *err)
-{
-    Mesos__V1__Scheduler__Call call = MESOS__V1__SCHEDULER__CALL__INIT;
-    call.has_type = true;
-    call.type = type;
-    return send_call(s, &call, err);
+    return send_call(s, SCHEDULER_CALL(ACKNOWLEDGE, .acknowledge = &acknowledge), err);
 }
 
 int mesos_suppress(struct mesos_scheduler *s, struct mesos_error *err)
 {
-    return send_bare(s, CALL(SUPPRESS), err);
+    return send_call(s, SCHEDULER_CALL(SUPPRESS), err);
 }
 
 int mesos_revive(struct mesos_scheduler *s, struct mesos_error *err)
 {
-    return send_bare(s, CALL(REVIVE), err);
+    return send_call(s, SCHEDULER_CALL(REVIVE), err);
 }
 
 int mesos_teardown(struct mesos_scheduler *s, struct mesos_error *err)
 {
-    return send_bare(s, CALL(TEARDOWN), err);
+    return send_call(s, SCHEDULER_CALL(TEARDOWN), err);
 }
 
 int mesos_send(struct mesos_scheduler *s, const char *agent_id, const char *executor_id,
@@ -561,15 +496,11 @@ int mesos_send(struct mesos_scheduler *s, const char *agent_id, const char *exec
     Mesos__V1__AgentID agent = MESOS__V1__AGENT_ID__INIT;
     Mesos__V1__ExecutorID executor = MESOS__V1__EXECUTOR_ID__INIT;
     Mesos__V1__Scheduler__Call__Message message = MESOS__V1__SCHEDULER__CALL__MESSAGE__INIT;
-    Mesos__V1__Scheduler__Call call = MESOS__V1__SCHEDULER__CALL__INIT;
-    // The message is only read.
+    // The casts are safe: the message is only read.
     agent.value = (char *)(uintptr_t)agent_id;
     executor.value = (char *)(uintptr_t)executor_id;
     message.agent_id = &agent;
     message.executor_id = &executor;
     message.data = (ProtobufCBinaryData){.len = size, .data = (uint8_t *)(uintptr_t)data};
-    call.has_type = true;
-    call.type = CALL(MESSAGE);
-    call.message = &message;
-    return send_call(s, &call, err);
+    return send_call(s, SCHEDULER_CALL(MESSAGE, .message = &message), err);
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// An executor on libmesos: runs each task's name as a command of the shell, kills it when asked,
-// and ends when it is told to. Started by an agent (see framework.c beside this file).
+// An example executor: runs each task's name as a shell command, kills it on request, and exits at
+// shutdown. An agent starts it; see framework.c.
 
 #include <mesos/executor.h>
 #include <signal.h>
@@ -56,7 +56,7 @@ static void kill_task(void *ctx, struct mesos_executor *x, const char *task_id, 
 {
     (void)ctx;
     (void)x;
-    (void)grace; // this one has none
+    (void)grace; // this executor kills at once
     for (struct task *task = tasks; task != NULL; task = task->next) {
         if (strcmp(task->id, task_id) == 0) {
             task->was_killed = true;
@@ -78,7 +78,7 @@ static void tell_end(struct mesos_executor *x, const struct task *task, int stat
     mesos_update(x, task->id, state, text, NULL, NULL);
 }
 
-// A child has ended, or several.
+// Called after SIGCHLD: reaps every child that has ended.
 static void woken(void *ctx, struct mesos_executor *x)
 {
     (void)ctx;

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A framework on libmesos: runs a command so many times, again where it fails, and ends when all
-// have finished. SIGINT and SIGTERM end it, and its tasks.
+// An example framework: runs a command COUNT times, retries failures, and exits when all have
+// finished. SIGINT and SIGTERM end it and its tasks.
 //
 //   framework MASTER COMMAND COUNT [EXECUTOR]
 //
-// With EXECUTOR, the path of a program on the agents (executor.c beside this file), tasks are its
-// business: their name is the command.
+// EXECUTOR is the path of a custom executor on the agents, such as executor.c. It gets the command
+// as the task's name.
 
 #include <mesos/scheduler.h>
 #include <signal.h>
@@ -23,7 +23,7 @@ struct work {
     int wanted;      // to be launched
     int running;
     int finished;
-    int launched; // in all; the next id
+    int launched; // in total; used for task ids
 };
 
 static struct mesos_scheduler *the_scheduler;
@@ -46,7 +46,7 @@ static void subscribed(void *ctx, struct mesos_scheduler *s, const char *framewo
 {
     (void)ctx;
     printf("Subscribed as %s\n", framework_id);
-    mesos_reconcile(s, NULL, NULL); // what happened while we were not
+    mesos_reconcile(s, NULL, NULL); // catch up on missed updates
 }
 
 static void disconnected(void *ctx, struct mesos_scheduler *s, const char *why)

@@ -47,7 +47,7 @@ void letter_put_text(struct letter *letter, size_t part, const char *text)
     buf_puts(&letter->parts[part], text);
 }
 
-// An ArrayList of the parts from `first` on.
+// Makes an ArrayList of messages from the parts, starting at `first`.
 static jobject new_list(const struct letter *letter, JNIEnv *env, size_t first, const char *class)
 {
     jclass list_class = (*env)->FindClass(env, "java/util/ArrayList");

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Callbacks on their way to Java: which method, and its arguments as bytes.
+// Queued calls of a framework's Java methods. A `letter` holds the method and its arguments as
+// bytes.
 
 #pragma once
 
@@ -15,8 +16,8 @@
 
 enum callback_argument {
     CALLBACK_NONE,
-    CALLBACK_MESSAGE, // of the class
-    CALLBACK_LIST,    // of such messages: the last argument
+    CALLBACK_MESSAGE, // a message of the argument's `class`
+    CALLBACK_LIST,    // a list of such messages; must be the last argument
     CALLBACK_BYTES,
     CALLBACK_TEXT,
     CALLBACK_NUMBER,
@@ -30,15 +31,15 @@ struct callback {
         enum callback_argument kind;
         const char *class;
     } arguments[3];
-    bool aborts; // the driver ends before it is called, and nothing is called after it
+    bool aborts; // abort the driver before this call; no callback follows
 };
 
 struct driver;
 
 struct letter {
     struct list link;
-    // One that comes back to the loop once its method has returned: it is made and freed by one
-    // thread, which costs half as much as two.
+    // Return the letter to the loop after the call. Allocating and freeing it on one thread costs
+    // half as much as on two.
     bool comes_back;
     struct loop_task way_back;
     struct driver *driver;
@@ -54,8 +55,8 @@ void letter_put(struct letter *letter, size_t part, const ProtobufCMessage *mess
 void letter_put_bytes(struct letter *letter, size_t part, const void *data, size_t size);
 void letter_put_text(struct letter *letter, size_t part, const char *text);
 
-// The method of `target`. NULL: an exception is pending.
+// Looks up the method in `target`. Returns NULL with a pending exception on failure.
 jmethodID callback_find(const struct callback *callback, JNIEnv *env, jobject target);
-// Calls it. False: an exception is pending.
+// Calls the method. Returns false if an exception is pending.
 bool letter_deliver(const struct letter *letter, JNIEnv *env, jobject driver, jobject target,
                     jmethodID method);

@@ -56,7 +56,7 @@ enum driver_status driver_get_status(struct driver *d)
 
 // ---- the thread ----
 
-// NULL: the driver has ended, and its thread with it.
+// Waits for the next letter. Returns NULL when the driver has ended.
 static struct letter *take_letter(struct driver *d)
 {
     struct letter *letter = NULL;
@@ -71,34 +71,6 @@ static struct letter *take_letter(struct driver *d)
     return letter;
 }
 
-// NULL: an exception is pending.
-static jmethodID find_method(struct driver *d, JNIEnv *env, jobject target,
-                             const struct callback *callback)
-{
-    size_t i = 0;
-    while (d->methods[i].callback != NULL && d->methods[i].callback != callback)
-        CHECK(++i < DRIVER_METHODS_MAX);
-    if (d->methods[i].callback == NULL) {
-        jmethodID method = callback_find(callback, env, target);
-        if (method == NULL)
-            return NULL;
-        d->methods[i].callback = callback;
-        d->methods[i].method = method;
-    }
-    return d->methods[i].method;
-}
-
-static void end_of_exception(struct driver *d, JNIEnv *env, const struct callback *callback)
-{
-    (*env)->ExceptionDescribe(env);
-    (*env)->ExceptionClear(env);
-    if (d->kind->dies_of_exceptions) {
-        log_error("An exception came out of the method '%s'", callback->name);
-        abort();
-    }
-    driver_abort(d);
-}
-
 static void take_back(struct loop_task *task, struct env *env)
 {
     (void)env;
@@ -109,7 +81,21 @@ static void take_back(struct loop_task *task, struct env *env)
     driver_release(d);
 }
 
-// Done with a letter whose method has returned.
+// Returns NULL if an exception is pending.
+static jmethodID find_method(struct driver *d, JNIEnv *env, jobject target,
+                             const struct callback *callback)
+{
+    size_t i = 0;
+    while (d->methods[i].callback != NULL && d->methods[i].callback != callback)
+        CHECK(++i < DRIVER_METHODS_MAX);
+    if (d->methods[i].callback == NULL) {
+        d->methods[i].method = callback_find(callback, env, target);
+        d->methods[i].callback = d->methods[i].method != NULL ? callback : NULL;
+    }
+    return d->methods[i].method;
+}
+
+// Frees a delivered letter, or sends it back to the loop.
 static void dismiss(struct driver *d, struct letter *letter)
 {
     pthread_mutex_lock(&d->lock);
@@ -132,21 +118,23 @@ static void deliver(struct driver *d, JNIEnv *env, struct letter *letter)
         return;
     }
     jobject self = (*env)->NewLocalRef(env, d->self);
-    jobject target = (*env)->NewLocalRef(env, d->target); // is there as long as `self`
+    jobject target = (*env)->NewLocalRef(env, d->target); // lives as long as `self`
     if (self != NULL && target != NULL) {
         if (letter->callback->aborts)
             driver_abort(d);
         jmethodID method = find_method(d, env, target, letter->callback);
-        if (method == NULL || !letter_deliver(letter, env, self, target, method))
-            end_of_exception(d, env, letter->callback);
+        if (method == NULL || !letter_deliver(letter, env, self, target, method)) {
+            (*env)->ExceptionDescribe(env);
+            (*env)->ExceptionClear(env);
+            if (d->kind->dies_of_exceptions) {
+                log_error("An exception came out of the method '%s'", letter->callback->name);
+                abort();
+            }
+            driver_abort(d);
+        }
     }
     (*env)->PopLocalFrame(env, NULL);
 }
-
-struct thread_order {
-    struct driver *driver;
-    char name[32];
-};
 
 static void forget_objects(struct driver *d, JNIEnv *env)
 {
@@ -156,11 +144,10 @@ static void forget_objects(struct driver *d, JNIEnv *env)
 
 static void *run(void *ctx)
 {
-    AUTO_FREE struct thread_order *order = ctx;
-    struct driver *d = order->driver;
+    struct driver *d = ctx;
     JavaVM *vm = d->vm;
-    pthread_setname_np(pthread_self(), order->name);
-    JNIEnv *env = vm_attach(vm, order->name);
+    pthread_setname_np(pthread_self(), d->kind->thread_name);
+    JNIEnv *env = vm_attach(vm, d->kind->thread_name);
     if (env != NULL) {
         for (struct letter *letter; (letter = take_letter(d)) != NULL; dismiss(d, letter))
             deliver(d, env, letter);
@@ -172,7 +159,7 @@ static void *run(void *ctx)
     return NULL;
 }
 
-static bool start_thread(struct driver *d, JNIEnv *env, jobject self, const char *thread_name)
+static bool start_thread(struct driver *d, JNIEnv *env, jobject self)
 {
     jobject target = vm_get_object(env, self, d->kind->target, d->kind->target_signature);
     if (target == NULL) {
@@ -181,18 +168,14 @@ static bool start_thread(struct driver *d, JNIEnv *env, jobject self, const char
     }
     d->self = (*env)->NewWeakGlobalRef(env, self);
     d->target = (*env)->NewWeakGlobalRef(env, target);
-    struct thread_order *order = mem_zalloc(sizeof(*order));
-    order->driver = d;
-    snprintf(order->name, sizeof(order->name), "%s", thread_name);
     driver_hold(d);
     pthread_t thread;
-    int r = pthread_create(&thread, NULL, run, order);
+    int r = pthread_create(&thread, NULL, run, d);
     if (r == 0) {
         pthread_detach(thread);
         return true;
     }
     driver_release(d);
-    mem_free(order);
     forget_objects(d, env);
     vm_throw(env, "java/lang/OutOfMemoryError", "No thread for a driver: %s", strerror(r));
     return false;
@@ -234,7 +217,7 @@ static void run_order(struct loop_task *task, struct env *env)
 {
     struct order *order = CONTAINER_OF(task, struct order, task);
     struct driver *d = order->driver;
-    struct error why; // its text is long: it is not zeroed for each call
+    struct error why; // not zeroed, because the text is long and this is a hot path
     why.code = 0;
     int r = d->kind->run(d, env, order->order, &order->bytes, &why);
     if (order->order == DRIVER_OPEN) {
@@ -254,7 +237,8 @@ static void run_order(struct loop_task *task, struct env *env)
     driver_release(d);
 }
 
-// With the lock held, so that orders come as the status allows them. Takes the bytes.
+// Sends an order to the loop and takes the bytes. Call it with the lock held, so that the orders
+// match the sequence of status changes.
 static void post(struct driver *d, enum driver_order what, struct buf *bytes)
 {
     struct order *order = mem_zalloc(sizeof(*order));
@@ -283,8 +267,7 @@ static void tell_error(JNIEnv *env, jobject self, const struct driver *d,
     letter_free(letter);
 }
 
-int driver_start(struct driver *d, JNIEnv *env, jobject self, const char *thread_name,
-                 const struct callback *on_error)
+int driver_start(struct driver *d, JNIEnv *env, jobject self, const struct callback *on_error)
 {
     pthread_mutex_lock(&d->lock);
     if (d->status != DRIVER_NOT_STARTED || d->is_opening) {
@@ -309,7 +292,7 @@ int driver_start(struct driver *d, JNIEnv *env, jobject self, const char *thread
             vm_throw(env, "java/lang/IllegalArgumentException", "%s", d->why.text);
         return DRIVER_ABORTED;
     }
-    if (start_thread(d, env, self, thread_name))
+    if (start_thread(d, env, self))
         return DRIVER_RUNNING;
     driver_stop(d, DRIVER_LEAVE);
     return 0;

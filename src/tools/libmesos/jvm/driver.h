@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What all drivers have in common: a status, a thread that calls the framework's methods one after
-// the other, and their life between Java's collector, that thread and the loop's.
+// The part that all drivers share: a status, a thread that calls the framework's methods in order,
+// and reference counting.
 //
 //   NOT_STARTED ──start──> RUNNING ──abort, an exception, an error──> ABORTED
 //                             └────────────────stop──────────────────────┴──> STOPPED
 //
-// Each of these three holds the driver: its Java object (until it is finalized), its thread, and
-// the loop. The thread has a weak reference only, so a driver that was dropped is collected, and
-// with it goes its connection.
+// A driver has three holders: its Java object (until it is finalized), its callback thread, and the
+// loop. The thread refers to the Java object only weakly. So a driver that the program drops is
+// garbage-collected, which closes its connection.
 
 #pragma once
 
@@ -23,29 +23,30 @@
 
 enum driver_status { DRIVER_NOT_STARTED = 1, DRIVER_RUNNING, DRIVER_ABORTED, DRIVER_STOPPED };
 
-// What the drivers' threads ask of the loop, in this order.
+// The orders that other threads send to the loop.
 enum driver_order {
     DRIVER_OPEN,
     DRIVER_CALL,
-    DRIVER_FLUSH, // ends with driver_settle, as all that follow
+    DRIVER_FLUSH, // this and the orders below end with driver_settle
     DRIVER_ABORT,
-    DRIVER_STOP,  // ends with driver_release too, for DRIVER_OPEN
-    DRIVER_LEAVE, // to be there again later, by failover
+    DRIVER_STOP,  // also calls driver_release, to match DRIVER_OPEN
+    DRIVER_LEAVE, // like DRIVER_STOP, but allows a failover
 };
 
 struct driver;
 
 struct driver_kind {
-    const char *self;             // the Java object's field with the driver
-    const char *target;           // the field with the framework's own object
+    const char *self;             // the Java field that holds the struct driver
+    const char *target;           // the Java field that holds the Scheduler or Executor
     const char *target_signature; // its type
-    bool dies_of_exceptions;      // the process, of those that come out of a callback
-    // On the loop. DRIVER_OPEN alone may fail; `bytes` are DRIVER_CALL's.
+    const char *thread_name;      // of the callback thread
+    bool dies_of_exceptions;      // an exception from a callback aborts the process
+    // Runs an order on the loop. Only DRIVER_OPEN may fail. `bytes` is for DRIVER_CALL.
     int (*run)(struct driver *driver, struct env *env, enum driver_order order, struct buf *bytes,
                struct error *err);
-    // On the loop: a letter comes back. NULL: none does.
+    // Called on the loop for a letter with `comes_back`. NULL if there are none.
     void (*on_returned)(struct driver *driver, const struct letter *letter);
-    void (*free)(struct driver *driver); // all but the members of struct driver, and the memory
+    void (*free)(struct driver *driver); // frees the kind's members and the struct itself
 };
 
 enum { DRIVER_METHODS_MAX = 12 }; // no kind has more
@@ -57,18 +58,18 @@ struct driver {
     pthread_cond_t changed;
     unsigned holders;
     enum driver_status status;
-    bool is_opening;     // DRIVER_OPEN is on its way
-    bool was_opened;     // and was done
-    struct error why;    // or was not
-    bool is_settled;     // what there was to say at the end was said
-    bool is_collected;   // by Java
+    bool is_opening;     // DRIVER_OPEN is pending
+    bool was_opened;     // DRIVER_OPEN succeeded
+    struct error why;    // why DRIVER_OPEN failed
+    bool is_settled;     // the loop has finished the last flush, abort or stop
+    bool is_collected;   // the Java object was finalized
     struct list letters; // of struct letter
-    // The thread's.
+    // Used only by the callback thread.
     jweak self, target;
     struct {
         const struct callback *callback;
         jmethodID method;
-    } methods[DRIVER_METHODS_MAX]; // of `target`, as far as they were called
+    } methods[DRIVER_METHODS_MAX]; // cache of `target`'s methods
 };
 
 void driver_init(struct driver *driver, const struct driver_kind *kind, JNIEnv *env);
@@ -76,18 +77,17 @@ void driver_hold(struct driver *driver);
 void driver_release(struct driver *driver);
 
 // ---- Java's threads ----
-// Each returns the status that it leaves, as the jar's documentation has it.
+// Each returns the resulting status, as the jar's documentation specifies.
 
 // The driver of a Java object. NULL: it was finalized, and a Java exception is pending.
 struct driver *driver_of(JNIEnv *env, jobject self, const struct driver_kind *kind);
 void driver_finalize(JNIEnv *env, jobject self, const struct driver_kind *kind);
 enum driver_status driver_get_status(struct driver *driver);
-// Opens, and starts the thread. What cannot be opened is ABORTED, and told by the method `error`,
-// or thrown where `on_error` is NULL. 0: a Java exception is pending.
-int driver_start(struct driver *driver, JNIEnv *env, jobject self, const char *thread_name,
-                 const struct callback *on_error);
-enum driver_status driver_call(struct driver *driver, struct buf *bytes); // which are taken
-// Returns when all calls are answered, or were not for a while.
+// Opens the driver and starts its thread. If opening fails, the status is ABORTED, and the error
+// goes to `on_error`, or is thrown if that is NULL. Returns 0 if a Java exception is pending.
+int driver_start(struct driver *driver, JNIEnv *env, jobject self, const struct callback *on_error);
+enum driver_status driver_call(struct driver *driver, struct buf *bytes); // takes the bytes
+// Waits until all calls are answered, or a timeout passes.
 void driver_flush(struct driver *driver);
 enum driver_status driver_abort(struct driver *driver);
 // `order` is DRIVER_STOP or DRIVER_LEAVE; returns when that is done.
@@ -96,7 +96,7 @@ enum driver_status driver_join(struct driver *driver); // waits for the end
 
 // ---- the loop ----
 
-// From the loop: it is called when those before it have returned, if the driver runs then.
+// Queues a callback and takes the letter. It is dropped unless the driver is running.
 void driver_tell(struct driver *driver, struct letter *letter);
-// From the loop: join may return.
+// Wakes the threads that wait in flush, stop or join.
 void driver_settle(struct driver *driver);

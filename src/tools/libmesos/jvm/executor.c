@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// org.apache.mesos.MesosExecutorDriver: its native methods, and the callbacks of
-// org.apache.mesos.Executor, on src/tools/client's executor. An executor that is told to shut down
-// and does not end within its grace period is killed with all that it started, as Mesos does it.
+// The native methods of org.apache.mesos.MesosExecutorDriver and the callbacks of
+// org.apache.mesos.Executor, built on client/executor.h. As in Mesos, an executor that outlasts its
+// shutdown grace period is killed with its process group.
 
 #include "client/executor.h"
 
@@ -19,25 +19,25 @@
 
 #define DRIVER "Lorg/apache/mesos/ExecutorDriver;"
 #define PROTO(name) "L" VM_PROTOS name ";"
-#define NATIVE(type, name) JNIEXPORT type JNICALL Java_org_apache_mesos_MesosExecutorDriver_##name
-#define PATIENCE_NS (10 * NS_PER_S) // while the agent is there
+#define NATIVE(type, name, ...) VM_NATIVE(type, MesosExecutorDriver_##name, ##__VA_ARGS__)
+#define PATIENCE_NS (10 * NS_PER_S) // for acknowledgements at stop, while connected
 
-// DRIVER_CALL's bytes: one of these fields.
+// The bytes of a DRIVER_CALL are one of these protobuf fields.
 enum { CALL_STATUS = 1, CALL_DATA = 2 };
 
 struct executor_driver {
     struct driver driver; // the first member
-    // The loop's.
+    // Used only on the loop.
     struct env *env;
     struct executor_environment environment;
     struct executor *client;
     bool was_registered;
     bool is_shutting_down;
-    bool is_gone; // the agent: nobody acknowledges anything any more
+    bool is_gone; // the agent is gone, so no acknowledgements will come
     bool is_closing;
     bool is_impatient;
-    struct env_hook quiet; // looks whether all updates are acknowledged
-    struct timer patience; // until that is not waited for any more
+    struct env_hook quiet; // checks whether all updates are acknowledged
+    struct timer patience; // timeout for those acknowledgements
     struct timer grace;    // until the executor is killed
 };
 
@@ -96,7 +96,7 @@ static void on_quiet(struct env_hook *hook, struct instant now)
     env_timer_cancel(d->env, &d->patience);
     env_timer_cancel(d->env, &d->grace);
     driver_settle(&d->driver);
-    driver_release(&d->driver); // since DRIVER_OPEN
+    driver_release(&d->driver); // the reference from DRIVER_OPEN
 }
 
 static void look_whether_quiet(struct executor_driver *d)
@@ -105,7 +105,8 @@ static void look_whether_quiet(struct executor_driver *d)
         env_at_turn_end(d->env, &d->quiet);
 }
 
-// An agent that is away may come back within its recovery timeout, and hears of the end then.
+// Starts the timeout only while connected. An absent agent may return within its recovery timeout,
+// and should get the last updates then.
 static void await_agent(struct executor_driver *d)
 {
     if (d->is_closing && d->client != NULL && executor_is_subscribed(d->client))
@@ -120,7 +121,7 @@ static void on_patience_over(struct timer *timer, struct instant now)
     look_whether_quiet(d);
 }
 
-// The agent gives each executor a session of its own.
+// The agent starts each executor in its own session, so the process group is ours to kill.
 static void on_grace_over(struct timer *timer, struct instant now)
 {
     (void)timer;
@@ -213,20 +214,7 @@ static void on_ended(void *ctx, const struct error *why)
 
 // ---- orders, on the loop ----
 
-static int open_client(struct executor_driver *d, struct error *err)
-{
-    static const struct executor_callbacks callbacks = {
-        .on_event = on_event,
-        .on_disconnected = on_lost,
-        .on_ended = on_ended,
-    };
-    int r = executor_environment_read(environ, &d->environment, err);
-    if (r == 0)
-        d->client = executor_new(d->env, &d->environment, CONTENT_PROTOBUF, &callbacks, d);
-    return r;
-}
-
-// The agent wants a uuid of the right form and the time: the client makes both.
+// Drops Java's uuid and timestamp: the client makes both, in the form that the agent needs.
 static void send_status(struct executor_driver *d, const void *data, size_t size)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
@@ -256,11 +244,17 @@ static void run_call(struct executor_driver *d, const struct buf *bytes)
 static int run(struct driver *driver, struct env *env, enum driver_order order, struct buf *bytes,
                struct error *err)
 {
+    static const struct executor_callbacks callbacks = {
+        .on_event = on_event, .on_disconnected = on_lost, .on_ended = on_ended};
     struct executor_driver *d = CONTAINER_OF(driver, struct executor_driver, driver);
+    int r = 0;
     d->env = env;
     switch (order) {
     case DRIVER_OPEN:
-        return open_client(d, err);
+        r = executor_environment_read(environ, &d->environment, err);
+        if (r == 0)
+            d->client = executor_new(env, &d->environment, CONTENT_PROTOBUF, &callbacks, d);
+        break;
     case DRIVER_CALL:
         run_call(d, bytes);
         break;
@@ -275,7 +269,7 @@ static int run(struct driver *driver, struct env *env, enum driver_order order, 
         look_whether_quiet(d);
         break;
     }
-    return 0;
+    return r;
 }
 
 static void free_driver(struct driver *driver)
@@ -287,14 +281,14 @@ static const struct driver_kind kind = {
     .self = "__driver",
     .target = "executor",
     .target_signature = "Lorg/apache/mesos/Executor;",
+    .thread_name = "mesos-executor",
     .run = run,
     .free = free_driver,
 };
 
 // ---- Java ----
 
-NATIVE(void, initialize)(JNIEnv *env, jobject self);
-NATIVE(void, initialize)(JNIEnv *env, jobject self)
+NATIVE(void, initialize)
 {
     struct executor_driver *d = mem_zalloc(sizeof(*d));
     driver_init(&d->driver, &kind, env);
@@ -305,37 +299,30 @@ NATIVE(void, initialize)(JNIEnv *env, jobject self)
     vm_set_pointer(env, self, kind.self, d);
 }
 
-NATIVE(void, finalize)(JNIEnv *env, jobject self);
-NATIVE(void, finalize)(JNIEnv *env, jobject self)
+NATIVE(void, finalize)
 {
     driver_finalize(env, self, &kind);
 }
 
-NATIVE(jobject, start)(JNIEnv *env, jobject self);
-NATIVE(jobject, start)(JNIEnv *env, jobject self)
+NATIVE(jobject, start)
 {
     struct driver *d = driver_of(env, self, &kind);
-    if (d == NULL)
-        return NULL;
-    return vm_new_status(env, driver_start(d, env, self, "mesos-executor", &on_error));
+    return d != NULL ? vm_new_status(env, driver_start(d, env, self, &on_error)) : NULL;
 }
 
-NATIVE(jobject, stop)(JNIEnv *env, jobject self);
-NATIVE(jobject, stop)(JNIEnv *env, jobject self)
+NATIVE(jobject, stop)
 {
     struct driver *d = driver_of(env, self, &kind);
     return d != NULL ? vm_new_status(env, (int)driver_stop(d, DRIVER_STOP)) : NULL;
 }
 
-NATIVE(jobject, abort)(JNIEnv *env, jobject self);
-NATIVE(jobject, abort)(JNIEnv *env, jobject self)
+NATIVE(jobject, abort)
 {
     struct driver *d = driver_of(env, self, &kind);
     return d != NULL ? vm_new_status(env, (int)driver_abort(d)) : NULL;
 }
 
-NATIVE(jobject, join)(JNIEnv *env, jobject self);
-NATIVE(jobject, join)(JNIEnv *env, jobject self)
+NATIVE(jobject, join)
 {
     struct driver *d = driver_of(env, self, &kind);
     return d != NULL ? vm_new_status(env, (int)driver_join(d)) : NULL;
@@ -351,16 +338,14 @@ static jobject send_call(JNIEnv *env, jobject self, unsigned field, const struct
     return vm_new_status(env, (int)driver_call(d, &call));
 }
 
-NATIVE(jobject, sendStatusUpdate)(JNIEnv *env, jobject self, jobject status);
-NATIVE(jobject, sendStatusUpdate)(JNIEnv *env, jobject self, jobject status)
+NATIVE(jobject, sendStatusUpdate, jobject status)
 {
     AUTO_BUF struct buf bytes = BUF_INIT;
     vm_read_message(env, status, "TaskStatus", &bytes);
     return send_call(env, self, CALL_STATUS, &bytes);
 }
 
-NATIVE(jobject, sendFrameworkMessage)(JNIEnv *env, jobject self, jbyteArray data);
-NATIVE(jobject, sendFrameworkMessage)(JNIEnv *env, jobject self, jbyteArray data)
+NATIVE(jobject, sendFrameworkMessage, jbyteArray data)
 {
     AUTO_BUF struct buf bytes = BUF_INIT;
     vm_read_bytes(env, data, "data", &bytes);

@@ -61,7 +61,7 @@ bool future_await(struct future *f, int64_t timeout_ms)
 {
     struct timespec end;
     clock_gettime(CLOCK_MONOTONIC, &end);
-    // A hundred years are enough, and do not overflow.
+    // Cap the timeout at a hundred years, to avoid overflow.
     int64_t ms_max = (int64_t)100 * 365 * 86400 * 1000;
     int64_t ns = end.tv_nsec + (timeout_ms % 1000) * NS_PER_MS;
     end.tv_sec += (timeout_ms < ms_max ? timeout_ms : ms_max) / 1000 + ns / NS_PER_S;

@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Mesos' log, without its replicas: entries at positions that follow one another, which one writer
-// at a time appends and truncates, and which anybody reads. As in Mesos position 0 is empty, and a
-// truncation takes a position itself.
+// Mesos' replicated log, without the replicas. Entries have consecutive positions. One writer at a
+// time appends and truncates; anybody may read. As in Mesos, position 0 is empty, and a truncation
+// uses up a position.
 //
-// Who starts to write puts his uuid into the log's head. Each write changes the head together with
-// the entries, and only where that uuid is still there: so a writer that was replaced writes
-// nothing, wherever it is.
+// A new writer puts its uuid into the log's head. Each write changes the head and the entries
+// atomically, and only if that uuid is still there. This fences off a writer that was replaced.
 
 #pragma once
 
@@ -23,10 +22,10 @@ struct journal_head {
     struct uuid writer;
     uint64_t begin; // the first position that may be read
     uint64_t end;   // the last one
-    uint64_t kept;  // entries from here to `begin` may still be stored
+    uint64_t kept;  // truncated entries from here to `begin` may still be stored
 };
 
-// A message of three numbers and bytes. False: it is something else.
+// The head is stored as a protobuf message. Reading returns false if it is malformed.
 bool journal_read_head(const struct buf *text, struct journal_head *head);
 void journal_put_head(const struct journal_head *head, struct buf *out);
 
@@ -41,32 +40,33 @@ struct journal_request {
     struct future future; // the first member
     enum journal_op op;
     struct uuid writer; // START, APPEND, TRUNCATE
-    uint64_t from, to;  // READ: both are read; TRUNCATE: `to` is the first that stays
+    uint64_t from, to;  // READ: inclusive; TRUNCATE: `to` is the first to keep
     struct buf data;    // APPEND
-    // What came of it. `head.end` is the position of what was written.
+    // The result. `head.end` is the position that was written.
     struct journal_head head;
-    struct journal_entry *entries; // READ: what was appended, in order
+    struct journal_entry *entries; // READ: the entries, in order
     size_t count;
-    // For the place that answers.
+    // For the backend.
     uint64_t written; // the position of a write whose answer may be lost; 0: none
-    bool has_gaps;    // READ: all entries were asked for, and some are not there
+    bool has_gaps;    // READ: some of the entries were missing
 };
 
 struct journal_request *journal_request_new(enum journal_op op);
-// An empty one, behind the others.
+// Appends an empty entry to the result.
 struct journal_entry *journal_add_entry(struct journal_request *request, uint64_t position);
-// Changes the head as the request does. Negative, with Mesos' text: it may not.
+// Applies the request to the head. Fails with Mesos' error text if the request is not allowed.
 int journal_advance(const struct journal_request *request, struct journal_head *head,
                     struct error *err);
 
-// Where a log is. The functions are for any thread.
+// A log's backend. Any thread may call these functions.
 struct journal {
-    void (*ask)(struct journal *journal, struct future *request); // takes a hold of it
-    void (*close)(struct journal *journal);                       // what is not done fails
+    // takes a reference to the request
+    void (*ask)(struct journal *journal, struct future *request);
+    void (*close)(struct journal *journal); // pending requests fail
 };
 
 int journal_local_open(const char *path, struct journal **ret_journal, struct error *err);
-// As storage_zookeeper_open.
+// The arguments are as for storage_zookeeper_open.
 int journal_zookeeper_open(const char *servers, const char *path, const char *credentials,
                            int64_t session_timeout_ns, struct journal **ret_journal,
                            struct error *err);

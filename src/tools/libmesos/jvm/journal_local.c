@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A log in a file of this machine: entries "log/head" and "log/<position>". Requests are done
-// before they are answered, on the thread that asks.
+// A log in a local file, under the keys "log/head" and "log/<position>". Requests run synchronously
+// in the calling thread.
 
 #include <errno.h>
 #include <inttypes.h>
@@ -47,7 +47,7 @@ static int read_entries(struct local *l, struct journal_request *r, struct error
     return 0;
 }
 
-// The head, what was appended, and what a truncation removes: all at once.
+// Writes the head and a new entry, and removes truncated entries, in one transaction.
 static int write_change(struct local *l, struct journal_request *r, struct journal_head *head,
                         struct error *err)
 {

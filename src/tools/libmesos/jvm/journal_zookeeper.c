@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A log in ZooKeeper: the head is the data of the znode, each entry a child that is named like its
-// position. Every request reads the head first. A write is a multi that sets the head from the
-// version that was read, so that nobody writes who is not the writer any more.
+// A log in ZooKeeper. The head is the znode's data, and each entry is a child named after its
+// position. Every request reads the head first. A write is a multi-operation that requires the
+// version that was read, which fences off a replaced writer.
 //
 //   head ──> START, APPEND, TRUNCATE: the multi ──> another version: head again
 //     └────> READ: the entries ──> some are not there: head again, as they may have been truncated
 //
-// What a truncation leaves behind is removed between later requests. Who reads position after
-// position, as Aurora does, would wait for ZooKeeper at each: some are read ahead. Entries do not
-// change, so these answer later requests without a look at the head.
+// Truncated entries are deleted in the background. Sequential reads, as Aurora makes them, trigger
+// read-ahead to save round trips. Entries never change, so the read-ahead cache answers without
+// reading the head.
 
 #include <errno.h>
 #include <inttypes.h>
@@ -20,10 +20,10 @@
 #include "libmesos/jvm/zk_queue.h"
 
 enum {
-    READS_MAX = 64, // under way
+    READS_MAX = 64, // reads in flight
     REMOVALS_MAX = 256,
     AHEAD_MAX = 64,
-    AHEAD_SIZE_MAX = 1024 * 1024, // no more are asked for then
+    AHEAD_SIZE_MAX = 1024 * 1024, // read-ahead stops at this many bytes
 };
 
 struct zk_journal {
@@ -31,27 +31,22 @@ struct zk_journal {
     struct zk_queue queue;
     zoo_op_result_t results[2]; // of the multi that is under way
     struct Stat written;
-    // READ: answers come in the order of the questions.
-    uint64_t next;     // to be asked for
+    // For READ. ZooKeeper answers in request order.
+    uint64_t next;     // the next position to request
     uint64_t answered; // the position of the next answer
     size_t reading;
-    int read_rc;                     // what went wrong
-    struct journal_request *filling; // what becomes `ahead`; NULL: the first request is filled
+    int read_rc;                     // the first error of this read
+    struct journal_request *filling; // the next `ahead`; NULL without read-ahead
     size_t filling_size;
-    uint64_t last;                 // position that was read
+    uint64_t last;                 // the last position that was read
     pthread_mutex_t lock;          // guards what follows
-    struct journal_request *ahead; // what it has, from `from` to `to`; NULL: nothing
-    // What was truncated.
-    uint64_t begin, kept; // as in the head; `kept` is ahead of that
-    uint64_t removed;     // up to here it will be, when all answers have come
+    struct journal_request *ahead; // the read-ahead cache, `from` to `to`; may be NULL
+    // For deleting truncated entries.
+    uint64_t begin, kept; // as in the head, but this `kept` may be newer
+    uint64_t removed;     // the next `kept`, once the pending deletes succeed
     size_t removing;
     bool has_removed;
 };
-
-static struct zk_journal *journal_of(const void *data)
-{
-    return (struct zk_journal *)(uintptr_t)data;
-}
 
 static struct journal_request *first(const struct zk_queue *q)
 {
@@ -64,13 +59,13 @@ static char *path_of(const struct zk_journal *j, uint64_t position)
     return mem_printf("%s/%020" PRIu64, j->queue.url.path, position);
 }
 
-// ---- what was truncated ----
+// ---- deleting truncated entries ----
 
 static void remove_some(struct zk_journal *j);
 
 static void on_removed(int rc, const void *data)
 {
-    struct zk_journal *j = journal_of(data);
+    struct zk_journal *j = (struct zk_journal *)(uintptr_t)data;
     j->removing--;
     j->has_removed &= rc == ZOK || rc == ZNONODE;
     if (j->queue.is_closing || j->removing > 0 || !j->has_removed)
@@ -93,7 +88,7 @@ static void remove_some(struct zk_journal *j)
     zk_touch(j->queue.zk);
 }
 
-// ---- what was read ahead ----
+// ---- read-ahead ----
 
 static void set_ahead(struct zk_journal *j, struct journal_request *ahead)
 {
@@ -109,7 +104,7 @@ static void set_ahead(struct zk_journal *j, struct journal_request *ahead)
 
 static void on_written(int rc, const void *data)
 {
-    struct zk_journal *j = journal_of(data);
+    struct zk_journal *j = (struct zk_journal *)(uintptr_t)data;
     struct zk_queue *q = &j->queue;
     if (!zk_queue_take(q, rc))
         return;
@@ -171,7 +166,7 @@ static void ask_for_entries(struct zk_journal *j)
         zk_queue_asked(q, j->reading > 0 ? ZOK : j->read_rc);
 }
 
-// From any thread. False: it was not read ahead.
+// Answers from the read-ahead cache, or returns false. Any thread may call it.
 static bool answer_from_ahead(struct zk_journal *j, struct journal_request *r)
 {
     pthread_mutex_lock(&j->lock);
@@ -209,7 +204,7 @@ static void finish_read(struct zk_journal *j)
 static void on_entry(int rc, const char *value, int size, const struct Stat *stat, const void *data)
 {
     (void)stat;
-    struct zk_journal *j = journal_of(data);
+    struct zk_journal *j = (struct zk_journal *)(uintptr_t)data;
     struct zk_queue *q = &j->queue;
     j->reading--;
     if (q->is_closing)
@@ -237,7 +232,7 @@ static void on_entry(int rc, const char *value, int size, const struct Stat *sta
 
 static void read_entries(struct zk_journal *j, struct journal_request *r)
 {
-    while (r->count > 0) // of a try whose answers were lost
+    while (r->count > 0) // left from an attempt that lost its connection
         buf_free(&r->entries[--r->count].data);
     drop_filling(j);
     if (r->from == r->to && r->from == j->last + 1) {
@@ -260,7 +255,7 @@ static void take_head(struct zk_journal *j, int rc, int32_t version)
     bool is_own = memcmp(r->head.writer.bytes, r->writer.bytes, UUID_SIZE) == 0;
     bool is_written = r->op == JOURNAL_START || (r->written != 0 && r->head.end >= r->written);
     if (r->op <= JOURNAL_TRUNCATE && is_own && is_written) {
-        zk_queue_finish(q, NULL); // before the answer was lost
+        zk_queue_finish(q, NULL); // our write succeeded, but its response was lost
         return;
     }
     struct error why = {0};
@@ -279,7 +274,7 @@ static void take_head(struct zk_journal *j, int rc, int32_t version)
 
 static void on_head(int rc, const char *value, int size, const struct Stat *stat, const void *data)
 {
-    struct zk_journal *j = journal_of(data);
+    struct zk_journal *j = (struct zk_journal *)(uintptr_t)data;
     struct zk_queue *q = &j->queue;
     if (!zk_queue_take(q, rc))
         return;
@@ -289,7 +284,7 @@ static void on_head(int rc, const char *value, int size, const struct Stat *stat
     }
     struct buf text = {.data = (char *)(uintptr_t)value, .size = size > 0 ? (size_t)size : 0};
     struct journal_request *r = first(q);
-    r->head = (struct journal_head){0}; // of a log into which nobody has written
+    r->head = (struct journal_head){0}; // an empty log
     if (rc == ZOK && text.size > 0 && !journal_read_head(&text, &r->head)) {
         struct error why;
         error_set(&why, -EBADMSG, "The znode %s has something else than a log", q->url.path);
@@ -310,7 +305,7 @@ static void begin(struct zk_queue *q, struct future *f)
 {
     (void)f;
     struct zk_journal *j = CONTAINER_OF(q, struct zk_journal, queue);
-    // As it is now, not as a server that lags behind remembers it.
+    // Sync first, because our server may lag behind the leader.
     int rc = zoo_async(zk_handle(q->zk), q->url.path, ignore_sync, NULL);
     if (rc == ZOK)
         rc = zoo_aget(zk_handle(q->zk), q->url.path, 0, on_head, j);

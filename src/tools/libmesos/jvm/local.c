@@ -93,7 +93,8 @@ void local_close(struct local *l)
     pthread_mutex_unlock(&opened.lock);
 }
 
-// A store that failed fails for good, but the disk may have room again.
+// Closes the store after an error, which is permanent for it. The next call reopens it: the disk
+// may have room again by then.
 static int end(struct local *l, int r)
 {
     if (r < 0)

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A directory of this machine in which variables and logs are kept, in one file of src/io/store.
-// One process has it at a time; within that, all who open it share it. Who asks waits for the disk:
-// these are Java's threads.
+// A local directory that holds variables and logs in one SQLite file (store/store.h). One process
+// may use it at a time, and all users in that process share one handle. Calls block on the disk, so
+// only Java's threads make them.
 
 #pragma once
 
@@ -18,19 +18,19 @@ struct local {
     struct list link;
     unsigned holders; // guarded by the list's lock
     char *path;
-    pthread_mutex_t lock; // guards the store: for who reads and writes
-    struct store *store;  // NULL: it failed, and is opened anew
+    pthread_mutex_t lock; // hold it while reading or writing
+    struct store *store;  // NULL after a failure; the next call reopens it
 };
 
-// -EEXIST: the directory has a database of LevelDB, in which Apache Mesos keeps the same.
+// Returns -EEXIST if the directory holds a LevelDB database, as Apache Mesos writes it.
 int local_check(const char *path, struct error *err);
-// Makes the directory, whose parent is there.
+// Creates the directory if needed. Its parent must exist.
 int local_open(const char *path, struct local **ret_local, struct error *err);
 void local_close(struct local *local);
 
-// With the lock held. STORE_ABSENT: there is no such key.
+// Call these with the lock held. local_read returns STORE_ABSENT for a missing key.
 int local_read(struct local *local, const char *key, struct buf *out, struct error *err);
-// All or none of it, durable when this returns.
+// Writes all items atomically. They are durable when it returns.
 int local_write(struct local *local, const struct store_item *items, size_t count,
                 struct error *err);
 int local_walk(struct local *local, store_loaded_fn *loaded, void *ctx, struct error *err);

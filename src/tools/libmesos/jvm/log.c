@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// org.apache.mesos.Log with its Reader and Writer: the native methods. A log of one machine is in a
-// file, one that several share in ZooKeeper, which takes the place of Mesos' replicas.
+// The native methods of org.apache.mesos.Log, its Reader and its Writer. A log for one machine is
+// in a file. A shared log is in ZooKeeper, which replaces Mesos' replicas.
 
 #include <stdatomic.h>
 
@@ -14,11 +14,8 @@
 #define LOG "org/apache/mesos/Log"
 #define POSITION LOG "$Position"
 #define TIMEOUT "java/util/concurrent/TimeoutException"
-#define NATIVE(type, name, ...)                                                                    \
-    JNIEXPORT type JNICALL Java_org_apache_mesos_##name(JNIEnv *env, jobject self, ##__VA_ARGS__); \
-    JNIEXPORT type JNICALL Java_org_apache_mesos_##name(JNIEnv *env, jobject self, ##__VA_ARGS__)
 
-// The collector may finalize a Log before its readers and writers.
+// Reference-counted, because Java may finalize a Log before its readers and writers.
 struct shared_log {
     struct journal *journal;
     atomic_uint holders;
@@ -28,7 +25,7 @@ struct writer {
     struct shared_log *log;
     struct uuid id;
     bool is_started;
-    bool is_over; // it does not know what it has written, and must not go on
+    bool is_over; // a write timed out with an unknown outcome, so refuse more
 };
 
 static void release(struct shared_log *log)
@@ -93,7 +90,8 @@ static jobject new_entries(JNIEnv *env, const struct journal_request *r)
 
 // ---- requests ----
 
-// False: an exception is pending, of the class where it failed. Below 0: without a timeout.
+// Runs a request and waits for it. A failure throws `class` and returns false. A negative
+// `timeout_ms` means no timeout.
 static bool ask(JNIEnv *env, const struct shared_log *log, struct journal_request *r,
                 int64_t timeout_ms, const char *what, const char *class)
 {
@@ -128,8 +126,8 @@ static bool count(JNIEnv *env, jobject member, void *ctx)
     return true;
 }
 
-NATIVE(void, Log_initialize__ILjava_lang_String_2Ljava_util_Set_2, jint quorum, jstring path,
-       jobject pids)
+VM_NATIVE(void, Log_initialize__ILjava_lang_String_2Ljava_util_Set_2, jint quorum, jstring path,
+          jobject pids)
 {
     AUTO_BUF struct buf directory = BUF_INIT;
     struct journal *journal = NULL;
@@ -148,46 +146,43 @@ NATIVE(void, Log_initialize__ILjava_lang_String_2Ljava_util_Set_2, jint quorum, 
     take_journal(env, self, r, journal, &why);
 }
 
-static void open_shared(JNIEnv *env, jobject self, jstring path, struct vm_zookeeper *place)
+// Opens a log in ZooKeeper, whose own quorum replaces Mesos'. Nothing is stored below `path`.
+static void open_shared(JNIEnv *env, jobject self, jstring path, jstring servers, jlong time,
+                        jobject unit, jstring znode, jstring scheme, jbyteArray credentials)
 {
     AUTO_BUF struct buf directory = BUF_INIT;
+    struct vm_zookeeper place = {0};
     struct journal *journal = NULL;
     struct error why = {0};
-    if (!vm_read_text(env, path, "path", &directory))
-        return;
-    int r = local_check(directory.data, &why);
-    vm_enter_znode(place, "log");
-    if (r == 0) {
-        r = journal_zookeeper_open(place->servers.data, place->znode.data, place->credentials.data,
-                                   place->timeout_ms * NS_PER_MS, &journal, &why);
+    if (vm_read_zookeeper(env, servers, time, unit, znode, scheme, credentials, &place) &&
+        vm_read_text(env, path, "path", &directory)) {
+        int r = local_check(directory.data, &why);
+        vm_enter_znode(&place, "log");
+        if (r == 0)
+            r = journal_zookeeper_open(place.servers.data, place.znode.data, place.credentials.data,
+                                       place.timeout_ms * NS_PER_MS, &journal, &why);
+        take_journal(env, self, r, journal, &why);
     }
-    take_journal(env, self, r, journal, &why);
+    vm_free_zookeeper(&place);
 }
 
-// ZooKeeper's own quorum counts, and nothing is kept below `path`.
-NATIVE(
+VM_NATIVE(
     void,
     Log_initialize__ILjava_lang_String_2Ljava_lang_String_2JLjava_util_concurrent_TimeUnit_2Ljava_lang_String_2Ljava_lang_String_2_3B,
     jint quorum, jstring path, jstring servers, jlong time, jobject unit, jstring znode,
     jstring scheme, jbyteArray credentials)
 {
     (void)quorum;
-    struct vm_zookeeper place = {0};
-    if (vm_read_zookeeper(env, servers, time, unit, znode, scheme, credentials, &place))
-        open_shared(env, self, path, &place);
-    vm_free_zookeeper(&place);
+    open_shared(env, self, path, servers, time, unit, znode, scheme, credentials);
 }
 
-NATIVE(
+VM_NATIVE(
     void,
     Log_initialize__ILjava_lang_String_2Ljava_lang_String_2JLjava_util_concurrent_TimeUnit_2Ljava_lang_String_2,
     jint quorum, jstring path, jstring servers, jlong time, jobject unit, jstring znode)
 {
     (void)quorum;
-    struct vm_zookeeper place = {0};
-    if (vm_read_zookeeper(env, servers, time, unit, znode, NULL, NULL, &place))
-        open_shared(env, self, path, &place);
-    vm_free_zookeeper(&place);
+    open_shared(env, self, path, servers, time, unit, znode, NULL, NULL);
 }
 
 static void finalize(JNIEnv *env, jobject self, const char *field)
@@ -198,7 +193,7 @@ static void finalize(JNIEnv *env, jobject self, const char *field)
         release(log);
 }
 
-NATIVE(void, Log_finalize)
+VM_NATIVE(void, Log_finalize)
 {
     finalize(env, self, "__log");
 }
@@ -213,19 +208,19 @@ static const struct shared_log *log_of_reader(JNIEnv *env, jobject self)
     return log;
 }
 
-NATIVE(void, Log_00024Reader_initialize, jobject java_log)
+VM_NATIVE(void, Log_00024Reader_initialize, jobject java_log)
 {
     struct shared_log *log = hold(env, java_log);
     if (log != NULL)
         vm_set_pointer(env, self, "__reader", log);
 }
 
-NATIVE(void, Log_00024Reader_finalize)
+VM_NATIVE(void, Log_00024Reader_finalize)
 {
     finalize(env, self, "__reader");
 }
 
-NATIVE(jobject, Log_00024Reader_read, jobject from, jobject to, jlong time, jobject unit)
+VM_NATIVE(jobject, Log_00024Reader_read, jobject from, jobject to, jlong time, jobject unit)
 {
     const struct shared_log *log = log_of_reader(env, self);
     int64_t timeout_ms = log != NULL ? vm_read_ms(env, time, unit) : 0;
@@ -239,7 +234,7 @@ NATIVE(jobject, Log_00024Reader_read, jobject from, jobject to, jlong time, jobj
     return entries;
 }
 
-// The first position, or the last.
+// Returns the log's first or last position.
 static jobject look(JNIEnv *env, jobject self, int64_t timeout_ms, const char *what,
                     const char *class, bool is_first)
 {
@@ -254,18 +249,18 @@ static jobject look(JNIEnv *env, jobject self, int64_t timeout_ms, const char *w
     return position;
 }
 
-NATIVE(jobject, Log_00024Reader_beginning)
+VM_NATIVE(jobject, Log_00024Reader_beginning)
 {
     return look(env, self, -1, "read", "java/lang/IllegalStateException", true);
 }
 
-NATIVE(jobject, Log_00024Reader_ending)
+VM_NATIVE(jobject, Log_00024Reader_ending)
 {
     return look(env, self, -1, "read", "java/lang/IllegalStateException", false);
 }
 
-// Each reader sees all that is there: nothing is to be caught up with.
-NATIVE(jobject, Log_00024Reader_catchup, jlong time, jobject unit)
+// Every reader sees the whole log, so there is nothing to catch up on.
+VM_NATIVE(jobject, Log_00024Reader_catchup, jlong time, jobject unit)
 {
     int64_t timeout_ms = vm_read_ms(env, time, unit);
     if ((*env)->ExceptionCheck(env))
@@ -275,9 +270,9 @@ NATIVE(jobject, Log_00024Reader_catchup, jlong time, jobject unit)
 
 // ---- Writer ----
 
-// As Mesos has it, a writer that does not get to it in time is there all the same, and fails at its
-// first write.
-NATIVE(void, Log_00024Writer_initialize, jobject java_log, jlong time, jobject unit, jint retries)
+// As in Mesos, the constructor succeeds even if the election times out. The first write then fails.
+VM_NATIVE(void, Log_00024Writer_initialize, jobject java_log, jlong time, jobject unit,
+          jint retries)
 {
     int64_t timeout_ms = vm_read_ms(env, time, unit);
     struct shared_log *log = (*env)->ExceptionCheck(env) ? NULL : hold(env, java_log);
@@ -295,7 +290,7 @@ NATIVE(void, Log_00024Writer_initialize, jobject java_log, jlong time, jobject u
     vm_set_pointer(env, self, "__writer", w);
 }
 
-NATIVE(void, Log_00024Writer_finalize)
+VM_NATIVE(void, Log_00024Writer_finalize)
 {
     struct writer *w = vm_get_pointer(env, self, "__writer");
     vm_set_pointer(env, self, "__writer", NULL);
@@ -305,7 +300,7 @@ NATIVE(void, Log_00024Writer_finalize)
     mem_free(w);
 }
 
-// Takes the request; returns the position that it was given. NULL: an exception is pending.
+// Runs and releases a write request. Returns its position, or NULL with a pending exception.
 static jobject write_by(JNIEnv *env, jobject self, struct journal_request *r, jlong time,
                         jobject unit, const char *what)
 {
@@ -330,14 +325,14 @@ static jobject write_by(JNIEnv *env, jobject self, struct journal_request *r, jl
     return position;
 }
 
-NATIVE(jobject, Log_00024Writer_append, jbyteArray data, jlong time, jobject unit)
+VM_NATIVE(jobject, Log_00024Writer_append, jbyteArray data, jlong time, jobject unit)
 {
     struct journal_request *r = journal_request_new(JOURNAL_APPEND);
     vm_read_bytes(env, data, "data", &r->data);
     return write_by(env, self, r, time, unit, "append");
 }
 
-NATIVE(jobject, Log_00024Writer_truncate, jobject to, jlong time, jobject unit)
+VM_NATIVE(jobject, Log_00024Writer_truncate, jobject to, jlong time, jobject unit)
 {
     struct journal_request *r = journal_request_new(JOURNAL_TRUNCATE);
     read_position(env, to, &r->to);

@@ -44,7 +44,7 @@ static void *run(void *ctx)
     return NULL;
 }
 
-// What nobody else is told: frameworks' logs have standard error in them.
+// Prints the library's warnings to standard error, which frameworks include in their logs.
 static void print_line(void *ctx, enum log_level level, const char *file, int line,
                        const char *text, size_t size)
 {

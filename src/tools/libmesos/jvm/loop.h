@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// One thread and one event loop for all that a JVM's drivers say to masters and agents. The rest of
-// the library is for one thread, and this is it: Java's threads, and those of callbacks, only hand
-// it tasks. It never waits for Java, and stays for the life of the process.
+// One thread with one event loop handles all traffic of a JVM's drivers with masters and agents.
+// The rest of the library is single-threaded and runs here; other threads only post tasks. The loop
+// never waits for Java, and lives as long as the process.
 
 #pragma once
 
@@ -15,7 +15,7 @@ struct loop_task {
     void (*run)(struct loop_task *task, struct env *env); // frees the task
 };
 
-// Starts it, if it does not run yet. Before all else.
+// Starts the loop unless it is running. Call it before loop_post.
 int loop_start(struct error *err);
-// From any thread. Tasks run in this order.
+// Any thread may post. Tasks run in the order of posting.
 void loop_post(struct loop_task *task);

@@ -3,8 +3,8 @@
 jdk = get_option('jdk') / 'include'
 has_jni = get_option('jvm').require(import('fs').exists(jdk / 'jni.h'),
   error_message: jdk / 'jni.h is missing; the package default-jdk-headless has it').allowed()
-# What reads others' bytes, for its fuzz target.
-jvm_raw_dep = declare_dependency(sources: files('future.c', 'journal.c', 'raw.c'), dependencies: [base_dep, dependency('threads')])
+# The code that parses foreign bytes, for its fuzz target.
+jvm_raw_dep = declare_dependency(sources: files('future.c', 'journal.c', 'raw.c'), dependencies: [wire_dep, dependency('threads')])
 if has_jni
   libmesos_sources += files('callback.c', 'driver.c', 'executor.c', 'future.c', 'journal.c', 'journal_local.c', 'journal_zookeeper.c', 'local.c',
     'log.c', 'loop.c', 'mesos.c', 'raw.c', 'scheduler.c', 'scheduler_calls.c', 'session.c', 'state.c', 'storage_local.c', 'storage_zookeeper.c',

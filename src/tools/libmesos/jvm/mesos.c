@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// org.apache.mesos.v1.scheduler.V1Mesos and V0Mesos: the v1 API's calls and events as they are. The
-// framework subscribes by a call, when it was told that there is a master. V0Mesos is for
-// frameworks on their way from the old driver to V1Mesos; it subscribes with the FrameworkInfo that
-// it was made with.
+// The native methods of org.apache.mesos.v1.scheduler.V1Mesos and V0Mesos. They pass calls and
+// events of the v1 API unchanged. The framework sends SUBSCRIBE itself after `connected`. V0Mesos
+// helps frameworks migrate from the old driver; it subscribes with the FrameworkInfo from its
+// constructor.
 
 #include "base/log.h"
 #include "base/mem.h"
@@ -14,7 +14,7 @@
 #define PACKAGE "org/apache/mesos/v1/"
 #define MESOS "L" PACKAGE "scheduler/Mesos;"
 #define EVENT PACKAGE "scheduler/Protos$Event"
-#define NATIVE(type, name) JNIEXPORT type JNICALL Java_org_apache_mesos_v1_scheduler_##name
+#define NATIVE(type, name, ...) VM_NATIVE(type, v1_scheduler_##name, ##__VA_ARGS__)
 
 static const struct callback on_connected = {.name = "connected", .signature = "(" MESOS ")V"};
 static const struct callback on_disconnected = {.name = "disconnected",
@@ -83,6 +83,7 @@ static const struct session_kind kind = {
     .driver = {.self = "__mesos",
                .target = "scheduler",
                .target_signature = "L" PACKAGE "scheduler/Scheduler;",
+               .thread_name = "mesos-scheduler",
                .dies_of_exceptions = true,
                .run = session_run,
                .free = free_mesos},
@@ -96,38 +97,19 @@ static const struct session_kind kind = {
 
 // ---- Java ----
 
-static bool read_fields(struct session *s, JNIEnv *env, jobject self, bool has_framework)
-{
-    AUTO_BUF struct buf master = BUF_INIT;
-    jobject text = vm_get_object(env, self, "master", "Ljava/lang/String;");
-    if (!vm_read_text(env, text, "master", &master))
-        return false;
-    s->master = buf_take(&master);
-    jobject credential = vm_get_object(env, self, "credential", "L" PACKAGE "Protos$Credential;");
-    if (credential != NULL && !vm_read_message(env, credential, "Credential", &s->credential))
-        return false;
-    if (!has_framework)
-        return !(*env)->ExceptionCheck(env);
-    AUTO_BUF struct buf framework = BUF_INIT;
-    jobject info = vm_get_object(env, self, "framework", "L" PACKAGE "Protos$FrameworkInfo;");
-    if (info == NULL || !vm_read_message(env, info, "FrameworkInfo", &framework))
-        return false;
-    session_complete_framework(&framework);
-    raw_put(&s->subscribe, 1, framework.data, framework.size);
-    return true;
-}
-
 static void initialize(JNIEnv *env, jobject self, bool has_framework)
 {
     struct session *s = mem_zalloc(sizeof(*s));
     session_init(s, &kind, env);
-    if (!read_fields(s, env, self, has_framework)) {
+    if (!session_read_fields(s, env, self,
+                             has_framework ? "L" PACKAGE "Protos$FrameworkInfo;" : NULL,
+                             "L" PACKAGE "Protos$Credential;")) {
         driver_release(&s->driver);
         return;
     }
-    // Before the first callback, which may send.
+    // Set the field before starting: the first callback may already send a call.
     vm_set_pointer(env, self, kind.driver.self, s);
-    driver_start(&s->driver, env, self, "mesos-scheduler", NULL);
+    driver_start(&s->driver, env, self, NULL);
 }
 
 static void send_call(JNIEnv *env, jobject self, jobject call)
@@ -140,31 +122,27 @@ static void send_call(JNIEnv *env, jobject self, jobject call)
     uint64_t type = 0;
     raw_get_number(&bytes, CALL_TYPE, &type);
     driver_call(d, &bytes);
-    // Programs end, or drop the object, right after it.
+    // Wait for TEARDOWN, because programs exit or drop the object right after it.
     if (type == MESOS__V1__SCHEDULER__CALL__TYPE__TEARDOWN)
         driver_flush(d);
 }
 
-NATIVE(void, V1Mesos_initialize)(JNIEnv *env, jobject self);
-NATIVE(void, V1Mesos_initialize)(JNIEnv *env, jobject self)
+NATIVE(void, V1Mesos_initialize)
 {
     initialize(env, self, false);
 }
 
-NATIVE(void, V1Mesos_finalize)(JNIEnv *env, jobject self);
-NATIVE(void, V1Mesos_finalize)(JNIEnv *env, jobject self)
+NATIVE(void, V1Mesos_finalize)
 {
     driver_finalize(env, self, &kind.driver);
 }
 
-NATIVE(void, V1Mesos_send)(JNIEnv *env, jobject self, jobject call);
-NATIVE(void, V1Mesos_send)(JNIEnv *env, jobject self, jobject call)
+NATIVE(void, V1Mesos_send, jobject call)
 {
     send_call(env, self, call);
 }
 
-NATIVE(void, V1Mesos_reconnect)(JNIEnv *env, jobject self);
-NATIVE(void, V1Mesos_reconnect)(JNIEnv *env, jobject self)
+NATIVE(void, V1Mesos_reconnect)
 {
     struct driver *d = driver_of(env, self, &kind.driver);
     struct buf none = BUF_INIT;
@@ -172,20 +150,17 @@ NATIVE(void, V1Mesos_reconnect)(JNIEnv *env, jobject self)
         driver_call(d, &none);
 }
 
-NATIVE(void, V0Mesos_initialize)(JNIEnv *env, jobject self);
-NATIVE(void, V0Mesos_initialize)(JNIEnv *env, jobject self)
+NATIVE(void, V0Mesos_initialize)
 {
     initialize(env, self, true);
 }
 
-NATIVE(void, V0Mesos_finalize)(JNIEnv *env, jobject self);
-NATIVE(void, V0Mesos_finalize)(JNIEnv *env, jobject self)
+NATIVE(void, V0Mesos_finalize)
 {
     driver_finalize(env, self, &kind.driver);
 }
 
-NATIVE(void, V0Mesos_send)(JNIEnv *env, jobject self, jobject call);
-NATIVE(void, V0Mesos_send)(JNIEnv *env, jobject self, jobject call)
+NATIVE(void, V0Mesos_send, jobject call)
 {
     send_call(env, self, call);
 }

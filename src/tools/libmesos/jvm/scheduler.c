@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// org.apache.mesos.MesosSchedulerDriver: its native methods, and the callbacks of
-// org.apache.mesos.Scheduler. Jars of Mesos 0.21 to 1.11 call them.
+// The life cycle of org.apache.mesos.MesosSchedulerDriver, and the callbacks of
+// org.apache.mesos.Scheduler. It works with the jars of Mesos 0.21 to 1.11.
 
 #include "libmesos/jvm/scheduler.h"
 #include "base/mem.h"
@@ -14,7 +14,7 @@
 struct scheduler_driver {
     struct session session; // the first member
     bool has_implicit_acknowledgements;
-    // The loop's.
+    // Used only on the loop.
     bool was_registered; // by this driver
     struct buf acknowledgement;
 };
@@ -99,7 +99,7 @@ static void tell_subscribed(struct session *s,
                             const Mesos__V1__Scheduler__Event__Subscribed *subscribed)
 {
     struct scheduler_driver *d = CONTAINER_OF(s, struct scheduler_driver, session);
-    // Mesos before 1.2 does not say who it is; the jar needs these three fields.
+    // Masters before Mesos 1.2 send no MasterInfo. The jar needs one with its required fields.
     Mesos__V1__MasterInfo unknown = MESOS__V1__MASTER_INFO__INIT;
     unknown.id = (char *)(uintptr_t)"";
     const Mesos__V1__MasterInfo *master =
@@ -121,7 +121,7 @@ static void tell_offers(struct session *s, const Mesos__V1__Scheduler__Event__Of
     driver_tell(&s->driver, letter);
 }
 
-// Updates of the master's own have neither an agent nor a uuid.
+// Updates that the master generates have no agent id or uuid, and need no acknowledgement.
 bool scheduler_put_acknowledge(struct buf *call, const struct buf *status)
 {
     enum { STATUS_TASK_ID = 1, STATUS_AGENT_ID = 5, STATUS_UUID = 11, USUAL_SIZE = 255 };
@@ -140,7 +140,7 @@ bool scheduler_put_acknowledge(struct buf *call, const struct buf *status)
     return true;
 }
 
-// Updates are most of what there is: Java gets the master's bytes.
+// Most events are updates, so they go to Java as the master encoded them.
 static bool tell_packed(struct session *s, uint64_t type, const struct buf *event)
 {
     enum { EVENT_UPDATE = 5, UPDATE_STATUS = 1 };
@@ -210,10 +210,10 @@ static void tell_error(struct session *s, const char *text)
     driver_tell(&s->driver, letter);
 }
 
-// Tasks that were launched without a master are lost, and the framework is told at once.
+// Reports tasks as lost (or dropped) at once if they were launched while disconnected.
 static void tell_dropped(struct session *s, const Mesos__V1__Scheduler__Call *call)
 {
-    const Mesos__V1__FrameworkInfo *info = session_framework(s);
+    const Mesos__V1__FrameworkInfo *info = s->wanted->framework_info;
     Mesos__V1__TaskStatus status = MESOS__V1__TASK_STATUS__INIT;
     status.state = MESOS__V1__TASK_STATE__TASK_LOST;
     for (size_t i = 0; i < info->n_capabilities; i++)
@@ -258,6 +258,7 @@ const struct session_kind scheduler_kind = {
     .driver = {.self = "__driver",
                .target = "scheduler",
                .target_signature = "Lorg/apache/mesos/Scheduler;",
+               .thread_name = "mesos-scheduler",
                .run = session_run,
                .on_returned = acknowledge,
                .free = free_driver},
@@ -280,29 +281,17 @@ static bool take_role(JNIEnv *env, jobject role, void *ctx)
     return true;
 }
 
-// Fields that a jar lacks: credential before 0.15, implicitAcknowledgements before 0.22,
+// Old jars lack some fields: credential before 0.15, implicitAcknowledgements before 0.22,
 // suppressedRoles before 1.9.
 static bool read_fields(struct scheduler_driver *d, JNIEnv *env, jobject self)
 {
     struct session *s = &d->session;
-    AUTO_BUF struct buf framework = BUF_INIT;
-    AUTO_BUF struct buf master = BUF_INIT;
-    jobject info = vm_get_object(env, self, "framework", PROTO("FrameworkInfo"));
-    if (info == NULL || !vm_read_message(env, info, "FrameworkInfo", &framework))
+    bool has_credential = vm_has_field(env, self, "credential", PROTO("Credential"));
+    if (!session_read_fields(s, env, self, PROTO("FrameworkInfo"),
+                             has_credential ? PROTO("Credential") : NULL))
         return false;
-    session_complete_framework(&framework);
-    raw_put(&s->subscribe, 1, framework.data, framework.size);
-    jobject text = vm_get_object(env, self, "master", "Ljava/lang/String;");
-    if (!vm_read_text(env, text, "master", &master))
-        return false;
-    s->master = buf_take(&master);
     d->has_implicit_acknowledgements = !vm_has_field(env, self, "implicitAcknowledgements", "Z") ||
                                        vm_get_boolean(env, self, "implicitAcknowledgements");
-    if (vm_has_field(env, self, "credential", PROTO("Credential"))) {
-        jobject credential = vm_get_object(env, self, "credential", PROTO("Credential"));
-        if (credential != NULL && !vm_read_message(env, credential, "Credential", &s->credential))
-            return false;
-    }
     if (vm_has_field(env, self, "suppressedRoles", "Ljava/util/Collection;")) {
         jobject roles = vm_get_object(env, self, "suppressedRoles", "Ljava/util/Collection;");
         if (roles != NULL && !vm_read_each(env, roles, "suppressedRoles", take_role, &s->subscribe))
@@ -311,8 +300,7 @@ static bool read_fields(struct scheduler_driver *d, JNIEnv *env, jobject self)
     return true;
 }
 
-NATIVE(void, initialize)(JNIEnv *env, jobject self);
-NATIVE(void, initialize)(JNIEnv *env, jobject self)
+NATIVE(void, initialize)
 {
     struct scheduler_driver *d = mem_zalloc(sizeof(*d));
     session_init(&d->session, &scheduler_kind, env);
@@ -322,24 +310,18 @@ NATIVE(void, initialize)(JNIEnv *env, jobject self)
         driver_release(&d->session.driver);
 }
 
-NATIVE(void, finalize)(JNIEnv *env, jobject self);
-NATIVE(void, finalize)(JNIEnv *env, jobject self)
+NATIVE(void, finalize)
 {
     driver_finalize(env, self, &scheduler_kind.driver);
 }
 
-NATIVE(jobject, start)(JNIEnv *env, jobject self);
-NATIVE(jobject, start)(JNIEnv *env, jobject self)
+NATIVE(jobject, start)
 {
     struct driver *d = driver_of(env, self, &scheduler_kind.driver);
-    if (d == NULL)
-        return NULL;
-    int status = driver_start(d, env, self, "mesos-scheduler", &on_error);
-    return vm_new_status(env, status);
+    return d != NULL ? vm_new_status(env, driver_start(d, env, self, &on_error)) : NULL;
 }
 
-NATIVE(jobject, stop)(JNIEnv *env, jobject self, jboolean failover);
-NATIVE(jobject, stop)(JNIEnv *env, jobject self, jboolean failover)
+NATIVE(jobject, stop, jboolean failover)
 {
     struct driver *d = driver_of(env, self, &scheduler_kind.driver);
     return d != NULL
@@ -347,15 +329,13 @@ NATIVE(jobject, stop)(JNIEnv *env, jobject self, jboolean failover)
                : NULL;
 }
 
-NATIVE(jobject, abort)(JNIEnv *env, jobject self);
-NATIVE(jobject, abort)(JNIEnv *env, jobject self)
+NATIVE(jobject, abort)
 {
     struct driver *d = driver_of(env, self, &scheduler_kind.driver);
     return d != NULL ? vm_new_status(env, (int)driver_abort(d)) : NULL;
 }
 
-NATIVE(jobject, join)(JNIEnv *env, jobject self);
-NATIVE(jobject, join)(JNIEnv *env, jobject self)
+NATIVE(jobject, join)
 {
     struct driver *d = driver_of(env, self, &scheduler_kind.driver);
     return d != NULL ? vm_new_status(env, (int)driver_join(d)) : NULL;

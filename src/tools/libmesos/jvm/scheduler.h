@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the two files of MesosSchedulerDriver's native methods share: its life and callbacks, and
-// its calls.
+// Shared by the two files of MesosSchedulerDriver: scheduler.c (life cycle and callbacks) and
+// scheduler_calls.c.
 
 #pragma once
 
@@ -11,9 +11,9 @@
 
 #define CALL(NAME) MESOS__V1__SCHEDULER__CALL__TYPE__##NAME
 #define PROTO(name) "L" VM_PROTOS name ";"
-#define NATIVE(type, name) JNIEXPORT type JNICALL Java_org_apache_mesos_MesosSchedulerDriver_##name
+#define NATIVE(type, name, ...) VM_NATIVE(type, MesosSchedulerDriver_##name, ##__VA_ARGS__)
 
-// Numbers of fields; those of Call are its own, all others are of the message that is named.
+// Field numbers of the message scheduler.Call.
 enum scheduler_call_field {
     CALL_TYPE = 2,
     CALL_ACCEPT = 4,
@@ -29,7 +29,7 @@ enum scheduler_call_field {
 };
 
 extern const struct session_kind scheduler_kind;
-bool scheduler_acknowledges_itself(
-    const struct driver *driver); // implicitly, when statusUpdate returns
-// Puts a whole call ACKNOWLEDGE of a TaskStatus. False: it needs none.
+// True if updates are acknowledged implicitly, when statusUpdate returns.
+bool scheduler_acknowledges_itself(const struct driver *driver);
+// Writes the ACKNOWLEDGE call for a TaskStatus. Returns false if the status needs none.
 bool scheduler_put_acknowledge(struct buf *call, const struct buf *status);

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// MesosSchedulerDriver's calls: Java's messages are put into one of the scheduler API as they are.
+// The calls of MesosSchedulerDriver. The bytes of Java's messages are copied unchanged into a
+// scheduler.Call.
 
 #include "base/mem.h"
 #include "libmesos/jvm/scheduler.h"
 
-// Sends a call whose body is `body`, or that has none (`field` is 0); NULL where an exception is
-// pending.
+// Sends a call with `body` in `field`, or with no body if `field` is 0. Returns the Status, or NULL
+// if an exception is pending.
 static jobject send_call(JNIEnv *env, jobject self, int type, unsigned field,
                          const struct buf *body)
 {
@@ -21,7 +22,7 @@ static jobject send_call(JNIEnv *env, jobject self, int type, unsigned field,
     return vm_new_status(env, (int)driver_call(d, &call));
 }
 
-// False: an exception is pending, and the body is worth nothing.
+// Appends a message as a field. Returns false if an exception is pending; `body` is then invalid.
 static bool put_message_by(JNIEnv *env, struct buf *body, unsigned field, jobject message,
                            const char *what, struct vm_packer *packer)
 {
@@ -91,7 +92,7 @@ static jobject accept_offers(JNIEnv *env, jobject self, struct buf *body, jobjec
     return send_call(env, self, CALL(ACCEPT), CALL_ACCEPT, body);
 }
 
-// `body` has the offers.
+// `body` already holds the offer ids.
 static jobject launch_tasks(JNIEnv *env, jobject self, struct buf *body, jobject tasks,
                             jobject filters)
 {
@@ -111,32 +112,23 @@ static jobject launch_tasks(JNIEnv *env, jobject self, struct buf *body, jobject
     launchTasks__Ljava_util_Collection_2Ljava_util_Collection_2Lorg_apache_mesos_Protos_00024Filters_2
 #define ACCEPT_OFFERS                                                                              \
     acceptOffers__Ljava_util_Collection_2Ljava_util_Collection_2Lorg_apache_mesos_Protos_00024Filters_2
-#define NATIVE_OF(type, name) NATIVE(type, name) // expands the name first
+#define NATIVE_OF(type, name, ...) NATIVE(type, name, __VA_ARGS__) // expands the name first
 
-NATIVE_OF(jobject, LAUNCH_BY_OFFER)
-(JNIEnv *env, jobject self, jobject offer, jobject tasks, jobject filters);
-NATIVE_OF(jobject, LAUNCH_BY_OFFER)
-(JNIEnv *env, jobject self, jobject offer, jobject tasks, jobject filters)
+NATIVE_OF(jobject, LAUNCH_BY_OFFER, jobject offer, jobject tasks, jobject filters)
 {
     AUTO_BUF struct buf body = BUF_INIT;
     put_message(env, &body, ACCEPT_OFFER_IDS, offer, "OfferID");
     return launch_tasks(env, self, &body, tasks, filters);
 }
 
-NATIVE_OF(jobject, LAUNCH_BY_OFFERS)
-(JNIEnv *env, jobject self, jobject offers, jobject tasks, jobject filters);
-NATIVE_OF(jobject, LAUNCH_BY_OFFERS)
-(JNIEnv *env, jobject self, jobject offers, jobject tasks, jobject filters)
+NATIVE_OF(jobject, LAUNCH_BY_OFFERS, jobject offers, jobject tasks, jobject filters)
 {
     AUTO_BUF struct buf body = BUF_INIT;
     put_messages(env, &body, ACCEPT_OFFER_IDS, offers, "offers");
     return launch_tasks(env, self, &body, tasks, filters);
 }
 
-NATIVE_OF(jobject, ACCEPT_OFFERS)
-(JNIEnv *env, jobject self, jobject offers, jobject operations, jobject filters);
-NATIVE_OF(jobject, ACCEPT_OFFERS)
-(JNIEnv *env, jobject self, jobject offers, jobject operations, jobject filters)
+NATIVE_OF(jobject, ACCEPT_OFFERS, jobject offers, jobject operations, jobject filters)
 {
     AUTO_BUF struct buf body = BUF_INIT;
     put_messages(env, &body, ACCEPT_OFFER_IDS, offers, "offers");
@@ -144,8 +136,7 @@ NATIVE_OF(jobject, ACCEPT_OFFERS)
     return accept_offers(env, self, &body, filters);
 }
 
-NATIVE(jobject, declineOffer)(JNIEnv *env, jobject self, jobject offer, jobject filters);
-NATIVE(jobject, declineOffer)(JNIEnv *env, jobject self, jobject offer, jobject filters)
+NATIVE(jobject, declineOffer, jobject offer, jobject filters)
 {
     AUTO_BUF struct buf body = BUF_INIT;
     put_message(env, &body, 1, offer, "OfferID");
@@ -153,23 +144,21 @@ NATIVE(jobject, declineOffer)(JNIEnv *env, jobject self, jobject offer, jobject 
     return send_call(env, self, CALL(DECLINE), CALL_DECLINE, &body);
 }
 
-NATIVE(jobject, killTask)(JNIEnv *env, jobject self, jobject task);
-NATIVE(jobject, killTask)(JNIEnv *env, jobject self, jobject task)
+NATIVE(jobject, killTask, jobject task)
 {
     AUTO_BUF struct buf body = BUF_INIT;
     put_message(env, &body, 1, task, "TaskID");
     return send_call(env, self, CALL(KILL), CALL_KILL, &body);
 }
 
-NATIVE(jobject, requestResources)(JNIEnv *env, jobject self, jobject requests);
-NATIVE(jobject, requestResources)(JNIEnv *env, jobject self, jobject requests)
+NATIVE(jobject, requestResources, jobject requests)
 {
     AUTO_BUF struct buf body = BUF_INIT;
     put_messages(env, &body, 1, requests, "requests");
     return send_call(env, self, CALL(REQUEST), CALL_REQUEST, &body);
 }
 
-// No roles: nothing is asked, as Mesos has it; those without an argument mean all.
+// As in Mesos, an empty collection sends nothing. The overloads without an argument mean all roles.
 static jobject send_roles(JNIEnv *env, jobject self, jobject roles, int type, unsigned field)
 {
     AUTO_BUF struct buf body = BUF_INIT;
@@ -181,32 +170,27 @@ static jobject send_roles(JNIEnv *env, jobject self, jobject roles, int type, un
     return send_call(env, self, type, field, &body);
 }
 
-NATIVE(jobject, reviveOffers__)(JNIEnv *env, jobject self);
-NATIVE(jobject, reviveOffers__)(JNIEnv *env, jobject self)
+NATIVE(jobject, reviveOffers__)
 {
     return send_call(env, self, CALL(REVIVE), 0, NULL);
 }
 
-NATIVE(jobject, reviveOffers__Ljava_util_Collection_2)(JNIEnv *env, jobject self, jobject roles);
-NATIVE(jobject, reviveOffers__Ljava_util_Collection_2)(JNIEnv *env, jobject self, jobject roles)
+NATIVE(jobject, reviveOffers__Ljava_util_Collection_2, jobject roles)
 {
     return send_roles(env, self, roles, CALL(REVIVE), CALL_REVIVE);
 }
 
-NATIVE(jobject, suppressOffers__)(JNIEnv *env, jobject self);
-NATIVE(jobject, suppressOffers__)(JNIEnv *env, jobject self)
+NATIVE(jobject, suppressOffers__)
 {
     return send_call(env, self, CALL(SUPPRESS), 0, NULL);
 }
 
-NATIVE(jobject, suppressOffers__Ljava_util_Collection_2)(JNIEnv *env, jobject self, jobject roles);
-NATIVE(jobject, suppressOffers__Ljava_util_Collection_2)(JNIEnv *env, jobject self, jobject roles)
+NATIVE(jobject, suppressOffers__Ljava_util_Collection_2, jobject roles)
 {
     return send_roles(env, self, roles, CALL(SUPPRESS), CALL_SUPPRESS);
 }
 
-NATIVE(jobject, acknowledgeStatusUpdate)(JNIEnv *env, jobject self, jobject status);
-NATIVE(jobject, acknowledgeStatusUpdate)(JNIEnv *env, jobject self, jobject status)
+NATIVE(jobject, acknowledgeStatusUpdate, jobject status)
 {
     AUTO_BUF struct buf bytes = BUF_INIT;
     AUTO_BUF struct buf call = BUF_INIT;
@@ -236,18 +220,14 @@ static bool take_reconciled(JNIEnv *env, jobject status, void *ctx)
     return true;
 }
 
-NATIVE(jobject, reconcileTasks)(JNIEnv *env, jobject self, jobject statuses);
-NATIVE(jobject, reconcileTasks)(JNIEnv *env, jobject self, jobject statuses)
+NATIVE(jobject, reconcileTasks, jobject statuses)
 {
     AUTO_BUF struct buf body = BUF_INIT;
     vm_read_each(env, statuses, "statuses", take_reconciled, &body);
     return send_call(env, self, CALL(RECONCILE), CALL_RECONCILE, &body);
 }
 
-NATIVE(jobject, sendFrameworkMessage)
-(JNIEnv *env, jobject self, jobject executor, jobject agent, jbyteArray data);
-NATIVE(jobject, sendFrameworkMessage)
-(JNIEnv *env, jobject self, jobject executor, jobject agent, jbyteArray data)
+NATIVE(jobject, sendFrameworkMessage, jobject executor, jobject agent, jbyteArray data)
 {
     AUTO_BUF struct buf body = BUF_INIT;
     AUTO_BUF struct buf bytes = BUF_INIT;
@@ -273,16 +253,12 @@ static jobject update_framework(JNIEnv *env, jobject self, jobject info, jobject
     return send_call(env, self, CALL(UPDATE_FRAMEWORK), CALL_UPDATE_FRAMEWORK, &body);
 }
 
-NATIVE(jobject, updateFramework)(JNIEnv *env, jobject self, jobject info, jobject roles);
-NATIVE(jobject, updateFramework)(JNIEnv *env, jobject self, jobject info, jobject roles)
+NATIVE(jobject, updateFramework, jobject info, jobject roles)
 {
     return update_framework(env, self, info, roles, NULL);
 }
 
-NATIVE(jobject, updateFrameworkWithConstraints)
-(JNIEnv *env, jobject self, jobject info, jobject roles, jobject constraints);
-NATIVE(jobject, updateFrameworkWithConstraints)
-(JNIEnv *env, jobject self, jobject info, jobject roles, jobject constraints)
+NATIVE(jobject, updateFrameworkWithConstraints, jobject info, jobject roles, jobject constraints)
 {
     return update_framework(env, self, info, roles, constraints);
 }

@@ -12,35 +12,26 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "client/calls.h"
 #include "libmesos/jvm/raw.h"
+#include "libmesos/jvm/vm.h"
 #include "wire/wire.h"
 
 #define CALL(NAME) MESOS__V1__SCHEDULER__CALL__TYPE__##NAME
 #define PATIENCE_NS (5 * NS_PER_S)
 
-// ---- what the next subscription says ----
+// ---- the content of the next SUBSCRIBE ----
 
-static Mesos__V1__Scheduler__Call__Subscribe *change_wanted(struct session *s, struct arena *arena,
-                                                            const void *subscribe)
+static void change_wanted(struct session *s, struct arena *arena,
+                          const Mesos__V1__Scheduler__Call__Subscribe *subscribe)
 {
-    const Mesos__V1__Scheduler__Call__Subscribe *from = subscribe;
     Mesos__V1__Scheduler__Call__Subscribe *copy =
-        WIRE_COPY(arena, Mesos__V1__Scheduler__Call__Subscribe, from);
+        WIRE_COPY(arena, Mesos__V1__Scheduler__Call__Subscribe, subscribe);
     arena_free(s->arena);
     s->arena = arena;
     s->wanted = copy;
     if (s->client != NULL)
         scheduler_set_subscribe(s->client, copy);
-    return copy;
-}
-
-static bool has_capability(const Mesos__V1__FrameworkInfo *info,
-                           Mesos__V1__FrameworkInfo__Capability__Type type)
-{
-    for (size_t i = 0; i < info->n_capabilities; i++)
-        if (info->capabilities[i]->type == type)
-            return true;
-    return false;
 }
 
 static bool is_among(const char *role, char *const *roles, size_t count)
@@ -51,14 +42,17 @@ static bool is_among(const char *role, char *const *roles, size_t count)
     return false;
 }
 
-// Suppresses these roles too, or does so no more. No roles: all of them.
+// Adds these roles to the suppressed ones, or removes them. No roles means all roles.
 static void change_suppressed(struct session *s, char **roles, size_t count, bool is_suppressed)
 {
     struct arena *arena = arena_new(0, 0);
     Mesos__V1__Scheduler__Call__Subscribe subscribe = *s->wanted;
     const Mesos__V1__FrameworkInfo *info = subscribe.framework_info;
     char *only = info->role != NULL ? info->role : (char *)(uintptr_t)"*";
-    bool is_multi = has_capability(info, MESOS__V1__FRAMEWORK_INFO__CAPABILITY__TYPE__MULTI_ROLE);
+    bool is_multi = false;
+    for (size_t i = 0; i < info->n_capabilities; i++)
+        is_multi |=
+            info->capabilities[i]->type == MESOS__V1__FRAMEWORK_INFO__CAPABILITY__TYPE__MULTI_ROLE;
     if (count == 0) {
         roles = is_multi ? info->roles : &only;
         count = is_multi ? info->n_roles : 1;
@@ -98,17 +92,8 @@ static void note_call(struct session *s, const Mesos__V1__Scheduler__Call *call)
 
 // ---- the end ----
 
-static void close_now(struct session *s)
-{
-    s->client = scheduler_free(s->client);
-    env_timer_cancel(s->env, &s->patience);
-    env_hook_cancel(&s->quiet);
-    driver_settle(&s->driver);
-    driver_release(&s->driver); // since DRIVER_OPEN
-}
-
-// An aborted framework's tasks go on until it is stopped or its process ends, but it gets no more
-// offers; a new subscription takes back those that it had.
+// An aborted framework keeps its tasks until it stops or exits, but gets no more offers.
+// Resubscribing with all roles suppressed returns the offers that it holds.
 static void deactivate(struct session *s)
 {
     s->is_aborting = false;
@@ -127,7 +112,11 @@ static void on_quiet(struct env_hook *hook, struct instant now)
     if (has_more && !s->is_impatient)
         return;
     if (s->is_closing) {
-        close_now(s);
+        s->client = scheduler_free(s->client);
+        env_timer_cancel(s->env, &s->patience);
+        env_hook_cancel(&s->quiet);
+        driver_settle(&s->driver);
+        driver_release(&s->driver); // the reference from DRIVER_OPEN
         return;
     }
     if (s->is_aborting)
@@ -151,18 +140,14 @@ static void on_patience_over(struct timer *timer, struct instant now)
     look_whether_quiet(s);
 }
 
-// Now, or as soon as there is a master again.
+// Sends a pending TEARDOWN if connected. on_event calls it again after a reconnect.
 static void tear_down(struct session *s)
 {
-    if (!s->wants_teardown || !s->is_connected)
-        return;
-    Mesos__V1__Scheduler__Call call = MESOS__V1__SCHEDULER__CALL__INIT;
-    call.has_type = true;
-    call.type = CALL(TEARDOWN);
-    s->wants_teardown = scheduler_send(s->client, &call, NULL) < 0;
+    if (s->wants_teardown && s->is_connected)
+        s->wants_teardown = scheduler_call(s->client, CALL(TEARDOWN)) < 0;
 }
 
-// ---- what the client tells ----
+// ---- the client's callbacks ----
 
 static bool on_packed(void *ctx, const void *data, size_t size)
 {
@@ -300,7 +285,7 @@ static int open_client(struct session *s, struct error *err)
     return r;
 }
 
-// Frameworks say it again and again until they are subscribed.
+// Frameworks repeat SUBSCRIBE until they are subscribed. The extra calls are ignored.
 static void run_subscribe(struct session *s, const Mesos__V1__Scheduler__Call *call)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
@@ -318,7 +303,7 @@ static void run_subscribe(struct session *s, const Mesos__V1__Scheduler__Call *c
         scheduler_subscribe(s->client, subscribe, NULL);
 }
 
-// The texts are Mesos'.
+// Checks an UPDATE_FRAMEWORK call. The error texts are those of Mesos.
 static bool check_update(struct session *s, const Mesos__V1__Scheduler__Call *call)
 {
     const char *id = scheduler_framework_id(s->client);
@@ -353,14 +338,7 @@ static const Mesos__V1__Scheduler__Call *decode_call(const struct buf *bytes, st
     return NULL;
 }
 
-// Those that say what the next subscription is to say. All others are sent as Java has packed them.
-static bool is_noted(uint64_t type)
-{
-    return type == CALL(SUBSCRIBE) || type == CALL(SUPPRESS) || type == CALL(REVIVE) ||
-           type == CALL(UPDATE_FRAMEWORK);
-}
-
-// False: it is not to be sent.
+// Records a call's effect on the next subscription. Returns false if the call must not be sent.
 static bool take_note(struct session *s, const struct buf *bytes)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
@@ -388,7 +366,10 @@ static void run_call(struct session *s, struct buf *bytes)
     enum { CALL_TYPE = 2 };
     uint64_t type = 0;
     raw_get_number(bytes, CALL_TYPE, &type);
-    if (is_noted(type) && !take_note(s, bytes))
+    // Only these calls affect the next subscription. All others are sent without decoding.
+    bool is_noted = type == CALL(SUBSCRIBE) || type == CALL(SUPPRESS) || type == CALL(REVIVE) ||
+                    type == CALL(UPDATE_FRAMEWORK);
+    if (is_noted && !take_note(s, bytes))
         return;
     if (s->is_connected && scheduler_send_packed(s->client, (int)type, bytes, NULL) == 0)
         return;
@@ -396,14 +377,6 @@ static void run_call(struct session *s, struct buf *bytes)
     const Mesos__V1__Scheduler__Call *call = decode_call(bytes, arena);
     if (call != NULL)
         s->kind->on_dropped(s, call);
-}
-
-static void run_end(struct session *s, bool failover)
-{
-    s->is_closing = true;
-    s->wants_teardown =
-        !failover && !s->has_failed && s->client != NULL && scheduler_framework_id(s->client)[0];
-    tear_down(s);
 }
 
 int session_run(struct driver *driver, struct env *env, enum driver_order order, struct buf *call,
@@ -425,7 +398,10 @@ int session_run(struct driver *driver, struct env *env, enum driver_order order,
         break;
     case DRIVER_STOP:
     case DRIVER_LEAVE:
-        run_end(s, order == DRIVER_LEAVE);
+        s->is_closing = true;
+        s->wants_teardown = order == DRIVER_STOP && !s->has_failed && s->client != NULL &&
+                            scheduler_framework_id(s->client)[0];
+        tear_down(s);
         break;
     }
     s->is_impatient = false;
@@ -453,6 +429,29 @@ void session_clear(struct session *s)
     mem_free(s->master);
 }
 
+bool session_read_fields(struct session *s, JNIEnv *env, jobject self, const char *framework_type,
+                         const char *credential_type)
+{
+    AUTO_BUF struct buf framework = BUF_INIT;
+    AUTO_BUF struct buf master = BUF_INIT;
+    if (framework_type != NULL) {
+        jobject info = vm_get_object(env, self, "framework", framework_type);
+        if (info == NULL || !vm_read_message(env, info, "FrameworkInfo", &framework))
+            return false;
+        session_complete_framework(&framework);
+        raw_put(&s->subscribe, 1, framework.data, framework.size);
+    }
+    if (!vm_read_text(env, vm_get_object(env, self, "master", "Ljava/lang/String;"), "master",
+                      &master))
+        return false;
+    s->master = buf_take(&master);
+    jobject credential =
+        credential_type != NULL ? vm_get_object(env, self, "credential", credential_type) : NULL;
+    if (credential != NULL)
+        vm_read_message(env, credential, "Credential", &s->credential);
+    return !(*env)->ExceptionCheck(env);
+}
+
 void session_complete_framework(struct buf *framework)
 {
     enum { USER = 1, HOSTNAME = 7 };
@@ -467,9 +466,4 @@ void session_complete_framework(struct buf *framework)
     char host[NI_MAXHOST];
     if (!raw_get(framework, HOSTNAME, &data, &size) && gethostname(host, sizeof(host)) == 0)
         raw_put_text(framework, HOSTNAME, host);
-}
-
-const Mesos__V1__FrameworkInfo *session_framework(const struct session *s)
-{
-    return s->wanted->framework_info;
 }

@@ -14,7 +14,7 @@
 #include "libmesos/jvm/vm.h"
 
 #define PACKAGE "org/apache/mesos/state/"
-#define STATE(type, name) JNIEXPORT type JNICALL Java_org_apache_mesos_state_##name
+#define NATIVE(type, name, ...) VM_NATIVE(type, state_##name, ##__VA_ARGS__)
 #define CONCURRENT "java/util/concurrent/"
 
 // ---- variables ----
@@ -51,7 +51,7 @@ void variable_put_entry(const struct variable *v, struct buf *out)
 int state_find(struct state_request *r, const struct buf *entry, struct error *err)
 {
     if (entry == NULL) {
-        r->is_true = r->op == STATE_FETCH; // a variable that nobody has stored is empty
+        r->is_true = r->op == STATE_FETCH; // fetching an unknown variable gives an empty one
         return r->op == STATE_STORE ? STATE_CHANGE : STATE_ANSWERED;
     }
     const void *uuid, *value = "";
@@ -67,13 +67,13 @@ int state_find(struct state_request *r, const struct buf *entry, struct error *e
         r->is_true = true;
         return STATE_ANSWERED;
     }
-    // Stored by us, before the answer was lost.
+    // If our new uuid is there, an earlier attempt succeeded and its response was lost.
     r->is_true = r->op == STATE_STORE && memcmp(uuid, r->variable->uuid.bytes, UUID_SIZE) == 0;
     bool is_expected = memcmp(uuid, r->before.bytes, UUID_SIZE) == 0;
     return r->is_true || !is_expected ? STATE_ANSWERED : STATE_CHANGE;
 }
 
-// A Java Variable, which owns a copy.
+// Makes a Java Variable that owns a copy of `v`, with this value.
 static jobject new_variable(JNIEnv *env, const struct variable *v, const struct buf *value)
 {
     jclass class = vm_find_class(env, PACKAGE "Variable");
@@ -93,15 +93,13 @@ static struct variable *variable_of(JNIEnv *env, jobject self)
     return v;
 }
 
-STATE(jbyteArray, Variable_value)(JNIEnv *env, jobject self);
-STATE(jbyteArray, Variable_value)(JNIEnv *env, jobject self)
+NATIVE(jbyteArray, Variable_value)
 {
     const struct variable *v = variable_of(env, self);
     return v != NULL ? vm_new_bytes(env, v->value.data, v->value.size) : NULL;
 }
 
-STATE(jobject, Variable_mutate)(JNIEnv *env, jobject self, jbyteArray value);
-STATE(jobject, Variable_mutate)(JNIEnv *env, jobject self, jbyteArray value)
+NATIVE(jobject, Variable_mutate, jbyteArray value)
 {
     AUTO_BUF struct buf bytes = BUF_INIT;
     const struct variable *v = variable_of(env, self);
@@ -110,8 +108,7 @@ STATE(jobject, Variable_mutate)(JNIEnv *env, jobject self, jbyteArray value)
     return new_variable(env, v, &bytes);
 }
 
-STATE(void, Variable_finalize)(JNIEnv *env, jobject self);
-STATE(void, Variable_finalize)(JNIEnv *env, jobject self)
+NATIVE(void, Variable_finalize)
 {
     variable_free(vm_get_pointer(env, self, "__variable"));
     vm_set_pointer(env, self, "__variable", NULL);
@@ -192,16 +189,12 @@ static jobject get_within(JNIEnv *env, struct future *f, jlong time, jobject uni
     return (*env)->ExceptionCheck(env) ? NULL : get(env, f, timeout_ms);
 }
 
-// A declaration, and the definition that follows it.
-#define NATIVE(type, name, ...)                                                                    \
-    STATE(type, name)(JNIEnv * env, jobject self, ##__VA_ARGS__);                                  \
-    STATE(type, name)(JNIEnv * env, jobject self, ##__VA_ARGS__)
 #define FUTURE(handle) ((struct future *)(intptr_t)(handle))
 #define UNUSED (void)env, (void)self
 
-// What may be asked of a future: by methods of AbstractState, which get it as a number (jars before
-// 0.22.1), or by the inner class `Name`Future, which has it in its field `future`. Nothing is ever
-// cancelled, as in Mesos.
+// Defines the native methods of one kind of future, in two forms. Jars before 0.22.1 call methods
+// of AbstractState, and pass the future as a number. Later ones use the inner class `Name`Future,
+// which has it in its field `future`. As in Mesos, nothing can be cancelled.
 #define FUTURE_NATIVES(name, Name)                                                                 \
     NATIVE(jboolean, AbstractState__1_1##name##_1cancel, jlong future)                             \
     {                                                                                              \
@@ -364,7 +357,7 @@ NATIVE(
     open_zookeeper_state(env, self, servers, time, unit, znode, scheme, credentials);
 }
 
-// A log's replicas are ZooKeeper's here: the variables are there, beside the log of the same znode.
+// ZooKeeper replaces the log's replicas. The variables go to <znode>/variables, beside <znode>/log.
 NATIVE(void, LogState_initialize, jstring servers, jlong time, jobject unit, jstring znode,
        jlong quorum, jstring path, jint diffs_between_snapshots)
 {

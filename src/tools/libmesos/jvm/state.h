@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// org.apache.mesos.state: variables that a framework keeps in ZooKeeper or in a file. Who stores a
-// variable that another has changed since is told so.
+// org.apache.mesos.state: variables that a framework keeps in ZooKeeper or in a file. Storing a
+// variable fails if somebody else changed it since it was fetched.
 
 #pragma once
 
@@ -22,7 +22,7 @@ struct variable *variable_new(const char *name, const struct uuid *uuid, const v
                               size_t size);
 struct variable *variable_free(struct variable *variable); // NULL is fine
 
-// As Mesos keeps a variable: a message Entry {name = 1, uuid = 2, value = 3}.
+// Encodes a variable in Mesos' format: the message Entry {name = 1, uuid = 2, value = 3}.
 void variable_put_entry(const struct variable *variable, struct buf *out);
 
 enum state_op { STATE_FETCH, STATE_STORE, STATE_EXPUNGE, STATE_NAMES };
@@ -30,25 +30,26 @@ enum state_op { STATE_FETCH, STATE_STORE, STATE_EXPUNGE, STATE_NAMES };
 struct state_request {
     struct future future; // the first member
     enum state_op op;
-    struct variable *variable; // FETCH: its name; STORE, EXPUNGE: as it is to be, or was
-    struct uuid before;        // STORE, EXPUNGE: the uuid that it must have there
-    // What came of it.
-    bool is_true;     // STORE, EXPUNGE: it was as expected, and is done
+    struct variable *variable; // FETCH: name and result; STORE: the new one; EXPUNGE: the old
+    struct uuid before;        // STORE, EXPUNGE: the uuid that must be stored
+    // The result.
+    bool is_true;     // STORE, EXPUNGE: the uuid matched, and it is done
     struct buf names; // NAMES: each with its NUL
 };
 
-// What is there, in a place that answers a request with it.
+// The result of state_find.
 enum state_found {
     STATE_ANSWERED, // the request has its answer
-    STATE_CHANGE,   // the expected version is there: it may be changed
+    STATE_CHANGE,   // the uuid matches: the backend must make the change
 };
-// `entry` is a message Entry, or NULL where there is none. -EBADMSG: it is something else.
+// Compares a request with the stored Entry, or NULL if there is none. -EBADMSG if it is malformed.
 int state_find(struct state_request *request, const struct buf *entry, struct error *err);
 
-// Where variables are. The functions are for any thread.
+// A backend for variables. Any thread may call these functions.
 struct storage {
-    void (*ask)(struct storage *storage, struct future *request); // takes a hold of it
-    void (*close)(struct storage *storage);                       // what is not done fails
+    // takes a reference to the request
+    void (*ask)(struct storage *storage, struct future *request);
+    void (*close)(struct storage *storage); // pending requests fail
 };
 
 // `servers` as in a zk:// URL, `credentials` "user:password" or NULL.

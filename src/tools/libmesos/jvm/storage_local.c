@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Variables in a file of this machine: LevelDBState. Each is an entry "variables/<name>", whose
-// value is Mesos' message Entry. Requests are done before they are answered, on the thread that
-// asks.
+// The backend of LevelDBState: variables in a local file. Each is stored as Mesos' message Entry
+// under the key "variables/<name>". Requests run synchronously in the calling thread.
 
 #include <string.h>
 

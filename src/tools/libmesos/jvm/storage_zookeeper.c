@@ -41,7 +41,7 @@ static char *path_of(const struct zk_queue *q, const struct state_request *r)
 
 // ---- changes ----
 
-static void on_deleted(int rc, const void *data)
+static void on_changed(int rc, const void *data)
 {
     struct zk_queue *q = &storage_of(data)->queue;
     if (!zk_queue_take(q, rc))
@@ -49,19 +49,14 @@ static void on_deleted(int rc, const void *data)
     if (rc == ZOK || rc == ZBADVERSION || rc == ZNONODE)
         finish(q, rc == ZOK);
     else
-        zk_queue_fail(q, rc, "expunge a variable");
+        zk_queue_fail(q, rc,
+                      first(q)->op == STATE_EXPUNGE ? "expunge a variable" : "store a variable");
 }
 
 static void on_set(int rc, const struct Stat *stat, const void *data)
 {
     (void)stat;
-    struct zk_queue *q = &storage_of(data)->queue;
-    if (!zk_queue_take(q, rc))
-        return;
-    if (rc == ZOK || rc == ZBADVERSION || rc == ZNONODE)
-        finish(q, rc == ZOK);
-    else
-        zk_queue_fail(q, rc, "store a variable");
+    on_changed(rc, data);
 }
 
 static void on_created(int rc, const char *path, const void *data)
@@ -73,7 +68,7 @@ static void on_created(int rc, const char *path, const void *data)
     if (rc == ZOK)
         finish(q, true);
     else if (rc == ZNODEEXISTS)
-        zk_queue_again(q); // somebody was faster, or it was us
+        zk_queue_again(q); // another writer was faster, or our earlier attempt worked
     else if (rc == ZNONODE)
         zk_queue_make_path(q, "store a variable");
     else
@@ -97,7 +92,7 @@ static void change(struct zk_storage *s, int32_t version)
     AUTO_FREE char *path = path_of(q, r);
     q->was_sent = true;
     if (r->op == STATE_EXPUNGE) {
-        zk_queue_asked(q, zoo_adelete(zk_handle(q->zk), path, version, on_deleted, s));
+        zk_queue_asked(q, zoo_adelete(zk_handle(q->zk), path, version, on_changed, s));
         return;
     }
     AUTO_BUF struct buf entry = BUF_INIT;
@@ -106,7 +101,7 @@ static void change(struct zk_storage *s, int32_t version)
         q, zoo_aset(zk_handle(q->zk), path, entry.data, (int)entry.size, version, on_set, s));
 }
 
-// ---- what is there ----
+// ---- reading ----
 
 static void on_read(int rc, const char *value, int size, const struct Stat *stat, const void *data)
 {
@@ -127,7 +122,7 @@ static void on_read(int rc, const char *value, int size, const struct Stat *stat
     } else if (found == STATE_CHANGE) {
         create(s);
     } else {
-        // One that is to go may have gone by our word.
+        // A missing variable counts as expunged if we sent the delete and lost its response.
         r->is_true |= r->op == STATE_EXPUNGE && rc == ZNONODE && q->was_sent;
         zk_queue_finish(q, found < 0 ? &why : NULL);
     }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Loading, and look-ups in the JVM. A library belongs to one class loader of a JVM, and classes of
-// the jar are asked of that one: FindClass in a thread of ours knows the system's loader only,
-// which does not see the jar of Spark or of an application server.
+// Library loading and JNI lookups. The jar's classes are loaded through the class loader that
+// loaded this library. In our own threads FindClass knows only the system loader, which doesn't see
+// the jar of Spark or of an application server.
 
 #include "libmesos/jvm/vm.h"
 
@@ -21,11 +21,11 @@
 
 static jweak class_loader; // NULL: the system's
 
-// A static method of the jar that makes an object. Looking for one takes longer than calling it, so
-// it is kept, but weakly: while a driver is alive, so are the classes of its jar.
+// A cached static factory method of the jar. Looking one up is slower than calling it. The class is
+// held weakly, which is enough because a live driver keeps its jar loaded.
 struct maker {
     struct maker *next;
-    const char *class; // the caller's, by its address
+    const char *class; // the caller's string, compared by address
     jweak found;
     jmethodID method;
 };
@@ -34,8 +34,8 @@ static _Atomic(struct maker *) makers;
 
 // ---- loading ----
 
-// The loader of the jar's classes: of MesosNativeLibrary where that loads us, else of the thread
-// (who calls System.load himself has a class of his own there).
+// Finds the jar's class loader: that of MesosNativeLibrary if it is visible, else the thread's
+// context loader. The second case is a program that calls System.load itself.
 static jobject find_loader(JNIEnv *env)
 {
     jclass class_class = (*env)->FindClass(env, "java/lang/Class");
@@ -67,7 +67,7 @@ JNIEXPORT jint JNICALL JNI_OnLoad(JavaVM *vm, void *reserved)
     if ((*env)->ExceptionCheck(env))
         return JNI_ERR;
     class_loader = loader != NULL ? (*env)->NewWeakGlobalRef(env, loader) : NULL;
-    // The jar relies on it: it loads the library again otherwise.
+    // Set the jar's `loaded` field, or it would load the library again.
     jclass own = vm_find_class(env, "org/apache/mesos/MesosNativeLibrary");
     jfieldID loaded = own != NULL ? (*env)->GetStaticFieldID(env, own, "loaded", "Z") : NULL;
     if (loaded != NULL)
@@ -77,8 +77,9 @@ JNIEXPORT jint JNICALL JNI_OnLoad(JavaVM *vm, void *reserved)
     return JNI_VERSION_1_6;
 }
 
-static void unload(JavaVM *vm)
+JNIEXPORT void JNICALL JNI_OnUnload(JavaVM *vm, void *reserved)
 {
+    (void)reserved;
     JNIEnv *env;
     if (class_loader == NULL || (*vm)->GetEnv(vm, (void **)&env, JNI_VERSION_1_6) != JNI_OK)
         return;
@@ -92,26 +93,16 @@ static void unload(JavaVM *vm)
     }
 }
 
-JNIEXPORT void JNICALL JNI_OnUnload(JavaVM *vm, void *reserved)
-{
-    (void)reserved;
-    unload(vm);
-}
-
-// As Mesos writes it; no JVM calls this one.
+// Mesos exports this misspelled name. No JVM calls it.
 JNIEXPORT void JNICALL JNI_OnUnLoad(JavaVM *vm, void *reserved);
 JNIEXPORT void JNICALL JNI_OnUnLoad(JavaVM *vm, void *reserved)
 {
-    (void)reserved;
-    unload(vm);
+    JNI_OnUnload(vm, reserved);
 }
 
-JNIEXPORT jobject JNICALL Java_org_apache_mesos_MesosNativeLibrary__1version(JNIEnv *env,
-                                                                             jclass class);
-JNIEXPORT jobject JNICALL Java_org_apache_mesos_MesosNativeLibrary__1version(JNIEnv *env,
-                                                                             jclass class)
+VM_NATIVE(jobject, MesosNativeLibrary__1version)
 {
-    (void)class;
+    (void)self;
     jclass version = vm_find_class(env, "org/apache/mesos/MesosNativeLibrary$Version");
     jmethodID init = version != NULL ? (*env)->GetMethodID(env, version, "<init>", "(JJJ)V") : NULL;
     if (init == NULL)
@@ -128,7 +119,7 @@ JNIEnv *vm_attach(JavaVM *vm, const char *thread_name)
     char name[64];
     snprintf(name, sizeof(name), "%s", thread_name);
     JavaVMAttachArgs arguments = {.version = JNI_VERSION_1_6, .name = name};
-    // As a daemon: a JVM whose own threads have ended does not wait for this one.
+    // Attach as a daemon thread, so that the JVM doesn't wait for it at exit.
     if ((*vm)->AttachCurrentThreadAsDaemon(vm, (void **)&env, &arguments) != JNI_OK)
         return NULL;
     return env;
@@ -300,7 +291,7 @@ bool vm_read_text(JNIEnv *env, jstring text, const char *what, struct buf *out)
 {
     if (!is_there(env, text, what))
         return false;
-    // GetStringUTFChars gives Java's own form of UTF-8, in which some characters differ.
+    // GetStringUTFChars would return Java's modified UTF-8, so call getBytes.
     jclass class = (*env)->GetObjectClass(env, text);
     jmethodID id = (*env)->GetMethodID(env, class, "getBytes", "(Ljava/lang/String;)[B");
     jstring charset = (*env)->NewStringUTF(env, "UTF-8");
@@ -393,7 +384,7 @@ jbyteArray vm_new_bytes(JNIEnv *env, const void *data, size_t size)
     return array;
 }
 
-// Two threads may both add one: the later is found.
+// Two threads may add the same class. That is harmless: lookups find the later entry.
 static jmethodID add_maker(JNIEnv *env, const char *name, jclass class, const char *method,
                            const char *argument)
 {
@@ -412,7 +403,7 @@ static jmethodID add_maker(JNIEnv *env, const char *name, jclass class, const ch
     return id;
 }
 
-// The class, and its method that takes `argument`. NULL: an exception is pending.
+// Returns the class and its static method that takes `argument`, or NULL with an exception.
 static jclass find_maker(JNIEnv *env, const char *name, const char *method, const char *argument,
                          jmethodID *ret_method)
 {
@@ -442,16 +433,13 @@ jobject vm_new_message(JNIEnv *env, const char *class, const void *data, size_t 
     return is_bad ? NULL : message;
 }
 
-jobject vm_new_enum(JNIEnv *env, const char *class, int number)
-{
-    jmethodID get;
-    jclass found = find_maker(env, class, "valueOf", "I", &get);
-    return found != NULL ? (*env)->CallStaticObjectMethod(env, found, get, (jint)number) : NULL;
-}
-
 jobject vm_new_status(JNIEnv *env, int status)
 {
-    return (*env)->ExceptionCheck(env) ? NULL : vm_new_enum(env, VM_PROTOS "Status", status);
+    jmethodID get;
+    jclass found = (*env)->ExceptionCheck(env)
+                       ? NULL
+                       : find_maker(env, VM_PROTOS "Status", "valueOf", "I", &get);
+    return found != NULL ? (*env)->CallStaticObjectMethod(env, found, get, (jint)status) : NULL;
 }
 
 jstring vm_new_text(JNIEnv *env, const char *text, size_t size)

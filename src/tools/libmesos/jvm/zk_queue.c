@@ -85,7 +85,7 @@ static void on_part_made(int rc, const char *value, const void *data)
     struct zk_queue *q = (struct zk_queue *)(uintptr_t)data;
     if (!zk_queue_take(q, rc))
         return;
-    // A part that we may not make is there, or the request will tell.
+    // Ignore ZNOAUTH: that part may exist already. If not, the request itself will fail.
     if (rc != ZOK && rc != ZNODEEXISTS && rc != ZNOAUTH) {
         zk_queue_fail(q, rc, "make a znode of the path");
         return;

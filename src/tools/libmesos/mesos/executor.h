@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// libmesos: executors. It subscribes with the agent that started the process, keeps each update
-// until it is acknowledged, and each task until one of its updates is, and tells both to an agent
-// that was started anew; with checkpointing it waits for that one. What is left is to run tasks and
-// to say how they fare.
+// libmesos: executors. The library subscribes with the agent that started the process. It keeps
+// each update until it is acknowledged, and each task until one of its updates is. With
+// checkpointing, it waits for a restarted agent and sends both again. Your code runs the tasks and
+// reports their states.
 //
-// All callbacks run within mesos_executor_run, in the thread that called it. Functions here are for
-// that thread too, but for mesos_executor_wake. One thread of a process uses the library at a time.
+// All callbacks run inside mesos_executor_run, in the thread that called it. Call every function
+// from that thread, except mesos_executor_wake. Only one thread of a process may use the library at
+// a time.
 
 #ifndef MESOS_EXECUTOR_H
 #define MESOS_EXECUTOR_H
@@ -19,51 +20,53 @@ extern "C" {
 
 struct mesos_executor;
 
-// Each may be NULL.
+// Each callback may be NULL.
 struct mesos_executor_callbacks {
     size_t size; // sizeof(struct mesos_executor_callbacks)
-    // A message Subscribed, with executor_info, framework_info and agent_info. Also after each time
-    // that the agent was away.
+    // Called after each subscription, including reconnects. The message is a Subscribed, with
+    // executor_info, framework_info and agent_info.
     void (*subscribed)(void *ctx, struct mesos_executor *executor,
                        const struct mesos_message *subscribed);
-    // A message TaskInfo. Those of a group come one after the other.
+    // Launch a task. The message is a TaskInfo. A task group arrives as one call for each task.
     void (*launch)(void *ctx, struct mesos_executor *executor, const struct mesos_message *task);
-    // `grace` in seconds, of the kill policy; negative: none was given.
+    // Kill a task. `grace` is the kill policy's grace period in seconds, or negative if there is
+    // none.
     void (*kill)(void *ctx, struct mesos_executor *executor, const char *task_id, double grace);
-    // From the scheduler.
+    // The scheduler sent a message.
     void (*message)(void *ctx, struct mesos_executor *executor, const void *data, size_t size);
-    // Everything is to end, by the agent's word or because the agent is gone for good. Without this
-    // callback, or when it has not called mesos_executor_stop, run returns at once.
+    // End all tasks: the agent asked for it, or is gone for good. mesos_executor_run returns right
+    // after this callback, unless the callback calls mesos_executor_stop.
     void (*shutdown)(void *ctx, struct mesos_executor *executor, const char *why);
-    // Each event, a message Event, before the callback of its kind.
+    // Called with every Event, before the callback for its type.
     void (*event)(void *ctx, struct mesos_executor *executor, const struct mesos_message *event);
-    // After mesos_executor_wake; several wakes may be one.
+    // Called after mesos_executor_wake. Several wakes may result in one call.
     void (*woken)(void *ctx, struct mesos_executor *executor);
 };
 
-// Reads who it is from the environment. -EINVAL: it was not started by an agent. From now on
-// SIGPIPE is ignored, unless it has a handler: a process that you fork may want it back.
+// Reads the executor's identity from the environment. Returns -EINVAL if no agent started the
+// process. From then on SIGPIPE is ignored unless it has a handler, so restore it in processes that
+// you fork.
 MESOS_API int mesos_executor_new(const struct mesos_executor_callbacks *callbacks, void *ctx,
                                  struct mesos_executor **ret_executor, struct mesos_error *err);
-// Without a callback on the stack. NULL is fine. Updates that were not acknowledged are lost.
+// Don't call it from a callback. NULL is allowed. Unacknowledged updates are lost.
 MESOS_API void mesos_executor_free(struct mesos_executor *executor);
 
-// Until mesos_executor_stop or a shutdown; returns the status, 0 after a shutdown.
+// Runs until mesos_executor_stop or a shutdown. Returns the status given to stop, or 0.
 MESOS_API int mesos_executor_run(struct mesos_executor *executor);
-// Makes run return when all updates are acknowledged, or after ten seconds without. While an agent
-// is away that is to come back (with checkpointing) they do not count.
+// Makes run return once all updates are acknowledged, or after ten seconds. With checkpointing,
+// that timeout doesn't run while the agent is away.
 MESOS_API void mesos_executor_stop(struct mesos_executor *executor, int status);
-// Makes run call `woken` soon. From any thread, and from a signal's handler (SIGCHLD, say).
+// Makes run call `woken` soon. Safe in any thread and in a signal handler (for SIGCHLD, say).
 MESOS_API void mesos_executor_wake(struct mesos_executor *executor);
 
-// Says how a task fares: a state as "TASK_RUNNING", and a text for people or NULL. It is sent until
-// it is acknowledged. `more`: a JSON object of more fields of TaskStatus, or NULL. -EINVAL: no such
-// state, or what is in `more` is not right.
+// Sends a status update, and resends it until it is acknowledged. `state` is a name like
+// "TASK_RUNNING". `text` is a message for people, or NULL. `more` is a JSON object with further
+// fields of TaskStatus, or NULL. Returns -EINVAL for an unknown state or an invalid `more`.
 MESOS_API int mesos_update(struct mesos_executor *executor, const char *task_id, const char *state,
                            const char *text, const char *more, struct mesos_error *err);
-// Updates that are not acknowledged yet.
+// Returns the number of updates that are not acknowledged yet.
 MESOS_API size_t mesos_executor_unacknowledged(const struct mesos_executor *executor);
-// Bytes to the scheduler, which may get lost. -ENOTCONN: not subscribed.
+// Sends bytes to the scheduler; delivery is not guaranteed. -ENOTCONN if not subscribed.
 MESOS_API int mesos_executor_send(struct mesos_executor *executor, const void *data, size_t size,
                                   struct mesos_error *err);
 

@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// libmesos: messages of the v1 API as its callbacks hand them out. A message is looked into by
-// paths of field names, as they are written in Mesos' JSON, or turned into JSON or protobuf bytes
-// for whoever has a parser. No protobuf library is needed, and fields that a later version adds are
-// reached by their names.
+// libmesos: messages of the v1 API. Callbacks receive opaque messages. Read their fields by paths
+// of names, as in Mesos' JSON, or convert a whole message to JSON or protobuf bytes. You need no
+// protobuf library, and fields that a later version adds are reached in the same way.
 //
-// A path: "status.state", "resources[2].scalar.value". A list without an index means its first
-// element. What is not there, or is no field at all, is absent.
+// Examples of paths: "status.state", "resources[2].scalar.value". A list without an index means its
+// first element. A field that is unset or unknown counts as absent.
 
 #ifndef MESOS_MESSAGE_H
 #define MESOS_MESSAGE_H
@@ -20,38 +19,39 @@ extern "C" {
 
 #define MESOS_API __attribute__((visibility("default")))
 
-// Filled in by a function that returns a negative code; may be NULL where it is asked for.
+// A function that returns a negative code fills this in. You may always pass NULL instead.
 struct mesos_error {
     int code;        // a negative errno
     char text[1024]; // one line
 };
 
-// Valid, with all that was reached through it, until the callback returns that it was given to.
+// A message, and everything read from it, is valid until the callback that received it returns.
 struct mesos_message;
 
 MESOS_API bool mesos_has(const struct mesos_message *message, const char *path);
-// A string, or an enumeration's name ("TASK_RUNNING"). NULL: absent, or of another kind.
+// Returns a string, or an enum's name ("TASK_RUNNING"). NULL if it is absent or of another type.
 MESOS_API const char *mesos_text(const struct mesos_message *message, const char *path);
-// A number, a bool or an enumeration's number; else `otherwise`.
+// Returns a number, a bool or an enum's number. `otherwise` if it is absent or of another type.
 MESOS_API double mesos_number(const struct mesos_message *message, const char *path,
                               double otherwise);
-// Bytes or a string; NULL (and 0): absent.
+// Returns bytes or a string, and their size. NULL and size 0 if the field is absent.
 MESOS_API const void *mesos_bytes(const struct mesos_message *message, const char *path,
                                   size_t *ret_size);
-// A message within; NULL: absent.
+// Returns a nested message, or NULL if it is absent.
 MESOS_API const struct mesos_message *mesos_child(const struct mesos_message *message,
                                                   const char *path);
-// How many a list has; 1 or 0 for what is no list.
+// Returns the length of a list. Any other field counts as 1 if it is set, else as 0.
 MESOS_API size_t mesos_count(const struct mesos_message *message, const char *path);
-// The sum of the scalar resources of that name ("cpus") in a message's list `resources`.
+// Sums the scalar resources with this name ("cpus") in the message's list `resources`.
 MESOS_API double mesos_resource(const struct mesos_message *message, const char *name);
 
-// The whole message in Mesos' JSON, or as protobuf bytes. The caller's, for free().
+// These return the whole message as Mesos' JSON or as protobuf bytes. Release it with free().
 MESOS_API char *mesos_json(const struct mesos_message *message);
 MESOS_API void *mesos_protobuf(const struct mesos_message *message, size_t *ret_size);
 
-// What the library has to say beside errors (lost connections, say), line by line; level 0 is for
-// debugging, 3 an error. Without it: nothing. For the whole process; not from a callback.
+// Sets a callback for the library's log lines, such as lost connections. Levels go from 0 (debug)
+// to 3 (error). By default nothing is logged. It applies to the whole process. Don't call it from a
+// callback.
 MESOS_API void mesos_log(void (*sink)(void *ctx, int level, const char *text), void *ctx);
 
 #ifdef __cplusplus
