@@ -1,4 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// Starts a job: launches a task on each chosen agent, starts mpiexec, and writes the tasks'
+// scripts.
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -45,7 +48,7 @@ static bool is_of_this_machine(const char *ip)
     return fd >= 0 && bind(fd, (struct sockaddr *)&address, size) == 0;
 }
 
-// The address from which this machine speaks to that one. Nothing is sent.
+// Finds the local address that the kernel would use to reach `ip`. No packet is sent.
 static bool find_source(const char *ip, struct arena *arena, const char **ret_source)
 {
     struct sockaddr_storage address;
@@ -62,7 +65,7 @@ static bool find_source(const char *ip, struct arena *arena, const char **ret_so
     return true;
 }
 
-// One that all agents can reach: loopback only if all are there.
+// Chooses our address for the agents. It is a loopback address only if all agents are local.
 static void find_ip(struct job *job)
 {
     job->ip = job->options->ip;
@@ -78,9 +81,9 @@ static void find_ip(struct job *job)
         job->ip = "127.0.0.1";
 }
 
-// mpiexec takes places with one label for one place, and Open MPI starts nothing by its launcher on
-// the machine that it runs on itself. A label is best the address of its agent, by which ranks may
-// find each other; else one that is nobody's.
+// Gives each place a distinct label, because mpiexec merges places with equal ones. The agent's
+// address is best, since ranks may use it to find each other. A made-up loopback address is used if
+// that is shared, or is local under Open MPI, which would then bypass our launcher.
 static void set_labels(struct job *job)
 {
     for (size_t i = 0; i < job->seat_count; i++) {
@@ -91,29 +94,24 @@ static void set_labels(struct job *job)
             is_good = k == i || strcmp(job->seats[k].ip, seat->ip) != 0;
         seat->label = seat->ip;
         if (!is_good) {
-            char label[32];
-            snprintf(label, sizeof(label), "127.%zu.%zu.%zu", 100 + i / 62500, 1 + i / 250 % 250,
-                     1 + i % 250);
-            seat->label = arena_strdup(job->arena, label);
+            seat->label = arena_printf(job->arena, "127.%zu.%zu.%zu", 100 + i / 62500,
+                                       1 + i / 250 % 250, 1 + i % 250);
             job->has_false_labels = true;
         }
     }
 }
 
-// As far as addresses and host names of the agents tell.
-static bool are_neighbours(const struct seat *a, const struct seat *b)
-{
-    return (a->ip[0] != '\0' && strcmp(a->ip, b->ip) == 0) ||
-           strcmp(a->hostname, b->hostname) == 0 ||
-           (is_of_this_machine(a->ip) && is_of_this_machine(b->ip));
-}
-
+// Returns true if two places seem to share a machine, judging by addresses and hostnames.
 static bool has_neighbours(const struct job *job)
 {
     for (size_t i = 0; i < job->seat_count; i++)
-        for (size_t k = 0; k < i; k++)
-            if (are_neighbours(&job->seats[i], &job->seats[k]))
+        for (size_t k = 0; k < i; k++) {
+            const struct seat *a = &job->seats[i], *b = &job->seats[k];
+            if ((a->ip[0] != '\0' && strcmp(a->ip, b->ip) == 0) ||
+                strcmp(a->hostname, b->hostname) == 0 ||
+                (is_of_this_machine(a->ip) && is_of_this_machine(b->ip)))
                 return true;
+        }
     return false;
 }
 
@@ -148,7 +146,7 @@ static Mesos__V1__CommandInfo *make_command(const struct job *job, size_t i, str
         add_uri(command, arena, &uri, job->files->items[k].name, job->files->items[k].is_program);
     }
     buf_clear(&uri);
-    serve_put_order_uri(job->serve, i, &uri); // the last: who asks for it has all others
+    serve_put_order_uri(job->serve, i, &uri); // last, so asking for it means the files have arrived
     add_uri(command, arena, &uri, ORDER_NAME, false);
     return command;
 }
@@ -209,7 +207,7 @@ static int make_directory(struct job *job, struct error *err)
         return error_errno(err, -errno, "Cannot make a directory below /tmp");
     snprintf(job->directory, sizeof(job->directory), "%s", directory);
     AUTO_FREE char *launcher = mem_printf("%s/" MPIRUN_LAUNCHER_NAME, directory);
-    // An upgrade may have replaced our file while the job waited: the new one will do.
+    // An upgrade may have replaced our executable while the job waited. Use the new one.
     static const char gone[] = " (deleted)";
     char own[4096] = "";
     if (readlink("/proc/self/exe", own, sizeof(own) - 1) < 0)
@@ -221,32 +219,25 @@ static int make_directory(struct job *job, struct error *err)
     return 0;
 }
 
-static void copy_seats(struct job *job, struct place *const *chosen, size_t count)
-{
-    job->arena = arena_new(0, 0);
-    job->seats = arena_calloc(job->arena, count, sizeof(*job->seats));
-    job->seat_count = count;
-    job->attempt++;
-    for (size_t i = 0; i < count; i++) {
-        char task_id[64];
-        snprintf(task_id, sizeof(task_id), "mpi-%u-%zu", job->attempt, i);
-        job->seats[i] = (struct seat){
-            .agent_id = arena_strdup(job->arena, chosen[i]->agent_id),
-            .hostname = arena_strdup(job->arena, chosen[i]->hostname),
-            .ip = arena_strdup(job->arena, chosen[i]->ip != NULL ? chosen[i]->ip : ""),
-            .task_id = arena_strdup(job->arena, task_id),
-            .ranks = chosen[i]->ranks,
-        };
-    }
-}
-
 int job_take_places(struct job *job, struct place *const *chosen, size_t count,
                     const struct serve_callbacks *callbacks, struct error *err)
 {
     int r = make_directory(job, err);
     if (r < 0)
         return r;
-    copy_seats(job, chosen, count);
+    job->arena = arena_new(0, 0);
+    job->seats = arena_calloc(job->arena, count, sizeof(*job->seats));
+    job->seat_count = count;
+    job->attempt++;
+    for (size_t i = 0; i < count; i++) {
+        job->seats[i] = (struct seat){
+            .agent_id = arena_strdup(job->arena, chosen[i]->agent_id),
+            .hostname = arena_strdup(job->arena, chosen[i]->hostname),
+            .ip = arena_strdup(job->arena, chosen[i]->ip),
+            .task_id = arena_printf(job->arena, "mpi-%u-%zu", job->attempt, i),
+            .ranks = chosen[i]->ranks,
+        };
+    }
     find_ip(job);
     set_labels(job);
     AUTO_FREE char *socket_path = mem_printf("%s/" MPIRUN_SOCKET_NAME, job->directory);
@@ -277,8 +268,8 @@ void job_drop_places(struct job *job)
 
 // ---- mpiexec ----
 
-// Before Open MPI starts a launcher it closes each descriptor that there could be. Containers often
-// have a limit of a million or more, and that takes seconds to minutes. Returns what to restore.
+// Lowers the descriptor limit, and returns the old one. Open MPI closes every possible descriptor
+// before it starts a launcher. With a container's limit of a million, that takes up to minutes.
 static struct rlimit limit_files(size_t place_count)
 {
     enum { FILES_OF_PLACE = 16, FILES_OF_ITSELF = 1024 };
@@ -330,8 +321,8 @@ int job_start_mpiexec(struct job *job, void (*on_exit)(void *ctx, pid_t pid, int
     return r;
 }
 
-// Open MPI 5 knows machines by their host names, and mixes up the ranks of two daemons that have
-// the same. So each place on a shared machine gets a name of its own, in a namespace.
+// Open MPI 5 identifies machines by hostname, and mixes up the ranks of two daemons with the same
+// name. So each place on a shared machine gets its own hostname, in a UTS namespace.
 static void put_own_name(struct buf *script, const char *name)
 {
     buf_printf(
@@ -347,8 +338,9 @@ static void put_own_name(struct buf *script, const char *name)
         name, name);
 }
 
-int job_launch(struct job *job, const char *label, const char *command, const char **ret_why)
+int job_launch(void *ctx, const char *label, const char *command, const char **ret_why)
 {
+    struct job *job = CHECK_CAST(job, JOB_MAGIC, ctx);
     size_t i = 0;
     while (i < job->seat_count && strcmp(job->seats[i].label, label) != 0)
         i++;
@@ -366,8 +358,8 @@ int job_launch(struct job *job, const char *label, const char *command, const ch
         return -1;
     }
     job->seats[i].has_command = true;
-    // Open MPI's daemons and ranks have files in /tmp and /dev/shm, by names that are the same for
-    // all agents of a machine, and that stay when they are killed.
+    // Keep Open MPI's temporary files in the sandbox. In /tmp and /dev/shm they would collide
+    // between agents of one machine, and would stay behind after a kill.
     static const char apart[] = "export OMPI_MCA_orte_tmpdir_base=\"$PWD\" "
                                 "OMPI_MCA_btl_vader_backing_directory=\"$PWD\" "
                                 "PRTE_MCA_prte_tmpdir_base=\"$PWD\" "

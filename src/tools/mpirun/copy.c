@@ -1,18 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Which files are brought along, and what they are called there: as here where that is below the
-// current directory, so that a program finds its files by the names that it knows.
+// Decides which files are copied to the agents, and their names there. A file below the current
+// directory keeps its relative path, so that the program finds it under the same name.
 
 #include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/mem.h"
 #include "base/text.h"
 #include "mpirun/mpirun.h"
 
-// "./a//b" is a/b. NULL: it leads elsewhere.
+// Normalizes "./a//b" to "a/b". Returns NULL for an absolute path or one with "..".
 static char *find_name_below(const char *path, struct arena *arena)
 {
     char *name = arena_strdup(arena, path);
@@ -85,22 +84,17 @@ int mpirun_files_find(const struct mpirun_options *o, struct arena *arena,
         if (r < 0)
             return r;
     }
-    // The program itself. One with an absolute path that is not in the list is there already.
+    // Copy the program too. An absolute path that --copy doesn't list must exist on the agents.
     const char *program = o->has_own_options ? NULL : o->words[0];
     for (size_t i = 0; program != NULL && i < files.count && files.program == NULL; i++)
         if (strcmp(files.items[i].path, program) == 0)
-            files.program = mem_printf("./%s", files.items[i].name);
+            files.program = arena_printf(arena, "./%s", files.items[i].name);
     if (program != NULL && files.program == NULL && program[0] != '/' &&
         strchr(program, '/') != NULL) {
         int r = add_file(program, arena, &files, &file, err);
         if (r < 0)
             return r;
-        files.program = mem_printf("./%s", file->name);
-    }
-    if (files.program != NULL) {
-        char *name = arena_strdup(arena, files.program);
-        mem_free((char *)(uintptr_t)files.program);
-        files.program = name;
+        files.program = arena_printf(arena, "./%s", file->name);
     }
     *ret_files = files;
     return 0;

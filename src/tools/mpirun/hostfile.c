@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Hostfiles, as the users of both MPIs have them.
+// Parses the hostfiles of MPICH and Open MPI.
 
 #include <errno.h>
 #include <string.h>
@@ -20,7 +20,7 @@ static int parse_ranks(const char *text, unsigned line, int64_t *ret_ranks, stru
     return 0;
 }
 
-// "host", "host:4", "[::1]:4"; an address of IPv6 without brackets has no number behind it.
+// Parses "host", "host:4" or "[::1]:4". An IPv6 address without brackets cannot have a count.
 static int parse_host(char *word, unsigned line, int64_t *ret_ranks, struct error *err)
 {
     char *colon = strrchr(word, ':');
@@ -49,7 +49,7 @@ static int parse_line(char *text, unsigned line, struct mpirun_host *ret_host, s
     *ret_host = (struct mpirun_host){.name = word};
     for (word = strtok_r(NULL, " \t\r", &save); r == 0 && word != NULL;
          word = strtok_r(NULL, " \t\r", &save)) {
-        // The most that Open MPI would put there is what `slots` says here.
+        // max_slots is checked but ignored: here `slots` is already the maximum.
         int64_t most;
         if (text_starts_with(word, "slots="))
             r = parse_ranks(word + strlen("slots="), line, &ranks, err);
@@ -91,7 +91,7 @@ int mpirun_hostfile_parse(const char *text, struct arena *arena, struct mpirun_h
             i++;
         if (i == count)
             hosts[count++] = host;
-        else // a line without a number is one rank more
+        else // a repeated line without a count adds one rank
             hosts[i].ranks =
                 (hosts[i].ranks > 0 ? hosts[i].ranks : 1) + (host.ranks > 0 ? host.ranks : 1);
     }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What mpiexec starts once for each place, in the place of ssh. It hands the command on, through
-// the socket that lies beside the name by which it was called, and ends when the place does.
+// The launcher, which mpiexec starts instead of ssh, once for each place. It sends its command to
+// mesos-mpirun through the socket next to argv[0], and exits when the place's task ends.
 
 #include <errno.h>
 #include <stdio.h>
@@ -17,7 +17,7 @@
 #include "base/text.h"
 #include "mpirun/mpirun.h"
 
-enum { EXIT_NO_PLACE = 255 }; // as ssh when there is no connection
+enum { EXIT_NO_PLACE = 255 }; // ssh's status for a failed connection
 
 static int connect_beside(const char *own_path)
 {
@@ -44,14 +44,6 @@ static bool send_all(int fd, const struct buf *data)
     return true;
 }
 
-static void receive_all(int fd, struct buf *data)
-{
-    char part[4096];
-    ssize_t r;
-    while ((r = read(fd, part, sizeof(part))) > 0 || (r < 0 && errno == EINTR))
-        buf_append(data, part, r > 0 ? (size_t)r : 0);
-}
-
 int mpirun_launcher_main(const char *own_path, int argc, char *const argv[])
 {
     int i = 1;
@@ -62,7 +54,7 @@ int mpirun_launcher_main(const char *own_path, int argc, char *const argv[])
     AUTO_BUF struct buf order = BUF_INIT;
     buf_puts(&order, argv[i++]);
     buf_putc(&order, '\n');
-    for (int first = i; i < argc; i++) // ssh joins them so, and a shell reads them there
+    for (int first = i; i < argc; i++) // join the words as ssh does, for a remote shell
         buf_printf(&order, "%s%s", i > first ? " " : "", argv[i]);
     AUTO_BUF struct buf request = BUF_INIT;
     buf_printf(&request,
@@ -74,7 +66,9 @@ int mpirun_launcher_main(const char *own_path, int argc, char *const argv[])
     if (fd < 0 || !send_all(fd, &request))
         return EXIT_NO_PLACE;
     AUTO_BUF struct buf answer = BUF_INIT;
-    receive_all(fd, &answer);
+    char part[4096];
+    for (ssize_t r; (r = read(fd, part, sizeof(part))) > 0 || (r < 0 && errno == EINTR);)
+        buf_append(&answer, part, r > 0 ? (size_t)r : 0);
     const char *body = answer.data != NULL ? strstr(answer.data, "\r\n\r\n") : NULL;
     if (body == NULL)
         return EXIT_NO_PLACE; // mesos-mpirun is gone

@@ -14,18 +14,8 @@
 
 enum { HOSTFILE_SIZE_MAX = 4 * 1024 * 1024 };
 
-static int read_hosts(const char *path, struct arena *arena, struct mpirun_host **ret_hosts,
-                      size_t *ret_count, struct error *err)
-{
-    AUTO_FREE char *text = NULL;
-    int r = text_file_read_whole(path, HOSTFILE_SIZE_MAX, &text, err);
-    if (r == 0)
-        r = mpirun_hostfile_parse(text, arena, ret_hosts, ret_count, err);
-    return r < 0 ? error_wrap(err, r, "--hostfile=%s", path) : 0;
-}
-
-// As many as are asked for, or as the hostfile has. That also limits them: it would never be
-// enough.
+// The number of ranks is -n, or else the hostfile's total. A larger -n than the hostfile allows is
+// an error, because the job would wait forever.
 static int count_ranks(const struct mpirun_options *o, const struct mpirun_host *hosts,
                        size_t host_count, int64_t *ret_ranks, struct error *err)
 {
@@ -51,11 +41,15 @@ static int prepare_and_run(const struct mpirun_options *options, struct error *e
     struct mpirun_files files;
     struct mpirun_mpi mpi = {0};
     int64_t ranks = 0;
-    int r = 0;
-    if (options->hostfile != NULL)
-        r = read_hosts(options->hostfile, arena, &hosts, &host_count, err);
-    if (r == 0)
-        r = count_ranks(options, hosts, host_count, &ranks, err);
+    if (options->hostfile != NULL) {
+        AUTO_FREE char *text = NULL;
+        int r = text_file_read_whole(options->hostfile, HOSTFILE_SIZE_MAX, &text, err);
+        if (r == 0)
+            r = mpirun_hostfile_parse(text, arena, &hosts, &host_count, err);
+        if (r < 0)
+            return error_wrap(err, r, "--hostfile=%s", options->hostfile);
+    }
+    int r = count_ranks(options, hosts, host_count, &ranks, err);
     if (r == 0)
         r = mpirun_files_find(options, arena, &files, err);
     if (r == 0)
@@ -67,15 +61,6 @@ static int prepare_and_run(const struct mpirun_options *options, struct error *e
     return status;
 }
 
-static void print_help(void)
-{
-    AUTO_BUF struct buf help = BUF_INIT;
-    flags_put_help(&mpirun_flag_table, 1, "mesos-mpirun", &help);
-    const char *rest = strchr(help.data, '\n');
-    printf("Usage: mesos-mpirun [options] [-- [options of mpiexec]] PROGRAM [ARGUMENTS]\n%s",
-           rest != NULL ? rest + 1 : "");
-}
-
 int mpirun_main(int argc, char **argv)
 {
     if (text_ends_with(argv[0], "/" MPIRUN_LAUNCHER_NAME))
@@ -84,7 +69,11 @@ int mpirun_main(int argc, char **argv)
     struct error err = {0};
     int r = mpirun_options_parse(argc, argv, &options, &err);
     if (r == FLAGS_HELP) {
-        print_help();
+        AUTO_BUF struct buf help = BUF_INIT;
+        flags_put_help(&mpirun_flag_table, 1, "mesos-mpirun", &help);
+        const char *rest = strchr(help.data, '\n');
+        printf("Usage: mesos-mpirun [options] [-- [options of mpiexec]] PROGRAM [ARGUMENTS]\n%s",
+               rest != NULL ? rest + 1 : "");
         return EXIT_SUCCESS;
     }
     if (r == FLAGS_VERSION) {

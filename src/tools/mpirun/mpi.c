@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the two MPIs want to be told: MPICH's hydra by its options, Open MPI by variables, which its
-// versions 4 (ORTE) and 5 (PRRTE) name differently and which all ignore that are not theirs.
-// Whatever the user says behind "--" comes later, and wins.
+// Finds mpiexec and builds its command line. MPICH's hydra is configured by options. Open MPI is
+// configured by variables, which versions 4 (ORTE) and 5 (PRRTE) name differently; we set both
+// kinds. The user's options after "--" come later, and win.
 
 #include <errno.h>
 #include <fcntl.h>
@@ -20,7 +20,7 @@
 
 enum { PROGRAM_SIZE_MAX = 256 * 1024 * 1024, ANSWER_SIZE_MAX = 4096 };
 
-// Relative to the process that asks for it: the directory where a proxy was started.
+// Each proxy resolves this to its own working directory, which is its sandbox.
 #define WHERE_IT_BEGAN "/proc/self/cwd"
 
 // ---- which MPI ----
@@ -38,7 +38,7 @@ static char *find_in_path(const char *name)
     return NULL;
 }
 
-// As a shell finds a program; NULL: it does not.
+// Finds a program as a shell does. Returns NULL if it is not in PATH.
 static char *find_file(const char *name)
 {
     if (strchr(name, '/') == NULL)
@@ -52,8 +52,8 @@ static bool has_text(const char *data, size_t size, const char *text)
     return memmem(data, size, text, strlen(text)) != NULL;
 }
 
-// The names of libraries that a program wants stand in its file as they are. False: there are none
-// of MPI, as in a script.
+// Detects the MPI by searching the executable for library names. Returns false if there are none,
+// as in a script.
 static bool find_kind_of_program(const char *program, enum mpirun_kind *ret_kind)
 {
     AUTO_FREE char *file = find_file(program);
@@ -64,7 +64,7 @@ static bool find_kind_of_program(const char *program, enum mpirun_kind *ret_kind
         file_read(file, PROGRAM_SIZE_MAX, &data, &size, NULL) < 0 || size < 4 ||
         memcmp(data, "\177ELF", 4) != 0)
         return false;
-    // Those who keep to MPICH's binary interface call it libmpi.so.12.
+    // Libraries with MPICH's ABI are named libmpi.so.12.
     bool is_mpich = has_text(data, size, "libmpich.so") || has_text(data, size, "libmpi.so.12");
     *ret_kind = is_mpich ? MPIRUN_MPICH : MPIRUN_OPENMPI;
     return is_mpich || has_text(data, size, "libmpi.so");
@@ -94,7 +94,7 @@ static const char *kind_name(enum mpirun_kind kind)
     return kind == MPIRUN_MPICH ? "MPICH" : "Open MPI";
 }
 
-// Debian has both side by side, under names of their own; elsewhere there is one `mpiexec`.
+// Debian installs both MPIs under different names. Other systems have one `mpiexec`.
 static char *find_mpiexec(enum mpirun_kind kind)
 {
     static const char *const names[][3] = {
@@ -116,7 +116,7 @@ int mpirun_mpi_find(const struct mpirun_options *o, struct mpirun_mpi *ret_mpi, 
     bool is_known = o->mpi != NULL;
     if (is_known)
         mpi.kind = strcmp(o->mpi, "mpich") == 0 ? MPIRUN_MPICH : MPIRUN_OPENMPI;
-    // Behind "--" the program stands somewhere among the options.
+    // After "--", any word may be the program.
     for (size_t i = 0; i < o->word_count && !is_known && (i == 0 || o->has_own_options); i++)
         is_known = find_kind_of_program(o->words[i], &mpi.kind);
     if (o->mpiexec != NULL) {
@@ -157,11 +157,8 @@ static int write_hosts(const struct mpirun_order *order, const char *path, struc
 {
     AUTO_BUF struct buf text = BUF_INIT;
     const char *form = order->mpi->kind == MPIRUN_MPICH ? "%s:%lld\n" : "%s slots=%lld\n";
-    for (size_t i = 0; i < order->slot_count; i++) {
-        char line[256];
-        snprintf(line, sizeof(line), form, order->slots[i].label, (long long)order->slots[i].ranks);
-        buf_puts(&text, line);
-    }
+    for (size_t i = 0; i < order->slot_count; i++)
+        buf_printf(&text, form, order->slots[i].label, (long long)order->slots[i].ranks);
     return file_write(path, text.data, text.size, err);
 }
 
@@ -176,19 +173,6 @@ static void put(struct list_of_texts *list, const char *text)
     list->items[list->count++] = arena_strdup(list->arena, text);
 }
 
-static void put_pair(struct list_of_texts *list, const char *name, const char *value)
-{
-    AUTO_FREE char *text = mem_printf("%s=%s", name, value);
-    put(list, text);
-}
-
-// With several programs ("-n 1 ./a : -n 3 ./b") each has a number of its own.
-static bool says_own_ranks(const struct mpirun_options *o)
-{
-    return o->has_own_options &&
-           (strcmp(o->words[0], "-n") == 0 || strcmp(o->words[0], "-np") == 0);
-}
-
 static void put_arguments(const struct mpirun_order *order, const char *hosts,
                           struct list_of_texts *list)
 {
@@ -196,7 +180,7 @@ static void put_arguments(const struct mpirun_order *order, const char *hosts,
     put(list, order->mpi->mpiexec);
     if (order->mpi->kind == MPIRUN_MPICH) {
         put(list, "-launcher");
-        put(list, "rsh"); // as ssh, but quick with several agents on one machine
+        put(list, "rsh"); // like ssh, but faster with several agents on one machine
         put(list, "-launcher-exec");
         put(list, order->launcher);
         put(list, "-localhost");
@@ -206,7 +190,7 @@ static void put_arguments(const struct mpirun_order *order, const char *hosts,
         if (order->has_false_labels)
             put(list, "-disable-hostname-propagation");
     } else {
-        put(list, "--leave-session-attached"); // a daemon that leaves ends its task
+        put(list, "--leave-session-attached"); // a daemon that detached would end its task
         put(list, "--hostfile");
         put(list, hosts);
     }
@@ -214,17 +198,18 @@ static void put_arguments(const struct mpirun_order *order, const char *hosts,
         put(list, "-wdir");
         put(list, WHERE_IT_BEGAN);
     }
-    if (!says_own_ranks(o)) {
-        char ranks[24];
-        snprintf(ranks, sizeof(ranks), "%lld", (long long)order->ranks);
+    // With several programs ("-n 1 ./a : -n 3 ./b"), the user gives each one's count.
+    bool has_counts =
+        o->has_own_options && (strcmp(o->words[0], "-n") == 0 || strcmp(o->words[0], "-np") == 0);
+    if (!has_counts) {
         put(list, "-n");
-        put(list, ranks);
+        put(list, arena_printf(list->arena, "%lld", (long long)order->ranks));
     }
     for (size_t i = 0; i < o->word_count; i++)
         put(list, i == 0 && order->program != NULL ? order->program : o->words[i]);
 }
 
-// What another launcher, or a job that we run in, has left there would win over what we say.
+// Variables from another launcher, or from an enclosing job, would override our settings.
 static bool is_in_the_way(const char *variable)
 {
     static const char *const names[] = {
@@ -249,25 +234,25 @@ static void put_openmpi_variables(const struct mpirun_order *order, struct list_
         {"PRTE_MCA_plm_ssh_agent", order->launcher},
         {"PRTE_MCA_plm_ssh_no_tree_spawn", "1"},
         {"PRTE_MCA_prte_keep_fqdn_hostnames", "1"},
-        // Each agent would bind to the first processors, also where other tasks or agents do.
+        // Don't bind: every daemon would pick the first processors, which other tasks may be using.
         {"OMPI_MCA_hwloc_base_binding_policy", "none"},
         {"PRTE_MCA_hwloc_default_binding_policy", "none"},
-        // Else each rank explores the machine's processors, to see whether it was bound to some.
+        // Without this, each rank probes the processor topology to see whether it was bound.
         {"OMPI_MCA_orte_bound_at_launch", "1"},
     };
     for (size_t i = 0; i < ARRAY_COUNT(rows); i++)
-        put_pair(list, rows[i].name, rows[i].value);
-    // Open MPI 4 would not use it by itself. Version 5 has daemons that can't, where there is
-    // another.
+        put(list, arena_printf(list->arena, "%s=%s", rows[i].name, rows[i].value));
+    // Open MPI 4 uses loopback only when told to. Version 5's daemons can't use it if the machine
+    // has another interface.
     if (text_starts_with(order->ip, "127.")) {
-        put_pair(list, "OMPI_MCA_oob_tcp_if_include", "lo");
-        put_pair(list, "OMPI_MCA_btl_tcp_if_include", "lo");
+        put(list, "OMPI_MCA_oob_tcp_if_include=lo");
+        put(list, "OMPI_MCA_btl_tcp_if_include=lo");
     }
-    if (geteuid() == 0) { // whoever may use the cluster as root has said so there
-        put_pair(list, "OMPI_ALLOW_RUN_AS_ROOT", "1");
-        put_pair(list, "OMPI_ALLOW_RUN_AS_ROOT_CONFIRM", "1");
-        put_pair(list, "PRTE_ALLOW_RUN_AS_ROOT", "1");
-        put_pair(list, "PRTE_ALLOW_RUN_AS_ROOT_CONFIRM", "1");
+    if (geteuid() == 0) { // the cluster's ACLs decide who may run as root
+        put(list, "OMPI_ALLOW_RUN_AS_ROOT=1");
+        put(list, "OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1");
+        put(list, "PRTE_ALLOW_RUN_AS_ROOT=1");
+        put(list, "PRTE_ALLOW_RUN_AS_ROOT_CONFIRM=1");
     }
 }
 
@@ -288,9 +273,9 @@ int mpirun_mpi_command(const struct mpirun_order *order, struct arena *arena,
     arguments.items = arena_calloc(arena, order->options->word_count + OWN_MAX, sizeof(char *));
     variables.items = arena_calloc(arena, count + OWN_MAX, sizeof(char *));
     put_arguments(order, hosts, &arguments);
-    // Of two with one name the first counts.
+    // Our variables come first, because the first of two equal names counts.
     if (order->mpi->kind == MPIRUN_MPICH)
-        put_pair(&variables, "HYDRA_LAUNCHER_AUTOFORK", "0");
+        put(&variables, "HYDRA_LAUNCHER_AUTOFORK=0");
     else
         put_openmpi_variables(order, &variables);
     for (size_t i = 0; i < count; i++)

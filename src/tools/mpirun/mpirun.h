@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// mesos-mpirun: runs an MPI program on a cluster. `run.c` is the run; read its head first.
+// mesos-mpirun: runs an MPI program on a cluster. job.h describes the states of a job.
 
 #pragma once
 
@@ -13,7 +13,7 @@
 #include "base/error.h"
 #include "base/flags.h"
 
-// What the command line says.
+// The parsed command line.
 struct mpirun_options {
     char *master;
     int64_t n;              // ranks; 0: as many as the hostfile says
@@ -22,27 +22,27 @@ struct mpirun_options {
     double cpus;            // of each rank
     uint64_t mem;           // bytes of each rank
     char *copy;             // files, separated by commas
-    char *mpi;              // "mpich", "openmpi"; NULL: found out
+    char *mpi;              // "mpich" or "openmpi"; NULL: detect it
     char *mpiexec;          // its path; NULL: the usual one
-    char *ip;               // where the agents find this machine; NULL: found out
+    char *ip;               // our address as agents see it; NULL: detect it
     char *name;
     char *role;
     char *principal;
     char *secret;
     bool checkpoint;
-    int64_t wait; // nanoseconds for the places to be there; 0: for ever
+    int64_t wait; // nanoseconds to wait for enough room; 0: forever
 
-    // What stands behind the flags; the strings belong to argv.
+    // The words after the flags. The strings belong to argv.
     char *const *words; // NULL-terminated
     size_t word_count;
-    bool has_own_options; // they stood behind "--": mpiexec's options and the program
+    bool has_own_options; // the words followed "--", and may start with mpiexec's options
 };
 
 extern const struct flag_table mpirun_flag_table;
 
-// The command line. MPI's users write "-n 4", "-ppn 2" and "--hostfile hosts", so a value may also
-// be the next word. The first word that is no option is the program. FLAGS_HELP and FLAGS_VERSION
-// as of flags_parse. mpirun_options_free in any case.
+// Parses the command line. A value may be the next word, because MPI users write "-n 4" and
+// "--hostfile hosts". The first word that is not an option is the program. Returns FLAGS_HELP and
+// FLAGS_VERSION like flags_parse. Call mpirun_options_free even after an error.
 int mpirun_options_parse(int argc, char *const argv[], struct mpirun_options *options,
                          struct error *err);
 void mpirun_options_free(struct mpirun_options *options);
@@ -52,8 +52,8 @@ struct mpirun_host {
     char *name;    // host name or address of an agent
     int64_t ranks; // at most; 0: as many as fit
 };
-// Both forms are read, "host:4" of MPICH and "host slots=4" of Open MPI, with comments behind '#'.
-// The host of two lines has the ranks of both. -EINVAL with the line that is wrong.
+// Parses both MPICH's "host:4" and Open MPI's "host slots=4". '#' starts a comment. The ranks of
+// repeated hosts add up. The -EINVAL text names the bad line.
 int mpirun_hostfile_parse(const char *text, struct arena *arena, struct mpirun_host **ret_hosts,
                           size_t *ret_count, struct error *err);
 
@@ -64,11 +64,11 @@ struct mpirun_mpi {
     enum mpirun_kind kind;
     char *mpiexec; // absolute path
 };
-// What --mpi and --mpiexec say; else what the program was linked with, and then what is installed.
+// Chooses the MPI: by --mpi and --mpiexec, else by the program's libraries, else the installed one.
 int mpirun_mpi_find(const struct mpirun_options *options, struct mpirun_mpi *ret_mpi,
                     struct error *err);
 
-// One of the places that mpiexec is told of. mpiexec knows it by the label.
+// A line of the hostfile that we write for mpiexec.
 struct mpirun_slot {
     const char *label;
     int64_t ranks;
@@ -76,43 +76,42 @@ struct mpirun_slot {
 struct mpirun_order {
     const struct mpirun_mpi *mpi;
     const struct mpirun_options *options;
-    const char *directory; // our own, of this run: hostfile, launcher
+    const char *directory; // temporary; holds the hostfile and the launcher
     const char *launcher;  // the program that takes the place of ssh
     const char *ip;        // of this machine
-    bool has_false_labels; // some are no addresses of their hosts
-    const char *program;   // in place of the first word; NULL: that
+    bool has_false_labels; // some labels are not their hosts' addresses
+    const char *program;   // replaces the first word; may be NULL
     const struct mpirun_slot *slots;
     size_t slot_count;
     int64_t ranks;
 };
-// The command line and the environment of mpiexec, NULL-terminated, in the arena; writes the file
-// that names the places.
+// Builds mpiexec's NULL-terminated arguments and environment in the arena, and writes its hostfile.
 int mpirun_mpi_command(const struct mpirun_order *order, struct arena *arena,
                        char *const environment[], char ***ret_arguments, char ***ret_environment,
                        struct error *err);
 
-// ---- files that are brought along (copy.c) ----
+// ---- files that are copied to the agents (copy.c) ----
 struct mpirun_file {
-    char *path;      // here
-    char *name;      // there, below the directory in which the ranks begin
+    char *path;      // on this machine
+    char *name;      // on the agent, relative to the ranks' working directory
     bool is_program; // may be executed
 };
 struct mpirun_files {
     struct mpirun_file *items;
     size_t count;
-    const char *program; // what to call in the place of the first word; NULL: that
+    const char *program; // the copied program's path there, or NULL
 };
-// What --copy names, and the program, if it is given by a path and is here. All are in the arena.
+// Lists the files of --copy, plus the program if it has a relative path. The list is in the arena.
 int mpirun_files_find(const struct mpirun_options *options, struct arena *arena,
                       struct mpirun_files *ret_files, struct error *err);
 
-// Runs it. Returns the exit status of the program.
+// Runs the job. Returns the exit status.
 int mpirun_run(const struct mpirun_options *options, const struct mpirun_mpi *mpi,
                const struct mpirun_host *hosts, size_t host_count, int64_t ranks,
                const struct mpirun_files *files);
 
-// The program that mpiexec starts in the place of ssh (launcher.c): hands the command to the
-// mesos-mpirun that `own_path` leads to, waits for its end, and returns its status.
+// The launcher, which mpiexec runs instead of ssh. It passes its command to mesos-mpirun through
+// the socket next to `own_path`, waits for the command to end, and returns its status.
 int mpirun_launcher_main(const char *own_path, int argc, char *const argv[]);
 #define MPIRUN_LAUNCHER_NAME "mesos-mpirun-launcher"
 #define MPIRUN_SOCKET_NAME "socket"

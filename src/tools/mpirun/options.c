@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The command line. The flags are rows as everywhere; what is added is how users of MPI write
-// theirs, and that a program follows.
+// The command line. It adds two things to base/flags.h: MPI's style of options ("-n 4"), and the
+// program that follows them.
 
 #include <errno.h>
 #include <string.h>
@@ -52,7 +52,7 @@ static const struct flag rows[] = {
 
 const struct flag_table mpirun_flag_table = {rows, ARRAY_COUNT(rows)};
 
-// The row that an option names, by its name without dashes.
+// Finds an option's row by its name without dashes.
 static const struct flag *find_row(const char *option, size_t size)
 {
     char name[NAME_SIZE_MAX];
@@ -69,7 +69,7 @@ static const struct flag *find_row(const char *option, size_t size)
     return NULL;
 }
 
-// Appends the option at argv[i] as flags_parse takes it, and returns how many words it was.
+// Rewrites the option at argv[i] for flags_parse. Returns how many words it used.
 static int take_option(char *const argv[], int i, struct arena *arena, char **ret_flag,
                        struct error *err)
 {
@@ -96,10 +96,9 @@ static int take_option(char *const argv[], int i, struct arena *arena, char **re
     if (value == NULL && row->type != FLAG_BOOL && next == NULL)
         return error_set(err, -EINVAL, "'%s' needs a value", word);
     value = next != NULL ? next : value;
-    AUTO_BUF struct buf flag = BUF_INIT;
-    buf_printf(&flag, "--%s%s%s", row->name, value != NULL ? "=" : "", value != NULL ? value : "");
-    *ret_flag = arena_strdup(arena, flag.data);
-    // flags_hide_secrets sees those behind '='.
+    *ret_flag = arena_printf(arena, "--%s%s%s", row->name, value != NULL ? "=" : "",
+                             value != NULL ? value : "");
+    // Hide a secret that is a separate word. flags_hide_secrets handles only those after '='.
     if (next != NULL && (row->options & FLAG_URL))
         flags_hide_password(next);
     else if (next != NULL && (row->options & FLAG_SECRET) && !text_starts_with(next, "file://"))
@@ -121,7 +120,7 @@ static int check_values(const struct mpirun_options *o, struct error *err)
         return error_set(err, -EINVAL, "--mem must be 1MB or more");
     if (o->wait < 0)
         return error_set(err, -EINVAL, "--wait must not be negative");
-    if ((o->principal == NULL) != (o->secret == NULL) && o->secret != NULL)
+    if (o->secret != NULL && o->principal == NULL)
         return error_set(err, -EINVAL, "--secret needs --principal");
     if (o->mpi != NULL && strcmp(o->mpi, "mpich") != 0 && strcmp(o->mpi, "openmpi") != 0)
         return error_set(err, -EINVAL, "--mpi=%s: there are mpich and openmpi", o->mpi);

@@ -86,15 +86,15 @@ static void measure(const struct places *p, struct place *place)
     place->room = room;
 }
 
-// "node7" is also node7.example.com, whichever of the two is in the hostfile.
+// Matches a short name like "node7" with "node7.example.com".
 static bool is_short_for(const char *name, const char *full)
 {
     size_t size = strlen(name);
     return strchr(name, '.') == NULL && strncasecmp(full, name, size) == 0 && full[size] == '.' &&
-           strspn(name, "0123456789") < size; // no part of an address
+           strspn(name, "0123456789") < size; // not the start of an IP address
 }
 
-// Its line in the hostfile. False: it is not there.
+// Finds the agent's line in the hostfile. Returns false if there is a hostfile without it.
 static bool find_host(const struct places *p, const char *hostname, const char *ip,
                       size_t *ret_host)
 {
@@ -112,7 +112,7 @@ static bool find_host(const struct places *p, const char *hostname, const char *
     return p->needs.host_count == 0 || best < p->needs.host_count;
 }
 
-// NULL: the hostfile does not name it.
+// Finds or adds the offer's agent. Returns NULL if the hostfile doesn't name it.
 static struct place *find_place(struct places *p, const Mesos__V1__Offer *offer)
 {
     LIST_FOREACH (&p->agents, struct place, link, place) {
@@ -205,7 +205,7 @@ size_t places_offer_ids(const struct places *p, struct arena *arena, Mesos__V1__
     return count;
 }
 
-// What a host of the hostfile may still take, whose agents may be several.
+// Makes an array of each hostfile line's rank limit. Several agents on one host share it.
 static int64_t *make_budgets(const struct places *p)
 {
     int64_t *budgets = mem_calloc(p->needs.host_count + 1, sizeof(*budgets));
@@ -263,7 +263,7 @@ void places_forget(struct places *p)
         place->last_room = place->room;
 }
 
-// As the hostfile says; else those with the most room first, and always in the same order.
+// Sorts by hostfile order, then by most room. Names break ties, so the order is repeatable.
 static int compare_places(const void *a, const void *b)
 {
     const struct place *x = *(struct place *const *)a;

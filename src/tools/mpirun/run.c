@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The run of a job; the picture of its states is in job.h. Whatever ends it, all that was started
-// ends with it: mpiexec is our child and gets SIGTERM when we die, its proxies end without it, and
-// the last call to the master takes down what is left on the agents.
+// The state machine of a job; job.h has the diagram. Nothing outlives the job. mpiexec is our child
+// and gets SIGTERM when we die, and its proxies exit without it. TEARDOWN removes whatever is left
+// on the agents.
 
 #include <errno.h>
 #include <fcntl.h>
@@ -21,9 +21,8 @@
 #include "model/task_state.h"
 #include "mpirun/job.h"
 
-// Offers are kept for as long as others may still come, or, if the rest was seen before, may come
-// back. These times are drawn, so that of two jobs that each keep what the other needs one gives
-// way first.
+// Offers are held briefly in case more arrive, and longer if earlier offers showed enough room. The
+// times are random, so that of two jobs that block each other, one gives way first.
 #define KEEP_FEW_NS NS_PER_S
 #define KEEP_MIN_NS (2 * NS_PER_S)
 #define KEEP_MAX_NS (5 * NS_PER_S)
@@ -32,10 +31,10 @@
 #define PAUSE_MIN_NS NS_PER_S
 #define PAUSE_MAX_NS (5 * NS_PER_S)
 #define BEGIN_MAX_NS (45 * NS_PER_S)    // fetchers give up after a minute
-#define LOSS_PATIENCE_NS (3 * NS_PER_S) // mpiexec may see by itself that a place is lost
-#define STOP_PATIENCE_NS (5 * NS_PER_S) // until it is killed
+#define LOSS_PATIENCE_NS (3 * NS_PER_S) // time for mpiexec to notice a lost place itself
+#define STOP_PATIENCE_NS (5 * NS_PER_S) // until mpiexec gets SIGKILL
 #define EXIT_PATIENCE_NS (5 * NS_PER_S)
-#define REST_PATIENCE_NS (10 * NS_PER_S) // ranks that end well do so at about the same time
+#define REST_PATIENCE_NS (10 * NS_PER_S) // successful ranks end within this of each other
 
 void job_say(const char *format, ...)
 {
@@ -89,11 +88,11 @@ static void tell_loss(struct job *job)
     job->is_loss_told = true;
 }
 
-// mpiexec has ended, and what its places say of it is known.
+// Ends the job after mpiexec has exited and the places' final states are known.
 static void finish(struct job *job)
 {
     bool is_explained = job->signal != 0 || (job->loss != NULL && job->is_loss_usual);
-    if (job->loss != NULL && !is_explained) // Open MPI 5 says 0 also then
+    if (job->loss != NULL && !is_explained) // Open MPI 5 exits with 0 even then
         tell_loss(job);
     if (job->signal != 0)
         end(job, 128 + job->signal);
@@ -119,14 +118,14 @@ static void on_mpiexec_exit(void *ctx, pid_t pid, int status)
         job_say("mpiexec was ended by signal %d (%s)", WTERMSIG(status),
                 strsignal(WTERMSIG(status)));
     } else if (job->signal == 0 && job->code != 0 && job->loss == NULL && has_open_places(job)) {
-        // It may have seen that an agent is lost before the master tells us.
+        // mpiexec may notice a lost agent before the master tells us. Wait for the reason.
         env_timer_set(job->env, &job->stop_timer, LOSS_PATIENCE_NS);
         return;
     }
     finish(job);
 }
 
-// Ends mpiexec: first by its own means, which end the ranks, then in any case.
+// Signals mpiexec, so that it ends the ranks. The timer kills it later.
 static void stop_mpiexec(struct job *job, int signal)
 {
     if (job->mpiexec > 0 && signal != 0)
@@ -152,8 +151,8 @@ static void run_stop(struct timer *timer, struct instant now)
     }
 }
 
-// Whether ^C has reached mpiexec as well, which has the terminal together with us, also where input
-// comes from a file. It takes a second one for an order to let the ranks alone.
+// Returns true if ^C reached mpiexec too, because it shares our terminal. Then don't forward it:
+// mpiexec takes a second SIGINT as an order to exit without ending the ranks.
 static bool is_from_terminal(int signal)
 {
     AUTO_CLOSE int terminal = open("/dev/tty", O_RDONLY | O_NOCTTY | O_CLOEXEC);
@@ -284,17 +283,12 @@ static void on_place_gone(void *ctx, size_t i)
     job->seats[i].is_here = false; // an update will say why
 }
 
-static int on_launch(void *ctx, const char *label, const char *command, const char **ret_why)
-{
-    return job_launch(CHECK_CAST(job, JOB_MAGIC, ctx), label, command, ret_why);
-}
-
 static void run_begin(struct timer *timer, struct instant now)
 {
     (void)now;
     struct job *job = CONTAINER_OF(timer, struct job, begin_timer);
     for (size_t i = 0; i < job->seat_count && job->phase == JOB_BEGINNING; i++) {
-        // One that brings files over has as long as its own limits allow.
+        // An agent that is downloading the files is bound only by its own timeouts.
         if (!serve_has_come(job->serve, i)) {
             job_say("the agent on %s did not come for its order at %s (--ip sets that address); "
                     "trying again",
@@ -306,7 +300,7 @@ static void run_begin(struct timer *timer, struct instant now)
 
 static void try_to_begin(struct job *job)
 {
-    static const struct serve_callbacks callbacks = {on_place, on_place_gone, on_launch};
+    static const struct serve_callbacks callbacks = {on_place, on_place_gone, job_launch};
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     struct place **chosen;
     size_t count = places_choose(job->places, arena, &chosen);
@@ -330,7 +324,7 @@ static void try_to_begin(struct job *job)
     }
     bool is_promising = places_last_room(job->places) >= job->ranks;
     if (is_promising && !job->has_revived) {
-        // What went back before may still be free.
+        // The offers that we declined earlier may still be free.
         job->has_revived = true;
         scheduler_call(job->scheduler, MESOS__V1__SCHEDULER__CALL__TYPE__REVIVE);
         env_timer_set(job->env, &job->keep_timer, draw(KEEP_MIN_NS, KEEP_MAX_NS));
@@ -352,24 +346,19 @@ static void on_offers(struct job *job, const Mesos__V1__Scheduler__Event__Offers
 
 // ---- updates ----
 
-// Bringing files along is a part of an executor's start, for which agents have a limit.
-static const char *find_beginning_advice(const struct job *job, const char *message)
-{
-    bool is_slow = job->files->count > 0 && strstr(message, "did not register") != NULL;
-    return is_slow ? "; the files were not there in time, for which agents have "
-                     "--executor_registration_timeout"
-                   : "";
-}
-
-// A place ended before all had begun. Others may have taken it; what failed would fail again.
+// Handles a place that ended during BEGINNING. A loss is retried; a failure would only repeat.
 static void lose_beginning(struct job *job, const struct seat *seat,
                            const Mesos__V1__TaskStatus *status)
 {
     const char *message = status->message != NULL ? status->message : "";
     if (status->state == MESOS__V1__TASK_STATE__TASK_FAILED ||
         status->state == MESOS__V1__TASK_STATE__TASK_ERROR) {
+        // Copying the files counts against the executor's registration timeout.
+        bool is_slow = job->files->count > 0 && strstr(message, "did not register") != NULL;
         job_say("the agent on %s could not begin: %s%s", seat->hostname, message,
-                find_beginning_advice(job, message));
+                is_slow ? "; the files were not there in time, for which agents have "
+                          "--executor_registration_timeout"
+                        : "");
         end(job, EXIT_FAILURE);
         return;
     }
@@ -378,7 +367,7 @@ static void lose_beginning(struct job *job, const struct seat *seat,
     pause_job(job);
 }
 
-// The proxy was there, and ended by itself.
+// Returns true if the proxy started and exited by itself. 126 and 127 mean that it didn't start.
 static bool is_usual_end(const Mesos__V1__TaskStatus *status)
 {
     const char *message = status->message != NULL ? status->message : "";
@@ -386,7 +375,7 @@ static bool is_usual_end(const Mesos__V1__TaskStatus *status)
            strstr(message, "status 127") == NULL;
 }
 
-// A proxy that ended by itself has told mpiexec why; else a line of ours does.
+// Records why a running place ended. It is printed unless the proxy told mpiexec itself.
 static void lose_running(struct job *job, const struct seat *seat,
                          const Mesos__V1__TaskStatus *status)
 {
@@ -420,7 +409,8 @@ static void on_update(struct job *job, const Mesos__V1__TaskStatus *status)
     struct seat *seat = &job->seats[i];
     bool is_good = status->state == MESOS__V1__TASK_STATE__TASK_FINISHED;
     seat->has_ended = true;
-    // A proxy that ended by itself has told mpiexec what it has to tell; this would hide it.
+    // If the proxy exited by itself, its launcher exits with 0. An error would hide mpiexec's own
+    // report.
     serve_end_launch(job->serve, i, is_good || is_usual_end(status) ? 0 : EXIT_FAILURE);
     if (job->phase == JOB_BEGINNING)
         lose_beginning(job, seat, status);
@@ -434,9 +424,9 @@ static void on_update(struct job *job, const Mesos__V1__TaskStatus *status)
         finish(job);
 }
 
-// MPICH 4.2 may take ranks that were killed for ranks that ended well, where an agent had several
-// of them. The others then wait for ever, and nobody but the user can tell that from ranks that
-// still have something to do.
+// Warns if some places ended and others go on. MPICH 4.2 may mistake killed ranks for finished ones
+// on an agent with several ranks. The others then wait forever, and only the user can tell that
+// from ranks that are still working.
 static void run_rest(struct timer *timer, struct instant now)
 {
     (void)now;
@@ -451,7 +441,7 @@ static void run_rest(struct timer *timer, struct instant now)
                     job->seats[i].hostname);
 }
 
-// Another master may know nothing of the tasks, or how they ended meanwhile.
+// Reconciles after a subscription: a new master may not know the tasks, or they may have ended.
 static void ask_after_tasks(struct job *job)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
@@ -469,9 +459,8 @@ static void ask_after_tasks(struct job *job)
         task->agent_id->value = arena_strdup(arena, job->seats[i].agent_id);
         body.tasks[body.n_tasks++] = task;
     }
-    if (body.n_tasks == 0)
-        return;
-    scheduler_reconcile(job->scheduler, &body);
+    if (body.n_tasks > 0)
+        scheduler_reconcile(job->scheduler, &body);
 }
 
 // ---- the master ----
@@ -504,7 +493,7 @@ static void on_event(void *ctx, const Mesos__V1__Scheduler__Event *event)
 static void on_disconnected(void *ctx, const struct error *why)
 {
     struct job *job = CHECK_CAST(job, JOB_MAGIC, ctx);
-    places_drop_all(job->places); // void with the subscription
+    places_drop_all(job->places); // offers are void after a disconnect
     env_timer_cancel(job->env, &job->keep_timer);
     if (job->phase == JOB_ENDING) {
         env_stop(job->env, job->status);
@@ -533,7 +522,7 @@ static void on_call_refused(void *ctx, Mesos__V1__Scheduler__Call__Type type, in
     end(job, EXIT_FAILURE);
 }
 
-// ---- the whole ----
+// ---- set-up ----
 
 static int make_framework(const struct mpirun_options *o, struct arena *arena,
                           Mesos__V1__FrameworkInfo **ret_info, struct error *err)

@@ -20,17 +20,17 @@
 #define SERVE_MAGIC UINT32_C(0x4d505356)
 #define TEXT_TYPE "text/plain; charset=utf-8"
 
-// A fetcher gives up on a download that stands still for a minute. What waits gets a comment of the
-// shell now and then.
+// A fetcher gives up on a download that stalls for a minute. So a waiting agent gets a shell
+// comment every 15 seconds.
 #define NEWS_NS (15 * NS_PER_S)
 #define NEWS "# The ranks begin when all agents are there, and have their files.\n"
 
 enum { KEY_SIZE = 16, URI_IP_SIZE = 64 };
 
 struct waiting {
-    struct http_stream *order;   // to the agent; NULL: it is not there, or has it
-    struct http_request *launch; // of the launcher
-    bool has_come;               // for whatever
+    struct http_stream *order;   // the agent's open request for its script, or NULL
+    struct http_request *launch; // the launcher's open request, or NULL
+    bool has_come;               // the agent has made some request
 };
 
 struct serve {
@@ -73,7 +73,7 @@ static void run_news(struct timer *timer, struct instant now)
 
 static void answer_order(struct serve *s, struct http_request *r, size_t place)
 {
-    if (s->places[place].order != NULL) { // the same agent, once more
+    if (s->places[place].order != NULL) { // a duplicate request
         http_respond_text(r, 409, "Somebody waits for it already");
         return;
     }
@@ -188,16 +188,6 @@ void serve_end_launch(struct serve *s, size_t place, int status)
 
 // ---- the two sockets ----
 
-static int listen_for_agents(struct serve *s, const char *ip, struct error *err)
-{
-    int r = http_server_listen(s->agents, ip, 0, err);
-    if (r < 0)
-        return r;
-    const char *form = strchr(ip, ':') == NULL ? "http://%s:%u/%s" : "http://[%s]:%u/%s";
-    snprintf(s->base, sizeof(s->base), form, ip, http_server_port(s->agents), s->key);
-    return 0;
-}
-
 static int listen_for_launchers(struct serve *s, const char *path, struct error *err)
 {
     struct sockaddr_un address = {.sun_family = AF_UNIX};
@@ -214,7 +204,7 @@ int serve_new(struct env *env, const struct serve_options *options,
               const struct serve_callbacks *callbacks, void *ctx, struct serve **ret_serve,
               struct error *err)
 {
-    // The agents' fetchers speak plainly, whatever the settings of TLS say for the master.
+    // The agents' fetchers use plain HTTP here, even if the master uses TLS.
     static const struct http_options http = {.is_plain = true};
     struct serve *s = mem_zalloc(sizeof(*s));
     s->magic = SERVE_MAGIC;
@@ -234,13 +224,15 @@ int serve_new(struct env *env, const struct serve_options *options,
     if (r == 0)
         r = http_server_new(env, &http, handle_launcher, s, &s->launchers, err);
     if (r == 0)
-        r = listen_for_agents(s, options->ip, err);
+        r = http_server_listen(s->agents, options->ip, 0, err);
     if (r == 0)
         r = listen_for_launchers(s, options->socket_path, err);
     if (r < 0) {
         serve_free(s);
         return r;
     }
+    const char *form = strchr(options->ip, ':') == NULL ? "http://%s:%u/%s" : "http://[%s]:%u/%s";
+    snprintf(s->base, sizeof(s->base), form, options->ip, http_server_port(s->agents), s->key);
     *ret_serve = s;
     return 0;
 }
@@ -250,7 +242,7 @@ struct serve *serve_free(struct serve *s)
     if (s == NULL)
         return NULL;
     env_timer_cancel(s->env, &s->news_timer);
-    s->place_count = 0; // nobody is told of connections that go now
+    s->place_count = 0; // no callbacks for the connections closed below
     s->agents = http_server_free(s->agents);
     s->launchers = http_server_free(s->launchers);
     mem_free(s->places);

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What mesos-mpirun answers while a job begins. To the agents, at a port: each fetches the order of
-// its place, and the files that are brought along. The answer with the order waits, so that no
-// place does anything before all are there. To the launchers (launcher.c), at a domain socket: each
-// hands over the command of a place and hears how that ended.
+// mesos-mpirun's two HTTP servers. Over TCP, each agent fetches the copied files and its script
+// (its "order"). The script is held back until all agents have asked. Over a Unix socket, each
+// launcher (launcher.c) submits a place's command and waits for its exit status.
 
 #pragma once
 
@@ -16,16 +15,16 @@
 struct serve;
 
 struct serve_callbacks {
-    // An agent has come for the order of this place; it waits for serve_give_order.
+    // The agent of this place asked for its script, and waits for serve_give_order.
     void (*on_place)(void *ctx, size_t place);
-    // It went without it.
+    // That agent disconnected before it got the script.
     void (*on_place_gone)(void *ctx, size_t place);
-    // mpiexec wants this command of the shell to run at the place with that label. Returns the
-    // place, which hears by serve_end_launch when it ended; -1 with `ret_why`: it cannot be.
+    // mpiexec wants to run a shell command on the place with this label. Returns the place's index,
+    // or -1 with `ret_why`. The launcher then waits for serve_end_launch.
     int (*on_launch)(void *ctx, const char *label, const char *command, const char **ret_why);
 };
 
-// `key` is what the agents' addresses have in them, and nobody else knows.
+// The agents' URLs contain a random key, so that nobody else can fetch from them.
 struct serve_options {
     const char *ip;
     const char *socket_path;
@@ -37,12 +36,12 @@ int serve_new(struct env *env, const struct serve_options *options,
               struct error *err);
 struct serve *serve_free(struct serve *serve); // NULL is fine; returns NULL
 
-// Where the agent of a place finds its order, and a file.
+// These write the URL of a place's script, and of one of its files.
 void serve_put_order_uri(const struct serve *serve, size_t place, struct buf *out);
 void serve_put_file_uri(const struct serve *serve, size_t place, size_t file, struct buf *out);
-// Whether it has asked for either.
+// Returns true once the place's agent has requested either.
 bool serve_has_come(const struct serve *serve, size_t place);
 
 void serve_give_order(struct serve *serve, size_t place, const char *script);
-// Nothing happens if nobody waits for it.
+// Sends the exit status to the place's launcher, if one is waiting.
 void serve_end_launch(struct serve *serve, size_t place, int status);
