@@ -13,8 +13,8 @@
 #include "base/mem.h"
 
 enum {
-    ANSWER_SIZE_MAX = 64 * 1024, // what is more is not read
-    END_PATIENCE_S = 2,          // with a thread that looks for a name
+    ANSWER_SIZE_MAX = 64 * 1024, // the rest of a longer body is not read
+    END_PATIENCE_S = 2,          // how long asker_free waits for a stuck name lookup
 };
 
 // A question that is under way.
@@ -31,7 +31,7 @@ struct asker {
     pthread_t thread;
     CURLM *multi;
     size_t under_way_max;
-    size_t under_way; // the thread's own, as the list
+    size_t under_way; // this and `asking` belong to the thread
     struct list asking;
     pthread_mutex_t lock; // guards what follows
     struct list orders, answers;
@@ -54,7 +54,7 @@ int asker_check_url(const char *url, struct error *err)
                               code != CURLUE_OK ? curl_url_strerror(code) : "");
 }
 
-// A question belongs to the thread while it is asked, and to whoever holds the lock in a list.
+// A running question belongs to the thread. One in `orders` or `answers` is guarded by the lock.
 static void free_question(struct question *q)
 {
     list_remove(&q->link);
@@ -91,7 +91,7 @@ static size_t take_answer(char *data, size_t size, size_t count, void *ctx)
 
 static void put_body(const struct question *q, struct asking *under)
 {
-    // Without "Expect", after which long ones would wait for a word of the peer.
+    // Suppress "Expect: 100-continue", which would delay large bodies.
     under->headers = curl_slist_append(NULL, "Content-Type: application/json");
     under->headers = curl_slist_append(under->headers, "Expect:");
     curl_easy_setopt(under->curl, CURLOPT_HTTPHEADER, under->headers);
@@ -110,8 +110,8 @@ static void begin(struct asker *asker, struct question *q)
     curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, take_answer);
     curl_easy_setopt(curl, CURLOPT_WRITEDATA, q);
     curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
-    curl_easy_setopt(curl, CURLOPT_QUICK_EXIT, 1L); // waits for no name service when time is over
-    curl_easy_setopt(curl, CURLOPT_PROXY, "");      // the way is the one that the peer's users have
+    curl_easy_setopt(curl, CURLOPT_QUICK_EXIT, 1L); // don't wait for a lookup after a timeout
+    curl_easy_setopt(curl, CURLOPT_PROXY, "");      // ignore proxies in the environment
     curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https");
     if (q->takes_any_peer) {
         curl_easy_setopt(curl, CURLOPT_SSL_VERIFYPEER, 0L);
@@ -136,8 +136,8 @@ static void finish(struct asker *asker, struct question *q, CURLcode result)
     const char *type = NULL;
     curl_easy_getinfo(under->curl, CURLINFO_RESPONSE_CODE, &status);
     curl_easy_getinfo(under->curl, CURLINFO_CONTENT_TYPE, &type);
-    // An answer that is too long was given up, after a good beginning; and many servers close a
-    // connection without TLS' farewell.
+    // Two errors after the status line still count as a response: we stopped reading a long body,
+    // or the server closed the connection without TLS' close_notify, as many do.
     if (result == CURLE_OK ||
         ((result == CURLE_WRITE_ERROR || result == CURLE_RECV_ERROR) && status > 0)) {
         q->status = q->is_connection ? 200 : (int)status;
@@ -160,7 +160,7 @@ static void finish(struct asker *asker, struct question *q, CURLcode result)
     pthread_mutex_unlock(&asker->lock);
 }
 
-// False: it is over.
+// Starts waiting questions, up to the limit. Returns false when the asker is being freed.
 static bool take_orders(struct asker *asker)
 {
     struct list orders;
@@ -277,7 +277,7 @@ struct asker *asker_free(struct asker *asker)
     until.tv_sec += END_PATIENCE_S;
     if (pthread_timedjoin_np(asker->thread, NULL, &until) != 0) {
         log_warning("A name service does not answer: a question is left behind");
-        return NULL; // the program ends; what the thread has goes with it
+        return NULL; // the program is exiting, so leak what the thread holds
     }
     free_questions(&asker->orders);
     free_questions(&asker->answers);

@@ -1,8 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Questions over HTTP, asked by libcurl on a thread: names, handshakes and slow peers are no matter
-// of the loop. So many are under way at a time; the others wait, and their time begins when they
-// are asked. Each asker has a thread of its own, so that who waits for one holds up no other.
+// HTTP requests to peers outside the cluster: health checks of tasks, and events for subscribers.
+// libcurl runs them on a thread, so name lookups, handshakes and slow peers don't block the loop.
+// Each asker has its own thread and a limit of concurrent requests. Further requests wait, and
+// their timeout starts when they are sent.
+//
+// net/http_client.h is not used here, because it is made for Mesos' own daemons. It rejects sloppy
+// responses that users' servers send, such as headers with bare newlines, and it applies the
+// cluster's TLS settings to every peer.
 
 #pragma once
 
@@ -15,30 +20,31 @@
 #include "base/list.h"
 #include "env/env.h"
 
-// Whoever asks fills in the first part, of which all texts are from mem_alloc and go with it.
+// A request and its result. The caller fills in the members up to `timeout_ns`. The strings are
+// from mem_alloc, and are freed with the question.
 struct question {
     struct list link;
-    char *id; // by which the answer is known
+    char *id; // the caller's key for the result
     char *url;
     struct buf body;      // JSON, to be POSTed; empty: it is a GET
-    bool is_connection;   // which is all that is wanted
-    bool is_ipv6;         // by that only
-    bool takes_any_peer;  // certificates are not looked at
-    int64_t timeout_ns;   // for all of it
-    int status;           // the answer's; 0: there was none, and `answer` says why
-    char *type;           // of `answer`; NULL: not known
-    struct buf answer;    // the beginning of a long one
-    bool is_late;         // likewise, since its time was over
-    struct asking *under; // the thread's own
+    bool is_connection;   // only connect; send no request
+    bool is_ipv6;         // use IPv6 only
+    bool takes_any_peer;  // don't verify the certificate
+    int64_t timeout_ns;   // for the whole request
+    int status;           // HTTP status; 0: no response, and `answer` says why
+    char *type;           // Content-Type of `answer`, or NULL
+    struct buf answer;    // the body; a long one is cut
+    bool is_late;         // there was no response because of the timeout
+    struct asking *under; // private to the thread
 };
 
 struct asker;
 
-// Of http or https, with a host. -EINVAL: it is none.
+// Returns -EINVAL unless `url` is an http or https URL with a host.
 int asker_check_url(const char *url, struct error *err);
 
-// `on_answer` is called on the loop, and may take what it wants out of the question.
+// `on_answer` runs on the loop, and may take members out of the question.
 struct asker *asker_new(struct env *env, size_t under_way_max,
                         void (*on_answer)(void *ctx, struct question *question), void *ctx);
-void asker_ask(struct asker *asker, struct question *question); // from mem_zalloc; it is taken
-struct asker *asker_free(struct asker *asker); // what was not answered goes; NULL is fine
+void asker_ask(struct asker *asker, struct question *question); // takes `question`, from mem_zalloc
+struct asker *asker_free(struct asker *asker); // drops pending questions; NULL is fine

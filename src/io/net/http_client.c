@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The HTTP client: calls wait in a queue, and one at a time is being answered. Behind it others may
-// have been sent already, if the client was told to (http_client_pipeline) and the connection has
-// proved that it stays open. A connection that was used before and that the peer closes before any
-// byte of the answer was merely stale: the call is sent once more on a new one, if nothing else was
-// under way when it was sent. Callbacks may do anything, also free the client: its memory goes at
-// the turn's end.
+// The HTTP client. Calls wait in a queue, and the "current" one is being answered. With
+// http_client_pipeline, more calls are sent behind it once the connection has proved persistent. If
+// the peer closes a reused connection before any byte of the response, the call is retried once on
+// a new connection, unless it was pipelined. Callbacks may free the client; its memory is released
+// at the end of the turn.
 
 #include "net/http_client.h"
 
@@ -27,7 +26,7 @@ struct http_call {
     uint32_t magic;
     bool is_head;
     bool sent;     // its request is with the transport
-    bool answered; // a byte of the answer came
+    bool answered; // a byte of the response has arrived
     bool sent_again;
     bool sent_behind; // others were under way when it was sent
     bool lost;        // it was sent, and the connection broke: it ends at the turn's end
@@ -36,7 +35,7 @@ struct http_call {
     struct buf request; // head and body
     struct http_call_callbacks callbacks;
     void *ctx;
-    struct timer timer; // until the answer's head, or until the peer was silent for too long
+    struct timer timer; // timeout for the response's head
     int64_t timeout_ns;
 };
 
@@ -55,7 +54,7 @@ struct http_client {
     size_t behind_count;
     size_t under_way_max; // calls that are sent and not answered, at most
     struct list calls;    // not sent
-    int64_t heard_at;     // when a part of an answer came last, but for unfinished heads
+    int64_t heard_at;     // when a whole head or body data last arrived
     struct answer_reader answer;
     struct env_hook hook;
 };
@@ -74,8 +73,8 @@ static void call_free(struct http_call *call)
     mem_free(call);
 }
 
-// Those behind the current call go back to the front of the queue: to be sent on another
-// connection, or, when the peer may have seen them, to end without an answer.
+// Moves the pipelined calls back to the front of the queue. They are sent again on a new
+// connection, unless `lost` says that the peer may have seen them; then they fail.
 static void put_back(struct http_client *c, bool lost)
 {
     while (!list_is_empty(&c->behind)) {
@@ -134,7 +133,7 @@ static void send_current(struct http_client *c)
     transport_write(c->transport, call->request.data, call->request.size);
 }
 
-// Sends what may follow the current call.
+// Pipelines further calls behind the current one.
 static void send_behind(struct http_client *c)
 {
     while (c->reused && c->behind_count + 1 < c->under_way_max && !list_is_empty(&c->calls)) {
@@ -150,7 +149,7 @@ static void send_behind(struct http_client *c)
     }
 }
 
-// Ends those that were under way when a connection broke. The client may be dead after it.
+// Fails the calls that were in flight when the connection broke. A callback may free the client.
 static void end_lost(struct http_client *c)
 {
     while (!c->dead && c->current == NULL && !list_is_empty(&c->calls)) {
@@ -186,7 +185,7 @@ static void advance(struct http_client *c)
     }
 }
 
-// The next call whose request is with the peer already.
+// Makes the first pipelined call the current one.
 static void promote(struct http_client *c)
 {
     if (c->behind_count == 0)
@@ -241,8 +240,7 @@ static const struct answer_callbacks client_answer_callbacks = {
     .on_data = on_answer_data,
 };
 
-// What the answer to the current call has come to; the call may be gone after it, and the client
-// dead.
+// Acts on the parser's result for the current call. A callback may free the call and the client.
 static void settle(struct http_client *c, enum answer_result result, bool nothing_left)
 {
     switch (result) {
@@ -252,7 +250,7 @@ static void settle(struct http_client *c, enum answer_result result, bool nothin
     case ANSWER_IS_WHOLE: {
         struct http_call *call = TAKE_PTR(c->current);
         if (!c->answer.keep_alive)
-            put_back(c, false); // the peer has not looked at what came behind
+            put_back(c, false); // the peer has not read the pipelined calls
         bool stays = c->answer.keep_alive && c->answer.parser.status_code != 101 &&
                      (nothing_left || c->behind_count > 0);
         if (stays) {
@@ -272,7 +270,7 @@ static void settle(struct http_client *c, enum answer_result result, bool nothin
     }
 }
 
-// ---- what the transport tells ----
+// ---- the transport's callbacks ----
 
 static void on_connect(void *ctx, const struct error *err)
 {
@@ -400,7 +398,7 @@ static void on_call_timer(struct timer *timer, struct instant now)
     struct http_client *c = call->client;
     struct error err;
     if (now.mono - c->heard_at < call->timeout_ns) {
-        // The peer answers others: this one has to wait for its turn.
+        // The peer is still answering earlier calls, so extend the timeout.
         env_timer_set(c->env, &call->timer, call->timeout_ns - (now.mono - c->heard_at));
         return;
     }
@@ -408,7 +406,7 @@ static void on_call_timer(struct timer *timer, struct instant now)
     if (call->sent) {
         drop_connection(c);
         if (c->current != NULL && c->current != call) {
-            // It was answered too late for those behind it.
+            // The current call was too slow for the one behind it, and loses its connection too.
             struct http_call *before = TAKE_PTR(c->current);
             before->lost = true;
             list_prepend(&c->calls, &before->link);

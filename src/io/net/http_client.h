@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A small HTTP/1.1 client towards a Mesos API: one connection, requests one after another, answers
-// whole or streamed. (The rest of the world is reached with libcurl, see
-// src/io/container/fetcher.h.)
+// A small HTTP/1.1 client for Mesos' own APIs. It has one connection, sends requests in order, and
+// streams the responses. Other servers are reached with libcurl, which tolerates more.
 
 #pragma once
 
@@ -23,33 +22,32 @@ struct http_call_options {
     size_t header_count;
     const void *body; // copied
     size_t body_size;
-    // To the answer's head, of a peer that is silent: it begins anew while answers to earlier calls
-    // come. 0: 30 s.
+    // Timeout until the response's head; 0: 30 s. It restarts while responses to earlier calls are
+    // arriving.
     int64_t timeout_ns;
 };
 
 struct http_call_callbacks {
-    // The head. Header values are valid during the call.
+    // The response's head has arrived. Header values are valid during the call.
     void (*on_head)(void *ctx, struct http_call *call, int status);
     // Body bytes as they arrive, chunk framing removed.
     void (*on_data)(void *ctx, struct http_call *call, const void *data, size_t size);
-    // The last callback: err is NULL when the answer ended as it should. The call is gone after it.
+    // The last callback; the call is freed after it. `err` is NULL if the response was complete.
     void (*on_end)(void *ctx, struct http_call *call, const struct error *err);
 };
 
-// Connects when the first call is made, again when the connection was lost. ip or host name.
+// Connects at the first call, and reconnects when needed. `host` is an IP address or a name.
 struct http_client *http_client_new(struct env *env, const char *host, uint16_t port);
-// Before the first call: its connections are not encrypted, whatever the settings of the process
-// say.
+// Turns TLS off for this client, whatever the process' settings are. Call it before the first send.
 void http_client_speak_plainly(struct http_client *c);
-// Up to `under_way_max` calls (1 until then) are sent without waiting for the answers of those
-// before them, on a connection that has answered once. When it breaks, those that were sent end
-// with an error: what the peer has done of them is unknown.
+// Enables pipelining: up to `under_way_max` calls (by default 1) may be in flight, once the
+// connection has delivered a response. If it breaks, the calls in flight fail, and the peer may or
+// may not have handled them.
 void http_client_pipeline(struct http_client *c, size_t under_way_max);
 struct http_client *http_client_free(struct http_client *c); // running calls end without callback
 struct http_call *http_client_send(struct http_client *c, const struct http_call_options *options,
                                    const struct http_call_callbacks *callbacks, void *ctx);
-// Reads no more of the connection until it is told to again: what the peer sends waits with it.
+// Stops or resumes reading from the connection, so that TCP slows the peer down.
 void http_client_pause(struct http_client *c, bool is_paused);
 const char *http_call_header(const struct http_call *call, const char *name); // in on_head
 void http_call_cancel(struct http_call *call);                                // no further callback
