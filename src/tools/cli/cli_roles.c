@@ -106,24 +106,27 @@ static int run_quota_set(struct cli *cli, struct error *err)
 {
     struct arena *arena = cli->arena;
     Mesos__V1__Resource **guarantees, **limits;
+    size_t guarantee_count, limit_count;
     quota_message config = MESOS__V1__QUOTA__QUOTA_CONFIG__INIT;
     config.role = cli->words[0];
     if (!cli_has_flag(cli, "guarantee") && !cli_has_flag(cli, "limit"))
         return error_set(err, CLI_ERROR_USAGE, "Neither --guarantee nor --limit is given");
-    int r = read_amounts(cli, "guarantee", &guarantees, &config.n_guarantees, err);
+    int r = read_amounts(cli, "guarantee", &guarantees, &guarantee_count, err);
     if (r == 0)
-        r = read_amounts(cli, "limit", &limits, &config.n_limits, err);
+        r = read_amounts(cli, "limit", &limits, &limit_count, err);
     if (r != 0)
         return r;
-    config.guarantees = arena_calloc(arena, config.n_guarantees + 1, sizeof(config.guarantees[0]));
-    for (size_t i = 0; i < config.n_guarantees; i++) {
+    config.n_guarantees = guarantee_count;
+    config.guarantees = arena_calloc(arena, guarantee_count + 1, sizeof(config.guarantees[0]));
+    for (size_t i = 0; i < guarantee_count; i++) {
         config.guarantees[i] = WIRE_NEW(arena, Mesos__V1__Quota__QuotaConfig__GuaranteesEntry,
                                         mesos__v1__quota__quota_config__guarantees_entry);
         config.guarantees[i]->key = guarantees[i]->name;
         config.guarantees[i]->value = guarantees[i]->scalar;
     }
-    config.limits = arena_calloc(arena, config.n_limits + 1, sizeof(config.limits[0]));
-    for (size_t i = 0; i < config.n_limits; i++) {
+    config.n_limits = limit_count;
+    config.limits = arena_calloc(arena, limit_count + 1, sizeof(config.limits[0]));
+    for (size_t i = 0; i < limit_count; i++) {
         config.limits[i] = WIRE_NEW(arena, Mesos__V1__Quota__QuotaConfig__LimitsEntry,
                                     mesos__v1__quota__quota_config__limits_entry);
         config.limits[i]->key = limits[i]->name;
