@@ -10,7 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "api/safety.h"
+#include "api/daemon_flags.h"
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "agentd/v1.h"
-#include "api/safety.h"
+#include "api/daemon_flags.h"
 #include "base/check.h"
 #include "base/fd.h"
 #include "base/log.h"

@@ -72,3 +72,5 @@ bool daemon_flags_is_given(const struct flag_table tables[DAEMON_TABLE_COUNT], c
 // --domain as a message in the arena; NULL: none.
 int daemon_flags_domain(const struct daemon_flags *flags, struct arena *arena,
                         Mesos__V1__DomainInfo **ret_domain, struct error *err);
+// Warns that everybody who reaches this address may do everything. Silent for the loopback.
+void api_warn_open(const char *ip, uint16_t port);

@@ -9,10 +9,13 @@
 
 #include "api/router.h"
 
+#include <errno.h>
 #include <string.h>
 
 #include "base/check.h"
 #include "base/mem.h"
+#include "proto/firewall.pb-c.h"
+#include "wire/wire.h"
 
 // No route has a longer path. The limit saves a lookup for each part of a very long path.
 enum { PATH_SIZE_MAX = 100 };
@@ -180,6 +183,29 @@ void api_router_disable(struct api_router *router, const char *path)
         map_put(&router->disabled, path, router);
 }
 
+int api_router_set_firewall(struct api_router *router, const char *rules, struct error *err)
+{
+    if (rules == NULL)
+        return 0;
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    ProtobufCMessage *message;
+    int r =
+        wire_json_decode(&meseta__firewall__descriptor, arena, rules, strlen(rules), &message, err);
+    if (r < 0)
+        return error_wrap(err, r, "Flag 'firewall_rules'");
+    const Meseta__Firewall *firewall = (const Meseta__Firewall *)(void *)message;
+    if (firewall->disabled_endpoints == NULL)
+        return error_set(err, -EINVAL, "Flag 'firewall_rules': expecting 'disabled_endpoints'");
+    for (size_t i = 0; i < firewall->disabled_endpoints->n_paths; i++) {
+        const char *path = firewall->disabled_endpoints->paths[i];
+        if (path[0] != '/')
+            return error_set(err, -EINVAL,
+                             "Flag 'firewall_rules': the path '%s' begins with no '/'", path);
+        api_router_disable(router, path);
+    }
+    return 0;
+}
+
 // Responds with 403 if a foreign page in a browser tries to change something.
 static bool require_own_page(const struct api_router *router, const struct entry *entry,
                              struct http_request *r)
@@ -257,15 +283,6 @@ static bool require_own_reader(const struct api_router *router, struct http_requ
     return false;
 }
 
-static void allow_reader(const struct api_router *router, struct http_request *r)
-{
-    const char *origin = http_get_header(r, "Origin");
-    if (origin == NULL || check_reader(router, r, NULL) < 0)
-        return;
-    http_add_answer_header(r, "Access-Control-Allow-Origin", origin);
-    http_add_answer_header(r, "Vary", "Origin");
-}
-
 // Returns false if the login was refused, or is still being verified.
 static bool find_principal(struct api_router *router, const struct entry *entry,
                            struct http_request *r)
@@ -313,8 +330,11 @@ void api_router_dispatch(void *ctx, struct http_request *r)
         if (entry == NULL)
             return; // and the request may be gone
         memo->route = entry;
-        if (entry->is_open)
-            allow_reader(router, r);
+        const char *origin = entry->is_open ? http_get_header(r, "Origin") : NULL;
+        if (origin != NULL && check_reader(router, r, NULL) >= 0) {
+            http_add_answer_header(r, "Access-Control-Allow-Origin", origin);
+            http_add_answer_header(r, "Vary", "Origin");
+        }
     }
     if (api_pass(r, entry->route->action))
         entry->route->handler(entry->ctx, r);

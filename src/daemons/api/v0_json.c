@@ -43,22 +43,6 @@ static char *write_thousandths(char *at, int64_t thousandths)
     return at;
 }
 
-static void put_thousandths(struct json_writer *w, int64_t thousandths)
-{
-    char text[THOUSANDTHS_SIZE_MAX];
-    json_raw(w, text, (size_t)(write_thousandths(text, thousandths) - text));
-}
-
-static void put_amount_key(struct json_writer *w, const char *name, bool is_revocable)
-{
-    if (!is_revocable) {
-        json_key(w, name);
-        return;
-    }
-    AUTO_FREE char *key = mem_printf("%s_revocable", name);
-    json_key(w, key);
-}
-
 static const char *const always[] = {"cpus", "disk", "gpus", "mem"};
 
 static size_t always_index(const char *name)
@@ -72,21 +56,16 @@ static size_t always_index(const char *name)
 // A literal, as it is.
 #define WRITE(at, text) (memcpy((at), (text), sizeof(text) - 1), (at) + sizeof(text) - 1)
 
-static char *write_always(char *at, const int64_t amounts[ARRAY_COUNT(always)])
+// Opens the object, and writes the four amounts that it always has.
+static void put_always(struct json_writer *w, const int64_t amounts[ARRAY_COUNT(always)])
 {
+    char text[40 + 4 * THOUSANDTHS_SIZE_MAX];
+    char *at = text;
     at = write_thousandths(WRITE(at, "{\"cpus\":"), amounts[0]);
     at = write_thousandths(WRITE(at, ",\"disk\":"), amounts[1]);
     at = write_thousandths(WRITE(at, ",\"gpus\":"), amounts[2]);
-    return write_thousandths(WRITE(at, ",\"mem\":"), amounts[3]);
-}
-
-enum { ALWAYS_SIZE_MAX = 40 + 4 * THOUSANDTHS_SIZE_MAX };
-
-// Opens the object.
-static void put_always(struct json_writer *w, const int64_t amounts[ARRAY_COUNT(always)])
-{
-    char text[ALWAYS_SIZE_MAX];
-    json_raw(w, text, (size_t)(write_always(text, amounts) - text));
+    at = write_thousandths(WRITE(at, ",\"mem\":"), amounts[3]);
+    json_raw(w, text, (size_t)(at - text));
 }
 
 void v0_put_resources(struct json_writer *w, const struct resources *resources)
@@ -114,9 +93,11 @@ void v0_put_resources(struct json_writer *w, const struct resources *resources)
     for (size_t i = 0; i < count; i++) {
         if (summaries[i].name == NULL)
             continue;
-        put_amount_key(w, summaries[i].name, summaries[i].revocable);
+        const char *name = summaries[i].name;
+        char text[THOUSANDTHS_SIZE_MAX];
+        json_key(w, summaries[i].revocable ? arena_printf(arena, "%s_revocable", name) : name);
         if (summaries[i].type == MESOS__V1__VALUE__TYPE__SCALAR)
-            put_thousandths(w, summaries[i].scalar);
+            json_raw(w, text, (size_t)(write_thousandths(text, summaries[i].scalar) - text));
         else
             json_string(w, summaries[i].text);
     }
@@ -163,6 +144,15 @@ void v0_put_resources_full(struct json_writer *w, const struct resources *resour
 
 // ---- small pieces ----
 
+// Writes a member only if its message is not NULL.
+static void put_optional(struct json_writer *w, const char *key, const void *message)
+{
+    if (message != NULL) {
+        json_key(w, key);
+        wire_json_put(w, message);
+    }
+}
+
 void v0_put_attributes(struct json_writer *w, Mesos__V1__Attribute *const *attributes, size_t count)
 {
     AUTO_BUF struct buf text = BUF_INIT;
@@ -187,6 +177,14 @@ void v0_put_labels(struct json_writer *w, const Mesos__V1__Labels *labels)
     for (size_t i = 0; labels != NULL && i < labels->n_labels; i++)
         wire_json_put(w, &labels->labels[i]->base);
     json_array_close(w);
+}
+
+void v0_put_labels_member(struct json_writer *w, const Mesos__V1__Labels *labels)
+{
+    if (labels != NULL) {
+        JSON_KEY(w, "labels");
+        v0_put_labels(w, labels);
+    }
 }
 
 static void put_name_object(struct json_writer *w, const char *key, const char *name)
@@ -228,10 +226,7 @@ void v0_put_command(struct json_writer *w, const Mesos__V1__CommandInfo *command
             JSON_KEY_STRING(w, "value", command->value);
         JSON_KEY(w, "argv");
         put_texts(w, command->arguments, command->n_arguments);
-        if (command->environment != NULL) {
-            JSON_KEY(w, "environment");
-            wire_json_put(w, &command->environment->base);
-        }
+        put_optional(w, "environment", command->environment);
         JSON_KEY(w, "uris");
         json_array_open(w);
         for (size_t i = 0; i < command->n_uris; i++) {
@@ -276,6 +271,19 @@ void v0_put_framework_capabilities(struct json_writer *w, const Mesos__V1__Frame
 
 // ---- tasks ----
 
+// Writes a member only if its array of messages is not empty.
+static void put_optional_list(struct json_writer *w, const char *key, const void *messages,
+                              size_t count)
+{
+    if (count == 0)
+        return;
+    json_key(w, key);
+    json_array_open(w);
+    for (size_t i = 0; i < count; i++)
+        wire_json_put(w, ((const ProtobufCMessage *const *)messages)[i]);
+    json_array_close(w);
+}
+
 static void put_network_info(struct json_writer *w, const Mesos__V1__NetworkInfo *info)
 {
     json_object_open(w);
@@ -283,36 +291,18 @@ static void put_network_info(struct json_writer *w, const Mesos__V1__NetworkInfo
         JSON_KEY(w, "groups");
         put_texts(w, info->groups, info->n_groups);
     }
-    if (info->labels != NULL) {
-        JSON_KEY(w, "labels");
-        v0_put_labels(w, info->labels);
-    }
-    if (info->n_ip_addresses > 0) {
-        JSON_KEY(w, "ip_addresses");
-        json_array_open(w);
-        for (size_t i = 0; i < info->n_ip_addresses; i++)
-            wire_json_put(w, &info->ip_addresses[i]->base);
-        json_array_close(w);
-    }
+    v0_put_labels_member(w, info->labels);
+    put_optional_list(w, "ip_addresses", info->ip_addresses, info->n_ip_addresses);
     if (info->name != NULL)
         JSON_KEY_STRING(w, "name", info->name);
-    if (info->n_port_mappings > 0) {
-        JSON_KEY(w, "port_mappings");
-        json_array_open(w);
-        for (size_t i = 0; i < info->n_port_mappings; i++)
-            wire_json_put(w, &info->port_mappings[i]->base);
-        json_array_close(w);
-    }
+    put_optional_list(w, "port_mappings", info->port_mappings, info->n_port_mappings);
     json_object_close(w);
 }
 
 void v0_put_container_status(struct json_writer *w, const Mesos__V1__ContainerStatus *status)
 {
     json_object_open(w);
-    if (status->container_id != NULL) {
-        JSON_KEY(w, "container_id");
-        wire_json_put(w, &status->container_id->base);
-    }
+    put_optional(w, "container_id", status->container_id);
     if (status->n_network_infos > 0) {
         JSON_KEY(w, "network_infos");
         json_array_open(w);
@@ -320,10 +310,7 @@ void v0_put_container_status(struct json_writer *w, const Mesos__V1__ContainerSt
             put_network_info(w, status->network_infos[i]);
         json_array_close(w);
     }
-    if (status->cgroup_info != NULL) {
-        JSON_KEY(w, "cgroup_info");
-        wire_json_put(w, &status->cgroup_info->base);
-    }
+    put_optional(w, "cgroup_info", status->cgroup_info);
     json_object_close(w);
 }
 
@@ -358,10 +345,8 @@ void v0_put_status(struct json_writer *w, const struct v0_status *status)
     json_object_open(w);
     put_state(w, status->state);
     JSON_KEY_DOUBLE(w, "timestamp", status->timestamp);
-    if (more != NULL && more->labels != NULL) {
-        JSON_KEY(w, "labels");
-        v0_put_labels(w, more->labels);
-    }
+    if (more != NULL)
+        v0_put_labels_member(w, more->labels);
     if (more != NULL && more->container_status != NULL) {
         JSON_KEY(w, "container_status");
         v0_put_container_status(w, more->container_status);
@@ -388,28 +373,6 @@ static const char *role_of(Mesos__V1__Resource *const *resources, size_t count)
     bool has_role = count > 0 && resources[0]->allocation_info != NULL &&
                     resources[0]->allocation_info->role != NULL;
     return has_role ? resources[0]->allocation_info->role : "";
-}
-
-static void put_task_options(struct json_writer *w, const Mesos__V1__Task *task)
-{
-    if (task->user != NULL)
-        JSON_KEY_STRING(w, "user", task->user);
-    if (task->labels != NULL) {
-        JSON_KEY(w, "labels");
-        v0_put_labels(w, task->labels);
-    }
-    if (task->discovery != NULL) {
-        JSON_KEY(w, "discovery");
-        wire_json_put(w, &task->discovery->base);
-    }
-    if (task->container != NULL) {
-        JSON_KEY(w, "container");
-        wire_json_put(w, &task->container->base);
-    }
-    if (task->health_check != NULL) {
-        JSON_KEY(w, "health_check");
-        wire_json_put(w, &task->health_check->base);
-    }
 }
 
 static void put_limits(struct json_writer *w, const Mesos__V1__Task *task)
@@ -443,8 +406,14 @@ void v0_put_task(struct json_writer *w, const struct v0_task *t)
     for (size_t i = 0; i < t->status_count; i++)
         v0_put_status(w, &t->statuses[i]);
     json_array_close(w);
-    if (t->more != NULL)
-        put_task_options(w, t->more);
+    if (t->more != NULL) {
+        if (t->more->user != NULL)
+            JSON_KEY_STRING(w, "user", t->more->user);
+        v0_put_labels_member(w, t->more->labels);
+        put_optional(w, "discovery", t->more->discovery);
+        put_optional(w, "container", t->more->container);
+        put_optional(w, "health_check", t->more->health_check);
+    }
     json_object_close(w);
 }
 
@@ -478,10 +447,7 @@ void v0_put_executor_members(struct json_writer *w, const Mesos__V1__ExecutorInf
     v0_put_resource_messages(w, info->resources, info->n_resources);
     if (info->n_resources > 0)
         JSON_KEY_STRING(w, "role", role_of(info->resources, info->n_resources));
-    if (info->labels != NULL) {
-        JSON_KEY(w, "labels");
-        v0_put_labels(w, info->labels);
-    }
+    v0_put_labels_member(w, info->labels);
     if (info->has_type) {
         json_key_string(
             w, "type",

@@ -28,6 +28,8 @@ void v0_put_attributes(struct json_writer *w, Mesos__V1__Attribute *const *attri
                        size_t count);
 // [{"key":..,"value":..}]
 void v0_put_labels(struct json_writer *w, const Mesos__V1__Labels *labels);
+// Writes that as the member "labels", unless `labels` is NULL.
+void v0_put_labels_member(struct json_writer *w, const Mesos__V1__Labels *labels);
 // {"fault_domain":{"region":{"name":..},"zone":{"name":..}}}
 void v0_put_domain(struct json_writer *w, const Mesos__V1__DomainInfo *domain);
 // {"shell":..,"value":..,"argv":[..],"environment":..,"uris":[..]}

@@ -19,6 +19,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "masterd/sight.h"
 
 #define TICK_NS (NS_PER_S / 2)
@@ -310,7 +311,7 @@ static void sample(struct timer *timer, struct instant now)
     struct master_server *server = d->server;
     if (server->leads && server->recovered && !server->failed)
         dashboard_history_take(d->history, server->core, now.wall);
-    env_timer_set(server->env, timer, dashboard_history_interval_ns());
+    env_timer_set(server->env, timer, DASHBOARD_HISTORY_INTERVAL_NS);
 }
 
 static void history(void *ctx, struct http_request *r)
@@ -430,29 +431,17 @@ static void send_reader(struct listener *l)
     send_event(l, "reader", &out);
 }
 
-static void send_all(struct master_dashboard *d, const struct audience *to, const char *name,
-                     const struct buf *data)
-{
-    LIST_FOREACH (&d->listeners, struct listener, link, l) {
-        // A slow listener skips events, and gets a newer one when it has caught up.
-        if (l->audience == to && http_stream_queued(l->http) == 0)
-            send_event(l, name, data);
-    }
-}
-
-static bool is_equal(const struct buf *a, const struct buf *b)
-{
-    return a->size == b->size && (a->size == 0 || memcmp(a->data, b->data, a->size) == 0);
-}
-
 // The beat carries the overview too, so a listener that skipped an event catches up.
 static void look_for(struct master_dashboard *d, struct audience *audience, struct instant now)
 {
     struct buf body = BUF_INIT;
     put_overview(&body, d, audience->who);
-    bool is_changed = !is_equal(&body, &audience->last);
+    bool is_changed = !text_is_equal(body.data, audience->last.data);
     if (is_changed || now.mono - audience->last_sent >= BEAT_NS) {
-        send_all(d, audience, is_changed ? "overview" : "beat", &body);
+        // A slow listener skips events, and gets a newer one when it has caught up.
+        LIST_FOREACH (&d->listeners, struct listener, link, l)
+            if (l->audience == audience && http_stream_queued(l->http) == 0)
+                send_event(l, is_changed ? "overview" : "beat", &body);
         audience->last_sent = now.mono;
     }
     buf_free(&audience->last);

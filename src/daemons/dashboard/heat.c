@@ -112,21 +112,6 @@ static void put_square(struct heat *heat, const struct square *square)
     rope_put_end(&heat->names);
 }
 
-// Writes a piece of the lists. Returns true when they are complete.
-static bool put_squares(struct heat *heat)
-{
-    if (!heat->is_begun)
-        heat->at = heat->squares.first;
-    heat->is_begun = true;
-    while (heat->at != NULL) {
-        put_square(heat, CONTAINER_OF(heat->at, const struct square, node));
-        heat->at = heat->at->next;
-        if (env_piece_is_over())
-            return false;
-    }
-    return true;
-}
-
 static void put_steps(struct json_writer *w, const struct buf texts[])
 {
     for (size_t i = 0; i < RESOURCE_COUNT; i++)
@@ -137,9 +122,17 @@ static struct http_blob *finish_heat(void *made)
 {
     struct heat *heat = made;
     int64_t began = dashboard_cpu_ns();
-    bool is_whole = put_squares(heat);
+    if (!heat->is_begun)
+        heat->at = heat->squares.first;
+    heat->is_begun = true;
+    while (heat->at != NULL) {
+        put_square(heat, CONTAINER_OF(heat->at, const struct square, node));
+        heat->at = heat->at->next;
+        if (env_piece_is_over())
+            break;
+    }
     heat->cost.spent += dashboard_cpu_ns() - began;
-    if (!is_whole)
+    if (heat->at != NULL)
         return NULL;
     AUTO_ROPE struct rope out = {0};
     struct json_writer w = rope_put_begin(&out);

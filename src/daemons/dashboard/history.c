@@ -12,7 +12,6 @@
 #include "base/mem.h"
 
 enum { SAMPLE_COUNT = 360, RESOURCE_COUNT = 4, ROLES_MAX = 100 };
-#define INTERVAL_NS (10 * NS_PER_S)
 
 static const char *const resource_names[RESOURCE_COUNT] = {"cpus", "mem", "disk", "gpus"};
 
@@ -198,15 +197,10 @@ void dashboard_history_put(const struct dashboard_history *h, const struct princ
                            struct json_writer *w)
 {
     json_object_open(w);
-    json_key_double(w, "interval", (double)INTERVAL_NS / (double)NS_PER_S);
+    json_key_double(w, "interval", (double)DASHBOARD_HISTORY_INTERVAL_NS / (double)NS_PER_S);
     json_key_double(w, "newest", (double)h->newest / (double)NS_PER_S);
     json_key_u64(w, "samples", kept(h));
     put_total(w, h);
     put_roles(w, h, who);
     json_object_close(w);
-}
-
-int64_t dashboard_history_interval_ns(void)
-{
-    return INTERVAL_NS;
 }

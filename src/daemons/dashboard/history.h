@@ -6,11 +6,13 @@
 
 #include "masterd/v0.h"
 
+#define DASHBOARD_HISTORY_INTERVAL_NS (10 * NS_PER_S)
+
 struct dashboard_history;
 
 struct dashboard_history *dashboard_history_new(void);
 struct dashboard_history *dashboard_history_free(struct dashboard_history *h);
-// Takes a sample; call it every dashboard_history_interval_ns(). Its cost is linear in the number
+// Takes a sample; call it every DASHBOARD_HISTORY_INTERVAL_NS. Its cost is linear in the number
 // of frameworks.
 void dashboard_history_take(struct dashboard_history *h, const struct master *m, int64_t wall_ns);
 // Writes {"interval", "newest", "samples", "resources": {"cpus": {"total": [...], "used",
@@ -18,4 +20,3 @@ void dashboard_history_take(struct dashboard_history *h, const struct master *m,
 // Leaves out the roles that `who` may not see.
 void dashboard_history_put(const struct dashboard_history *h, const struct principal *who,
                            struct json_writer *w);
-int64_t dashboard_history_interval_ns(void);

@@ -83,31 +83,24 @@ static void visit(void *made, enum master_record kind, void *record)
     dashboard_cost_end(&roles->cost);
 }
 
-static bool put_piece(struct roles *roles)
-{
-    struct rope *out = &roles->out;
-    if (rope_size(out) == 0)
-        buf_puts(&out->buf, "{\"roles\":[");
-    const struct role_node *role;
-    while ((role = role_tree_next(roles->tree)) != NULL) {
-        if (!principal_sees(roles->reader, ACTION_VIEW_ROLE, role->name))
-            continue;
-        struct json_writer w = rope_put_begin(out);
-        put_role(&w, roles, role);
-        rope_put_end(out);
-        if (env_piece_is_over())
-            return false;
-    }
-    return true;
-}
-
 static struct http_blob *finish(void *made)
 {
     struct roles *roles = made;
     int64_t began = dashboard_cpu_ns();
-    bool is_whole = put_piece(roles);
+    if (rope_size(&roles->out) == 0)
+        buf_puts(&roles->out.buf, "{\"roles\":[");
+    const struct role_node *role;
+    while ((role = role_tree_next(roles->tree)) != NULL) {
+        if (!principal_sees(roles->reader, ACTION_VIEW_ROLE, role->name))
+            continue;
+        struct json_writer w = rope_put_begin(&roles->out);
+        put_role(&w, roles, role);
+        rope_put_end(&roles->out);
+        if (env_piece_is_over())
+            break;
+    }
     roles->cost.spent += dashboard_cpu_ns() - began;
-    if (!is_whole)
+    if (role != NULL)
         return NULL;
     buf_printf(&roles->out.buf, "],\"took_us\":%lld}", (long long)roles->cost.spent / 1000);
     return rope_take(&roles->out);

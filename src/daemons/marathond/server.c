@@ -13,7 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "api/safety.h"
+#include "api/daemon_flags.h"
 #include "base/check.h"
 #include "base/fd.h"
 #include "base/log.h"

@@ -300,26 +300,19 @@ static void on_request_gone(void *ctx, struct http_request *r)
     http_packing_forget(reader->packing);
 }
 
-static struct buf copy_blob(struct http_blob *blob)
+static void respond_whole(struct http_request *r, const char *media_type, struct http_blob *blob)
 {
     size_t size = http_blob_size(blob);
-    return (struct buf){.data = http_blob_copy(blob), .size = size, .capacity = size + 1};
+    AUTO_BUF struct buf whole = {.data = http_blob_copy(blob), .size = size, .capacity = size + 1};
+    if (strcmp(media_type, CONTENT_JSON_NAME) == 0)
+        api_respond_json(r, &whole);
+    else
+        http_respond_buf(r, 200, media_type, &whole, NULL, 0);
 }
 
 void master_respond_json(struct http_request *r, struct http_blob *blob)
 {
-    AUTO_BUF struct buf whole = copy_blob(blob);
-    api_respond_json(r, &whole);
-}
-
-static void respond_whole(struct request_reader *reader, struct http_blob *blob)
-{
-    if (reader->media_type == content_type_name(CONTENT_JSON)) {
-        master_respond_json(reader->request, blob);
-        return;
-    }
-    AUTO_BUF struct buf whole = copy_blob(blob);
-    http_respond_buf(reader->request, 200, reader->media_type, &whole, NULL, 0);
+    respond_whole(r, CONTENT_JSON_NAME, blob);
 }
 
 static void on_packed(void *ctx, struct http_blob *packed)
@@ -337,7 +330,7 @@ static void is_ready(struct answer_reader *base, struct http_blob *blob)
     if (blob == NULL)
         http_respond_text(reader->request, 503, "The master ends");
     else if (http_blob_size(blob) <= SMALL_SIZE || http_query(reader->request, "jsonp") != NULL)
-        respond_whole(reader, blob);
+        respond_whole(reader->request, reader->media_type, blob);
     else if (http_accepts_gzip(reader->request))
         reader->packing = http_blob_pack(reader->server->env, blob, on_packed, reader);
     else

@@ -159,22 +159,17 @@ static struct agent_channel *channel_get(struct agent_link *l, uint32_t number,
     return c;
 }
 
-static void close_channel(struct agent_link *l, uint32_t number)
-{
-    struct agent_channel *c = channel_find(l, number);
-    if (c == NULL)
-        return;
-    master_channel_closed(l->server->core, &c->base, env_now(l->server->env));
-    channel_drop(c);
-    master_server_touch(l->server);
-}
-
 static void on_frame(void *ctx, struct link *net, uint32_t number, const void *data, size_t size)
 {
     struct agent_link *l = ctx;
     struct master_server *server = l->server;
     if (size == 0) {
-        close_channel(l, number);
+        struct agent_channel *closed = channel_find(l, number);
+        if (closed != NULL) {
+            master_channel_closed(server->core, &closed->base, env_now(server->env));
+            channel_drop(closed);
+            master_server_touch(server);
+        }
         return;
     }
     ProtobufCMessage *message;

@@ -140,16 +140,6 @@ static void sort_owners(struct owners *owners)
         qsort(owners->list, owners->count, sizeof(owners->list[0]), compare_owners);
 }
 
-static void put_message(struct rope *list, enum content_type type, const char *name, double value)
-{
-    enum { FIELD = 1 }; // GetMetrics.metrics
-    Mesos__V1__Metric metric = MESOS__V1__METRIC__INIT;
-    metric.name = (char *)(uintptr_t)name;
-    metric.has_value = true;
-    metric.value = value;
-    rope_put_message(list, type, FIELD, &metric.base);
-}
-
 static void put(void *ctx, const char *name, double value)
 {
     struct metrics *m = ctx;
@@ -164,11 +154,16 @@ static void put(void *ctx, const char *name, double value)
         prometheus_text_add(m->text, name, value);
         return;
     case METRICS_V1_JSON:
-        put_message(&m->list, CONTENT_JSON, name, value);
+    case METRICS_V1_PROTOBUF: {
+        enum { FIELD = 1 }; // GetMetrics.metrics
+        Mesos__V1__Metric metric = MESOS__V1__METRIC__INIT;
+        metric.name = (char *)(uintptr_t)name;
+        metric.has_value = true;
+        metric.value = value;
+        rope_put_message(&m->list, m->form == METRICS_V1_JSON ? CONTENT_JSON : CONTENT_PROTOBUF,
+                         FIELD, &metric.base);
         return;
-    case METRICS_V1_PROTOBUF:
-        put_message(&m->list, CONTENT_PROTOBUF, name, value);
-        return;
+    }
     }
 }
 
@@ -205,13 +200,6 @@ static void put_quota(struct metrics *m, const struct owner *role)
     for (size_t i = 0; i < count; i++)
         put(m, list[i].name, list[i].value);
     api_metric_sink_free(sink);
-}
-
-static void put_framework(struct metrics *m, const struct owner *framework)
-{
-    const struct framework *f = map_get(&m->server->core->frameworks, framework->id);
-    if (f != NULL)
-        master_put_framework_metrics(f, framework->prefix, put, m);
 }
 
 static struct http_blob *take_prometheus(struct metrics *m)
@@ -258,7 +246,10 @@ static struct http_blob *finish(void *made)
         put_quota(m, &m->quotas.list[m->quotas.next++]);
     } else if (m->frameworks.next < m->frameworks.count) {
         put_others(m, FRAMEWORKS_PREFIX);
-        put_framework(m, &m->frameworks.list[m->frameworks.next++]);
+        const struct owner *owner = &m->frameworks.list[m->frameworks.next++];
+        const struct framework *f = map_get(&m->server->core->frameworks, owner->id);
+        if (f != NULL)
+            master_put_framework_metrics(f, owner->prefix, put, m);
     } else {
         return put_last(m);
     }

@@ -44,10 +44,8 @@ static void operate(struct master_server *server, struct http_request *r, const 
                                 env_now(server->env), &text);
     if (status == 403)
         api_forbid(r, ACTION_ANY_PRINCIPAL);
-    else if (text != NULL)
-        http_respond_text(r, status, "%s", text);
     else
-        http_respond_status(r, status);
+        master_v1_answer(server, r, status, text);
     master_server_touch(server);
 }
 

@@ -37,14 +37,6 @@ static const char call_path[] = "/api/v1";
 
 // ---- asking ----
 
-static const struct target *find_target(const char *path)
-{
-    for (size_t i = 0; i < ARRAY_COUNT(targets); i++)
-        if (strcmp(path, targets[i].path) == 0)
-            return &targets[i];
-    return NULL;
-}
-
 // The address in "slave(1)@127.0.0.1:5051", in the arena; false when it holds none.
 static bool find_address(struct arena *arena, const char *pid, const char **ret_host,
                          uint16_t *ret_port)
@@ -176,7 +168,10 @@ static void forward(void *ctx, struct http_request *r)
     bool is_call = slash != NULL && strcmp(slash, call_path) == 0 && !api_is_get(r);
     if (!is_call && !api_require_method(r, "GET"))
         return;
-    const struct target *target = slash != NULL ? find_target(slash + 1) : NULL;
+    const struct target *target = NULL;
+    for (size_t i = 0; slash != NULL && i < ARRAY_COUNT(targets); i++)
+        if (strcmp(slash + 1, targets[i].path) == 0)
+            target = &targets[i];
     if (target == NULL && !is_call) {
         http_respond_text(r, 404, "There is nothing at '%s'\n", path);
         return;

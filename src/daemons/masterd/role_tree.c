@@ -202,7 +202,7 @@ static void add_held(struct role_tree *tree, const struct resources *r, enum rol
     }
 }
 
-void role_tree_add_framework(struct role_tree *tree, const struct framework *f)
+static void add_framework(struct role_tree *tree, const struct framework *f)
 {
     if (f->completed)
         return;
@@ -229,20 +229,17 @@ static void add_reserved(struct role_tree *tree, const struct resources *r, enum
     }
 }
 
-void role_tree_add_agent(struct role_tree *tree, const struct agent *a)
+void role_tree_visit(struct role_tree *tree, enum master_record kind, const void *record)
 {
+    if (kind == RECORD_FRAMEWORK) {
+        add_framework(tree, record);
+        return;
+    }
     // Most agents have no reservations, so nothing reserved can be used or offered there.
+    const struct agent *a = record;
     if (!resources_has_reserved(a->total))
         return;
     add_reserved(tree, a->total, ROLE_RESERVED);
     add_reserved(tree, a->used, ROLE_RESERVED_ALLOCATED);
     add_reserved(tree, a->offered, ROLE_RESERVED_OFFERED);
-}
-
-void role_tree_visit(struct role_tree *tree, enum master_record kind, const void *record)
-{
-    if (kind == RECORD_FRAMEWORK)
-        role_tree_add_framework(tree, record);
-    else
-        role_tree_add_agent(tree, record);
 }

@@ -59,10 +59,7 @@ struct role_tree;
 // Starts with the roles that have weights or quotas. With --roles, exactly those roles are listed.
 struct role_tree *role_tree_new(const struct master *m, enum role_tree_kind kind);
 struct role_tree *role_tree_free(struct role_tree *tree); // NULL is fine; returns NULL
-// Add each record once. Completed frameworks are ignored.
-void role_tree_add_framework(struct role_tree *tree, const struct framework *f);
-void role_tree_add_agent(struct role_tree *tree, const struct agent *a);
-// Calls one of those two; for the `visit` of a struct answer_kind.
+// Adds a framework or an agent, each only once. Completed frameworks are ignored.
 void role_tree_visit(struct role_tree *tree, enum master_record kind, const void *record);
 
 const struct role_node *role_tree_find(const struct role_tree *tree, const char *role); // or NULL

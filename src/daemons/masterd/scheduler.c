@@ -218,12 +218,8 @@ static void scheduler(void *ctx, struct http_request *r)
     struct error err;
     int status = master_scheduler_call(server, r, call, stream_id, &err);
     master_server_touch(server);
-    if (status == 0)
-        return; // delayed by its rate limit; the core responds later
-    if (status >= 400)
-        http_respond_text(r, status, "%s", err.text);
-    else
-        http_respond_status(r, status);
+    if (status != 0) // else it is delayed by its rate limit, and the core responds later
+        master_v1_answer(server, r, status, status >= 400 ? err.text : NULL);
 }
 
 const struct api_route master_scheduler_routes[] = {

@@ -297,21 +297,17 @@ void master_v0_put_framework_summary_members(struct json_writer *w, const struct
     JSON_KEY_BOOL(w, "recovered", f->recovered);
 }
 
-static struct v0_status status_of(struct arena *arena, const struct packed *packed)
-{
-    struct v0_status status = {0};
-    if (pick_status(packed, &status))
-        return status;
-    return v0_status_of(decode(arena, &mesos__v1__task_status__descriptor, packed));
-}
-
 void master_v0_put_task(struct json_writer *w, struct v0_texts *texts, struct arena *arena,
                         const struct task *t)
 {
     arena_reset(arena);
     struct v0_status *statuses = arena_alloc(arena, (t->status_count + 1) * sizeof(*statuses));
-    for (uint32_t i = 0; i < t->status_count; i++)
-        statuses[i] = status_of(arena, t->statuses[i]);
+    for (uint32_t i = 0; i < t->status_count; i++) {
+        statuses[i] = (struct v0_status){0};
+        if (!pick_status(t->statuses[i], &statuses[i]))
+            statuses[i] =
+                v0_status_of(decode(arena, &mesos__v1__task_status__descriptor, t->statuses[i]));
+    }
     const struct v0_task shown = {
         .id = t->id,
         .name = t->name,
@@ -394,10 +390,7 @@ void master_v0_put_framework_members(struct json_writer *w, const struct framewo
 
 void master_v0_put_framework_last_members(struct json_writer *w, const struct framework *f)
 {
-    if (f->info->labels != NULL) {
-        JSON_KEY(w, "labels");
-        v0_put_labels(w, f->info->labels);
-    }
+    v0_put_labels_member(w, f->info->labels);
     JSON_KEY(w, "offer_constraints");
     if (f->offer_constraints != NULL) {
         wire_json_put(w, &f->offer_constraints->base);

@@ -115,14 +115,6 @@ void master_v1_free_watchers(struct master_server *server)
         watcher_close(w);
 }
 
-static event_t *make_event(struct arena *arena, Mesos__V1__Master__Event__Type type)
-{
-    event_t *event = WIRE_NEW(arena, event_t, mesos__v1__master__event);
-    event->has_type = true;
-    event->type = type;
-    return event;
-}
-
 #define EVENT(NAME) MESOS__V1__MASTER__EVENT__TYPE__##NAME
 
 static void beat(struct timer *timer, struct instant now)
@@ -198,61 +190,44 @@ static void call_subscribe(struct api_v1_request *q)
 
 // ---- changes ----
 
-static event_t *make_framework_event(struct arena *arena, const struct master_notice *notice)
-{
-    event_t *event;
-    if (notice->kind == NOTICE_FRAMEWORK_REMOVED) {
-        event = make_event(arena, EVENT(FRAMEWORK_REMOVED));
-        event->framework_removed = WIRE_NEW(arena, Mesos__V1__Master__Event__FrameworkRemoved,
-                                            mesos__v1__master__event__framework_removed);
-        event->framework_removed->framework_info = notice->framework->info;
-    } else if (notice->kind == NOTICE_FRAMEWORK_ADDED) {
-        event = make_event(arena, EVENT(FRAMEWORK_ADDED));
-        event->framework_added = WIRE_NEW(arena, Mesos__V1__Master__Event__FrameworkAdded,
-                                          mesos__v1__master__event__framework_added);
-        event->framework_added->framework = master_v1_framework(arena, notice->framework);
-    } else {
-        event = make_event(arena, EVENT(FRAMEWORK_UPDATED));
-        event->framework_updated = WIRE_NEW(arena, Mesos__V1__Master__Event__FrameworkUpdated,
-                                            mesos__v1__master__event__framework_updated);
-        event->framework_updated->framework = master_v1_framework(arena, notice->framework);
-    }
-    return event;
-}
+// Sets the event's type, and creates the member that belongs to it.
+#define BODY(NAME, member, Type)                                                                   \
+    (event->type = EVENT(NAME), event->member = WIRE_NEW(arena, Mesos__V1__Master__Event__##Type,  \
+                                                         mesos__v1__master__event__##member))
 
 static event_t *make_notice_event(struct arena *arena, const struct master_notice *notice)
 {
-    event_t *event;
+    event_t *event = WIRE_NEW(arena, event_t, mesos__v1__master__event);
+    const struct framework *f = notice->framework;
+    event->has_type = true;
     switch (notice->kind) {
     case NOTICE_TASK_ADDED:
-        event = make_event(arena, EVENT(TASK_ADDED));
-        event->task_added = WIRE_NEW(arena, Mesos__V1__Master__Event__TaskAdded,
-                                     mesos__v1__master__event__task_added);
-        event->task_added->task = master_v0_task(arena, notice->task);
-        return event;
+        BODY(TASK_ADDED, task_added, TaskAdded)->task = master_v0_task(arena, notice->task);
+        break;
     case NOTICE_TASK_UPDATED:
-        event = make_event(arena, EVENT(TASK_UPDATED));
-        event->task_updated = WIRE_NEW(arena, Mesos__V1__Master__Event__TaskUpdated,
-                                       mesos__v1__master__event__task_updated);
-        event->task_updated->framework_id = notice->framework->info->id;
+        BODY(TASK_UPDATED, task_updated, TaskUpdated)->framework_id = f->info->id;
         event->task_updated->status = (Mesos__V1__TaskStatus *)(uintptr_t)notice->status;
         event->task_updated->state = notice->task->state;
-        return event;
+        break;
     case NOTICE_AGENT_ADDED:
-        event = make_event(arena, EVENT(AGENT_ADDED));
-        event->agent_added = WIRE_NEW(arena, Mesos__V1__Master__Event__AgentAdded,
-                                      mesos__v1__master__event__agent_added);
-        event->agent_added->agent = master_v1_agent(arena, notice->agent);
-        return event;
+        BODY(AGENT_ADDED, agent_added, AgentAdded)->agent = master_v1_agent(arena, notice->agent);
+        break;
     case NOTICE_AGENT_REMOVED:
-        event = make_event(arena, EVENT(AGENT_REMOVED));
-        event->agent_removed = WIRE_NEW(arena, Mesos__V1__Master__Event__AgentRemoved,
-                                        mesos__v1__master__event__agent_removed);
-        event->agent_removed->agent_id = notice->agent->info->id;
-        return event;
-    default:
-        return make_framework_event(arena, notice);
+        BODY(AGENT_REMOVED, agent_removed, AgentRemoved)->agent_id = notice->agent->info->id;
+        break;
+    case NOTICE_FRAMEWORK_ADDED:
+        BODY(FRAMEWORK_ADDED, framework_added, FrameworkAdded)->framework =
+            master_v1_framework(arena, f);
+        break;
+    case NOTICE_FRAMEWORK_UPDATED:
+        BODY(FRAMEWORK_UPDATED, framework_updated, FrameworkUpdated)->framework =
+            master_v1_framework(arena, f);
+        break;
+    case NOTICE_FRAMEWORK_REMOVED:
+        BODY(FRAMEWORK_REMOVED, framework_removed, FrameworkRemoved)->framework_info = f->info;
+        break;
     }
+    return event;
 }
 
 static bool sees_notice(const struct principal *who, const struct master_notice *notice)

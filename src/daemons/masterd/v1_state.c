@@ -191,16 +191,6 @@ static void add(struct lists *lists, enum list_name name, const ProtobufCMessage
     rope_put_message(&lists->ropes[name], lists->type, lists->numbers[name], message);
 }
 
-static void visit_task(struct lists *lists, const struct task *t)
-{
-    static const enum list_name names[] = {
-        [TASK_ON_AGENT] = LIST_TASKS,
-        [TASK_UNREACHABLE] = LIST_UNREACHABLE_TASKS,
-        [TASK_COMPLETED] = LIST_COMPLETED_TASKS,
-    };
-    add(lists, names[t->place], &master_v0_task(lists->arena, t)->base);
-}
-
 static void visit_executor(struct lists *lists, const struct executor *e)
 {
     Mesos__V1__Master__Response__GetExecutors__Executor executor =
@@ -220,6 +210,11 @@ static Mesos__V1__AgentInfo *make_info(struct arena *arena, const Mesos__V1__Age
 
 static void visit(void *made, enum master_record kind, void *record)
 {
+    static const enum list_name task_lists[] = {
+        [TASK_ON_AGENT] = LIST_TASKS,
+        [TASK_UNREACHABLE] = LIST_UNREACHABLE_TASKS,
+        [TASK_COMPLETED] = LIST_COMPLETED_TASKS,
+    };
     struct lists *lists = made;
     arena_reset(lists->arena);
     switch (kind) {
@@ -241,7 +236,8 @@ static void visit(void *made, enum master_record kind, void *record)
         return;
     }
     case RECORD_TASK:
-        visit_task(lists, record);
+        add(lists, task_lists[((const struct task *)record)->place],
+            &master_v0_task(lists->arena, record)->base);
         return;
     case RECORD_EXECUTOR:
         visit_executor(lists, record);

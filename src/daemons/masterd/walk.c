@@ -109,15 +109,6 @@ static struct map_entry *next_in(const struct map *map, struct place *place)
 
 // ---- agents ----
 
-static void take_agent(struct master_walk *w, struct agent *a)
-{
-    take(w, RECORD_AGENT, a, &a->seen);
-    LIST_FOREACH (&a->executors, struct executor, by_agent, e)
-        take(w, RECORD_EXECUTOR, e, &e->seen);
-    LIST_FOREACH (&a->offers, struct offer, by_agent, o)
-        take(w, RECORD_OFFER, o, &o->seen);
-}
-
 static void fetch_lines(const void *start, size_t count)
 {
     for (size_t i = 0; i < count; i++)
@@ -153,7 +144,12 @@ static bool walk_agents(struct master_walk *w)
     struct map_entry *entry;
     while ((entry = next_in(&w->m->agents, &w->outer)) != NULL) {
         fetch_agents_ahead(&w->m->agents, w->outer.position);
-        take_agent(w, entry->value);
+        struct agent *a = entry->value;
+        take(w, RECORD_AGENT, a, &a->seen);
+        LIST_FOREACH (&a->executors, struct executor, by_agent, e)
+            take(w, RECORD_EXECUTOR, e, &e->seen);
+        LIST_FOREACH (&a->offers, struct offer, by_agent, o)
+            take(w, RECORD_OFFER, o, &o->seen);
         if (is_over(w))
             return false;
     }
