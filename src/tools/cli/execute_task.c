@@ -242,9 +242,10 @@ static int read_volumes(const char *flag, struct arena *arena, Mesos__V1__Contai
         return error_set(err, -EINVAL, "Failed to load --volumes: it is not a JSON list");
     const char *text = arena_printf(arena, "{\"type\":\"MESOS\",\"volumes\":%s}", flag);
     ProtobufCMessage *message;
-    r = read_part(text, "volumes", &mesos__v1__container_info__descriptor, arena, &message, err);
+    r = wire_json_decode(&mesos__v1__container_info__descriptor, arena, text, strlen(text),
+                         &message, err);
     if (r < 0)
-        return r;
+        return error_wrap(err, r, "Failed to load --volumes");
     container->volumes = ((Mesos__V1__ContainerInfo *)message)->volumes;
     container->n_volumes = ((Mesos__V1__ContainerInfo *)message)->n_volumes;
     return 0;

@@ -233,7 +233,7 @@ int job_take_places(struct job *job, struct place *const *chosen, size_t count,
         job->seats[i] = (struct seat){
             .agent_id = arena_strdup(job->arena, chosen[i]->agent_id),
             .hostname = arena_strdup(job->arena, chosen[i]->hostname),
-            .ip = arena_strdup(job->arena, chosen[i]->ip),
+            .ip = arena_strdup(job->arena, chosen[i]->ip != NULL ? chosen[i]->ip : ""),
             .task_id = arena_printf(job->arena, "mpi-%u-%zu", job->attempt, i),
             .ranks = chosen[i]->ranks,
         };
