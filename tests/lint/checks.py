@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The checks that look at code instead of running it.  checks.py [--results FILE] [CHECK ...]
 
-Each check is one test: it prints what it found and is good when it found nothing. `purity` reads the objects in build/, and
-`tidy` the commands in build-asan/: tests/run builds both first.
+Each check is one test: it prints what it found and is good when it found nothing. `purity` and `clients` read build/, and
+`tidy` reads the commands in build-asan/: tests/run builds both first.
 """
 
 import concurrent.futures
@@ -100,6 +100,17 @@ def check_purity_sees():
     return ["%s passes for pure" % s for s in symbols if purity.is_allowed(s)]
 
 
+def check_clients():
+    """A program speaks HTTP through our own client or through libcurl, not both."""
+    # Its health checks reach users' servers, which need libcurl's tolerance (src/daemons/marathond/asker.h).
+    excused = {"mesos-marathon"}
+    paths = [path for path in glob.glob(os.path.join(ROOT, "build", "bin", "mesos*")) if os.path.isfile(path)]
+    defined, imported = purity.list_symbols(paths, "--defined-only"), purity.list_symbols(paths, "-u")
+    both = {os.path.basename(path) for path in paths
+            if "http_client_new" in defined[path] and any(name.startswith("curl_") for name in imported[path])}
+    return ["%s has both clients" % name for name in both - excused] + ["%s needs no excuse" % name for name in excused - both]
+
+
 def check_format():
     """clang-format 19 leaves every file as it is."""
     output = run(["clang-format-19", "--dry-run", "--Werror"] + list(find_sources()))
@@ -178,6 +189,7 @@ CHECKS = {
     "gate": check_gate,
     "purity-sees": check_purity_sees,
     "purity": check_purity,
+    "clients": check_clients,
     "format": check_format,
     "heads": check_heads,
     "plants": check_plants,
