@@ -105,14 +105,9 @@ void buf_vprintf(struct buf *buf, const char *format, va_list args)
 
 void buf_put_u64(struct buf *buf, unsigned long long value)
 {
-    char digits[20];
-    size_t at = sizeof(digits);
+    char digits[TEXT_U64_SIZE];
 
-    do {
-        digits[--at] = (char)('0' + value % 10);
-        value /= 10;
-    } while (value != 0);
-    buf_append(buf, digits + at, sizeof(digits) - at);
+    buf_append(buf, digits, (size_t)(text_write_u64(digits, value) - digits));
 }
 
 void buf_put_i64(struct buf *buf, long long value)

@@ -144,9 +144,8 @@ static int make_directory(const char *path, mode_t mode, struct error *err)
     if (mkdir(path, mode) == 0)
         return 0;
     int code = -errno;
-    if (code != -EEXIST && code != -EISDIR && code != -EROFS && code != -EACCES)
-        return error_errno(err, code, "Failed to create directory '%s'", path);
-    if (stat(path, &status) < 0)
+    bool may_exist = code == -EEXIST || code == -EISDIR || code == -EROFS || code == -EACCES;
+    if (!may_exist || stat(path, &status) < 0)
         return error_errno(err, code, "Failed to create directory '%s'", path);
     if (!S_ISDIR(status.st_mode))
         return error_errno(err, -ENOTDIR, "Failed to create directory '%s'", path);
@@ -244,18 +243,15 @@ static void remove_directory(struct removal *removal, int parent, const char *na
             removal->again = true;
         return;
     }
-    {
-        int fd = open_directory(parent, name);
-
-        if (fd < 0 && errno == EACCES && fchmodat(parent, name, 0700, 0) == 0)
-            fd = open_directory(parent, name);
-        if (fd < 0) {
-            if (errno != ENOENT)
-                removal_fail(removal, -errno, name);
-            return;
-        }
-        remove_content(removal, fd, depth + 1);
+    int fd = open_directory(parent, name);
+    if (fd < 0 && errno == EACCES && fchmodat(parent, name, 0700, 0) == 0)
+        fd = open_directory(parent, name);
+    if (fd < 0) {
+        if (errno != ENOENT)
+            removal_fail(removal, -errno, name);
+        return;
     }
+    remove_content(removal, fd, depth + 1);
     if (remove_entry(parent, name, AT_REMOVEDIR) < 0 && errno != ENOENT)
         removal_fail(removal, -errno, name);
 }

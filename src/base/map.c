@@ -87,25 +87,15 @@ static inline size_t index_count(const struct map *map)
     return map->capacity * 2;
 }
 
-static inline uint32_t slot_of(const struct map *map, uint32_t hash, size_t position)
+// Enters the entry at `position` into the index.
+static void index_add(struct map *map, size_t position)
 {
-    uint32_t mask = (uint32_t)index_count(map) - 1;
+    uint32_t mask = (uint32_t)index_count(map) - 1, hash = map->entries[position].hash;
+    size_t slot = hash & mask;
 
-    return (hash & ~mask) | (uint32_t)(position + 1);
-}
-
-// Writes all entries' positions into an index that holds only zeros.
-static void index_fill(struct map *map)
-{
-    size_t mask = index_count(map) - 1;
-
-    for (size_t i = 0; i < map->used; i++) {
-        size_t slot = map->entries[i].hash & mask;
-
-        while (map->index[slot] != 0)
-            slot = (slot + 1) & mask;
-        map->index[slot] = slot_of(map, map->entries[i].hash, i);
-    }
+    while (map->index[slot] != 0)
+        slot = (slot + 1) & mask;
+    map->index[slot] = (hash & ~mask) | (uint32_t)(position + 1);
 }
 
 // Moves live entries together and makes room for at least one more.
@@ -131,7 +121,8 @@ static void rebuild(struct map *map)
     } else {
         memset(map->index, 0, index_count(map) * sizeof(*map->index));
     }
-    index_fill(map);
+    for (size_t i = 0; i < map->used; i++)
+        index_add(map, i);
 }
 
 static inline __attribute__((always_inline)) struct map_entry *find(const struct map *map,
@@ -212,15 +203,10 @@ void map_fetch_ahead(const struct map *map, const char *key)
 // `entry` has a key that is not there yet.
 static void add(struct map *map, struct map_entry entry)
 {
-    size_t slot;
-
     if (map->used == map->capacity)
         rebuild(map);
-    slot = entry.hash & (index_count(map) - 1);
-    while (map->index[slot] != 0)
-        slot = (slot + 1) & (index_count(map) - 1);
-    map->index[slot] = slot_of(map, entry.hash, map->used);
-    map->entries[map->used++] = entry;
+    map->entries[map->used] = entry;
+    index_add(map, map->used++);
     map->count++;
 }
 

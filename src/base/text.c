@@ -264,14 +264,13 @@ static bool put_thousandths(struct buf *out, double value)
     return true;
 }
 
-// The decimal digits of a number; returns their end.
-static char *write_u64(char *at, uint64_t value)
+char *text_write_u64(char *at, uint64_t value)
 {
     static const char pairs[] = "00010203040506070809101112131415161718192021222324"
                                 "25262728293031323334353637383940414243444546474849"
                                 "50515253545556575859606162636465666768697071727374"
                                 "75767778798081828384858687888990919293949596979899";
-    char digits[20];
+    char digits[TEXT_U64_SIZE];
     size_t left = sizeof(digits);
 
     for (; value >= 10; value /= 100) {
@@ -355,7 +354,7 @@ static bool put_fraction(struct buf *out, double value)
     rest = word & ((UINT64_C(1) << bits) - 1);
     if (rest == 0)
         return false;
-    at = write_u64(text, word >> bits);
+    at = text_write_u64(text, word >> bits);
     *at++ = '.';
     at = bits >= SHORT_BITS_MIN && bits <= SHORT_BITS_MAX
              ? write_short_fraction(at, rest, bits, word % 2 == 0)
@@ -428,7 +427,7 @@ void text_put_double(struct buf *out, double value)
     put_digits(out, digits, count, exponent + 1);
 }
 
-static int hex_value(char c)
+int text_hex_digit(char c)
 {
     if (is_digit(c))
         return c - '0';
@@ -455,8 +454,8 @@ int text_percent_decode(const char *s, size_t size, bool form, char **ret_text)
         }
         if (size - i < 3)
             return -EINVAL;
-        high = hex_value(s[i + 1]);
-        low = hex_value(s[i + 2]);
+        high = text_hex_digit(s[i + 1]);
+        low = text_hex_digit(s[i + 2]);
         if (high < 0 || low < 0 || (high == 0 && low == 0))
             return -EINVAL;
         text[to++] = (char)(high << 4 | low);
@@ -505,15 +504,8 @@ static void print_bytes(struct print *p, const char *bytes, size_t size)
 
 static void print_number(struct print *p, bool is_negative, uint64_t value)
 {
-    char digits[21];
-    size_t at = sizeof(digits);
-    do {
-        digits[--at] = (char)('0' + value % 10);
-        value /= 10;
-    } while (value != 0);
-    if (is_negative)
-        digits[--at] = '-';
-    print_bytes(p, digits + at, sizeof(digits) - at);
+    char text[1 + TEXT_U64_SIZE] = "-";
+    print_bytes(p, text, (size_t)(text_write_u64(text + is_negative, value) - text));
 }
 
 // Prints one argument; `spec` is what stands behind the percent sign. Returns how long that is, or

@@ -20,6 +20,12 @@ bool text_ends_with(const char *s, const char *suffix);
 char *text_trim(char *s);  // in place; returns within s
 char *text_lower(char *s); // A to Z in place; returns s
 
+// The value of a hexadecimal digit, or -1.
+int text_hex_digit(char c);
+// Writes a number in decimal, without a NUL: at most TEXT_U64_SIZE bytes. Returns their end.
+enum { TEXT_U64_SIZE = 20 };
+char *text_write_u64(char *at, uint64_t value);
+
 // Whole string or error. "12", "-3".
 int text_parse_i64(const char *s, int64_t *ret_value, struct error *err);
 int text_parse_u64(const char *s, uint64_t *ret_value, struct error *err);

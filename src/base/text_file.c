@@ -35,15 +35,8 @@ static enum encoding find_encoding(const unsigned char *data, size_t size, size_
 
 static void put_utf8(struct buf *out, uint32_t code)
 {
-    if (code < 0x80) {
-        buf_putc(out, (char)code);
-        return;
-    }
-    unsigned count = code < 0x800 ? 1 : code < 0x10000 ? 2 : 3; // bytes after the first
-    static const unsigned char first[] = {0, 0xc0, 0xe0, 0xf0};
-    buf_putc(out, (char)(first[count] | code >> (6 * count)));
-    while (count-- > 0)
-        buf_putc(out, (char)(0x80 | (code >> (6 * count) & 0x3f)));
+    char bytes[UTF8_SIZE_MAX];
+    buf_append(out, bytes, utf8_put(bytes, code));
 }
 
 // Half of a pair alone stays as it is: then the text is not UTF-8, and is refused as such.

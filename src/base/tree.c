@@ -134,10 +134,8 @@ void tree_rebuild(struct tree *tree, struct tree_node **scratch,
                   void (*refresh)(void *ctx, struct tree_node *node), void *ctx)
 {
     size_t count = 0;
-    TREE_FOREACH(tree, node)
-    {
+    for (struct tree_node *node = tree->first; node != NULL; node = node->next)
         scratch[count++] = node;
-    }
     tree->root = tree->first = tree->last = NULL;
     tree->count = 0;
     for (size_t i = 0; i < count; i++) {

@@ -28,6 +28,16 @@ unsigned utf8_take(const unsigned char *p, size_t size, uint32_t *ret_code)
     return length;
 }
 
+size_t utf8_put(char *out, uint32_t code)
+{
+    static const unsigned char first[] = {0, 0, 0xc0, 0xe0, 0xf0};
+    size_t size = code < 0x80 ? 1 : code < 0x800 ? 2 : code < 0x10000 ? 3 : 4;
+    for (size_t i = size - 1; i > 0; i--, code >>= 6)
+        out[i] = (char)(0x80 | (code & 0x3f));
+    out[0] = (char)(first[size] | code);
+    return size;
+}
+
 bool utf8_is_valid(const void *data, size_t size)
 {
     const unsigned char *p = data;

@@ -14,6 +14,10 @@ bool utf8_is_valid(const void *data, size_t size);
 // The code point at the front of `data` and the bytes that it takes, or 0 when it is malformed.
 unsigned utf8_take(const unsigned char *data, size_t size, uint32_t *ret_code);
 
+// Writes a code point, in at most UTF8_SIZE_MAX bytes. Returns their number.
+enum { UTF8_SIZE_MAX = 4 };
+size_t utf8_put(char *out, uint32_t code);
+
 // Makes it well-formed in place: each byte that belongs to no character becomes '?'.
 void utf8_repair(void *data, size_t size);
 

@@ -4,6 +4,8 @@
 
 #include <string.h>
 
+#include "base/text.h"
+
 struct uuid uuid_random(struct prng *prng)
 {
     uint64_t words[2] = {prng_u64(prng), prng_u64(prng)};
@@ -34,17 +36,6 @@ void uuid_text(const struct uuid *uuid, char ret_text[UUID_TEXT_SIZE])
     ret_text[at] = '\0';
 }
 
-static int hex_value(char c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    if (c >= 'a' && c <= 'f')
-        return c - 'a' + 10;
-    if (c >= 'A' && c <= 'F')
-        return c - 'A' + 10;
-    return -1;
-}
-
 bool uuid_parse(const char *text, struct uuid *ret_uuid)
 {
     struct uuid uuid;
@@ -57,8 +48,8 @@ bool uuid_parse(const char *text, struct uuid *ret_uuid)
 
         if (is_hyphen_place(at) && text[at++] != '-')
             return false;
-        high = hex_value(text[at++]);
-        low = hex_value(text[at++]);
+        high = text_hex_digit(text[at++]);
+        low = text_hex_digit(text[at++]);
         if (high < 0 || low < 0)
             return false;
         uuid.bytes[i] = (uint8_t)(high << 4 | low);

@@ -33,8 +33,6 @@ void json_i64(struct json_writer *w, int64_t value);
 void json_u64(struct json_writer *w, uint64_t value);
 void json_bool(struct json_writer *w, bool value);
 void json_null(struct json_writer *w);
-// Whether each of the bytes stands for itself in a string.
-bool json_is_plain(const char *s, size_t size);
 void json_raw(struct json_writer *w, const char *text, size_t size); // already JSON
 
 // A key that is a literal, of characters that stand for themselves: it is copied, and no more.

@@ -29,7 +29,6 @@ struct json_reader {
     enum reader_state state;
     unsigned depth;
     uint64_t objects; // bit i: the container at level i + 1 is an object
-    enum json_token last;
     const char *text; // of the last key, string or number
     size_t text_size;
 };
@@ -49,7 +48,6 @@ struct json_reader *json_reader_new(struct arena *arena, const char *text, size_
 static enum json_token token(struct json_reader *r, enum json_token token, enum reader_state next)
 {
     r->state = next;
-    r->last = token;
     return token;
 }
 
@@ -131,8 +129,7 @@ static enum json_token read_value(struct json_reader *r)
 static enum json_token read_key(struct json_reader *r)
 {
     struct json_slice slice;
-    json_scan_peek(&r->scan);
-    if (json_scan_string(&r->scan, &slice) < 0 || json_scan_char(&r->scan, ':') < 0)
+    if (json_scan_key(&r->scan, &slice) < 0)
         return failed(r);
     keep_string(r, &slice);
     return token(r, JSON_KEY, AT_VALUE);

@@ -7,8 +7,11 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/text.h"
 #include "base/utf8.h"
-#include "wire/wire.h"
+
+static const char escape_names[] = "\"\\/bfnrt";
+static const char escape_values[] = "\"\\/\b\f\n\r\t";
 
 void json_scan_init(struct json_scan *s, const char *text, size_t size)
 {
@@ -72,14 +75,6 @@ int json_scan_literal(struct json_scan *s, const char *literal)
     return 0;
 }
 
-static int hex_digit(char c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    c |= 0x20;
-    return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
-
 // The value of four hex digits at `p`, or -1.
 static int hex4(const char *p, const char *end)
 {
@@ -87,7 +82,7 @@ static int hex4(const char *p, const char *end)
         return -1;
     int value = 0;
     for (int i = 0; i < 4; i++) {
-        int digit = hex_digit(p[i]);
+        int digit = text_hex_digit(p[i]);
         if (digit < 0)
             return -1;
         value = value << 4 | digit;
@@ -102,7 +97,7 @@ static int scan_escape(struct json_scan *s)
     if (p == s->end)
         return json_scan_fail(s, "unterminated string");
     if (*p != 'u') {
-        if (memchr("\"\\/bfnrt", *p, 8) == NULL)
+        if (memchr(escape_names, *p, sizeof(escape_names) - 1) == NULL)
             return json_scan_fail(s, "bad escape in a string");
         s->at += 2;
         return 0;
@@ -216,91 +211,38 @@ static int skip_scalar(struct json_scan *s, char c)
     }
 }
 
-static int skip_key(struct json_scan *s)
+int json_scan_key(struct json_scan *s, struct json_slice *ret_key)
 {
-    struct json_slice slice;
     json_scan_peek(s);
-    int r = json_scan_string(s, &slice);
+    int r = json_scan_string(s, ret_key);
     return r < 0 ? r : json_scan_char(s, ':');
 }
 
 int json_scan_skip(struct json_scan *s, unsigned depth_max)
 {
-    uint64_t objects = 0; // bit i: the container at level i + 1 is an object
-    unsigned depth = 0;
-    if (depth_max > 64)
-        depth_max = 64;
-    for (;;) {
-        // At a value.
-        char c = json_scan_peek(s);
-        int r = 0;
-        if (c == '{' || c == '[') {
-            if (depth == depth_max)
-                return json_scan_fail(s, "nested too deeply");
-            s->at++;
-            uint64_t bit = UINT64_C(1) << depth++;
-            objects = c == '{' ? objects | bit : objects & ~bit;
-            if (json_scan_peek(s) != (c == '{' ? '}' : ']')) {
-                r = c == '{' ? skip_key(s) : 0;
-                if (r < 0)
-                    return r;
-                continue;
-            }
-        } else {
-            r = skip_scalar(s, c);
-            if (r < 0)
-                return r;
-        }
-        // Behind a value, or at the end of an empty container.
-        for (;;) {
-            if (depth == 0)
-                return 0;
-            bool in_object = (objects >> (depth - 1) & 1) != 0;
-            c = json_scan_peek(s);
-            if (c == ',') {
-                s->at++;
-                r = in_object ? skip_key(s) : 0;
-                if (r < 0)
-                    return r;
-                break;
-            }
-            r = json_scan_char(s, in_object ? '}' : ']');
-            if (r < 0)
-                return r;
-            depth--;
-        }
+    char c = json_scan_peek(s);
+    if (c != '{' && c != '[')
+        return skip_scalar(s, c);
+    if (depth_max == 0)
+        return json_scan_fail(s, "nested too deeply");
+    char close = c == '{' ? '}' : ']';
+    s->at++;
+    for (bool has_more = json_scan_peek(s) != close; has_more; s->at += has_more) {
+        struct json_slice key;
+        int r = c == '{' ? json_scan_key(s, &key) : 0;
+        if (r == 0)
+            r = json_scan_skip(s, depth_max - 1);
+        if (r < 0)
+            return r;
+        has_more = json_scan_peek(s) == ',';
     }
+    return json_scan_char(s, close);
 }
 
 int json_scan_finish(struct json_scan *s)
 {
     json_scan_peek(s);
     return s->at == s->end ? 0 : json_scan_fail(s, "unexpected text behind the value");
-}
-
-static size_t put_utf8(char *out, uint32_t code)
-{
-    unsigned char *p = (unsigned char *)out;
-    if (code < 0x80) {
-        p[0] = (unsigned char)code;
-        return 1;
-    }
-    if (code < 0x800) {
-        p[0] = (unsigned char)(0xc0 | code >> 6);
-        p[1] = (unsigned char)(0x80 | (code & 0x3f));
-        return 2;
-    }
-    if (code < 0x10000) {
-        p[0] = (unsigned char)(0xe0 | code >> 12);
-        p[1] = (unsigned char)(0x80 | (code >> 6 & 0x3f));
-        p[2] = (unsigned char)(0x80 | (code & 0x3f));
-        return 3;
-    }
-    p[0] = (unsigned char)(0xf0 | code >> 18);
-    p[1] = (unsigned char)(0x80 | (code >> 12 & 0x3f));
-    p[2] = (unsigned char)(0x80 | (code >> 6 & 0x3f));
-    p[3] = (unsigned char)(0x80 | (code & 0x3f));
-    return 4;
 }
 
 size_t json_unescape(const struct json_slice *slice, char *out)
@@ -319,35 +261,17 @@ size_t json_unescape(const struct json_slice *slice, char *out)
         }
         char c = p[1];
         p += 2;
-        switch (c) {
-        case 'b':
-            out[size++] = '\b';
-            break;
-        case 'f':
-            out[size++] = '\f';
-            break;
-        case 'n':
-            out[size++] = '\n';
-            break;
-        case 'r':
-            out[size++] = '\r';
-            break;
-        case 't':
-            out[size++] = '\t';
-            break;
-        case 'u': {
-            uint32_t code = (uint32_t)hex4(p, end);
-            p += 4;
-            if (code >= 0xd800 && code <= 0xdbff) {
-                code = 0x10000 + ((code - 0xd800) << 10) + ((uint32_t)hex4(p + 2, end) - 0xdc00);
-                p += 6;
-            }
-            size += put_utf8(out + size, code);
-            break;
+        if (c != 'u') {
+            out[size++] = escape_values[strchr(escape_names, c) - escape_names];
+            continue;
         }
-        default:
-            out[size++] = c;
+        uint32_t code = (uint32_t)hex4(p, end);
+        p += 4;
+        if (code >= 0xd800 && code <= 0xdbff) {
+            code = 0x10000 + ((code - 0xd800) << 10) + ((uint32_t)hex4(p + 2, end) - 0xdc00);
+            p += 6;
         }
+        size += utf8_put(out + size, code);
     }
     return size;
 }

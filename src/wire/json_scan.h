@@ -44,6 +44,9 @@ int json_scan_number(struct json_scan *s, struct json_slice *ret_slice);
 int json_scan_literal(struct json_scan *s, const char *literal);
 int json_scan_char(struct json_scan *s, char wanted);
 
+// Takes `"key":` with the white space before it.
+int json_scan_key(struct json_scan *s, struct json_slice *ret_key);
+
 // Skips one whole value, at most `depth_max` levels of nesting deep. No recursion.
 int json_scan_skip(struct json_scan *s, unsigned depth_max);
 

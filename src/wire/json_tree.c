@@ -32,9 +32,7 @@ static struct json_tree *read_children(struct arena *arena, struct json_reader *
         if (token == close)
             return json;
         if (token == JSON_KEY) {
-            size_t size;
-            const char *text = json_text(r, &size);
-            key = arena_strndup(arena, text, size);
+            key = json_text(r, NULL);
             token = json_next(r);
         }
         struct json_tree *child = read_value(arena, r, token);
@@ -49,8 +47,6 @@ static struct json_tree *read_value(struct arena *arena, struct json_reader *r,
                                     enum json_token token)
 {
     struct json_tree *json = arena_zalloc(arena, sizeof(*json));
-    size_t size;
-    const char *text;
     switch (token) {
     case JSON_OBJECT_OPEN:
         json->type = JSON_TREE_OBJECT;
@@ -61,8 +57,7 @@ static struct json_tree *read_value(struct arena *arena, struct json_reader *r,
     case JSON_STRING:
     case JSON_NUMBER:
         json->type = token == JSON_STRING ? JSON_TREE_TEXT : JSON_TREE_NUMBER;
-        text = json_text(r, &size);
-        json->text = arena_strndup(arena, text, size);
+        json->text = json_text(r, NULL);
         return json;
     case JSON_TRUE:
     case JSON_FALSE:
@@ -87,7 +82,7 @@ int json_tree_read(struct arena *arena, const char *text, size_t size, struct js
     return 0;
 }
 
-// Most differ in the first letter.
+// Most keys differ in the first letter.
 static bool is_called(const struct json_tree *json, const char *key)
 {
     return json->key == NULL || key == NULL ? json->key == key
@@ -105,10 +100,8 @@ struct json_tree *json_tree_find(struct json_tree *json, const char *key)
 const struct json_tree *json_tree_get(const struct json_tree *json, const char *key)
 {
     static const struct json_tree none = {.type = JSON_TREE_NULL};
-    for (const struct json_tree *at = json->first; at != NULL; at = at->next)
-        if (is_called(at, key))
-            return at;
-    return &none;
+    const struct json_tree *found = json_tree_find((struct json_tree *)(uintptr_t)json, key);
+    return found != NULL ? found : &none;
 }
 
 const char *json_tree_text(const struct json_tree *json, const char *key)

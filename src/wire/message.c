@@ -180,5 +180,3 @@ int wire_enum_value(const ProtobufCEnumDescriptor *descriptor, const char *name)
     const ProtobufCEnumValue *v = protobuf_c_enum_descriptor_get_value_by_name(descriptor, name);
     return v == NULL ? -1 : v->value;
 }
-
-// ---- allocator ----

@@ -6,7 +6,8 @@
 #include "wire/recordio.h"
 
 #include <errno.h>
-#include <string.h>
+
+#include "base/text.h"
 
 enum { AT_LENGTH, AT_RECORD };
 
@@ -15,15 +16,9 @@ enum { AT_LENGTH, AT_RECORD };
 
 size_t recordio_put_head(char ret_head[RECORDIO_HEAD_MAX], size_t size)
 {
-    char digits[RECORDIO_HEAD_MAX];
-    size_t at = sizeof(digits);
-    digits[--at] = '\n';
-    do {
-        digits[--at] = (char)('0' + size % 10);
-        size /= 10;
-    } while (size > 0);
-    memcpy(ret_head, digits + at, sizeof(digits) - at);
-    return sizeof(digits) - at;
+    char *end = text_write_u64(ret_head, size);
+    *end++ = '\n';
+    return (size_t)(end - ret_head);
 }
 
 void recordio_put(struct buf *out, const void *record, size_t size)

@@ -117,14 +117,6 @@ static inline uint8_t *put_number(uint8_t *at, const struct field_plan *f, const
     }
 }
 
-static inline uint8_t *put_bytes(struct back *b, uint8_t *at, const struct field_plan *f,
-                                 const void *data, size_t size)
-{
-    at = need(b, at, size + HEAD_SIZE_MAX) - size;
-    copy_short(at, data, size);
-    return put_head(at, f, size);
-}
-
 // Whoever gets the message drops it for a text that is not UTF-8, and texts come from anywhere:
 // file names, programs' output, what was cut.
 static inline uint8_t *put_text(struct back *b, uint8_t *at, const struct field_plan *f,
@@ -179,7 +171,9 @@ static inline uint8_t *put_value(struct back *b, uint8_t *at, struct field_plan 
         return put_nested(b, at, f, *(ProtobufCMessage *const *)slot, depth);
     case PROTOBUF_C_TYPE_BYTES: {
         const ProtobufCBinaryData *bytes = slot;
-        return put_bytes(b, at, f, bytes->data, bytes->len);
+        at = need(b, at, bytes->len + HEAD_SIZE_MAX) - bytes->len;
+        copy_short(at, bytes->data, bytes->len);
+        return put_head(at, f, bytes->len);
     }
     default:
         return put_tag(put_number(need(b, at, HEAD_SIZE_MAX), f, slot), f);

@@ -20,9 +20,7 @@
 struct json_decoder {
     struct json_scan scan;
     struct wire_build build;
-    char *stack; // values of the repeated fields that are being read, innermost last
-    size_t stack_size;
-    size_t stack_capacity;
+    struct buf stack; // values of the repeated fields being read, the innermost last
 };
 
 // A place for values of one field.
@@ -62,19 +60,6 @@ static int bad_text(struct json_decoder *j, const struct place *p, const struct 
     wire_path_text(p->path, p->field, name, sizeof(name));
     return error_set(j->build.err, -EINVAL, "Failed to parse '%.*s' as a JSON %s for field '%s'",
                      quoted_size(slice), slice->data, what, name);
-}
-
-// ---- the stack of repeated values ----
-
-static size_t push(struct json_decoder *j, size_t size)
-{
-    if (j->stack_capacity - j->stack_size < size) {
-        j->stack_capacity = j->stack_capacity * 2 + size + 256;
-        j->stack = mem_realloc(j->stack, j->stack_capacity);
-    }
-    size_t at = j->stack_size;
-    j->stack_size += size;
-    return at;
 }
 
 // ---- numbers ----
@@ -133,10 +118,7 @@ static double take_double(const struct json_slice *s)
     return strtod(copy == NULL ? local : copy, NULL);
 }
 
-static int out_of_range(struct json_decoder *j, const struct place *p)
-{
-    return misfit(j, p, "Number out of range for field '%s'");
-}
+static const char out_of_range[] = "Number out of range for field '%s'";
 
 // An integer of `bits` bits, signed or not. Fractions are cut off, as Mesos does.
 static int store_integer(struct json_decoder *j, const struct place *p, const struct json_slice *s,
@@ -148,14 +130,14 @@ static int store_integer(struct json_decoder *j, const struct place *p, const st
         double number = trunc(take_double(s));
         negative = number < 0;
         if (!(fabs(number) < 18446744073709551616.0))
-            return out_of_range(j, p);
+            return misfit(j, p, out_of_range);
         value = (uint64_t)fabs(number);
     }
     uint64_t most = is_signed  ? (UINT64_C(1) << (bits - 1)) - !negative
                     : negative ? 0
                                : UINT64_MAX >> (64 - bits);
     if (value > most)
-        return out_of_range(j, p);
+        return misfit(j, p, out_of_range);
     value = negative ? 0 - value : value;
     if (bits == 32)
         *(uint32_t *)slot = (uint32_t)value;
@@ -172,7 +154,7 @@ static int store_number(struct json_decoder *j, const struct place *p, const str
     case PROTOBUF_C_TYPE_FLOAT: {
         double value = take_double(s);
         if (!isfinite(value))
-            return out_of_range(j, p);
+            return misfit(j, p, out_of_range);
         if (p->field->type == PROTOBUF_C_TYPE_DOUBLE)
             *(double *)slot = value;
         else
@@ -369,14 +351,6 @@ static int read_value(struct json_decoder *j, const struct place *p, void *slot,
     }
 }
 
-// Reads `"key" :` within an object, behind its brace or a comma.
-static int read_key(struct json_decoder *j, struct json_slice *ret_key)
-{
-    json_scan_peek(&j->scan);
-    int r = json_scan_string(&j->scan, ret_key);
-    return r < 0 ? r : json_scan_char(&j->scan, ':');
-}
-
 // Behind a member: true when another one follows. `*ret_r` is negative when it is neither.
 static bool read_next(struct json_decoder *j, char close, int *ret_r)
 {
@@ -389,10 +363,14 @@ static bool read_next(struct json_decoder *j, char close, int *ret_r)
     return false;
 }
 
-static int enter(struct json_decoder *j, unsigned depth)
+// Takes the opening bracket. Returns 1 if a member follows, 0 if `close` follows and was taken too.
+static int enter(struct json_decoder *j, unsigned depth, char close)
 {
     if (depth > WIRE_DEPTH_MAX)
         return json_scan_fail(&j->scan, "nested too deeply");
+    j->scan.at++;
+    if (json_scan_peek(&j->scan) != close)
+        return 1;
     j->scan.at++;
     return 0;
 }
@@ -410,7 +388,7 @@ static int read_map_entry(struct json_decoder *j, const struct place *p, size_t 
         const ProtobufCFieldDescriptor *f = &entry->descriptor->fields[i];
         struct place inner = {f, &path, p->depth + 1};
         struct json_slice key;
-        int r = i == 0 ? read_key(j, &key) : 0;
+        int r = i == 0 ? json_scan_key(&j->scan, &key) : 0;
         if (r == 0) {
             r = i == 0 ? store_string(j, &inner, &key, field_at(entry, f))
                        : read_value(j, &inner, field_at(entry, f), 0);
@@ -421,22 +399,17 @@ static int read_map_entry(struct json_decoder *j, const struct place *p, size_t 
             field_mark_set(entry, f);
     }
     int r = wire_build_complete_entry(&j->build, entry, &path);
-    size_t at = push(j, sizeof(entry));
-    memcpy(j->stack + at, &entry, sizeof(entry));
+    buf_append(&j->stack, &entry, sizeof(entry));
     return r;
 }
 
 static int read_map(struct json_decoder *j, const struct place *p, size_t base)
 {
-    int r = enter(j, p->depth + 1);
-    if (r < 0)
+    int r = enter(j, p->depth + 1, '}');
+    if (r <= 0)
         return r;
-    if (json_scan_peek(&j->scan) == '}') {
-        j->scan.at++;
-        return 0;
-    }
     do {
-        r = read_map_entry(j, p, (j->stack_size - base) / sizeof(void *));
+        r = read_map_entry(j, p, (j->stack.size - base) / sizeof(void *));
     } while (r == 0 && read_next(j, '}', &r));
     return r;
 }
@@ -457,11 +430,9 @@ static int read_repeated(struct json_decoder *j, const struct place *p, size_t b
             void *pointer;
             ProtobufCBinaryData bytes;
         } value = {0};
-        int r = read_value(j, p, &value, (j->stack_size - base) / value_size);
-        if (r == 1) {
-            size_t at = push(j, value_size);
-            memcpy(j->stack + at, &value, value_size);
-        }
+        int r = read_value(j, p, &value, (j->stack.size - base) / value_size);
+        if (r == 1)
+            buf_append(&j->stack, &value, value_size);
         return r < 0 ? r : 0;
     }
     return read_array(j, p, base);
@@ -469,13 +440,9 @@ static int read_repeated(struct json_decoder *j, const struct place *p, size_t b
 
 static int read_array(struct json_decoder *j, const struct place *p, size_t base)
 {
-    int r = enter(j, p->depth);
-    if (r < 0)
+    int r = enter(j, p->depth, ']');
+    if (r <= 0)
         return r;
-    if (json_scan_peek(&j->scan) == ']') {
-        j->scan.at++;
-        return 0;
-    }
     struct place inner = *p;
     do {
         inner.depth = p->depth + (json_scan_peek(&j->scan) == '[');
@@ -486,16 +453,16 @@ static int read_array(struct json_decoder *j, const struct place *p, size_t base
 
 static int read_repeated_field(struct json_decoder *j, ProtobufCMessage *m, const struct place *p)
 {
-    size_t base = j->stack_size;
+    size_t base = j->stack.size;
     int r = read_repeated(j, p, base);
-    size_t size = j->stack_size - base;
-    j->stack_size = base;
+    size_t size = j->stack.size - base;
+    j->stack.size = base;
     if (r < 0 || size == 0)
         return r;
     void *values = wire_build_alloc(&j->build, size);
     if (values == NULL)
         return -EFBIG;
-    memcpy(values, j->stack + base, size);
+    memcpy(values, j->stack.data + base, size);
     *(void **)field_at(m, p->field) = values;
     *field_count(m, p->field) = size / field_value_size(p->field);
     if (field_is_map(p->field))
@@ -546,16 +513,12 @@ static int decode_object(struct json_decoder *j, ProtobufCMessage *m, const stru
     const ProtobufCMessageDescriptor *d = m->descriptor;
     uint64_t seen = 0;
     unsigned hint = 0;
-    int r = enter(j, depth);
-    if (r < 0)
-        return r;
-    if (json_scan_peek(&j->scan) == '}') {
-        j->scan.at++;
-        return wire_build_require(&j->build, d, seen, path);
-    }
+    int r = enter(j, depth, '}');
+    if (r <= 0)
+        return r < 0 ? r : wire_build_require(&j->build, d, seen, path);
     do {
         struct json_slice key;
-        r = read_key(j, &key);
+        r = json_scan_key(&j->scan, &key);
         if (r < 0)
             return r;
         const ProtobufCFieldDescriptor *f = find_field(d, hint, &key);
@@ -578,7 +541,7 @@ static int decoder_init(struct json_decoder *j, struct arena *arena, const char 
         return error_set(err, -EFBIG, "JSON text of %zu bytes is over the limit of %d", size,
                          (int)WIRE_SIZE_MAX);
     }
-    *j = (struct json_decoder){.stack = NULL};
+    j->stack = BUF_INIT;
     json_scan_init(&j->scan, text, size);
     wire_build_init(&j->build, arena, size, err);
     return 0;
@@ -587,7 +550,7 @@ static int decoder_init(struct json_decoder *j, struct arena *arena, const char 
 // Ends a decoding that came to `r`.
 static int decoder_finish(struct json_decoder *j, int r)
 {
-    mem_free(j->stack);
+    buf_free(&j->stack);
     if (r == 0)
         r = json_scan_finish(&j->scan);
     if (j->scan.error.code != 0)
@@ -638,8 +601,7 @@ static int decode_list_item(struct json_decoder *j, const ProtobufCMessageDescri
     ProtobufCMessage *m = wire_build_message(&j->build, descriptor);
     if (m == NULL)
         return -EFBIG;
-    size_t at = push(j, sizeof(m));
-    memcpy(j->stack + at, &m, sizeof(m));
+    buf_append(&j->stack, &m, sizeof(m));
     return decode_object(j, m, NULL, 2);
 }
 
@@ -647,12 +609,9 @@ static int decode_list(struct json_decoder *j, const ProtobufCMessageDescriptor 
 {
     if (json_scan_peek(&j->scan) != '[')
         return wrong_kind(j, "Expecting a JSON array");
-    j->scan.at++;
-    if (json_scan_peek(&j->scan) == ']') {
-        j->scan.at++;
-        return 0;
-    }
-    int r;
+    int r = enter(j, 1, ']');
+    if (r <= 0)
+        return r;
     do {
         r = decode_list_item(j, descriptor);
     } while (r == 0 && read_next(j, ']', &r));
@@ -669,9 +628,9 @@ int wire_json_decode_list(const ProtobufCMessageDescriptor *descriptor, struct a
         return r;
     r = decode_list(&j, descriptor);
     ProtobufCMessage **messages = NULL;
-    size_t count = j.stack_size / sizeof(*messages);
+    size_t count = j.stack.size / sizeof(*messages);
     if (r == 0 && count > 0)
-        messages = arena_dup(arena, j.stack, j.stack_size);
+        messages = arena_dup(arena, j.stack.data, j.stack.size);
     r = decoder_finish(&j, r);
     if (r == 0) {
         *ret_messages = messages;

@@ -78,7 +78,8 @@ static int on_headers_complete(llhttp_t *parser)
     a->head_told = true;
     if (parser->status_code < 100)
         return spoil(a, "the status is no status");
-    a->callbacks->on_head(a->ctx, parser->status_code);
+    if (a->callbacks != NULL)
+        a->callbacks->on_head(a->ctx, parser->status_code);
     if (a->stopped)
         return -1;
     bool no_body = a->is_head || parser->status_code == 101 || parser->status_code == 204 ||
@@ -89,7 +90,7 @@ static int on_headers_complete(llhttp_t *parser)
 static int on_body(llhttp_t *parser, const char *at, size_t size)
 {
     struct answer_reader *a = parser->data;
-    if (size > 0)
+    if (size > 0 && a->callbacks != NULL)
         a->callbacks->on_data(a->ctx, at, size);
     return a->stopped ? -1 : 0;
 }
@@ -104,22 +105,20 @@ static int on_message_complete(llhttp_t *parser)
     return HPE_PAUSED;
 }
 
-static llhttp_settings_t settings;
+static const llhttp_settings_t settings = {
+    .on_message_begin = on_message_begin,
+    .on_header_field = on_header_bytes,
+    .on_header_field_complete = on_header_field_complete,
+    .on_header_value = on_header_bytes,
+    .on_header_value_complete = on_header_value_complete,
+    .on_headers_complete = on_headers_complete,
+    .on_body = on_body,
+    .on_message_complete = on_message_complete,
+};
 
 void answer_start(struct answer_reader *a, bool is_head, const struct answer_callbacks *callbacks,
                   void *ctx)
 {
-    if (settings.on_body == NULL) {
-        llhttp_settings_init(&settings);
-        settings.on_message_begin = on_message_begin;
-        settings.on_header_field = on_header_bytes;
-        settings.on_header_field_complete = on_header_field_complete;
-        settings.on_header_value = on_header_bytes;
-        settings.on_header_value_complete = on_header_value_complete;
-        settings.on_headers_complete = on_headers_complete;
-        settings.on_body = on_body;
-        settings.on_message_complete = on_message_complete;
-    }
     answer_free(a);
     llhttp_init(&a->parser, HTTP_RESPONSE, &settings);
     a->parser.data = a;

@@ -31,7 +31,7 @@ struct answer_reader {
 
 enum answer_result { ANSWER_NEEDS_MORE, ANSWER_IS_WHOLE, ANSWER_IS_BAD, ANSWER_STOPPED };
 
-// May be called again on the same reader, for the next answer.
+// Call it again on the same reader for the next response. `callbacks` may be NULL.
 void answer_start(struct answer_reader *a, bool is_head, const struct answer_callbacks *callbacks,
                   void *ctx);
 void answer_free(struct answer_reader *a);

@@ -96,12 +96,8 @@ static void block_free(struct blob_block *block)
 
 bool http_blocks_drop(size_t count)
 {
-    for (; count > 0 && spare_blocks != NULL; count--) {
-        struct spare_block *spare = spare_blocks;
-        spare_blocks = spare->next;
-        spare_count--;
-        mem_free(spare);
-    }
+    for (; count > 0 && spare_blocks != NULL; count--)
+        mem_free(http_block_new());
     return spare_blocks != NULL;
 }
 
@@ -360,15 +356,13 @@ static void drop_packing(struct env_work *work)
     mem_free(p);
 }
 
-static void is_packed(struct env_work *work)
+static void on_blob_packed(struct env_work *work)
 {
     struct http_packing *p = CONTAINER_OF(work, struct http_packing, work);
-    http_blob_release(p->from);
+    p->from = http_blob_release(p->from);
     if (p->on_packed != NULL)
-        p->on_packed(p->ctx, p->to);
-    else
-        http_blob_release(p->to);
-    mem_free(p);
+        p->on_packed(p->ctx, TAKE_PTR(p->to));
+    drop_packing(work);
 }
 
 struct http_packing *http_blob_pack(struct env *env, struct http_blob *blob,
@@ -380,7 +374,7 @@ struct http_packing *http_blob_pack(struct env *env, struct http_blob *blob,
     p->to = http_blob_new();
     p->on_packed = on_packed;
     p->ctx = ctx;
-    p->work = (struct env_work){.run = pack, .done = is_packed, .drop = drop_packing};
+    p->work = (struct env_work){.run = pack, .done = on_blob_packed, .drop = drop_packing};
     env_work_start(env, ENV_POOL_PACKING, &p->work);
     return p;
 }

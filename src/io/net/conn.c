@@ -123,16 +123,6 @@ static void refuse(struct conn *conn, int status, const char *text)
     http_respond_text(r, status, "%s\n", text);
 }
 
-// While bytes are fed, an answered request may be followed by another one: the connection enters
-// the queue of the idle ones when it is clear that none does (conn_feed).
-static void become_idle(struct conn *conn)
-{
-    if (conn->feeding)
-        conn->phase = CONN_IDLE;
-    else
-        set_phase(conn, CONN_IDLE);
-}
-
 // The handler may answer, whereby the request goes.
 static void call_handler(struct http_server *server, struct http_request *r)
 {
@@ -424,8 +414,10 @@ void conn_answered(struct conn *conn, bool keep_alive)
         request_free(r);
     if (!keep_alive)
         conn_close_in_order(conn);
+    else if (conn->feeding)
+        conn->phase = CONN_IDLE; // conn_feed() starts the idle timeout, unless a request follows
     else
-        become_idle(conn);
+        set_phase(conn, CONN_IDLE);
     if (!conn->feeding && (conn->waiting.size > 0 || conn->peer_ended))
         env_at_turn_end(conn->server->env, &conn->hook);
 }

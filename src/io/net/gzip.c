@@ -51,34 +51,26 @@ bool gzip_is_accepted(const char *accept_encoding)
 
 bool gzip_compress(const void *data, size_t size, char **ret_data, size_t *ret_size)
 {
-    z_stream z = {0};
-    // The fastest level: the bytes saved by a better one do not pay for its time.
+    if (size > UINT32_MAX)
+        return false;
+    char *out = mem_alloc(size);
+    z_stream z = {
+        .next_in = (unsigned char *)(uintptr_t)data,
+        .avail_in = (uInt)size,
+        .next_out = (unsigned char *)out,
+        .avail_out = (uInt)size,
+    };
+    // The fastest level: a better one doesn't save enough bytes to pay for its time.
     CHECK(deflateInit2(&z, Z_BEST_SPEED, Z_DEFLATED, GZIP_WINDOW_BITS, GZIP_MEMORY_LEVEL,
                        Z_DEFAULT_STRATEGY) == Z_OK);
-    char *out = mem_alloc(size);
-    const unsigned char *in = data;
-    size_t in_left = size, out_size = 0;
-    int r = Z_OK;
-    while (r == Z_OK && out_size < size) {
-        uInt in_step = in_left > UINT32_MAX / 2 ? UINT32_MAX / 2 : (uInt)in_left;
-        size_t room = size - out_size;
-        uInt out_step = room > UINT32_MAX / 2 ? UINT32_MAX / 2 : (uInt)room;
-        z.next_in = (unsigned char *)(uintptr_t)in;
-        z.avail_in = in_step;
-        z.next_out = (unsigned char *)out + out_size;
-        z.avail_out = out_step;
-        r = deflate(&z, in_step == in_left ? Z_FINISH : Z_NO_FLUSH);
-        in += in_step - z.avail_in;
-        in_left -= in_step - z.avail_in;
-        out_size += out_step - z.avail_out;
-    }
+    int r = deflate(&z, Z_FINISH);
     deflateEnd(&z);
     if (r != Z_STREAM_END) {
         mem_free(out);
         return false;
     }
     *ret_data = out;
-    *ret_size = out_size;
+    *ret_size = size - z.avail_out;
     return true;
 }
 

@@ -196,23 +196,19 @@ static void promote(struct http_client *c)
     answer_start(&c->answer, c->current->is_head, &client_answer_callbacks, c);
 }
 
-static void client_release(struct http_client *c)
-{
-    answer_free(&c->answer);
-    mem_free(c->host);
-    c->magic = 0;
-    mem_free(c);
-}
-
 static void on_client_hook(struct env_hook *hook, struct instant now)
 {
     (void)now;
     struct http_client *c = CONTAINER_OF(hook, struct http_client, hook);
     CHECK(c->magic == CLIENT_MAGIC);
-    if (c->dead)
-        client_release(c);
-    else
+    if (!c->dead) {
         advance(c);
+        return;
+    }
+    answer_free(&c->answer);
+    mem_free(c->host);
+    c->magic = 0;
+    mem_free(c);
 }
 
 // ---- the answer ----

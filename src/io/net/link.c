@@ -275,24 +275,6 @@ struct link *link_accept(struct env *env, struct http_request *request,
 
 // ---- the client's side ----
 
-static void on_answer_head(void *ctx, int status)
-{
-    (void)ctx;
-    (void)status;
-}
-
-static void on_answer_data(void *ctx, const void *data, size_t size)
-{
-    (void)ctx;
-    (void)data;
-    (void)size;
-}
-
-static const struct answer_callbacks answer_callbacks = {
-    .on_head = on_answer_head,
-    .on_data = on_answer_data,
-};
-
 // "//host:port/path" or "http://host:port/path" to "host:port".
 static bool redirect_target(const char *location, char ret_target[REDIRECT_SIZE_MAX])
 {
@@ -354,7 +336,7 @@ static void on_connect(void *ctx, const struct error *err)
     link->local_ip = mem_strdup(local_ip);
     link->state = LINK_ASKING;
     link->answer = mem_zalloc(sizeof(*link->answer));
-    answer_start(link->answer, false, &answer_callbacks, link);
+    answer_start(link->answer, false, NULL, NULL);
     struct buf head AUTO_BUF = BUF_INIT;
     buf_printf(&head,
                "GET " LINK_PATH " HTTP/1.1\r\nHost: %s\r\nConnection: Upgrade\r\n"

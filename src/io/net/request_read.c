@@ -159,15 +159,10 @@ static int on_message_complete(llhttp_t *parser)
 
 // ---- checks of the whole head ----
 
-static bool is_hex(char c)
-{
-    return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f') || (c >= 'A' && c <= 'F');
-}
-
 static bool has_good_escapes(const char *s)
 {
     for (; (s = strchr(s, '%')) != NULL; s += 3)
-        if (!is_hex(s[1]) || !is_hex(s[2]) || (s[1] == '0' && s[2] == '0'))
+        if (text_hex_digit(s[1]) < 0 || text_hex_digit(s[2]) < 0 || (s[1] == '0' && s[2] == '0'))
             return false;
     return true;
 }
@@ -298,28 +293,22 @@ static int on_headers_complete(llhttp_t *parser)
     return 0;
 }
 
-static llhttp_settings_t settings;
-
-static void settings_fill(void)
-{
-    llhttp_settings_init(&settings);
-    settings.on_url = on_url;
-    settings.on_url_complete = on_url_complete;
-    settings.on_header_field = on_header_bytes;
-    settings.on_header_field_complete = on_header_field_complete;
-    settings.on_header_value = on_header_bytes;
-    settings.on_header_value_complete = on_header_value_complete;
-    settings.on_headers_complete = on_headers_complete;
-    settings.on_body = on_body;
-    settings.on_message_complete = on_message_complete;
-}
+static const llhttp_settings_t settings = {
+    .on_url = on_url,
+    .on_url_complete = on_url_complete,
+    .on_header_field = on_header_bytes,
+    .on_header_field_complete = on_header_field_complete,
+    .on_header_value = on_header_bytes,
+    .on_header_value_complete = on_header_value_complete,
+    .on_headers_complete = on_headers_complete,
+    .on_body = on_body,
+    .on_message_complete = on_message_complete,
+};
 
 // ---- feeding ----
 
 struct http_request *request_new(const struct http_options *limits)
 {
-    if (settings.on_url == NULL)
-        settings_fill();
     struct http_request *r = mem_zalloc(sizeof(*r));
     r->magic = REQUEST_MAGIC;
     r->limits = limits;

@@ -46,19 +46,6 @@ static char *put(char *at, const char *text)
     return at + size;
 }
 
-static char *put_u64(char *at, uint64_t value)
-{
-    char digits[20];
-    size_t n = 0;
-    do {
-        digits[n++] = (char)('0' + value % 10);
-        value /= 10;
-    } while (value > 0);
-    while (n > 0)
-        *at++ = digits[--n];
-    return at;
-}
-
 // A line's end in a value would let it forge headers: control characters become spaces.
 static char *put_value(char *at, const char *value)
 {
@@ -81,7 +68,7 @@ static char *put_framing(char *at, const struct http_request *r, const struct an
 {
     if (a->framing == FRAMING_LENGTH) {
         at = put(at, "Content-Length: ");
-        at = put_u64(at, a->size);
+        at = text_write_u64(at, a->size);
         at = put(at, "\r\n");
     } else if (a->framing == FRAMING_CHUNKED) {
         at = put(at, "Transfer-Encoding: chunked\r\n");
@@ -105,7 +92,7 @@ static void send_head(struct http_request *r, const struct answer *a)
         size += strlen(r->answer_headers[i].name) + strlen(r->answer_headers[i].value) + 4;
     char *start = transport_reserve(t, size);
     char *at = put(start, "HTTP/1.1 ");
-    at = put_u64(at, (uint64_t)a->status);
+    at = text_write_u64(at, (uint64_t)a->status);
     at = put(at, " ");
     at = put(at, http_reason(a->status));
     at = put(at, "\r\nDate: ");
@@ -138,9 +125,18 @@ static bool is_held_back(const struct http_request *r, int status)
     return true;
 }
 
-static void hold_back(struct http_request *r)
+// Whether the handler's response may be sent. If not, the request is gone: its connection had
+// closed, or the guard has answered 403.
+static bool may_respond(struct http_request *r, int status)
 {
-    http_respond_text(r, 403, "It is not known whether this is allowed\n");
+    CHECK(r->magic == REQUEST_MAGIC && r->stream.magic == 0);
+    if (r->conn == NULL)
+        request_free(r);
+    else if (is_held_back(r, status))
+        http_respond_text(r, 403, "It is not known whether this is allowed\n");
+    else
+        return true;
+    return false;
 }
 
 // ---- whole answers ----
@@ -252,15 +248,8 @@ static void pack_then_send(struct http_request *r, const struct answer *a, const
 
 static void respond(struct http_request *r, struct answer *a, const void *body, char *owned)
 {
-    CHECK(r->magic == REQUEST_MAGIC && r->stream.magic == 0);
-    if (r->conn == NULL) {
+    if (!may_respond(r, a->status)) {
         mem_free(owned);
-        request_free(r);
-        return;
-    }
-    if (is_held_back(r, a->status)) {
-        mem_free(owned);
-        hold_back(r);
         return;
     }
     a->keep_alive = r->keep_alive;
@@ -337,18 +326,11 @@ void http_respond_file(struct http_request *r, int status, const char *content_t
                        uint64_t offset, uint64_t size, const struct http_header *headers,
                        size_t header_count)
 {
-    CHECK(r->magic == REQUEST_MAGIC && r->stream.magic == 0);
+    if (!may_respond(r, status)) {
+        close(fd);
+        return;
+    }
     struct conn *conn = r->conn;
-    if (conn == NULL) {
-        close(fd);
-        request_free(r);
-        return;
-    }
-    if (is_held_back(r, status)) {
-        close(fd);
-        hold_back(r);
-        return;
-    }
     struct answer a = {
         .status = status,
         .content_type = content_type,
@@ -370,16 +352,9 @@ void http_respond_file(struct http_request *r, int status, const char *content_t
 void http_respond_blob(struct http_request *r, int status, const char *content_type,
                        struct http_blob *blob, bool is_packed)
 {
-    CHECK(r->magic == REQUEST_MAGIC && r->stream.magic == 0);
+    if (!may_respond(r, status))
+        return;
     struct conn *conn = r->conn;
-    if (conn == NULL) {
-        request_free(r);
-        return;
-    }
-    if (is_held_back(r, status)) {
-        hold_back(r);
-        return;
-    }
     struct answer a = {
         .status = status,
         .content_type = content_type,
@@ -583,20 +558,10 @@ void http_stream_break(struct http_stream *s)
 void http_stream_close(struct http_stream *s)
 {
     struct http_request *r = stream_request(s);
-    if (s->is_sized && s->left > 0 && !r->is_head && !s->overflowed) {
+    // A response that stops short of its size, or inside a chunk, has no orderly end.
+    if (r->conn == NULL || s->overflowed || conn_has_blob(r->conn) ||
+        (s->is_sized && s->left > 0 && !r->is_head)) {
         http_stream_break(s);
-        return;
-    }
-    s->on_close = NULL;
-    s->on_drained = NULL;
-    if (r->conn == NULL) {
-        request_free(r);
-        return;
-    }
-    if (s->overflowed)
-        return; // the turn's end closes the connection
-    if (conn_has_blob(r->conn)) {
-        conn_break_later(r->conn); // within a chunk there is no other end
         return;
     }
     if (s->chunked && !r->is_head)

@@ -153,10 +153,25 @@ static void on_listener_closed(uv_handle_t *handle)
     server_release(server);
 }
 
-// Used where a listener never came into use: nobody counts it.
-static void on_listener_failed(uv_handle_t *handle)
+static uv_tcp_t *listener_new(struct http_server *server)
 {
-    mem_free(handle);
+    uv_tcp_t *listener = mem_zalloc(sizeof(*listener));
+    CHECK(uv_tcp_init(env_loop(server->env), listener) == 0);
+    listener->data = server;
+    server->holders++;
+    return listener;
+}
+
+// `r` is the result of binding it.
+static int start_listening(struct http_server *server, uv_tcp_t *listener, int r)
+{
+    if (r == 0)
+        r = uv_listen((uv_stream_t *)listener, BACKLOG, on_connection);
+    if (r < 0)
+        uv_close((uv_handle_t *)listener, on_listener_closed);
+    else
+        server->listeners[server->listener_count++] = listener;
+    return r;
 }
 
 int http_server_listen(struct http_server *server, const char *ip, uint16_t port, struct error *err)
@@ -169,42 +184,24 @@ int http_server_listen(struct http_server *server, const char *ip, uint16_t port
         uv_ip6_addr(ip, port, (struct sockaddr_in6 *)&address) != 0) {
         return error_set(err, -EINVAL, "'%s' is not an IP address", ip);
     }
-    uv_tcp_t *listener = mem_zalloc(sizeof(*listener));
-    CHECK(uv_tcp_init(env_loop(server->env), listener) == 0);
-    listener->data = server;
+    uv_tcp_t *listener = listener_new(server);
     int r = uv_tcp_bind(listener, (struct sockaddr *)&address, 0);
-    if (r == 0) {
-        transport_prepare_listener(listener);
-        r = uv_listen((uv_stream_t *)listener, BACKLOG, on_connection);
-    }
-    if (r < 0) {
-        uv_close((uv_handle_t *)listener, on_listener_failed);
-        return error_set(err, r, "cannot listen on %s:%u: %s", ip, port, uv_strerror(r));
-    }
-    server->listeners[server->listener_count++] = listener;
-    server->holders++;
-    return 0;
+    if (r == 0)
+        transport_prepare_socket(listener);
+    r = start_listening(server, listener, r);
+    return r < 0 ? error_set(err, r, "cannot listen on %s:%u: %s", ip, port, uv_strerror(r)) : 0;
 }
 
 int http_server_listen_local(struct http_server *server, int fd, struct error *err)
 {
     CHECK(server->magic == SERVER_MAGIC && !server->closing && server->listener_count == 0);
     server->is_local = true;
-    uv_tcp_t *listener = mem_zalloc(sizeof(*listener));
-    CHECK(uv_tcp_init(env_loop(server->env), listener) == 0);
-    listener->data = server;
+    uv_tcp_t *listener = listener_new(server);
     int r = uv_tcp_open(listener, fd);
     if (r < 0)
         close(fd);
-    else
-        r = uv_listen((uv_stream_t *)listener, BACKLOG, on_connection);
-    if (r < 0) {
-        uv_close((uv_handle_t *)listener, on_listener_failed);
-        return error_set(err, r, "cannot listen on a domain socket: %s", uv_strerror(r));
-    }
-    server->listeners[server->listener_count++] = listener;
-    server->holders++;
-    return 0;
+    r = start_listening(server, listener, r);
+    return r < 0 ? error_set(err, r, "cannot listen on a domain socket: %s", uv_strerror(r)) : 0;
 }
 
 uint16_t http_server_port(const struct http_server *server)
@@ -219,28 +216,18 @@ uint16_t http_server_port(const struct http_server *server)
 
 // ---- life ----
 
-static void set_default_size(size_t *value, size_t otherwise)
-{
-    if (*value == 0)
-        *value = otherwise;
-}
-
-static void set_default_time(int64_t *value, int64_t otherwise)
-{
-    if (*value == 0)
-        *value = otherwise;
-}
+#define SET_DEFAULT(value, otherwise) ((value) = (value) != 0 ? (value) : (otherwise))
 
 void http_options_fill(struct http_options *options)
 {
-    set_default_size(&options->head_size_max, 64 * 1024);
-    set_default_size(&options->header_count_max, 100);
-    set_default_size(&options->body_size_max, 64 * 1024 * 1024);
-    set_default_size(&options->queue_size_max, 64 * 1024 * 1024);
-    set_default_size(&options->connection_count_max, 19000);
-    set_default_time(&options->idle_timeout_ns, 600 * NS_PER_S);
-    set_default_time(&options->head_timeout_ns, 30 * NS_PER_S);
-    set_default_time(&options->body_timeout_ns, 60 * NS_PER_S);
+    SET_DEFAULT(options->head_size_max, 64 * 1024);
+    SET_DEFAULT(options->header_count_max, 100);
+    SET_DEFAULT(options->body_size_max, 64 * 1024 * 1024);
+    SET_DEFAULT(options->queue_size_max, 64 * 1024 * 1024);
+    SET_DEFAULT(options->connection_count_max, 19000);
+    SET_DEFAULT(options->idle_timeout_ns, 600 * NS_PER_S);
+    SET_DEFAULT(options->head_timeout_ns, 30 * NS_PER_S);
+    SET_DEFAULT(options->body_timeout_ns, 60 * NS_PER_S);
 }
 
 int http_server_new(struct env *env, const struct http_options *options, http_handler_fn *handler,

@@ -127,7 +127,7 @@ struct transport *transport_close(struct transport *t)
     env_hook_cancel(&t->hook);
     connecting_stop(t->connecting);
     transport_tls_stop(t);
-    // While the next address is prepared the handle is already closing (see try_next).
+    // While the next address is prepared the handle is already closing (see reopen()).
     if (!uv_is_closing((uv_handle_t *)&t->tcp))
         uv_close((uv_handle_t *)&t->tcp, on_handle_closed);
     return NULL;
@@ -145,12 +145,6 @@ void transport_prepare_socket(uv_tcp_t *tcp)
     // Neither is worth losing a connection for.
     uv_tcp_nodelay(tcp, 1);
     uv_tcp_keepalive(tcp, 1, KEEP_ALIVE_S);
-}
-
-// Linux hands both options down to what is accepted: five system calls fewer for each.
-void transport_prepare_listener(uv_tcp_t *listener)
-{
-    transport_prepare_socket(listener);
 }
 
 struct transport *transport_accept(struct env *env, uv_stream_t *listener,

@@ -32,8 +32,9 @@ struct transport_callbacks {
     void (*on_refused_plain)(void *ctx);
 };
 
-// Before a handle listens: what its connections inherit from it.
-void transport_prepare_listener(uv_tcp_t *listener);
+// Sets TCP_NODELAY and keep-alive. Accepted connections inherit both from their listener, which
+// saves five system calls for each.
+void transport_prepare_socket(uv_tcp_t *tcp);
 // Takes a connection from a listening handle, or returns NULL (it went meanwhile). Not reading yet.
 // A handshake, once begun, must be over after `handshake_timeout_ns`; 0: it is plain in any case.
 struct transport *transport_accept(struct env *env, uv_stream_t *listener,

@@ -31,7 +31,7 @@ struct connecting {
     bool is_plain; // without TLS: the peer speaks none
     bool is_open;  // likewise: the owner wants none
     struct transport *transport;
-    struct timer patience; // with the address that is tried
+    struct timer timer; // timeout for the current address
     char *host;
     uint16_t port;
 };
@@ -39,7 +39,7 @@ struct connecting {
 void connecting_stop(struct connecting *c)
 {
     if (c != NULL) {
-        env_timer_cancel(c->transport->env, &c->patience);
+        env_timer_cancel(c->transport->env, &c->timer);
         env_lookup_forget(TAKE_PTR(c->lookup));
     }
 }
@@ -54,12 +54,12 @@ void connecting_free(struct connecting *c)
     mem_free(c);
 }
 
-static void try_next(struct transport *t);
+static void reopen(struct transport *t, bool is_plain);
 
 static void connect_failed_by(struct transport *t, int code, const char *text)
 {
     struct connecting *c = t->connecting;
-    env_timer_cancel(t->env, &c->patience);
+    env_timer_cancel(t->env, &c->timer);
     struct error err;
     error_set(&err, code, "cannot connect to %s:%u: %s", c->host, c->port, text);
     t->broken = code;
@@ -72,18 +72,24 @@ static void connect_failed(struct transport *t, int code)
     connect_failed_by(t, code, uv_strerror(code));
 }
 
+// This address has failed: try the next one, if there is one.
+static void address_failed(struct transport *t, int code)
+{
+    if (t->connecting->next != NULL)
+        reopen(t, false);
+    else
+        connect_failed(t, code);
+}
+
 static void on_uv_connect(uv_connect_t *request, int status)
 {
     struct transport *t = CHECK_CAST(transport, TRANSPORT_MAGIC, request->data);
     if (t->closing || t->broken != 0 || status == UV_ECANCELED)
         return; // given up, or with the next address already
     struct connecting *c = t->connecting;
-    env_timer_cancel(t->env, &c->patience);
+    env_timer_cancel(t->env, &c->timer);
     if (status < 0) {
-        if (c->next != NULL)
-            try_next(t);
-        else
-            connect_failed(t, status);
+        address_failed(t, status);
         return;
     }
     t->connected = true;
@@ -92,13 +98,13 @@ static void on_uv_connect(uv_connect_t *request, int status)
         connecting_done(t);
         return;
     }
-    env_timer_set(t->env, &c->patience, CONNECT_MAX_NS);
+    env_timer_set(t->env, &c->timer, CONNECT_MAX_NS);
     transport_tls_begin(t, c->host, 0);
 }
 
 void connecting_done(struct transport *t)
 {
-    env_timer_cancel(t->env, &t->connecting->patience);
+    env_timer_cancel(t->env, &t->connecting->timer);
     connecting_free(TAKE_PTR(t->connecting));
     if (t->queued > 0 || t->finishing)
         env_at_turn_end(t->env, &t->hook);
@@ -109,7 +115,7 @@ static int connect_to(struct transport *t, const struct sockaddr *address)
 {
     t->connecting->tried = address;
     t->connecting->connect.data = t;
-    env_timer_set(t->env, &t->connecting->patience, CONNECT_MAX_NS);
+    env_timer_set(t->env, &t->connecting->timer, CONNECT_MAX_NS);
     return uv_tcp_connect(&t->connecting->connect, &t->tcp, address, on_uv_connect);
 }
 
@@ -130,25 +136,18 @@ static void on_reopen(uv_handle_t *handle)
         c->next = c->next->ai_next;
     }
     int r = connect_to(t, address);
-    if (r < 0) {
-        if (c->next != NULL)
-            try_next(t);
-        else
-            connect_failed(t, r);
-    }
+    if (r < 0)
+        address_failed(t, r);
 }
 
 // Whoever does not answer now (a machine that went, a cable that was cut) is asked anew by the
 // owner, rather than when the kernel's ever rarer tries happen to get through.
-static void on_patience_over(struct timer *timer, struct instant now)
+static void on_timeout(struct timer *timer, struct instant now)
 {
     (void)now;
-    struct transport *t = CONTAINER_OF(timer, struct connecting, patience)->transport;
+    struct transport *t = CONTAINER_OF(timer, struct connecting, timer)->transport;
     CHECK(t->magic == TRANSPORT_MAGIC && !t->closing);
-    if (t->connecting->next != NULL)
-        try_next(t);
-    else
-        connect_failed(t, UV_ETIMEDOUT);
+    address_failed(t, UV_ETIMEDOUT);
 }
 
 // A TCP handle connects once: the next address needs a new one in the same place.
@@ -161,14 +160,9 @@ static void reopen(struct transport *t, bool is_plain)
     uv_close((uv_handle_t *)&t->tcp, on_reopen);
 }
 
-static void try_next(struct transport *t)
-{
-    reopen(t, false);
-}
-
 void connecting_failed_tls(struct transport *t, const struct error *err, bool speaks_tls)
 {
-    env_timer_cancel(t->env, &t->connecting->patience);
+    env_timer_cancel(t->env, &t->connecting->timer);
     if (!speaks_tls && tls_takes_plain())
         reopen(t, true);
     else
@@ -186,7 +180,7 @@ static void on_addresses(void *ctx, struct addrinfo *found, const struct error *
     }
     c->found = found;
     c->next = found;
-    try_next(t);
+    reopen(t, false);
 }
 
 // The connection could not even be begun: the loop tells the owner, not this call.
@@ -202,7 +196,7 @@ static struct connecting *connecting_new(struct transport *t, const char *host, 
 {
     struct connecting *c = mem_zalloc(sizeof(*c));
     c->transport = t;
-    c->patience.run = on_patience_over;
+    c->timer.run = on_timeout;
     size_t size = strlen(host);
     bool brackets = size >= 2 && host[0] == '[' && host[size - 1] == ']';
     c->host = brackets ? mem_strndup(host + 1, size - 2) : mem_strdup(host);
@@ -346,25 +340,24 @@ void transport_peer(const struct transport *t, char ret_name[TRANSPORT_NAME_SIZE
     }
 }
 
-void transport_peer_ip(const struct transport *t, char ret_ip[TRANSPORT_NAME_SIZE])
+static void get_ip(const struct transport *t,
+                   int (*get_name)(const uv_tcp_t *, struct sockaddr *, int *),
+                   char ret_ip[TRANSPORT_NAME_SIZE])
 {
     struct sockaddr_storage address;
     int size = sizeof(address);
     unsigned port;
-    if (uv_tcp_getpeername(&t->tcp, (struct sockaddr *)&address, &size) != 0 ||
-        address_ip(&address, ret_ip, TRANSPORT_NAME_SIZE, &port) != 0) {
+    if (get_name(&t->tcp, (struct sockaddr *)&address, &size) != 0 ||
+        address_ip(&address, ret_ip, TRANSPORT_NAME_SIZE, &port) != 0)
         ret_ip[0] = '\0';
-    }
+}
+
+void transport_peer_ip(const struct transport *t, char ret_ip[TRANSPORT_NAME_SIZE])
+{
+    get_ip(t, uv_tcp_getpeername, ret_ip);
 }
 
 void transport_local_ip(const struct transport *t, char ret_ip[TRANSPORT_NAME_SIZE])
 {
-    struct sockaddr_storage address;
-    int size = sizeof(address);
-    unsigned port;
-    ret_ip[0] = '\0';
-    if (uv_tcp_getsockname(&t->tcp, (struct sockaddr *)&address, &size) == 0 &&
-        address_ip(&address, ret_ip, TRANSPORT_NAME_SIZE, &port) != 0) {
-        ret_ip[0] = '\0';
-    }
+    get_ip(t, uv_tcp_getsockname, ret_ip);
 }

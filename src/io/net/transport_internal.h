@@ -44,7 +44,6 @@ struct transport *transport_alloc(struct env *env); // its handle is not initial
 struct transport *transport_new(struct env *env);
 void transport_free_when_done(struct transport *t); // closed, by its owner and by the loop
 void transport_on_hook(struct env_hook *hook, struct instant now);
-void transport_prepare_socket(uv_tcp_t *tcp);
 void transport_read_on(struct transport *t); // if it is to read
 void transport_break(struct transport *t, int code);
 void transport_deliver(struct transport *t, const void *data, size_t size);
@@ -65,8 +64,8 @@ void connecting_failed_tls(struct transport *t, const struct error *err, bool sp
 // ---- transport_tls.c ----
 enum { TRANSPORT_PLAIN_SIZE = 64 * 1024 + 17 * 1024 }; // of what one read buffer may say
 // `host`: who a client means to speak to, which is connected; NULL: a server's end, which waits for
-// the first bytes, and for the rest of the handshake no longer than `patience_ns`.
-void transport_tls_begin(struct transport *t, const char *host, int64_t patience_ns);
+// the first bytes, and for the rest of the handshake no longer than `timeout_ns`.
+void transport_tls_begin(struct transport *t, const char *host, int64_t timeout_ns);
 void transport_tls_stop(struct transport *t); // it ends here; NULL is fine, here and below
 void transport_tls_free(struct transport *t);
 // Whether bytes of the socket are wanted now. What came before is handed over at the turn's end.

@@ -51,8 +51,8 @@ struct transport_tls {
     struct buf in;             // came from the socket, and was not looked at yet
     struct buf out;            // sealed, and not with the kernel
     size_t shaken;             // bytes of the handshake so far
-    int64_t patience_ns;
-    struct timer patience;          // server
+    int64_t timeout_ns;
+    struct timer timer;             // server
     char *why;                      // it broke; NULL: not by TLS
     char peer[TRANSPORT_NAME_SIZE]; // server, from its first bytes on
 };
@@ -67,14 +67,14 @@ static void begin_step(struct transport *t);
 
 // ---- life ----
 
-static void on_patience_over(struct timer *timer, struct instant now);
+static void on_timeout(struct timer *timer, struct instant now);
 
-void transport_tls_begin(struct transport *t, const char *host, int64_t patience_ns)
+void transport_tls_begin(struct transport *t, const char *host, int64_t timeout_ns)
 {
     struct transport_tls *s = mem_zalloc(sizeof(*s));
     s->transport = t;
-    s->patience_ns = patience_ns;
-    s->patience.run = on_patience_over;
+    s->timeout_ns = timeout_ns;
+    s->timer.run = on_timeout;
     s->is_client = host != NULL;
     t->tls = s;
     if (host != NULL) {
@@ -90,7 +90,7 @@ void transport_tls_stop(struct transport *t)
     struct transport_tls *s = t->tls;
     if (s == NULL)
         return;
-    env_timer_cancel(t->env, &s->patience);
+    env_timer_cancel(t->env, &s->timer);
     env_lookup_forget(TAKE_PTR(s->lookup));
     if (s->step != NULL)
         env_work_forget(&TAKE_PTR(s->step)->work);
@@ -138,7 +138,7 @@ static void fail(struct transport *t, const struct error *err)
         return;
     }
     tell_log(t, err);
-    env_timer_cancel(t->env, &s->patience);
+    env_timer_cancel(t->env, &s->timer);
     if (s->out.size > 0) { // why, for the other side; it is not waited for
         uv_buf_t buffer = {.base = s->out.data, .len = s->out.size};
         uv_try_write((uv_stream_t *)&t->tcp, &buffer, 1);
@@ -147,10 +147,10 @@ static void fail(struct transport *t, const struct error *err)
     transport_break(t, UV_EPROTO);
 }
 
-static void on_patience_over(struct timer *timer, struct instant now)
+static void on_timeout(struct timer *timer, struct instant now)
 {
     (void)now;
-    struct transport *t = CONTAINER_OF(timer, struct transport_tls, patience)->transport;
+    struct transport *t = CONTAINER_OF(timer, struct transport_tls, timer)->transport;
     struct error err;
     error_set(&err, -ETIMEDOUT, "its handshake did not end in time");
     transport_tls_stop(t);
@@ -179,7 +179,7 @@ static void become_open(struct transport *t)
 {
     struct transport_tls *s = t->tls;
     s->phase = OPEN;
-    env_timer_cancel(t->env, &s->patience);
+    env_timer_cancel(t->env, &s->timer);
     env_at_turn_end(t->env, &t->hook);
     if (s->is_client)
         connecting_done(t);
@@ -301,7 +301,7 @@ static void look(struct transport *t, const char *data, size_t size)
     struct transport_tls *s = t->tls;
     if (s->in.size == 0) {
         transport_peer(t, s->peer);
-        env_timer_set(t->env, &s->patience, s->patience_ns);
+        env_timer_set(t->env, &s->timer, s->timeout_ns);
     }
     buf_append(&s->in, data, size);
     if (!may_be_tls(&s->in)) {
