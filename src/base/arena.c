@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Bump allocation in chunks. The newest chunk is the one being filled; what does not fit and is
-// large gets a chunk of its own behind it, so that the room left in the newest is not lost. Under
-// address sanitizer each allocation is a chunk of its own.
+// Bump allocation in chunks. The newest chunk is the one being filled. A large allocation that
+// doesn't fit gets its own chunk, so that the room left in the newest isn't lost. Under the address
+// sanitizer every allocation gets its own chunk.
 
 #include "base/arena.h"
 
@@ -19,7 +19,7 @@ enum { CHUNK_DEFAULT = 4096, CHUNK_MAX = 65536 };
 
 struct arena_chunk {
     struct arena_chunk *next; // older one
-    size_t capacity;          // bytes behind the header
+    size_t capacity;          // size of `data`
     char data[] __attribute__((aligned(ARENA_ALIGNMENT)));
 };
 

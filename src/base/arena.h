@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// An arena: many allocations, freed whole. One is made per request (all that is decoded or built
-// for a reply lives in it) and one per long-lived object that holds messages. In a build with
-// address sanitizer each allocation is a malloc of its own, so that overruns are seen.
+// An arena: many allocations that are freed together. Each request has one, for all that is decoded
+// or built for its response. So has each long-lived object that holds messages. Under the address
+// sanitizer each allocation is a separate malloc, so that overruns are detected.
 
 #pragma once
 
@@ -25,23 +25,23 @@ enum { ARENA_ALIGNMENT = 16, ARENA_SMALL_ALIGNMENT = 8 };
 
 struct arena_chunk;
 
-// Private to arena.c, and here only so that most allocations are made in line. The first chunk's
-// bytes follow the struct in the same allocation.
+// Private to arena.c; it is declared here so that most allocations can be inlined. The first
+// chunk's bytes follow the struct in the same allocation.
 struct arena {
     char *at;                   // next free byte of the chunk being filled
     char *end;                  // its end, a multiple of ARENA_ALIGNMENT
-    char *begin;                // where what is counted in line begins in it
-    size_t size;                // handed out before that
-    size_t limit;               // SIZE_MAX: none; else nothing is made in line
+    char *begin;                // where inlined allocations began in that chunk
+    size_t size;                // bytes handed out, not counting `begin` to `at`
+    size_t limit;               // SIZE_MAX: none; a limit turns inlined allocation off
     struct arena_chunk *chunks; // all but the first, newest first
     size_t first_size;          // bytes of `first`
     size_t next_size;           // of the next chunk
     char first[] __attribute__((aligned(ARENA_ALIGNMENT)));
 };
 
-// `first_chunk` is the size in bytes of the first chunk (0: a default of 4 KiB); later ones double
-// up to 64 KiB. `limit` is the most that it will hand out in bytes (0: none); beyond it
-// arena_alloc aborts, so whoever reads input checks sizes first.
+// `first_chunk` is the size of the first chunk in bytes (0: 4 KiB); later chunks double, up to 64
+// KiB. `limit` is the most bytes to hand out (0: no limit). Above it arena_alloc() aborts, so check
+// the size of input first.
 struct arena *arena_new(size_t first_chunk, size_t limit);
 struct arena *arena_free(struct arena *arena); // NULL is fine; returns NULL
 
@@ -55,7 +55,7 @@ static inline void arena_reset(struct arena *arena)
     arena->at = arena->begin;
 }
 
-// Bytes handed out so far, with what alignment cost.
+// Bytes handed out so far, including padding for alignment.
 static inline size_t arena_size(const struct arena *arena)
 {
     return arena->size + (size_t)(arena->at - arena->begin);
@@ -75,11 +75,11 @@ static inline void *arena_alloc_here(struct arena *arena, size_t size, size_t al
         return NULL;
     arena->at = at + size;
     if (at == NULL)
-        __builtin_unreachable(); // so that who looks for NULL looks at the size only
+        __builtin_unreachable(); // lets the compiler drop the caller's NULL check
     return at;
 }
 
-// The same, wherever there is room.
+// The same, but adds a chunk if needed.
 static inline __attribute__((returns_nonnull)) void *arena_alloc_aligned(struct arena *arena,
                                                                          size_t size,
                                                                          size_t alignment)

@@ -10,7 +10,7 @@
 #include "base/buf.h"
 
 void base64_encode(const void *data, size_t size, struct buf *out); // padded
-// Decodes standard or URL-safe alphabet, with or without padding, into `ret_data`, which holds at
-// least text_size / 4 * 3 + 3 bytes. White space may be anywhere: most tools break lines. Returns
-// the bytes written, or -EINVAL.
+// Decodes the standard or the URL-safe alphabet, with or without padding. `ret_data` must hold
+// text_size / 4 * 3 + 3 bytes. White space is ignored, since most tools break lines. Returns the
+// number of bytes written, or -EINVAL.
 ssize_t base64_decode(const char *text, size_t text_size, void *ret_data);

@@ -49,7 +49,7 @@ void buf_grow(struct buf *buf, size_t extra)
     buf->data[buf->size] = '\0';
 }
 
-// Room for `size` more bytes; false beyond the limit.
+// Makes room for `size` more bytes. Returns false if that exceeds the limit.
 static bool admit(struct buf *buf, size_t size)
 {
     if (buf->overflow)

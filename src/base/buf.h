@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A growing byte buffer with a limit, for all that is written piece by piece: JSON, HTTP heads,
-// frames. `data` is always followed by a NUL that `size` does not count.
+// A growing byte buffer with an optional limit, for output that is built piece by piece: JSON, HTTP
+// heads, frames. `data` is always followed by a NUL, which `size` doesn't count.
 
 #pragma once
 
@@ -32,7 +32,7 @@ void buf_put_i64(struct buf *buf, long long value);
 void buf_consume(struct buf *buf, size_t size); // drops bytes from the front
 char *buf_take(struct buf *buf);                // the caller frees with mem_free; never NULL
 
-// Room for `extra` more bytes.
+// Makes room for `extra` more bytes.
 static inline void buf_reserve(struct buf *buf, size_t extra)
 {
     if (extra >= buf->capacity - buf->size)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The end of a failed CHECK.
+// Reports a failed CHECK and aborts.
 
 #include "base/check.h"
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Checks that stay on in release builds. A failed one prints the condition and the place to
-// standard error and aborts: failover and recovery are the remedy for a bug.
+// Assertions that stay on in release builds. A failed one prints the condition and its place to
+// standard error, and aborts. Failover and recovery then take care of the bug's effects.
 
 #pragma once
 
@@ -10,7 +10,7 @@
 #define CHECK(condition)                                                                           \
     (__builtin_expect(!!(condition), 1) ? (void)0 : check_failed(#condition, __FILE__, __LINE__))
 
-// A long-lived object starts with `uint32_t magic`; a `void *` is cast back by this macro.
+// Casts a callback's `void *` back to its struct, and checks the struct's `uint32_t magic`.
 #define CHECK_CAST(type, magic_value, pointer)                                                     \
     ({                                                                                             \
         struct type *cast_ = (pointer);                                                            \

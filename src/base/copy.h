@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// memcpy in line, for what is mostly short: names, ids, fields of messages. A call of the C
-// library's takes as long as copying forty bytes.
+// An inlined memcpy for data that is usually short: names, ids, fields of messages. Calling the C
+// library's memcpy costs as much as copying forty bytes.
 
 #pragma once
 
@@ -9,10 +9,10 @@
 #include <stdint.h>
 #include <string.h>
 
-// The biggest size that is worth it.
+// Above this size the C library's memcpy is faster.
 enum { COPY_SHORT_MAX = 64 };
 
-// Copies a block. Returns it.
+// Copies one value of `type`, and evaluates to it.
 #define COPY_BLOCK(type, to, from)                                                                 \
     ({                                                                                             \
         type block_;                                                                               \
@@ -23,7 +23,7 @@ enum { COPY_SHORT_MAX = 64 };
 
 typedef int8_t copy_block16 __attribute__((vector_size(16)));
 
-// As memcpy. It is copied in blocks, of which the last one may overlap the one before it.
+// Like memcpy. It copies in blocks; the last block may overlap the one before it.
 static inline void copy_short(void *to, const void *from, size_t size)
 {
     char *t = to;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Errors with their text inside: no allocation, cut when too long.
+// See error.h. A text that is too long is truncated.
 
 #include "base/error.h"
 
@@ -15,7 +15,8 @@
 #undef error_wrap
 #endif
 
-// vsnprintf and snprintf, which cut a text between two characters. They return its size.
+// Like vsnprintf and snprintf, but they truncate only between UTF-8 characters. They return the
+// size written.
 
 static size_t put_args(char *out, size_t size, const char *format, va_list args)
     __attribute__((format(printf, 3, 0)));

@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Errors that carry their text. The text is made where the fact is known and may be wrapped once
-// on the way up. Nothing here allocates, so an error path cannot fail itself.
+// Errors that carry their own text. The function that detects an error writes the text, and a
+// caller may add context once. Nothing here allocates, so an error path can't fail itself.
 //
-// Convention for `int f(..., T **ret_x, struct error *err)`: 0 is done; a negative value is one of
-// errno's codes, negated, and is forwarded unchanged; a positive one is a condition from the
-// function's own enum. Outputs are written only on success. `err` may be NULL.
+// Convention for `int f(..., T **ret_x, struct error *err)`: 0 means success. A negative value is a
+// negated errno code, which callers pass on unchanged. A positive value comes from the function's
+// own enum. Outputs are written only on success. `err` may be NULL.
 
 #pragma once
 
 #include <stdarg.h>
 
-#define ERROR_TEXT_SIZE 1024 // enough for two paths of sandboxes
+#define ERROR_TEXT_SIZE 1024 // enough for two sandbox paths
 
 struct error {
     int code;                   // negative errno, or 0 while nothing failed
@@ -22,17 +22,16 @@ struct error {
 int error_set(struct error *err, int code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-// Like error_set with `: <strerror of -code>` behind the text, which is never cut.
+// Like error_set(), and appends `: <strerror of -code>`. That suffix is never cut off.
 int error_errno(struct error *err, int code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-// Puts `<formatted>: ` before the text that is there, and returns err's code (or `code` when err is
-// NULL).
+// Puts `<formatted>: ` before the existing text. Returns err's code, or `code` if err is NULL.
 int error_wrap(struct error *err, int code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-// The static analyzer looks at one file at a time: it is told here that an error's code is returned
-// and is negative.
+// The static analyzer sees one file at a time. These macros tell it that the functions above return
+// `code`, and that it is negative.
 #ifdef __clang_analyzer__
 #define ERROR_RETURNED(call, code)                                                                 \
     ({                                                                                             \

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Files for the shells. The only file of this folder that makes system calls.
+// See fd.h. This is the only file in this folder that does I/O.
 
 #include "base/fd.h"
 
@@ -40,7 +40,7 @@ void fd_fill_standard(int flags)
         close(fd);
 }
 
-// Sockets cannot be opened by a name, and standard input may be one, as it is behind ssh.
+// Standard input may be a socket, as under ssh, and a socket can't be opened by name.
 static int open_for_reading(const char *path)
 {
     return strcmp(path, "/dev/stdin") == 0 ? fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1)
@@ -136,7 +136,7 @@ int file_replace(const char *path, const void *data, size_t size, mode_t mode, s
     return sync_parent(path, err);
 }
 
-// One directory, whose parent should be there: -ENOENT when it is not.
+// Creates one directory. Returns -ENOENT if its parent is missing.
 static int make_directory(const char *path, mode_t mode, struct error *err)
 {
     struct stat status;
@@ -152,7 +152,7 @@ static int make_directory(const char *path, mode_t mode, struct error *err)
     return 0;
 }
 
-// Mostly the last levels alone are missing, so it goes up until one can be made, and down again.
+// Usually only the last levels are missing. So this goes up until mkdir succeeds, and then down.
 int path_make_directories(const char *path, mode_t mode, struct error *err)
 {
     AUTO_FREE char *partial = mem_strdup(path);
@@ -168,7 +168,7 @@ int path_make_directories(const char *path, mode_t mode, struct error *err)
         size = (size_t)(slash - partial);
     }
     if (code < 0)
-        return make_directory(partial, mode, err); // once more, for the text
+        return make_directory(partial, mode, err); // again, to get the error text
     while (code == 0 && size < whole) {
         partial[size] = '/';
         size += strlen(partial + size);
@@ -190,8 +190,8 @@ int path_make_private_directory(const char *path, struct error *err)
     return 0;
 }
 
-// One removal. Directories below TREE_DEPTH_MAX levels are moved up to the top and removed in a
-// later round, so that no tree is too deep for the stack or for the process' open files.
+// The state of path_remove_tree(). Directories deeper than TREE_DEPTH_MAX are moved to the top and
+// removed in a later round. So no tree is too deep for the stack or the limit on open files.
 struct removal {
     int top;        // the tree's top directory
     unsigned moved; // directories moved up so far
@@ -206,8 +206,8 @@ static void removal_fail(struct removal *removal, int code, const char *name)
         removal->code = error_errno(removal->err, code, "Failed to remove '%s'", name);
 }
 
-// Opens a directory but follows neither a symbolic link nor a mount: what is mounted in a sandbox
-// belongs to somebody else.
+// Opens a directory without following a symbolic link or entering a mount. Files mounted into a
+// sandbox belong to somebody else.
 static int open_directory(int parent, const char *name)
 {
     struct open_how how = {
@@ -223,7 +223,7 @@ static int open_directory(int parent, const char *name)
 
 static void remove_content(struct removal *removal, int fd, int depth);
 
-// Also in a directory that its owner has closed to himself.
+// Like unlinkat(), but makes the parent writable if needed.
 static int remove_entry(int parent, const char *name, int flags)
 {
     if (unlinkat(parent, name, flags) == 0)
@@ -256,7 +256,7 @@ static void remove_directory(struct removal *removal, int parent, const char *na
         removal_fail(removal, -errno, name);
 }
 
-// Takes `fd` over.
+// Takes ownership of `fd`.
 static void remove_content(struct removal *removal, int fd, int depth)
 {
     DIR *directory = fdopendir(fd);
@@ -289,7 +289,7 @@ int path_move(const char *from, const char *to)
         return 0;
     int code = -errno;
     struct stat info;
-    // Its entry ".." is written anew, for which it has to be writable.
+    // Moving a directory rewrites its ".." entry, so the directory must be writable.
     if (code == -EACCES && lstat(from, &info) == 0 && S_ISDIR(info.st_mode) &&
         chmod(from, 0700) == 0)
         return rename(from, to) == 0 ? 0 : -errno;

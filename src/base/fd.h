@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// File descriptors that a scope owns, and whole-file reading and writing. Not for the cores.
+// Scoped file descriptors, reading and writing whole files, and directory trees. The cores must not
+// use this.
 
 #pragma once
 
@@ -11,9 +12,9 @@
 
 void fd_close_at(int *fd); // closes when >= 0
 #define AUTO_CLOSE __attribute__((cleanup(fd_close_at)))
-// Who starts a program may have closed standard input, output or errors. A socket or a file would
-// get such a number next, and what is printed would go there: /dev/null takes it. With O_RDONLY in
-// `flags` nothing can be written, as before.
+// Opens /dev/null for each of standard input, output and error that is closed. Otherwise the next
+// socket or file would get that number, and output would go there. With O_RDONLY in `flags`, writes
+// still fail.
 void fd_fill_standard(int flags);
 
 #define TAKE_FD(fd)                                                                                \
@@ -27,17 +28,17 @@ void fd_fill_standard(int flags);
 int file_read(const char *path, size_t limit, char **ret_data, size_t *ret_size, struct error *err);
 // Writes a new or existing file in place (for cgroup files and pid files).
 int file_write(const char *path, const void *data, size_t size, struct error *err);
-// Writes beside the file, syncs, renames: readers see the old content or the new.
+// Writes a temporary file, syncs it and renames it, so readers see either the old or the new
+// content.
 int file_replace(const char *path, const void *data, size_t size, mode_t mode, struct error *err);
 // mkdir -p; directories that exist are fine.
 int path_make_directories(const char *path, mode_t mode, struct error *err);
-// The same with mode 0755, but for the last one, which is its owner's alone (0700), also when an
-// earlier version made it for everybody to read.
+// The same with mode 0755, except that the last directory gets 0700, even if it exists already.
 int path_make_private_directory(const char *path, struct error *err);
-// rename, also of a directory that its owner has closed to himself. 0 or errno's code, negative.
+// Like rename(), but also moves a directory that lacks write permission. Returns 0 or -errno.
 int path_move(const char *from, const char *to);
 // rm -rf without following symbolic links; a path that is not there is fine.
 int path_remove_tree(const char *path, struct error *err);
 
-// The directory in which this program's file lies; the caller frees it. "" when it is not known.
+// The directory of this program's executable, or "" if unknown. The caller frees it.
 char *path_own_directory(void);

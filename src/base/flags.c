@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The flag parser. All values are gathered first (the command line, then the environment where the
-// command line is silent), then converted in the tables' order.
+// The flag parser. It first collects all values: from the command line, then from the environment
+// for flags not yet given. Then it converts them in table order.
 
 #include "base/flags.h"
 
@@ -56,7 +56,8 @@ static const struct flag *find_row(const struct parse *parse, const char *name, 
     return NULL;
 }
 
-// Lower case, "-" as "_", without a leading "no-". False when too long to be a flag.
+// Converts a name to lower case, turns "-" into "_" and strips a leading "no-". Returns false if it
+// is too long to be a flag.
 static bool normalize(const char *s, size_t size, char name[NAME_SIZE_MAX], bool *ret_negated)
 {
     *ret_negated = size > 3 && strncasecmp(s, "no-", 3) == 0;
@@ -72,7 +73,8 @@ static bool normalize(const char *s, size_t size, char name[NAME_SIZE_MAX], bool
     return true;
 }
 
-// The text that stands for `value` (NULL: none was written), which the caller frees.
+// The text to parse for a flag, with "true" or "false" filled in for booleans. `value` is NULL if
+// there was no "=". The caller frees the result.
 static int resolve_value(const struct flag *flag, const char *name, bool negated, const char *value,
                          char **ret_text, struct error *err)
 {
@@ -397,7 +399,7 @@ bool flag_put_value(const struct flag *flag, const void *values, struct buf *out
     return true;
 }
 
-// ---- what Mesos has and we have not ----
+// ---- flags that aren't implemented ----
 
 static bool shows(const struct flag *flag, const void *values, const char *text)
 {
@@ -464,7 +466,7 @@ static void put_help_name(struct buf *out, const struct flag *flag)
                    i == 0 ? "  " : ", ", names[i]);
 }
 
-// The help's lines, each behind the column of the names; words are kept whole.
+// Writes a flag's help, indented and wrapped between words.
 static void put_help_text(struct buf *out, const struct flag *flag)
 {
     enum { WIDTH = 84 };

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Flags as rows of one table per program. The struct that holds the values, the parser, `--help`,
-// `/flags` and the configuration page all come from the table. Meaning as in Mesos (stout's flags):
-//   --name=value; booleans also --name and --no-name; never "--name value" (the value would be a
-//   stray word, and stray words are skipped); "--" ends the flags; names are lower-cased and "-"
-//   counts as "_"; MESOS_NAME in the environment, where the command line wins; an unknown flag,
-//   one given twice or under two of its names is an error; unknown MESOS_* are ignored.
-// A value of the form file:///path is replaced by that file's text (base/text_file.h), except where
-// the row has FLAG_OWN_FILE.
+// Each program describes its flags in a table. The parser, `--help`, `/flags` and the configuration
+// page all use that table. The syntax is that of Mesos (stout's flags):
+//   - --name=value; booleans also take --name and --no-name. "--" ends the flags.
+//   - "--name value" doesn't work: words that aren't flags are skipped.
+//   - Names are case-insensitive, and "-" counts as "_".
+//   - MESOS_NAME in the environment sets a flag too; the command line wins.
+//   - An unknown or repeated flag is an error. Unknown MESOS_* variables are ignored.
+//   - file:///path stands for that file's text (base/text_file.h), unless the row has
+//   FLAG_OWN_FILE.
 
 #pragma once
 
@@ -30,14 +31,14 @@ enum flag_type {
 
 enum {
     FLAG_REQUIRED = 1,
-    FLAG_OWN_FILE = 2,   // the program itself reads the file, or hands its name on
+    FLAG_OWN_FILE = 2,   // file:// is not expanded: the program gets the name
     FLAG_SECRET = 4,     // shown as "***"
-    FLAG_URL = 8,        // of a password in it the same: "zk://user:***@host/path"
-    FLAG_NOT_EMPTY = 16, // given as "", as an empty file of settings does, it counts as not given
-    // What Mesos has and this program has not; `help` says why, if there is more to say.
-    FLAG_NOT_YET = 32, // only its default is taken
-    FLAG_REFUSED = 64, // no value is
-    FLAG_IDLE = 128,   // every value is, and nothing comes of it
+    FLAG_URL = 8,        // a password in it is hidden: "zk://user:***@host/path"
+    FLAG_NOT_EMPTY = 16, // "" counts as not given, as from an empty settings file
+    // For flags that Mesos has and this program doesn't implement. `help` may say why.
+    FLAG_NOT_YET = 32, // only the default value is accepted
+    FLAG_REFUSED = 64, // always refused
+    FLAG_IDLE = 128,   // accepted, but has no effect
 };
 
 struct flag {
@@ -48,7 +49,7 @@ struct flag {
     const char *default_value; // as text, or NULL: unset (0, false, NULL)
     unsigned options;          // FLAG_REQUIRED, ...
     const char *help;          // sentences for --help and the configuration page
-    const char *synonym;       // of FLAG_NOT_YET: another name for the default, or NULL
+    const char *synonym;       // for FLAG_NOT_YET: another spelling of the default, or NULL
 };
 
 #define FLAG_ROW(struct_type, member, flag_name, flag_alias, flag_type, text, opts, help_text)     \
@@ -60,8 +61,8 @@ struct flag {
      .options = (opts),                                                                            \
      .help = (help_text)}
 
-// Of what Mesos has and the program has not: the value, which nobody reads, lies in the struct's
-// missing[n].
+// A row for a flag that isn't implemented. Its value is stored in the struct's missing[n], and
+// nobody reads it.
 #define FLAG_MISSING(struct_type, n, flag_name, flag_alias, flag_type, text, opts, why, other)     \
     {.name = (flag_name),                                                                          \
      .alias = (flag_alias),                                                                        \
@@ -79,19 +80,19 @@ struct flag_table {
 
 enum flags_result { FLAGS_DONE = 0, FLAGS_HELP = 1, FLAGS_VERSION = 2 };
 
-// Fills `values` (zeroed by the caller) from defaults, `environment` (may be NULL) and the command
-// line. Several tables may describe one struct (a program's own and the logging flags). Returns
-// FLAGS_HELP or FLAGS_VERSION when --help or --version was given (then required flags may lack), or
-// a negative code with a text that names the flag; in these cases `values` owns nothing.
-// `ret_given` (may be NULL) gets, per table row in order, whether it was set by the user; the
-// caller frees it. `environment_prefix` is "MESOS_".
+// Fills `values` (zeroed by the caller) from the defaults, `environment` (may be NULL) and the
+// command line. Several tables may describe one struct, such as a program's own flags and the
+// logging flags. Returns FLAGS_HELP or FLAGS_VERSION for --help or --version, even if required
+// flags are missing, or a negative code with a text that names the flag. In these cases `values`
+// owns nothing. `ret_given` (may be NULL) gets an array that tells for each row whether the user
+// set it; the caller frees it. `environment_prefix` is "MESOS_".
 int flags_parse(const struct flag_table *tables, size_t table_count, void *values, int argc,
                 char *const argv[], char *const environment[], const char *environment_prefix,
                 bool **ret_given, struct error *err);
-// Refuses what was given of FLAG_NOT_YET and FLAG_REFUSED. `given` is that of the table's rows.
+// Fails if the user set a FLAG_NOT_YET or FLAG_REFUSED flag. `given` has one entry for each row.
 int flags_check_missing(const struct flag_table *table, size_t values_size, const void *values,
                         const bool *given, struct error *err);
-// Writes stars over secrets on the command line, which all users of the machine may read.
+// Overwrites secrets in argv with stars, since every user of the machine can read a command line.
 void flags_hide_secrets(const struct flag_table *tables, size_t table_count, int argc,
                         char *const argv[]);
 // The same for the password in "scheme://user:password@host", if there is one.

@@ -51,7 +51,7 @@ static inline void list_remove(struct list *member)
 
 #define LIST_ENTRY(pointer, type, member) CONTAINER_OF(pointer, type, member)
 
-// Walks; the current member may be removed. `break` and `continue` mean what they say.
+// Iterates; the current member may be removed. `break` and `continue` work as usual.
 #define LIST_FOREACH(head, type, member, item)                                                     \
     for (struct list *item##_at_ = (head)->next, *item##_next_ = item##_at_->next,                 \
                      *item##_left_ = NULL;                                                         \

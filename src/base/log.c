@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Formats a line and hands it to the sink. Process-wide, because a log is.
+// Formats a line and passes it to the sink. There is one sink for the whole process.
 
 #include "base/log.h"
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Log lines. Programs and shells log; library code returns errors instead. The cores log through
-// here too: this file knows neither clock nor file, a sink that src/io/env/ installs does. Without
-// a sink, lines are dropped.
+// Logging. Programs and shells log; library code returns errors instead. The cores can log too,
+// because this file uses no clock and no file: src/io/env/ installs a sink that does. Without a
+// sink, lines are dropped.
 
 #pragma once
 
@@ -10,7 +10,7 @@
 
 enum log_level { LOG_LEVEL_DEBUG, LOG_LEVEL_INFO, LOG_LEVEL_WARNING, LOG_LEVEL_ERROR };
 
-// `file` is a constant of the program. `size` is the text's length.
+// `file` is a string constant. `size` is the length of the text.
 typedef void log_sink_fn(void *ctx, enum log_level level, const char *file, int line,
                          const char *text, size_t size);
 
@@ -20,9 +20,9 @@ enum log_level log_get_level(void);
 void log_write(enum log_level level, const char *file, int line, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
 
-extern enum log_level log_least; // log_set_level's
+extern enum log_level log_least; // set by log_set_level()
 
-// What a line says is not even looked for while its level is below that one.
+// The arguments are not evaluated if the level is too low.
 #define LOG_AT(level, ...)                                                                         \
     do {                                                                                           \
         if ((level) >= log_least)                                                                  \

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Entries stand in an array in the order of insertion; `index` is an open-addressed table (linear
-// probing) of positions in it. A removed entry keeps its slot in the index as a stone to step on
-// until the array is full; then the live entries move together and the index is made anew. So
-// `used` never exceeds `capacity`, and the index, twice as large, is never more than half full.
+// Entries are kept in an array in insertion order. `index` is an open-addressing table (linear
+// probing) of positions in that array. A removed entry keeps its index slot as a tombstone. When
+// the array is full, it is compacted and the index is rebuilt. The index is twice the array's size,
+// so it is never more than half full.
 //
-// A slot of the index holds the position + 1 in its lower bits (as many as number the slots), and
-// in the others the hash's own upper bits; 0 is free. So a search looks at hardly any entry but the
-// one that it is for: in a large map each such look is one into memory that is in no cache.
+// An index slot holds position + 1 in its low bits and the hash's high bits in the rest; 0 means
+// free. So a lookup rarely reads an entry other than the one it wants. In a large map each such
+// read is a cache miss.
 
 #include "base/map.h"
 
@@ -48,7 +48,7 @@ static inline uint64_t read_half_word(const char *p)
     return word;
 }
 
-// Both halves of the product, folded: each bit of the inputs reaches each bit of the result.
+// XORs the two halves of the 128-bit product, so that every input bit affects every output bit.
 static inline uint64_t fold(uint64_t a, uint64_t b)
 {
     unsigned __int128 product = (unsigned __int128)a * b;
@@ -56,8 +56,8 @@ static inline uint64_t fold(uint64_t a, uint64_t b)
     return (uint64_t)product ^ (uint64_t)(product >> 64);
 }
 
-// Two words at a time, of which the last ones may overlap those before them. Both factors are
-// secret from the first words on, so nobody outside can choose words that cancel.
+// Hashes two words at a time; the last ones may overlap those before. Both factors depend on the
+// secret key, so an attacker can't choose words that cancel out.
 uint32_t map_hash(const char *key, size_t key_size)
 {
     uint64_t state = hash_key[0] ^ key_size;
@@ -98,7 +98,7 @@ static void index_add(struct map *map, size_t position)
     map->index[slot] = (hash & ~mask) | (uint32_t)(position + 1);
 }
 
-// Moves live entries together and makes room for at least one more.
+// Compacts the entries and makes room for at least one more.
 static void rebuild(struct map *map)
 {
     size_t capacity = CAPACITY_MIN, to = 0;
@@ -200,7 +200,7 @@ void map_fetch_ahead(const struct map *map, const char *key)
         __builtin_prefetch(&map->index[map_hash(key, strlen(key)) & (index_count(map) - 1)]);
 }
 
-// `entry` has a key that is not there yet.
+// The key must not be in the map yet.
 static void add(struct map *map, struct map_entry entry)
 {
     if (map->used == map->capacity)
@@ -267,7 +267,7 @@ void *map_remove(struct map *map, const char *key)
     if (entry == NULL)
         return NULL;
     value = entry->value;
-    free_key(entry); // `key` may be this very text
+    free_key(entry); // `key` may point to this very string
     entry->value = NULL;
     map->count--;
     while (map->first < map->used && map->entries[map->first].key == NULL)

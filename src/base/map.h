@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A hash map from strings to pointers. It keeps a copy of each key, but for those that it is lent
-// (map_add_borrowed), and never touches the values.
-// Iteration is in the order of insertion (a removed key's place closes up), so that a simulated
-// run is the same each time. The hash is seeded per process against chosen collisions; the seed
-// (map_seed) changes nothing that a caller can see.
+// A hash map from strings to pointers. It copies its keys (except with map_add_borrowed()) and
+// never touches the values. Iteration follows the order of insertion, so a simulated run repeats
+// exactly. The hash is seeded per process against chosen collisions; the seed changes nothing that
+// a caller can see.
 
 #pragma once
 
@@ -17,7 +16,7 @@ struct map_entry {
     void *value; // the caller's
     uint32_t hash;
     uint32_t key_size : 31;
-    uint32_t is_borrowed : 1; // the key is not the map's
+    uint32_t is_borrowed : 1; // the map doesn't own the key
 };
 
 struct map {
@@ -27,7 +26,7 @@ struct map {
     size_t used;               // entries written, live or removed
     size_t first;              // entries before this one are all removed
     size_t capacity;           // allocated entries
-    size_t moves;              // how often entries moved together, so that positions mean others
+    size_t moves;              // counts compactions; each invalidates positions
 };
 
 #define MAP_INIT ((struct map){0})
@@ -36,20 +35,20 @@ void map_free(struct map *map);                        // values are left alone
 void *map_get(const struct map *map, const char *key); // NULL when absent
 void *map_get_n(const struct map *map, const char *key, size_t key_size);
 bool map_has(const struct map *map, const char *key);
-// The key will be looked for soon: in a large map that waits for memory, and several such waits
-// take no longer than one.
+// Prefetches for a lookup that follows soon. In a large map a lookup waits for memory, and several
+// prefetches can wait at the same time.
 void map_fetch_ahead(const struct map *map, const char *key);
 void *map_put(struct map *map, const char *key, void *value); // the former value, or NULL
-// Adds a key that is not there (CHECKed), without a copy: it has to stay as long as its entry.
+// Adds a new key without copying it. The key must not be in the map, and must outlive its entry.
 void map_add_borrowed(struct map *map, const char *key, void *value);
 void *map_remove(struct map *map, const char *key); // the removed value, or NULL
-// Each text as a key, with itself as the value. They have to stay as long as the map.
+// A map with each string as both key and value. The strings must outlive the map.
 struct map map_of_texts(const char *const *texts, size_t count);
 void map_clear(struct map *map);
 
-// The first entry at or behind *position (start with 0), or NULL at the end; moves *position on.
-// Removing any entry while walking is allowed; adding is not, but for who begins anew when
-// map->moves has changed.
+// Returns the next entry from *position (start with 0) and advances it, or NULL at the end. Any
+// entry may be removed during iteration. After adding entries, start again if map->moves has
+// changed.
 struct map_entry *map_next(const struct map *map, size_t *position);
 
 #define MAP_FOREACH(map, entry)                                                                    \

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The one allocator: it never returns NULL, because running out of memory aborts. Every input
-// therefore has a limit of its own. Also what scopes own: cleanup attributes and TAKE_PTR.
+// The project's allocator. It never returns NULL: running out of memory aborts, so every input
+// needs a size limit. This file also has the helpers for scoped ownership, AUTO_FREE and TAKE_PTR.
 
 #pragma once
 
@@ -23,10 +23,10 @@ static inline void mem_free_at(void *p)
     mem_free(*(void **)p);
 }
 
-// char *text __attribute__((cleanup)): freed when the scope ends.
+// Frees a pointer variable when its scope ends.
 #define AUTO_FREE __attribute__((cleanup(mem_free_at)))
 
-// Moves what a scope owns out of it.
+// Returns the pointer and sets the variable to NULL, to pass ownership on.
 #define TAKE_PTR(p)                                                                                \
     ({                                                                                             \
         __typeof__(p) taken_ = (p);                                                                \

@@ -40,9 +40,9 @@ uint64_t prng_u64(struct prng *prng)
 
 uint64_t prng_below(struct prng *prng, uint64_t bound)
 {
-    // The high half of a product is in [0, bound); the few low halves that would make some results
-    // likelier than others are drawn again. They are all below the bound, so that it is seldom
-    // divided.
+    // The high half of the product is in [0, bound). A few values of the low half would bias the
+    // result, so we draw again for those. They are all below `bound`, so the division is rarely
+    // needed.
     CHECK(bound > 0);
     unsigned __int128 product = (unsigned __int128)prng_u64(prng) * bound;
     if ((uint64_t)product < bound) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A seeded generator, so that cores draw ids and jitter without asking the system. The shells seed
-// it from the kernel. Not for secrets.
+// A seeded random generator, so that cores get ids and jitter without a system call. The shells
+// seed it from the kernel. Don't use it for secrets.
 
 #pragma once
 

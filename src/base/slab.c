@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Blocks grow with what is needed: a small cluster has small ones.
+// See slab.h. Block sizes double, so a small cluster uses little memory.
 
 #include "base/slab.h"
 
@@ -18,7 +18,7 @@
 #endif
 #endif
 #ifndef SLAB_BLOCKS
-#define SLAB_BLOCKS 1 // under the address sanitizer each object is to be malloc's own
+#define SLAB_BLOCKS 1 // 0 under the address sanitizer: one malloc for each object
 #endif
 
 enum { BLOCK_MIN = 16 * 1024, BLOCK_HUGE = 2 * 1024 * 1024 };
@@ -46,7 +46,7 @@ static void add_block(struct slab *slab)
     CHECK(slab->item_size + SLAB_LINE <= size);
     struct slab_block *block = get_memory(size < BLOCK_HUGE ? SLAB_LINE : BLOCK_HUGE, size);
     if (size == BLOCK_HUGE)
-        madvise(block, size, MADV_HUGEPAGE); // a kernel without them: small ones do
+        madvise(block, size, MADV_HUGEPAGE); // on failure small pages do as well
     block->next = slab->blocks;
     slab->blocks = block;
     slab->block_size = size;

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Memory for many objects of one type that are walked often: they lie in blocks of their own, each
-// object beginning a cache line, and large blocks ask for huge pages. Then whoever goes from one
-// object to another does not wait for the page tables, too.
+// An allocator for many objects of one type that are iterated often. The objects lie together in
+// blocks, each aligned to a cache line. Large blocks use huge pages, to avoid TLB misses.
 //
-// The memory of those given back is kept for the next; it goes when all are given back.
+// Returned objects are reused. The blocks are freed when all objects have been returned.
 
 #pragma once
 
@@ -13,16 +12,17 @@
 enum { SLAB_LINE = 64 };
 
 struct slab {
-    size_t item_size; // whole lines, an odd number
+    size_t item_size; // an odd number of cache lines
     size_t taken;
     size_t block_size; // of the newest block
-    char *fresh;       // of it, what was never taken
+    char *fresh;       // the unused part of the newest block
     char *end;
     struct slab_block *blocks;
-    struct slab_spare *spare; // given back
+    struct slab_spare *spare; // free list
 };
 
-// An odd number of lines: the same line of each object would be in few of a cache's sets otherwise.
+// The size is an odd number of cache lines. Otherwise the same field of all objects would map to
+// only a few cache sets.
 #define SLAB_INIT(type)                                                                            \
     ((struct slab){.item_size = ((sizeof(type) + SLAB_LINE - 1) / SLAB_LINE | 1) * SLAB_LINE})
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Text to value and back. The formats are those that Mesos' users write and read.
+// See text.h.
 
 #include "base/text.h"
 
@@ -180,8 +180,8 @@ void text_put_duration(struct buf *out, int64_t ns)
         buf_putc(out, '-');
     while (at > 0 && amount < units[at].ns)
         at--;
-    // A fraction of this unit may be a whole number of the next smaller one. Below a millisecond
-    // that is always so.
+    // A fraction of this unit may be a whole number of the next smaller unit. Below a millisecond
+    // it always is.
     if (at > 0 && amount % units[at].ns != 0 && (at == 1 || amount % units[at - 1].ns == 0))
         at--;
     if (amount % units[at].ns == 0) {
@@ -236,8 +236,8 @@ void text_put_bytes(struct buf *out, uint64_t bytes)
     buf_puts(out, byte_units[at]);
 }
 
-// Thousandths are what resources are made of. Fifteen digits or fewer always tell two doubles
-// apart, so a number that is n / 1000 exactly has no shorter text than n's digits.
+// Fast path for resource values, which are multiples of 0.001. Decimals of up to fifteen digits map
+// to distinct doubles, so the digits of n are the shortest text for n / 1000.
 static bool put_thousandths(struct buf *out, double value)
 {
     double scaled = value * 1000;
@@ -283,9 +283,9 @@ char *text_write_u64(char *at, uint64_t value)
     return at + sizeof(digits) - left;
 }
 
-// As write_fraction, for 20 to 23 bits: times of these years. A number of six digits stands for it
-// if it is nearer than half of 2^-bits (there is room for one such number at most); else seven
-// always do, and the nearest of them is taken.
+// A faster write_fraction() for 20 to 23 fraction bits, as in current Unix timestamps. Six digits
+// suffice if they are within half of 2^-bits of the value; at most one such number exists.
+// Otherwise the nearest seven digits always suffice.
 static char *write_short_fraction(char *at, uint64_t rest, unsigned bits, bool is_even)
 {
     enum { SIX = 1000000, SEVEN = 10 * SIX };
@@ -310,7 +310,7 @@ static char *write_short_fraction(char *at, uint64_t rest, unsigned bits, bool i
     return at + count;
 }
 
-// The fewest digits behind the point that tell `rest` * 2^-bits from its neighbours, which are
+// Writes the fewest decimals that distinguish `rest` * 2^-bits from its neighbours, which are
 // 2^-bits away (the free-format method of Steele and White).
 static char *write_fraction(char *at, uint64_t rest, unsigned bits, bool is_even)
 {
@@ -329,7 +329,7 @@ static char *write_fraction(char *at, uint64_t rest, unsigned bits, bool is_even
             *at++ = digit;
             continue;
         }
-        // In the middle between two digits: the even one, as printf does it.
+        // On a tie, round to the even digit, as printf does.
         bool is_up =
             is_high && (!is_low || rest * 2 > one || (rest * 2 == one && (digit & 1) == 1));
         *at++ = (char)(digit + is_up);
@@ -337,8 +337,8 @@ static char *write_fraction(char *at, uint64_t rest, unsigned bits, bool is_even
     }
 }
 
-// Numbers from 1 to 2^52 with a fraction: times, as a rule. What lies behind the point is a whole
-// number of 2^-bits, so its digits come out of exact arithmetic on one word.
+// Fast path for numbers from 1 to 2^52 with a fraction, usually timestamps. The fraction is a
+// multiple of 2^-bits, so 64-bit integer arithmetic gives its digits exactly.
 static bool put_fraction(struct buf *out, double value)
 {
     enum { SHORT_BITS_MIN = 20, SHORT_BITS_MAX = 23 };
@@ -363,7 +363,7 @@ static bool put_fraction(struct buf *out, double value)
     return true;
 }
 
-// Writes `count` digits whose decimal point stands behind the first `point` of them.
+// Writes `count` digits, with the decimal point after the first `point` of them.
 static void put_digits(struct buf *out, const char *digits, int count, int point)
 {
     if (point > 21 || point < -5) {
@@ -410,7 +410,7 @@ void text_put_double(struct buf *out, double value)
         buf_puts(out, "0.0");
         return;
     }
-    // Fifteen digits, less one, are always kept; but the smallest numbers hold fewer than that.
+    // Try 15 to 17 significant digits. Subnormal numbers may need fewer, so start lower for them.
     for (int precision = value < DBL_MIN ? 0 : 14; precision <= 16; precision++) {
         snprintf(text, sizeof(text), "%.*e", precision, value);
         if (precision == 16 || strtod(text, NULL) == value)
@@ -486,7 +486,7 @@ void text_percent_encode(struct buf *out, const char *s)
 
 // ---- printing ----
 
-// What is printed so far. It may be longer than there is room for.
+// The output so far. `at` may exceed `size`, like the result of snprintf.
 struct print {
     char *out;
     size_t size; // of `out`
@@ -508,8 +508,8 @@ static void print_number(struct print *p, bool is_negative, uint64_t value)
     print_bytes(p, text, (size_t)(text_write_u64(text + is_negative, value) - text));
 }
 
-// Prints one argument; `spec` is what stands behind the percent sign. Returns how long that is, or
-// 0 when it is not one of the few.
+// Prints one argument; `spec` points after the percent sign. Returns the length of the specifier,
+// or 0 if it isn't supported here.
 static size_t print_argument(struct print *p, const char *spec, va_list *args)
 {
     if (spec[0] == 's') {
@@ -566,7 +566,7 @@ int text_format(char *out, size_t size, const char *format, ...)
     return printed;
 }
 
-// ---- users' text, where people read it ----
+// ---- showing untrusted text ----
 
 size_t text_take_character(const char *text, uint32_t *ret_code)
 {
@@ -612,7 +612,7 @@ void text_put_word(struct buf *out, const char *text)
     buf_putc(out, '\'');
     for (; *text != '\0'; text++)
         if (*text == '\'')
-            buf_puts(out, "'\\''"); // the word goes on behind a quote of its own
+            buf_puts(out, "'\\''"); // close the quote, add \', open it again
         else
             buf_putc(out, *text);
     buf_putc(out, '\'');

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Text to value and back, the way Mesos writes durations, sizes and numbers (stout's duration.hpp
-// and bytes.hpp; rapidjson's doubles).
+// Parses and formats durations, sizes and numbers as Mesos does (stout's duration.hpp and
+// bytes.hpp; rapidjson's doubles). Also has small string helpers.
 
 #pragma once
 
@@ -26,44 +26,44 @@ int text_hex_digit(char c);
 enum { TEXT_U64_SIZE = 20 };
 char *text_write_u64(char *at, uint64_t value);
 
-// Whole string or error. "12", "-3".
+// These fail unless the whole string is a number: "12", "-3".
 int text_parse_i64(const char *s, int64_t *ret_value, struct error *err);
 int text_parse_u64(const char *s, uint64_t *ret_value, struct error *err);
 int text_parse_double(const char *s, double *ret_value, struct error *err); // finite
 
 // "10secs", "1.5mins", units ns us ms secs mins hrs days weeks; nanoseconds.
 int text_parse_duration(const char *s, int64_t *ret_ns, struct error *err);
-// As Mesos prints: the largest unit that gives 1 or more, or the next smaller one where only that
-// gives a whole number: "5secs", "90secs", "100ms", "1.234567891secs".
+// Formats as Mesos does. It takes the largest unit that gives 1 or more, or the next smaller unit
+// if only that gives a whole number: "5secs", "90secs", "100ms", "1.234567891secs".
 void text_put_duration(struct buf *out, int64_t ns);
 
 // "512B", "10KB", "2GB", "1TB" (powers of 1024); bytes.
 int text_parse_bytes(const char *s, uint64_t *ret_bytes, struct error *err);
 void text_put_bytes(struct buf *out, uint64_t bytes); // "2GB", largest unit that divides it
 
-// Shortest decimal that reads back to the same double; whole numbers get ".0" ("128.0", "0.1"),
-// an exponent stands outside [1e-6, 1e21) ("1e30", "1.5e-7"). What is not finite becomes "null".
+// Writes the shortest decimal that parses back to the same double. Whole numbers get ".0". Outside
+// [1e-6, 1e21) it uses an exponent ("1e30", "1.5e-7"). Infinity and NaN become "null".
 void text_put_double(struct buf *out, double value);
 
-// vsnprintf, quicker where the format has no more than %s, %d, %u and %zu in it.
+// Like vsnprintf, but faster if the format uses only %s, %d, %u and %zu.
 int text_print(char *out, size_t size, const char *format, va_list args)
     __attribute__((format(printf, 3, 0)));
 
-// The same as snprintf is to that.
+// The same for snprintf.
 int text_format(char *out, size_t size, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-// ---- users' text, where people read it ----
+// ---- showing untrusted text ----
 
-// The character of UTF-8 at `s`; how many bytes it has, or 0: it is none.
+// Decodes the UTF-8 character at `s`. Returns its size in bytes, or 0 if it is malformed.
 size_t text_take_character(const char *s, uint32_t *ret_code);
-// Whether it would change what stands around it: a control character (a new line, the beginning of
-// a terminal's escape sequence), or one that turns the direction of writing or is not seen at all.
+// Whether a character could disguise the text around it: a control character (such as newline or
+// escape), a bidirectional override, or an invisible one.
 bool text_is_hidden(uint32_t code);
-// Appends text with such characters spelled out: "a\nb", "\x1b[0m", "\u202e"; and bytes that are no
-// UTF-8, as "\xff".
+// Appends text with such characters escaped: "a\nb", "\x1b[0m", "\u202e". Bytes that aren't UTF-8
+// become "\xff".
 void text_put_visible(struct buf *out, const char *text);
-// Appends text as one word of the shell, whatever is in it.
+// Appends text quoted as one shell word.
 void text_put_word(struct buf *out, const char *text);
 
 // RFC 3986 percent coding. Decoding fails (-EINVAL) on a bad escape or an encoded NUL; `+` is a

@@ -14,7 +14,7 @@
 
 enum encoding { UTF_8, UTF_16_LITTLE, UTF_16_BIG };
 
-// By the mark at the beginning; without one, by where a Latin letter has its empty byte.
+// Goes by the byte order mark. Without one, a zero byte in the first character means UTF-16.
 static enum encoding find_encoding(const unsigned char *data, size_t size, size_t *ret_mark_size)
 {
     *ret_mark_size = 0;
@@ -39,7 +39,7 @@ static void put_utf8(struct buf *out, uint32_t code)
     buf_append(out, bytes, utf8_put(bytes, code));
 }
 
-// Half of a pair alone stays as it is: then the text is not UTF-8, and is refused as such.
+// A lone surrogate is passed through. The result is then invalid UTF-8, and is refused later.
 static void decode_utf16(const unsigned char *data, size_t size, bool is_big, struct buf *out)
 {
     uint32_t high = 0;
@@ -60,7 +60,7 @@ static void decode_utf16(const unsigned char *data, size_t size, bool is_big, st
         put_utf8(out, high);
 }
 
-// The line of the first byte that is no text; 0: all is.
+// The number of the first line that has a NUL or invalid UTF-8, or 0.
 static size_t find_wrong_line(const char *text, size_t size)
 {
     size_t line = 1;
@@ -74,7 +74,7 @@ static size_t find_wrong_line(const char *text, size_t size)
     return 0;
 }
 
-// Lines end by "\n" alone then. A text without any has "\r" for it.
+// Converts line ends to "\n". In a text without any "\n", a "\r" counts as a line end.
 static void drop_returns(char *text)
 {
     char *to = text;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Files that people write: settings, lists, JSON. Editors on Windows put a byte order mark before
-// the text, end lines by two characters, or write UTF-16; none of it is meant.
+// Reads files that people edit: settings, lists, JSON. Windows editors may add a byte order mark,
+// end lines with CRLF, or write UTF-16. All three are undone here.
 
 #pragma once
 
@@ -9,9 +9,9 @@
 
 #include "base/error.h"
 
-// The file's text in UTF-8, with lines that end by "\n", and without blanks around the whole. The
-// caller frees with mem_free. -EFBIG beyond `limit` bytes; -EILSEQ if it is no text, with the line
-// that is wrong.
+// Returns the file's text as UTF-8 with "\n" line ends, without leading and trailing white space.
+// The caller frees it with mem_free(). -EFBIG: more than `limit` bytes. -EILSEQ: not text; the
+// error names the line.
 int text_file_read(const char *path, size_t limit, char **ret_text, struct error *err);
-// The same with the blanks around it, where lines are counted or the text is written back.
+// The same without trimming, for callers that count lines or write the text back.
 int text_file_read_whole(const char *path, size_t limit, char **ret_text, struct error *err);

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A heap with four children per node, ordered by (deadline, order). What is due leaves the heap for
-// an array before the first of it runs; until its turn it still counts as set and can be cancelled
-// or moved. A timer's `position` is its place in the heap plus one, or, with the top bit set, its
-// place in the array of those due.
+// A 4-ary heap, ordered by (deadline, order). All due timers move from the heap to an array before
+// the first one runs. Until it runs, such a timer still counts as set and can be cancelled or
+// moved. `position` is the index in the heap plus one, or the index in that array with the top bit
+// set.
 
 #include "base/timer.h"
 
@@ -55,7 +55,7 @@ static void sift_down(struct timers *timers, struct timer *timer, size_t at)
     place(timers, timer, at);
 }
 
-// Puts `timer` at `at`, whose former timer is no longer in the heap, and restores the order.
+// Puts `timer` into the vacant place `at`, and restores the heap order.
 static void settle(struct timers *timers, struct timer *timer, size_t at)
 {
     if (at > 0 && is_before(timer, timers->heap[(at - 1) / 4]))
@@ -131,7 +131,7 @@ int64_t timers_next(const struct timers *timers)
 
 void timers_run(struct timers *timers, struct instant now)
 {
-    CHECK(timers->due_count == 0); // not from within itself
+    CHECK(timers->due_count == 0); // not reentrant
     while (timers->count != 0 && timers->heap[0]->deadline <= now.mono) {
         struct timer *timer = timers->heap[0];
 
@@ -144,7 +144,7 @@ void timers_run(struct timers *timers, struct instant now)
         timer->position = timers->due_count | DUE_BIT;
         timers->due[timers->due_count++] = timer;
     }
-    // A run may free `timers` as a whole: then due_count is 0.
+    // A callback may call timers_free(), which sets due_count to 0.
     bool is_enough = false;
     for (size_t i = 0; i < timers->due_count; i++) {
         struct timer *timer = timers->due[i];

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Timers without a clock: a heap of deadlines. The cores own one each; whoever drives a core asks
-// for the next deadline and runs what is due.
+// Timers without a clock: a heap of deadlines. Each core owns one. The code that drives the core
+// asks for the next deadline, and runs the timers that are due.
 
 #pragma once
 
@@ -9,25 +9,24 @@
 #include <stddef.h>
 #include <stdint.h>
 
-// Both clocks at one moment, in nanoseconds, as they are handed to the cores.
+// Both clocks at one moment, in nanoseconds. The cores get the time in this form.
 struct instant {
     int64_t mono; // monotonic: for deadlines and durations
-    int64_t wall; // since 1970: for what people and messages see
+    int64_t wall; // since 1970: for display and for messages
 };
 
 #define NS_PER_US INT64_C(1000)
 #define NS_PER_MS INT64_C(1000000)
 #define NS_PER_S INT64_C(1000000000)
 
-// Sums of times that others bring: what does not fit is the latest time there is (or the earliest),
-// which never comes.
+// Saturating addition, for times that come from input. INT64_MAX is a deadline that never comes.
 static inline int64_t time_add(int64_t a, int64_t b)
 {
     int64_t sum;
     return !__builtin_add_overflow(a, b, &sum) ? sum : b > 0 ? INT64_MAX : INT64_MIN;
 }
 
-// A number of nanoseconds; what does not fit is the nearest that does, and NaN is 0.
+// Converts with saturation; NaN gives 0.
 static inline int64_t time_from_ns(double ns)
 {
     return ns >= 0x1p63 ? INT64_MAX : ns <= -0x1p63 ? INT64_MIN : ns == ns ? (int64_t)ns : 0;
@@ -46,11 +45,11 @@ struct timer {
     uint64_t order;   // equal deadlines run in the order in which they were set
     size_t position;  // where timer.c keeps it; 0 while not set
     void (*run)(struct timer *timer, struct instant now);
-    const char *place; // where it was set, or NULL: for whoever measures
+    const char *place; // source line that set it, or NULL: for the log of slow turns
 };
 
-// Whether a timer that runs is so late that its process stood still: stopped, or without a
-// processor. What others were to do until then they may have done, and wait to be heard.
+// Whether a timer fires so late that the process must have been stopped or starved. Replies may
+// then be waiting unread, so a timeout proves nothing.
 static inline bool timer_was_held_up(const struct timer *timer, struct instant now)
 {
     return now.mono - timer->deadline > NS_PER_S;
@@ -61,18 +60,18 @@ struct timers {
     size_t count;
     size_t capacity;
     uint64_t next_order;
-    struct timer **due; // while timers_run runs: those whose turn has come, NULL once run
+    struct timer **due; // during timers_run(): the due timers; NULL once run
     size_t due_count;
     size_t due_capacity;
     void (*on_run)(struct timers *timers, const struct timer *timer); // before each; NULL is fine
-    // After each: whether the others that are due are left for the next call; NULL is fine.
+    // Called after each timer; true leaves the other due timers for the next call. May be NULL.
     bool (*is_enough)(const struct timers *timers);
 };
 
 #define TIMERS_INIT ((struct timers){0})
 
 void timers_free(struct timers *timers); // unsets all, frees the heap
-// Sets, or moves a timer that is set. `timer->run` was filled by the caller.
+// Sets a timer, or moves it if it is set. The caller fills in `timer->run` first.
 void timer_set(struct timers *timers, struct timer *timer, int64_t deadline);
 void timer_cancel(struct timers *timers, struct timer *timer); // harmless when not set
 static inline bool timer_is_set(const struct timer *timer)
@@ -81,6 +80,6 @@ static inline bool timer_is_set(const struct timer *timer)
 }
 // The earliest deadline, or INT64_MAX.
 int64_t timers_next(const struct timers *timers);
-// Runs what is due at `now`. A timer is unset before it runs and may set itself again; one that is
-// set at or before `now` from within runs in the next call.
+// Runs the timers that are due at `now`. A timer is unset before its callback runs, and may set
+// itself again. A timer set by a callback runs in the next call at the earliest.
 void timers_run(struct timers *timers, struct instant now);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Treaps. A new node is hung below a leaf and rises; one that leaves sinks until it has no more
-// than one child. Both take two rotations on average.
+// A treap. A new node is added as a leaf and rotated up. A removed node is rotated down until it
+// has at most one child. Both take two rotations on average.
 
 #include "base/tree.h"
 
@@ -17,7 +17,7 @@ static uint32_t draw(struct tree *tree)
     return tree->seed;
 }
 
-// The pointer of the tree that leads to the node.
+// The pointer that points to the node: the root, or a child pointer of its parent.
 static struct tree_node **link_to(struct tree *tree, const struct tree_node *node)
 {
     struct tree_node *parent = node->parent;
@@ -46,7 +46,7 @@ static void rotate_up(struct tree *tree, struct tree_node *node)
     *link = node;
 }
 
-// Links the node with its neighbours, of which either may be missing.
+// Links the node between its neighbours. Either may be NULL.
 static void link_between(struct tree *tree, struct tree_node *previous, struct tree_node *node,
                          struct tree_node *next)
 {

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Intrusive ordered trees: members embed a `struct tree_node`, and an order is given when the tree
-// is made. Adding, removing and moving cost the logarithm of the count, at either end nothing that
-// grows; the first and the last are at hand.
+// Intrusive ordered trees: members embed a `struct tree_node`, and the tree has a comparison
+// function. Insert, remove and move take O(log n), or O(1) at either end. The first and the last
+// node are cached.
 //
-// It is a treap: each node draws a priority, and stands above those with lower ones. Priorities
-// come from a generator in the tree, so that a simulated run is the same each time. Neighbours in
-// the order are linked, too: a walk looks at no node but those that it comes to.
+// The tree is a treap: each node gets a random priority and sits above nodes with lower ones. The
+// generator is part of the tree, so a simulated run repeats exactly. Nodes are also linked in
+// order, for fast iteration.
 
 #pragma once
 
@@ -40,13 +40,13 @@ struct tree {
 
 void tree_insert(struct tree *tree, struct tree_node *node); // not in a tree
 void tree_remove(struct tree *tree, struct tree_node *node);
-// To where it belongs now, after what it is compared by has changed.
+// Moves a node to its place after its key has changed.
 void tree_move(struct tree *tree, struct tree_node *node);
-// Puts all in order anew, after `refresh` changed what they are compared by. `scratch` has room for
-// all.
+// Calls `refresh` to update each node's key, and sorts the tree again. `scratch` must have room for
+// all nodes.
 void tree_rebuild(struct tree *tree, struct tree_node **scratch,
                   void (*refresh)(void *ctx, struct tree_node *node), void *ctx);
 
-// Walks in order; nothing may be added, removed or moved meanwhile.
+// Iterates in order. Don't add, remove or move nodes meanwhile.
 #define TREE_FOREACH(tree, node)                                                                   \
     for (struct tree_node *node = (tree)->first; node != NULL; node = node->next)

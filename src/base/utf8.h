@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Text in UTF-8: is it, and how to mend it where it is not.
+// Validates, decodes, encodes and repairs UTF-8.
 
 #pragma once
 
@@ -11,15 +11,15 @@
 // Whether the bytes are well-formed UTF-8 (no surrogates, no overlong forms).
 bool utf8_is_valid(const void *data, size_t size);
 
-// The code point at the front of `data` and the bytes that it takes, or 0 when it is malformed.
+// Decodes the first character. Returns its size in bytes, or 0 if it is malformed.
 unsigned utf8_take(const unsigned char *data, size_t size, uint32_t *ret_code);
 
 // Writes a code point, in at most UTF8_SIZE_MAX bytes. Returns their number.
 enum { UTF8_SIZE_MAX = 4 };
 size_t utf8_put(char *out, uint32_t code);
 
-// Makes it well-formed in place: each byte that belongs to no character becomes '?'.
+// Repairs in place: each byte that isn't part of a valid character becomes '?'.
 void utf8_repair(void *data, size_t size);
 
-// For a text that was cut: its size without the character that is incomplete at its end.
+// The size of a truncated text without the incomplete character at its end, if any.
 size_t utf8_whole_size(const char *text, size_t size);

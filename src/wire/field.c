@@ -14,8 +14,8 @@
 #include "base/text.h"
 #include "wire/wire.h"
 
-// Memory that a decoded message may take: this much whatever its size, and so many bytes for each
-// byte of input. Real messages stay below 15 per byte.
+// The memory budget of a decoded message: a base amount, plus some bytes for each byte of input.
+// Real messages need less than 15 per byte.
 #define BUDGET_BASE (256 * 1024)
 #define BUDGET_PER_BYTE 32
 

@@ -1,14 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What decoders, encoders and copies share: how a field of a protobuf-c message lies in memory.
-// Private to src/wire.
+// Private to src/wire: the layout of a protobuf-c message's fields, and the state of a decoder.
 //
 //   required, proto3  the value at `offset`; no quantifier
-//   optional          scalars: has_x at `quantifier_offset`; text and messages: a pointer, unset
-//   when
-//                     NULL or the very default of the descriptor
-//   of a oneof        the case (the set member's number) at `quantifier_offset`, the union at
-//   `offset` repeated          n_x at `quantifier_offset`, a pointer to the values at `offset`
+//   optional scalar   the value at `offset`, has_x at `quantifier_offset`
+//   optional pointer  (string, message) unset if NULL or the descriptor's own default pointer
+//   oneof member      the union at `offset`, the set member's number at `quantifier_offset`
+//   repeated          a pointer to the values at `offset`, n_x at `quantifier_offset`
 //
 // A map is a repeated message whose type is called ...Entry and has exactly the fields key and
 // value.
@@ -52,13 +50,13 @@ static inline int *field_case(const ProtobufCMessage *m, const ProtobufCFieldDes
     return (int *)((char *)m + f->quantifier_offset);
 }
 
-// Bytes of one value of the field in memory.
+// The size of one value of the field in memory.
 size_t field_value_size(const ProtobufCFieldDescriptor *f);
 
-// Whether a field that is not repeated has a value of its own. Required scalars always have one.
+// Whether a non-repeated field is set. Required scalars always are.
 bool field_is_set(const ProtobufCMessage *m, const ProtobufCFieldDescriptor *f);
 
-// Says that the value at `offset`, which was just written, counts.
+// Marks the field as set, after its value was written.
 void field_mark_set(ProtobufCMessage *m, const ProtobufCFieldDescriptor *f);
 
 // Makes the field unset again (required scalars: the default).
@@ -70,9 +68,9 @@ bool field_is_map(const ProtobufCFieldDescriptor *f);
 const ProtobufCFieldDescriptor *field_by_name(const ProtobufCMessageDescriptor *d, unsigned hint,
                                               const char *name, size_t size);
 
-// ---- what a decoder carries along ----
+// ---- state of a decoder ----
 
-// Where a decoder stands: the chain of fields from the outermost message, on the stack.
+// The decoder's position, for error texts: a chain of fields on the stack.
 struct wire_path {
     const struct wire_path *parent;        // NULL: the outermost message
     const ProtobufCFieldDescriptor *field; // through which this message is reached
@@ -84,7 +82,8 @@ struct wire_path {
 void wire_path_text(const struct wire_path *path, const ProtobufCFieldDescriptor *leaf, char *out,
                     size_t size);
 
-// The state that both decoders share. `budget` bounds what a small text may blow up to in memory.
+// The state that the protobuf and the JSON decoder share. `budget` limits how much memory a small
+// input can expand to.
 struct wire_build {
     struct arena *arena;
     size_t budget;
@@ -119,19 +118,19 @@ static inline void *wire_build_alloc(struct wire_build *b, size_t size)
 
 ProtobufCMessage *wire_build_message(struct wire_build *b, const ProtobufCMessageDescriptor *d);
 
-// Notes the required fields of `m` that are not in `seen`. Returns -EBADMSG when there are more
-// than can be named, so that hopeless input ends early.
+// Records the required fields that aren't in `seen`. Returns -EBADMSG once the error text is full,
+// so that hopeless input fails early.
 int wire_build_require(struct wire_build *b, const ProtobufCMessageDescriptor *d, uint64_t seen,
                        const struct wire_path *path);
 
-// At the end: 0, or -EBADMSG and "Missing required fields: ...".
+// Call this last. Returns 0, or -EBADMSG with "Missing required fields: ...".
 int wire_build_finish(struct wire_build *b);
 
-// Completes a map's entry that came without its key or value: an empty key; an empty message. So
-// that users of maps need not look for NULL. Returns what wire_build_require does.
+// Fills in a map entry's missing key or value with an empty string or message, so that users
+// needn't check for NULL. Fails like wire_build_require().
 int wire_build_complete_entry(struct wire_build *b, ProtobufCMessage *entry,
                               const struct wire_path *path);
 
-// Of entries with equal keys only the last stays (in the place of the first). `values` is the array
-// of a map field.
+// Removes duplicate keys from a map field's array. The last entry wins, at the position of the
+// first.
 void wire_build_unique_entries(ProtobufCMessage **values, size_t *count);

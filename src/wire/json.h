@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// JSON as text: a writer that appends to a buffer without a document in between, and a pull reader.
-// wire.h stands on both; the v0 endpoints write with the writer directly.
+// JSON as text: a writer that appends directly to a buffer, and a pull reader. The v0 endpoints use
+// the writer directly; wire.h uses it for messages.
 
 #pragma once
 
@@ -13,8 +13,8 @@
 #include "base/error.h"
 
 // ---- writing ----
-// Commas are set by the writer. All that is written is plain ASCII: other characters as \u escapes,
-// a byte that is not UTF-8 as \ufffd.
+// The writer inserts the commas. Its output is plain ASCII: other characters become \u escapes, and
+// a byte that isn't UTF-8 becomes \ufffd.
 struct json_writer {
     struct buf *out;
     bool needs_comma;
@@ -35,7 +35,7 @@ void json_bool(struct json_writer *w, bool value);
 void json_null(struct json_writer *w);
 void json_raw(struct json_writer *w, const char *text, size_t size); // already JSON
 
-// A key that is a literal, of characters that stand for themselves: it is copied, and no more.
+// A faster json_key() for string literals that need no escaping.
 #define JSON_KEY(w, key) json_key_text((w), ",\"" key "\":", sizeof(",\"" key "\":") - 1)
 static inline void json_key_text(struct json_writer *w, const char *text, size_t size)
 {
@@ -67,8 +67,8 @@ void json_key_u64(struct json_writer *w, const char *key, uint64_t value);
 void json_key_bool(struct json_writer *w, const char *key, bool value);
 
 // ---- reading ----
-// Strict RFC 8259 over one text in memory; depth is limited (WIRE_DEPTH_MAX of wire.h). Duplicate
-// keys: the reader reports both, the user decides (wire.h: the last one counts).
+// Reads strict RFC 8259 from memory, at most WIRE_DEPTH_MAX levels deep. If a key comes twice, the
+// reader reports both.
 enum json_token {
     JSON_ERROR = -1,
     JSON_END, // after the whole value
@@ -87,9 +87,9 @@ enum json_token {
 struct json_reader;
 struct arena;
 
-// The reader and the strings that it hands out live in `arena`; the text must stay until then.
+// The reader and the strings it returns live in `arena`. `text` must stay valid while it is read.
 struct json_reader *json_reader_new(struct arena *arena, const char *text, size_t size);
 enum json_token json_next(struct json_reader *r);
 const char *json_text(const struct json_reader *r, size_t *ret_size); // of the last token
-// After JSON_ERROR: what was wrong, with the line and column.
+// After JSON_ERROR: returns the error, with line and column.
 int json_reader_error(const struct json_reader *r, struct error *err);

@@ -21,7 +21,7 @@ void json_scan_init(struct json_scan *s, const char *text, size_t size)
     s->end = text + size;
     s->error.code = 0;
     s->error.text[0] = '\0';
-    // Its mark, or the empty half of a first character that is ASCII.
+    // Detect UTF-16 by its byte order mark, or by a zero byte in the first character.
     if (size >= 2 && (memcmp(text, "\xff\xfe", 2) == 0 || memcmp(text, "\xfe\xff", 2) == 0 ||
                       (text[0] == '\0') != (text[1] == '\0'))) {
         error_set(&s->error, -EBADMSG, "the text is in UTF-16: save it as UTF-8");
@@ -90,7 +90,7 @@ static int hex4(const char *p, const char *end)
     return value;
 }
 
-// Checks one escape whose backslash is at s->at and moves behind it.
+// Checks the escape whose backslash is at s->at, and moves past it.
 static int scan_escape(struct json_scan *s)
 {
     const char *p = s->at + 1;
@@ -117,7 +117,7 @@ static int scan_escape(struct json_scan *s)
     return 0;
 }
 
-// Bytes that end the plain run inside of a string: quote, backslash, control characters, non-ASCII.
+// False for bytes that need attention inside a string: quote, backslash, control, non-ASCII.
 static inline bool is_plain(unsigned char c)
 {
     return c >= 0x20 && c < 0x80 && c != '"' && c != '\\';

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The lowest layer under the JSON readers of this folder: it walks over one text in memory and
-// takes the lexical pieces off its front (strings, numbers, literals). What it accepts is RFC 8259,
-// strictly: valid UTF-8, no raw control characters, whole surrogate pairs. It allocates nothing.
-// Private to src/wire.
+// The tokenizer under this folder's JSON readers. It takes strings, numbers and literals from a
+// text in memory, and allocates nothing. It accepts strict RFC 8259: valid UTF-8, no raw control
+// characters, no lone surrogates. Private to src/wire.
 
 #pragma once
 
@@ -15,30 +14,30 @@
 
 struct json_scan {
     const char *start;  // of the whole text
-    const char *at;     // where the next piece begins
-    const char *end;    // behind the last byte
+    const char *at;     // where the next token begins
+    const char *end;    // after the last byte
     struct error error; // of the first failure
 };
 
-// A string or number as it stands in the text; of a string what is between the quotes.
+// A string (without its quotes) or a number, as written in the text.
 struct json_slice {
     const char *data;
     size_t size;
-    bool escaped; // holds backslash escapes: json_unescape gives the meaning
+    bool escaped; // holds backslash escapes; see json_unescape()
 };
 
-// A byte order mark in front is passed over. Text in UTF-16 fails with its first piece, and says
-// why.
+// Skips a byte order mark. For UTF-16 input the first token fails, with an error that says so.
 void json_scan_init(struct json_scan *s, const char *text, size_t size);
 
-// Records `what` with line and column of s->at; returns -EBADMSG. The first failure stays.
+// Records `what` with the line and column of s->at, unless an error is set already. Returns
+// -EBADMSG.
 int json_scan_fail(struct json_scan *s, const char *what);
 
-// Skips white space; the next byte, or '\0' at the end. (A NUL byte in the text gives '\0' as well;
-// no piece begins with it, so it fails wherever a piece is wanted.)
+// Skips white space. Returns the next byte, or '\0' at the end. A NUL in the text also gives '\0';
+// no token begins with it, so reading one fails.
 char json_scan_peek(struct json_scan *s);
 
-// Each takes one piece that must begin at s->at; 0 or -EBADMSG.
+// Each of these takes one token that begins at s->at. They return 0 or -EBADMSG.
 int json_scan_string(struct json_scan *s, struct json_slice *ret_slice);
 int json_scan_number(struct json_scan *s, struct json_slice *ret_slice);
 int json_scan_literal(struct json_scan *s, const char *literal);
@@ -47,11 +46,11 @@ int json_scan_char(struct json_scan *s, char wanted);
 // Takes `"key":` with the white space before it.
 int json_scan_key(struct json_scan *s, struct json_slice *ret_key);
 
-// Skips one whole value, at most `depth_max` levels of nesting deep. No recursion.
+// Skips one value, nested at most `depth_max` levels deep.
 int json_scan_skip(struct json_scan *s, unsigned depth_max);
 
 // After the last value: only white space may follow.
 int json_scan_finish(struct json_scan *s);
 
-// Writes the meaning of a string slice; `out` holds slice->size bytes at least. Returns its size.
+// Writes a string with its escapes decoded. `out` must hold slice->size bytes. Returns the size.
 size_t json_unescape(const struct json_slice *slice, char *out);

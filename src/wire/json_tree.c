@@ -19,7 +19,7 @@ static void append(struct json_tree *json, struct json_tree *child)
     json->count++;
 }
 
-// Reads the value whose first token is `token`. The depth has the reader's limit.
+// Reads the value whose first token is `token`. The reader limits the depth.
 static struct json_tree *read_value(struct arena *arena, struct json_reader *r,
                                     enum json_token token);
 
@@ -145,7 +145,7 @@ bool json_tree_is_equal(const struct json_tree *a, const struct json_tree *b)
         return false;
     const struct json_tree *y = b->first;
     for (const struct json_tree *x = a->first; x != NULL && y != NULL; x = x->next, y = y->next) {
-        // Mostly they are in the same order.
+        // The keys are usually in the same order.
         const struct json_tree *other =
             text_is_equal(x->key, y->key) ? y : json_tree_get(b, x->key);
         if (!text_is_equal(x->key, other->key) || !json_tree_is_equal(x, other))

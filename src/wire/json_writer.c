@@ -22,7 +22,7 @@ static inline void begin_value(struct json_writer *w)
     w->needs_comma = true;
 }
 
-// Both go into room that is there nearly always, without asking twice.
+// The common case: the buffer has room and no limit, so bytes can be stored directly.
 static inline bool has_room(const struct buf *out, size_t size)
 {
     return out->limit == 0 && out->capacity - out->size > size;
@@ -89,7 +89,7 @@ static void put_u(struct buf *out, unsigned unit)
     buf_append(out, text, sizeof(text));
 }
 
-// Writes the character at `p`, which is not plain; returns the bytes that it took.
+// Writes the character at `p` as an escape. Returns the number of input bytes used.
 static size_t put_special(struct buf *out, const unsigned char *p, size_t size)
 {
     static const char names[] = "\b\f\n\r\t\"\\";
@@ -118,7 +118,7 @@ static inline bool is_plain(unsigned char c)
 #define EACH_BYTE(value) (UINT64_C(0x0101010101010101) * (value))
 #define HAS_ZERO(word) (((word) - EACH_BYTE(1)) & ~(word) & EACH_BYTE(0x80))
 
-// Marks the bytes of a word that do not stand for themselves.
+// Returns nonzero if a byte of the word needs escaping.
 static inline uint64_t find_odd(uint64_t word)
 {
     return (word & EACH_BYTE(0x80)) | ((word - EACH_BYTE(0x20)) & ~word & EACH_BYTE(0x80)) |
@@ -143,7 +143,7 @@ static inline uint64_t load_4(const unsigned char *p)
 typedef uint8_t bytes16 __attribute__((vector_size(16)));
 typedef uint64_t words2 __attribute__((vector_size(16)));
 
-// As find_odd, of sixteen bytes.
+// Like find_odd(), for sixteen bytes.
 static inline bytes16 find_odd_16(const unsigned char *p)
 {
     bytes16 v;
@@ -151,7 +151,7 @@ static inline bytes16 find_odd_16(const unsigned char *p)
     return (bytes16)((v - 0x20 > 0x7e - 0x20) | (v == '"') | (v == '\\'));
 }
 
-// Whether all of them stand for themselves. The last word overlaps the one before it.
+// Whether no byte needs escaping. The last word may overlap the one before it.
 static inline bool is_all_plain(const unsigned char *p, size_t size)
 {
     if (size >= 16) {
@@ -171,7 +171,7 @@ static inline bool is_all_plain(const unsigned char *p, size_t size)
     return i == size;
 }
 
-// The bytes at the start that stand for themselves; eight at a time.
+// Counts the leading bytes that need no escaping, eight at a time.
 static size_t count_plain(const unsigned char *p, size_t size)
 {
     size_t count = 0;
@@ -182,7 +182,7 @@ static size_t count_plain(const unsigned char *p, size_t size)
     return count;
 }
 
-// The usual case: nothing to escape, and room for all. False: nothing was written.
+// Fast path: nothing needs escaping and the buffer has room. Returns false if it wrote nothing.
 static bool put_plain_string(struct buf *out, const char *s, size_t size)
 {
     if (out->limit != 0 || out->capacity - out->size < size + 3 || out->data == NULL ||

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What is done with whole messages: copy, compare; and the names of enum values.
+// Operations on whole messages: pinning, copying, comparing. Also the names of enum values.
 
 #include <string.h>
 
@@ -13,8 +13,8 @@
 
 // ---- pinned messages ----
 //
-// What was decoded never has unknown fields, so that protobuf-c's place for them is free: one there
-// stands for the whole message. Its tag is the number of the live field.
+// Decoded messages never keep unknown fields, so protobuf-c's slot for them is free. We store the
+// pinned bytes there, as one unknown field whose tag is the number of the live field.
 
 void wire_pin(ProtobufCMessage *m, struct arena *arena, const void *data, size_t size,
               uint32_t live)
@@ -24,7 +24,7 @@ void wire_pin(ProtobufCMessage *m, struct arena *arena, const void *data, size_t
 
 size_t wire_filter_fields(const void *data, size_t size, uint64_t left_out, void *out)
 {
-    const uint8_t *at = data, *end = at + size, *kept = at; // where what is to be copied begins
+    const uint8_t *at = data, *end = at + size, *kept = at; // start of the bytes not yet copied
     uint8_t *to = out;
     while (at < end) {
         struct wire_field field;
@@ -47,7 +47,7 @@ size_t wire_filter_fields(const void *data, size_t size, uint64_t left_out, void
 static ProtobufCMessage *copy_message(struct arena *arena, const ProtobufCMessage *m,
                                       unsigned depth);
 
-// Replaces what `slot` (a flat copy) points to by copies.
+// Replaces the pointers in `slot`, a shallow copy, by deep copies.
 static void copy_value(struct arena *arena, struct field_plan *f, void *slot, unsigned depth)
 {
     if (f->type == PROTOBUF_C_TYPE_STRING) {

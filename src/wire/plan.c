@@ -31,12 +31,12 @@ static unsigned wire_type_of(ProtobufCType type)
     }
 }
 
-// Each probe is a word of the message and a mask, so that most fields, which are unset, are seen to
-// be so by one look of the same kind.
+// A probe is a word of the message and a mask. So the same single test works for all kinds of
+// fields.
 static void plan_probe(struct field_plan *p, const ProtobufCFieldDescriptor *f)
 {
     _Static_assert(sizeof(protobuf_c_boolean) == 4 && sizeof(size_t) == 8, "as masks expect");
-    // What is never zero: a message's first member is the pointer to its descriptor.
+    // The default probe is never zero: it reads the message's descriptor pointer.
     p->probe = PROBE_ASK;
     p->probe_offset = offsetof(ProtobufCMessage, descriptor);
     p->probe_mask = UINT64_MAX;
@@ -50,7 +50,7 @@ static void plan_probe(struct field_plan *p, const ProtobufCFieldDescriptor *f)
         p->probe = is_pointer ? PROBE_POINTER : PROBE_FLAG;
         p->probe_offset = is_pointer ? f->offset : f->quantifier_offset;
         if (!is_pointer) {
-            // The word before, of which it is the upper half: there is always one.
+            // Read the 8 bytes that end with the flag. A flag is never a message's first member.
             p->probe_offset -= 4;
             p->probe_mask = UINT64_C(0xffffffff) << 32;
         }

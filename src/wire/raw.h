@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Protobuf without message types: numbers, and fields as they stand in the bytes.
+// Reads protobuf without a message type: varints and raw fields.
 
 #pragma once
 
@@ -13,7 +13,7 @@ struct wire_varint {
 };
 struct wire_varint wire_take_long_varint(const uint8_t *at, const uint8_t *end);
 
-// Returns what follows the number at `at`, or NULL.
+// Reads a varint. Returns the byte after it, or NULL.
 static inline const uint8_t *wire_take_varint(const uint8_t *at, const uint8_t *end,
                                               uint64_t *ret_value)
 {
@@ -30,8 +30,8 @@ struct wire_field {
     uint32_t id;
     unsigned type;       // PROTOBUF_C_WIRE_TYPE_...
     uint64_t number;     // of a varint, 32 or 64 bits
-    const uint8_t *data; // of what has a length; else NULL
+    const uint8_t *data; // of a length-prefixed field; else NULL
     size_t size;
 };
-// Takes the field at `*at`. Returns NULL, or what is wrong with it.
+// Reads the field at `*at` and advances. Returns NULL, or an error text.
 const char *wire_take_field(const uint8_t **at, const uint8_t *end, struct wire_field *ret_field);

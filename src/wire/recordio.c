@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// RecordIO, both ways. The reader hands out a record from the caller's bytes where it lies there
-// whole, and gathers it only when it came in pieces.
+// Writes and reads RecordIO. The reader copies a record only if it arrives in pieces.
 
 #include "wire/recordio.h"
 
@@ -11,7 +10,7 @@
 
 enum { AT_LENGTH, AT_RECORD };
 
-// Digits that a length may have; more than size_max could ever need.
+// The most digits in a length; more than any size_max needs.
 #define LENGTH_DIGITS_MAX 19
 
 size_t recordio_put_head(char ret_head[RECORDIO_HEAD_MAX], size_t size)
@@ -105,7 +104,7 @@ int recordio_feed(struct recordio_reader *r, const void *data, size_t size,
 {
     const char *at = data;
     const char *end = at + size;
-    // An empty record is whole as soon as its length is.
+    // An empty record is complete as soon as its length has been read.
     while (at < end || (r->state == AT_RECORD && r->wanted == 0)) {
         int result = r->state == AT_LENGTH ? feed_length(r, &at, end, err)
                                            : feed_record(r, &at, end, on_record, ctx);

@@ -2,10 +2,9 @@
 //
 // Messages in and out: protobuf and Mesos' JSON dialect, over protobuf-c's descriptors.
 //
-// Decoding checks before it builds: size, depth, UTF-8 and required fields, so a decoded message
-// can be used without looking for NULL in its required fields (recursively). Everything decoded
-// lives in the caller's arena. Names are the short proto names ("framework_info.user") in error
-// texts.
+// Decoders check size, depth, UTF-8 and required fields. So the required fields of a decoded
+// message are never NULL, at any depth. The result lives in the caller's arena. Error texts name
+// fields by their proto names ("framework_info.user").
 
 #pragma once
 
@@ -25,30 +24,30 @@ enum {
     WIRE_SIZE_MAX = 256 * 1024 * 1024, // bytes of one message; HTTP takes less, see http_options
 };
 
-// Protobuf bytes to a message. -EBADMSG with a text that names what is wrong (a missing required
-// field is named by its path); -EFBIG. An enum value that is unknown counts as unset when the field
-// is optional (repeated: left out), and is an error when it is required.
+// Decodes protobuf. Fails with -EFBIG, or with -EBADMSG and a text that says what is wrong, such as
+// the path of a missing required field. An unknown enum value is an error in a required field;
+// otherwise it is left out.
 int wire_decode(const ProtobufCMessageDescriptor *descriptor, struct arena *arena, const void *data,
                 size_t size, ProtobufCMessage **ret_message, struct error *err);
 
-// The same; nested messages of the type `pinned` keep a copy of the bytes that they were read from
-// (wire_pin), and are encoded as these.
+// The same, but nested messages of the type `pinned` keep a copy of their bytes, and are later
+// encoded as those bytes (see wire_pin()).
 int wire_decode_pinned(const ProtobufCMessageDescriptor *descriptor, struct arena *arena,
                        const void *data, size_t size, const ProtobufCMessageDescriptor *pinned,
                        ProtobufCMessage **ret_message, struct error *err);
 
-// The same for what a program of this project has encoded: in a store, on the agent link, or kept
-// in memory. `pinned` may be NULL. Whatever was taken from others once is taken again: of memory it
-// may need as much as the largest call, and bytes that are not UTF-8, which earlier releases wrote
-// where they cut a text, become question marks.
+// The same for bytes that this project encoded: from a store, the agent link or memory. `pinned`
+// may be NULL. Anything that was once accepted must load again, so the memory budget is that of the
+// largest message. Invalid UTF-8 becomes question marks, since earlier releases could cut a string
+// inside a character.
 int wire_decode_own(const ProtobufCMessageDescriptor *descriptor, struct arena *arena,
                     const void *data, size_t size, const ProtobufCMessageDescriptor *pinned,
                     ProtobufCMessage **ret_message, struct error *err);
 
-// From now on the message is encoded to protobuf as these bytes, and after them the repeated field
-// with the number `live`, if there is one, as it stands then (0: no field). For messages that are
-// passed on as they came. Whoever changes another field unpins it first. A flat copy of a message
-// is pinned as that is; wire_copy gives one that is not. `data` must live as long as the message.
+// Pins a message that is passed on unchanged: its protobuf encoding is then these bytes, followed
+// by the current values of the repeated field with number `live` (0: none). Unpin it before
+// changing any other field. A shallow copy stays pinned; a wire_copy() doesn't. `data` must outlive
+// the message.
 void wire_pin(ProtobufCMessage *m, struct arena *arena, const void *data, size_t size,
               uint32_t live);
 // The same; `pin` is memory that lives as long as the message.
@@ -73,22 +72,22 @@ static inline const void *wire_pinned_bytes(const ProtobufCMessage *m, size_t *r
     *ret_size = m->unknown_fields->len;
     return m->unknown_fields->data;
 }
-// Copies an encoded message without its fields whose number is below 64 and in `left_out` (bit N is
-// number N). Returns the size; `out` has room for `size` bytes. The bytes must be sound.
+// Copies an encoded message without the fields in `left_out` (bit N is field number N, below 64).
+// Returns the new size. `out` must hold `size` bytes, and the input must be well-formed.
 size_t wire_filter_fields(const void *data, size_t size, uint64_t left_out, void *out);
 
 // Appends the message's protobuf bytes.
 void wire_encode(const ProtobufCMessage *message, struct buf *out);
-// The same bytes, valid until the next message is encoded in this thread.
+// The same without a copy. The bytes are valid until this thread encodes another message.
 size_t wire_pack(const ProtobufCMessage *message, const void **ret_data);
 
-// JSON text to a message, Mesos' way: unknown keys are ignored, null is unset, numbers and booleans
-// may be strings, one value may stand for a list of one, enums by name (unknown: unset when
-// optional), bytes in base64, 64-bit integers as numbers, maps as objects; an array where one value
-// is meant is an error; field names are exactly the proto's. Text after the value is an error. Of a
-// key that comes twice the last counts. -EBADMSG: the text is not JSON (the text says where);
-// -EINVAL: it is, but does not fit the message (wrong kind of value, missing required fields, which
-// are named by path); -EFBIG: too large.
+// Decodes JSON in Mesos' dialect. Unknown keys are ignored, and null means unset. Numbers and
+// booleans may be strings. A single value may stand for a list of one, but not the reverse. Enums
+// go by name (an unknown name leaves an optional field unset), bytes are base64, 64-bit integers
+// are numbers, and maps are objects. Keys are the exact proto names; if one comes twice, the last
+// counts. Text after the value is an error. -EBADMSG: not JSON; the error gives the position.
+// -EINVAL: the JSON doesn't fit the message (wrong type, missing required field). -EFBIG: too
+// large.
 int wire_json_decode(const ProtobufCMessageDescriptor *descriptor, struct arena *arena,
                      const char *text, size_t size, ProtobufCMessage **ret_message,
                      struct error *err);
@@ -98,13 +97,12 @@ int wire_json_decode_list(const ProtobufCMessageDescriptor *descriptor, struct a
                           const char *text, size_t size, ProtobufCMessage ***ret_messages,
                           size_t *ret_count, struct error *err);
 
-// Appends the message as JSON, Mesos' way: one line, no white space, plain ASCII (\u escapes),
-// names as in the proto, empty repeated fields left out, optional fields with a declared default
-// written though unset (unless deprecated), enums by name, bytes in base64, doubles shortest with
-// ".0".
+// Appends the message as JSON in Mesos' dialect: one line of plain ASCII (\u escapes) without white
+// space. Empty repeated fields are left out. Unset fields with a declared default are written,
+// unless deprecated. Enums go by name, bytes are base64, and whole doubles end in ".0".
 void wire_json_encode(const ProtobufCMessage *message, struct buf *out);
 
-// The same as the next value of a writer, to place a message within other JSON.
+// The same, written as the next value of a JSON writer.
 void wire_json_put(struct json_writer *w, const ProtobufCMessage *message);
 
 // A deep copy in `arena`.

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Messages to protobuf bytes, from the last byte to the first. Written that way a nested message's
-// size is known when its turn comes, so that nothing is measured beforehand. The bytes are those of
-// protobuf-c: fields in the order of their numbers, without those that are unset.
+// Encodes messages to protobuf backwards, from the last byte to the first. That way a nested
+// message's size is known when its header is written, and no sizing pass is needed. The output
+// equals protobuf-c's: fields in the order of their numbers, unset ones left out.
 
 #include <string.h>
 
@@ -17,17 +17,17 @@ enum {
     SCRATCH_SIZE_MIN = 64 * 1024,
     SCRATCH_SIZE_KEPT = 1024 * 1024,
     VARINT_SIZE_MAX = 10,
-    HEAD_SIZE_MAX = TAG_SIZE_MAX + VARINT_SIZE_MAX, // what stands before a value
+    HEAD_SIZE_MAX = TAG_SIZE_MAX + VARINT_SIZE_MAX, // a tag and a size
 };
 
-// A block that is filled from its end. Where it is filled down to is handed from function to
-// function, and not kept here: `at`, the first byte written.
+// A buffer that is filled from its end. The write position `at` (the first byte written) is passed
+// from function to function, so that it stays in a register.
 struct back {
     uint8_t *data;
     uint8_t *end;
 };
 
-// Of each thread, so that a message costs no allocation.
+// One for each thread, so that encoding needs no allocation.
 static _Thread_local struct back scratch WIRE_TLS;
 
 static __attribute__((noinline)) uint8_t *grow(struct back *b, const uint8_t *at, size_t size)
@@ -46,13 +46,13 @@ static __attribute__((noinline)) uint8_t *grow(struct back *b, const uint8_t *at
     return b->end - used;
 }
 
-// Room for `size` bytes before `at`. Returns where that is now: the block may move.
+// Makes room for `size` bytes before `at`. Returns the new `at`, since the buffer may move.
 static inline uint8_t *need(struct back *b, uint8_t *at, size_t size)
 {
     return __builtin_expect((size_t)(at - b->data) < size, 0) ? grow(b, at, size) : at;
 }
 
-// These four are given the room that they need, and return where they wrote.
+// The next four functions expect the room to be there. They return the new `at`.
 
 static inline uint8_t *put_varint(uint8_t *at, uint64_t value)
 {
@@ -117,8 +117,8 @@ static inline uint8_t *put_number(uint8_t *at, const struct field_plan *f, const
     }
 }
 
-// Whoever gets the message drops it for a text that is not UTF-8, and texts come from anywhere:
-// file names, programs' output, what was cut.
+// Repairs invalid UTF-8, since a receiver would drop the whole message for it. Strings come from
+// anywhere: file names, program output, truncated text.
 static inline uint8_t *put_text(struct back *b, uint8_t *at, const struct field_plan *f,
                                 const char *text)
 {
@@ -138,7 +138,7 @@ static uint8_t *put_pinned(struct back *b, uint8_t *at, struct wire_plan *plan,
 static inline uint8_t *put_nested(struct back *b, uint8_t *at, struct field_plan *f,
                                   const ProtobufCMessage *m, unsigned depth)
 {
-    // As an offset, since the block may move.
+    // Keep an offset, since the buffer may move.
     size_t before = (size_t)(b->end - at);
     if (f->is_id && m != NULL && !wire_is_pinned(m)) {
         const char *text = ((const struct wire_id *)(const void *)m)->text;

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// JSON text to messages, in one pass and without a document in between. Values of repeated fields
-// are gathered on one stack of bytes and copied once they are all there, so that each array has its
-// own size. Recursion is bounded by WIRE_DEPTH_MAX, memory by the budget of wire_build, time by the
-// text's size.
+// Decodes JSON to messages in one pass, without building a document. Values of repeated fields are
+// collected on a stack and copied at the end, so each array gets its exact size. WIRE_DEPTH_MAX
+// bounds recursion, the budget of wire_build bounds memory, and time is linear in the input.
 
 #include <errno.h>
 #include <math.h>
@@ -23,7 +22,7 @@ struct json_decoder {
     struct buf stack; // values of the repeated fields being read, the innermost last
 };
 
-// A place for values of one field.
+// The field that a value is read for.
 struct place {
     const ProtobufCFieldDescriptor *field;
     const struct wire_path *path; // of the message that holds the field
@@ -35,7 +34,7 @@ static int decode_object(struct json_decoder *j, ProtobufCMessage *m, const stru
 
 // ---- errors ----
 
-// The text does not fit the message: `format` has one %s for the field's path.
+// Sets the error for JSON that doesn't fit the message. `format` has one %s, for the field's path.
 __attribute__((format(printf, 3, 0))) static int misfit(struct json_decoder *j,
                                                         const struct place *p, const char *format)
 {
@@ -47,7 +46,7 @@ __attribute__((format(printf, 3, 0))) static int misfit(struct json_decoder *j,
 #pragma GCC diagnostic pop
 }
 
-// Cuts what is quoted from the input in error texts.
+// Limits how much input an error text quotes.
 static int quoted_size(const struct json_slice *slice)
 {
     return slice->size < 64 ? (int)slice->size : 64;
@@ -64,7 +63,7 @@ static int bad_text(struct json_decoder *j, const struct place *p, const struct 
 
 // ---- numbers ----
 
-// Whether the slice is digits, with a sign perhaps, and what it is worth; false on overflow.
+// Parses digits with an optional sign. Returns false for anything else, and on overflow.
 static bool take_integer(const struct json_slice *s, bool *ret_negative, uint64_t *ret_value)
 {
     const char *p = s->data;
@@ -83,7 +82,8 @@ static bool take_integer(const struct json_slice *s, bool *ret_negative, uint64_
     return true;
 }
 
-// Exact for up to 15 digits and small exponents, which is nearly all there is; else strtod.
+// Computes numbers of up to 15 digits without an exponent directly, which is exact. Others go to
+// strtod().
 static double take_double(const struct json_slice *s)
 {
     static const double powers[] = {1e0, 1e1, 1e2,  1e3,  1e4,  1e5,  1e6,  1e7,
@@ -226,7 +226,7 @@ static int store_bool_text(struct json_decoder *j, const struct place *p,
     return 1;
 }
 
-// The string's meaning, NUL-terminated, in the arena; NULL when the budget is used up.
+// Returns the unescaped string in the arena, NUL-terminated; NULL if the budget is used up.
 static char *keep_text(struct json_decoder *j, const struct json_slice *s, size_t *ret_size)
 {
     char *copy = wire_build_alloc(&j->build, s->size + 1);
@@ -316,8 +316,8 @@ static int store_object(struct json_decoder *j, const struct place *p, void *slo
     return r < 0 ? r : 1;
 }
 
-// Reads one value, which is no array, into `slot`: 1 stored, 0 left unset (null, an enum's unknown
-// name), negative: error.
+// Reads one value other than an array into `slot`. Returns 1 if stored, 0 if left unset (null, or
+// an unknown enum name), or an error.
 static int read_value(struct json_decoder *j, const struct place *p, void *slot, size_t index)
 {
     struct json_slice slice;
@@ -351,7 +351,8 @@ static int read_value(struct json_decoder *j, const struct place *p, void *slot,
     }
 }
 
-// Behind a member: true when another one follows. `*ret_r` is negative when it is neither.
+// Call this after a member. Returns true if another one follows. Sets `*ret_r` to an error if
+// neither a comma nor `close` comes.
 static bool read_next(struct json_decoder *j, char close, int *ret_r)
 {
     if (json_scan_peek(&j->scan) == ',') {
@@ -377,7 +378,7 @@ static int enter(struct json_decoder *j, unsigned depth, char close)
 
 static int read_array(struct json_decoder *j, const struct place *p, size_t base);
 
-// One member of a map: its entry is made and pushed.
+// Reads one member of a map, and pushes an entry for it.
 static int read_map_entry(struct json_decoder *j, const struct place *p, size_t index)
 {
     ProtobufCMessage *entry = wire_build_message(&j->build, p->field->descriptor);
@@ -414,10 +415,9 @@ static int read_map(struct json_decoder *j, const struct place *p, size_t base)
     return r;
 }
 
-// Reads a value of a repeated field, or an array of such (arrays within arrays are flattened), and
-// pushes what it gives. `base`: where the field's values begin on the stack. `p->depth` grows with
-// the arrays: the first counts with the message that holds it, so that a message may nest as deeply
-// in JSON as in protobuf.
+// Reads and pushes one value of a repeated field, or an array of them; nested arrays are flattened.
+// The field's values begin at `base` on the stack. Only nested arrays add to `p->depth`, so that a
+// message may nest as deeply in JSON as in protobuf.
 static int read_repeated(struct json_decoder *j, const struct place *p, size_t base)
 {
     char c = json_scan_peek(&j->scan);
@@ -470,7 +470,7 @@ static int read_repeated_field(struct json_decoder *j, ProtobufCMessage *m, cons
     return 0;
 }
 
-// The field that a key means, or NULL.
+// The field for a key, or NULL.
 static const ProtobufCFieldDescriptor *find_field(const ProtobufCMessageDescriptor *d,
                                                   unsigned hint, const struct json_slice *key)
 {
@@ -480,7 +480,7 @@ static const ProtobufCFieldDescriptor *find_field(const ProtobufCMessageDescript
     if (key->size > sizeof(name))
         return NULL;
     size_t size = json_unescape(key, name);
-    // No field's name has a NUL ("\u0000") in it, and one would end the comparison too early.
+    // No field name contains a NUL ("\u0000"), and one would end the comparison early.
     return memchr(name, '\0', size) == NULL ? field_by_name(d, hint, name, size) : NULL;
 }
 
@@ -506,7 +506,7 @@ static int read_member(struct json_decoder *j, ProtobufCMessage *m,
     return 0;
 }
 
-// Reads the object whose brace is next into `m`. `depth`: levels open once the brace is taken.
+// Reads the next object into `m`. `depth` is the nesting level inside it.
 static int decode_object(struct json_decoder *j, ProtobufCMessage *m, const struct wire_path *path,
                          unsigned depth)
 {
@@ -547,7 +547,7 @@ static int decoder_init(struct json_decoder *j, struct arena *arena, const char 
     return 0;
 }
 
-// Ends a decoding that came to `r`.
+// Cleans up, and turns the result so far, `r`, into the final one.
 static int decoder_finish(struct json_decoder *j, int r)
 {
     buf_free(&j->stack);
@@ -557,7 +557,7 @@ static int decoder_finish(struct json_decoder *j, int r)
         return error_set(j->build.err, j->scan.error.code, "%s", j->scan.error.text);
     r = r == 0 ? wire_build_finish(&j->build) : r;
     if (r == -EBADMSG) {
-        // The text was sound JSON: what is wrong is its meaning.
+        // The text is valid JSON, but doesn't fit the message.
         r = -EINVAL;
         if (j->build.err != NULL)
             j->build.err->code = r;
@@ -565,7 +565,7 @@ static int decoder_finish(struct json_decoder *j, int r)
     return r;
 }
 
-// The text is JSON of another kind than wanted: says so if it is JSON at all.
+// For a value of the wrong type: reports a syntax error if it has one, else `what`.
 static int wrong_kind(struct json_decoder *j, const char *what)
 {
     int r = json_scan_skip(&j->scan, WIRE_DEPTH_MAX);

@@ -29,7 +29,7 @@ static void put_bytes(struct json_writer *w, const ProtobufCBinaryData *bytes)
 static void put_enum(struct json_writer *w, const ProtobufCFieldDescriptor *f, int value)
 {
     const ProtobufCEnumDescriptor *d = f->descriptor;
-    // Nearly all have their values in one row.
+    // Nearly all enums have consecutive values.
     size_t at = (size_t)((int64_t)value - d->value_ranges[0].start_value);
     const char *name = d->n_value_ranges == 1 ? (at < d->n_values ? d->values[at].name : NULL)
                                               : wire_enum_name(d, value);
@@ -133,7 +133,7 @@ static void put_repeated(struct json_writer *w, const ProtobufCMessage *m, struc
     json_array_close(w);
 }
 
-// As field_is_set: what is required may be missing from a message that was made here.
+// Like field_is_set(). A message that we built ourselves may lack a required field.
 static bool has_value(const struct field_plan *f, const ProtobufCMessage *m)
 {
     bool is_pointer = f->type == PROTOBUF_C_TYPE_STRING || f->type == PROTOBUF_C_TYPE_MESSAGE;
@@ -165,7 +165,7 @@ static void put_message(struct json_writer *w, struct wire_plan *plan, const Pro
     json_object_open(w);
     struct field_plan *end = plan->fields + (m != NULL ? plan->field_count : 0);
     for (struct field_plan *f = plan->fields; f < end; f++) {
-        // Most fields of most messages are unset: they are stepped over here, rows of them at once.
+        // Most fields are unset. Skip them here, a whole row at a time where possible.
         struct field_plan *last = f + PLAN_ROW - 1;
         if (last < end && last->ends_row && wire_plan_row_is_unset(last, m))
             f = last;

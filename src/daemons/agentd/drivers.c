@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Executors that load Apache Mesos' own libmesos. Their drivers post messages to this agent, and
-// hear of events by messages that the agent sends to them, on a connection of its own. To the core
-// they are executors like others: src/io/libprocess turns their messages into calls, and events
-// into theirs.
+// Serves executors that load Apache Mesos' own libmesos. Their drivers post messages to the agent,
+// and the agent sends events on a connection that it opens to them. The core sees ordinary
+// executors: src/io/libprocess translates the messages.
 //
 //   ──RegisterExecutor──> CONNECTING ──> OPEN ──its connection broke, or the core lets go──> gone
 //
-// The request that registers is answered when the connection stands. A driver registers once, and
-// again only when it is asked to. So that an agent which is started anew can ask, it is written
-// down where the drivers are.
+// The registering request is answered once that connection is established. A driver registers once,
+// and again only when asked. The agent checkpoints the drivers' addresses, so that it can ask them
+// after a restart.
 
 #include <string.h>
 
@@ -29,11 +28,11 @@
 struct agent_drivers {
     struct libprocess_out *out;
     struct map by_address; // of the driver, as text -> struct driver
-    struct map kept;       // ids of the containers whose drivers are written down -> the daemon
+    struct map kept;       // ids of containers with a checkpointed driver -> the daemon
     struct list former;    // former_driver.link, from the recovery until they are asked
 };
 
-// One that an earlier process wrote down.
+// A driver that an earlier agent process checkpointed.
 struct former_driver {
     struct list link;
     struct libprocess_route route;
@@ -51,7 +50,7 @@ struct driver {
     const Mesos__V1__Executor__Call *call;
 };
 
-// ---- what the core tells ----
+// ---- callbacks of the core ----
 
 static struct driver *driver_of(struct executor_stream *s)
 {
@@ -103,7 +102,7 @@ static const struct executor_stream_ways driver_ways = {
     .free = driver_free,
 };
 
-// ---- where the drivers are ----
+// ---- checkpoints ----
 
 static const struct agent_executor *find_executor(const struct agent_daemon *d,
                                                   const struct executor_stream *s)
@@ -194,8 +193,8 @@ void agent_drivers_reconnect(struct agent_daemon *d)
 
 // ---- registering ----
 
-// The agent's name and address, as the executor has them from its environment; the connection tells
-// the address where no flag does.
+// Fills in the driver's IP address, and the agent's address as the executor knows it. If no flag
+// sets the latter, it comes from the connection.
 static bool find_addresses(const struct agent_daemon *d, const struct http_request *r,
                            struct driver *e)
 {
@@ -210,7 +209,7 @@ static bool find_addresses(const struct agent_daemon *d, const struct http_reque
     return true;
 }
 
-// The connection to it stands.
+// The connection to the driver is established.
 static void on_connect(void *ctx)
 {
     struct driver *e = driver_of(ctx);
@@ -252,7 +251,7 @@ static void on_broken(void *ctx, const char *why, bool is_slow)
     } else {
         log_info("The connection to the driver %s of executor '%s' of framework %s is gone: %s",
                  route.to.text, e->base.executor_id, e->base.framework_id, why);
-        ask_again(d, &route, ip); // one that lives has not heard of it
+        ask_again(d, &route, ip); // a live driver hasn't noticed, and must register again
     }
     executor_stream_end(&e->base);
 }
@@ -274,7 +273,7 @@ static void begin(struct agent_daemon *d, struct http_request *r,
                                                           .on_broken = on_broken};
     struct driver *former = map_get(&d->drivers->by_address, address->text);
     if (former != NULL && former->request != NULL) {
-        http_respond_status(r, 202); // it asks again, and is still being connected
+        http_respond_status(r, 202); // a retry, while we are still connecting
         return;
     }
     if (former != NULL) {
@@ -314,7 +313,7 @@ const char *agent_driver_principal(void *ctx, const struct http_request *r)
     return NULL;
 }
 
-// A name is no proof.
+// Anybody can claim a driver's name, so check the source IP address too.
 static bool is_from(const struct driver *e, const struct http_request *r)
 {
     char name[TRANSPORT_NAME_SIZE];

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Frameworks that load Apache Mesos' own libmesos. Their drivers post messages to this master, and
-// hear of events by messages that the master sends to them, on a connection of its own. To the core
-// they are frameworks like others: src/io/libprocess turns their messages into calls, and events
-// into theirs.
+// Serves frameworks that load Apache Mesos' own libmesos. Their drivers post messages to the
+// master, and the master sends events on a connection that it opens to them. The core sees ordinary
+// frameworks: src/io/libprocess translates the messages.
 //
 //   ──SUBSCRIBE──> CONNECTING ──> SUBSCRIBED ──its connection broke──> LEAVING ──a second──> gone
 //
-// The request that subscribes is answered when the connection stands. What a driver says last may
-// come after the end of the connection to it, for it comes on another one.
+// The subscribing request is answered once that connection is established. A driver's last calls
+// come on a different connection, so they may arrive after ours has closed; LEAVING waits for them.
 
 #include <string.h>
 
@@ -29,14 +28,14 @@ struct driver {
     struct master_listener base;
     struct master_server *server;
     struct libprocess_scheduler wire;
-    char ip[LIBPROCESS_IP_MAX + 1];      // where it is answered
+    char ip[LIBPROCESS_IP_MAX + 1];      // where we connect to
     char peer_ip[LIBPROCESS_IP_MAX + 1]; // where it connects from
     struct libprocess_peer *peer;        // NULL: LEAVING
     struct http_request *request;        // while it is CONNECTING,
-    struct libprocess_call call;         // and what it asks for
+    struct libprocess_call call;         // and its SUBSCRIBE call
     char *framework_id;                  // once it is SUBSCRIBED
     char stream_id[UUID_TEXT_SIZE];
-    struct buf registered; // what it was told then, for one that did not hear it
+    struct buf registered; // the (re)registered message, to resend on a retry
     struct timer timer;    // of LEAVING
 };
 
@@ -50,7 +49,7 @@ static void driver_free(struct driver *d)
     mem_free(d);
 }
 
-// ---- what the core tells ----
+// ---- callbacks of the core ----
 
 static void driver_send(struct master_listener *listener, const Mesos__V1__Scheduler__Event *event)
 {
@@ -81,7 +80,7 @@ static size_t driver_count_waiting(const struct master_listener *listener)
 static void driver_close(struct master_listener *listener)
 {
     struct driver *d = CONTAINER_OF(listener, struct driver, base);
-    if (d->request != NULL) { // it was coming back
+    if (d->request != NULL) { // it was reconnecting
         http_on_abort(d->request, NULL, NULL);
         http_respond_status(d->request, 202);
     }
@@ -123,7 +122,8 @@ bool master_driver_ips(const struct master_server *server, const struct http_req
 
 // ---- subscribing ----
 
-// Another scheduler is there for its framework, and it does not say that it takes its place.
+// Whether another scheduler is connected for the framework, and this driver doesn't ask to replace
+// it.
 static bool is_late(const struct driver *d, const Mesos__V1__FrameworkInfo *info)
 {
     const struct framework *f =
@@ -134,7 +134,8 @@ static bool is_late(const struct driver *d, const Mesos__V1__FrameworkInfo *info
     return other->ways != &driver_ways || CONTAINER_OF(other, struct driver, base)->peer != NULL;
 }
 
-// The connection to it stands. The core may let go of it at once.
+// Subscribes, once the connection to the driver is established. The core may close the driver at
+// once.
 static void begin(struct driver *d, struct http_request *r)
 {
     struct master_server *server = d->server;
@@ -152,7 +153,7 @@ static void begin(struct driver *d, struct http_request *r)
         driver_close(&d->base);
     } else {
         Mesos__V1__Scheduler__Call__Subscribe *call = d->call.call->subscribe;
-        d->call.call = NULL; // it goes with the request
+        d->call.call = NULL; // it is freed with the request
         master_make_stream_id(d->stream_id);
         master_subscribe(server->core, call, &d->base.base, d->stream_id, env_now(server->env));
         master_server_touch(server);
@@ -171,7 +172,7 @@ static void on_connect(void *ctx)
     begin(d, r);
 }
 
-// The core hears of it, if it knew the driver.
+// Frees the driver, and tells the core if it was subscribed.
 static void lose(struct driver *d)
 {
     struct master_server *server = d->server;
@@ -258,7 +259,7 @@ static struct driver *driver_new(struct master_server *server,
     return d;
 }
 
-// A name is no proof.
+// Anybody can claim a driver's name, so check the source IP address too.
 static bool is_from(const struct driver *d, const struct http_request *r)
 {
     char name[TRANSPORT_NAME_SIZE];
@@ -267,7 +268,7 @@ static bool is_from(const struct driver *d, const struct http_request *r)
     return libprocess_peer_ip(name, ip) && strcmp(ip, d->peer_ip) == 0;
 }
 
-// What it answers to them may have been lost.
+// Rescinds a returning driver's offers, since its replies to them may have been lost.
 static void rescind_offers(struct driver *d)
 {
     Mesos__V1__OfferID id = MESOS__V1__OFFER_ID__INIT;
@@ -296,7 +297,7 @@ static void subscribe(struct master_server *server, struct http_request *r,
                     address->text, d->peer_ip);
         http_respond_status(r, 202);
     } else if (d->request != NULL) {
-        http_respond_status(r, 202); // it asks again, and is still being connected
+        http_respond_status(r, 202); // a retry, while we are still connecting
     } else if (d->peer == NULL) {
         connect_to(d, r, call); // it was LEAVING
     } else if (id == NULL) {
@@ -312,7 +313,7 @@ static void subscribe(struct master_server *server, struct http_request *r,
 
 // ---- other calls ----
 
-// An aborted driver looks at none of its offers.
+// An aborted driver ignores its offers, so decline them for it.
 static int decline_offers(struct driver *d, struct http_request *r, struct error *err)
 {
     const struct framework *f = d->base.base.framework;
@@ -337,8 +338,9 @@ static int decline_offers(struct driver *d, struct http_request *r, struct error
     return master_call(d->server->core, call, d->stream_id, r, env_now(d->server->env), err);
 }
 
-// Whose connection broke, or whose master was started anew, it may not know it: it is told so, and
-// gives up. Through ZooKeeper it hears of a new master, and then subscribes.
+// A driver may not know that its connection broke or that the master restarted. Send it an error,
+// so that it gives up. This isn't needed after a failover with ZooKeeper: the driver then
+// subscribes again by itself.
 static void tell_stranger(struct master_server *server, struct http_request *r,
                           const struct libprocess_address *address, const char *framework_id)
 {
@@ -395,10 +397,10 @@ static void receive(void *ctx, struct http_request *r)
         status = decline_offers(d, r, &err);
     master_server_touch(server);
     if (status == 0)
-        return; // its rate limit holds it up; the core answers
+        return; // it is rate-limited; the core responds later
     if (status >= 400)
         log_warning("Dropping a call from the driver %s: %s", address.text, err.text);
-    http_respond_status(r, 202); // it came: drivers take anything else for a broken connection
+    http_respond_status(r, 202); // drivers take any other status for a broken connection
 }
 
 #define DRIVERS "Takes what drivers of Apache Mesos' libmesos send."
@@ -419,7 +421,7 @@ const struct api_route master_driver_routes[] = {
     {0},
 };
 
-// ---- looking ----
+// ---- state and metrics ----
 
 const char *master_driver_address(const struct framework *f)
 {

@@ -8,7 +8,7 @@
 
 #include "base/text.h"
 
-// Others would change the request that the name is written into.
+// The name is written into HTTP requests, so it may only have characters that are safe there.
 static bool is_name(const char *name, size_t size)
 {
     if (size == 0 || size > LIBPROCESS_NAME_MAX)

@@ -31,7 +31,7 @@ static Mesos__V1__Executor__Call *make_call(struct arena *arena,
     return call;
 }
 
-// Drivers before 0.23 give the uuid only beside the status.
+// Drivers before 0.23 put the uuid only in the update, not in its status.
 static Mesos__V1__Executor__Call__Update *make_update(struct arena *arena,
                                                       const Mesos__Internal__StatusUpdate *m)
 {
@@ -199,7 +199,7 @@ static void put_shutdown(const struct libprocess_executor *e, struct buf *out)
 void libprocess_put_executor_event(struct libprocess_executor *e,
                                    const Mesos__V1__Executor__Event *event, struct buf *out)
 {
-    // Nothing comes before SUBSCRIBED but the order to end.
+    // Only SHUTDOWN may come before SUBSCRIBED.
     if (e->framework == NULL && event->type != EVENT(SUBSCRIBED) && event->type != EVENT(SHUTDOWN))
         return;
     switch (event->type) {
@@ -209,7 +209,7 @@ void libprocess_put_executor_event(struct libprocess_executor *e,
     case EVENT(LAUNCH):
         put_launch(e, event->launch->task, out);
         break;
-    case EVENT(LAUNCH_GROUP): // which drivers do not know: what it does with its tasks is its own
+    case EVENT(LAUNCH_GROUP): // drivers know no task groups, so launch each task
         for (size_t i = 0; i < event->launch_group->task_group->n_tasks; i++)
             put_launch(e, event->launch_group->task_group->tasks[i], out);
         break;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What an executor's driver says, as calls of the v1 API; and that API's events as the driver
-// hears them.
+// Translates an executor driver's messages to v1 API calls, and v1 events to driver messages.
 
 #pragma once
 
@@ -9,13 +8,13 @@
 #include "libprocess/message.h"
 #include "proto/executor.pb-c.h"
 
-// As of libprocess_read_call. `ret_is_back`: of SUBSCRIBE, it had registered before.
+// Like libprocess_read_call(). `ret_is_back`: this SUBSCRIBE is a re-registration.
 int libprocess_read_executor_call(const char *name, struct arena *arena, const void *data,
                                   size_t size, Mesos__V1__Executor__Call **ret_call,
                                   bool *ret_is_back, struct error *err);
 
-// What must be known to write events. All but `route` and `is_back` are learnt from SUBSCRIBED, and
-// lie in `arena`.
+// The state needed to write events. All but `route` and `is_back` is copied from SUBSCRIBED into
+// `arena`.
 struct libprocess_executor {
     struct libprocess_route route;
     bool is_back;
@@ -24,9 +23,9 @@ struct libprocess_executor {
     Mesos__V1__ExecutorID *id;
     Mesos__V1__AgentID *agent_id;
 };
-// Appends the event as a message; nothing when drivers have no word for it.
+// Appends the event as a message, or nothing if drivers have no such message.
 void libprocess_put_executor_event(struct libprocess_executor *executor,
                                    const Mesos__V1__Executor__Event *event, struct buf *out);
-// Asks an executor that an earlier agent knew to register again.
+// Asks an executor to register again, after the agent restarted or lost the connection.
 void libprocess_put_reconnect(const struct libprocess_route *route, const char *agent_id,
                               struct buf *out);

@@ -6,7 +6,7 @@
 
 #include "wire/wire.h"
 
-// The headers are those of libprocess: some drivers want to see each of them as it is.
+// These are exactly the headers of libprocess. Some drivers insist on each of them.
 void libprocess_put(const struct libprocess_route *route, const ProtobufCMessage *message,
                     struct buf *out)
 {

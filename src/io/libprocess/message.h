@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// One message on the wire: an HTTP request that posts a protobuf to a process by its full name.
+// A message on the old wire is an HTTP POST of a protobuf. The path names the receiver and the
+// message type.
 
 #pragma once
 
@@ -9,7 +10,7 @@
 #include "base/buf.h"
 #include "libprocess/address.h"
 
-// Who speaks to whom.
+// Sender and receiver.
 struct libprocess_route {
     struct libprocess_address from;
     struct libprocess_address to;
@@ -19,5 +20,5 @@ struct libprocess_route {
 void libprocess_put(const struct libprocess_route *route, const ProtobufCMessage *message,
                     struct buf *out);
 
-// The name of a message that came, from the path that it was posted to; "" when it has none.
+// The message type in a request's path, or "" if there is none.
 const char *libprocess_name(const char *path);

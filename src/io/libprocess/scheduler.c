@@ -45,7 +45,7 @@ static void read_subscribe(struct arena *arena, const ProtobufCMessage *message,
     const Mesos__Internal__DriverCall__Subscribe *m =
         ((const Mesos__Internal__DriverCall *)message)->subscribe;
     if (m == NULL) {
-        ret_call->call = make_call(arena, CALL(SUBSCRIBE), NULL); // whoever checks it says so
+        ret_call->call = make_call(arena, CALL(SUBSCRIBE), NULL); // validation reports the error
         return;
     }
     subscribe(arena, m->framework_info, m->has_force && m->force, ret_call);
@@ -206,7 +206,7 @@ static const struct {
     {&mesos__internal__reconcile_tasks_message__descriptor, read_reconcile},
 };
 
-// `mesos.scheduler.Call`: the v1 API's, but for SUBSCRIBE.
+// `mesos.scheduler.Call` is the v1 API's Call, except for SUBSCRIBE.
 static int read_driver_call(struct arena *arena, const void *data, size_t size,
                             const ProtobufCMessageDescriptor *pinned,
                             struct libprocess_call *ret_call, struct error *err)
@@ -266,8 +266,8 @@ static void put_subscribed(const struct libprocess_scheduler *s,
     libprocess_put(&s->route, s->is_back ? &reregistered.base : &registered.base, out);
 }
 
-// A driver sends what is for an executor to the agent itself, at the address that comes with the
-// offer. Here that is the master, as it is for every other scheduler.
+// A driver sends messages for executors to the address that comes with the offer. Mesos puts the
+// agent there. We put the master, which forwards them as for any other scheduler.
 static void put_offers(const struct libprocess_scheduler *s,
                        const Mesos__V1__Scheduler__Event__Offers *offers, struct buf *out)
 {

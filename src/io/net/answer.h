@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Bytes to an HTTP answer, without sockets: for http_client.c, link.c, tests and fuzz targets.
+// Parses HTTP responses, without sockets. Used by http_client.c, link.c, tests and fuzz targets.
 
 #pragma once
 
@@ -19,12 +19,12 @@ struct answer_reader {
     void *ctx;
     struct buf head; // "name\0value\0" for each header
     size_t header_count;
-    size_t head_raw_size; // of all heads of this answer, provisional ones too
+    size_t head_raw_size; // bytes of all heads so far, including 1xx ones
     bool is_head;         // the request was HEAD: no body follows
-    bool in_head;         // the headers are not whole yet
+    bool in_head;         // the headers aren't complete yet
     bool head_told;       // on_head was called
     bool whole;
-    bool keep_alive;   // when whole: the connection may be used again
+    bool keep_alive;   // once complete: the connection may be reused
     bool stopped;      // answer_stop
     char bad_text[96]; // "" while nothing is wrong
 };
@@ -35,12 +35,12 @@ enum answer_result { ANSWER_NEEDS_MORE, ANSWER_IS_WHOLE, ANSWER_IS_BAD, ANSWER_S
 void answer_start(struct answer_reader *a, bool is_head, const struct answer_callbacks *callbacks,
                   void *ctx);
 void answer_free(struct answer_reader *a);
-// `ret_used` of the bytes belong to this answer. Provisional answers (1xx) are skipped; 101 is
-// whole.
+// `ret_used` tells how many bytes belong to this response. 1xx responses are skipped, except 101,
+// which is final.
 enum answer_result answer_feed(struct answer_reader *a, const void *data, size_t size,
                                size_t *ret_used);
-// The peer will send no more: some answers end that way.
+// Call this at end of input. Some responses are ended that way.
 enum answer_result answer_end(struct answer_reader *a);
-// From within a callback: nothing more of this answer is wanted.
+// Call this from a callback to stop parsing the response.
 void answer_stop(struct answer_reader *a);
 const char *answer_header(const struct answer_reader *a, const char *name);

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Large bodies in blocks that never change once they are handed out: several answers share one,
-// each is sent a piece at a time, in the background. The kernel takes a piece out of the block
-// itself. What it does not take stays there, but for a little that is queued, and whose leaving
-// tells when there is room again: so a slow reader holds no more than its share of the blob.
+// A blob is a large response body, kept in immutable blocks that several responses can share. Each
+// response is sent piece by piece in the background, written straight from the blocks. If the
+// kernel doesn't take a whole piece, a few bytes are queued; when they have left, there is room
+// again. So a slow reader costs hardly any memory beyond the blob itself.
 
 #include <string.h>
 #include <zlib.h>
@@ -17,7 +17,7 @@
 
 enum {
     PIECE_SIZE = HTTP_BLOCK_SIZE,
-    QUEUED_SIZE = 4 * 1024, // of a piece that the kernel did not take
+    QUEUED_SIZE = 4 * 1024, // queued when the kernel doesn't take a whole piece
     PACKED_BLOCK_SIZE = 256 * 1024,
     GZIP_WINDOW_BITS = 15 + 16,
 };
@@ -31,7 +31,7 @@ struct blob_block {
 struct http_blob {
     uint32_t magic;
     uint32_t holders;
-    uint32_t sender_count; // of holders
+    uint32_t sender_count; // how many of the holders are senders
     size_t size;
     struct blob_block *blocks;
     size_t count;
@@ -47,11 +47,11 @@ struct blob_sender {
     struct env *env;
     struct conn *conn;
     struct http_blob *blob;
-    size_t block;  // the next piece: of this block,
-    size_t offset; // from here
-    // At the end: the answer is whole, or a stream goes on.
+    size_t block;  // the next piece is in this block,
+    size_t offset; // at this offset
+    // When the blob is sent, either the response ends or (with on_sent) a stream continues.
     bool keep_alive;
-    bool chunked; // a stream's: the end of the chunk is to be written
+    bool chunked; // the stream's chunk must be ended after the blob
     void (*on_sent)(void *ctx);
     void *ctx;
     struct env_hook hook;
@@ -223,8 +223,8 @@ static void finish(struct blob_sender *sender)
         conn_answered(conn, keep_alive);
 }
 
-// A block that all have sent goes at once, if nobody else can want it: to free a whole answer takes
-// milliseconds.
+// Frees a block as soon as all senders have sent it, unless somebody else holds the blob. Freeing a
+// large blob in one go would take milliseconds.
 static void drop_block(struct http_blob *b, size_t which)
 {
     if (b->holders > b->sender_count)
@@ -304,12 +304,12 @@ void blob_sender_cancel(struct blob_sender *sender)
     }
 }
 
-// ---- packing ----
+// ---- compression ----
 
 struct http_packing {
     struct env_work work;
     struct http_blob *from;
-    struct http_blob *to; // nobody else's until it is told
+    struct http_blob *to; // private until on_packed is called
     void (*on_packed)(void *ctx, struct http_blob *packed);
     void *ctx;
 };
@@ -332,7 +332,7 @@ static void pack_block(z_stream *z, struct http_blob *to, const struct blob_bloc
     } while (flush == Z_FINISH ? r != Z_STREAM_END : z->avail_in > 0);
 }
 
-// On a thread: `from` is only read, `to` is its own.
+// Runs on a thread. It only reads `from`, and is the only user of `to`.
 static void pack(struct env_work *work)
 {
     struct http_packing *p = CONTAINER_OF(work, struct http_packing, work);

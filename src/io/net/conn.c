@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// One connection of the HTTP server. Requests are handled one after another: while one is with the
-// handler, further bytes wait, up to WAITING_SIZE_MAX, and then are not read. So answers are in
-// order by construction. A connection's memory goes at the end of the turn in which it died, so
-// that nobody on the stack loses it.
+// One connection of the HTTP server. Requests are handled one after another, so responses are
+// always in order. While the handler has a request, further input is buffered up to
+// WAITING_SIZE_MAX; then reading stops. A closed connection is freed at the end of the turn, so
+// pointers on the stack stay valid.
 
 #include <string.h>
 
@@ -19,7 +19,7 @@ enum {
     WAITING_SIZE_MAX = 64 * 1024,
     // With more than this unsent, further requests wait until the peer has read.
     QUEUE_PAUSE_SIZE = 256 * 1024,
-    // Heads that differ from the one that is known; after so many in a row none is kept any more.
+    // Stop caching heads after this many misses in a row.
     HEAD_MISSES_MAX = 16,
 };
 
@@ -52,7 +52,7 @@ static void conn_free(struct conn *conn)
     server_release(server);
 }
 
-// Tells whoever holds the request that its connection has gone.
+// Tells the handler that its request's connection is gone.
 static void drop_request(struct conn *conn)
 {
     struct http_request *r = TAKE_PTR(conn->request);
@@ -104,7 +104,7 @@ void conn_resume_parts(struct conn *conn)
     env_at_turn_end(conn->server->env, &conn->hook);
 }
 
-// No more requests: when the queue has left, the peer is told, and has a moment to close.
+// Closes gracefully: sends what is queued, then a FIN, and gives the peer a moment to close.
 static void conn_close_in_order(struct conn *conn)
 {
     transport_finish(conn->transport);
@@ -123,7 +123,7 @@ static void refuse(struct conn *conn, int status, const char *text)
     http_respond_text(r, status, "%s\n", text);
 }
 
-// The handler may answer, whereby the request goes.
+// The handler may respond, which frees the request.
 static void call_handler(struct http_server *server, struct http_request *r)
 {
     struct env *env = server->env;
@@ -133,7 +133,7 @@ static void call_handler(struct http_server *server, struct http_request *r)
     env_step(env, ENV_STEP_OTHER, "");
 }
 
-// A body that is large when it is unpacked, which a thread does. The request waits, as if with the
+// Decompresses a large request body on a thread. Meanwhile the connection waits as it would for the
 // handler.
 struct unpacking {
     struct env_work work;
@@ -202,7 +202,7 @@ static bool hand_over_request(struct conn *conn)
     return conn->phase == CONN_IDLE && transport_queued(conn->transport) <= QUEUE_PAUSE_SIZE;
 }
 
-// A request that came in one piece: the next may have the same head.
+// Caches the head of a request that came in one piece, since the next request may repeat it.
 static void learn_head(struct conn *conn, const char *data, size_t size)
 {
     if (conn->head_misses > HEAD_MISSES_MAX)
@@ -215,14 +215,14 @@ static void learn_head(struct conn *conn, const char *data, size_t size)
     }
 }
 
-// Whether the request that is with the handler still gets parts of its body.
+// Whether the handler's request is still receiving its body in parts.
 static bool takes_parts(const struct conn *conn)
 {
     return conn->phase == CONN_ANSWERING && conn->request != NULL && conn->request->in_parts &&
            !conn->request->parts_paused && conn->request->stage == REQUEST_BODY;
 }
 
-// Hands over what has come of the body. The handler may answer, whereby the request goes.
+// Passes on the body bytes received so far. The handler may respond, which frees the request.
 static void hand_part(struct conn *conn)
 {
     struct http_request *r = conn->request;
@@ -237,7 +237,7 @@ static void hand_part(struct conn *conn)
     r->on_part(r->on_part_ctx, part.data != NULL ? part.data : "", part.size, is_last);
 }
 
-// The head is whole, and the handler wants the rest as it comes.
+// The head is complete, and the handler wants the body as it arrives.
 static void begin_parts(struct conn *conn)
 {
     struct http_request *r = conn->request;
@@ -247,7 +247,7 @@ static void begin_parts(struct conn *conn)
     }
     r->in_parts = true;
     r->keeps_alive_whole = r->keep_alive;
-    r->keep_alive = false; // for an answer before the last part
+    r->keep_alive = false; // in case the response comes before the last part
     if (r->expects_continue) {
         transport_write(conn->transport, "HTTP/1.1 100 Continue\r\n\r\n", 25);
         r->expects_continue = false;
@@ -263,7 +263,7 @@ static bool wants_parts(const struct conn *conn)
            server->options.wants_parts(server->ctx, conn->request);
 }
 
-// After bytes were fed. True while the connection can take more.
+// Call this after feeding bytes. Returns true if the connection can take more.
 static bool step_in_parts(struct conn *conn)
 {
     struct http_request *r = conn->request;
@@ -275,8 +275,7 @@ static bool step_in_parts(struct conn *conn)
            (conn->phase == CONN_IDLE && transport_queued(conn->transport) <= QUEUE_PAUSE_SIZE);
 }
 
-// Takes one step with the request that is being read. Returns false when the connection can take no
-// more bytes for now.
+// Feeds bytes to the current request. Returns false if the connection can't take more for now.
 static bool feed_step(struct conn *conn, const char *data, size_t size, size_t *ret_used)
 {
     struct http_server *server = conn->server;
@@ -348,7 +347,7 @@ static size_t conn_feed(struct conn *conn, const char *data, size_t size)
     return at;
 }
 
-// After any step: the end of a peer that will send no more.
+// Closes the connection if the peer has sent its FIN and nothing is left to do.
 static void conn_settle(struct conn *conn)
 {
     if (!conn->peer_ended || conn->waiting.size > 0)
@@ -422,7 +421,7 @@ void conn_answered(struct conn *conn, bool keep_alive)
         env_at_turn_end(conn->server->env, &conn->hook);
 }
 
-// ---- what the transport tells ----
+// ---- transport callbacks ----
 
 static void on_read(void *ctx, const void *data, size_t size)
 {
@@ -440,7 +439,8 @@ static void on_read(void *ctx, const void *data, size_t size)
         if (conn->waiting.size >= WAITING_SIZE_MAX || conn->phase == CONN_UPGRADING)
             transport_read(conn->transport, false);
         if (is_at_rest(conn) || takes_parts(conn)) {
-            // The queue was too long, or bytes were waiting already: look again when it has left.
+            // The output queue was too long, or input was already waiting. Try again at the end of
+            // the turn.
             env_at_turn_end(conn->server->env, &conn->hook);
         }
     }
@@ -461,13 +461,13 @@ static void on_end(void *ctx, int code)
 static void hand_over(struct conn *conn)
 {
     struct transport *t = TAKE_PTR(conn->transport);
-    // It reads on: to stop and to begin again would tell the kernel twice.
+    // Keep reading: stopping and restarting would cost two system calls.
     transport_set_owner(t, NULL, NULL);
     void (*on_upgraded)(void *, struct transport *, const void *, size_t) = conn->on_upgraded;
     struct buf extra AUTO_BUF = conn->waiting;
     conn->waiting = BUF_INIT;
     void *ctx = conn->upgrade_ctx;
-    conn->phase = CONN_ANSWERING; // no longer to be told of an end
+    conn->phase = CONN_ANSWERING; // so that conn_destroy() doesn't call on_upgraded
     conn_destroy(conn);
     on_upgraded(ctx, t, extra.data, extra.size);
 }
@@ -592,7 +592,7 @@ void conn_time_out(struct conn *conn)
     }
 }
 
-// ---- what the answers need ----
+// ---- for responses ----
 
 struct transport *conn_transport(struct conn *conn)
 {

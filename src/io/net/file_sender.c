@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Sends a range of a file. One piece is read on a thread, queued, and when it has left, the next: a
-// slow reader holds one piece of memory, and a slow disk holds up nobody else.
+// Sends a range of a file. A thread reads one piece; the next is read when that has been sent. So a
+// slow reader holds only one piece in memory, and a slow disk doesn't block the loop.
 
 #include <errno.h>
 #include <unistd.h>
@@ -58,7 +58,7 @@ static void on_piece(struct env_work *work)
     ssize_t n = file->piece_read;
     file->reading = false;
     if (n <= 0) {
-        // The head promised more: only a cut connection can tell the peer.
+        // Content-Length promised more. Closing the connection is the only way to tell the peer.
         file->failed = true;
         conn_break_later(file->conn);
         return;

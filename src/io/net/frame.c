@@ -37,8 +37,8 @@ void frame_put_head(char ret_head[FRAME_HEAD_SIZE], uint32_t channel, size_t siz
     put_u32(ret_head + 4, channel);
 }
 
-// Frames that lie whole in the bytes, one behind the other. Moves `at` behind them; false when the
-// owner wants no more.
+// Delivers the complete frames at `*at` without copying, and advances it. Returns false if on_frame
+// asks to stop.
 static bool take_whole(const struct frame_reader *f, const char **at, const char *end,
                        bool (*on_frame)(void *ctx, uint32_t channel, const void *data, size_t size),
                        void *ctx)
@@ -78,7 +78,7 @@ int frame_reader_feed(struct frame_reader *f, const void *data, size_t size,
             return -EPROTO;
         size_t missing = whole - f->payload.size;
         if ((size_t)(end - at) < missing) {
-            // Memory follows what came, not what the head promised.
+            // Allocate for the bytes received, not for the size that the head claims.
             buf_append(&f->payload, at, (size_t)(end - at));
             return 0;
         }

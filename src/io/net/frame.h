@@ -14,15 +14,15 @@ enum { FRAME_HEAD_SIZE = 8 };
 
 struct frame_reader {
     char head[FRAME_HEAD_SIZE];
-    size_t head_size;   // bytes of `head` that came
+    size_t head_size;   // bytes of `head` received
     struct buf payload; // of a frame that is not whole yet
     size_t size_max;
 };
 
 void frame_reader_init(struct frame_reader *f, size_t size_max);
 void frame_reader_free(struct frame_reader *f);
-// Calls on_frame for each frame that is whole; `data` is valid during the call. on_frame returns
-// false to stop (then 1 is returned and the rest is dropped). -EPROTO: a frame beyond size_max.
+// Calls on_frame for each complete frame; `data` is valid during the call. If on_frame returns
+// false, the rest is dropped and the result is 1. -EPROTO: a frame exceeds size_max.
 int frame_reader_feed(struct frame_reader *f, const void *data, size_t size,
                       bool (*on_frame)(void *ctx, uint32_t channel, const void *data, size_t size),
                       void *ctx);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// gzip for whole answers, and for the bodies of requests.
+// gzip for complete responses and for request bodies.
 
 #include <errno.h>
 #include <stdlib.h>

@@ -28,8 +28,8 @@ struct http_call {
     bool sent;     // its request is with the transport
     bool answered; // a byte of the response has arrived
     bool sent_again;
-    bool sent_behind; // others were under way when it was sent
-    bool lost;        // it was sent, and the connection broke: it ends at the turn's end
+    bool sent_behind; // it was pipelined
+    bool lost;        // its connection broke; it fails at the end of the turn
     struct http_client *client;
     struct list link;   // in client->calls or ->behind; unlinked while it is the current one
     struct buf request; // head and body
@@ -50,9 +50,9 @@ struct http_client {
     struct env *env;
     struct transport *transport;
     struct http_call *current; // the one that is being sent or answered
-    struct list behind;        // sent after it, in order
+    struct list behind;        // pipelined after it, in order
     size_t behind_count;
-    size_t under_way_max; // calls that are sent and not answered, at most
+    size_t under_way_max; // the most calls that may be in flight
     struct list calls;    // not sent
     int64_t heard_at;     // when a whole head or body data last arrived
     struct answer_reader answer;
@@ -101,7 +101,7 @@ static void ask_advance(struct http_client *c)
     env_at_turn_end(c->env, &c->hook);
 }
 
-// The last callback of a call. The client may be gone (dead) after it.
+// Runs a call's last callback, which may free the client.
 static void call_end(struct http_call *call, const struct error *err)
 {
     struct http_client *c = call->client;
@@ -211,7 +211,7 @@ static void on_client_hook(struct env_hook *hook, struct instant now)
     mem_free(c);
 }
 
-// ---- the answer ----
+// ---- the response ----
 
 static void on_answer_head(void *ctx, int status)
 {
@@ -463,7 +463,7 @@ void http_call_cancel(struct http_call *call)
     CHECK(call->magic == CALL_MAGIC);
     struct http_client *c = call->client;
     if (c->current != call && call->sent) {
-        call->callbacks = (struct http_call_callbacks){0}; // its answer is read and forgotten
+        call->callbacks = (struct http_call_callbacks){0}; // its response is read and discarded
         return;
     }
     if (c->current == call) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the files of the HTTP server share; nobody else includes it, but for the fuzz targets and
-// unit tests, which feed requests without a socket.
+// Shared by the files of the HTTP server. Fuzz targets and unit tests use it to feed requests
+// without a socket.
 
 #pragma once
 
@@ -30,11 +30,11 @@ enum request_stage {
 
 struct http_stream {
     uint32_t magic;
-    bool chunked; // false towards HTTP/1.0: the end of the connection ends the answer
+    bool chunked; // false for HTTP/1.0, where closing ends the response
     bool overflowed;
-    size_t queue_size_max; // 0: as of the server's options
+    size_t queue_size_max; // 0: the server's default
     bool is_sized;
-    uint64_t left; // of a sized one
+    uint64_t left; // bytes still to send, if is_sized
     void (*on_close)(void *ctx, struct http_stream *s);
     void (*on_drained)(void *ctx, struct http_stream *s);
     void *ctx;
@@ -50,80 +50,78 @@ struct http_request {
     uint32_t target_at; // offsets into `head`
     uint32_t headers_at;
     uint32_t header_count;
-    // Where in `head` the value of a common header begins, 0: not looked for yet; 1: there is none.
+    // Offset in `head` of each common header's value. 0: not looked up yet; 1: absent.
     uint32_t common_at[HTTP_COMMON_COUNT];
     struct http_memo memo;
-    uint32_t head_raw_size; // bytes of the head that came so far, while it is not whole
+    uint32_t head_raw_size; // bytes received while the head is incomplete
     uint32_t trailer_size;
-    uint64_t framing_size; // bytes of the body's part of the message that are not body
+    uint64_t framing_size; // bytes of chunk framing
     struct buf body;
     char *path;          // decoded
     const char *query;   // raw, within `head`; NULL: none
-    struct arena *arena; // made when asked for
-    // Why it is refused.
+    struct arena *arena; // created on first use
+    // The response for a bad request.
     int bad_status;
     char bad_text[96];
     bool line_ended;   // the last byte of the head so far was a line's end
-    bool head_scanned; // the empty line behind the head has begun
+    bool head_scanned; // the empty line after the head has begun
     bool keep_alive;
     bool is_head; // HEAD
     bool is_http_1_0;
     bool is_of_known_head; // from known_head_take
     bool is_guarded;       // http_guard
-    bool is_packed;        // its body came by gzip
-    bool is_still_packed;  // and is larger than what is unpacked at once
-    bool expects_continue; // and has not got it yet
-    // In parts (http_on_part).
+    bool is_packed;        // the body has Content-Encoding: gzip
+    bool is_still_packed;  // and is so large that a thread must decompress it
+    bool expects_continue; // and hasn't been sent the 100 yet
+    // For a body that is delivered in parts (http_on_part()).
     bool in_parts;
     bool parts_paused;
-    bool keeps_alive_whole; // after an answer to the whole of it
-    uint64_t parts_size;    // bytes that were handed over and are not in `body` any more
+    bool keeps_alive_whole; // keep_alive, once the last part has come
+    uint64_t parts_size;    // bytes already delivered and removed from `body`
     void (*on_part)(void *ctx, const void *data, size_t size, bool is_last);
     void *on_part_ctx;
-    // While it is with the handler.
-    struct conn *conn; // NULL: its connection has gone, the answer goes nowhere
+    // Used while the handler has the request.
+    struct conn *conn; // NULL: it has closed, and the response is discarded
     struct env *env;
     void (*on_abort)(void *ctx, struct http_request *r);
     void *on_abort_ctx;
     struct http_stream stream;
     struct http_header answer_headers[HTTP_ANSWER_HEADERS_MAX];
     size_t answer_header_count;
-    struct env_hook hook; // tells the end of a stream whose connection has gone before it began
+    struct env_hook hook; // calls on_close if the connection closed before the stream began
 };
 
-// Puts the defaults in place of zeros (server.c).
+// Replaces zeros by the defaults (server.c).
 void http_options_fill(struct http_options *options);
 
 struct http_request *request_new(const struct http_options *limits);
 struct http_request *request_free(struct http_request *r);
 
 enum request_result { REQUEST_NEEDS_MORE, REQUEST_IS_WHOLE, REQUEST_IS_BAD };
-// Feeds bytes as they came. `ret_used` of them belong to this request; what is behind them to the
-// next. limits: all filled in.
+// Feeds received bytes. The first `ret_used` belong to this request, the rest to the next one.
 enum request_result request_feed(struct http_request *r, const char *data, size_t size,
                                  size_t *ret_used);
 
-// Why a body could not be unpacked (gzip_decompress), and the status to answer with.
+// The error text and status for a failure of gzip_decompress().
 const char *request_unpack_failure(int code, int *ret_status);
 
-// ---- the connection, as the answers see it (server.c) ----
+// ---- the connection, for responses (conn.c) ----
 
 struct transport *conn_transport(struct conn *conn);
 // The value of the Date header at this turn.
 const char *conn_date(struct conn *conn);
 size_t conn_queue_size_max(const struct conn *conn);
-// The answer to the current request is queued as a whole. The request is freed.
+// Call this when the whole response is queued. It frees the request.
 void conn_answered(struct conn *conn, bool keep_alive);
-// The connection is of no more use; at the turn's end it is closed and its stream or request is
-// told.
+// Closes the connection at the end of the turn, and then notifies its stream or request.
 void conn_break_later(struct conn *conn);
-// It may be idle for as long as it likes.
+// Turns the idle timeout off.
 void conn_keep_open(struct conn *conn);
-// Parts of the body are wanted again.
+// Resumes delivering parts of the body.
 void conn_resume_parts(struct conn *conn);
-// Whole answer given by http_respond_file: the sender runs until it calls conn_answered.
+// Registers the sender of http_respond_file(). It runs until it calls conn_answered().
 void conn_set_file(struct conn *conn, struct file_sender *file);
-// Likewise by http_respond_blob; or a stream is sending one.
+// The same for a blob, sent as a response or on a stream.
 void conn_set_blob(struct conn *conn, struct blob_sender *sender);
 bool conn_has_blob(const struct conn *conn);
 void conn_upgrade(struct conn *conn,
@@ -133,8 +131,7 @@ void conn_upgrade(struct conn *conn,
 
 // ---- file answers (file_sender.c) ----
 
-// Sends bytes of a file, one piece at a time: each is read on a thread when the one before has
-// left.
+// Sends part of a file. A thread reads each piece when the one before it has been sent.
 struct file_sender *file_sender_new(struct env *env, struct conn *conn, int fd, uint64_t offset,
                                     uint64_t size, bool keep_alive);
 void file_sender_drained(struct file_sender *file);
@@ -142,7 +139,7 @@ void file_sender_cancel(struct file_sender *file); // the connection has gone
 
 // ---- blobs (blob.c) ----
 
-// Sends the blob, and then tells that the answer is whole; or calls on_sent, if there is one.
+// Sends the blob. Then it calls on_sent, or ends the response if that is NULL.
 void blob_sender_new(struct env *env, struct conn *conn, struct http_blob *blob, bool keep_alive,
                      bool chunked, void (*on_sent)(void *ctx), void *ctx);
 void blob_sender_drained(struct blob_sender *sender);
@@ -152,8 +149,8 @@ void blob_sender_cancel(struct blob_sender *sender); // NULL is fine
 
 // Does Accept-Encoding allow gzip? (gzip.c)
 bool gzip_is_accepted(const char *accept_encoding);
-// Compresses into a new buffer (mem_free), or returns false when that saves nothing.
+// Compresses into a new buffer (mem_free()). Returns false if that saves nothing.
 bool gzip_compress(const void *data, size_t size, char **ret_data, size_t *ret_size);
-// Appends what was packed to `out`. -EFBIG: it is more than `size_max` bytes; -EINVAL: no gzip, or
-// not whole, or something follows it.
+// Decompresses and appends to `out`. -EFBIG: the result exceeds `size_max`. -EINVAL: the input
+// isn't exactly one complete gzip stream.
 int gzip_decompress(const void *data, size_t size, size_t size_max, struct buf *out);

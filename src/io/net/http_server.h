@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What server.c (listening, limits of time) and conn.c (one connection) share.
+// Shared by server.c (listening, timeouts) and conn.c (one connection).
 
 #pragma once
 
@@ -9,18 +9,18 @@
 #define SERVER_MAGIC UINT32_C(0x48545356)
 #define CONN_MAGIC UINT32_C(0x4854434e)
 
-// What a connection waits for. Each phase with a limit of time has a queue in the server, ordered
-// by the moment of entering: as all in a queue have the same limit, only its first can be due.
+// What a connection waits for. The server has one queue for each phase with a timeout, in order of
+// arrival. All entries of a queue have the same timeout, so only the first needs a timer.
 //
 //   IDLE -> HEAD -> BODY -> ANSWERING -> IDLE      one request after another
-//   any  -> CLOSING -> LINGER -> gone              our last answer is queued; then sent
+//   any  -> CLOSING -> LINGER -> gone              the last response is queued, then sent
 //   ANSWERING -> UPGRADING -> gone                 the transport gets another owner
 enum conn_phase {
     CONN_IDLE,    // for a request
     CONN_HEAD,    // for the rest of a head
     CONN_BODY,    // for more of a body
     CONN_CLOSING, // for the last answer to leave
-    CONN_LINGER,  // for the peer to close, so that what it still sends does not reset the answer
+    CONN_LINGER,  // for the peer's FIN: closing with unread input would reset the response
     CONN_TIMED_COUNT,
     CONN_ANSWERING = CONN_TIMED_COUNT, // for the handler
     CONN_UPGRADING,
@@ -39,9 +39,9 @@ struct conn {
     struct http_request *request; // being read, or with the handler
     struct file_sender *file;
     struct blob_sender *blob;
-    struct known_head *known; // of a request before this one, or NULL
-    unsigned head_misses;     // requests in a row that had another one
-    struct buf waiting;       // bytes behind the request that is being answered
+    struct known_head *known; // the cached head of an earlier request, or NULL
+    unsigned head_misses;     // requests in a row that didn't match it
+    struct buf waiting;       // input that follows the current request
     struct list all;          // in server->conns
     struct list timed;        // in server->phases[phase]
     int64_t since;            // when it entered the phase (monotonic)
@@ -56,23 +56,23 @@ enum { LISTENER_COUNT_MAX = 16 };
 struct http_server {
     uint32_t magic;
     bool closing;
-    bool is_local; // at a domain socket
+    bool is_local; // it listens on a Unix domain socket
     struct env *env;
     struct http_options options;
     http_handler_fn *handler;
     void *ctx;
     uv_tcp_t *listeners[LISTENER_COUNT_MAX];
     size_t listener_count;
-    size_t holders; // listeners and connections whose memory is not gone yet
+    size_t holders; // reference count: listeners and connections
     size_t conn_count;
-    size_t file_count;     // that are being sent
+    size_t file_count;     // files being sent
     uint64_t fd_limit;     // RLIMIT_NOFILE, as it was at the beginning
-    int64_t all_read_at;   // when nobody was found who does not read (monotonic)
-    size_t refused_count;  // connections since that was told,
-    int64_t refusals_told; // at this moment (monotonic); 0: never
+    int64_t all_read_at;   // when a search for stalled readers last failed
+    size_t refused_count;  // connections refused since the last warning
+    int64_t refusals_told; // time of that warning (monotonic); 0: never
     struct list conns;
     struct list phases[CONN_TIMED_COUNT];
-    struct timer timer; // the earliest limit of time
+    struct timer timer; // the earliest timeout
     int64_t date_second;
     char date[32];
 };
@@ -85,9 +85,10 @@ void server_watch_phase(struct http_server *server, enum conn_phase phase);
 
 // conn.c
 void conn_new(struct http_server *server, struct transport *transport);
-// Closes at once; request, stream or upgrade are told.
+// Closes at once, and notifies the request, stream or upgrade.
 void conn_destroy(struct conn *conn);
-// Closes one whose peer has stopped to read a large answer, the oldest first. False: there is none.
+// Closes the oldest connection whose peer has stopped reading a large response. Returns false if
+// there is none.
 bool conn_close_unread(struct http_server *server);
-// The phase's limit of time is over.
+// Called when the current phase has timed out.
 void conn_time_out(struct conn *conn);

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// See known_head.h. The head is kept as it came last. Usually the next one is the same to the last
-// byte; else it may differ in the digits of its Content-Length, which are changed where they stand.
-// One request is kept from call to call with its memory, and in its head only those digits change.
+// See known_head.h. The next head is usually identical to the cached one. If only the digits of
+// Content-Length differ, they are patched in place. One request object is reused from call to call.
 
 #include "net/known_head.h"
 
@@ -16,10 +15,10 @@
 enum {
     RAW_SIZE_MAX = 2048,
     DIGITS_MAX = 8,
-    SPARE_BODY_MAX = 4096, // memory for a body that is kept
+    SPARE_BODY_MAX = 4096, // the largest body buffer that is reused
 };
 
-// A text with digits in it, and room for DIGITS_MAX of them.
+// A head with its Content-Length digits, and room for DIGITS_MAX of them.
 struct head_text {
     char *text;
     size_t size;
@@ -28,16 +27,16 @@ struct head_text {
 };
 
 struct known_head {
-    struct head_text raw;  // as it came last
+    struct head_text raw;  // as last received
     struct head_text read; // http_request.head
-    size_t length;         // what the digits of `raw` say
+    size_t length;         // the Content-Length in `raw`
     char *path;
     size_t query_at; // in `read`, always in front of the digits; 0: no query
     uint32_t target_at;
     uint32_t headers_at;
     uint32_t header_count;
     struct http_request *spare; // answered, and not used again yet; or NULL
-    size_t spare_length;        // what the digits of its head say
+    size_t spare_length;        // the Content-Length in its head
 };
 
 static void text_init(struct head_text *t, const char *data, size_t size, size_t at, size_t digits)
@@ -78,8 +77,7 @@ static size_t read_digits(const char *digits, size_t count)
     return value;
 }
 
-// Where the digits of the Content-Length stand in the raw head, or 0. Only the form that everybody
-// writes is taken.
+// The offset of the Content-Length digits in the raw head, or 0. Only the usual spelling is found.
 static size_t find_raw_digits(const char *data, size_t size)
 {
     static const char name[] = "\r\nContent-Length: ";
@@ -135,8 +133,8 @@ struct known_head *known_head_free(struct known_head *known)
     return NULL;
 }
 
-// The digits of the request's head become those of `raw`. What stands behind them moves when they
-// are more or fewer than before.
+// Copies the Content-Length of `raw` into the request's head. Later headers move if the number of
+// digits changes.
 static void put_digits(struct known_head *known, struct http_request *r)
 {
     const struct head_text *raw = &known->raw;
@@ -151,7 +149,7 @@ static void put_digits(struct known_head *known, struct http_request *r)
     known->spare_length = known->length;
 }
 
-// A request with this head, whose body is still to come.
+// Returns a request with this head and an empty body.
 static struct http_request *request_with(struct known_head *known,
                                          const struct http_options *limits)
 {
@@ -173,7 +171,8 @@ static struct http_request *request_with(struct known_head *known,
     return r;
 }
 
-// Whether the bytes begin with the head but for the digits, which are taken over then.
+// Whether the bytes begin with the cached head, apart from Content-Length. If so, caches the new
+// length.
 static bool take_other_length(struct known_head *known, const char *data, size_t size)
 {
     struct head_text *raw = &known->raw;
@@ -182,7 +181,7 @@ static bool take_other_length(struct known_head *known, const char *data, size_t
         return false;
     const char *digits = data + raw->before;
     size_t count = count_digits(digits, size - raw->before);
-    // A first 0 has other digits behind it, or nothing to come: the parser may see to both.
+    // Leave a leading 0 to the parser: it means padding or an empty body.
     if (count == 0 || count > DIGITS_MAX || digits[0] == '0' || size - raw->before - count < rest ||
         memcmp(digits + count, raw->text + raw->before + raw->digits, rest) != 0) {
         return false;

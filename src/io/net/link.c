@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The agent link over a transport. A link is opened by HTTP (the client's side reads the answer
-// with answer.c, the server's comes from http_upgrade) and then carries frames. Callbacks may free
-// the link: its memory goes at the turn's end.
+// The agent link on top of a transport. It is opened by an HTTP upgrade and then carries frames.
+// Callbacks may free the link, since its memory is freed only at the end of the turn.
 
 #include "net/link.h"
 
@@ -45,7 +44,7 @@ struct link {
     int64_t sent_at;
     int64_t received_at;
     struct timer timer;
-    struct env_hook hook; // frees a dead link, or tells of an overflow
+    struct env_hook hook; // frees a dead link, or reports an overflow
     char peer[TRANSPORT_NAME_SIZE];
     char *local_ip; // client side, once it is open
 };
@@ -204,7 +203,7 @@ size_t link_queued(const struct link *link)
     return link->early.size + (link->state == LINK_OPEN ? transport_queued(link->transport) : 0);
 }
 
-// The transport speaks frames from now on.
+// Switches the transport to frames.
 static void link_open(struct link *link)
 {
     int64_t now = env_now(link->env).mono;
@@ -267,7 +266,7 @@ struct link *link_accept(struct env *env, struct http_request *request,
     }
     struct link *link = link_new(env, callbacks, ctx);
     link->state = LINK_UPGRADING;
-    // No timer yet: HTTP ends it one way or the other.
+    // No timeout is needed yet: the HTTP server always calls on_upgraded().
     http_peer(request, link->peer);
     http_upgrade(request, LINK_PROTOCOL, on_upgraded, link);
     return link;
@@ -275,7 +274,7 @@ struct link *link_accept(struct env *env, struct http_request *request,
 
 // ---- the client's side ----
 
-// "//host:port/path" or "http://host:port/path" to "host:port".
+// Extracts "host:port" from "//host:port/path" or "http://host:port/path".
 static bool redirect_target(const char *location, char ret_target[REDIRECT_SIZE_MAX])
 {
     const char *at = location != NULL ? strstr(location, "//") : NULL;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a handler may ask of a request.
+// Accessors of a request, for handlers.
 
 #include <string.h>
 #include <strings.h>
@@ -114,7 +114,7 @@ const char *http_query(const struct http_request *r, const char *name)
 {
     if (r->query == NULL)
         return NULL;
-    // The arena is a cache of decoded values: the request stays what it was.
+    // The cast is safe: the arena only holds decoded values, and the request doesn't change.
     return find_field((struct http_request *)(uintptr_t)r, r->query, strcspn(r->query, "#"), name);
 }
 
@@ -122,7 +122,7 @@ const char *http_form(struct http_request *r, const char *name)
 {
     size_t size;
     const char *body = http_body(r, &size);
-    // As a file brings it: with a byte order mark, and the end of its line.
+    // A form posted from a file may have a byte order mark and a trailing newline.
     if (size >= 3 && memcmp(body, "\xef\xbb\xbf", 3) == 0) {
         body += 3;
         size -= 3;

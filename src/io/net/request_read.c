@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Bytes to a request, without sockets. llhttp does the grammar; here is what it leaves out: limits,
-// one Host, no folded header lines, one framing, a sane target. The method is read here and llhttp
-// is given "POST" in its place: so any token is a method (the routes answer 405), and none changes
-// how the body is framed.
+// Parses requests, without sockets. llhttp checks the grammar. This file adds the rest: limits,
+// exactly one Host, no folded header lines, unambiguous framing, a valid target. The method is read
+// here, and llhttp always sees "POST". So any token is a method (the routes answer 405), and no
+// method changes how the body is framed.
 //
-// One http_request, with a parser of its own, per message: an idle connection has none.
+// Each request has its own parser, so an idle connection needs none.
 
 #include <errno.h>
 #include <stdio.h>
@@ -20,8 +20,8 @@
 enum {
     METHOD_SIZE_MAX = 32,
     HEAD_RESERVE = 500,             // most heads are shorter
-    BODY_RESERVE_MAX = 1024 * 1024, // a Content-Length is believed up to here
-    FRAMING_SIZE_FREE = 64 * 1024,  // chunk sizes and extensions: this much, and
+    BODY_RESERVE_MAX = 1024 * 1024, // the most to allocate ahead for a Content-Length
+    FRAMING_SIZE_FREE = 64 * 1024,  // allowed chunk framing: this many bytes, plus
     FRAMING_FACTOR = 8,             // this many times the body
     UNPACK_AT_ONCE_MAX = 256 * 1024,
 };
@@ -126,8 +126,8 @@ const char *request_unpack_failure(int code, int *ret_status)
     return code == -EFBIG ? "The body is too large" : "The body is not what gzip makes";
 }
 
-// A body that came packed is handed over as it was before; the limit is on that, too. What takes
-// long is left to the connection.
+// Decompresses a gzip body; the size limit applies to the result too. A large body is left to
+// conn.c, which uses a thread.
 static int unpack_body(struct http_request *r)
 {
     size_t limit = r->limits->body_size_max;
@@ -167,7 +167,7 @@ static bool has_good_escapes(const char *s)
     return true;
 }
 
-// The path of an absolute target begins behind the authority.
+// In an absolute URL the path begins after the authority.
 static char *skip_authority(char *target)
 {
     if (strncasecmp(target, "http://", 7) != 0 && strncasecmp(target, "https://", 8) != 0)
@@ -340,7 +340,7 @@ static bool is_token(char c)
            (c != '\0' && strchr("!#$%&'*+-.^_`|~", c) != NULL);
 }
 
-// Reads the method and the space behind it. Empty lines before a request are skipped.
+// Reads the method and the space after it. Empty lines before a request are skipped.
 static void feed_method(struct http_request *r, const char *data, size_t size, size_t *used)
 {
     while (*used < size && r->stage == REQUEST_METHOD) {
@@ -365,8 +365,8 @@ static void feed_method(struct http_request *r, const char *data, size_t size, s
     }
 }
 
-// A header line that begins with white space continues the one before: an old form that others read
-// in other ways, so it is refused. Looks at the head's lines up to the empty one.
+// Looks for a header line that begins with white space (obs-fold), up to the empty line. Servers
+// disagree on what such a line means, so it is refused.
 static bool has_folded_line(struct http_request *r, const char *data, size_t size)
 {
     const char *end = data + size;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Answers: whole ones, files, streams, and the way out of HTTP. Each puts its head and body into
-// the connection's queue; the turn's end sends them. A request whose connection has gone is
-// answered into nothing.
+// Responses: complete ones, files, streams and upgrades. Each puts its head and body into the
+// connection's queue, which is sent at the end of the turn. If the connection is gone, the response
+// is discarded.
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -19,7 +19,7 @@
 
 enum {
     GZIP_SIZE_MIN = 1024,
-    GZIP_THREAD_SIZE_MIN = 128 * 1024, // from here on a thread packs
+    GZIP_THREAD_SIZE_MIN = 128 * 1024, // from this size on, a thread compresses
     HEAD_FIXED_SIZE = 256,
     BODY_COPY_MAX = 16 * 1024
 };
@@ -46,7 +46,7 @@ static char *put(char *at, const char *text)
     return at + size;
 }
 
-// A line's end in a value would let it forge headers: control characters become spaces.
+// Control characters become spaces, since a newline in a value could forge headers.
 static char *put_value(char *at, const char *value)
 {
     for (; *value != '\0'; value++) {
@@ -114,8 +114,8 @@ static void send_head(struct http_request *r, const struct answer *a)
 
 // ---- the guard ----
 
-// Whether that answer must not leave, since nobody has asked whether the request may have it. This
-// is a mistake of ours: it costs one request, not the process.
+// Whether a response must be withheld because no authorization check has run. That is a bug in a
+// handler; it fails the request, not the process.
 static bool is_held_back(const struct http_request *r, int status)
 {
     if (!r->is_guarded || status >= 300)
@@ -139,7 +139,7 @@ static bool may_respond(struct http_request *r, int status)
     return false;
 }
 
-// ---- whole answers ----
+// ---- complete responses ----
 
 static bool has_no_body(int status)
 {
@@ -166,7 +166,7 @@ static bool wants_gzip(const struct http_request *r, const struct answer *a)
            (a->content_type == NULL || strncmp(a->content_type, "image/", 6) != 0);
 }
 
-// Puts the whole answer into the queue. `owned`, when not NULL, is `body` itself, given away.
+// Queues the complete response. If `owned` isn't NULL, it equals `body` and is taken over.
 static void send_whole(struct http_request *r, struct answer *a, const void *body, char *owned)
 {
     struct conn *conn = r->conn;
@@ -181,11 +181,11 @@ static void send_whole(struct http_request *r, struct answer *a, const void *bod
     conn_answered(conn, a->keep_alive);
 }
 
-// A large body is packed on a thread, which gets buffers of its own; the request waits.
+// Compresses a large body on a thread, with its own buffers. The request waits meanwhile.
 struct packing {
     struct env_work work;
     struct http_request *request;
-    struct answer answer; // what it points at is in the request's arena
+    struct answer answer; // its strings are in the request's arena
     char *body;
     char *packed;
     size_t packed_size;
@@ -240,7 +240,7 @@ static void pack_then_send(struct http_request *r, const struct answer *a, const
     p->answer.headers = headers;
     p->body = owned != NULL ? owned : mem_dup(body, a->size);
     p->request = r;
-    // If its connection goes, the request stays until on_packed frees it.
+    // If the connection closes, the request stays until on_packed() frees it.
     r->on_abort = NULL;
     p->work = (struct env_work){.run = pack, .done = on_packed, .drop = drop_packing};
     env_work_start(r->env, ENV_POOL_PACKING, &p->work);
@@ -304,7 +304,8 @@ void http_respond_buf(struct http_request *r, int status, const char *content_ty
     respond(r, &a, data, data);
 }
 
-// One line: its reader has a terminal before him, and names in it may be another user's.
+// Control characters are escaped: the text may end up on a terminal, and may quote another user's
+// input.
 void http_respond_text(struct http_request *r, int status, const char *format, ...)
 {
     struct buf text AUTO_BUF = BUF_INIT;
@@ -389,7 +390,7 @@ static struct http_stream *open_stream(struct http_request *r, struct answer *a,
 {
     CHECK(r->magic == REQUEST_MAGIC && r->stream.magic == 0);
     if (r->conn != NULL && is_held_back(r, a->status)) {
-        // Its handler goes on, and writes into nothing.
+        // The handler carries on, but its output is discarded.
         *a = (struct answer){.status = 403, .framing = FRAMING_LENGTH};
         r->is_head = true;
         r->keep_alive = false;

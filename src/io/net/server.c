@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The HTTP server: addresses, the number of connections, and limits of time. One timer serves all
-// connections: see enum conn_phase.
+// The HTTP server: listening, the limit on connections, and timeouts. One timer serves all
+// connections; see enum conn_phase.
 
 #include <errno.h>
 #include <inttypes.h>
@@ -18,14 +18,14 @@
 
 enum {
     BACKLOG = 4096,
-    FDS_KEPT = 32, // descriptors that are no connections
+    FDS_KEPT = 32, // descriptors reserved for other uses
 };
 
-#define REFUSALS_TOLD_NS (60 * NS_PER_S) // no oftener than that
+#define REFUSALS_TOLD_NS (60 * NS_PER_S) // the least time between two warnings
 #define LINGER_LIMIT_NS (2 * NS_PER_S)
-#define LOOK_NS NS_PER_S // between looks for those who do not read
+#define LOOK_NS NS_PER_S // between searches for stalled readers
 
-// ---- limits of time ----
+// ---- timeouts ----
 
 int64_t server_phase_limit(const struct http_server *server, enum conn_phase phase)
 {
@@ -90,15 +90,15 @@ const char *server_date(struct http_server *server)
 
 // ---- accepting ----
 
-// Whether nearly all descriptors of this process are connections, be they ours or somebody else's,
-// or files that are sent over them. What is kept is for others: without, the registry and the log
-// would fail, and not a newcomer.
+// Whether connections of any kind, and files being sent, use nearly all descriptors of the process.
+// The reserve makes a new connection fail, rather than the registry or the log.
 static bool is_short_of_descriptors(const struct http_server *server)
 {
     return transport_count() + server->file_count + FDS_KEPT > server->fd_limit;
 }
 
-// Where no connection is idle. There may be many, and many who want in.
+// Makes room when no connection is idle. The search is linear, so a failed one isn't repeated at
+// once.
 static bool close_unread(struct http_server *server)
 {
     int64_t now = env_now(server->env).mono;

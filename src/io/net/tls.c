@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The settings and files that are in use. OpenSSL keeps what was made of the files (SSL_CTX) for as
-// long as a connection needs it, so that others can take its place at any time.
+// The TLS settings and files in use. OpenSSL counts references to the SSL_CTX, so a reload can
+// replace it while connections still use the old one.
 
 #include <errno.h>
 #include <openssl/err.h>
@@ -57,7 +57,7 @@ const char *tls_last_reason(void)
 
 // ---- files ----
 
-// No terminal is asked for the password of a key.
+// Keeps OpenSSL from prompting for a key's password.
 static int refuse_password(char *to, int size, int is_written, void *ctx)
 {
     (void)to;
@@ -140,7 +140,7 @@ static int load_authorities(const struct tls_settings *s, SSL_CTX *context, stru
     return 0;
 }
 
-// ---- what is spoken ----
+// ---- protocols ----
 
 static int set_protocols(const struct tls_settings *s, SSL_CTX *context, struct error *err)
 {
@@ -152,7 +152,7 @@ static int set_protocols(const struct tls_settings *s, SSL_CTX *context, struct 
     SSL_CTX_set_min_proto_version(context, 0);
     SSL_CTX_set_options(context, off | SSL_OP_CIPHER_SERVER_PREFERENCE | SSL_OP_NO_COMPRESSION |
                                      SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET);
-    // OpenSSL 3 speaks the old ones on its lowest level of security only.
+    // OpenSSL 3 allows TLS 1.0 and 1.1 only at security level 0.
     if (s->enable_tls_v1_0 || s->enable_tls_v1_1)
         SSL_CTX_set_security_level(context, 0);
     const char *ciphers = s->ciphers != NULL ? s->ciphers : CIPHERS_DEFAULT;
@@ -174,7 +174,7 @@ static int make_context(const struct tls_settings *s, bool is_server, SSL_CTX **
     SSL_CTX *context = SSL_CTX_new(TLS_method());
     if (context == NULL)
         return error_set(err, -ENOMEM, "Cannot begin with TLS: %s", tls_last_reason());
-    // No session is taken up again: each connection proves who is there, by the files of today.
+    // No session resumption: each connection is checked against the current certificates.
     SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
     SSL_CTX_set_num_tickets(context, 0);
     SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS);
@@ -185,7 +185,7 @@ static int make_context(const struct tls_settings *s, bool is_server, SSL_CTX **
         r = s->load_keystore(s, context, err);
         if (r == 0)
             warn_of_dates(context, s->keystore);
-        has_certificate = false; // that one counts
+        has_certificate = false; // the keystore takes precedence
     } else if (r == 0 && is_server && !has_certificate && !s->asks_only)
         r = error_set(err, -EINVAL,
                       "TLS needs a certificate and its key: set LIBPROCESS_SSL_CERT_FILE and "
@@ -209,7 +209,7 @@ int tls_start(const struct tls_settings *settings, bool is_server, struct error 
     CHECK(active.settings == NULL);
     if (!settings->enabled)
         return 0;
-    // What threads still do at the program's end must not lose its ground.
+    // Threads may still use OpenSSL at exit, so it must not clean up then.
     OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, NULL);
     int r = make_context(settings, is_server, &active.context, err);
     if (r < 0)
@@ -271,7 +271,7 @@ void tls_reload(struct env *env)
     env_work_start(env, ENV_POOL_FILES, &reload->work);
 }
 
-// ---- programs that serve nobody ----
+// ---- client programs ----
 
 static pthread_mutex_t client_lock = PTHREAD_MUTEX_INITIALIZER;
 static struct tls_settings client_settings;
@@ -282,7 +282,7 @@ int tls_start_client(char *const environment[], bool is_wanted, struct error *er
     int r = 0;
     pthread_mutex_lock(&client_lock);
     if (!is_client_started && tls_is_on()) {
-        // A daemon, whose settings hold in both directions.
+        // This is a daemon. Its settings apply to outgoing connections too.
         if (is_wanted && active.settings->serves_only)
             r = error_set(err, -EINVAL, "This program connects to others without TLS");
     } else if (!is_client_started) {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What tls.c has for tls_session.c, in OpenSSL's terms; nobody else includes it.
+// The OpenSSL state of tls.c, for the other files of this folder.
 
 #pragma once
 

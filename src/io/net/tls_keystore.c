@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A certificate and its key in one file, with a password perhaps: PEM, or PKCS#12, which browsers
-// and Java programs write.
+// Reads a certificate and its key from one file, with an optional password. The format is PEM, or
+// PKCS#12 as browsers and Java programs write it.
 
 #include <errno.h>
 #include <openssl/err.h>
@@ -73,13 +73,13 @@ int tls_load_keystore(const struct tls_settings *s, SSL_CTX *context, struct err
     int first = getc(file), r;
     if (first != EOF)
         ungetc(first, file);
-    if (first == 0xfe || first == 0xce) // Java's own forms
+    if (first == 0xfe || first == 0xce) // JKS or JCEKS
         r = error_set(err, -ENOTSUP,
                       "'%s' (ssl_keystore_path) has Java's own form: `keytool -importkeystore "
                       "-srckeystore OLD -destkeystore NEW -deststoretype pkcs12` makes one that "
                       "can be read",
                       s->keystore);
-    else if (first == 0x30) // a sequence of ASN.1
+    else if (first == 0x30) // an ASN.1 SEQUENCE
         r = load_pkcs12(s, context, file, err);
     else
         r = load_pem(s, context, err);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// OpenSSL between two lots of bytes: it reads those that a call was given, and what it writes is
-// appended to the call's buffer. So it needs no socket and, between calls, hardly any memory.
+// Runs OpenSSL on memory: it reads the bytes passed to a call, and appends its output to that
+// call's buffer. So it needs no socket, and hardly any memory between calls.
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -16,10 +16,10 @@
 
 struct tls_session {
     SSL *ssl;
-    char *host;      // client's end; NULL: the server's
-    const char *in;  // of the call that is under way
-    size_t in_size;  // what is left of it
-    struct buf *out; // likewise
+    char *host;      // of a client session; NULL: a server session
+    const char *in;  // input of the current call
+    size_t in_size;  // bytes left of it
+    struct buf *out; // output of the current call
 };
 
 // ---- OpenSSL's input and output ----
@@ -113,12 +113,12 @@ static void begin(struct tls_session *s, const char *data, size_t size, struct b
     s->in = data;
     s->in_size = size;
     s->out = out;
-    ERR_clear_error(); // it is the thread's, which serves others too
+    ERR_clear_error(); // the error queue is shared by the thread's sessions
 }
 
 // ---- the handshake ----
 
-// What went wrong, in words for the one at this end.
+// Turns OpenSSL's last error into a message for our own operator.
 static int explain(const struct tls_session *s, struct error *err)
 {
     unsigned long code = ERR_peek_last_error();
@@ -159,12 +159,12 @@ bool tls_session_is_nearly_open(const struct tls_session *s)
     return SSL_get_finished(s->ssl, &ours, sizeof(ours)) > 0 && !is_asking;
 }
 
-// ---- who is there ----
+// ---- the peer's identity ----
 
 static bool is_named(X509 *certificate, const char *name, bool is_legacy)
 {
     unsigned flags = X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS;
-    // Mesos looks at the common name, too, where there are others.
+    // Mesos checks the common name even if the certificate has alternative names.
     flags |= is_legacy ? X509_CHECK_FLAG_ALWAYS_CHECK_SUBJECT : 0;
     return X509_check_host(certificate, name, 0, flags, NULL) == 1;
 }
@@ -203,7 +203,7 @@ int tls_session_check_peer(struct tls_session *s, const char *ip, const char *na
     return name[0] != '\0' ? refuse_names(name, err) : refuse_names(expected, err);
 }
 
-// ---- what is said ----
+// ---- data ----
 
 int tls_session_open(struct tls_session *s, const char *data, size_t size, char *to, size_t room,
                      size_t *ret_size, struct buf *out, struct error *err)
@@ -214,7 +214,7 @@ int tls_session_open(struct tls_session *s, const char *data, size_t size, char 
     while ((r = SSL_read_ex(s->ssl, to + got, room - got, &part)) == 1) {
         got += part;
         if (s->in_size == 0 && SSL_pending(s->ssl) == 0)
-            break; // as is most often so: another call would only find that out
+            break; // the usual case; saves a call that would fail
     }
     *ret_size = got;
     if (r == 1)
@@ -236,7 +236,7 @@ void tls_session_seal(struct tls_session *s, const char *data, size_t size, stru
 {
     begin(s, NULL, 0, out);
     size_t written;
-    // Fails only when the session is over, which reading has told or is about to tell.
+    // This fails only if the session has ended, and the reading side reports that.
     if (size > 0 && SSL_write_ex(s->ssl, data, size, &written) != 1)
         ERR_clear_error();
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The settings of TLS: one table for the flags of the daemons and for the variables of Mesos.
+// The TLS settings. One table describes both the daemons' flags and Mesos' variables.
 
 #include <errno.h>
 #include <stdio.h>
@@ -19,8 +19,7 @@ enum { VARIABLE_SIZE_MAX = 64, DEPTH_MAX = 100 };
 #define ROW(member, alias, type, text, options, help)                                              \
     FLAG_ROW(struct tls_settings, member, "ssl_" #member, alias, type, text, options, help)
 
-// Mesos' documents call two of them otherwise than its source, which then ignores them: both names
-// count here.
+// Mesos' documentation and its source disagree on two of the names. Both spellings work here.
 const struct flag tls_flag_rows[TLS_FLAG_COUNT] = {
     ROW(enabled, NULL, FLAG_BOOL, "false", 0,
         "Whether connections are encrypted (TLS), those that come and those that go. This and all "
@@ -98,7 +97,7 @@ static const char *find_value(char *const environment[], const char *prefix, con
     return NULL;
 }
 
-// As if the row's flag had been given.
+// Sets a value as if the row's flag had been given.
 static int set_value(struct tls_settings *settings, const struct flag *row, const char *variable,
                      const char *value, struct error *err)
 {
@@ -135,8 +134,8 @@ static int take_variables(struct tls_settings *settings, const bool *given, cons
 
 // ---- checks ----
 
-// Who asks for encryption must not get less without a word. SSL_... without the longer prefix means
-// something to other programs.
+// Fails if TLS options are set but SSL_ENABLED isn't, so that nobody runs unencrypted by mistake.
+// Plain SSL_... variables don't count here, since other programs use them too.
 static int check_silence(const struct tls_settings *settings, const bool *given,
                          char *const environment[], const bool taken[TLS_FLAG_COUNT],
                          struct error *err)
@@ -248,7 +247,7 @@ int tls_settings_read_client(struct tls_settings *settings, char *const environm
 void tls_tell_executor(const struct tls_settings *settings, const char *server_name,
                        void (*put)(void *ctx, const char *name, const char *value), void *ctx)
 {
-    struct tls_settings told = *settings; // the texts stay where they are
+    struct tls_settings told = *settings; // a shallow copy
     if (!told.enabled)
         return;
     told.support_downgrade = told.support_downgrade || !told.verify_server_cert;
@@ -256,7 +255,7 @@ void tls_tell_executor(const struct tls_settings *settings, const char *server_n
         const struct flag *row = &tls_flag_rows[i];
         AUTO_BUF struct buf value = BUF_INIT;
         char name[VARIABLE_SIZE_MAX];
-        // Its own certificate is the agent's alone, and nobody connects to an executor.
+        // The agent's certificate stays with the agent, and executors accept no connections.
         if (row->offset == offsetof(struct tls_settings, cert_file) ||
             row->offset == offsetof(struct tls_settings, key_file) ||
             row->offset == offsetof(struct tls_settings, require_client_cert) ||

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// See transport.h. Output is a list of blocks; small writes fill the last one. At the turn's end
-// the blocks go out by uv_try_write; what the kernel does not take then goes by uv_write, of which
-// at most one is under way. An idle connection holds no block and no buffer. Where bytes travel
-// encrypted transport_tls.c stands between the queue and the socket.
+// See transport.h. Output is a list of blocks, and small writes fill the last one. At the end of
+// the turn the blocks go to uv_try_write(). Whatever the kernel doesn't take goes to uv_write(),
+// one request at a time. An idle connection holds no buffer. With TLS, transport_tls.c sits between
+// the queue and the socket.
 
 #include <string.h>
 #include <sys/socket.h>
@@ -14,32 +14,32 @@
 #include "net/transport_internal.h"
 
 #define STUCK_NS (10 * NS_PER_S)
-#define READING_NS (20 * NS_PER_MS) // of a turn, after which nobody else is read from
+#define READING_NS (20 * NS_PER_MS) // a turn reads no more sockets after this long
 
 enum {
     READ_BUFFER_SIZE = 64 * 1024,
-    BLOCK_SIZE_MIN = 512, // of a connection's first block; those behind it are ever larger
+    BLOCK_SIZE_MIN = 512, // of the first block; later ones grow
     BLOCK_SIZE_MAX = 16 * 1024,
     BLOCK_GROWTH = 8,
     WRITE_BLOCK_COUNT = 32,      // blocks in one write
     WRITE_SIZE_MAX = 512 * 1024, // bytes in one write, so that progress can be seen
-    WRITES_MAX = 16,             // in one turn, each of which may be of WRITE_SIZE_MAX
+    WRITES_MAX = 16,             // writes in one turn
     STUCK_FACTOR = 16,
     KEEP_ALIVE_S = 60,
 };
 
 struct block {
     struct block *next;
-    char *data;    // behind the block, or an owned buffer
+    char *data;    // follows this struct, or is an owned buffer
     size_t offset; // already written
     size_t size;   // filled
     size_t capacity;
 };
 
-// Made once. Thread-local memory itself is scarce in a library that a program loads while it runs.
+// Allocated on first use, because thread-local space is scarce in a library loaded by dlopen().
 static _Thread_local char *read_buffer;
 static _Thread_local size_t open_count; // transports that were not closed
-static _Thread_local size_t all_queued; // bytes in the blocks of all
+static _Thread_local size_t all_queued; // bytes queued in all transports
 
 static void flush(struct transport *t);
 
@@ -127,7 +127,7 @@ struct transport *transport_close(struct transport *t)
     env_hook_cancel(&t->hook);
     connecting_stop(t->connecting);
     transport_tls_stop(t);
-    // While the next address is prepared the handle is already closing (see reopen()).
+    // The handle is already closing while we switch to the next address (see reopen()).
     if (!uv_is_closing((uv_handle_t *)&t->tcp))
         uv_close((uv_handle_t *)&t->tcp, on_handle_closed);
     return NULL;
@@ -142,7 +142,7 @@ void transport_set_owner(struct transport *t, const struct transport_callbacks *
 
 void transport_prepare_socket(uv_tcp_t *tcp)
 {
-    // Neither is worth losing a connection for.
+    // Errors are ignored: the connection works without these options.
     uv_tcp_nodelay(tcp, 1);
     uv_tcp_keepalive(tcp, 1, KEEP_ALIVE_S);
 }
@@ -169,7 +169,7 @@ size_t transport_queued_by_all(void)
     return all_queued;
 }
 
-// The loop tells the owner; see flush.
+// The owner is notified from the loop; see flush().
 void transport_break(struct transport *t, int code)
 {
     if (t->broken == 0) {
@@ -180,21 +180,21 @@ void transport_break(struct transport *t, int code)
 
 // ---- reading ----
 
-// When those who were read from so far have kept the turn long, the others are read from in the
-// next ones, and whoever has a short question with them: many large messages may come at one
-// moment.
+// Once a turn has run too long, returns an empty buffer, which defers the read to a later turn. So
+// a burst of large messages doesn't hold up short requests.
 static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *ret_buffer)
 {
     (void)suggested;
     const struct transport *t = CHECK_CAST(transport, TRANSPORT_MAGIC, handle->data);
     bool is_late = env_turn_ns(t->env) > READING_NS;
-    if (read_buffer == NULL) // behind it, what it says when it was encrypted
+    if (read_buffer == NULL) // followed by room for the decrypted bytes
         read_buffer = mem_alloc(READ_BUFFER_SIZE + TRANSPORT_PLAIN_SIZE);
     ret_buffer->base = read_buffer;
     ret_buffer->len = is_late ? 0 : READ_BUFFER_SIZE;
 }
 
-// One buffer a turn: who sends more than that, without end perhaps, takes turns with the others.
+// Pauses reading until the end of the turn. A peer gets one buffer per turn, so it can't starve
+// others.
 static void rest(struct transport *t)
 {
     if (!t->closing && t->reading) {
@@ -281,7 +281,7 @@ static void append_block(struct transport *t, struct block *block, char *data, s
     t->last = block;
 }
 
-// A block with room for `size` behind the others; returns that room.
+// Appends a block with room for `size` bytes, and returns that room.
 static char *add_block(struct transport *t, size_t size)
 {
     size_t capacity = t->last == NULL ? BLOCK_SIZE_MIN : t->last->capacity * BLOCK_GROWTH;
@@ -320,7 +320,7 @@ void transport_commit(struct transport *t, size_t size)
     all_queued += size;
     if (t->queued == size) {
         t->taken_at = env_now(t->env).mono;
-        transport_ask_flush(t); // else that was done with what is queued already
+        transport_ask_flush(t); // otherwise a flush is already pending
     }
 }
 
@@ -366,7 +366,7 @@ size_t transport_queued(const struct transport *t)
 {
     if (t->writing == NULL)
         return t->queued;
-    // Of the write under way, the kernel has taken a part already.
+    // The kernel has already taken part of the current write.
     return t->queued - t->writing_size + uv_stream_get_write_queue_size((uv_stream_t *)&t->tcp);
 }
 
@@ -489,7 +489,7 @@ static void tell_broken(struct transport *t)
     }
 }
 
-// Gives the kernel what is queued. False: it does not take all of it yet, or the connection broke.
+// Writes the queue to the kernel. Returns false if bytes are left, or the connection broke.
 static bool write_queue(struct transport *t)
 {
     for (unsigned writes = 1; t->queued > 0; writes++) {

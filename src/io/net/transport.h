@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// One connection as bytes: reads as they come, and a queue of owned buffers that leaves in one
-// write per turn. HTTP, its client and the agent link speak through it and know no socket, nor
-// whether the bytes travel encrypted: the settings of the process say so (tls.h).
+// A byte-stream connection. Input goes to a callback; output is queued and written once per turn.
+// The HTTP server, the client and the agent link use it instead of sockets. It encrypts if the
+// process's TLS settings say so (tls.h).
 //
-// Callbacks come from the loop only, never from inside a call. A transport belongs to whoever made
-// it, until transport_close, after which no callback comes.
+// Callbacks run only from the loop, never from inside a call. None runs after transport_close().
 
 #pragma once
 
@@ -18,16 +17,16 @@
 struct transport;
 
 struct transport_callbacks {
-    // transport_connect has ended; err is NULL when the connection stands.
+    // transport_connect() has finished; err is NULL on success.
     void (*on_connect)(void *ctx, const struct error *err);
-    // `data` is valid during the call. It lies in a buffer that all connections share.
+    // `data` is valid only during the call: all connections share its buffer.
     void (*on_read)(void *ctx, const void *data, size_t size);
-    // code 0: the peer will send no more (we may still write). Negative: the connection broke, what
-    // is queued is lost; close it.
+    // code 0: the peer will send no more, but we may still write. Negative: the connection broke
+    // and queued bytes are lost; close it.
     void (*on_end)(void *ctx, int code);
-    // Everything that was queued is with the kernel. May be NULL.
+    // The kernel has taken all queued bytes. May be NULL.
     void (*on_drained)(void *ctx);
-    // Of what is accepted: the peer speaks plainly, and must not. Only this can still be told it.
+    // An accepted peer doesn't use TLS, but TLS is required. The owner may still send a refusal.
     // May be NULL.
     void (*on_refused_plain)(void *ctx);
 };
@@ -35,17 +34,17 @@ struct transport_callbacks {
 // Sets TCP_NODELAY and keep-alive. Accepted connections inherit both from their listener, which
 // saves five system calls for each.
 void transport_prepare_socket(uv_tcp_t *tcp);
-// Takes a connection from a listening handle, or returns NULL (it went meanwhile). Not reading yet.
-// A handshake, once begun, must be over after `handshake_timeout_ns`; 0: it is plain in any case.
+// Accepts a connection, or returns NULL if it is already gone. It isn't reading yet. A TLS
+// handshake must finish within `handshake_timeout_ns`; 0 turns TLS off.
 struct transport *transport_accept(struct env *env, uv_stream_t *listener,
                                    int64_t handshake_timeout_ns);
-// `host` is a name or an address, or the path of a domain socket, which is always plain. A name's
-// addresses are tried in order, 5 seconds each, and as long for the handshake.
+// `host` is a name, an address, or the path of a Unix domain socket (never encrypted). A name's
+// addresses are tried in order, with 5 seconds each for connecting and for the handshake.
 struct transport *transport_connect(struct env *env, const char *host, uint16_t port,
                                     const struct transport_callbacks *callbacks, void *ctx);
-// Right behind it: this connection is not encrypted, whatever the settings say.
+// Turns TLS off for this connection. Call it right after transport_connect().
 void transport_speak_plainly(struct transport *t);
-// The same from a source address of ours (an IPv4 literal); `host` must be one too.
+// Like transport_connect(), from a given source address. Both addresses must be IPv4 literals.
 struct transport *transport_connect_from(struct env *env, const char *source, const char *host,
                                          uint16_t port, const struct transport_callbacks *callbacks,
                                          void *ctx);
@@ -53,33 +52,33 @@ void transport_set_owner(struct transport *t, const struct transport_callbacks *
                          void *ctx);
 void transport_read(struct transport *t, bool on);
 
-// Queues bytes for the turn's end. Dropped silently once the connection is broken.
+// Queues bytes, to be written at the end of the turn. They are dropped if the connection is broken.
 void transport_write(struct transport *t, const void *data, size_t size);
 // The same without a copy: `data` is from mem_alloc and now belongs to the transport.
 void transport_write_owned(struct transport *t, char *data, size_t size);
-// Hands the kernel what it takes at once, without a copy of it in the queue, unless something is
-// queued. Returns how many bytes were taken; nothing of the rest is kept.
+// Writes at once as much as the kernel takes, unless bytes are queued. Returns the number written;
+// the rest is not queued.
 size_t transport_write_now(struct transport *t, const void *data, size_t size);
-// At least `size` bytes at the queue's end to write into; then commit what was written.
+// Returns room for `size` bytes at the end of the queue. Write there, then call transport_commit().
 char *transport_reserve(struct transport *t, size_t size);
 void transport_commit(struct transport *t, size_t size);
 // Bytes that the kernel has not taken yet.
 size_t transport_queued(const struct transport *t);
-// Whether the peer is too slow: more than `most` bytes wait and it has taken none for ten seconds,
-// or sixteen times as many wait. So one that reads gets what a single turn makes for it.
+// Whether the peer is too slow: more than `most` bytes are queued and it has read nothing for ten
+// seconds, or sixteen times `most` are queued. So a peer that reads survives a burst.
 bool transport_is_stuck(const struct transport *t, size_t most);
-// How long the peer has taken nothing of what waits for it; 0: nothing waits.
+// How long the peer has read nothing while bytes are queued; 0 if none are.
 int64_t transport_still_ns(const struct transport *t);
-// Tells the peer that no more will come, when the queue is empty. Nothing may be written after it.
+// Sends a FIN once the queue is empty. Don't write after this.
 void transport_finish(struct transport *t);
-// What an on_end with a negative `code` means.
+// The error text for a negative `code` of on_end.
 const char *transport_why(const struct transport *t, int code);
 // Closes at once, dropping what is queued. NULL is fine; returns NULL.
 struct transport *transport_close(struct transport *t);
 
-// How many there are in this thread; each has a descriptor, or is about to have one.
+// The number of transports in this thread. Each has a descriptor, or soon will.
 size_t transport_count(void);
-// What waits in all of them together.
+// The bytes queued in all of them.
 size_t transport_queued_by_all(void);
 
 enum { TRANSPORT_NAME_SIZE = 64 };

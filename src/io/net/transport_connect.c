@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How a transport finds its peer: the addresses of a name are tried one after another. With TLS
-// each is asked for that first, and then, if plain connections will do, without. And who is at its
-// two ends.
+// Connects a transport, trying a name's addresses one after another. With TLS on, it tries TLS
+// first, and falls back to plain if the settings allow that. This file also reports the addresses
+// of both ends.
 
 #include <errno.h>
 #include <netdb.h>
@@ -20,16 +20,16 @@
 
 #define CONNECT_MAX_NS (5 * NS_PER_S)
 
-// Exists while transport_connect is at work.
+// The state of a transport_connect() in progress.
 struct connecting {
-    struct env_lookup *lookup; // while the host's addresses are asked for
+    struct env_lookup *lookup; // during the DNS lookup
     uv_connect_t connect;
     struct addrinfo *found;
     const struct addrinfo *next;
     struct sockaddr_storage literal; // when the host is an address
     const struct sockaddr *tried;
-    bool is_plain; // without TLS: the peer speaks none
-    bool is_open;  // likewise: the owner wants none
+    bool is_plain; // no TLS, because the peer doesn't speak it
+    bool is_open;  // no TLS, because the owner turned it off
     struct transport *transport;
     struct timer timer; // timeout for the current address
     char *host;
@@ -85,7 +85,7 @@ static void on_uv_connect(uv_connect_t *request, int status)
 {
     struct transport *t = CHECK_CAST(transport, TRANSPORT_MAGIC, request->data);
     if (t->closing || t->broken != 0 || status == UV_ECANCELED)
-        return; // given up, or with the next address already
+        return; // given up, or already trying the next address
     struct connecting *c = t->connecting;
     env_timer_cancel(t->env, &c->timer);
     if (status < 0) {
@@ -140,8 +140,8 @@ static void on_reopen(uv_handle_t *handle)
         address_failed(t, r);
 }
 
-// Whoever does not answer now (a machine that went, a cable that was cut) is asked anew by the
-// owner, rather than when the kernel's ever rarer tries happen to get through.
+// Give up on a silent address, and let the owner retry. That finds a returning host sooner than the
+// kernel's exponential backoff would.
 static void on_timeout(struct timer *timer, struct instant now)
 {
     (void)now;
@@ -183,7 +183,7 @@ static void on_addresses(void *ctx, struct addrinfo *found, const struct error *
     reopen(t, false);
 }
 
-// The connection could not even be begun: the loop tells the owner, not this call.
+// Reports from the loop that connecting failed at once.
 static void on_begin_failed(struct env_hook *hook, struct instant now)
 {
     (void)now;
@@ -220,7 +220,7 @@ static void on_path_connected(struct env_hook *hook, struct instant now)
     connecting_done(t);
 }
 
-// A domain socket answers at once or not at all.
+// A Unix domain socket connects or fails at once.
 static int connect_to_path(struct transport *t, const char *path)
 {
     struct sockaddr_un address = {.sun_family = AF_UNIX};
@@ -263,7 +263,8 @@ struct transport *transport_connect(struct env *env, const char *host, uint16_t 
     return t;
 }
 
-// The kernel chooses the port when it knows where to: so many connections share one source.
+// Binds without a port. The kernel picks one at connect(), so many connections can share a source
+// address.
 static int bind_to(struct transport *t, const struct sockaddr_in *source)
 {
     int r = uv_tcp_init_ex(env_loop(t->env), &t->tcp, AF_INET);
@@ -318,11 +319,11 @@ static int address_ip(const struct sockaddr_storage *address, char *ret_ip, size
         return uv_ip6_name(in6, ret_ip, size);
     }
     if (address->ss_family != AF_INET)
-        return -EAFNOSUPPORT; // a domain socket: nobody in particular
+        return -EAFNOSUPPORT; // a Unix domain socket has no IP address
     const struct sockaddr_in *in = (const struct sockaddr_in *)address;
     const unsigned char *ip = (const unsigned char *)&in->sin_addr;
     *ret_port = ntohs(in->sin_port);
-    // Not uv_ip4_name: it goes through printf, and each new connection would pay for it.
+    // uv_ip4_name() uses printf, which is too slow to run for every new connection.
     text_format(ret_ip, size, "%u.%u.%u.%u", ip[0], ip[1], ip[2], ip[3]);
     return 0;
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What transport.c, transport_connect.c and transport_tls.c share; nobody else includes it.
+// Shared by transport.c, transport_connect.c and transport_tls.c only.
 
 #pragma once
 
@@ -19,7 +19,7 @@ struct transport {
     bool connected;
     bool finishing; // FIN when drained
     bool finished;
-    bool drained_is_due; // on_drained has not been told yet
+    bool drained_is_due; // on_drained is still to be called
     bool closing;        // transport_close was called
     bool handle_closed;
     int broken; // the code that broke it
@@ -32,7 +32,7 @@ struct transport {
     size_t queued;       // bytes in blocks
     uv_write_t *writing; // the write under way
     size_t writing_size;
-    int64_t taken_at;              // since when the peer has taken nothing, while something waits
+    int64_t taken_at;              // when the peer last read, or the queue last became non-empty
     struct connecting *connecting; // NULL once it is connected
     struct transport_tls *tls;     // NULL: it is plain
     struct env_hook hook;
@@ -42,13 +42,14 @@ struct transport {
 // ---- transport.c ----
 struct transport *transport_alloc(struct env *env); // its handle is not initialised yet
 struct transport *transport_new(struct env *env);
-void transport_free_when_done(struct transport *t); // closed, by its owner and by the loop
+void transport_free_when_done(struct transport *t); // once both the owner and libuv have closed it
 void transport_on_hook(struct env_hook *hook, struct instant now);
-void transport_read_on(struct transport *t); // if it is to read
+void transport_read_on(struct transport *t); // restarts reading, if it should read
 void transport_break(struct transport *t, int code);
 void transport_deliver(struct transport *t, const void *data, size_t size);
 void transport_tell_end(struct transport *t, int code); // at once; 0: the peer will send no more
-// What is queued first; then so many bytes of it are done with.
+// transport_first() returns the first queued bytes; transport_consume() removes bytes from the
+// front.
 const char *transport_first(const struct transport *t, size_t *ret_size);
 void transport_consume(struct transport *t, size_t size);
 void transport_ask_flush(struct transport *t);
@@ -57,24 +58,24 @@ void transport_ask_flush(struct transport *t);
 void connecting_stop(struct connecting *c); // NULL is fine, here and below
 void connecting_free(struct connecting *c);
 void transport_peer_ip(const struct transport *t, char ret_ip[TRANSPORT_NAME_SIZE]); // or ""
-// The handshake is done, or has failed; `speaks_tls`: the other side did answer in TLS.
+// Report the handshake's result. `speaks_tls`: the peer did answer in TLS.
 void connecting_done(struct transport *t);
 void connecting_failed_tls(struct transport *t, const struct error *err, bool speaks_tls);
 
 // ---- transport_tls.c ----
-enum { TRANSPORT_PLAIN_SIZE = 64 * 1024 + 17 * 1024 }; // of what one read buffer may say
-// `host`: who a client means to speak to, which is connected; NULL: a server's end, which waits for
-// the first bytes, and for the rest of the handshake no longer than `timeout_ns`.
+enum { TRANSPORT_PLAIN_SIZE = 64 * 1024 + 17 * 1024 }; // the most that one read can decrypt to
+// A connected client passes the server's name as `host`. A server passes NULL; `timeout_ns` then
+// limits the handshake, counted from its first bytes.
 void transport_tls_begin(struct transport *t, const char *host, int64_t timeout_ns);
-void transport_tls_stop(struct transport *t); // it ends here; NULL is fine, here and below
+void transport_tls_stop(struct transport *t); // cancels timer and work; NULL is fine, also below
 void transport_tls_free(struct transport *t);
-// Whether bytes of the socket are wanted now. What came before is handed over at the turn's end.
+// Whether to read from the socket now. Buffered input is delivered at the end of the turn.
 bool transport_tls_reads(struct transport *t);
 void transport_tls_catch_up(struct transport *t);
-// What came from the socket, and its end (0 or a code).
+// Pass on bytes from the socket, and its end (0 or an error code).
 void transport_tls_take(struct transport *t, const char *data, size_t size, char *plain);
 void transport_tls_ended(struct transport *t, int code);
-// Gives the kernel what is queued, sealed. False: it does not take all of it yet, or it broke.
+// Encrypts and writes the queue. Returns false if bytes are left, or the connection broke.
 bool transport_tls_flush(struct transport *t);
 size_t transport_tls_write_now(struct transport *t, const char *data, size_t size);
-const char *transport_tls_why(const struct transport *t); // it broke; NULL: not by TLS
+const char *transport_tls_why(const struct transport *t); // the TLS error that broke it, or NULL

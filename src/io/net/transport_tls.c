@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A transport whose bytes travel encrypted. The steps of the handshake run on threads, since they
-// take a millisecond; the records are sealed and opened on the loop.
+// TLS for a transport. Handshake steps run on threads, since they take a millisecond. Records are
+// encrypted (sealed) and decrypted (opened) on the loop.
 //
 //   server:  LOOKING ──a first byte of TLS──> SHAKING ──> (NAMING) ──> OPEN
-//               └──a plain one──> the transport is plain, or its peer is told that it must not be
-//   client:  SHAKING ──> (NAMING) ──> OPEN, or the connecting goes on without (transport_connect.c)
+//               └──any other──> the transport becomes plain, or the peer is refused
+//   client:  SHAKING ──> (NAMING) ──> OPEN, or a fallback to plain (transport_connect.c)
+//
+// NAMING is a reverse DNS lookup of the peer, for checking its certificate.
 
 #include <errno.h>
 #include <string.h>
@@ -16,18 +18,18 @@
 #include "net/tls_session.h"
 #include "net/transport_internal.h"
 
-#define FAILURES_TOLD_NS (60 * NS_PER_S) // no oftener than that
+#define FAILURES_TOLD_NS (60 * NS_PER_S) // the least time between two warnings
 
 enum {
-    HELLO_SIZE = 6,          // bytes that tell TLS from others
+    HELLO_SIZE = 6,          // bytes needed to recognize a ClientHello
     SEAL_SIZE = 64 * 1024,   // sealed at a time
     SEALS_MAX = 16,          // in one turn
-    HEAD_SIZE_MAX = 1 << 18, // of a handshake that is not done
+    HEAD_SIZE_MAX = 1 << 18, // the most bytes that a handshake may take
 };
 
 enum phase { LOOKING, SHAKING, NAMING, OPEN };
 
-// One step of the handshake. It has the session while it is under way.
+// One step of the handshake. It owns the session while it runs.
 struct step {
     struct env_work work;
     struct transport *transport;
@@ -41,23 +43,23 @@ struct step {
 struct transport_tls {
     enum phase phase;
     bool is_client;
-    bool speaks_tls;  // the other side does
-    bool is_finished; // our end was told
+    bool speaks_tls;  // the peer speaks TLS
+    bool is_finished; // we have sent close_notify
     struct transport *transport;
     struct tls_session *session; // NULL while LOOKING, and while `step` has it
     struct step *step;
     struct env_lookup *lookup; // NAMING
     char *host;                // client
-    struct buf in;             // came from the socket, and was not looked at yet
-    struct buf out;            // sealed, and not with the kernel
+    struct buf in;             // received, not yet processed
+    struct buf out;            // encrypted, not yet written
     size_t shaken;             // bytes of the handshake so far
     int64_t timeout_ns;
     struct timer timer;             // server
-    char *why;                      // it broke; NULL: not by TLS
+    char *why;                      // the TLS error that broke it, or NULL
     char peer[TRANSPORT_NAME_SIZE]; // server, from its first bytes on
 };
 
-// What the kernel did not take at once.
+// Encrypted bytes that the kernel didn't take at once.
 struct pending {
     uv_write_t request;
     struct buf bytes;
@@ -139,7 +141,7 @@ static void fail(struct transport *t, const struct error *err)
     }
     tell_log(t, err);
     env_timer_cancel(t->env, &s->timer);
-    if (s->out.size > 0) { // why, for the other side; it is not waited for
+    if (s->out.size > 0) { // send the alert, without waiting
         uv_buf_t buffer = {.base = s->out.data, .len = s->out.size};
         uv_try_write((uv_stream_t *)&t->tcp, &buffer, 1);
     }
@@ -189,7 +191,7 @@ static void become_open(struct transport *t)
 
 static void on_name(void *ctx, const char *name);
 
-// `name`: what DNS calls the other side; NULL: nobody was asked.
+// `name` is the peer's reverse DNS name; NULL if it wasn't looked up yet.
 static void check_peer(struct transport *t, const char *name)
 {
     struct transport_tls *s = t->tls;
@@ -232,12 +234,12 @@ static void on_step(struct env_work *work)
     } else if (result == TLS_DONE) {
         check_peer(t, NULL);
     } else {
-        env_at_turn_end(t->env, &t->hook); // sends what it has to say
+        env_at_turn_end(t->env, &t->hook); // sends the step's output
         transport_read_on(t);
     }
 }
 
-// With all that came so far. Where it takes long, the socket is not read from until it is done.
+// Runs a step on all input so far. If it needs a thread, reading pauses until it is done.
 static void begin_step(struct transport *t)
 {
     struct transport_tls *s = t->tls;
@@ -288,7 +290,7 @@ static void become_plain(struct transport *t)
         transport_break(t, UV_EPROTO);
 }
 
-// As Mesos tells them apart.
+// Whether the bytes may begin a ClientHello. Mesos uses the same test.
 static bool may_be_tls(const struct buf *in)
 {
     const char *data = in->data;
@@ -373,7 +375,7 @@ void transport_tls_take(struct transport *t, const char *data, size_t size, char
     }
 }
 
-// What came behind the handshake's last message.
+// Delivers data that arrived together with the end of the handshake.
 void transport_tls_catch_up(struct transport *t)
 {
     struct transport_tls *s = t->tls;
@@ -397,7 +399,7 @@ void transport_tls_ended(struct transport *t, int code)
     if (s->phase == LOOKING) {
         transport_tell_end(t, code);
     } else if (s->phase == OPEN) {
-        // Without a word that it ends, somebody else may have cut it.
+        // Without a close_notify, a third party may have truncated the stream.
         s->why = mem_strdup(code == 0 ? "the connection was cut" : NULL);
         transport_tell_end(t, code != 0 ? code : UV_ECONNRESET);
     } else {
@@ -444,7 +446,7 @@ static void push_later(struct transport *t)
     }
 }
 
-// Gives the kernel what is sealed. False: it did not take all, or the connection broke.
+// Writes the encrypted bytes. Returns false if some are left, or the connection broke.
 static bool push(struct transport *t)
 {
     struct transport_tls *s = t->tls;
