@@ -19,7 +19,7 @@
 struct fitness {
     const struct alloc_member *member;
     bool may_share;   // shared resources are included
-    bool has_foreign; // something was left out for its reservation
+    bool has_foreign; // an entry was left out: it is reserved for another role
     bool has_unfit;   // or for a missing capability
     bool has_shared;  // or because it was already offered in this run
 };

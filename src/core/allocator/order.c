@@ -338,7 +338,7 @@ struct charge {
     const struct resources *r;
     int sign;
     bool has_shared;
-    bool has_soft; // some of it is shared, or in a->soft_delta
+    bool has_soft; // some resources are not firm, so `soft` changes too
     bool is_allocation;
 };
 

@@ -121,7 +121,7 @@ static int64_t left_of_surplus(const struct allocator *a, const struct alloc_rol
     return quota_surplus(a, number);
 }
 
-// ---- bits of members ----
+// ---- member bitmaps ----
 
 static void put_bit(struct bits *bits, uint32_t number, bool is_set)
 {

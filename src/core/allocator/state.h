@@ -51,7 +51,7 @@ enum { DECLINES_SATED = 3 };
 // Size of an inline id. The ids that masters generate fit, so they need no allocation.
 enum { OWN_ID = 47 };
 
-// A bit per number: of a member, or of an agent.
+// A bitmap, indexed by the number of a member or an agent.
 struct bits {
     uint64_t *words;
     size_t count; // of words
@@ -142,7 +142,7 @@ struct alloc_role {
 
     struct alloc_quota *quota; // NULL: none
     struct amounts reserved;   // for it and its descendants
-    struct amounts need;       // kept while there are guarantees
+    struct amounts need;       // valid only while some quota has guarantees
     struct amounts need_below; // the sum of the children's
     bool is_assured;           // need exceeds need_below for some name
     bool is_relaxed;           // it is in allocator.relaxed_roles
@@ -279,7 +279,7 @@ struct alloc_agent {
     bool is_unlisted : 1;      // missing from the whitelist
     bool is_remote : 1;        // in another region than the master
     bool is_plain : 1;         // all entries of `total` are of a simple kind
-    bool is_held_rough : 1;    // it was not plain when it was held back
+    bool is_held_rough : 1;    // it was not plain (is_plain) when it was held back
     bool has_shared : 1;       // `total` has shared resources
     bool has_gpus : 1;         // `total` has some
     bool is_overcommitted : 1; // more is held than there is
@@ -305,7 +305,7 @@ struct alloc_agent {
     double free_part;     // sort key for packing
     uint64_t shared_run;  // the last run that offered its shared resources
     struct bits judged;   // members whose constraints were evaluated
-    struct bits excluded; // those whose constraints exclude the agent
+    struct bits excluded; // members whose constraints exclude the agent
     struct alloc_refusal *last_refusal;
 };
 // The bytes that a round prefetches: up to and including the first of own_slots.
@@ -362,7 +362,7 @@ struct allocator {
     bool is_drifted;      // the totals are no longer proportional to `basis`
     double drift_high;    // the largest ratio of a total to its basis
     struct amounts firm_totals;
-    struct amounts delta, soft_delta; // scratch of a charge
+    struct amounts delta, soft_delta; // scratch of order_charge()
     struct amounts need_change;       // scratch of quota_refresh
     size_t name_count;
     char *excluded_names; // ",a,b,"
@@ -373,7 +373,7 @@ struct allocator {
     bool is_surplus_exhausted; // the surplus is below the default minimum offer
     struct amounts surplus_low;
     bool is_surplus_low;
-    struct bits exhausted; // wanting members that limits keep from plain agents
+    struct bits exhausted; // wanting members whose limits allow no minimum offer
     struct bits assured;   // wanting members with an assured part
     struct bits peculiar;  // wanting members with minimums of their own
     struct bits relaxed;   // scratch: members for which held back agents are revisited

@@ -79,7 +79,8 @@ static void reject(struct framework *f, Mesos__V1__Scheduler__Call__Accept *call
 
 // ---- launching ----
 
-// What Mesos fills in before it looks: role, the executor's framework, an old health check's type.
+// Fills in what Mesos does before validation: the role, the executor's framework id, and the type
+// of an old health check.
 static void complete_task(struct framework *f, Mesos__V1__TaskInfo *task, const char *role)
 {
     struct arena *arena = f->master->scratch;

@@ -17,10 +17,10 @@ struct admission {
     struct write write;
     struct master *master;
     enum admission_kind kind;
-    struct master_channel *channel; // NULL once the link broke, or for marking
+    struct master_channel *channel; // NULL if the link broke, or for MARK_UNREACHABLE
     struct arena *arena;            // of the message
     Meseta__Link__ToMaster *message;
-    struct resources *total; // what the agent says it has; NULL for marking
+    struct resources *total; // the agent's resources; NULL for MARK_UNREACHABLE
     char *agent_id;
     const char *reason; // for marking; a string constant
     int64_t since_ns;
@@ -181,7 +181,7 @@ void master_agent_register(struct master *m, struct master_channel *channel,
     master_count(m, COUNT_MESSAGES_REGISTER_SLAVE);
     Meseta__Link__AgentDescription *description = message->agent;
     if (channel->admission != NULL)
-        return; // the answer is on its way
+        return; // a retry; the first attempt is still being written
     if (channel->agent != NULL) {
         log_info("Agent %s already registered, resending acknowledgement", channel->agent->id);
         master_send_registered(channel->agent, false);

@@ -40,7 +40,8 @@ int master_authorize_framework(const struct master *m, const Mesos__V1__Framewor
             refused[refused_count++] = roles[i];
     if (refused_count == 0)
         return 0;
-    bool is_partly = refused_count < count; // then Mesos does not say which ones
+    // Our text then names the refused roles; Mesos' does not.
+    bool is_partly = refused_count < count;
     return error_set(
         err, -EACCES, "Not authorized to register framework %s with roles { %s }%s%s%s",
         info->id != NULL ? info->id->value : "", master_join_texts(m->scratch, roles, count),

@@ -92,7 +92,7 @@ void master_launch_group(struct framework *f, struct agent *a,
     message->run_task_group = WIRE_NEW(m->scratch, Meseta__Link__ToAgent__RunTaskGroup,
                                        meseta__link__to_agent__run_task_group);
     for (size_t i = 0; i < group->n_tasks; i++)
-        group->tasks[i]->executor = NULL; // the agent puts it back
+        group->tasks[i]->executor = NULL; // saves space; the agent fills it in again
     message->run_task_group->framework_info = f->info;
     message->run_task_group->executor_info = executor;
     message->run_task_group->task_group = group;

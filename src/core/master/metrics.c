@@ -315,7 +315,7 @@ void master_put_framework_metrics(const struct framework *f, const char *prefix,
     for (size_t i = 0; i < framework_numbers.count; i++) {
         const struct framework_number *n = &framework_numbers.list[i];
         if (n->count == 0)
-            put_roles(f, &name, size, &out); // by name they come before "subscribed"
+            put_roles(f, &name, size, &out); // "roles/..." sorts just before "subscribed"
         name.size = size;
         buf_puts(&name, n->name);
         put(ctx, name.data, number_of(f, n));

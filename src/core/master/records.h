@@ -164,7 +164,7 @@ struct agent {
     struct map inverse;      // framework id -> struct inverse
     struct list unavailable; // master->unavailable, while it is in a maintenance schedule
     bool marking;            // it is being marked unreachable in the registry
-    int64_t disconnected;    // monotonic, ns: since when `channel` is NULL
+    int64_t disconnected;    // when the link broke; monotonic, ns
     bool leaving;            // master_agent_remove() is running
     int64_t registered;      // wall clock, ns
     int64_t reregistered;    // 0: never
@@ -201,7 +201,7 @@ struct framework {
     struct list unreachable_order; // oldest first
     struct list completed_tasks;   // oldest first
     size_t completed_count;
-    struct map completed_by_id; // task id -> struct task: one of those with that id
+    struct map completed_by_id; // task id -> one completed task with that id
     struct list offers;
     struct list unsent;  // offers that wait for the end of the allocator's round
     struct list sending; // master->sending, while `unsent` has offers

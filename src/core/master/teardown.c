@@ -10,7 +10,7 @@
 // About 3 ms of work.
 enum { RECORDS_AT_ONCE = 2000 };
 
-// Ids take some 100 bytes each.
+// An id takes about 100 bytes.
 enum { REMOVED_IDS_MAX = 100 * 1000 };
 
 bool master_framework_is_removed(const struct master *m, const char *id)

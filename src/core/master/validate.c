@@ -32,7 +32,7 @@ static int check_offers(const struct framework *f, struct offer *const *offers, 
                              offers[i]->id, offers[i]->framework->id, f->id);
     const struct offer *first = offers[0];
     for (size_t i = 1; i < count; i++) {
-        // The quotes are odd in Mesos, too.
+        // Mesos' text also lacks the closing quotes.
         if (strcmp(offers[i]->role, first->role) != 0)
             return error_set(err, -EINVAL,
                              "Aggregated offers must be allocated to the same role. Offer %s uses "
