@@ -292,6 +292,8 @@ def test_completion(cluster, master, agent, scheduler):
     scheduler.wait_update("db.1", "TASK_RUNNING")
     agent_id = agent.state()["id"]
     shells = ["bash"] + (["fish"] if shutil.which("fish") else [])
+    definition = cluster.path("web.json")
+    open(definition, "w").close()
     for shell in shells:
         def offers(line):
             return complete(cluster, cli, shell, line)  # noqa: B023
@@ -304,6 +306,8 @@ def test_completion(cluster, master, agent, scheduler):
         assert offers("mesos completion f") == ["fish"]
         assert any(f.startswith("--follow") for f in offers("mesos task logs --f"))
         assert "json" in " ".join(offers("mesos agent list -o "))
+        assert offers("mesos app deploy " + definition[:-3]) == [definition]
+        assert offers("mesos auth can-i --acls " + definition[:-3]) == [definition]
     assert complete(cluster, cli, "bash", "mesos task list --state = fin") == ["finished"]
     assert complete(cluster, cli, "bash", "mesos task list --agent = ") == [agent_id]
     assert complete(cluster, cli, "bash", "mesos task logs --framework %s w" % scheduler.framework_id) == ["web.1"]
@@ -325,3 +329,11 @@ def test_completion(cluster, master, agent, scheduler):
         result = subprocess.run(["zsh", "-f", "-c", script], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                                 stderr=subprocess.PIPE, env=cli.environment, check=True, timeout=60)
         assert result.stdout.strip() != b"" and result.stderr == b""
+        # zsh completes only on a terminal. The marker is printed whether or not the tab completed the name.
+        script = """PATH=%s:$PATH; zmodload zsh/zpty; zpty z zsh -f -i
+            zpty -w z 'autoload -Uz compinit && compinit -D -u && eval "$(mesos completion zsh)"; mesos() { print "<$3>" END$?; }'
+            zpty -w z $'mesos app deploy %s\\t'
+            zpty -r z seen '*END0*'; zpty -d z; print -r -- $seen""" % (harness.BIN, definition[:-3])
+        result = subprocess.run(["zsh", "-f", "-c", script], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                                env=cli.environment, check=True, timeout=60)
+        assert "<%s>" % definition in result.stdout.decode()

@@ -11,6 +11,7 @@
 #include "cli/cli_commands.h"
 
 // The values to offer: the choices themselves, or a kind like "=agent" that the shell asks for.
+// "=file" stands for the names of local files.
 static const char *source_of(enum cli_kind kind, const char *choices)
 {
     static const char *const sources[] = {
@@ -92,12 +93,16 @@ static const char bash_tail[] =
     "    else\n"
     "        values=$(_mesos_values \"${group:+$group }$command:$place\")\n"
     "    fi\n"
+    "    COMPREPLY=()\n"
     "    case $values in\n"
+    "    =file) [ -n \"${ZSH_VERSION-}\" ] && return # zsh lists files through -o default\n"
+    "        compopt -o filenames 2>/dev/null\n"
+    "        mapfile -t COMPREPLY < <(compgen -f -- \"$current\")\n"
+    "        return ;;\n"
     "    =*) values=$(mesos \"${master[@]}\" \"${values#=}\" list -q 2>/dev/null) ;;\n"
     "    *) values=${values// /$'\\n'} ;;\n"
     "    esac\n"
     "    # Not by compgen -W: it would run what stands in an id like $(reboot).\n"
-    "    COMPREPLY=()\n"
     "    while IFS= read -r word; do\n"
     "        [[ -n $word && $word == \"$current\"* ]] && "
     "COMPREPLY+=(\"$(printf %q \"$word\")\")\n"
@@ -107,7 +112,7 @@ static const char bash_tail[] =
     "    fi\n"
     "}\n";
 
-static void put_bash(struct buf *out)
+static void put_bash(const char *options, struct buf *out)
 {
     const struct cli_command *command;
     const struct cli_flag *flag;
@@ -134,7 +139,7 @@ static void put_bash(struct buf *out)
     for (group = cli_groups; group->name != NULL; group++)
         buf_printf(out, "%s ", group->name);
     put_words(group, out);
-    buf_printf(out, "\" ;;\n%scomplete -F _mesos mesos\n", bash_tail);
+    buf_printf(out, "\" ;;\n%scomplete %s-F _mesos mesos\n", bash_tail, options);
 }
 
 // ---- fish ----
@@ -153,7 +158,9 @@ static void put_fish_quoted(const char *text, struct buf *out)
 // Ends a line with the values to offer.
 static void put_fish_source(const char *source, struct buf *out)
 {
-    if (source[0] == '=')
+    if (strcmp(source, "=file") == 0)
+        buf_puts(out, " -F");
+    else if (source[0] == '=')
         buf_printf(out, " -a '(mesos %s list -q 2>/dev/null)'", source + 1);
     else if (source[0] != '\0')
         buf_printf(out, " -a '%s'", source);
@@ -182,7 +189,9 @@ static void put_fish_command(const struct cli_group *group, const struct cli_com
         buf_puts(out, start.data);
         if (flag->letter != 0)
             buf_printf(out, " -s %c", flag->letter);
-        buf_printf(out, " -l %s%s -d ", flag->name, flag->value != NULL ? " -x" : "");
+        // Both require a value, but -x also rules out file names.
+        const char *with_value = flag->kind == CLI_FILE ? " -r" : " -x";
+        buf_printf(out, " -l %s%s -d ", flag->name, flag->value != NULL ? with_value : "");
         put_fish_quoted(flag->help, out);
         put_fish_source(source_of(flag->kind, flag->choices), out);
     }
@@ -214,12 +223,13 @@ int cli_put_completion(const char *shell, struct buf *out, struct error *err)
         put_fish(out);
         return 0;
     }
-    if (strcmp(shell, "zsh") == 0)
+    bool is_zsh = strcmp(shell, "zsh") == 0;
+    if (is_zsh)
         buf_puts(out, "#compdef mesos\n# Made by `mesos completion zsh`; runs what bash has.\n"
                       "autoload -U +X bashcompinit && bashcompinit\n");
     else if (strcmp(shell, "bash") != 0)
         return error_set(err, CLI_ERROR_USAGE, "There is no completion for '%s'", shell);
-    put_bash(out);
+    put_bash(is_zsh ? "-o default " : "", out);
     return 0;
 }
 
