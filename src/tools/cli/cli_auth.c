@@ -62,15 +62,18 @@ static int run_auth_can_i(struct cli *cli, struct error *err)
 
 const struct cli_command cli_auth_commands[] = {
     {.name = "auth can-i",
-     .summary = "Tell whether somebody may do something, and which rule decides.",
-     .help = "PRINCIPAL is who asks; a dash stands for who has not logged in. KIND is a kind of "
-             "rules, as run_tasks; OBJECT what it is about: a user, a role, a principal or a path. "
-             "The rules are read from a file on this machine; no master is asked. Exit status 6: "
-             "no.",
+     .summary = "Check whether a principal may do something, and show the rule that decides.",
+     .help = "PRINCIPAL is the principal to check. Give a dash for a client that has not logged "
+             "in. KIND is a kind of rule, such as run_tasks. OBJECT is the target of the action: a "
+             "user, a role, a principal or a path. The command reads the rules from a local file "
+             "and does not contact a master. It exits with status 6 if the action is denied.",
      .words = {ONE("PRINCIPAL", CLI_TEXT), ONE("KIND", CLI_TEXT), OPTIONAL("OBJECT", CLI_TEXT)},
-     .flags = {{0, "acls", "FILE", "Unless given: /etc/mesos-master/acls.", NULL, CLI_FILE}},
-     .examples = {{"auth can-i marathon run_tasks root", "before the master has these rules"},
-                  {"auth can-i - view_flags --acls=new.json", "somebody without a password"}},
+     .flags = {{0, "acls", "FILE",
+                "Read the rules from this file. Default: /etc/mesos-master/acls.", NULL, CLI_FILE}},
+     .examples = {{"auth can-i marathon run_tasks root",
+                   "check the rules before the master loads them"},
+                  {"auth can-i - view_flags --acls=new.json",
+                   "check a client that has not logged in"}},
      .has_output = true,
      .needs_no_master = true,
      .run = run_auth_can_i},

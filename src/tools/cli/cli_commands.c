@@ -11,11 +11,14 @@
 
 const struct cli_flag cli_global_flags[] = {
     {'m', "master", "MASTER",
-     "HOST[:PORT], several with commas between, or zk://HOST:PORT,.../PATH; unless given: "
-     "$MESOS_MASTER, then the configuration file, then localhost:5050.",
+     "The master's address: HOST[:PORT], a comma-separated list of these, or "
+     "zk://HOST:PORT,.../PATH. Default: $MESOS_MASTER, then the configuration file, then "
+     "localhost:5050.",
      NULL, CLI_TEXT},
-    {'o', "output", "FORMAT", "table, or json for scripts.", "table json", CLI_CHOICE},
-    {'q', "quiet", NULL, "Only ids, one a line; of operations, nothing.", NULL, 0},
+    {'o', "output", "FORMAT", "The output format: table, or json for scripts.", "table json",
+     CLI_CHOICE},
+    {'q', "quiet", NULL,
+     "Print only ids, one per line. Commands that change something print nothing.", NULL, 0},
     {'h', "help", NULL, "Explain the command, with examples.", NULL, 0},
     {0, NULL, NULL, NULL, NULL, 0},
 };
@@ -25,96 +28,101 @@ const struct cli_flag cli_global_flags[] = {
 static const struct cli_command single_commands[] = {
     {.name = "state",
      .summary = "Show the cluster at a glance.",
-     .help = "The leader, agents, frameworks and tasks in numbers, and what is used. As JSON: the "
-             "whole state, as the master's GET_STATE gives it.",
-     .examples = {{"state", "in numbers"}, {"state -o json", "all of it"}},
+     .help = "The output shows the leading master, the numbers of agents, frameworks and tasks, "
+             "and the resources in use. With -o json, it is the full response to the master's "
+             "GET_STATE call.",
+     .examples = {{"state", "a summary"}, {"state -o json", "the full state"}},
      .has_output = true,
      .run = cli_state},
     {.name = "events",
      .summary = "Show what happens in the cluster.",
-     .help = "Without --follow, what there is now, as if it had just been added. With it, each "
-             "event as it comes, until interrupted; when the master goes, its successor is "
-             "followed. As JSON: each event as the master sent it, one a line.",
-     .flags = {{'f', "follow", NULL, "Go on with what comes.", NULL, 0}},
-     .examples = {{"events -f", "watch"},
+     .help = "Without --follow, the command prints the current state as a series of events. With "
+             "--follow, it prints each new event until you interrupt it, and switches to the new "
+             "leader after a failover. With -o json, it prints the master's events unchanged, one "
+             "per line.",
+     .flags = {{'f', "follow", NULL, "Keep printing new events.", NULL, 0}},
+     .examples = {{"events -f", "watch events as they happen"},
                   {"events -f -o json | jq -c .task_updated", "for a script"}},
      .has_output = true,
      .run = cli_events},
     {.name = "flags",
      .summary = "Show the flags that the master, or an agent, runs with.",
-     .help = "Secrets are hidden by the daemons.",
+     .help = "The master and the agents hide the values of secrets.",
      .flags = {AT_AGENT},
-     .examples = {{"flags", "the leading master's"}, {"flags --agent=S3", "an agent's"}},
+     .examples = {{"flags", "on the leading master"}, {"flags --agent=S3", "on one agent"}},
      .has_output = true,
      .run = cli_flags},
     {.name = "log-level",
-     .summary = "Show or raise the verbosity of the master's, or an agent's, log.",
-     .help = "LEVEL is a number from 0 up. It goes back by itself.",
+     .summary = "Show or raise the log verbosity of the master or an agent.",
+     .help = "LEVEL is a number, 0 or higher. The previous level returns after --duration.",
      .words = {OPTIONAL("LEVEL", CLI_TEXT)},
-     .flags = {{'d', "duration", "DURATION", "For how long; 10mins unless given.", NULL, 0},
+     .flags = {{'d', "duration", "DURATION", "Keep the level for this long. Default: 10mins.", NULL,
+                0},
                AT_AGENT},
-     .examples = {{"log-level", "what it is"},
-                  {"log-level 1 --duration=5mins", "more, for five minutes"},
-                  {"log-level 2 --agent=S3", "an agent's"}},
+     .examples = {{"log-level", "show the current level"},
+                  {"log-level 1 --duration=5mins", "log more for five minutes"},
+                  {"log-level 2 --agent=S3", "on one agent"}},
      .has_output = true,
      .run = cli_log_level},
     {.name = "config",
      .summary = "Show or change the configuration of this program.",
-     .help = "The file is ~/.mesos/config.toml, or what $MESOS_CLI_CONFIG names. Without KEY shows "
-             "what is set, and which master counts; with KEY its value; with VALUE sets it.",
+     .help =
+         "The configuration file is ~/.mesos/config.toml, or the file named in $MESOS_CLI_CONFIG. "
+         "Without KEY, the command shows all settings and the master that it would use. With KEY, "
+         "it shows that key's value. With KEY and VALUE, it sets the key.",
      .words = {{"KEY", CLI_CHOICE, true, false,
                 "master.address master.zookeeper.addresses master.zookeeper.path "
                 "master.principal master.secret agent.principal agent.secret agent.timeout "
                 "agent.ssl agent.ssl_verify core.output"},
                OPTIONAL("VALUE", CLI_TEXT)},
      .flags = {{0, "unset", NULL, "Remove the key.", NULL, 0}},
-     .examples = {{"config", "what is set"},
-                  {"config master.address m1:5050,m2:5050", "masters, of which one leads"},
-                  {"config --unset master.address", "forget it"}},
+     .examples = {{"config", "show all settings"},
+                  {"config master.address m1:5050,m2:5050", "set the addresses of two masters"},
+                  {"config --unset master.address", "remove the setting"}},
      .has_output = true,
      .needs_no_master = true,
      .run = cli_config_run},
     {.name = "completion",
-     .summary = "Print the completion of this command for a shell.",
-     .help = "bash: eval \"$(mesos completion bash)\" in ~/.bashrc. zsh: eval \"$(mesos "
-             "completion zsh)\" in ~/.zshrc, after compinit. fish: mesos completion fish > "
-             "~/.config/fish/completions/mesos.fish. Ids are completed by asking the master.",
+     .summary = "Print a completion script for a shell.",
+     .help = "For bash, put eval \"$(mesos completion bash)\" into ~/.bashrc. For zsh, put eval "
+             "\"$(mesos completion zsh)\" into ~/.zshrc, after compinit. For fish, run mesos "
+             "completion fish > ~/.config/fish/completions/mesos.fish. The scripts ask the master "
+             "to complete ids.",
      .words = {{"SHELL", CLI_CHOICE, false, false, "bash zsh fish"}},
-     .examples = {{"completion bash > /etc/bash_completion.d/mesos", "for everybody"}},
+     .examples = {{"completion bash > /etc/bash_completion.d/mesos", "install it for all users"}},
      .needs_no_master = true,
      .run = cli_completion},
     {.name = "help",
      .summary = "Explain a command.",
-     .help = "The same as COMMAND --help.",
+     .help = "This is the same as `mesos COMMAND --help`.",
      .words = {MANY("COMMAND", CLI_TEXT, true)},
-     .examples = {{"help task logs", "one command"}, {"help agent", "a group of them"}},
+     .examples = {{"help task logs", "one command"}, {"help agent", "a group of commands"}},
      .needs_no_master = true,
      .run = cli_help},
     {0},
 };
 
 const struct cli_group cli_groups[] = {
-    {"agent", cli_agent_commands,
-     "The machines of the cluster: look at them, drain them, take them out."},
+    {"agent", cli_agent_commands, "Inspect, drain and remove the cluster's agents."},
     {"framework", cli_framework_commands,
-     "Who runs tasks here, and why they get the offers they get."},
-    {"task", cli_task_commands, "What runs: its state, output, files; a shell beside it."},
+     "Inspect and remove frameworks, and explain their offers."},
+    {"task", cli_task_commands,
+     "Inspect tasks, read their output and files, and run commands in them."},
     {"app", cli_app_commands,
-     "Services: programs of which so many instances always run (mesos-marathon)."},
+     "Manage services, which keep a set number of instances running (mesos-marathon)."},
     {"job", cli_job_commands,
-     "Programs that run to their end, now or by a schedule (mesos-marathon)."},
+     "Manage jobs, which run to completion on demand or on a schedule (mesos-marathon)."},
     {"package", cli_package_commands,
-     "Whole systems, such as ZooKeeper or Spark, from a catalogue (mesos-marathon)."},
-    {"role", cli_role_commands, "The roles that share the cluster."},
-    {"quota", cli_quota_commands, "What a role is guaranteed, and what it may use at most."},
-    {"weight", cli_weight_commands, "How big a role's fair share is, next to others'."},
+     "Install systems such as ZooKeeper or Spark from a catalogue (mesos-marathon)."},
+    {"role", cli_role_commands, "List the roles that share the cluster."},
+    {"quota", cli_quota_commands, "Manage the resource guarantees and limits of roles."},
+    {"weight", cli_weight_commands, "Manage the weights that set each role's fair share."},
     {"maintenance", cli_maintenance_commands,
-     "Announce when machines will be away, take them down, bring them back."},
-    {"offer", cli_offer_commands, "What is offered at the moment."},
-    {"auth", cli_auth_commands, "Who may do what, by the rules of --acls."},
-    {"image", cli_image_commands,
-     "Images for containers: those of an agent, or in a store on this machine."},
-    {NULL, single_commands, "The cluster, the daemons, this program:"},
+     "Schedule maintenance, take machines down, and bring them back."},
+    {"offer", cli_offer_commands, "Inspect the outstanding offers."},
+    {"auth", cli_auth_commands, "Check what the rules of --acls allow."},
+    {"image", cli_image_commands, "Manage container images on an agent or in a local store."},
+    {NULL, single_commands, "Commands for the whole cluster, the daemons and this program:"},
 };
 
 const struct cli_group *cli_group_find(const char *name)

@@ -17,17 +17,18 @@ extern const struct cli_command cli_agent_commands[], cli_framework_commands[], 
 #define OPTIONAL(word, what) {.name = (word), .kind = (what), .is_optional = true}
 #define MANY(word, what, optional)                                                                 \
     {.name = (word), .kind = (what), .is_optional = (optional), .is_many = true}
-#define YES {'y', "yes", NULL, "Do not ask.", NULL, 0}
+#define YES {'y', "yes", NULL, "Do not ask for confirmation.", NULL, 0}
 #define OF_FRAMEWORK                                                                               \
-    {                                                                                              \
-        0,    "framework",                                                                         \
-        "ID", "The framework whose task it is, where several have one of that id.",                \
-        NULL, CLI_FRAMEWORK}
+    {0,    "framework",  "ID", "Select the framework, if several have a task with this id.",       \
+     NULL, CLI_FRAMEWORK}
 #define AT_SERVICE                                                                                 \
-    {'s',           "service",                                                                     \
-     "HOST[:PORT]", "Where mesos-marathon is. Not given: where its framework says.",               \
-     NULL,          CLI_TEXT}
-#define FORCE {'f', "force", NULL, "Also while another change is under way.", NULL, 0}
+    {'s',                                                                                          \
+     "service",                                                                                    \
+     "HOST[:PORT]",                                                                                \
+     "The address of mesos-marathon. Default: the address that its framework registered.",         \
+     NULL,                                                                                         \
+     CLI_TEXT}
+#define FORCE {'f', "force", NULL, "Proceed even if another deployment is in progress.", NULL, 0}
 
 // Commands whose function is not in the same file as their row.
 int cli_task_logs(struct cli *cli, struct error *err);

@@ -20,25 +20,27 @@ enum { AGENT_TIMEOUT_S = 5, FILE_MODE = 0600, FOLDER_MODE = 0700, TIMEOUT_S_MAX 
 
 const struct cli_config_key cli_config_keys[] = {
     {"master.address", TOML_TEXT,
-     "The master, as --master takes it: HOST[:PORT], several with commas between, or zk://...",
+     "The master's address, as for --master: HOST[:PORT], a comma-separated list of these, or "
+     "zk://...",
      false},
     {"master.zookeeper.addresses", TOML_LIST,
-     "ZooKeeper's servers, HOST:PORT each, where the masters elect their leader; instead of "
-     "master.address.",
+     "The ZooKeeper servers (HOST:PORT each) that the masters use to elect a leader. Set this "
+     "instead of master.address.",
      false},
-    {"master.zookeeper.path", TOML_TEXT, "The path there, such as /mesos.", false},
-    {"master.principal", TOML_TEXT, "Who to be for the master (HTTP Basic).", false},
-    {"master.secret", TOML_TEXT, "The secret that goes with it.", true},
-    {"agent.principal", TOML_TEXT, "Who to be for agents.", false},
-    {"agent.secret", TOML_TEXT, "The secret that goes with it.", true},
-    {"agent.timeout", TOML_NUMBER, "Seconds to try to connect to an agent; 5 unless set.", false},
+    {"master.zookeeper.path", TOML_TEXT, "The masters' path in ZooKeeper, such as /mesos.", false},
+    {"master.principal", TOML_TEXT, "The principal for logging in to the master (HTTP Basic).",
+     false},
+    {"master.secret", TOML_TEXT, "The secret of that principal.", true},
+    {"agent.principal", TOML_TEXT, "The principal for logging in to agents.", false},
+    {"agent.secret", TOML_TEXT, "The secret of that principal.", true},
+    {"agent.timeout", TOML_NUMBER,
+     "The timeout for connecting to an agent, in seconds. Default: 5.", false},
     {"agent.ssl", TOML_BOOL,
-     "Whether masters and agents speak TLS, where LIBPROCESS_SSL_ENABLED does not say.", false},
+     "Whether to use TLS for masters and agents. LIBPROCESS_SSL_ENABLED overrides this.", false},
     {"agent.ssl_verify", TOML_BOOL,
-     "Whether their certificates are checked, where LIBPROCESS_SSL_VERIFY_SERVER_CERT does not "
-     "say.",
+     "Whether to verify their certificates. LIBPROCESS_SSL_VERIFY_SERVER_CERT overrides this.",
      false},
-    {"core.output", TOML_TEXT, "table or json: the output without -o.", false},
+    {"core.output", TOML_TEXT, "The default output format: table or json.", false},
 };
 const size_t cli_config_key_count = ARRAY_COUNT(cli_config_keys);
 

@@ -16,14 +16,15 @@ static const struct {
     int status;
     const char *meaning;
 } exits[] = {
-    {CLI_DONE, "it was done"},
-    {CLI_FAILED, "the master or the agent refused, or it went wrong there"},
+    {CLI_DONE, "the command succeeded"},
+    {CLI_FAILED, "the master or the agent refused the request, or the request failed there"},
     {CLI_USAGE, "the command line or the configuration is wrong"},
-    {CLI_UNREACHABLE, "no leading master, or not the agent, could be reached"},
+    {CLI_UNREACHABLE, "the leading master or the agent could not be reached"},
     {CLI_NOT_FOUND, "there is no such agent, framework, task, file or role"},
-    {CLI_AMBIGUOUS, "the id could mean several; the text names them"},
-    {CLI_DENIED, "not allowed: principal or secret are missing or do not suffice"},
-    {CLI_NOT_RUN, "`task exec` alone: the command could not be run, for any of these reasons"},
+    {CLI_AMBIGUOUS, "the id is ambiguous; the error message lists the matches"},
+    {CLI_DENIED, "access was denied: the credentials are missing or wrong, or lack the permission"},
+    {CLI_NOT_RUN,
+     "only for `task exec`: the command could not be run, for any of the reasons above"},
 };
 
 // Wraps `text` to `width` and indents each line but the first, which the caller has started.
@@ -126,8 +127,8 @@ void cli_put_overview(const char *group, unsigned width, struct buf *out)
     for (size_t i = 0; group == NULL && cli_groups[i].name != NULL; i++)
         put_group(&cli_groups[i], columns, out);
     put_group(cli_group_find(group), columns, out);
-    put_wrapped("Each command explains itself, with examples: `mesos COMMAND --help`. An id may be "
-                "cut short where it stays unambiguous.",
+    put_wrapped("Run `mesos COMMAND --help` for details and examples. You can shorten an id to any "
+                "unique prefix.",
                 0, columns, out);
 }
 

@@ -161,40 +161,42 @@ static int run_image_prune(struct cli *cli, struct error *err)
 
 #define IMAGE_FLAGS                                                                                \
     {                                                                                              \
-        {'a', "agent", "AGENT", "Those of this agent.", NULL, CLI_AGENT},                          \
+        {'a', "agent", "AGENT", "Use the images of this agent.", NULL, CLI_AGENT},                 \
         {                                                                                          \
             0, "store", "DIR",                                                                     \
-                "Unless --agent is given: a store on this machine; /tmp/mesos/store/docker.",      \
+                "Use this local image store if --agent is not given. Default: "                    \
+                "/tmp/mesos/store/docker.",                                                        \
                 NULL, CLI_FILE                                                                     \
         }                                                                                          \
     }
 
 const struct cli_command cli_image_commands[] = {
     {.name = "image list",
-     .summary = "List images, and how many containers have each.",
-     .help = "SIZE is that of the layers as they were pulled; images share layers.",
+     .summary = "List images, and how many containers use each.",
+     .help = "SIZE is the download size of the image's layers. Images can share layers.",
      .flags = IMAGE_FLAGS,
-     .examples = {{"image list --agent=S3", "an agent's"},
-                  {"image list --store=/var/lib/mesos/images", "without an agent"}},
+     .examples = {{"image list --agent=S3", "on one agent"},
+                  {"image list --store=/var/lib/mesos/images", "in a local store"}},
      .has_output = true,
      .needs_no_master = true,
      .run = run_image_list},
     {.name = "image pull",
-     .summary = "Pull images ahead of their tasks.",
-     .help =
-         "Also when the name is there, which may have come to mean a newer image. What is there "
-         "of it already is not pulled again.",
+     .summary = "Pull images before tasks need them.",
+     .help = "The command checks the registry even if the image is cached, because the name may "
+             "point to a newer image. It downloads only the missing layers.",
      .words = {MANY("IMAGE", CLI_TEXT, false)},
      .flags = IMAGE_FLAGS,
-     .examples = {{"image pull --agent=S3 nginx:1.27", "so that the first task starts at once"}},
+     .examples = {{"image pull --agent=S3 nginx:1.27",
+                   "let the first task start without a download"}},
      .needs_no_master = true,
      .run = run_image_pull},
     {.name = "image prune",
-     .summary = "Remove the images that no container has.",
-     .help = "But for those that are named.",
+     .summary = "Remove the images that no container uses.",
+     .help = "The images that you name are kept.",
      .words = {MANY("IMAGE", CLI_TEXT, true)},
      .flags = IMAGE_FLAGS,
-     .examples = {{"image prune --agent=S3 debian:12", "all but one"}},
+     .examples = {{"image prune --agent=S3 debian:12",
+                   "remove all unused images except debian:12"}},
      .needs_no_master = true,
      .run = run_image_prune},
     {0},

@@ -386,46 +386,51 @@ static int run_maintenance_stop(struct cli *cli, struct error *err)
 const struct cli_command cli_maintenance_commands[] = {
     {.name = "maintenance status",
      .summary = "Show which machines are scheduled, draining, or down.",
-     .help = "And what frameworks answered to the inverse offers of them.",
+     .help =
+         "The output includes the frameworks' responses to the inverse offers for these machines.",
      .examples = {{"maintenance status", "all machines with a schedule"}},
      .has_output = true,
      .has_ids = true,
      .run = run_maintenance_status},
     {.name = "maintenance schedule",
-     .summary = "Announce when machines will be away, or show it.",
-     .help = "Without MACHINE shows the schedule. With some, adds a window of theirs, or moves "
-             "them into it; --remove takes them out of the schedule. Frameworks are asked, by "
-             "inverse offers, to move their tasks. A MACHINE is an agent (id, part of one, or "
-             "hostname), or HOSTNAME/IP where no agent runs.",
+     .summary = "Show or change the maintenance schedule.",
+     .help =
+         "Without MACHINE, the command shows the schedule. With machines, it adds a maintenance "
+         "window for them, and moves them there if they were already scheduled. The master then "
+         "sends inverse offers that ask frameworks to move their tasks. MACHINE is an agent's id, "
+         "part of its id, or its hostname. For a machine without an agent, give HOSTNAME/IP.",
      .words = {MANY("MACHINE", CLI_AGENT, true)},
      .flags = {{'s', "start", "TIME",
-                "When it begins: now, a duration from now (2hrs), or 2026-12-01T08:00:00 (local "
-                "time); now unless given.",
+                "The start of the window: now, a duration from now (2hrs), or a local time "
+                "(2026-12-01T08:00:00). Default: now.",
                 NULL, 0},
-               {'d', "duration", "DURATION", "How long it lasts; without end unless given.", NULL,
+               {'d', "duration", "DURATION", "The length of the window. Default: unlimited.", NULL,
                 0},
                {0, "remove", NULL, "Take the machines out of the schedule.", NULL, 0}},
-     .examples = {{"maintenance schedule", "what is scheduled"},
-                  {"maintenance schedule S3 S4 --start=2hrs --duration=1hrs", "two machines"},
-                  {"maintenance schedule --remove S3", "one of them after all not"}},
+     .examples = {{"maintenance schedule", "show the schedule"},
+                  {"maintenance schedule S3 S4 --start=2hrs --duration=1hrs",
+                   "schedule two machines"},
+                  {"maintenance schedule --remove S3", "cancel the maintenance of S3"}},
      .has_output = true,
      .has_ids = true,
      .run = run_maintenance_schedule},
     {.name = "maintenance start",
      .summary = "Take machines down.",
-     .help = "They must be scheduled. Their agents are shut down with all tasks, and are not "
-             "admitted again before `maintenance stop`.",
+     .help =
+         "The machines must be in the schedule. The master shuts down their agents and all tasks "
+         "on them. The agents cannot register again until you run `mesos maintenance stop`.",
      .words = {MANY("MACHINE", CLI_AGENT, false)},
      .flags = {YES},
-     .examples = {{"maintenance start S3", "asks first"}},
+     .examples = {{"maintenance start S3", "ask for confirmation first"}},
      .has_output = true,
      .has_ids = true,
      .run = run_maintenance_start},
     {.name = "maintenance stop",
      .summary = "Bring machines back.",
-     .help = "They leave the schedule, and their agents may register again.",
+     .help = "The machines are removed from the schedule, and their agents may register again.",
      .words = {MANY("MACHINE", CLI_AGENT, false)},
-     .examples = {{"maintenance stop node7.example.org/10.0.0.7", "a machine whose agent is away"}},
+     .examples = {{"maintenance stop node7.example.org/10.0.0.7",
+                   "a machine without a running agent"}},
      .has_output = true,
      .has_ids = true,
      .run = run_maintenance_stop},

@@ -339,75 +339,79 @@ int cli_package_put_notes(struct cli *cli, const struct package *package,
 // ---- the commands ----
 
 #define CATALOGUE                                                                                  \
-    {                                                                                              \
-        0,     "catalogue",                                                                        \
-        "DIR", "Folder of systems. Not given: the one that came with this program.",               \
-        NULL,  CLI_FILE}
-#define SET                                                                                        \
-    {0, "set", "OPTION=VALUE", "Set an option; may be given several times.", NULL, CLI_TEXTS}
+    {0,                                                                                            \
+     "catalogue",                                                                                  \
+     "DIR",                                                                                        \
+     "Read packages from this directory. Default: the catalogue that came with this program.",     \
+     NULL,                                                                                         \
+     CLI_FILE}
+#define SET {0, "set", "OPTION=VALUE", "Set an option. You can repeat this flag.", NULL, CLI_TEXTS}
 #define DRY_RUN {0, "dry-run", NULL, "Show the group and the steps, and change nothing.", NULL, 0}
-#define NO_WAIT {0, "no-wait", NULL, "Do not wait until its apps run.", NULL, 0}
+#define NO_WAIT {0, "no-wait", NULL, "Do not wait until the apps are running.", NULL, 0}
 
 const struct cli_command cli_package_commands[] = {
     {.name = "package list",
-     .summary = "List the systems that there are, and where they are installed.",
-     .help = "A system that is installed several times has a row for each of its groups.",
+     .summary = "List the available packages, and where they are installed.",
+     .help = "A package that is installed several times has one row for each installation's group.",
      .flags = {AT_SERVICE, CATALOGUE},
-     .examples = {{"package list", "what could be installed, and what is"}},
+     .examples = {{"package list", "available and installed packages"}},
      .has_output = true,
      .has_ids = true,
      .run = run_package_list},
     {.name = "package describe",
-     .summary = "Tell what a system is, and its options.",
-     .help = "Without a value, an option is not set.",
+     .summary = "Describe a package and its options.",
+     .help = "An option without a default stays unset until you set it.",
      .words = {ONE("PACKAGE", CLI_TEXT)},
      .flags = {CATALOGUE},
-     .examples = {{"package describe zookeeper", "before it is installed"}},
+     .examples = {{"package describe zookeeper", "read about it before you install it"}},
      .has_output = true,
      .needs_no_master = true,
      .run = run_package_describe},
     {.name = "package install",
-     .summary = "Install a system: start its apps.",
-     .help = "Waits until they run, then says how to use it. ^C ends the waiting alone; the same "
-             "command waits again. What `uninstall` has left of the same group, with its data, "
-             "is taken up again.",
+     .summary = "Install a package and start its apps.",
+     .help = "The command waits until the apps are running, then prints how to use them. Ctrl-C "
+             "stops only the waiting. Run the same command again to resume waiting. If `uninstall` "
+             "left apps and data in the same group, the installation reuses them.",
      .words = {ONE("PACKAGE", CLI_TEXT)},
      .flags = {AT_SERVICE, CATALOGUE, SET, DRY_RUN, NO_WAIT},
      .examples = {{"package install zookeeper", "with its defaults"},
                   {"package install zookeeper --set servers=3 --set id=/kafka/zookeeper",
-                   "three members, in a group of another name"},
-                  {"package install spark --dry-run", "only look"}},
+                   "three servers, in a custom group"},
+                  {"package install spark --dry-run", "show the plan without installing"}},
      .has_output = true,
      .run = cli_package_install},
     {.name = "package update",
-     .summary = "Change the options of an installed system, or bring it up to date.",
-     .help =
-         "Options that were given before stay. PACKAGE is its name, or its group. Apps that the "
-         "change does not touch run on.",
+     .summary = "Change an installed package's options, or update it from the catalogue.",
+     .help = "Options that you set earlier keep their values. Apps that the change does not affect "
+             "keep running. PACKAGE is the package's name or its group.",
      .words = {ONE("PACKAGE", CLI_TEXT)},
      .flags = {AT_SERVICE, CATALOGUE, SET, FORCE, DRY_RUN, NO_WAIT},
-     .examples = {{"package update spark --set mem=2048", "one option"},
-                  {"package update /kafka/zookeeper", "as the catalogue has it now"}},
+     .examples = {{"package update spark --set mem=2048", "change one option"},
+                  {"package update /kafka/zookeeper",
+                   "update to the catalogue's current definition"}},
      .has_output = true,
      .run = cli_package_update},
     {.name = "package scale",
-     .summary = "Change how many nodes an installed system has.",
-     .help = "Of Hadoop these are the NodeManagers, of Kubernetes its nodes. Those that are too "
-             "many finish first what they do, as long as the system lets them. PACKAGE is its "
-             "name, or its group.",
+     .summary = "Change an installed package's number of nodes.",
+     .help = "For Hadoop, the nodes are the NodeManagers. For Kubernetes, they are the Kubernetes "
+             "nodes. When you scale down, surplus nodes first finish their work, within the time "
+             "that the package allows. PACKAGE is the package's name or its group.",
      .words = {ONE("PACKAGE", CLI_TEXT), ONE("NUMBER", CLI_TEXT)},
      .flags = {AT_SERVICE, CATALOGUE, FORCE, NO_WAIT},
      .examples = {{"package scale hadoop 5", "five nodes"},
                   {"package scale /test/kubernetes 1 --no-wait", "one of several installations"}},
      .run = cli_package_scale},
     {.name = "package uninstall",
-     .summary = "End a system and remove its apps.",
-     .help = "Apps with persistent volumes stay, without instances, so that no data are lost; "
-             "--with-data removes them, too. PACKAGE is its name, or its group.",
+     .summary = "Stop a package and remove its apps.",
+     .help = "Apps with persistent volumes are scaled to 0 and kept, so no data is lost. "
+             "--with-data removes them too. PACKAGE is the package's name or its group.",
      .words = {ONE("PACKAGE", CLI_TEXT)},
-     .flags = {AT_SERVICE, {0, "with-data", NULL, "Destroy its volumes, too.", NULL, 0}, YES},
-     .examples = {{"package uninstall spark", "asks first"},
-                  {"package uninstall zookeeper --with-data --yes", "for good, in a script"}},
+     .flags = {AT_SERVICE,
+               {0, "with-data", NULL, "Also destroy the package's volumes.", NULL, 0},
+               YES},
+     .examples = {{"package uninstall spark", "ask for confirmation first"},
+                  {"package uninstall zookeeper --with-data --yes",
+                   "delete the data too, without confirmation"}},
      .run = cli_package_uninstall},
     {0},
 };

@@ -243,10 +243,10 @@ static int run_role_list(struct cli *cli, struct error *err)
 
 const struct cli_command cli_role_commands[] = {
     {.name = "role list",
-     .summary = "List the roles: weights, frameworks, what they use, quotas.",
-     .help = "Roles that a framework is subscribed in, that use something, or that have a weight "
-             "or a quota.",
-     .examples = {{"role list", "all of them"}, {"role list -o json", "for a script"}},
+     .summary = "List the roles with their weights, frameworks, usage and quotas.",
+     .help = "A role is listed if it has a subscribed framework, resources in use, a weight or a "
+             "quota.",
+     .examples = {{"role list", "as a table"}, {"role list -o json", "for a script"}},
      .has_output = true,
      .has_ids = true,
      .run = run_role_list},
@@ -256,19 +256,22 @@ const struct cli_command cli_role_commands[] = {
 const struct cli_command cli_quota_commands[] = {
     {.name = "quota list",
      .summary = "List the quotas.",
-     .help = "Guarantees are kept free for a role; limits are the most that it gets.",
-     .examples = {{"quota list", "all of them"}},
+     .help = "A guarantee is the amount kept available for a role. A limit is the most that the "
+             "role can get.",
+     .examples = {{"quota list", "as a table"}},
      .has_output = true,
      .has_ids = true,
      .run = run_quota_list},
     {.name = "quota set",
      .summary = "Set a role's quota.",
-     .help = "Takes the place of the quota that the role had. A guarantee that the cluster cannot "
-             "hold is refused unless --force is given.",
+     .help = "The new quota replaces the role's old one. The master refuses a guarantee that "
+             "exceeds the cluster's capacity, unless you give --force.",
      .words = {ONE("ROLE", CLI_ROLE)},
-     .flags = {{'g', "guarantee", "RESOURCES", "What is kept for the role.", NULL, 0},
-               {'l', "limit", "RESOURCES", "The most that it gets.", NULL, 0},
-               {0, "force", NULL, "Do not check whether the cluster can hold it.", NULL, 0}},
+     .flags = {{'g', "guarantee", "RESOURCES", "Keep these resources available for the role.", NULL,
+                0},
+               {'l', "limit", "RESOURCES", "Give the role at most these resources.", NULL, 0},
+               {0, "force", NULL, "Do not check the guarantee against the cluster's capacity.",
+                NULL, 0}},
      .examples = {{"quota set prod --guarantee='cpus:20;mem:65536'", "20 cpus, 64 GB"},
                   {"quota set dev --limit='cpus:8'", "no more than 8 cpus"}},
      .has_output = true,
@@ -276,9 +279,9 @@ const struct cli_command cli_quota_commands[] = {
      .run = run_quota_set},
     {.name = "quota remove",
      .summary = "Remove a role's quota.",
-     .help = "Neither guarantee nor limit is left.",
+     .help = "The command removes both the guarantee and the limit.",
      .words = {ONE("ROLE", CLI_ROLE)},
-     .examples = {{"quota remove dev", "as if there had never been one"}},
+     .examples = {{"quota remove dev", "remove the quota of the role dev"}},
      .has_output = true,
      .has_ids = true,
      .run = run_quota_remove},
@@ -288,15 +291,15 @@ const struct cli_command cli_quota_commands[] = {
 const struct cli_command cli_weight_commands[] = {
     {.name = "weight list",
      .summary = "List the weights that were set.",
-     .help = "Every other role weighs 1.",
-     .examples = {{"weight list", "all of them"}},
+     .help = "All other roles have weight 1.",
+     .examples = {{"weight list", "as a table"}},
      .has_output = true,
      .has_ids = true,
      .run = run_weight_list},
     {.name = "weight set",
      .summary = "Set a role's weight.",
-     .help = "A role of weight 2 gets twice the share of one of weight 1, when both want more than "
-             "there is.",
+     .help = "When roles compete for resources, a role with weight 2 gets twice the share of a "
+             "role with weight 1.",
      .words = {ONE("ROLE", CLI_ROLE), ONE("WEIGHT", CLI_TEXT)},
      .examples = {{"weight set prod 3", "three times the share"}},
      .has_output = true,

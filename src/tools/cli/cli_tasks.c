@@ -318,105 +318,108 @@ static int run_task_kill(struct cli *cli, struct error *err)
 // ---- the commands ----
 
 #define FRAMEWORK_FLAG                                                                             \
-    {'f', "framework", "ID", "Only tasks of this framework.", NULL, CLI_FRAMEWORK}
+    {'f', "framework", "ID", "List only tasks of this framework.", NULL, CLI_FRAMEWORK}
 
 const struct cli_command cli_task_commands[] = {
     {.name = "task list",
      .summary = "List tasks.",
-     .help = "Without flags, those that have not ended. The master remembers a number of ended "
-             "tasks of each framework.",
-     .flags = {{'a', "all", NULL, "Those that have ended, too.", NULL, 0},
-               {'s', "state", "STATE", "Only tasks in this state, ended or not.",
+     .help = "By default, the list shows the tasks that have not ended. The master remembers a "
+             "limited number of completed tasks for each framework.",
+     .flags = {{'a', "all", NULL, "Include completed ones.", NULL, 0},
+               {'s', "state", "STATE", "List only tasks in this state, including completed ones.",
                 "staging starting running killing finished failed killed error lost dropped "
                 "unreachable gone gone_by_operator unknown",
                 CLI_CHOICE},
                FRAMEWORK_FLAG,
-               {0, "agent", "AGENT", "Only tasks on this agent.", NULL, CLI_AGENT}},
-     .examples = {{"task list", "what runs"},
-                  {"task list --state=failed --framework=marathon", "what went wrong there"},
+               {0, "agent", "AGENT", "List only tasks on this agent.", NULL, CLI_AGENT}},
+     .examples = {{"task list", "the tasks that have not ended"},
+                  {"task list --state=failed --framework=marathon",
+                   "the failed tasks of one framework"},
                   {"task list --agent=S3 -q", "ids of the tasks on an agent"},
-                  {"task list --all -o json", "everything, one task a line"}},
+                  {"task list --all -o json", "all details, one task per line"}},
      .has_output = true,
      .has_ids = true,
      .run = run_task_list},
     {.name = "task info",
      .summary = "Show one task: its states, where it runs, what it uses.",
-     .help = "TASK is an id, the beginning of one, or a name.",
+     .help = "TASK is an id, a prefix of an id, or a name.",
      .words = {ONE("TASK", CLI_TASK)},
      .flags = {OF_FRAMEWORK},
-     .examples = {{"task info web.5", "by the beginning of its id"},
-                  {"task info web.5 -o json", "the master's message"}},
+     .examples = {{"task info web.5", "by a prefix of its id"},
+                  {"task info web.5 -o json", "the JSON from the master"}},
      .has_output = true,
      .run = run_task_info},
     {.name = "task logs",
-     .summary = "Print what a task has written.",
-     .help = "Its standard output, or another file of its sandbox. With --follow goes on as the "
-             "file grows, until the task has ended. Where the agent cannot be reached, the "
-             "master passes its files on.",
+     .summary = "Print a task's output.",
+     .help = "The command prints the task's standard output, or another file from its sandbox. "
+             "With --follow, it prints new output until the task ends. If it cannot reach the "
+             "agent, it reads the file through the master.",
      .words = {ONE("TASK", CLI_TASK)},
-     .flags = {{'f', "follow", NULL, "Go on while the file grows.", NULL, 0},
-               {'n', "lines", "NUMBER", "Begin with this many of its last lines.", NULL, 0},
-               {'e', "stderr", NULL, "Its standard error.", NULL, 0},
-               {0, "file", "PATH", "A file of its sandbox.", NULL, 0},
+     .flags = {{'f', "follow", NULL, "Keep printing as the file grows.", NULL, 0},
+               {'n', "lines", "NUMBER", "Start with the last NUMBER lines.", NULL, 0},
+               {'e', "stderr", NULL, "Print standard error instead of standard output.", NULL, 0},
+               {0, "file", "PATH", "Print this file from the sandbox.", NULL, 0},
                OF_FRAMEWORK},
      .examples = {{"task logs web.5", "all of its standard output"},
-                  {"task logs -f -n 20 web.5", "the last 20 lines, and what comes"},
-                  {"task logs --stderr web.5", "its standard error"},
+                  {"task logs -f -n 20 web.5", "the last 20 lines, then new output"},
+                  {"task logs --stderr web.5", "standard error instead"},
                   {"task logs --file=log/access.log web.5", "a file that it wrote"}},
      .run = cli_task_logs},
     {.name = "task files",
-     .summary = "List the files of a task's sandbox, or fetch one.",
-     .help = "PATH is a directory within the sandbox; --get writes a file's bytes, as they are, to "
-             "standard output.",
+     .summary = "List the files in a task's sandbox, or download one.",
+     .help = "PATH is a directory in the sandbox. With --get, PATH is a file, and the command "
+             "writes it unchanged to standard output.",
      .words = {ONE("TASK", CLI_TASK), OPTIONAL("PATH", CLI_TEXT)},
      .flags = {{'g', "get", NULL, "Write the file PATH to standard output.", NULL, 0},
                OF_FRAMEWORK},
-     .examples = {{"task files web.5", "what lies in its sandbox"},
-                  {"task files web.5 log", "in a directory of it"},
-                  {"task files web.5 core.gz --get > core.gz", "fetch a file"}},
+     .examples = {{"task files web.5", "list the sandbox"},
+                  {"task files web.5 log", "list a subdirectory"},
+                  {"task files web.5 core.gz --get > core.gz", "download a file"}},
      .has_output = true,
      .has_ids = true,
      .run = cli_task_files},
     {.name = "task exec",
      .summary = "Run a command inside a running task's container.",
-     .help = "The command sees the task's files, environment and limits; it is no shell line: give "
-             "`sh -c '...'` for one. Flags stand before TASK. The exit status is the command's, "
-             "128 + N when signal N ended it, and 125 when it could not be run. The command ends "
-             "when this program does. The agent must be reachable from here.",
+     .help = "COMMAND runs with the task's files, environment and limits. No shell interprets it, "
+             "so use `sh -c '...'` if you need one. Put flags before TASK. The exit status is that "
+             "of COMMAND, 128 + N if signal N ended it, or 125 if it could not be run. COMMAND "
+             "ends when this program exits. You need a direct connection to the agent.",
      .words = {ONE("TASK", CLI_TASK), MANY("COMMAND", CLI_TEXT, false)},
-     .flags = {{'i', "interactive", NULL, "Pass standard input on.", NULL, 0},
+     .flags = {{'i', "interactive", NULL, "Forward standard input to the command.", NULL, 0},
                {'t', "tty", NULL, "Give the command a terminal.", NULL, 0},
                OF_FRAMEWORK},
      .examples = {{"task exec web.5 ps aux", "one command"},
                   {"task exec -it web.5 bash", "a shell"},
-                  {"task exec -i web.5 sh -c 'cat > in.sql' < dump.sql", "bring a file in"}},
+                  {"task exec -i web.5 sh -c 'cat > in.sql' < dump.sql",
+                   "copy a file into the container"}},
      .passes_rest = true,
      .run = cli_task_exec},
     {.name = "task attach",
      .summary = "Attach to the terminal or the session of a running task.",
-     .help = "Shows what the task writes from now on and passes standard input on. Only tasks that "
-             "were launched with a terminal (tty_info) can be attached to; of others `task logs` "
-             "shows the output. ctrl-p ctrl-q detaches and leaves the task running. --container "
-             "names a container inside the task's, such as another one's `task exec`.",
+     .help = "The command shows the task's new output and forwards standard input to the task. The "
+             "task must have been launched with a terminal (tty_info). For other tasks, use `task "
+             "logs`. Press ctrl-p ctrl-q to detach and leave the task running. --container selects "
+             "a nested container, such as another user's `task exec` session.",
      .words = {ONE("TASK", CLI_TASK)},
-     .flags = {{0, "no-stdin", NULL, "Only look.", NULL, 0},
-               {0, "container", "ID", "A container nested in the task's.", NULL, 0},
+     .flags = {{0, "no-stdin", NULL, "Do not forward standard input.", NULL, 0},
+               {0, "container", "ID",
+                "Attach to this container, which is nested in the task's container.", NULL, 0},
                OF_FRAMEWORK},
-     .examples = {{"task attach repl", "until ctrl-p ctrl-q"},
-                  {"task attach --no-stdin repl", "only look"}},
+     .examples = {{"task attach repl", "detach with ctrl-p ctrl-q"},
+                  {"task attach --no-stdin repl", "watch the output without sending input"}},
      .run = cli_task_attach},
     {.name = "task kill",
      .summary = "Kill a task's container.",
-     .help =
-         "Mesos lets only a task's own framework kill it gracefully. What an operator can do is "
-         "kill its container at its agent: no grace period, and the framework is told that the "
-         "task failed, so it may well launch it again. Of a pod's task that is its nested "
-         "container. Of any other task it is the executor's container, and all tasks of that "
-         "executor end with it. Use `framework teardown` to end a framework for good, `agent "
-         "drain` to move tasks away.",
+     .help = "Only a task's own framework can kill it gracefully. This command kills the task's "
+             "container on the agent, without a grace period. The framework is told that the task "
+             "failed, and may launch it again. For a task in a pod, the command kills the task's "
+             "nested container. For any other task, it kills the executor's container, which ends "
+             "all tasks of that executor. Use `framework teardown` to remove a framework "
+             "permanently, or `agent drain` to move tasks off an agent.",
      .words = {ONE("TASK", CLI_TASK)},
      .flags = {OF_FRAMEWORK, YES},
-     .examples = {{"task kill web.5", "asks first"}, {"task kill web.5 --yes", "in a script"}},
+     .examples = {{"task kill web.5", "ask for confirmation first"},
+                  {"task kill web.5 --yes", "skip the confirmation"}},
      .has_output = true,
      .has_ids = true,
      .run = run_task_kill},
