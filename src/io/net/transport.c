@@ -458,8 +458,8 @@ static void on_written(uv_write_t *request, int status)
         return;
     }
     transport_consume(t, size);
-    transport_ask_flush(
-        t); // not at once: what was queued in this turn may have to wait for its end
+    // Not at once: bytes queued in this turn may have to wait for its end.
+    transport_ask_flush(t);
 }
 
 static void write_later(struct transport *t)
