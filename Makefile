@@ -98,7 +98,8 @@ clean:
 
 $(BUILD)/build.ninja:
 	@command -v meson >/dev/null || { echo "meson is missing. './dev all' installs all that the build needs." >&2; exit 1; }
-	@meson setup $(BUILD) || { echo "If a package is missing: './dev all' installs all that the build needs." >&2; exit 1; }
+	@# -g1 is enough for backtraces, and builds a sixth faster.
+	@meson setup $(BUILD) -Ddebug=false -Dc_args=-g1 || { echo "If a package is missing: './dev all' installs all that the build needs." >&2; exit 1; }
 
 # pymesos and a few others come from PyPI; all else that Python needs is Debian's.
 $(VENV)/.ready: tests/requirements.txt

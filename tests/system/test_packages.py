@@ -172,7 +172,8 @@ def test_what_others_put_into_its_group(cluster, master, marathon, catalogue):
     mesos = cli.Cli(cluster, master)
     where = ["--catalogue=" + catalogue]
     mesos(["package", "install", "shop", *where])
-    app = {"cmd": "exec sleep 1000", "cpus": 0.1, "mem": 32, "env": {"MINE": "yes"}, "healthChecks": [{"protocol": "COMMAND", "command": {"value": "true"}}]}
+    app = {"cmd": "exec sleep 1000", "cpus": 0.1, "mem": 32, "env": {"MINE": "yes"},
+           "healthChecks": [{"protocol": "COMMAND", "command": {"value": "true"}, "delaySeconds": 0}]}
     marathon.change("POST", "/v2/apps", {"id": "/shop/mine", **app}, 201)
     marathon.change("POST", "/v2/apps", {"id": "/shop/deep/mine", **app}, 201)
     marathon.change("POST", "/v2/pods", {**GROUP["pods"][0], "id": "/shop/own"}, 201)

@@ -145,6 +145,7 @@ def test_a_resolver_that_fails(cluster, master, script, why):
         assert "no such secret" in agent.read_log()
 
 
+@pytest.mark.rest
 def test_a_slow_resolver_holds_up_nobody(cluster, master):
     agent = cluster.start_agent(secret_resolver=resolver(cluster, "sleep 100\n"))
     scheduler = cluster.scheduler(master)

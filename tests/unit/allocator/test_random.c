@@ -14,18 +14,7 @@
 #include "plain.h"
 #include "wire/wire.h"
 
-// The sanitizers make it five times as slow.
-#if defined(__SANITIZE_ADDRESS__)
-enum { STEPS = 150, TRACES = 60 };
-#elif defined(__has_feature)
-#if __has_feature(address_sanitizer)
-enum { STEPS = 150, TRACES = 60 };
-#else
-enum { STEPS = 150, TRACES = 1000 };
-#endif
-#else
-enum { STEPS = 150, TRACES = 1000 };
-#endif
+enum { STEPS = 150, TRACES = 60 }; // `./dev test-all` runs 1,000 traces
 
 static uint64_t current_seed; // for the debugger
 
