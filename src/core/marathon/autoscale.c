@@ -18,7 +18,7 @@ struct autoscale {
     struct app *app;
     struct timer timer; // for the next request
     bool is_known;      // a valid response has arrived
-    uint32_t wanted;    // instances, by the last valid response
+    uint32_t wanted;    // the number of instances that the last valid response asked for
     int64_t low_since;  // monotonic; since when fewer instances would do; 0: they would not
     uint32_t low_most;  // the most instances wanted since then
     char *failure;      // why the last request failed; NULL: it succeeded

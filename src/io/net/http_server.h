@@ -16,15 +16,15 @@
 //   any  -> CLOSING -> LINGER -> gone              the last response is queued, then sent
 //   ANSWERING -> UPGRADING -> gone                 the transport gets another owner
 enum conn_phase {
-    CONN_IDLE,    // for a request
-    CONN_HEAD,    // for the rest of a head
-    CONN_BODY,    // for more of a body
-    CONN_CLOSING, // for the last answer to leave
-    CONN_LINGER,  // for the peer's FIN: closing with unread input would reset the response
+    CONN_IDLE,    // waits for a request
+    CONN_HEAD,    // waits for the rest of a head
+    CONN_BODY,    // waits for more of a body
+    CONN_CLOSING, // waits for the last answer to leave
+    CONN_LINGER,  // waits for the peer's FIN: closing with unread input would reset the response
     CONN_TIMED_COUNT,
-    CONN_ANSWERING = CONN_TIMED_COUNT, // for the handler
+    CONN_ANSWERING = CONN_TIMED_COUNT, // waits for the handler
     CONN_UPGRADING,
-    CONN_DEAD, // for its memory to go at the turn's end
+    CONN_DEAD, // waits for its memory to go at the turn's end
 };
 
 struct conn {
