@@ -33,7 +33,7 @@ def pytest_collection_modifyitems(config, items):
     def is_chosen(item):
         half = "quick" if item.path.name in quick_files and not item.get_closest_marker("rest") else "rest"
         return (bool(item.get_closest_marker("soak")) == bool(os.environ.get("MESETA_SOAK")) and
-                os.environ.get("MESETA_TESTS", half) == half)
+                (os.environ.get("MESETA_TESTS") or half) == half)
 
     config.hook.pytest_deselected(items=[item for item in items if not is_chosen(item)])
     items[:] = filter(is_chosen, items)
