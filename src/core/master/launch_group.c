@@ -21,7 +21,7 @@ static int check_copies(struct master *m, size_t count, const Mesos__V1__Executo
 {
     const void *unused;
     size_t size = wire_pack(&executor->base, &unused);
-    if (size <= GROUP_SIZE_MAX / count)
+    if ((uint64_t)size * count <= GROUP_SIZE_MAX)
         return 0;
     *ret_text = arena_printf(m->scratch,
                              "The executor of the task group takes %zu bytes for each of its %zu "

@@ -6,6 +6,6 @@ foreach name : ['life', 'large', 'launch', 'limits', 'group', 'maintenance', 'me
       files('test_' + name + '.c', 'world.c', 'invariants.c') + (name == 'random' ? files('snapshots.c') : []) +
         (name.startswith('operations') ? files('scene.c') : []),
       dependencies: [master_dep, cmocka_dep] + (name in ['large', 'random'] ? [masterd_dep] : [])),
-    timeout: name == 'large' ? 300 : 30, # it has very many tasks
+    timeout: name in ['large', 'random'] ? 300 : 30, # they are slow under sanitizers
     suite: 'unit')
 endforeach
