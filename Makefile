@@ -24,12 +24,16 @@ define fetch
 @{ $(2); } || { echo "Without $(1), tests can't run. The reason is above; pip, npm and mvn use their usual settings." >&2; exit 1; }
 endef
 
-.PHONY: all programs deb demo test test-all soak test-package lint bench bench-quick sim fuzz asan clean compatibility
+.PHONY: all prepared programs deb demo test test-all soak test-package lint bench bench-quick sim fuzz asan clean compatibility
 all: $(BUILD)/build.ninja
 	@# The JVM's binding was left out, and a JDK has come since.
 	@if [ -e $(BUILD)/src/tools/libmesos/jvm/left-out ] && [ -e $(JNI) ]; then \
 		rm $(BUILD)/src/tools/libmesos/jvm/left-out && meson setup --reconfigure $(BUILD); fi
 	ninja -C $(BUILD)
+
+# Each of these keeps one processor busy for some seconds, so they run side by side.
+prepared:
+	@$(MAKE) -s -j2 --output-sync $(BUILD)/build.ninja $(VENV)/.ready
 
 # What runs, without tests and benchmarks.
 programs: $(BUILD)/build.ninja
@@ -41,13 +45,16 @@ deb:
 
 # The first run of a job: mesos-local, the tutorial's two tasks, mesos-execute. ARGS=--keep leaves it running, and
 # ARGS=--marathon too, with mesos-marathon and a small web service on it.
-demo: programs $(VENV)/.ready
+# Without ARGS it builds only the programs that it starts.
+demo: prepared
+	ninja -C $(BUILD) $(if $(ARGS),programs,$(addprefix bin/mesos-,local master agent containerizer executor execute))
 	$(PYTHON) tests/demo/demo.py $(ARGS)
 
 # The short run, and everything. PARTS="unit lint" runs only these parts; tests/run lists them.
 test: PARTS ?= quick
 test-all: PARTS ?= all
-test test-all: all $(VENV)/.ready
+test test-all: prepared
+	@$(MAKE) -s all
 	@$(if $(filter all rest system system-rest system-asan,$(PARTS)),$(MAKE) -s $(CLIENTS) $(NODE) $(JARS) $(SPARK) $(OFFICIAL))
 	@$(if $(filter all rest web,$(PARTS)),$(MAKE) -s $(WEB))
 	@/usr/bin/python3 tests/run $(PARTS)
