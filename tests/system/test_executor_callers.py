@@ -120,6 +120,7 @@ def test_an_executor_on_the_old_wire_goes_on(cluster, master):
 
 @pytest.mark.root
 @pytest.mark.parametrize("how", [{"user": "daemon"}, {"before": "setpriv --reuid=daemon"}], ids=["as its user", "changes its user"])
+@pytest.mark.rest
 def test_another_user_of_the_machine(cluster, master, how):
     agent = start_locked(cluster, master, http_executor_domain_sockets=True)
     scheduler = cluster.scheduler(master)
@@ -137,6 +138,7 @@ def test_another_user_of_the_machine(cluster, master, how):
 
 @pytest.mark.skipif(not netns.is_possible(), reason="needs network namespaces")
 @pytest.mark.parametrize("container", [None, test_networks.joins("net")], ids=["on the host", "in a network of its own"])
+@pytest.mark.rest
 def test_another_machine(container):
     if container and not os.path.exists(test_networks.PLUGINS + "/bridge"):
         pytest.skip("needs the package containernetworking-plugins")
