@@ -287,13 +287,24 @@ class Scheduler:
         return next(o for o in event["offers"]["offers"] if fits(o))
 
     def take_offer(self, where=None, timeout=10.0):
-        """The offer with the most cpus, of all so far and to come that the master still counts."""
+        """The offer with the most cpus, of all so far and to come that the master still counts. What `where` asks for may be
+        spread over several offers of one agent. If nothing fits for a second, these are declined, and come back as one."""
+        since = time.monotonic()
+
         def find():
+            nonlocal since
             self.pump()
             frameworks = get(self.address, "/state", headers=self.headers).json()["frameworks"]
             valid = {o["id"] for f in frameworks if f["id"] == self.framework_id for o in f["offers"]}
-            return [o for e in self.events if e["type"] == "OFFERS" for o in e["offers"]["offers"]
-                    if o["id"]["value"] in valid and (where is None or where(o))]
+            held = [o for e in self.events if e["type"] == "OFFERS" for o in e["offers"]["offers"] if o["id"]["value"] in valid]
+            fitting = [o for o in held if where is None or where(o)]
+            if not fitting and time.monotonic() > since + 1:
+                since = time.monotonic()
+                places = [(o["agent_id"], o.get("allocation_info")) for o in held]
+                pieces = [o for o, place in zip(held, places) if places.count(place) > 1]
+                if pieces:
+                    self.decline(pieces, 0)
+            return fitting
 
         return max(wait_for(find, timeout, "a valid offer"), key=lambda o: sum(
             r["scalar"]["value"] for r in o["resources"] if r["name"] == "cpus"))

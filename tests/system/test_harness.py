@@ -124,3 +124,12 @@ def test_a_refusal_is_no_stream():
     address = serve_once([b"HTTP/1.1 400 Bad Request\r\nContent-Length: 4\r\n\r\nnope"])
     stream = harness.Stream(address, "/", "{}", {})
     assert (stream.status, stream.error_text, stream.next(1)) == (400, "nope", None)
+
+
+def test_offers_in_pieces_are_taken_as_one(scheduler):
+    task = harness.make_task("sleep 1000", cpus=1)
+    scheduler.launch(scheduler.take_offer(), [task], refuse_seconds=0)
+    scheduler.wait_update(task["name"], "TASK_RUNNING")
+    scheduler.take_offer()  # the other half, which stays unanswered
+    scheduler.kill(task["name"])
+    assert scheduler.take_offer(lambda o: any(r["name"] == "cpus" and r["scalar"]["value"] == 2 for r in o["resources"]))

@@ -15,7 +15,7 @@ import time
 
 import pytest
 
-from harness import BIN, ROOT, find_port, make_task, scalar, wait_for, wait_for_text
+from harness import BIN, ROOT, TERMINAL, find_port, make_task, scalar, wait_for, wait_for_text
 
 ROUNDS = int(os.environ.get("MESETA_RECOVERY_ROUNDS", "20"))
 
@@ -389,6 +389,9 @@ def test_corrupt_record(cluster, agent, scheduler, kind):
     agent.flags["strict"] = False
     come_back(cluster, agent)
     assert agent.metrics()["slave/recovery_errors"] >= 1
+    # An executor whose update was not acknowledged before the crash sends it again, and its task goes on.
+    if kind == "update" and scheduler.wait_update(task_id, TERMINAL | {"TASK_RUNNING"})["state"] == "TASK_RUNNING":
+        scheduler.kill(task_id)
     assert scheduler.wait_end(task_id)["state"] in {"TASK_LOST", "TASK_KILLED"}
     wait_for(lambda: agent.state()["frameworks"] == [], what="the executor to end")
 
