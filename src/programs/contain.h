@@ -17,7 +17,7 @@ _Noreturn void contain_fail(const char *what, const char *object);
 // The same with the text "<before> '<object>'<after>".
 _Noreturn void contain_refuse(const char *before, const char *object, const char *after);
 
-// ---- mounts: the agent has made the mount points ----
+// ---- mounts ----
 
 // Joins the mount namespace of `file` ("/proc/PID/ns/mnt").
 void contain_join_mounts(const char *file);
@@ -25,19 +25,45 @@ void contain_join_mounts(const char *file);
 // but not the other way.
 void contain_separate_mounts(void);
 
+// A "tree" is a descriptor of mounts that are attached nowhere yet. `name` is for error messages.
+// Makes a tree of the mounts at and below `source`.
+int contain_copy_mounts(int source, const char *name);
+// The same for a path of the host. Mounts that are made in this tree also appear at that path.
+int contain_copy_outer_mounts(const char *source);
+void contain_make_read_only(int tree, const char *name);
+// Attaches the tree at `target`, and closes it.
+void contain_put_mounts(int tree, int target, const char *name);
+// Copies and attaches in one step.
+void contain_bind_place(int source, int target, bool is_read_only, const char *name);
+// Opens `path` below the directory `base` without following links, and creates what is missing.
+// Returns -1 and sets errno on failure.
+int contain_place_beneath(const char *base, const char *path, bool is_directory);
+
+// ---- volumes (contain_volumes.c) ----
+
 struct contain_mount {
-    const char *base; // `source` is below this directory, without links; "": it is absolute
+    const char *base; // `source` is below this directory, and made if missing; "": it is absolute
     const char *source;
-    const char *sandbox; // the same for a relative `target`
-    const char *target;  // an absolute one is inside `root`, and created if missing
-    int root;            // from contain_make_root; -1: the host's, where `target` must exist
+    const char *sandbox; // on the host
+    const char *target;  // absolute, or relative to the sandbox; without empty or "." parts
     bool is_read_only;
     bool is_shared; // mounts made inside it also appear at `source` on the host
 };
-// Bind-mounts `source` recursively at `target`.
-void contain_bind(const struct contain_mount *mount);
-// The same with descriptors. `name` is for error messages.
-void contain_bind_place(int source, int target, bool is_read_only, const char *name);
+// Makes a tree of one file with these bytes. It is in memory that is never swapped, and only its
+// owner can read it.
+int contain_make_secret(const struct contain_mount *mount, uid_t uid, gid_t gid, const void *data,
+                        size_t size);
+// Opens the mount's source.
+int contain_open_source(const struct contain_mount *mount);
+// Adds a volume to the list. `tree` is what it shows; -1: its source.
+void contain_add_volume(const struct contain_mount *mount, int tree);
+// Adds a file of /etc. A volume at the same path replaces it.
+void contain_add_name(const char *target, int tree);
+// The first step, in the host's root. `inside` is where an image shows the sandbox; NULL: there is
+// no image.
+void contain_fill_sandbox(const char *sandbox, const char *inside);
+// The second step, in the container's final root, after /proc, /sys and /dev.
+void contain_show_volumes(void);
 
 // ---- namespaces of other kinds ----
 
@@ -74,16 +100,8 @@ void contain_copy_layers(const struct contain_root *root, const char *target);
 // ---- contain_root.c ----
 // Opens a path inside the root, and creates it if it is missing.
 int contain_place(int root, const char *path, bool is_directory);
-enum { CONTAIN_NAMES = 3 }; // hosts, hostname and resolv.conf in /etc
-// Mounts the sandbox at `sandbox_directory`, and /proc, /sys and /dev; then pivots into the root
-// and closes `root`. `names` come from contain_take_names, or are all -1.
-void contain_enter_root(int root, const char *sandbox, const char *sandbox_directory,
-                        const int names[CONTAIN_NAMES]);
-
-// Mounts a file with these bytes at the mount's `target`. It is in memory that is never swapped,
-// and only its owner can read it.
-void contain_put_secret(const struct contain_mount *mount, uid_t uid, gid_t gid, const void *data,
-                        size_t size);
+// Mounts /proc, /sys and /dev; then pivots into the root and closes `root`.
+void contain_enter_root(int root);
 
 // ---- networks ----
 
@@ -91,12 +109,9 @@ void contain_put_secret(const struct contain_mount *mount, uid_t uid, gid_t gid,
 void contain_join_network(const char *file);
 // Makes a UTS namespace, and sets the host name there.
 void contain_set_hostname(const char *name);
-// Makes detached mounts of the three files in `folder`. They can be attached later, where the
-// folder is not visible.
-void contain_take_names(const char *folder, int trees[CONTAIN_NAMES]);
-// Attaches them in /etc of an image (`root`), or of the host's root (-1) in our own mount
-// namespace. In an image, the host's file replaces any that is -1.
-void contain_show_names(int root, const int trees[CONTAIN_NAMES]);
+// Adds `hosts`, `hostname` and `resolv.conf` of `folder` to the volumes, for /etc. NULL: those of
+// the host's /etc, read-only.
+void contain_add_names(const char *folder);
 // Creates a device at an absolute path in the current root.
 void contain_make_device(const char *path, int64_t major, int64_t minor, mode_t mode);
 

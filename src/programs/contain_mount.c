@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Users own their sandboxes and may put links there. So paths in a sandbox are opened with openat2,
-// without following links, and mounted by descriptor. No path is resolved twice.
+// Users own their sandboxes and may put links there. So paths in a sandbox are opened one part at a
+// time, without following links, and mounted by descriptor. No path is resolved twice.
 
+#include <errno.h>
 #include <fcntl.h>
-#include <linux/openat2.h>
+#include <limits.h>
 #include <sched.h>
+#include <stdio.h>
+#include <string.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -40,45 +43,75 @@ void contain_separate_mounts(void)
         contain_fail("Failed to keep mounts to the container", NULL);
 }
 
-// Opens `path` with O_PATH. If `base` is not "", it resolves below that, without following links.
-static int open_place(const char *base, const char *path)
+// ---- paths in sandboxes and volumes ----
+
+// The new entry gets the owner of its directory, and that directory's group keeps its rights.
+static void make_entry(int parent, const char *name, bool is_directory)
 {
-    if (base[0] == '\0')
-        return open(path, O_PATH | O_CLOEXEC);
-    int fd = open(base, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    struct stat outer;
+    if (fstat(parent, &outer) < 0 || (is_directory && mkdirat(parent, name, 0700) < 0))
+        return;
+    int fd = is_directory ? openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)
+                          : openat(parent, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
     if (fd < 0)
-        return fd;
-    struct open_how how = {
-        .flags = O_PATH | O_CLOEXEC,
-        .resolve = RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS | RESOLVE_NO_MAGICLINKS,
-    };
-    int place = (int)syscall(SYS_openat2, fd, path, &how, sizeof(how));
+        return;
+    // Some network file systems allow neither; the entry is usable all the same.
+    (void)!fchown(fd, outer.st_uid, outer.st_gid);
+    if (is_directory)
+        (void)fchmod(fd, 0755 | (outer.st_mode & (S_ISGID | S_IWGRP)));
     close(fd);
-    return place;
+    errno = EEXIST;
 }
 
-// Opens the mount point. In an image, a missing one is created.
-static int open_target(const struct contain_mount *mount, bool is_directory)
+static int open_entry(int parent, const char *name, bool is_directory)
 {
-    bool is_absolute = mount->target[0] == '/';
-    int target = is_absolute && mount->root >= 0
-                     ? contain_place(mount->root, mount->target, is_directory)
-                     : open_place(is_absolute ? "" : mount->sandbox, mount->target);
-    if (target < 0 && is_absolute) {
-        contain_refuse("Mount point", mount->target,
-                       " is an absolute path. It must exist if the container shares the host "
-                       "filesystem");
+    struct stat there;
+    int fd = openat(parent, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+    if (fd < 0 && errno == ENOENT) {
+        make_entry(parent, name, is_directory);
+        fd = errno == EEXIST ? openat(parent, name, O_PATH | O_NOFOLLOW | O_CLOEXEC) : -1;
     }
-    if (target < 0)
-        contain_fail("Failed to open the mount point", mount->target);
-    return target;
+    if (fd < 0 || (fstat(fd, &there) == 0 && !S_ISLNK(there.st_mode)))
+        return fd;
+    close(fd);
+    errno = ELOOP;
+    return -1;
 }
 
-// Makes the file in its own ramfs, and returns a detached mount of just that file. The kernel
-// clones only attached mounts, so the ramfs is mounted over the sandbox for a moment, in our own
-// namespace.
-static int make_secret(const struct contain_mount *mount, uid_t uid, gid_t gid, const void *data,
-                       size_t size)
+int contain_place_beneath(const char *base, const char *path, bool is_directory)
+{
+    int fd = open(base, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    for (const char *at = path; fd >= 0 && *at != '\0'; at += *at == '/') {
+        char name[NAME_MAX + 2]; // the kernel refuses one that was cut to this
+        size_t size = strcspn(at, "/");
+        snprintf(name, sizeof(name), "%.*s", (int)size, at);
+        at += size;
+        errno = EXDEV;
+        int inner =
+            strcmp(name, "..") != 0 ? open_entry(fd, name, is_directory || *at != '\0') : -1;
+        int code = errno;
+        close(fd);
+        errno = code;
+        fd = inner;
+    }
+    return fd;
+}
+
+int contain_open_source(const struct contain_mount *mount)
+{
+    int fd = mount->base[0] == '\0' ? open(mount->source, O_PATH | O_CLOEXEC)
+                                    : contain_place_beneath(mount->base, mount->source, true);
+    if (fd < 0)
+        contain_fail("Failed to open the volume", mount->source);
+    return fd;
+}
+
+// ---- trees ----
+
+// The file is in its own ramfs. The kernel clones only attached mounts, so the ramfs is mounted
+// over the sandbox for a moment, in our own namespace.
+int contain_make_secret(const struct contain_mount *mount, uid_t uid, gid_t gid, const void *data,
+                        size_t size)
 {
     int context = (int)syscall(SYS_fsopen, "ramfs", FSOPEN_CLOEXEC);
     int place = open(mount->sandbox, O_PATH | O_DIRECTORY | O_CLOEXEC);
@@ -104,23 +137,7 @@ static int make_secret(const struct contain_mount *mount, uid_t uid, gid_t gid, 
     return tree;
 }
 
-void contain_put_secret(const struct contain_mount *mount, uid_t uid, gid_t gid, const void *data,
-                        size_t size)
-{
-    int target = open_target(mount, false);
-    int tree = make_secret(mount, uid, gid, data, size);
-    struct mount_attr read_only = {.attr_set = MOUNT_ATTR_RDONLY};
-    if (mount->is_read_only &&
-        syscall(SYS_mount_setattr, tree, "", AT_EMPTY_PATH, &read_only, sizeof(read_only)) < 0)
-        contain_fail("Failed to make the volume read-only", mount->target);
-    if (syscall(SYS_move_mount, tree, "", target, "",
-                MOVE_MOUNT_F_EMPTY_PATH | MOVE_MOUNT_T_EMPTY_PATH) < 0)
-        contain_fail("Failed to mount the volume at", mount->target);
-    close(tree);
-    close(target);
-}
-
-static int copy_mounts(int source, const char *name)
+int contain_copy_mounts(int source, const char *name)
 {
     int tree = (int)syscall(SYS_open_tree, source, "",
                             OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_EMPTY_PATH | AT_RECURSIVE);
@@ -129,13 +146,16 @@ static int copy_mounts(int source, const char *name)
     return tree;
 }
 
-// Attaches a cloned mount tree at `target`, and closes it.
-static void put_mounts(int tree, int target, bool is_read_only, const char *name)
+void contain_make_read_only(int tree, const char *name)
 {
     struct mount_attr read_only = {.attr_set = MOUNT_ATTR_RDONLY};
-    if (is_read_only && syscall(SYS_mount_setattr, tree, "", AT_EMPTY_PATH | AT_RECURSIVE,
-                                &read_only, sizeof(read_only)) < 0)
+    if (syscall(SYS_mount_setattr, tree, "", AT_EMPTY_PATH | AT_RECURSIVE, &read_only,
+                sizeof(read_only)) < 0)
         contain_fail("Failed to make read-only", name);
+}
+
+void contain_put_mounts(int tree, int target, const char *name)
+{
     if (syscall(SYS_move_mount, tree, "", target, "",
                 MOVE_MOUNT_F_EMPTY_PATH | MOVE_MOUNT_T_EMPTY_PATH) < 0)
         contain_fail("Failed to mount", name);
@@ -144,12 +164,15 @@ static void put_mounts(int tree, int target, bool is_read_only, const char *name
 
 void contain_bind_place(int source, int target, bool is_read_only, const char *name)
 {
-    put_mounts(copy_mounts(source, name), target, is_read_only, name);
+    int tree = contain_copy_mounts(source, name);
+    if (is_read_only)
+        contain_make_read_only(tree, name);
+    contain_put_mounts(tree, target, name);
 }
 
 // Clones the mounts in the outer namespace. That clone is a peer of the original, so mounts
 // propagate both ways; in our namespace they only propagate inward.
-static int copy_outer_mounts(const char *source)
+int contain_copy_outer_mounts(const char *source)
 {
     int own = open("/proc/self/ns/mnt", O_RDONLY | O_CLOEXEC);
     if (own < 0 || setns(outer_mounts, CLONE_NEWNS) < 0)
@@ -157,29 +180,10 @@ static int copy_outer_mounts(const char *source)
     int place = open(source, O_PATH | O_CLOEXEC);
     if (place < 0)
         contain_fail("Failed to open the volume", source);
-    int tree = copy_mounts(place, source);
+    int tree = contain_copy_mounts(place, source);
     close(place);
     if (setns(own, CLONE_NEWNS) < 0)
         contain_fail("Failed to return to the container's mounts", NULL);
     close(own);
     return tree;
-}
-
-static bool is_directory(int fd)
-{
-    struct stat there;
-    return fstat(fd, &there) == 0 && S_ISDIR(there.st_mode);
-}
-
-void contain_bind(const struct contain_mount *mount)
-{
-    int source = open_place(mount->base, mount->source);
-    if (source < 0)
-        contain_fail("Failed to open the volume", mount->source);
-    int target = open_target(mount, is_directory(source));
-    int tree =
-        mount->is_shared ? copy_outer_mounts(mount->source) : copy_mounts(source, mount->source);
-    put_mounts(tree, target, mount->is_read_only, mount->target);
-    close(target);
-    close(source);
 }

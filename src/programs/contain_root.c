@@ -253,21 +253,12 @@ static void guard_machine(int root)
     close(null);
 }
 
-void contain_enter_root(int root, const char *sandbox, const char *sandbox_directory,
-                        const int names[CONTAIN_NAMES])
+void contain_enter_root(int root)
 {
-    int source = open(sandbox, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    if (source < 0)
-        contain_fail("Failed to open the sandbox", sandbox);
-    int target = contain_place(root, sandbox_directory, true);
-    contain_bind_place(source, target, false, sandbox_directory);
-    close(target);
-    close(source);
     mount_on(root, "proc", "proc", MS_NOSUID | MS_NODEV | MS_NOEXEC, NULL);
     mount_on(root, "sys", "sysfs", MS_RDONLY | MS_NOSUID | MS_NODEV | MS_NOEXEC, NULL);
     make_devices(root);
     guard_machine(root);
-    contain_show_names(root, names);
     if (fchdir(root) < 0 || syscall(SYS_pivot_root, ".", ".") < 0 || umount2(".", MNT_DETACH) < 0 ||
         chdir("/") < 0)
         contain_fail("Failed to make the image the container's root", NULL);

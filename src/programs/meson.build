@@ -92,7 +92,7 @@ if not import('fs').exists('/usr/lib' / musl / 'libc.a')
 endif
 containerizer_row = {
   'sources': files('mesos_containerizer.c', 'supervise.c', 'contain_copy.c', 'contain_mount.c', 'contain_network.c',
-    'contain_root.c', 'contain_space.c', 'contain_user.c') + order_source,
+    'contain_root.c', 'contain_space.c', 'contain_user.c', 'contain_volumes.c') + order_source,
   'dependencies': [declare_dependency(include_directories: inc)],
   'c_args': ['-isystem', '/usr/include' / musl, '-fno-sanitize=all'],
   'link_args': ['-static', '-nostdlib', '/usr/lib' / musl / 'crt1.o', '/usr/lib' / musl / 'libc.a', '-lgcc'],

@@ -74,7 +74,6 @@ struct plan {
     bool is_file_outside;
     int file_fd; // the host's file, with is_file_outside
     bool has_names;
-    int names[CONTAIN_NAMES]; // -1: the host's files
     bool is_supervised;
     struct supervision supervision;
     const char *filter; // the seccomp filter, or NULL
@@ -125,16 +124,6 @@ static void write_file(const char *file, const char *text)
     if (write(fd, text, strlen(text)) < 0)
         contain_fail("Failed to write", file);
     close(fd);
-}
-
-static void set_rlimit(const struct order_record *record)
-{
-    struct rlimit limit = {
-        .rlim_cur = (rlim_t)number_of(record, 1),
-        .rlim_max = (rlim_t)number_of(record, 2),
-    };
-    if (setrlimit((int)number_of(record, 0), &limit) < 0)
-        contain_fail("Failed to set a resource limit", NULL);
 }
 
 // This and the functions like it return false for a record that is not theirs.
@@ -213,7 +202,7 @@ static bool take_root_record(struct plan *plan, const struct order_record *recor
     case ORDER_ROOT:
         separate_mounts(plan);
         plan->root.place = record->data;
-        plan->root_fd = plan->mount.root = contain_make_root(&plan->root);
+        plan->root_fd = contain_make_root(&plan->root);
         return true;
     case ORDER_ROOT_SANDBOX:
         plan->root_sandbox = record->data;
@@ -247,10 +236,14 @@ static bool take_mount_record(struct plan *plan, const struct order_record *reco
         plan->mount.target = record->data;
         return true;
     case ORDER_MOUNT:
+        if ((number_of(record, 0) & ORDER_MOUNT_LINKED) != 0) {
+            close(contain_open_source(&plan->mount));
+            return true;
+        }
         separate_mounts(plan);
         plan->mount.is_read_only = (number_of(record, 0) & ORDER_MOUNT_READ_ONLY) != 0;
         plan->mount.is_shared = (number_of(record, 0) & ORDER_MOUNT_SHARED) != 0;
-        contain_bind(&plan->mount);
+        contain_add_volume(&plan->mount, -1);
         return true;
     case ORDER_SECRET_OWNER:
         plan->mount.is_read_only = number_of(record, 0) != 0;
@@ -259,8 +252,10 @@ static bool take_mount_record(struct plan *plan, const struct order_record *reco
         return true;
     case ORDER_SECRET:
         separate_mounts(plan);
-        contain_put_secret(&plan->mount, plan->secret_uid, plan->secret_gid, record->data,
-                           record->size);
+        plan->mount.is_shared = false;
+        contain_add_volume(&plan->mount,
+                           contain_make_secret(&plan->mount, plan->secret_uid, plan->secret_gid,
+                                               record->data, record->size));
         return true;
     default:
         return false;
@@ -291,7 +286,7 @@ static bool take_space_record(struct plan *plan, const struct order_record *reco
         contain_set_hostname(record->data);
         return true;
     case ORDER_NAMES:
-        contain_take_names(record->data, plan->names);
+        contain_add_names(record->data);
         plan->has_names = true;
         return true;
     case ORDER_IPC:
@@ -312,13 +307,14 @@ static bool take_space_record(struct plan *plan, const struct order_record *reco
         return true;
     case ORDER_DEVICE_PATH:
     case ORDER_DEVICE:
-        return true; // handled later, by make_devices
+    case ORDER_RLIMIT:
+        return true; // handled later, by make_devices and set_rlimits
     default:
         return false;
     }
 }
 
-// Cgroups, limits, networks and mounts are acted on as they are met; the rest is collected.
+// Cgroups, networks and images are acted on as they are met; the rest is collected.
 static void take_record(struct plan *plan, const struct order_record *record)
 {
     switch (record->tag) {
@@ -336,9 +332,6 @@ static void take_record(struct plan *plan, const struct order_record *record)
         return;
     case ORDER_CGROUP:
         write_file(record->data, "0"); // enters the cgroup
-        return;
-    case ORDER_RLIMIT:
-        set_rlimit(record);
         return;
     case ORDER_PRCTL:
         if (prctl((int)number_of(record, 0), number_of(record, 1), 0, 0, 0) < 0)
@@ -434,16 +427,17 @@ static void enter_directory(const struct plan *plan)
 
 static void enter_root(struct plan *plan)
 {
-    if (plan->root_fd < 0 && plan->has_names) {
+    if (plan->has_names)
         separate_mounts(plan);
-        contain_show_names(-1, plan->names);
-    }
+    else if (plan->root_fd >= 0)
+        contain_add_names(NULL);
+    contain_fill_sandbox(plan->mount.sandbox, plan->root_sandbox);
     if (plan->root_fd < 0)
         return;
     plan->file_fd = plan->is_file_outside ? open(plan->file, O_PATH | O_CLOEXEC) : -1;
     if (plan->is_file_outside && plan->file_fd < 0)
         contain_fail("Failed to open", plan->file);
-    contain_enter_root(plan->root_fd, plan->mount.sandbox, plan->root_sandbox, plan->names);
+    contain_enter_root(plan->root_fd);
 }
 
 // Enters the root, and mounts /proc and /dev/shm for the namespaces. An image has its own /proc.
@@ -473,6 +467,22 @@ static void make_devices(struct order_reader reader)
                                 (mode_t)number_of(&record, 2));
 }
 
+// Runs after the mounts, which need a descriptor each.
+static void set_rlimits(struct order_reader reader)
+{
+    struct order_record record;
+    while (order_next(&reader, &record) > 0) {
+        if (record.tag != ORDER_RLIMIT)
+            continue;
+        struct rlimit limit = {
+            .rlim_cur = (rlim_t)number_of(&record, 1),
+            .rlim_max = (rlim_t)number_of(&record, 2),
+        };
+        if (setrlimit((int)number_of(&record, 0), &limit) < 0)
+            contain_fail("Failed to set a resource limit", NULL);
+    }
+}
+
 int main(void)
 {
     if (fcntl(ORDER_FD, F_SETFD, FD_CLOEXEC) < 0 ||
@@ -488,8 +498,6 @@ int main(void)
     }
     struct plan plan = {
         .root_fd = -1,
-        .mount = {.root = -1},
-        .names = {-1, -1, -1},
         .shm = -1,
         .shm_size = -1,
     };
@@ -502,7 +510,9 @@ int main(void)
         fail_malformed();
     show_spaces(&plan);
     make_devices(start);
+    contain_show_volumes();
     enter_directory(&plan);
+    set_rlimits(start);
     umask(022);
     if (plan.is_supervised && plan.supervision.processes == NULL)
         begin_supervision(&plan);

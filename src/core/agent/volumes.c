@@ -18,6 +18,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "model/operation.h"
+#include "model/volume_path.h"
 #include "proto/checkpoint.pb-c.h"
 #include "wire/wire.h"
 
@@ -291,14 +292,15 @@ static void list_volumes(struct listing *l, Mesos__V1__Resource *const *resource
     const struct agent *agent = l->executor->framework->agent;
     for (size_t i = 0; i < count; i++) {
         const Mesos__V1__Resource__DiskInfo *disk = resources[i]->disk;
-        if (disk == NULL || disk->persistence == NULL || disk->volume == NULL ||
-            map_has(&l->places, disk->volume->container_path)) {
+        if (disk == NULL || disk->persistence == NULL || disk->volume == NULL)
             continue;
-        }
+        const char *target = volume_path_clean(l->arena, disk->volume->container_path);
+        if (map_has(&l->places, target))
+            continue;
         bool is_mount;
         struct container_volume volume = {
             .source = agent_volume_path(agent, resources[i], l->arena, &is_mount),
-            .target = arena_strdup(l->arena, disk->volume->container_path),
+            .target = target,
         };
         volume.resource = WIRE_COPY(l->arena, Mesos__V1__Resource, resources[i]);
         volume.is_read_only = disk->volume->mode == MESOS__V1__VOLUME__MODE__RO;

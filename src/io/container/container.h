@@ -58,14 +58,16 @@ enum container_mount_from {
     CONTAINER_MOUNT_HOST,   // `source` is an absolute path that exists
     CONTAINER_MOUNT_OWN,    // in its own sandbox; made as a directory if missing
     CONTAINER_MOUNT_PARENT, // the same, in the parent's sandbox
+    CONTAINER_MOUNT_KEPT,   // the same, in `volume`: a persistent volume of the parent's
 };
 struct container_mount {
     enum container_mount_from from;
+    const char *volume;
     const char *source;
     // A volume driver mounts this first, which gives `source` (isolators/docker_volume.c); or NULL.
     const Mesos__V1__Volume__Source__DockerVolume *docker;
-    const char *target; // relative to the sandbox (created), or absolute (must exist)
-    mode_t kind;        // the source's file type, such as S_IFDIR; 0: not known yet
+    const char *target; // relative to the sandbox, or absolute
+    mode_t kind;        // the file type of a host path, such as S_IFDIR; 0: not checked yet
     bool is_read_only;
     bool is_shared; // mounts made inside it also appear on the host
     bool is_link;   // a symbolic link instead of a mount
@@ -292,16 +294,14 @@ int container_open_sandbox(const struct container *container, bool makes, int *r
                            struct error *err);
 // Whether the path is relative and has no empty, "." or ".." part.
 bool container_is_inner_path(const char *path);
-// Refuses a volume's relative container path that leads out of the sandbox.
-int container_check_target(const char *target, struct error *err);
+// Cleans a volume's container path. Refuses one that is the root or the sandbox, or leads out of
+// the sandbox.
+int container_take_target(struct container *container, const char **target, struct error *err);
 // Makes the directories of `path`, including the last part if `whole`, without following links.
 // Returns the last one open, and the rest of the path in *ret_name. New directories get the owner
 // of `start_fd`.
 int container_make_way(int start_fd, const char *path, bool whole, int *ret_fd,
                        const char **ret_name, struct error *err);
-// Makes a mount point in the sandbox: a directory, or an empty file. An absolute target is left to
-// the helper.
-int container_make_point(int sandbox_fd, const char *target, bool is_directory, struct error *err);
 // Records how a nested container ended, for containerizer_nested_end.
 void container_note_end(struct container *container);
 // Drops those records when the outermost container is gone.

@@ -24,6 +24,7 @@
 #include "container/docker/engine.h"
 #include "container/order_write.h"
 #include "model/validate.h"
+#include "model/volume_path.h"
 
 enum {
     ID_SIZE_MAX = 250, // the id is a file name
@@ -225,12 +226,19 @@ bool container_is_inner_path(const char *path)
     }
 }
 
-int container_check_target(const char *target, struct error *err)
+int container_take_target(struct container *container, const char **target, struct error *err)
 {
-    if (target[0] == '/' || container_is_inner_path(target))
-        return 0;
-    return error_set(err, -EINVAL, "The container path '%s' of a volume leads out of the sandbox",
-                     target);
+    const char *clean = volume_path_clean(container->spec->arena, *target);
+    if (strcmp(clean, "/") == 0 || strcmp(clean, ".") == 0) {
+        return error_set(err, -EINVAL, "The container path '%s' of a volume would hide the %s",
+                         *target, clean[0] == '/' ? "root" : "sandbox");
+    }
+    if (clean[0] != '/' && !container_is_inner_path(clean)) {
+        return error_set(err, -EINVAL,
+                         "The container path '%s' of a volume leads out of the sandbox", *target);
+    }
+    *target = clean;
+    return 0;
 }
 
 bool container_is_nested_id(const char *id)

@@ -48,15 +48,15 @@ enum order_tag {
     ORDER_MOUNT_SOURCE,
     ORDER_MOUNT_SANDBOX,
     ORDER_MOUNT_TARGET,
-    // Number: enum order_mount_option, or-ed. Performs the mount, in a new mount namespace.
+    // Number: enum order_mount_option, or-ed. Adds the volume. All are mounted at the end, in a
+    // new mount namespace, and sorted (src/programs/contain_volumes.c).
     ORDER_MOUNT,
     ORDER_BOUNDING,  // number: capabilities as bits, as contain.h has them
     ORDER_EFFECTIVE, // number: the same
     // Three numbers for the next ORDER_SECRET: 1 if read-only, the owner's uid, the gid.
     ORDER_SECRET_OWNER,
     ORDER_SECRET, // bytes: the content of a file in memory, mounted like ORDER_MOUNT
-    // Texts: the members of struct contain_root (contain.h). ORDER_ROOT mounts the root; later
-    // mounts are made inside it.
+    // Texts: the members of struct contain_root (contain.h). ORDER_ROOT mounts the root.
     ORDER_ROOT_STORE,
     ORDER_ROOT_LAYERS,
     ORDER_ROOT_IMAGE,
@@ -92,6 +92,7 @@ enum order_tag {
 enum order_mount_option {
     ORDER_MOUNT_READ_ONLY = 1,
     ORDER_MOUNT_SHARED = 2, // mounts in it appear at its source as well
+    ORDER_MOUNT_LINKED = 4, // only create the source: the agent has made a link to it
 };
 
 enum order_uri_option {

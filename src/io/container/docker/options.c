@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "base/utf8.h"
 #include "container/process.h"
+#include "model/volume_path.h"
 #include "proto/network.pb-c.h"
 #include "wire/wire.h"
 
@@ -160,9 +161,27 @@ static void put_environment(struct words *w, const struct docker_options *o)
 
 // ---- volumes ----
 
+// Returns the host's path for a path in the sandbox. Persistent volumes are in the sandbox only
+// inside the container, so a path in one of them leads to its own directory.
+static const char *find_in_sandbox(const Meseta__DockerOrder *order, const char *path,
+                                   bool *is_read_only, struct arena *arena)
+{
+    const char *clean = volume_path_clean(arena, path);
+    const Meseta__DockerVolume *found = NULL;
+    for (size_t i = 0; i < order->n_volumes; i++)
+        if (volume_path_below(clean, order->volumes[i]->target) != NULL &&
+            (found == NULL || strlen(order->volumes[i]->target) > strlen(found->target)))
+            found = order->volumes[i];
+    if (found == NULL)
+        return arena_printf(arena, "%s/%s", order->sandbox, path);
+    *is_read_only |= found->is_read_only;
+    return arena_printf(arena, "%s%s", found->source, clean + strlen(found->target));
+}
+
 // Returns the volume's source as the engine needs it, or NULL with an error.
 static const char *find_source(const struct docker_options *o, const Mesos__V1__Volume *volume,
-                               const char **driver, struct arena *arena, struct error *err)
+                               const char **driver, bool *is_read_only, struct arena *arena,
+                               struct error *err)
 {
     const Mesos__V1__Volume__Source *source = volume->source;
     const char *path = volume->host_path;
@@ -186,7 +205,7 @@ static const char *find_source(const struct docker_options *o, const Mesos__V1__
             break;
         case MESOS__V1__VOLUME__SOURCE__TYPE__SANDBOX_PATH:
             if (source->sandbox_path->type != MESOS__V1__VOLUME__SOURCE__SANDBOX_PATH__TYPE__PARENT)
-                return arena_printf(arena, "%s/%s", o->order->sandbox, source->sandbox_path->path);
+                return find_in_sandbox(o->order, source->sandbox_path->path, is_read_only, arena);
             // fall through
         default:
             error_set(
@@ -204,7 +223,7 @@ static const char *find_source(const struct docker_options *o, const Mesos__V1__
     }
     // With a volume driver, a relative path is the volume's name.
     bool is_inner = path[0] != '/' && o->container->docker->volume_driver == NULL;
-    return is_inner ? arena_printf(arena, "%s/%s", o->order->sandbox, path) : path;
+    return is_inner ? find_in_sandbox(o->order, path, is_read_only, arena) : path;
 }
 
 // Appends a field to the value of `--mount`, which is a line of CSV.
@@ -253,11 +272,11 @@ static int put_volumes(struct words *w, const struct docker_options *o, struct e
                                  : arena_printf(w->arena, "%s/%s", inside, volume->container_path);
         if (put_mount(w, volume, target))
             continue;
-        const char *source = find_source(o, volume, &driver, w->arena, err);
+        bool is_read_only = volume->mode == MESOS__V1__VOLUME__MODE__RO;
+        const char *source = find_source(o, volume, &driver, &is_read_only, w->arena, err);
         if (source == NULL)
             return -EINVAL;
-        PUT_OPTION(w, "-v", "%s:%s:%s", source, target,
-                   volume->mode == MESOS__V1__VOLUME__MODE__RO ? "ro" : "rw");
+        PUT_OPTION(w, "-v", "%s:%s:%s", source, target, is_read_only ? "ro" : "rw");
     }
     PUT_OPTION(w, "-v", "%s:%s", o->order->sandbox, inside);
     for (size_t i = 0; i < o->order->n_volumes; i++) {

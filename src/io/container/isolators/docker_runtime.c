@@ -15,6 +15,7 @@
 #include "container/isolators/isolator.h"
 #include "container/order_write.h"
 #include "model/image_runtime.h"
+#include "model/volume_path.h"
 #include "net/tls.h"
 #include "wire/wire.h"
 
@@ -117,7 +118,8 @@ static int enter(struct container *container, struct buf *order, struct error *e
     container_put_image(container, image, order);
     order_put_text(order, ORDER_ROOT_BASE, images_base(owner->images));
     order_put_text(order, ORDER_MOUNT_SANDBOX, spec->sandbox);
-    order_put_text(order, ORDER_ROOT_SANDBOX, sandbox);
+    order_put_text(order, ORDER_ROOT_SANDBOX,
+                   volume_path_clean(spec->arena, arena_printf(spec->arena, "/%s", sandbox)));
     order_put_text(order, ORDER_ROOT, place);
     if (text_is_equal(variables_get(spec->environment, TLS_EXECUTOR_PREFIX "SSL_ENABLED"), "true"))
         show_authorities(container, order);

@@ -4,9 +4,10 @@
 // Without --isolation=filesystem/linux, host paths are refused, and a writable path of the parent's
 // becomes a link. Read-only persistent volumes are mounted here too.
 //
-// This file makes the sources and mount points before the process starts; places.c checks host
-// paths. The helper (src/programs/contain_mount.c) mounts them in a mount namespace that ends with
-// the container. Nested containers and sessions start from that namespace.
+// This file checks the request and makes sources in the parent's sandbox; places.c checks host
+// paths. The helper (src/programs/contain_volumes.c) makes the other sources and the mount points,
+// and mounts in a namespace that ends with the container. Nested containers and sessions start from
+// that namespace.
 //
 // Users own their sandboxes, so paths in them are opened without following links. A persistent
 // volume is a link too; it is recognized by its name, not by reading the link.
@@ -25,6 +26,7 @@
 #include "container/order_write.h"
 #include "container/places.h"
 #include "container/volume_gids.h"
+#include "model/volume_path.h"
 
 #define SOURCE(name) MESOS__V1__VOLUME__SOURCE__TYPE__##name
 #define SANDBOX_PATH(name) MESOS__V1__VOLUME__SOURCE__SANDBOX_PATH__TYPE__##name
@@ -57,24 +59,57 @@ static bool is_bidirectional(const Mesos__V1__Volume *volume)
            propagation->mode == MESOS__V1__MOUNT_PROPAGATION__MODE__BIDIRECTIONAL;
 }
 
+// Returns the path of the volume's source in the container's own sandbox, or NULL.
+static const char *find_own_source(const Mesos__V1__Volume *volume)
+{
+    const Mesos__V1__Volume__Source__SandboxPath *path =
+        volume->source != NULL ? volume->source->sandbox_path : NULL;
+    if (volume->host_path != NULL)
+        return volume->host_path[0] != '/' ? volume->host_path : NULL;
+    return path != NULL && path->type == SANDBOX_PATH(SELF) ? path->path : NULL;
+}
+
+// Whether another volume lies inside the one at `target`, or shows some of it elsewhere. Then that
+// one cannot be a link, because no link in a sandbox is followed.
+static bool is_entered(const struct container *container, const char *target)
+{
+    const Mesos__V1__ContainerInfo *info = container->spec->info;
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    for (size_t i = 0; info != NULL && i < info->n_volumes; i++) {
+        const char *path = volume_path_clean(arena, info->volumes[i]->container_path);
+        const char *source = find_own_source(info->volumes[i]);
+        if ((strcmp(path, target) != 0 && volume_path_below(path, target) != NULL) ||
+            (source != NULL && volume_path_below(volume_path_clean(arena, source), target) != NULL))
+            return true;
+    }
+    return false;
+}
+
 static int add_volume(struct container *container, const Mesos__V1__Volume *volume,
                       enum container_mount_from from, const char *source, struct error *err)
 {
-    bool is_read_only = volume->mode == MESOS__V1__VOLUME__MODE__RO;
-    const struct container_mount mount = {
+    struct container_mount mount = {
         .from = from,
         .source = source,
         .target = volume->container_path,
-        .is_read_only = is_read_only,
+        .is_read_only = volume->mode == MESOS__V1__VOLUME__MODE__RO,
         .is_shared = is_bidirectional(volume),
-        .is_link = from == CONTAINER_MOUNT_PARENT && !is_read_only && !mounts_all(container),
     };
-    if (from != CONTAINER_MOUNT_HOST && !container_is_inner_path(source)) {
-        return error_set(err, -EINVAL, "The source '%s' of a volume leads out of the sandbox",
-                         source);
+    if (from != CONTAINER_MOUNT_HOST) {
+        mount.source = volume_path_clean(container->spec->arena, source);
+        if (strcmp(mount.source, ".") != 0 && !container_is_inner_path(mount.source)) {
+            return error_set(err, -EINVAL, "The source '%s' of a volume leads out of the sandbox",
+                             source);
+        }
     }
-    int code = container_check_target(mount.target, err);
-    return code < 0 ? code : add_mount(container, &mount, err);
+    int code = container_take_target(container, &mount.target, err);
+    if (code < 0)
+        return code;
+    // Inside an image, a link to the host's path would lead nowhere.
+    mount.is_link = from == CONTAINER_MOUNT_PARENT && !mount.is_read_only &&
+                    !mounts_all(container) && container_wants_image(container) == NULL &&
+                    !is_entered(container, mount.target);
+    return add_mount(container, &mount, err);
 }
 
 static int read_host_path(struct container *container, const Mesos__V1__Volume *volume,
@@ -189,127 +224,72 @@ static int check(struct container *container, struct error *err)
             .kind = S_IFDIR,
             .is_read_only = spec->volumes[i].is_read_only,
         };
-        // Inside an image, a link to the host's path would lead nowhere.
-        if (spec->volumes[i].is_read_only || container_wants_image(container) != NULL)
+        if (mount.is_read_only || container_wants_image(container) != NULL ||
+            is_entered(container, mount.target))
             code = add_mount(container, &mount, err);
     }
     return code;
 }
 
-// ---- sources and mount points ----
+// ---- sources in the parent's sandbox ----
 
-// Returns the source of the parent's persistent volume at `path` in its sandbox, or NULL.
-static const char *find_parents_volume(const struct container *container, const char *path)
+// If the source is in a persistent volume of the parent's, takes it from that volume's directory.
+static void find_parents_volume(struct container *container, struct container_mount *mount)
 {
-    const struct container *parent = container->parent;
-    for (size_t i = 0; parent != NULL && i < parent->spec->volume_count; i++)
-        if (strcmp(parent->spec->volumes[i].target, path) == 0)
-            return parent->spec->volumes[i].source;
-    return NULL;
+    const struct container_spec *parent = container->parent->spec;
+    const char *path = mount->source;
+    size_t longest = 0;
+    for (size_t i = 0; i < parent->volume_count; i++) {
+        const char *rest = volume_path_below(path, parent->volumes[i].target);
+        if (rest == NULL || strlen(parent->volumes[i].target) < longest)
+            continue;
+        longest = strlen(parent->volumes[i].target);
+        mount->from = CONTAINER_MOUNT_KEPT;
+        // The dot lets the directory itself be a link, as a disk's root may be.
+        mount->volume = arena_printf(container->spec->arena, "%s/.", parent->volumes[i].source);
+        mount->source = rest;
+    }
 }
 
-// Finds the source's file type, and creates it as a directory if it is missing.
-static int prepare_beneath(int base_fd, struct container_mount *mount, uid_t uid, gid_t gid,
-                           struct error *err)
+// Creates the source as a directory if it is missing. The container's user may write to a directory
+// through a shared group.
+static int prepare_source(struct container *container, const struct container_mount *mount,
+                          struct error *err)
 {
     const char *path = mount->source;
-    struct stat there;
-    if (fstatat(base_fd, path, &there, AT_SYMLINK_NOFOLLOW) < 0) {
-        AUTO_CLOSE int fd = -1;
-        const char *name;
-        int code = container_make_way(base_fd, path, true, &fd, &name, err);
-        if (code < 0) {
-            return error_wrap(err, code, "Failed to create the directory '%s' in the sandbox",
-                              path);
-        }
-        if (fchown(fd, uid, gid) < 0 || fstat(fd, &there) < 0)
-            return error_errno(err, -errno, "Failed to change the owner of '%s'", path);
-    }
-    mount->kind = there.st_mode & S_IFMT;
-    return 0;
-}
-
-// Lets the container's user write to a directory of the parent's, through a shared group.
-static int share(struct container *container, int parent_fd, const char *path, struct error *err)
-{
-    AUTO_CLOSE int fd =
-        openat(parent_fd, path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC | O_NONBLOCK);
+    AUTO_CLOSE int sandbox_fd = -1;
+    AUTO_CLOSE int outer_fd = -1;
+    AUTO_CLOSE int fd = -1;
+    const char *name, *none;
+    int code = container_open_sandbox(container->parent, false, &sandbox_fd, err);
+    if (code < 0 || strcmp(path, ".") == 0)
+        return code;
+    code = container_make_way(sandbox_fd, path, false, &outer_fd, &name, err);
+    if (code == 0)
+        code = container_make_way(outer_fd, name, true, &fd, &none, err);
+    if (code < 0 && outer_fd >= 0 && faccessat(outer_fd, name, F_OK, AT_SYMLINK_NOFOLLOW) == 0)
+        return 0; // it is no directory
+    if (code < 0 && mount->is_link && faccessat(sandbox_fd, path, F_OK, 0) == 0)
+        return 0; // a link may lead through other links
+    if (code < 0)
+        return error_wrap(err, code, "Failed to create the directory '%s' in the sandbox", path);
     AUTO_FREE char *whole = mem_printf("%s/%s", container->parent->spec->sandbox, path);
     gid_t gid = 0;
-    int code = fd < 0 ? 0 : volume_gids_join(container, whole, &gid, err);
+    code = volume_gids_join(container, whole, &gid, err);
     return code < 0 || gid == 0 ? code : volume_gids_give(fd, whole, gid, err);
 }
 
-static int prepare_source(struct container *container, int sandbox_fd,
-                          struct container_mount *mount, struct error *err)
-{
-    struct stat there;
-    uid_t uid = container->user != NULL ? container->user->uid : geteuid();
-    gid_t gid = container->user != NULL ? container->user->gid : getegid();
-    if (mount->from == CONTAINER_MOUNT_OWN)
-        return prepare_beneath(sandbox_fd, mount, uid, gid, err);
-    if (mount->from == CONTAINER_MOUNT_PARENT) {
-        const char *volume = find_parents_volume(container, mount->source);
-        if (volume == NULL) {
-            AUTO_CLOSE int fd = -1;
-            int code = container_open_sandbox(container->parent, false, &fd, err);
-            if (code < 0)
-                return code;
-            if (fstat(fd, &there) < 0)
-                return error_errno(err, -errno, "Failed to look at the sandbox");
-            code = prepare_beneath(fd, mount, there.st_uid, there.st_gid, err);
-            return code < 0 ? code : share(container, fd, mount->source, err);
-        }
-        mount->from = CONTAINER_MOUNT_HOST;
-        mount->kind = S_IFDIR;
-        mount->source = arena_strdup(container->spec->arena, volume); // the list may change
-    }
-    return 0;
-}
-
-int container_make_point(int sandbox_fd, const char *target, bool is_directory, struct error *err)
+static int make_link(struct container *container, int sandbox_fd, const char *source,
+                     const char *target, struct error *err)
 {
     AUTO_CLOSE int fd = -1;
     const char *name;
-    if (target[0] == '/')
-        return 0;
-    int code = container_make_way(sandbox_fd, target, is_directory, &fd, &name, err);
-    if (code == 0 && !is_directory) {
-        AUTO_CLOSE int file =
-            openat(fd, name, O_WRONLY | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC, 0644);
-        code = file < 0 ? error_errno(err, -errno, "Failed to create '%s'", name) : 0;
-    }
-    return code < 0 ? error_wrap(err, code, "Failed to create the mount point at '%s'", target) : 0;
-}
-
-static int make_link(struct container *container, int sandbox_fd,
-                     const struct container_mount *link, struct error *err)
-{
-    AUTO_CLOSE int parent_fd = -1;
-    const char *name;
-    int code = container_open_sandbox(container->parent, false, &parent_fd, err);
+    int code = container_make_way(sandbox_fd, target, false, &fd, &name, err);
     if (code < 0)
-        return code;
-    // Follow links here: the source may be a persistent volume, which the agent has linked.
-    if (faccessat(parent_fd, link->source, F_OK, 0) < 0) {
-        AUTO_CLOSE int made_fd = -1;
-        code = container_make_way(parent_fd, link->source, true, &made_fd, &name, err);
-        if (code < 0) {
-            return error_wrap(err, code, "Failed to create the directory '%s' in the sandbox",
-                              link->source);
-        }
-    }
-    AUTO_CLOSE int fd = -1;
-    if ((code = share(container, parent_fd, link->source, err)) < 0)
-        return code;
-    code = container_make_way(sandbox_fd, link->target, false, &fd, &name, err);
-    if (code < 0)
-        return error_wrap(err, code, "Failed to prepare the mount point '%s'", link->target);
-    AUTO_FREE char *target = mem_printf("%s/%s", container->parent->spec->sandbox, link->source);
-    if (symlinkat(target, fd, name) < 0) {
-        return error_errno(err, -errno, "Failed to create the symlink '%s' -> '%s'", link->target,
-                           target);
-    }
+        return error_wrap(err, code, "Failed to prepare the mount point '%s'", target);
+    AUTO_FREE char *whole = mem_printf("%s/%s", container->parent->spec->sandbox, source);
+    if (symlinkat(whole, fd, name) < 0)
+        return error_errno(err, -errno, "Failed to create the symlink '%s' -> '%s'", target, whole);
     return 0;
 }
 
@@ -318,16 +298,19 @@ static int prepare(struct container *container, int sandbox_fd, struct error *er
     int code = 0;
     for (size_t i = 0; code == 0 && i < container->mount_count; i++) {
         struct container_mount *mount = &container->mounts[i];
-        if (mount->is_link) {
-            code = make_link(container, sandbox_fd, mount, err);
+        const char *source = mount->source;
+        if (mount->from != CONTAINER_MOUNT_PARENT)
             continue;
-        }
-        code = prepare_source(container, sandbox_fd, mount, err);
-        if (code == 0)
-            code = container_make_point(sandbox_fd, mount->target, mount->kind == S_IFDIR, err);
+        find_parents_volume(container, mount);
+        if (mount->from == CONTAINER_MOUNT_PARENT)
+            code = prepare_source(container, mount, err);
+        if (code == 0 && mount->is_link)
+            code = make_link(container, sandbox_fd, source, mount->target, err);
     }
     return code;
 }
+
+// ---- the isolator ----
 
 static int arrange(struct container *container, struct error *err)
 {
@@ -348,9 +331,11 @@ static int enter(struct container *container, struct buf *order, struct error *e
     for (size_t i = 0; i < container->mount_count; i++) {
         const struct container_mount *mount = &container->mounts[i];
         const char *base = "";
-        if (mount->is_link)
+        if (mount->is_link && mount->from != CONTAINER_MOUNT_KEPT)
             continue;
-        if (mount->from == CONTAINER_MOUNT_OWN) {
+        if (mount->from == CONTAINER_MOUNT_KEPT) {
+            base = mount->volume;
+        } else if (mount->from == CONTAINER_MOUNT_OWN) {
             base = container->spec->sandbox;
         } else if (mount->from == CONTAINER_MOUNT_PARENT) {
             CHECK(parent != NULL);
@@ -358,7 +343,8 @@ static int enter(struct container *container, struct buf *order, struct error *e
         }
         order_put_mount(order, base, mount->source, container->spec->sandbox, mount->target,
                         (mount->is_read_only ? ORDER_MOUNT_READ_ONLY : 0) |
-                            (mount->is_shared ? ORDER_MOUNT_SHARED : 0));
+                            (mount->is_shared ? ORDER_MOUNT_SHARED : 0) |
+                            (mount->is_link ? ORDER_MOUNT_LINKED : 0));
     }
     return 0;
 }

@@ -16,7 +16,7 @@ static int check(struct container *container, struct error *err)
     int r = 0;
     for (size_t i = 0; info != NULL && i < info->n_volumes && r == 0; i++) {
         const Mesos__V1__Volume *volume = info->volumes[i];
-        const struct container_image image = {
+        struct container_image image = {
             .wanted = volume->image,
             .target = volume->container_path,
             .is_read_only = volume->mode == MESOS__V1__VOLUME__MODE__RO,
@@ -25,19 +25,10 @@ static int check(struct container *container, struct error *err)
             continue;
         if (geteuid() != 0)
             return error_set(err, -EPERM, "Volumes of images need an agent of root");
-        r = container_check_target(image.target, err);
+        r = container_take_target(container, &image.target, err);
         if (r == 0)
             r = container_add_image(container, &image, err);
     }
-    return r;
-}
-
-static int prepare(struct container *container, int sandbox_fd, struct error *err)
-{
-    int r = 0;
-    for (size_t i = 0; i < container->image_count && r == 0; i++)
-        if (container->images[i].target != NULL)
-            r = container_make_point(sandbox_fd, container->images[i].target, true, err);
     return r;
 }
 
@@ -63,6 +54,5 @@ const struct isolator isolator_volume_image = {
     .name = "volume/image",
     .is_given = true,
     .check = check,
-    .prepare = prepare,
     .enter = enter,
 };

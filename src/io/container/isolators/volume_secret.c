@@ -18,7 +18,7 @@ static int add(struct container *container, const Mesos__V1__Volume *volume, str
         return error_set(err, -EINVAL, "SECRET volume is not supported for DEBUG containers");
     if (geteuid() != 0)
         return error_set(err, -EPERM, "SECRET volumes need an agent of root");
-    if (container_check_target(target, err) < 0)
+    if (container_take_target(container, &target, err) < 0)
         return -EINVAL;
     container->has_mounts = true;
     return container_add_secret(
@@ -39,15 +39,6 @@ static int check(struct container *container, struct error *err)
             source->type == MESOS__V1__VOLUME__SOURCE__TYPE__SECRET)
             r = add(container, info->volumes[i], err);
     }
-    return r;
-}
-
-static int prepare(struct container *container, int sandbox_fd, struct error *err)
-{
-    int r = 0;
-    for (size_t i = 0; i < container->secret_count && r == 0; i++)
-        if (container->secrets[i].target != NULL)
-            r = container_make_point(sandbox_fd, container->secrets[i].target, false, err);
     return r;
 }
 
@@ -72,6 +63,5 @@ static int enter(struct container *container, struct buf *order, struct error *e
 const struct isolator isolator_volume_secret = {
     .name = "volume/secret",
     .check = check,
-    .prepare = prepare,
     .enter = enter,
 };

@@ -1,0 +1,224 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The order of a container's mounts. Volumes of all kinds are in one list, with the sandbox and the
+// files of /etc. The list is sorted by depth, so a volume is mounted before those inside it. Of two
+// at the same path the later one is seen.
+//
+//   1. Each source is copied as the order names it, while no volume can hide it.
+//   2. The volumes in the sandbox are mounted there.
+//   3. Sources in the sandbox are copied. So they show the volumes of step 2.
+//   4. The caller enters the root, and mounts /proc, /sys and /dev.
+//   5. All other volumes are mounted.
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mount.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "contain.h"
+
+struct volume {
+    struct contain_mount mount;
+    int tree;          // -1: not copied yet, or mounted
+    struct stat shown; // of the tree's root
+    size_t number;     // in the order
+    bool is_special;   // the sandbox, or a file of /etc
+    const char *path;  // absolute, as the container sees it
+    size_t depth;
+    const struct volume *outer; // the nearest volume at or above `path`; or NULL
+    bool is_early;              // mounted in step 2
+    bool is_replaced;           // by a later one at the same path
+};
+
+static struct {
+    struct volume *all;
+    size_t count;
+    const char *sandbox; // on the host
+    bool has_image;
+} list;
+
+// ---- the list ----
+
+static void take_tree(struct volume *volume, int tree)
+{
+    const struct contain_mount *mount = &volume->mount;
+    if (tree < 0 && mount->is_shared) {
+        tree = contain_copy_outer_mounts(mount->source);
+    } else if (tree < 0) {
+        int source = contain_open_source(mount);
+        tree = contain_copy_mounts(source, mount->source);
+        close(source);
+    }
+    if (mount->is_read_only)
+        contain_make_read_only(tree, mount->target);
+    if (fstat(tree, &volume->shown) < 0)
+        contain_fail("Failed to look at the volume", mount->target);
+    volume->tree = tree;
+}
+
+static struct volume *add(const struct contain_mount *mount, bool is_special)
+{
+    struct volume *all = realloc(list.all, (list.count + 1) * sizeof(*all));
+    if (all == NULL)
+        contain_fail("Failed to note the volume", mount->target);
+    list.all = all;
+    all[list.count] = (struct volume){
+        .mount = *mount, .tree = -1, .number = list.count, .is_special = is_special};
+    return &all[list.count++];
+}
+
+void contain_add_volume(const struct contain_mount *mount, int tree)
+{
+    struct volume *volume = add(mount, false);
+    if (tree >= 0 || strcmp(mount->base, mount->sandbox) != 0)
+        take_tree(volume, tree);
+}
+
+void contain_add_name(const char *target, int tree)
+{
+    take_tree(add(&(struct contain_mount){.target = target}, true), tree);
+}
+
+// Returns the rest of `path` below `outer`: "" if they are equal, NULL if it is not below.
+static const char *below(const char *path, const char *outer)
+{
+    size_t size = strlen(outer);
+    if (strncmp(path, outer, size) != 0 || (path[size] != '\0' && path[size] != '/'))
+        return NULL;
+    return path + size + (path[size] == '/');
+}
+
+static int compare(const void *one, const void *other)
+{
+    const struct volume *a = one, *b = other;
+    if (a->depth != b->depth)
+        return a->depth < b->depth ? -1 : 1;
+    if (a->is_special != b->is_special)
+        return a->is_special ? -1 : 1;
+    return a->number < b->number ? -1 : 1;
+}
+
+static void sort(const char *inside)
+{
+    for (struct volume *volume = list.all; volume < list.all + list.count; volume++) {
+        const char *target = volume->mount.target;
+        char *path = NULL;
+        if (target[0] != '/' && asprintf(&path, "%s/%s", inside, target) < 0)
+            contain_fail("Failed to note the volume", target);
+        volume->path = path != NULL ? path : target;
+        for (const char *at = volume->path; *at != '\0'; at++)
+            volume->depth += *at == '/';
+    }
+    qsort(list.all, list.count, sizeof(list.all[0]), compare);
+    for (struct volume *volume = list.all; volume < list.all + list.count; volume++) {
+        for (struct volume *outer = list.all; outer < volume; outer++) {
+            const char *rest = below(volume->path, outer->path);
+            volume->outer = rest != NULL ? outer : volume->outer;
+            outer->is_replaced |= rest != NULL && rest[0] == '\0';
+        }
+    }
+}
+
+// ---- mounting ----
+
+static void attach(struct volume *volume, int point)
+{
+    if (point < 0)
+        contain_fail("Failed to create the mount point", volume->mount.target);
+    contain_put_mounts(volume->tree, point, volume->mount.target);
+    volume->tree = -1;
+    close(point);
+}
+
+void contain_fill_sandbox(const char *sandbox, const char *inside)
+{
+    list.sandbox = sandbox;
+    list.has_image = inside != NULL;
+    if (list.has_image)
+        add(&(struct contain_mount){.base = sandbox, .source = ".", .target = inside}, true);
+    if (list.count == 0)
+        return;
+    const char *seen = list.has_image ? inside : sandbox;
+    bool has_shared = false;
+    sort(seen);
+    for (struct volume *volume = list.all; volume < list.all + list.count; volume++) {
+        const struct volume *outer = volume->outer;
+        const char *rest = seen != NULL ? below(volume->path, seen) : NULL;
+        // A volume inside one of step 5 has to wait for that.
+        volume->is_early = rest != NULL && rest[0] != '\0' && volume->tree >= 0 &&
+                           strstr(volume->path, "/../") == NULL &&
+                           (outer == NULL || outer->is_early || outer->is_special);
+        if (volume->is_early)
+            attach(volume, contain_place_beneath(sandbox, rest, S_ISDIR(volume->shown.st_mode)));
+        has_shared |= volume->is_early && volume->mount.is_shared;
+    }
+    for (struct volume *volume = list.all; volume < list.all + list.count; volume++)
+        if (!volume->is_early && volume->tree < 0)
+            take_tree(volume, -1);
+    // Leaving the host's root unmounts all of step 2 there, which must not reach the host.
+    if (has_shared && list.has_image && mount(NULL, "/", NULL, MS_SLAVE | MS_REC, NULL) < 0)
+        contain_fail("Failed to keep mounts to the container", NULL);
+}
+
+// In the host's file system a mount point is created only in the sandbox or in another volume.
+static void attach_on_host(struct volume *volume)
+{
+    const char *target = volume->mount.target;
+    const struct volume *outer = volume->outer;
+    bool is_directory = S_ISDIR(volume->shown.st_mode);
+    if (target[0] != '/') {
+        attach(volume, contain_place_beneath(list.sandbox, target, is_directory));
+        return;
+    }
+    int point = open(target, O_PATH | O_CLOEXEC);
+    char base[PATH_MAX];
+    if (point >= 0) {
+        attach(volume, point);
+    } else if (volume->is_special) {
+        close(volume->tree); // the host has no such file in /etc
+    } else if (outer != NULL) {
+        snprintf(base, sizeof(base), "%s/.", outer->path); // that path may be a link
+        attach(volume, contain_place_beneath(base, below(target, outer->path), is_directory));
+    } else {
+        contain_refuse("Mount point", target,
+                       " is an absolute path. It must exist if the container shares the host "
+                       "filesystem");
+    }
+}
+
+// Links can give two paths an order that their depths do not show.
+static void check_seen(const struct volume *volume)
+{
+    struct stat there;
+    if (volume->is_special || volume->is_replaced ||
+        (stat(volume->path, &there) == 0 && there.st_dev == volume->shown.st_dev &&
+         there.st_ino == volume->shown.st_ino))
+        return;
+    errno = 0;
+    contain_refuse("The volume at", volume->mount.target,
+                   " is hidden by another volume. Name both by paths without links");
+}
+
+void contain_show_volumes(void)
+{
+    if (list.count == 0)
+        return;
+    int root = list.has_image ? open("/", O_PATH | O_DIRECTORY | O_CLOEXEC) : -1;
+    for (struct volume *volume = list.all; volume < list.all + list.count; volume++) {
+        if (volume->is_early)
+            continue;
+        if (list.has_image)
+            attach(volume, contain_place(root, volume->path, S_ISDIR(volume->shown.st_mode)));
+        else
+            attach_on_host(volume);
+    }
+    for (size_t i = 0; i < list.count; i++)
+        check_seen(&list.all[i]);
+    if (root >= 0)
+        close(root);
+}
