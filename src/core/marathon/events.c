@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "marathon/id.h"
 #include "marathon/internal.h"
 #include "model/task_state.h"
 
@@ -58,16 +59,9 @@ void event_status(struct marathon *m, const struct instance *i, const Mesos__V1_
 void event_unknown_end(struct marathon *m, const char *task_id, const char *condition)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    const char *end = strstr(task_id, ".instance-");
-    if (!m->effects.is_heard(m->ctx) || end == NULL)
+    const char *instance, *app = id_of_task(arena, task_id, &instance);
+    if (!m->effects.is_heard(m->ctx) || app == NULL)
         return;
-    // The id is "shop_web.instance-UUID._app.1". App ids have no underscores, so each was a slash.
-    char *app = arena_printf(arena, "/%.*s", (int)(end - task_id), task_id);
-    for (char *at = app; *at != '\0'; at++)
-        *at = *at == '_' ? '/' : *at;
-    size_t size = (size_t)(end - task_id) + 1;
-    size += strcspn(task_id + size, ".");
-    const char *instance = arena_strndup(arena, task_id, size);
     if (map_has(&m->instances, instance))
         return; // an earlier task of a known instance
     struct event e;

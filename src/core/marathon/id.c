@@ -95,3 +95,17 @@ char *id_reverse(struct arena *arena, const char *id)
     }
     return arena_strdup(arena, out.size > 0 ? out.data : "");
 }
+
+const char *id_of_task(struct arena *arena, const char *task_id, const char **ret_instance_id)
+{
+    const char *end = strstr(task_id, ".instance-");
+    if (end == NULL)
+        return NULL;
+    // App ids have no underscores, so each was a slash.
+    char *app = arena_printf(arena, "/%.*s", (int)(end - task_id), task_id);
+    for (char *at = app; *at != '\0'; at++)
+        *at = *at == '_' ? '/' : *at;
+    size_t size = (size_t)(end - task_id) + 1;
+    *ret_instance_id = arena_strndup(arena, task_id, size + strcspn(task_id + size, "."));
+    return app;
+}

@@ -24,3 +24,6 @@ bool id_is_in(const char *id, const char *group);
 char *id_join(struct arena *arena, const char *id, char sign);
 // Joins the segments in reverse order, with dots: "/shop/web" becomes "web.shop".
 char *id_reverse(struct arena *arena, const char *id);
+// Returns the app's id for a task's or an instance's id: "/shop/web" for
+// "shop_web.instance-UUID._app.1". Returns NULL if the id has another form.
+const char *id_of_task(struct arena *arena, const char *task_id, const char **ret_instance_id);

@@ -178,6 +178,8 @@ struct app {
     // For an app that runs on every agent (daemon.c). Both are monotonic.
     int64_t owed_since; // since when ended instances wait for their agents; 0: none do
     int64_t lacking_at; // when an agent without an instance last had too little room; 0: never
+    // Monotonic: until when it waits for inherited volumes (inherit.c); 0: it has not waited yet.
+    int64_t volumes_due_at;
 };
 
 struct group {
@@ -279,8 +281,10 @@ struct marathon {
     struct map past_groups; // the groups that the newest entry of `past` has recorded
     bool is_recovered;      // the stored state has been loaded
     int64_t last_version;
-    char *framework_id; // "" while there is none
-    char *region;       // the master's; NULL: it has none
+    char *framework_id;              // "" while there is none
+    char *region;                    // the master's; NULL: it has none
+    struct inheritance *inheritance; // NULL: no framework was taken over
+    bool holds_launches;
     bool is_subscribed;
     bool is_suppressed;
     bool wants_revival; // something new is to be placed
@@ -411,6 +415,8 @@ void instance_set_timer(struct marathon *m, struct instance *i); // sets the tim
 // ---- status.c ----
 void marathon_take_status(struct marathon *m, const Mesos__V1__TaskStatus *status);
 void marathon_reconcile(struct marathon *m);
+// Kills a task that belongs to no instance. `agent_id` may be NULL.
+void marathon_kill_task(struct marathon *m, const char *task_id, const char *agent_id);
 
 // ---- readiness.c ----
 void instance_probe(struct marathon *m, struct instance *i);

@@ -11,6 +11,7 @@
 
 #include "base/check.h"
 #include "base/mem.h"
+#include "marathon/inherit.h"
 #include "marathon/internal.h"
 #include "marathon/reservation.h"
 
@@ -96,6 +97,7 @@ struct marathon *marathon_free(struct marathon *m)
         reservation_free(entry->value);
     map_free(&m->reservations);
     history_free(m);
+    inherit_free(m);
     map_free(&m->apps);
     map_free(&m->groups);
     map_free(&m->enforcing);
@@ -220,6 +222,7 @@ static void take_subscribed(struct marathon *m, const Mesos__V1__Scheduler__Even
     }
     m->is_subscribed = true;
     m->is_suppressed = false;
+    inherit_subscribed(m);
     marathon_repeat_roles(m);
     marathon_drop_offers(m);
     struct event e;
@@ -280,6 +283,7 @@ void marathon_forget_framework(struct marathon *m, struct instant now)
     m->now = now;
     mem_free(m->framework_id);
     m->framework_id = mem_strdup("");
+    inherit_forget_tasks(m);
     marathon_keep(m, "framework", "");
     MAP_FOREACH (&m->instances, entry)
         instance_forget_task(m, entry->value);

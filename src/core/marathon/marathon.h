@@ -106,6 +106,11 @@ size_t marathon_take_room(struct marathon *m, struct room *room, struct instant 
 // Call when the master has removed the framework and its tasks. The next subscription gets a new
 // id.
 void marathon_forget_framework(struct marathon *m, struct instant now);
+// Takes over a framework whose state was lost; the next subscription has its id. Its tasks keep
+// running until their apps are defined again. Call it after the current framework was removed.
+void marathon_take_over(struct marathon *m, const char *framework_id, struct instant now);
+// Stops or allows launches, while the shell looks for such a framework.
+void marathon_hold_launches(struct marathon *m, bool is_held);
 
 // Returns the roles that the framework needs, sorted, in the arena.
 struct arena;

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "marathon/inherit.h"
 #include "marathon/internal.h"
 #include "marathon/pod.h"
 #include "marathon/reservation.h"
@@ -608,6 +609,10 @@ static void place_at_home(struct placing *p, size_t *room)
         if (i->reservation == NULL)
             reservation_take_over(i);
         bool has_home = i->reservation != NULL;
+        if (!has_home && !inherit_may_reserve(p->app)) {
+            has_waiting = true;
+            continue;
+        }
         bool is_placed = has_home ? launch_at_home(p, i) : !is_full && reserve(p, i);
         is_full = is_full || (!has_home && !is_placed);
         has_waiting = has_waiting || (has_home && !is_placed);
@@ -754,7 +759,10 @@ void marathon_use_offers(struct marathon *m)
             return;
         }
         app->round = m->round;
-        looks += place_all(m, app, &m->launch_room);
+        size_t most = inherit_room(app), room = most < m->launch_room ? most : m->launch_room;
+        m->launch_room -= room;
+        looks += place_all(m, app, &room);
+        m->launch_room += room;
     }
     answer(m);
     if (m->launch_room == 0)

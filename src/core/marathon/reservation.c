@@ -570,9 +570,59 @@ static void follow_agent(struct marathon *m, const Mesos__V1__Offer *offer)
     }
 }
 
-static bool is_kept(struct marathon *m, const Mesos__V1__Offer *offer, const char *label)
+// Returns the offer's volume at `path` of the reservation `label`, or NULL.
+static const Mesos__V1__Resource *find_volume(const struct marathon *m,
+                                              const Mesos__V1__Offer *offer, const char *label,
+                                              const char *path)
+{
+    for (size_t i = 0; i < offer->n_resources; i++) {
+        const Mesos__V1__Resource *one = offer->resources[i];
+        if (is_volume(one) && text_is_equal(own_label(m, one), label) &&
+            one->disk->volume != NULL && strcmp(one->disk->volume->container_path, path) == 0)
+            return one;
+    }
+    return NULL;
+}
+
+// Gives a reservation from before a loss of the state back to its app, if the app is defined again
+// and the volumes match.
+static void inherit(struct marathon *m, const Mesos__V1__Offer *offer, const char *label,
+                    struct arena *arena)
+{
+    const char *instance_id, *app_id = id_of_task(arena, label, &instance_id);
+    struct app *app = app_id != NULL ? app_find(m, app_id) : NULL;
+    if (app == NULL || app->spec.volume_count == 0)
+        return;
+    for (size_t i = 0; i < app->spec.volume_count; i++)
+        if (find_volume(m, offer, label, app->spec.volumes[i].path) == NULL)
+            return;
+    struct reservation *r = new_reservation(m, label);
+    r->app = app;
+    r->role = mem_strdup(app->spec.role);
+    r->agent_id = mem_strdup(offer->agent_id->value);
+    r->since = marathon_now_ms(m);
+    r->volumes = mem_calloc(app->spec.volume_count, sizeof(*r->volumes));
+    for (; r->volume_count < app->spec.volume_count; r->volume_count++) {
+        const char *path = app->spec.volumes[r->volume_count].path;
+        const char *id = find_volume(m, offer, label, path)->disk->persistence->id;
+        const char *mark = strrchr(id, '#');
+        r->volumes[r->volume_count] =
+            (struct kept_volume){.path = mem_strdup(path),
+                                 .uuid = mem_strdup(mark != NULL ? mark + 1 : id),
+                                 .id = mem_strdup(id)};
+    }
+    list_prepend(&app->reservations, &r->in_app);
+    reservation_use(r);
+}
+
+static bool is_kept(struct marathon *m, const Mesos__V1__Offer *offer, const char *label,
+                    struct arena *arena)
 {
     struct reservation *r = map_get(&m->reservations, label);
+    if (r == NULL && m->inheritance != NULL) { // it may hold data
+        inherit(m, offer, label, arena);
+        return true;
+    }
     if (r != NULL && r->app == NULL) // wait and see whether it is offered again
         timer_set(&m->timers, &r->timer, time_add(m->now.mono, FREED_NS));
     return r != NULL && r->app != NULL && strcmp(r->agent_id, offer->agent_id->value) == 0;
@@ -587,7 +637,7 @@ size_t reservation_sweep(struct marathon *m, const Mesos__V1__Offer *offer, stru
     follow_agent(m, offer);
     for (size_t i = 0; i < offer->n_resources; i++) {
         const char *label = own_label(m, offer->resources[i]);
-        if (label == NULL || is_kept(m, offer, label))
+        if (label == NULL || is_kept(m, offer, label, arena))
             continue;
         if (unreserve == NULL) {
             destroy = WIRE_NEW(arena, Mesos__V1__Offer__Operation__Destroy,

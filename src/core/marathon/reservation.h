@@ -10,7 +10,8 @@
 //
 // Invariant: a reservation is stored before the master hears of it, and is deleted only after it is
 // gone. An offered reservation that has this service's labels but is not stored is freed. So a
-// crash between any two steps leaks nothing.
+// crash between any two steps leaks nothing. After a loss of the state (inherit.h), it is kept for
+// its app instead.
 
 #pragma once
 

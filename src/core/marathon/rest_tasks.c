@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "marathon/id.h"
+#include "marathon/inherit.h"
 #include "marathon/internal.h"
 #include "marathon/reservation.h"
 
@@ -264,6 +265,8 @@ static void end_given(struct rest_call *c)
         struct instance *i = find_task(c->marathon, one->text);
         if (i != NULL && !i->is_stopping && map_put(&seen, i->id, i) == NULL)
             selection.instances[selection.count++] = i;
+        else if (i == NULL)
+            inherit_kill(c->marathon, one->text);
     }
     map_free(&seen);
     end_tasks(c, &selection, false);

@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "base/mem.h"
+#include "marathon/inherit.h"
 #include "marathon/internal.h"
 
 // ---- which instances to kill first ----
@@ -212,6 +213,7 @@ void app_settle(struct marathon *m, struct app *app)
         run_settle(m, app->run);
         return;
     }
+    inherit_settle(m, app);
     if (app->is_removed || app->plan == PLAN_STOP) {
         stop_some(m, app, SIZE_MAX, is_any);
         return;

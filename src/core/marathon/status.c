@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "marathon/check.h"
+#include "marathon/inherit.h"
 #include "marathon/pod.h"
 #include "marathon/reservation.h"
 #include "model/task_state.h"
@@ -47,20 +48,31 @@ static const char *end_condition(Mesos__V1__TaskState state)
     }
 }
 
+void marathon_kill_task(struct marathon *m, const char *task_id, const char *agent_id)
+{
+    Mesos__V1__TaskID task = MESOS__V1__TASK_ID__INIT;
+    Mesos__V1__AgentID agent = MESOS__V1__AGENT_ID__INIT;
+    Mesos__V1__Scheduler__Call__Kill kill = MESOS__V1__SCHEDULER__CALL__KILL__INIT;
+    Mesos__V1__Scheduler__Call call = MESOS__V1__SCHEDULER__CALL__INIT;
+    task.value = TEXT(task_id);
+    agent.value = TEXT(agent_id);
+    kill.task_id = &task;
+    kill.agent_id = agent_id != NULL ? &agent : NULL;
+    call.kill = &kill;
+    marathon_call(m, &call, MESOS__V1__SCHEDULER__CALL__TYPE__KILL);
+}
+
 // Kills a task that belongs to no instance. Such a task was given up while its agent was away.
 static void end_unknown(struct marathon *m, const Mesos__V1__TaskStatus *status)
 {
+    if (inherit_take_status(m, status))
+        return;
     if (task_state_is_terminal(status->state) && status->state != TASK(UNKNOWN))
         event_unknown_end(m, status->task_id->value, end_condition(status->state));
-    if (status->state != TASK(STAGING) && status->state != TASK(STARTING) &&
-        status->state != TASK(RUNNING))
-        return;
-    Mesos__V1__Scheduler__Call__Kill kill = MESOS__V1__SCHEDULER__CALL__KILL__INIT;
-    Mesos__V1__Scheduler__Call call = MESOS__V1__SCHEDULER__CALL__INIT;
-    kill.task_id = status->task_id;
-    kill.agent_id = status->agent_id;
-    call.kill = &kill;
-    marathon_call(m, &call, MESOS__V1__SCHEDULER__CALL__TYPE__KILL);
+    if (status->state == TASK(STAGING) || status->state == TASK(STARTING) ||
+        status->state == TASK(RUNNING))
+        marathon_kill_task(m, status->task_id->value,
+                           status->agent_id != NULL ? status->agent_id->value : NULL);
 }
 
 // ---- the end of a task ----
@@ -171,6 +183,13 @@ static void lose_sight(struct marathon *m, struct instance *i, const Mesos__V1__
     instance_set_state(m, i, INSTANCE_UNREACHABLE);
 }
 
+static void reconcile_soon(struct marathon *m)
+{
+    if (!timer_is_set(&m->reconcile_timer) ||
+        m->reconcile_timer.deadline > m->now.mono + ASK_AGAIN_NS)
+        timer_set(&m->timers, &m->reconcile_timer, m->now.mono + ASK_AGAIN_NS);
+}
+
 // Handles TASK_UNKNOWN. A new master may not know the agent yet, so wait a while. A task that never
 // reported any state was never launched, and ends at once.
 static void miss_task(struct marathon *m, struct instance *i, const Mesos__V1__TaskStatus *status)
@@ -179,9 +198,8 @@ static void miss_task(struct marathon *m, struct instance *i, const Mesos__V1__T
         i->unknown_since = m->now.mono;
     if (i->state == INSTANCE_PROVISIONED || m->now.mono - i->unknown_since >= UNKNOWN_MAX_NS)
         end_task(m, i, status);
-    else if (!timer_is_set(&m->reconcile_timer) ||
-             m->reconcile_timer.deadline > m->now.mono + ASK_AGAIN_NS)
-        timer_set(&m->timers, &m->reconcile_timer, m->now.mono + ASK_AGAIN_NS);
+    else
+        reconcile_soon(m);
 }
 
 static void take(struct marathon *m, struct instance *i, const Mesos__V1__TaskStatus *status)
@@ -267,6 +285,8 @@ void marathon_reconcile(struct marathon *m)
     timer_set(&m->timers, &m->reconcile_timer, time_add(m->now.mono, m->options.reconcile_ns));
     if (!m->is_subscribed)
         return;
+    if (inherit_reconcile(m))
+        reconcile_soon(m);
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     Mesos__V1__Scheduler__Call__Reconcile body = MESOS__V1__SCHEDULER__CALL__RECONCILE__INIT;
     Mesos__V1__Scheduler__Call call = MESOS__V1__SCHEDULER__CALL__INIT;

@@ -10,6 +10,7 @@
 //   instance/ID               its state and its task
 //   reservation/ID            an instance's reserved resources and persistent volumes
 //   reserver                  the framework id in the labels of reservations
+//   inheritance               {"tasks"}: the framework was taken over after a loss of the state
 //   deployment/ID             {"version", "current", "changed", "steps"}
 //   past/MILLISECONDS         what a change replaced: {"apps", "groups"}
 //   subscribers               a list of URLs that events are sent to
@@ -25,6 +26,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "marathon/inherit.h"
 #include "marathon/internal.h"
 #include "marathon/pod.h"
 #include "marathon/reservation.h"
@@ -174,6 +176,8 @@ static char *value_of(const struct marathon *m, const char *key)
     }
     if (strcmp(key, "subscribers") == 0)
         return subscribers_store(m);
+    if (strcmp(key, "inheritance") == 0)
+        return inherit_store(m);
     if (strcmp(key, "reserver") == 0)
         return mem_strdup(m->reserver);
     if (strcmp(key, "framework") == 0)
@@ -360,9 +364,10 @@ static void read_group(struct marathon *m, const char *id, const struct json_tre
 }
 
 // The order of loading: an app comes before the objects that refer to it.
-static const char *const kinds[] = {
-    "format", "framework", "app/",         "version/", "failure/",    "group/", "job/",
-    "run/",   "instance/", "reservation/", "reserver", "deployment/", "past/",  "subscribers"};
+static const char *const kinds[] = {"format",    "framework",    "app/",       "version/",
+                                    "failure/",  "group/",       "job/",       "run/",
+                                    "instance/", "reservation/", "reserver",   "deployment/",
+                                    "past/",     "subscribers",  "inheritance"};
 
 static int read_json(struct marathon *m, const struct marathon_item *item,
                      const struct json_tree *json, struct error *err)
@@ -392,6 +397,8 @@ static int read_json(struct marathon *m, const struct marathon_item *item,
         int64_t version = strtoll(rest + 1, NULL, 10);
         note_version(m, version);
         history_read(m, version, json);
+    } else if (text_starts_with(key, "inheritance")) {
+        inherit_read(m, json);
     } else {
         subscribers_read(m, json);
     }

@@ -42,6 +42,9 @@ static const struct flag rows[] = {
         "The host name to tell others. Not given: --http_address, or the machine's name where that "
         "is 0.0.0.0 or there is a certificate."),
     ROW(framework_name, FLAG_TEXT, "marathon", 0, "What the framework is called."),
+    ROW(take_over_framework, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
+        "Not in Marathon. The id of a framework whose state was lost. A service without instances "
+        "takes it over with its tasks. Only needed if --zk, --work_dir or --hostname has changed."),
     ROW(mesos_role, FLAG_TEXT, "*", 0,
         "The role whose resources are used, besides the unreserved."),
     ROW(mesos_user, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,

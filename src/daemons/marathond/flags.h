@@ -28,6 +28,7 @@ struct marathon_flags {
     char *http_credentials; // "user:password"; NULL: no login is required
     char *hostname;
     char *framework_name;
+    char *take_over_framework; // NULL: only one whose state was kept in the same place
     char *mesos_role;
     char *mesos_user; // NULL: the user that the service runs as
     char *principal;

@@ -54,6 +54,7 @@ struct marathon_server {
     struct list shells;       // struct shell: the open ones
     struct relays relays;     // sandbox requests that are relayed to the master
     struct look *look;        // the query about guarantees, while it is in flight
+    struct search *search;    // for the framework of a lost state; NULL: it is over
     bool is_blind;            // that query fails, which has been logged
     struct map refused_roles; // roles that the current master refuses to this framework
     bool leads, recovered;
@@ -106,6 +107,15 @@ void probe_free(struct marathon_server *server);
 // ---- look.c ----
 void look_ask(void *ctx); // for struct marathon_effects
 void look_free(struct marathon_server *server);
+
+// ---- predecessor.c ----
+// Returns the framework's labels, by which a successor recognizes it.
+Mesos__V1__Labels *predecessor_labels(const struct marathon_server *server, struct arena *arena);
+void predecessor_begin(struct marathon_server *server); // call if the state has no instances
+void predecessor_ask(struct marathon_server *server);   // call after each subscription
+// Call when the master has removed the framework. Returns false if there is none to take over.
+bool predecessor_take_over(struct marathon_server *server);
+void predecessor_free(struct marathon_server *server);
 
 // ---- callbacks.c ----
 void callbacks_serve(void *ctx, struct http_request *r);      // /v2/eventSubscriptions

@@ -263,6 +263,7 @@ static void on_event(void *ctx, const Mesos__V1__Scheduler__Event *event)
     if (event->type == MESOS__V1__SCHEDULER__EVENT__TYPE__SUBSCRIBED) {
         server->is_lost = false;
         log_info("Subscribed as framework %s", event->subscribed->framework_id->value);
+        predecessor_ask(server);
     }
     marathon_take_event(server->core, event, env_now(server->env));
     server_touch(server);
@@ -340,12 +341,13 @@ static void on_refused(void *ctx, const struct error *why)
         server_give_up(server);
         return;
     }
-    log_warning(
-        "The master has removed framework %s and ended its tasks: all apps are started anew "
-        "under another id",
-        marathon_framework_id(server->core));
     marathon_disconnected(server->core, env_now(server->env));
-    marathon_forget_framework(server->core, env_now(server->env));
+    if (!predecessor_take_over(server)) {
+        log_warning("The master has removed framework %s and ended its tasks: all apps are started "
+                    "anew under another id",
+                    marathon_framework_id(server->core));
+        marathon_forget_framework(server->core, env_now(server->env));
+    }
     server->is_refused = true;
     server_touch(server);
 }
@@ -396,6 +398,7 @@ static Mesos__V1__FrameworkInfo *make_framework(const struct marathon_server *se
                           ? arena_strdup(arena, flags->webui_url)
                           : arena_printf(arena, "%s://%s:%u", server_scheme(server),
                                          server->hostname, (unsigned)marathon_server_port(server));
+    info->labels = predecessor_labels(server, arena);
     info->roles = roles;
     info->n_roles = role_count;
     info->capabilities =
@@ -493,6 +496,8 @@ static void on_loaded(void *ctx, int result, const struct store_item *items, siz
     callbacks_add_endpoints(server);
     struct marathon_counts counts = marathon_count(server->core);
     log_info("Read %zu apps with %zu instances", counts.apps, counts.instances);
+    if (counts.instances == 0)
+        predecessor_begin(server);
     server_touch(server);
 }
 
@@ -755,6 +760,7 @@ struct marathon_server *marathon_server_free(struct marathon_server *server)
         free_effect(effect);
     forward_free_all(server);
     look_free(server);
+    predecessor_free(server);
     probe_free(server);
     events_free(server);
     callbacks_free(server);

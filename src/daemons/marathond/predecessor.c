@@ -1,0 +1,259 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Looks for the framework that this service had before its state was lost. A label on the framework
+// says where its state is kept. A service without instances asks the master for a disconnected
+// framework with its own name and label. It keeps asking for a while, because a new master learns
+// of frameworks only as their agents return.
+//
+// If there is one, the service tears down the framework that it has just subscribed. The master
+// then refuses that id, and server.c subscribes with the predecessor's.
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "marathond/internal.h"
+#include "net/http_client.h"
+#include "proto/master.pb-c.h"
+#include "wire/wire.h"
+
+#define STATE_LABEL "marathon_state"
+#define SEARCH_NS (600 * NS_PER_S)
+#define PAUSE_MAX_NS (10 * NS_PER_S)
+#define PATIENCE_NS (10 * NS_PER_S) // the timeout of one request
+
+enum { ANSWER_SIZE_MAX = 64 * 1024 * 1024 };
+
+struct search {
+    struct marathon_server *server;
+    struct http_client *client;
+    struct timer timer; // for the next request, or the timeout of this one
+    int64_t end;        // monotonic
+    int64_t pause_ns;
+    int status;
+    struct buf answer;
+    struct map warned; // ids of the frameworks that were logged; "" for a failed request
+    char *found;       // the predecessor's id; NULL: none yet
+};
+
+// ---- the label ----
+
+static char *name_state(const struct marathon_server *server, struct arena *arena)
+{
+    const struct marathon_flags *flags = server->flags;
+    if (flags->zk == NULL)
+        return arena_printf(arena, "%s:%s", server->hostname, flags->work_dir);
+    char *url = arena_strdup(arena, flags->zk);
+    flags_hide_password(url);
+    // The same loopback address means another ZooKeeper on each machine.
+    bool is_local = strstr(url, "localhost") != NULL || strstr(url, "127.0.") != NULL;
+    return is_local ? arena_printf(arena, "%s:%s", server->hostname, url) : url;
+}
+
+Mesos__V1__Labels *predecessor_labels(const struct marathon_server *server, struct arena *arena)
+{
+    Mesos__V1__Labels *labels = WIRE_NEW(arena, Mesos__V1__Labels, mesos__v1__labels);
+    labels->labels = arena_calloc(arena, 1, sizeof(*labels->labels));
+    labels->labels[labels->n_labels++] = WIRE_NEW(arena, Mesos__V1__Label, mesos__v1__label);
+    labels->labels[0]->key = arena_strdup(arena, STATE_LABEL);
+    labels->labels[0]->value = name_state(server, arena);
+    return labels;
+}
+
+static bool is_predecessor(const struct marathon_server *server,
+                           const Mesos__V1__FrameworkInfo *info, struct arena *arena)
+{
+    if (server->flags->take_over_framework != NULL)
+        return strcmp(info->id->value, server->flags->take_over_framework) == 0;
+    for (size_t i = 0; info->labels != NULL && i < info->labels->n_labels; i++)
+        if (strcmp(info->labels->labels[i]->key, STATE_LABEL) == 0)
+            return text_is_equal(info->labels->labels[i]->value, name_state(server, arena));
+    return false;
+}
+
+// ---- the master's answer ----
+
+static void look_at(struct search *s, const Mesos__V1__Master__Response__GetFrameworks *list,
+                    struct arena *arena)
+{
+    const struct marathon_server *server = s->server;
+    for (size_t i = 0; i < list->n_frameworks && s->found == NULL; i++) {
+        const Mesos__V1__FrameworkInfo *info = list->frameworks[i]->framework_info;
+        if (info->id == NULL || list->frameworks[i]->connected ||
+            strcmp(info->name, server->flags->framework_name) != 0 ||
+            !text_is_equal(info->principal, server->flags->principal) ||
+            strcmp(info->id->value, marathon_framework_id(server->core)) == 0)
+            continue;
+        bool has_tasks = list->frameworks[i]->n_allocated_resources > 0;
+        bool is_harmless = marathon_count(server->core).launched == 0;
+        if ((has_tasks || is_harmless) && is_predecessor(server, info, arena))
+            s->found = mem_strdup(info->id->value);
+        else if (has_tasks && map_put(&s->warned, info->id->value, s) == NULL)
+            log_warning("Framework %s is also called '%s' and has tasks, but no service. If its "
+                        "state was lost, restart with --take_over_framework=%s before you define "
+                        "apps; otherwise they would run twice",
+                        info->id->value, info->name, info->id->value);
+    }
+}
+
+static int read_answer(struct search *s, struct error *err)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    ProtobufCMessage *message;
+    if (s->status != 200)
+        return error_set(err, -EPROTO, "GET_FRAMEWORKS has the status %d", s->status);
+    if (s->answer.overflow)
+        return error_set(err, -EMSGSIZE, "its answer is too long");
+    int r = wire_decode(&mesos__v1__master__response__descriptor, arena, s->answer.data,
+                        s->answer.size, &message, err);
+    if (r < 0)
+        return r;
+    const Mesos__V1__Master__Response *response = (const void *)message;
+    if (response->get_frameworks != NULL)
+        look_at(s, response->get_frameworks, arena);
+    return 0;
+}
+
+static void tear_down(struct search *s)
+{
+    Mesos__V1__Scheduler__Call call = MESOS__V1__SCHEDULER__CALL__INIT;
+    call.has_type = true;
+    call.type = MESOS__V1__SCHEDULER__CALL__TYPE__TEARDOWN;
+    if (s->server->scheduler != NULL)
+        scheduler_send(s->server->scheduler, &call, NULL);
+}
+
+// `why` is NULL on success.
+static void finish(struct search *s, const char *why)
+{
+    struct marathon_server *server = s->server;
+    s->client = http_client_free(s->client);
+    env_timer_cancel(server->env, &s->timer);
+    buf_free(&s->answer);
+    if (why != NULL && map_put(&s->warned, "", s) == NULL)
+        log_warning("Cannot ask the master whether tasks of an earlier state still run: %s", why);
+    marathon_hold_launches(server->core, s->found != NULL);
+    server_touch(server);
+    if (s->found != NULL) {
+        tear_down(s);
+    } else if (env_now(server->env).mono >= s->end) {
+        predecessor_free(server);
+    } else {
+        env_timer_set(server->env, &s->timer, s->pause_ns);
+        s->pause_ns = 2 * s->pause_ns < PAUSE_MAX_NS ? 2 * s->pause_ns : PAUSE_MAX_NS;
+    }
+}
+
+// ---- requests ----
+
+static void on_head(void *ctx, struct http_call *call, int status)
+{
+    (void)call;
+    ((struct search *)ctx)->status = status;
+}
+
+static void on_data(void *ctx, struct http_call *call, const void *data, size_t size)
+{
+    (void)call;
+    buf_append(&((struct search *)ctx)->answer, data, size);
+}
+
+static void on_end(void *ctx, struct http_call *call, const struct error *err)
+{
+    (void)call;
+    struct error own = {0};
+    if (err != NULL)
+        own = *err;
+    finish(ctx, err != NULL || read_answer(ctx, &own) < 0 ? own.text : NULL);
+}
+
+static void ask(struct search *s)
+{
+    static const struct http_call_callbacks callbacks = {on_head, on_data, on_end};
+    static const char body[] = "{\"type\":\"GET_FRAMEWORKS\"}";
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct marathon_server *server = s->server;
+    struct address master;
+    if (server->scheduler == NULL || !scheduler_master(server->scheduler, &master))
+        return; // the next subscription asks again
+    const char *login = sandbox_login(server, arena);
+    const struct http_header headers[] = {{"Accept", CONTENT_PROTOBUF_NAME},
+                                          {"Content-Type", CONTENT_JSON_NAME},
+                                          {"Connection", "close"},
+                                          {"Authorization", login}};
+    struct http_call_options options = {
+        .method = "POST",
+        .target = "/api/v1",
+        .headers = headers,
+        .header_count = ARRAY_COUNT(headers) - (login == NULL),
+        .body = body,
+        .body_size = strlen(body),
+        .timeout_ns = PATIENCE_NS,
+    };
+    buf_init(&s->answer, ANSWER_SIZE_MAX);
+    s->client = http_client_new(server->env, master.host, master.port);
+    env_timer_set(server->env, &s->timer, PATIENCE_NS);
+    http_client_send(s->client, &options, &callbacks, s);
+}
+
+static void on_timer(struct timer *timer, struct instant now)
+{
+    (void)now;
+    struct search *s = CONTAINER_OF(timer, struct search, timer);
+    if (s->client != NULL)
+        finish(s, "it does not answer in time");
+    else
+        ask(s);
+}
+
+// ---- life cycle ----
+
+void predecessor_begin(struct marathon_server *server)
+{
+    server->search = mem_zalloc(sizeof(*server->search));
+    server->search->server = server;
+    server->search->timer.run = on_timer;
+}
+
+void predecessor_ask(struct marathon_server *server)
+{
+    struct search *s = server->search;
+    if (s == NULL)
+        return;
+    s->client = http_client_free(s->client);
+    buf_free(&s->answer);
+    mem_free(TAKE_PTR(s->found)); // the teardown was lost
+    if (s->end == 0)
+        s->end = env_now(server->env).mono + SEARCH_NS;
+    s->pause_ns = NS_PER_S / 2;
+    marathon_hold_launches(server->core, true);
+    ask(s);
+}
+
+bool predecessor_take_over(struct marathon_server *server)
+{
+    const char *id = server->search != NULL ? server->search->found : NULL;
+    if (id == NULL)
+        return false;
+    log_warning("The state of framework %s was lost. This service takes the framework over and "
+                "leaves its tasks running: restore the apps from a backup",
+                id);
+    marathon_take_over(server->core, id, env_now(server->env));
+    marathon_hold_launches(server->core, false);
+    predecessor_free(server);
+    return true;
+}
+
+void predecessor_free(struct marathon_server *server)
+{
+    struct search *s = TAKE_PTR(server->search);
+    if (s == NULL)
+        return;
+    env_timer_cancel(server->env, &s->timer);
+    http_client_free(s->client);
+    buf_free(&s->answer);
+    map_free(&s->warned);
+    mem_free(s->found);
+    mem_free(s);
+}

@@ -1,0 +1,82 @@
+# SPDX-License-Identifier: Apache-2.0
+"""mesos-marathon loses its state while its tasks run, and is restored as docs/services.md says."""
+
+import shutil
+
+import pytest
+
+import zookeeper
+from harness import wait_for
+from marathon_service import Marathon
+
+SLEEP = {"cmd": "sleep 1000", "cpus": 0.1, "mem": 16}
+
+
+def running(master):
+    return {task["id"] for framework in master.state()["frameworks"] for task in framework["tasks"] if task["state"] == "TASK_RUNNING"}
+
+
+def wait_taken_over(marathon, master, framework):
+    wait_for(lambda: [(one["id"], one["connected"]) for one in master.state()["frameworks"]] == [(framework, True)], 20, "the takeover")
+    assert marathon.get("/v2/info")["frameworkId"] == framework
+    assert "The state of framework %s was lost" % framework in marathon.read_log()
+
+
+@pytest.mark.skipif(not zookeeper.is_installed(), reason="Debian's zookeeper is not installed")
+def test_zookeeper_comes_back_empty(cluster, master, agent, tmp_path):
+    ensemble = zookeeper.ZooKeeper()
+    try:
+        marathon = Marathon(cluster, master, work_dir=None, zk=ensemble.url("/marathon")).start()
+        single = {**SLEEP, "id": "/shop/single", "cmd": "exec 9>%s/lock; flock -n 9 || touch %s/twice; exec sleep 1000" % (tmp_path, tmp_path)}
+        marathon.change("PUT", "/v2/apps", [single, {**SLEEP, "id": "/shop/web", "instances": 2}])
+        job = {"id": "report", "run": {**SLEEP, "disk": 0}, "schedules": [{"id": "yearly", "cron": "0 0 1 1 *"}]}
+        assert marathon.ask("POST", "/v1/scheduled-jobs", job).status == 201
+        groups, jobs = marathon.get("/v2/groups"), marathon.get("/v1/jobs?embed=schedules")
+        marathon.change("PUT", "/v2/apps", [{**SLEEP, "id": "/later"}])
+        framework, before, later = marathon.get("/v2/info")["frameworkId"], running(master), marathon.tasks("later")[0]["id"]
+        marathon.kill()
+        with ensemble.client() as client:
+            client.delete_all("/marathon")
+
+        wait_taken_over(marathon.start(), master, framework)
+        wait_for(lambda: "'/later' is not defined" in marathon.read_log())
+        assert running(master) == before
+        marathon.change("PUT", "/v2/groups", groups)
+        assert [marathon.ask("POST", "/v1/scheduled-jobs", one).status for one in jobs] == [201]
+        assert len(marathon.get("/v1/jobs/report/schedules")) == 1
+        assert len(running(master)) == 4 and running(master) & before == {later}
+        assert not (tmp_path / "twice").exists()
+        assert marathon.ask("POST", "/v2/tasks/delete", {"ids": [later]}).status == 200
+        wait_for(lambda: later not in running(master))
+        marathon.kill()
+    finally:
+        ensemble.close()
+
+
+def test_the_state_moves(cluster, master, agent):
+    """A service with its state elsewhere may be somebody else's, so it takes a framework over only when it is told to."""
+    first = Marathon(cluster, master, "first", mesos_role="eng", mesos_authentication_principal="marathon").start()
+    volume = {"containerPath": "data", "mode": "RW", "persistent": {"size": 10}}
+    seen = cluster.path("seen")
+    first.change("PUT", "/v2/apps", [{**SLEEP, "id": "/db", "cmd": "echo x >>data/starts; cp data/starts %s; exec sleep 1000" % seen,
+                                     "container": {"type": "MESOS", "volumes": [volume]}}])
+    groups, framework = first.get("/v2/groups"), first.get("/v2/info")["frameworkId"]
+
+    def starts():
+        try:
+            with open(seen, encoding="utf-8") as file:
+                return len(file.readlines())
+        except FileNotFoundError:
+            return 0
+
+    wait_for(lambda: starts() == 1)
+    first.kill()
+    shutil.rmtree(first.flags["work_dir"])
+
+    second = Marathon(cluster, master, "second", mesos_role="eng", mesos_authentication_principal="marathon").start()
+    wait_for(lambda: "--take_over_framework=" + framework in second.read_log(), 20, "the warning")
+    second.kill()
+    second.flags["take_over_framework"] = framework
+    wait_taken_over(second.start(), master, framework)
+    second.change("PUT", "/v2/groups", groups)
+    wait_for(lambda: starts() == 2, 20, "a start on the former volume")
