@@ -229,7 +229,7 @@ static int find_company(struct cgroup_driver *driver, struct error *err)
     return 0;
 }
 
-static int make_driver(const struct containerizer_options *options, uint32_t wanted, bool takes_all,
+static int open_driver(const struct containerizer_options *options, uint32_t wanted, bool takes_all,
                        struct cgroup_driver **ret_driver, struct error *err)
 {
     const char *root = options->cgroups_root;
@@ -250,6 +250,25 @@ static int make_driver(const struct containerizer_options *options, uint32_t wan
     if (code >= 0)
         code = code == 1 ? use_v1(driver, &mounts, err) : use_v2(driver, &mounts, err);
     cgroup_mounts_free(&mounts);
+    if (code < 0) {
+        cgroup_driver_free(driver);
+        return code;
+    }
+    *ret_driver = driver;
+    return 0;
+}
+
+int cgroup_driver_open(const struct containerizer_options *options, uint32_t wanted,
+                       struct cgroup_driver **ret_driver, struct error *err)
+{
+    return open_driver(options, wanted, false, ret_driver, err);
+}
+
+static int make_driver(const struct containerizer_options *options, uint32_t wanted, bool takes_all,
+                       struct cgroup_driver **ret_driver, struct error *err)
+{
+    struct cgroup_driver *driver = NULL;
+    int code = open_driver(options, wanted, takes_all, &driver, err);
     if (code >= 0)
         code = check_writable(driver, err);
     if (code >= 0)
@@ -492,7 +511,8 @@ int cgroup_take_down(struct cgroup *cgroup, struct error *err)
 int cgroup_open_file(const struct cgroup *cgroup, int controller, const char *name, int flags)
 {
     int base = cgroup->driver->base_of[controller];
-    CHECK(base >= 0);
+    if (base < 0) // the container was started without this controller
+        return -ENOENT;
     char path[CGROUP_NAME_SIZE];
     const char *id = cgroup_has_directory(cgroup, (size_t)base) ? cgroup->id : cgroup->limits_id;
     snprintf(path, sizeof(path), "%s/%s", id, name);

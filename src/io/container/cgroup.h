@@ -33,6 +33,13 @@ int cgroup_driver_new(const struct containerizer_options *options, uint32_t want
                       struct cgroup_driver **ret_driver, struct error *err);
 // Also removes the root when an agent made it and nothing is left in it.
 struct cgroup_driver *cgroup_driver_free(struct cgroup_driver *driver);
+// Returns the driver for the running container `id`, of which `pid` is a process. That is `present`
+// (which may be NULL), unless an agent with other flags put the container elsewhere. Drivers for
+// such places are kept in `formers`. Free them after `present`.
+struct cgroup_driver *cgroup_driver_find(struct map *formers, struct cgroup_driver *present,
+                                         const struct containerizer_options *options,
+                                         const char *id, pid_t pid);
+void cgroup_driver_free_formers(struct map *formers);
 // Lets other agents use this root; call it after cgroup_driver_list.
 void cgroup_driver_share(struct cgroup_driver *driver);
 // Adds the ids of the containers under the root as keys to `ret_ids`. If another agent shares the

@@ -97,6 +97,9 @@ extern const struct cgroup_ops cgroup_v2_ops;
 
 enum { CGROUP_STAT_SIZE = 16 * 1024, CGROUP_NAME_SIZE = 512 };
 
+// A driver for cgroups that exist already. Unlike cgroup_driver_new, it does not lock the root.
+int cgroup_driver_open(const struct containerizer_options *options, uint32_t wanted,
+                       struct cgroup_driver **ret_driver, struct error *err);
 static inline bool cgroup_driver_has(const struct cgroup_driver *driver, int controller)
 {
     return driver->base_of[controller] >= 0;

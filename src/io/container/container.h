@@ -210,6 +210,7 @@ struct containerizer {
     struct isolation isolation;
 
     struct cgroup_driver *driver; // NULL: no cgroups; session.h finds the processes
+    struct map former_drivers;    // for containers that were started with other flags
     struct fetcher *fetcher;
     struct lookups *lookups;
     struct images *images;        // NULL: this agent does not support images
@@ -311,7 +312,7 @@ struct container *container_find_root(const struct containerizer *c, const char 
 char *container_parent_id(const char *id); // NULL: not nested; the caller frees it
 void container_adopt_child(struct container *parent, struct container *child);
 // Returns the object for an existing container's cgroup, found by the id alone.
-struct cgroup *container_adopt_cgroup(const struct containerizer *c, const char *id,
+struct cgroup *container_adopt_cgroup(struct cgroup_driver *driver, const char *id,
                                       bool shares_limits);
 
 // ---- container_destroy.c ----

@@ -279,16 +279,17 @@ static int isolate(struct container *container, struct error *err)
 {
     const struct container *parent = container->parent;
     int code = 0;
-    if (container->owner->driver == NULL) {
+    if (parent == NULL && container->owner->driver == NULL) {
         // This agent has no cgroups; the other isolators still run.
     } else if (parent == NULL) {
         code = cgroup_new(container->owner->driver, container->id, container->spec->sandbox,
                           &container->cgroup, err);
     } else if (parent->session != NULL) {
-        // An agent without cgroups launched the parent.
+        // The parent has no cgroups.
     } else if (parent->cgroup == NULL) {
         code = error_set(err, -EBUSY, "Parent container %s is being destroyed", parent->id);
     } else {
+        container->keeps_limits = parent->keeps_limits; // it lacks the same controllers
         code = cgroup_new_nested(parent->cgroup, strrchr(container->id, '.') + 1,
                                  !container->shares_limits, &container->cgroup, err);
     }

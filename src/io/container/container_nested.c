@@ -57,12 +57,12 @@ void container_adopt_child(struct container *parent, struct container *child)
     list_append(&parent->children, &child->sibling);
 }
 
-struct cgroup *container_adopt_cgroup(const struct containerizer *c, const char *id,
+struct cgroup *container_adopt_cgroup(struct cgroup_driver *driver, const char *id,
                                       bool shares_limits)
 {
     AUTO_FREE char *parts = mem_strdup(id);
     char *rest = parts;
-    struct cgroup *cgroup = cgroup_adopt(c->driver, strsep(&rest, "."));
+    struct cgroup *cgroup = cgroup_adopt(driver, strsep(&rest, "."));
     while (rest != NULL) {
         const char *name = strsep(&rest, ".");
         struct cgroup *outer = cgroup;

@@ -25,6 +25,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "container/cgroup_driver.h"
 #include "container/container_io.h"
 #include "container/docker/engine.h"
 #include "container/isolators/isolator.h"
@@ -349,9 +350,14 @@ static void take_over_limits(struct container *container)
 // its pid and its session id may have been reused.
 static void find_processes(struct container *container, pid_t supervisor)
 {
-    if (container->owner->driver != NULL) {
-        container->cgroup =
-            container_adopt_cgroup(container->owner, container->id, container->shares_limits);
+    struct containerizer *c = container->owner;
+    const struct container *parent = container->parent;
+    struct cgroup_driver *driver = parent != NULL && parent->cgroup != NULL
+                                       ? parent->cgroup->driver
+                                       : cgroup_driver_find(&c->former_drivers, c->driver,
+                                                            &c->options, container->id, supervisor);
+    if (driver != NULL) {
+        container->cgroup = container_adopt_cgroup(driver, container->id, container->shares_limits);
         if (!cgroup_exists(container->cgroup))
             container->cgroup = cgroup_free(container->cgroup);
     }

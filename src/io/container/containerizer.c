@@ -323,6 +323,7 @@ struct containerizer *containerizer_free(struct containerizer *c)
     fd_close_at(&c->epoll_fd);
     fd_close_at(&c->files_fd);
     cgroup_driver_free(c->driver);
+    cgroup_driver_free_formers(&c->former_drivers);
     volume_gids_stop(c);
     lookups_free(c->lookups);
     arena_free(c->arena);

@@ -13,6 +13,7 @@ docker_dep = declare_dependency(link_with: docker_lib, include_directories: inc,
 seccomp_dep = dependency('libseccomp', version: '>= 2.5')
 container_lib = static_library('meseta-container', files(
     'cgroup.c',
+    'cgroup_former.c',
     'cgroup_mounts.c',
     'cgroup_tree.c',
     'cgroup_v1.c',
