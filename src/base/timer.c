@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A 4-ary heap, ordered by (deadline, order). All due timers move from the heap to an array before
+// A 4-ary heap, ordered by (deadline, order). The due timers move from the heap to an array before
 // the first one runs. Until it runs, such a timer still counts as set and can be cancelled or
 // moved. `position` is the index in the heap plus one, or the index in that array with the top bit
 // set.
@@ -11,6 +11,8 @@
 #include "base/mem.h"
 
 #define DUE_BIT (~(SIZE_MAX >> 1))
+
+enum { BATCH_MAX = 64 };
 
 static bool is_before(const struct timer *a, const struct timer *b)
 {
@@ -100,12 +102,20 @@ void timer_set(struct timers *timers, struct timer *timer, int64_t deadline)
     if (timer->position & DUE_BIT)
         timer_cancel(timers, timer);
     timer->deadline = deadline;
+    timer->behind = INT64_MAX;
     timer->order = timers->next_order++;
     if (timer->position != 0) {
         settle(timers, timer, timer->position - 1);
         return;
     }
     heap_add(timers, timer);
+}
+
+void timer_set_timeout(struct timers *timers, struct timer *timer, struct instant now,
+                       int64_t delay_ns)
+{
+    timer_set(timers, timer, time_add(now.mono, delay_ns));
+    timer->behind = now.behind;
 }
 
 void timer_cancel(struct timers *timers, struct timer *timer)
@@ -129,12 +139,20 @@ int64_t timers_next(const struct timers *timers)
     return timers->count != 0 ? timers->heap[0]->deadline : INT64_MAX;
 }
 
-void timers_run(struct timers *timers, struct instant now)
+// Moves up to `most` due timers from the heap to the array. It stops at a timer that was set at
+// `order` or later. A timeout is first extended by the time that the process has been behind.
+static void collect_due(struct timers *timers, struct instant now, size_t most, uint64_t order)
 {
-    CHECK(timers->due_count == 0); // not reentrant
-    while (timers->count != 0 && timers->heap[0]->deadline <= now.mono) {
+    while (timers->due_count < most && timers->count != 0 &&
+           timers->heap[0]->deadline <= now.mono && timers->heap[0]->order < order) {
         struct timer *timer = timers->heap[0];
 
+        if (now.behind > timer->behind) {
+            timer->deadline = time_add(timer->deadline, now.behind - timer->behind);
+            timer->behind = now.behind;
+            sift_down(timers, timer, 0);
+            continue;
+        }
         heap_remove(timers, 0);
         if (timers->due_count == timers->due_capacity) {
             timers->due_capacity = timers->due_capacity != 0 ? timers->due_capacity * 2 : 16;
@@ -144,6 +162,11 @@ void timers_run(struct timers *timers, struct instant now)
         timer->position = timers->due_count | DUE_BIT;
         timers->due[timers->due_count++] = timer;
     }
+}
+
+// Returns whether `is_enough` stopped it.
+static bool run_due(struct timers *timers, struct instant now)
+{
     // A callback may call timers_free(), which sets due_count to 0.
     bool is_enough = false;
     for (size_t i = 0; i < timers->due_count; i++) {
@@ -163,4 +186,18 @@ void timers_run(struct timers *timers, struct instant now)
         is_enough = timers->is_enough != NULL && timers->is_enough(timers);
     }
     timers->due_count = 0;
+    return is_enough;
+}
+
+void timers_run(struct timers *timers, struct instant now)
+{
+    CHECK(timers->due_count == 0); // not reentrant
+    // Timers that do not run go back into the heap, so few are taken out at a time.
+    size_t most = timers->is_enough != NULL ? BATCH_MAX : SIZE_MAX;
+    uint64_t order = timers->next_order;
+    bool is_full;
+    do {
+        collect_due(timers, now, most, order);
+        is_full = timers->due_count == most;
+    } while (!run_due(timers, now) && is_full);
 }

@@ -9,11 +9,19 @@
 #include <stddef.h>
 #include <stdint.h>
 
-// Both clocks at one moment, in nanoseconds. The cores get the time in this form.
+// The clocks at one moment, in nanoseconds. The cores get the time in this form.
 struct instant {
-    int64_t mono; // monotonic: for deadlines and durations
-    int64_t wall; // since 1970: for display and for messages
+    int64_t mono;   // monotonic: for deadlines and durations
+    int64_t wall;   // since 1970: for display and for messages
+    int64_t behind; // the total time that this process was stopped, or left its input unread
 };
+
+// The listening clock. It measures how long a peer has been silent, since it stands still while
+// this process is too slow to hear the peer.
+static inline int64_t time_listened(struct instant now)
+{
+    return now.mono - now.behind;
+}
 
 #define NS_PER_US INT64_C(1000)
 #define NS_PER_MS INT64_C(1000000)
@@ -44,16 +52,10 @@ struct timer {
     int64_t deadline; // monotonic nanoseconds
     uint64_t order;   // equal deadlines run in the order in which they were set
     size_t position;  // where timer.c keeps it; 0 while not set
+    int64_t behind;   // a timeout's `instant.behind` when its deadline was set; else INT64_MAX
     void (*run)(struct timer *timer, struct instant now);
     const char *place; // source line that set it, or NULL: for the log of slow turns
 };
-
-// Whether a timer fires so late that the process must have been stopped or starved. Replies may
-// then be waiting unread, so a timeout proves nothing.
-static inline bool timer_was_held_up(const struct timer *timer, struct instant now)
-{
-    return now.mono - timer->deadline > NS_PER_S;
-}
 
 struct timers {
     struct timer **heap;
@@ -73,6 +75,9 @@ struct timers {
 void timers_free(struct timers *timers); // unsets all, frees the heap
 // Sets a timer, or moves it if it is set. The caller fills in `timer->run` first.
 void timer_set(struct timers *timers, struct timer *timer, int64_t deadline);
+// Sets a timer that gives up on a peer. It runs after `delay_ns` on the listening clock.
+void timer_set_timeout(struct timers *timers, struct timer *timer, struct instant now,
+                       int64_t delay_ns);
 void timer_cancel(struct timers *timers, struct timer *timer); // harmless when not set
 static inline bool timer_is_set(const struct timer *timer)
 {

@@ -61,7 +61,7 @@ static void run_acknowledgement(struct timer *timer, struct instant now)
 static void await_acknowledgement(struct one_task *t)
 {
     if (t->phase == TASK_REPORTED && executor_is_subscribed(t->client))
-        env_timer_set(t->env, &t->acknowledgement_timer, ACKNOWLEDGEMENT_TIMEOUT_NS);
+        env_timeout_set(t->env, &t->acknowledgement_timer, ACKNOWLEDGEMENT_TIMEOUT_NS);
 }
 
 void one_task_report_end(struct one_task *t, Mesos__V1__TaskState state, const char *message,

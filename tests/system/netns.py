@@ -12,6 +12,7 @@ what it starts) reaches the machines at their addresses.
         network.heal()
 """
 
+import contextlib
 import ctypes
 import os
 import subprocess
@@ -112,6 +113,15 @@ class Network:
             "link set %s master bridge0 up" % machine.port)
         machine.run("link set lo up", "link set eth0 up", "address add %s/24 dev eth0" % machine.ip)
         return machine
+
+    @contextlib.contextmanager
+    def inside(self, machine):
+        """Connections that the test opens meanwhile come from that machine."""
+        _check(_libc.setns(machine.file, CLONE_NEWNET), "setns")
+        try:
+            yield
+        finally:
+            _check(_libc.setns(self.hub, CLONE_NEWNET), "setns")
 
     def cut(self, machine, *others):
         """Nothing goes from `machine` to the others any more; what they send arrives, and is not answered."""

@@ -38,13 +38,10 @@ struct agent_executor *agent_find_executor(const struct agent *agent, const char
 
 static void on_registration_timeout(struct timer *timer, struct instant now)
 {
+    (void)now;
     struct agent_executor *executor = CONTAINER_OF(timer, struct agent_executor, timer);
     if (executor->state != EXECUTOR_REGISTERING)
         return;
-    if (timer_was_held_up(timer, now)) {
-        agent_executor_arm_registration(executor, now);
-        return;
-    }
     struct buf text AUTO_BUF = BUF_INIT;
     buf_puts(&text, "Executor did not register within ");
     text_put_duration(&text, executor->framework->agent->options.executor_registration_timeout_ns);
@@ -78,8 +75,8 @@ void agent_executor_arm_registration(struct agent_executor *executor, struct ins
 {
     struct agent *agent = executor->framework->agent;
     executor->timer.run = on_registration_timeout;
-    timer_set(&agent->timers, &executor->timer,
-              time_add(now.mono, agent->options.executor_registration_timeout_ns));
+    timer_set_timeout(&agent->timers, &executor->timer, now,
+                      agent->options.executor_registration_timeout_ns);
 }
 
 void agent_executor_arm_shutdown(struct agent_executor *executor, struct instant now)

@@ -271,6 +271,11 @@ void agent_recovery_executor_done(struct agent_executor *executor, struct instan
 void agent_recovery_note_heard(struct agent_executor *executor,
                                const Mesos__V1__Executor__Call__Subscribe *subscribe);
 
+// ---- report_size.c ----
+// Trims a REREGISTER that is built in `arena` to `size_max` bytes, if it can. Returns its size.
+size_t agent_report_fit(const Meseta__Link__ToMaster *message, size_t size_max,
+                        struct arena *arena);
+
 // ---- registration.c ----
 void agent_registration_init(struct agent *agent);
 void agent_registration_start(struct agent *agent, struct instant now);

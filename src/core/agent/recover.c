@@ -453,19 +453,13 @@ static void fail_silent(struct agent_executor *executor)
 
 static void await_executors(struct agent *agent, struct instant now)
 {
-    timer_set(&agent->timers, &agent->recovery,
-              time_add(now.mono, agent->options.executor_reregistration_timeout_ns));
+    timer_set_timeout(&agent->timers, &agent->recovery, now,
+                      agent->options.executor_reregistration_timeout_ns);
 }
 
 static void on_recovery_due(struct timer *timer, struct instant now)
 {
     struct agent *agent = CONTAINER_OF(timer, struct agent, recovery);
-    if (timer_was_held_up(timer, now)) {
-        log_warning("This agent stood still while its executors were to reregister: they have that "
-                    "time once more");
-        await_executors(agent, now);
-        return;
-    }
     log_info("Cleaning up un-reregistered executors");
     MAP_FOREACH (&agent->containers, entry) {
         struct agent_executor *executor = CHECK_CAST(agent_executor, EXECUTOR_MAGIC, entry->value);

@@ -17,6 +17,7 @@
 // The agent speaks the protocol of this version.
 #define SPOKEN_VERSION "1.11.0"
 #define RETRY_MAX_NS (60 * NS_PER_S)
+#define SENDING_NS_PER_BYTE 100 // 10 MB/s; a retry must not queue up behind a large report
 #define TYPE(name) MESETA__LINK__TO_AGENT__TYPE__##name
 
 static const Mesos__V1__AgentInfo__Capability__Type capability_types[] = {
@@ -194,7 +195,8 @@ static Meseta__Link__FrameworkOnAgent *describe_framework(const struct agent_fra
     return f;
 }
 
-static void send_registration(struct agent *agent)
+// Returns the size of a REREGISTER, or 0.
+static size_t send_registration(struct agent *agent)
 {
     struct arena *arena AUTO_ARENA = arena_new(0, 0);
     struct resources *made AUTO_RESOURCES = resources_checkpointed(agent->total);
@@ -208,7 +210,7 @@ static void send_registration(struct agent *agent)
         first.checkpointed_resources = checkpointed;
         first.n_checkpointed_resources = checkpointed_count;
         agent_send(agent, TO_MASTER(REGISTER, .register_ = &first));
-        return;
+        return 0;
     }
     Meseta__Link__ToMaster__Reregister again = MESETA__LINK__TO_MASTER__REREGISTER__INIT;
     again.agent = describe(agent, arena);
@@ -229,7 +231,10 @@ static void send_registration(struct agent *agent)
         if (!framework->is_terminating)
             again.frameworks[again.n_frameworks++] = describe_framework(framework, arena);
     }
-    agent_send(agent, TO_MASTER(REREGISTER, .reregister = &again));
+    const Meseta__Link__ToMaster *message = TO_MASTER(REREGISTER, .reregister = &again);
+    size_t size = agent_report_fit(message, WIRE_SIZE_MAX, arena);
+    agent_send(agent, message);
+    return size;
 }
 
 // ---- retries and timeouts ----
@@ -241,11 +246,11 @@ static void on_registration_due(struct timer *timer, struct instant now)
     struct agent *agent = CONTAINER_OF(timer, struct agent, registration);
     if (agent->state != AGENT_CONNECTED || agent->is_resetting || agent->is_recovering)
         return;
-    send_registration(agent);
+    int64_t sending_ns = (int64_t)send_registration(agent) * SENDING_NS_PER_BYTE;
     int64_t backoff = agent->registration_backoff_ns;
     int64_t delay = backoff / 2 + (int64_t)(prng_unit(&agent->prng) * (double)(backoff / 2));
     agent->registration_backoff_ns = backoff * 2 < RETRY_MAX_NS ? backoff * 2 : RETRY_MAX_NS;
-    timer_set(&agent->timers, timer, time_add(now.mono, delay));
+    timer_set_timeout(&agent->timers, timer, now, delay + sending_ns);
 }
 
 static void on_ping_due(struct timer *timer, struct instant now)
@@ -341,7 +346,7 @@ static void handle_registered(struct agent *agent,
     // would otherwise race with this timer.
     agent->ping_timeout_ns =
         time_add(registered->ping_timeout_total_ns, registered->ping_timeout_total_ns / 4);
-    timer_set(&agent->timers, &agent->ping, time_add(now.mono, agent->ping_timeout_ns));
+    timer_set_timeout(&agent->timers, &agent->ping, now, agent->ping_timeout_ns);
     agent->state = AGENT_REGISTERED;
     send_earlier_exits(agent);
     send_exits(agent);
@@ -579,6 +584,9 @@ void agent_receive(struct agent *agent, const Meseta__Link__ToAgent *message, st
     }
     if (agent->state == AGENT_TERMINATING || agent->state == AGENT_DISCONNECTED)
         return;
+    // Any message shows that the master lives. Its ping may be queued behind many others.
+    if (agent->state == AGENT_REGISTERED)
+        timer_set_timeout(&agent->timers, &agent->ping, now, agent->ping_timeout_ns);
     switch (message->type) {
     case TYPE(REGISTERED):
         handle_registered(agent, message->registered, false, now);
@@ -594,8 +602,6 @@ void agent_receive(struct agent *agent, const Meseta__Link__ToAgent *message, st
         break;
     case TYPE(PING):
         agent_send(agent, TO_MASTER(PONG));
-        if (agent->state == AGENT_REGISTERED)
-            timer_set(&agent->timers, &agent->ping, time_add(now.mono, agent->ping_timeout_ns));
         break;
     default:
         if (agent->state == AGENT_REGISTERED)

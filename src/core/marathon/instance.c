@@ -341,7 +341,7 @@ void instance_set_timer(struct marathon *m, struct instance *i)
     if (after == INT64_MAX)
         timer_cancel(&m->timers, &i->timer);
     else
-        timer_set(&m->timers, &i->timer, time_add(m->now.mono, after));
+        timer_set_timeout(&m->timers, &i->timer, m->now, after);
 }
 
 static void on_timer(struct timer *timer, struct instant now)

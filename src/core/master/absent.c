@@ -12,7 +12,7 @@ static void give_up_recovered(struct timer *timer, struct instant now)
     master_removal_schedule(r->master, r->id, "agent did not reregister in time");
 }
 
-void master_recovered_add(struct master *m, const Mesos__V1__AgentInfo *info, int64_t deadline_ns)
+void master_recovered_add(struct master *m, const Mesos__V1__AgentInfo *info, int64_t timeout_ns)
 {
     const char *id = info->id->value;
     if (map_has(&m->recovered, id) || map_has(&m->agents, id))
@@ -25,8 +25,8 @@ void master_recovered_add(struct master *m, const Mesos__V1__AgentInfo *info, in
     r->timeout.run = give_up_recovered;
     r->seen = m->snapshot;
     map_put(&m->recovered, r->id, r);
-    if (deadline_ns > 0)
-        timer_set(&m->timers, &r->timeout, deadline_ns);
+    if (timeout_ns >= 0)
+        timer_set_timeout(&m->timers, &r->timeout, m->now, timeout_ns);
 }
 
 void master_recovered_remove(struct master *m, const char *id)

@@ -396,8 +396,7 @@ static void await_return(struct master *m, const Mesos__V1__AgentInfo *info)
 {
     const char *id = info->id->value;
     if (master_agent(m, id) == NULL && !map_has(&m->unreachable, id))
-        master_recovered_add(m, info,
-                             time_add(m->now.mono, m->options.agent_reregister_timeout_ns));
+        master_recovered_add(m, info, m->options.agent_reregister_timeout_ns);
 }
 
 static void admit_again(struct admission *admission)

@@ -25,6 +25,8 @@ struct agent_use *master_agent_hold(struct agent *a, struct framework *f)
         use->used = resources_new();
         map_put(&a->uses, f->id, use);
     }
+    a->report_size += f->packed_info->size - use->info_size; // the info may have been updated
+    use->info_size = f->packed_info->size;
     a->recent_use = use;
     use->holders++;
     return use;
@@ -100,6 +102,7 @@ void master_agent_unhold(struct agent_use *use)
     CHECK(resources_is_empty(use->used));
     map_remove(&use->agent->uses, use->framework->id);
     use->agent->recent_use = NULL;
+    use->agent->report_size -= use->info_size;
     use_free(use);
 }
 
@@ -138,6 +141,7 @@ struct executor *master_executor_add(struct agent *a, struct framework *f,
     e->agent = a;
     e->id = mem_strdup(info->executor_id->value);
     e->info = master_pack(secrets_hide(&info->base, a->master->scratch));
+    a->report_size += e->info->size;
     e->instance = instance;
     e->resources = resources;
     e->seen = a->master->snapshot;
@@ -160,6 +164,7 @@ void master_executor_remove(struct executor *e, bool recover)
     map_remove(&e->use->executors, e->id);
     master_agent_use_remove(e->use, e->resources);
     master_agent_unhold(e->use);
+    a->report_size -= e->info->size;
     if (recover && !resources_is_empty(e->resources))
         allocator_recover(a->master->allocator, f->id, a->id, e->resources, -1, a->master->now);
     list_remove(&e->by_agent);
@@ -172,15 +177,39 @@ void master_executor_remove(struct executor *e, bool recover)
 
 // ---- heartbeats ----
 
+// Pings go out in real time, since the agent waits for them. Silence counts on the listening clock.
+
+static int64_t silence_max_ns(const struct master *m)
+{
+    return time_from_ns((double)m->options.agent_ping_timeout_ns *
+                        (double)m->options.max_agent_ping_timeouts);
+}
+
+// The time that a disconnected agent has left to reregister.
+static int64_t time_to_return_ns(const struct agent *a)
+{
+    const struct master *m = a->master;
+    return m->options.agent_reregister_timeout_ns - (time_listened(m->now) - a->disconnected);
+}
+
 // Sets the timer for the next ping, or for a disconnected agent's deadline if that is earlier.
 static void arm_ping(struct agent *a)
 {
     struct master *m = a->master;
-    int64_t due = time_add(m->now.mono, m->options.agent_ping_timeout_ns);
-    int64_t deadline = time_add(a->disconnected, m->options.agent_reregister_timeout_ns);
-    if (a->channel == NULL && deadline > m->now.mono && deadline < due)
-        due = deadline;
-    timer_set(&m->timers, &a->ping, due);
+    int64_t delay = m->options.agent_ping_timeout_ns;
+    if (a->channel == NULL && time_to_return_ns(a) > 0 && time_to_return_ns(a) < delay)
+        delay = time_to_return_ns(a);
+    a->ping_armed = time_listened(m->now);
+    timer_set(&m->timers, &a->ping, time_add(m->now.mono, delay));
+}
+
+// Any message counts as an answer. The PONG may be queued behind many others.
+static void note_heard(struct agent *a)
+{
+    a->ping_open = false;
+    if (a->silence_ns > 0)
+        master_removal_cancel(a->master, a->id, "a pong was received!");
+    a->silence_ns = 0;
 }
 
 static void on_ping_due(struct timer *timer, struct instant now)
@@ -190,10 +219,12 @@ static void on_ping_due(struct timer *timer, struct instant now)
     struct master *m = a->master;
     if (a->marking)
         return;
-    if (a->ping_open && ++a->pings_missed >= m->options.max_agent_ping_timeouts)
+    int64_t waited = time_listened(now) - a->ping_armed, most = m->options.agent_ping_timeout_ns;
+    if (a->ping_open)
+        a->silence_ns = time_add(a->silence_ns, waited < most ? waited : most);
+    if (a->silence_ns >= silence_max_ns(m))
         master_removal_schedule(m, a->id, "health check timed out");
-    else if (a->channel == NULL &&
-             now.mono - a->disconnected >= m->options.agent_reregister_timeout_ns)
+    else if (a->channel == NULL && time_to_return_ns(a) <= 0)
         master_removal_schedule(m, a->id, "agent did not reregister in time after disconnecting");
     master_agent_send(a, master_make_to_agent(m->scratch, TO_AGENT(PING)));
     a->ping_open = true;
@@ -289,7 +320,7 @@ void master_agent_connect(struct agent *a, struct master_channel *channel)
     a->channel = channel;
     a->channel_number = channel->number;
     channel->agent = a;
-    a->pings_missed = 0;
+    a->silence_ns = 0;
     master_removal_cancel(m, a->id, "it reregistered");
     // The agent reports its obstacle again if it still has one.
     mem_free(a->obstacle);
@@ -356,7 +387,7 @@ static void disconnect(struct agent *a)
     if (a->channel != NULL)
         a->channel->agent = NULL;
     a->channel = NULL;
-    a->disconnected = a->master->now.mono;
+    a->disconnected = time_listened(a->master->now);
     // A disconnected agent counts as not answering pings.
     a->ping_open = true;
     if (a->master->options.agent_reregister_timeout_ns < a->master->options.agent_ping_timeout_ns)
@@ -374,12 +405,11 @@ void master_send_registered(struct agent *a, bool again)
         WIRE_NEW(m->scratch, Meseta__Link__ToAgent__Registered, meseta__link__to_agent__registered);
     registered->agent_id = master_make_agent_id(m->scratch, a->id);
     registered->master_info = m->info;
-    registered->ping_timeout_total_ns = time_from_ns((double)m->options.agent_ping_timeout_ns *
-                                                     (double)m->options.max_agent_ping_timeouts);
+    registered->ping_timeout_total_ns = silence_max_ns(m);
     message->registered = registered;
     master_agent_send(a, message);
     // The agent has just been heard from, so the first ping can wait a full interval.
-    a->ping_open = false;
+    note_heard(a);
     arm_ping(a);
 }
 
@@ -620,11 +650,10 @@ void master_agent_message(struct master *m, struct master_channel *channel,
         return;
     }
     CHECK(a->magic == AGENT_MAGIC && a->channel == channel);
-    if (message->type == TO_MASTER(PONG)) {
-        a->ping_open = false;
-        a->pings_missed = 0;
-        master_removal_cancel(m, a->id, "a pong was received!");
-    } else if (message->type == TO_MASTER(STATUS_UPDATE) && message->status_update != NULL) {
+    note_heard(a);
+    if (message->type == TO_MASTER(PONG))
+        return;
+    if (message->type == TO_MASTER(STATUS_UPDATE) && message->status_update != NULL) {
         master_agent_status_update(a, message->status_update);
     } else if (message->type == TO_MASTER(EXECUTOR_MESSAGE) && message->executor_message != NULL) {
         executor_message(a, message->executor_message);

@@ -165,8 +165,8 @@ static void await_scheduler(struct framework *f, int64_t least_ns)
 {
     double seconds = f->info->has_failover_timeout ? f->info->failover_timeout : 0;
     int64_t patience_ns = time_from_ns(seconds * (double)NS_PER_S);
-    timer_set(&f->master->timers, &f->failover,
-              time_add(f->master->now.mono, patience_ns > least_ns ? patience_ns : least_ns));
+    timer_set_timeout(&f->master->timers, &f->failover, f->master->now,
+                      patience_ns > least_ns ? patience_ns : least_ns);
 }
 
 static void on_failover_over(struct timer *timer, struct instant now)
@@ -189,7 +189,10 @@ static void set_info(struct framework *f, const Mesos__V1__FrameworkInfo *info,
     // The info is sent with each task, so encode it once.
     const void *bytes;
     size_t size = wire_pack(&copy->base, &bytes);
-    wire_pin(&copy->base, arena, arena_dup(arena, bytes, size), size, 0);
+    struct shared_bytes *packed = shared_bytes_new(bytes, size);
+    shared_bytes_drop(f->packed_info);
+    f->packed_info = packed;
+    wire_pin(&copy->base, arena, packed->data, size, 0);
     f->info = copy;
     f->capabilities = framework_capabilities(copy);
     f->role_count = framework_roles(copy, arena, &f->roles);
@@ -281,6 +284,7 @@ void master_framework_free(struct framework *f)
     resources_free(f->used);
     resources_free(f->offered);
     arena_free(f->arena);
+    shared_bytes_drop(f->packed_info);
     mem_free(f->id);
     f->magic = 0;
     mem_free(f);
@@ -420,10 +424,8 @@ static void subscribe_known(struct framework *f, Mesos__V1__Scheduler__Call__Sub
         master_framework_send_error(f, "Framework failed over");
         master_framework_close_stream(f);
     }
-    // The new scheduler knows nothing of the offers that the old one got.
-    master_inverse_forget_framework(f, false);
-    LIST_FOREACH (&f->offers, struct offer, by_framework, o)
-        master_offer_discard(o, -1);
+    // The new scheduler knows nothing of the old one's offers and filters.
+    master_framework_deactivate(f);
     connect_framework(f, subscriber, stream_id);
     master_framework_tell_agents(f);
     master_notice_framework(f, NOTICE_FRAMEWORK_UPDATED);

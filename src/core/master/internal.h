@@ -272,8 +272,8 @@ uint64_t master_make_instance(struct master *m);
 void master_executor_remove(struct executor *e, bool recover);
 
 // ---- absent.c ----
-// The agent is given up at `deadline_ns` (monotonic). With 0 it shares the recovery timeout.
-void master_recovered_add(struct master *m, const Mesos__V1__AgentInfo *info, int64_t deadline_ns);
+// The agent is given up after `timeout_ns`. With -1 it shares the recovery timeout.
+void master_recovered_add(struct master *m, const Mesos__V1__AgentInfo *info, int64_t timeout_ns);
 void master_recovered_remove(struct master *m, const char *id);
 void master_unreachable_add(struct master *m, const char *id, int64_t since_ns);
 // Also frees the records of the agent's tasks.
@@ -465,6 +465,14 @@ void master_call_acknowledge_operation(
     struct framework *f, const Mesos__V1__Scheduler__Call__AcknowledgeOperationStatus *call);
 void master_call_reconcile_operations(struct framework *f,
                                       const Mesos__V1__Scheduler__Call__ReconcileOperations *call);
+
+// ---- report_size.c ----
+size_t master_task_report_size(const char *name, size_t details_size);
+// Checks that the agent could still report everything after this launch. `executor` may be NULL.
+// On failure *ret_text has the reason, in m->scratch.
+int master_check_report_room(struct framework *f, const struct agent *a,
+                             Mesos__V1__TaskInfo *const *tasks, size_t count,
+                             const Mesos__V1__ExecutorInfo *executor, const char **ret_text);
 
 // ---- validate.c ----
 // Looks the offers up and checks that they may be used together. The array is in m->scratch.

@@ -315,7 +315,7 @@ void master_set_whitelist(struct master *m, const char *const *hosts, size_t cou
 int64_t master_next(const struct master *m)
 {
     int64_t timer = timers_next(&m->timers);
-    int64_t offers = allocator_next(m->allocator);
+    int64_t offers = m->holds_offers ? INT64_MAX : allocator_next(m->allocator);
     return timer < offers ? timer : offers;
 }
 
@@ -338,7 +338,12 @@ void master_step(struct master *m, struct instant now)
 
 bool master_round_is_due(const struct master *m, struct instant now)
 {
-    return allocator_next(m->allocator) <= now.mono;
+    return !m->holds_offers && allocator_next(m->allocator) <= now.mono;
+}
+
+void master_hold_offers(struct master *m, bool is_held)
+{
+    m->holds_offers = is_held;
 }
 
 bool master_teardown(struct master *m, const char *framework_id, struct instant now)

@@ -187,6 +187,9 @@ void master_set_whitelist(struct master *m, const char *const *hosts, size_t cou
 // reached, call master_step() at the end of the turn; it runs the timers and the allocator.
 int64_t master_next(const struct master *m);
 void master_step(struct master *m, struct instant now);
+// While offers are held, no round runs. Offers cause most of a master's work, so the shell holds
+// them when it cannot keep up.
+void master_hold_offers(struct master *m, bool is_held);
 // Whether the allocator has a round to run at `now`.
 bool master_round_is_due(const struct master *m, struct instant now);
 

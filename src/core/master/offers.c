@@ -60,7 +60,7 @@ void master_offer_arrived(void *ctx, const char *framework_id, const char *role,
     f->offered_others += resources_add_scalars(f->offered, o->resources);
     map_add_borrowed(&m->offers, o->id, o);
     if (m->options.offer_timeout_ns > 0)
-        timer_set(&m->timers, &o->timeout, time_add(m->now.mono, m->options.offer_timeout_ns));
+        timer_set_timeout(&m->timers, &o->timeout, m->now, m->options.offer_timeout_ns);
 }
 
 void master_offer_remove(struct offer *o)

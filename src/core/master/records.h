@@ -18,6 +18,7 @@
 #include "base/list.h"
 #include "base/map.h"
 #include "base/prng.h"
+#include "base/shared_bytes.h"
 #include "base/timer.h"
 #include "base/uuid.h"
 #include "master/master.h"
@@ -127,6 +128,7 @@ struct agent_use {
     struct list by_framework; // framework->uses
     struct resources *used;
     size_t holders;       // tasks and executors; the record is freed at zero
+    size_t info_size;     // of the FrameworkInfo, as counted in agent->report_size
     struct map executors; // id -> struct executor
 };
 
@@ -155,16 +157,18 @@ struct agent {
     struct list executors;
     struct list offers;
     struct list operations; // operation.by_agent
+    size_t report_size;     // see master_check_report_room()
     // The agent came back with less than its tasks hold, because it never received some operations.
     // The master is asking it about those tasks.
     bool unsettled;
     struct timer ping;
-    uint32_t pings_missed;
-    bool ping_open;          // a ping is unanswered
+    int64_t ping_armed;      // when `ping` was set; on the listening clock
+    int64_t silence_ns;      // how long pings have been unanswered; on the same clock
+    bool ping_open;          // nothing has come since the last ping
     struct map inverse;      // framework id -> struct inverse
     struct list unavailable; // master->unavailable, while it is in a maintenance schedule
     bool marking;            // it is being marked unreachable in the registry
-    int64_t disconnected;    // when the link broke; monotonic, ns
+    int64_t disconnected;    // when the link broke; on the listening clock
     bool leaving;            // master_agent_remove() is running
     int64_t registered;      // wall clock, ns
     int64_t reregistered;    // 0: never
@@ -176,8 +180,9 @@ struct framework {
     struct master *master;
     char *id;
     struct arena *arena;            // of info, roles, suppressed
-    Mesos__V1__FrameworkInfo *info; // `id` is set; pinned
-    unsigned capabilities;          // bits as in model/framework.h
+    Mesos__V1__FrameworkInfo *info; // `id` is set; pinned to `packed_info`
+    struct shared_bytes *packed_info;
+    unsigned capabilities; // bits as in model/framework.h
     const char **roles;
     size_t role_count;
     const char **suppressed; // as of the last SUBSCRIBE
@@ -408,6 +413,7 @@ struct master {
     struct list removal_queue;
     struct timer removal_turn; // for the first in the queue
     int64_t removal_next;      // earliest time of the next removal, monotonic
+    bool holds_offers;         // see master_hold_offers()
     bool offering;             // within the allocator's round
     uint32_t snapshot;         // number of the running snapshot; 0: none
     uint32_t snapshot_newest;

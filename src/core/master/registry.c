@@ -82,7 +82,7 @@ static int load_agent(struct master *m, const char *id, ProtobufCMessage *messag
         return error_set(err, -EBADMSG, "it has no id");
     if (strcmp(info->id->value, id) != 0)
         return error_set(err, -EBADMSG, "it has the id %s", info->id->value);
-    master_recovered_add(m, info, 0);
+    master_recovered_add(m, info, -1);
     return 0;
 }
 
@@ -256,7 +256,6 @@ int master_recover(struct master *m, const struct master_item *items, size_t cou
                         time_add(now.mono, m->options.allocator_recovery_timeout_ns));
     }
     if (m->recovered_count > 0)
-        timer_set(&m->timers, &m->recovery,
-                  time_add(now.mono, m->options.agent_reregister_timeout_ns));
+        timer_set_timeout(&m->timers, &m->recovery, now, m->options.agent_reregister_timeout_ns);
     return 0;
 }

@@ -136,6 +136,7 @@ struct task *master_task_add(struct agent *a, struct framework *f, const Mesos__
     map_add_borrowed(&f->tasks, t->id, t);
     f->states[t->state]++;
     t->use = master_agent_hold(a, f);
+    a->report_size += master_task_report_size(t->name, t->details_size);
     struct executor *e = executor_id != NULL ? map_get(&t->use->executors, executor_id) : NULL;
     if (e != NULL)
         list_append(&e->tasks, &t->by_executor);
@@ -285,6 +286,7 @@ static void leave_agent(struct task *t)
     list_remove(&t->by_executor);
     map_remove(&t->framework->tasks, t->id);
     master_agent_unhold(TAKE_PTR(t->use));
+    t->agent->report_size -= master_task_report_size(t->name, t->details_size);
     t->agent = NULL;
 }
 

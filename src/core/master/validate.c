@@ -198,6 +198,9 @@ int master_validate_launch(struct framework *f, struct agent *a, Mesos__V1__Task
                                  resources_text(total, arena), resources_text(available, arena));
         return -EINVAL;
     }
+    r = master_check_report_room(f, a, &task, 1, task->executor, ret_text);
+    if (r < 0)
+        return r;
     *ret_executor = TAKE_PTR(executor);
     return 0;
 }
@@ -303,6 +306,8 @@ int master_validate_group(struct framework *f, struct agent *a,
         r = validate_group_cgroups(group, executor, &err);
     if (r == 0 && running != NULL)
         r = check_cgroups_of_others(running, group, &err);
+    if (r == 0)
+        r = master_check_report_room(f, a, group->tasks, group->n_tasks, executor, ret_text);
     if (r < 0) {
         for (size_t i = 0; i < group->n_tasks; i++)
             resources_free(amounts[i]);

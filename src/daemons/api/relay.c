@@ -70,7 +70,7 @@ static void relay_free(struct relay *p)
 
 static void note_progress(struct relay *p)
 {
-    env_timer_set(p->all->env, &p->timer, IDLE_NS);
+    env_timeout_set(p->all->env, &p->timer, IDLE_NS);
 }
 
 // Sends an error, or breaks the stream if the response has begun. Frees the relay.

@@ -182,7 +182,7 @@ static void ask(struct look *look)
         .timeout_ns = PATIENCE_NS,
     };
     look->client = http_client_new(server->env, master.host, master.port);
-    env_timer_set(server->env, &look->timer, PATIENCE_NS);
+    env_timeout_set(server->env, &look->timer, PATIENCE_NS);
     http_client_send(look->client, &options, &callbacks, look);
 }
 

@@ -176,7 +176,7 @@ static void begin(struct master_server *server, struct http_request *r,
     s->driver = driver;
     s->challenge[0] = '\0';
     s->has_failed = false;
-    env_timer_set(server->env, &s->timer, SESSION_NS);
+    env_timeout_set(server->env, &s->timer, SESSION_NS);
     master_driver_self(server, r, &s->route.from);
     memcpy(s->ip, ip, sizeof(s->ip));
     memcpy(s->peer_ip, peer_ip, sizeof(s->peer_ip));

@@ -244,6 +244,7 @@ static void connect_to(struct driver *d, struct http_request *r, const struct li
     http_on_abort(r, on_abort, d);
     d->peer = libprocess_connect(server->drivers->out, d->ip, address->port,
                                  server->event_stream_size_max, &callbacks, d);
+    libprocess_watch(d->peer, server->event_stream_timeout_ns);
 }
 
 static struct driver *driver_new(struct master_server *server,

@@ -126,6 +126,10 @@ static const struct flag rows[] = {
         "How many bytes may wait on the stream of events of one framework, or of the operator API, "
         "for a reader that stands still. When it is more and nothing was read for ten seconds, or "
         "sixteen times as much, the stream is closed: the framework is disconnected."),
+    ROW(event_stream_timeout, FLAG_DURATION, "1mins", 0,
+        "How long the machine of a framework or of an operator's stream may acknowledge nothing "
+        "that is sent to it. Then the framework is disconnected, and its offers go to others. A "
+        "process that is only stopped or slow is not affected."),
     ROW(max_answers_size, FLAG_BYTES, "1GB", 0,
         "How many bytes of large answers (/state and the like) may wait to be read. When it is "
         "more, the next one is not made before others were read, and after ten seconds the "
@@ -271,6 +275,8 @@ static int check_recovery(const struct master_flags *f, struct error *err)
                          "least 1");
     if (f->max_frameworks < 1)
         return error_set(err, -EINVAL, "Flag 'max_frameworks' must be at least 1");
+    if (f->event_stream_timeout < NS_PER_S)
+        return error_set(err, -EINVAL, "Flag 'event_stream_timeout' must be at least 1secs");
     if (f->max_event_stream_size < 1024)
         return error_set(err, -EINVAL, "Flag 'max_event_stream_size' must be at least 1KB");
     if (f->max_answers_size < 1024)

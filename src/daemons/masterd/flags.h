@@ -60,6 +60,7 @@ struct master_flags {
     bool publish_per_framework_metrics;
     uint64_t max_operator_event_stream_subscribers;
     uint64_t max_event_stream_size;
+    int64_t event_stream_timeout;
     uint64_t max_answers_size;
     bool trust_driver_addresses;
     bool authenticate_frameworks;

@@ -49,6 +49,7 @@ struct master_server {
     size_t answers_size_max;
     struct list backups; // backup_reader.link: requests waiting for the current backup
     size_t event_stream_size_max;
+    int64_t event_stream_timeout_ns;
     uint64_t slow_streams_closed; // for exceeding that size
     uint64_t answers_cut;         // connections closed for not reading an answer
     struct list links;            // agent_link.link
@@ -72,6 +73,7 @@ struct master_server {
     struct timing rounds;               // of the allocator
     struct timing round_waits;          // from the turn's start to a round's start
     struct timing writes_took;          // until a batch of the registry was durable
+    int64_t unheld;                     // when offers were last allowed; on the listening clock
     int64_t round_began;                // monotonic, ns
     int64_t load_began;
     double load_took_ms;       // negative: the registry is not loaded

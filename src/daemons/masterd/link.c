@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "masterd/internal.h"
 #include "net/link.h"
+#include "wire/raw.h"
 #include "wire/wire.h"
 
 // Far more agents than any machine puts behind one connection.
@@ -21,6 +22,9 @@ enum { CHANNEL_COUNT_MAX = 256 * 1024 };
 
 // Channels below this number, normally all, are kept in an array. The others are in a map.
 enum { NEAR_MAX = 4096 };
+
+// A FrameworkInfo of this size or more is not copied into each message that has it.
+enum { SHARED_SIZE_MIN = 16 * 1024 };
 
 struct agent_link {
     struct master_server *server;
@@ -101,17 +105,76 @@ static void link_drop(struct agent_link *l)
     mem_free(l);
 }
 
+// The message's FrameworkInfo, or NULL. It is the first field of each body that has one.
+static Mesos__V1__FrameworkInfo *find_framework_info(const Meseta__Link__ToAgent *m)
+{
+    return m->run_task != NULL           ? m->run_task->framework_info
+           : m->run_task_group != NULL   ? m->run_task_group->framework_info
+           : m->update_framework != NULL ? m->update_framework->framework_info
+                                         : NULL;
+}
+
+static void put_varint(struct buf *out, uint64_t value)
+{
+    for (; value >= 0x80; value >>= 7)
+        buf_putc(out, (char)(value | 0x80));
+    buf_putc(out, (char)value);
+}
+
+// Encodes the message with an empty FrameworkInfo, and sends the shared bytes in its place. Without
+// this, each queued launch would hold a copy of up to 4 MiB.
+static int send_sharing(struct agent_channel *c, const Meseta__Link__ToAgent *message,
+                        Mesos__V1__FrameworkInfo *info, struct shared_bytes *packed)
+{
+    enum { BYTES = PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED, INFO_TAG = 1 << 3 | BYTES };
+    ProtobufCMessageUnknownField *pin = info->base.unknown_fields, empty;
+    wire_pin_with(&info->base, &empty, "", 0, 0);
+    const void *data;
+    size_t size = wire_pack(&message->base, &data);
+    info->base.unknown_fields = pin;
+
+    const uint8_t *at = data, *end = at + size;
+    struct wire_field type, body;
+    CHECK(wire_take_field(&at, end, &type) == NULL);
+    AUTO_BUF struct buf head = BUF_INIT;
+    buf_append(&head, data, (size_t)(at - (const uint8_t *)data));
+    CHECK(wire_take_field(&at, end, &body) == NULL);
+    CHECK(body.size >= 2 && body.data[0] == INFO_TAG && body.data[1] == 0);
+    const uint8_t *tail = body.data + 2;
+    AUTO_BUF struct buf info_head = BUF_INIT;
+    buf_putc(&info_head, INFO_TAG);
+    put_varint(&info_head, packed->size);
+    put_varint(&head, body.id << 3 | BYTES);
+    put_varint(&head, info_head.size + packed->size + body.size - 2);
+    buf_append(&head, info_head.data, info_head.size);
+    return link_send_shared(c->owner->net, c->number, &head, packed, tail, (size_t)(end - tail));
+}
+
+static int send_message(struct agent_channel *c, const Meseta__Link__ToAgent *message)
+{
+    Mesos__V1__FrameworkInfo *info = find_framework_info(message);
+    size_t size = 0;
+    if (info != NULL && wire_is_pinned(&info->base))
+        wire_pinned_bytes(&info->base, &size);
+    const struct framework *f = size >= SHARED_SIZE_MIN
+                                    ? map_get(&c->owner->server->core->frameworks, info->id->value)
+                                    : NULL;
+    if (f != NULL && f->info == info)
+        return send_sharing(c, message, info, f->packed_info);
+    const void *data;
+    size = wire_pack(&message->base, &data);
+    return link_send(c->owner->net, c->number, data, size);
+}
+
 void master_link_send(void *ctx, struct master_channel *channel,
                       const Meseta__Link__ToAgent *message)
 {
     (void)ctx;
     struct agent_channel *c = CONTAINER_OF(channel, struct agent_channel, base);
-    const void *data;
-    size_t size = wire_pack(&message->base, &data);
-    if (link_send(c->owner->net, c->number, data, size) < 0)
-        log_error("Dropping a message (%s) of %zu bytes to agent %s: it is too large",
+    if (send_message(c, message) < 0)
+        log_error("Dropping a message (%s) to agent %s: it is too large",
                   wire_enum_name(&meseta__link__to_agent__type__descriptor, (int)message->type),
-                  size, link_peer(c->owner->net));
+                  link_peer(c->owner->net));
 }
 
 static void channel_drop(struct agent_channel *c)

@@ -18,15 +18,32 @@ enum { REQUESTS_AT_AGENT_MAX = 50 }; // forwarded to one agent at a time
 
 // ---- the turn ----
 
+#define HOLD_MAX_NS NS_PER_S // on the listening clock: all input is read about ten times
+#define HOLD_CHECK_NS (10 * NS_PER_MS)
+
+// A master that is behind finishes the work that it has, and makes no offers. An occasional round
+// still runs, since the load may have another cause. Returns whether offers are held.
+static bool pace_offers(struct master_server *server, struct instant now)
+{
+    bool is_held = env_is_behind(server->env) && time_listened(now) - server->unheld < HOLD_MAX_NS;
+    if (!is_held)
+        server->unheld = time_listened(now);
+    master_hold_offers(server->core, is_held);
+    return is_held;
+}
+
 // Runs what is due in the core, and schedules the next step: in this turn, or by the timer. Most
 // turns leave the timer as it is.
 static void step_core(struct master_server *server, struct instant now)
 {
+    bool is_held = pace_offers(server, now);
     int64_t next = master_next(server->core);
     if (next <= now.mono) {
         master_step(server->core, now);
         next = master_next(server->core);
     }
+    if (is_held && next > now.mono + HOLD_CHECK_NS)
+        next = now.mono + HOLD_CHECK_NS;
     if (next <= now.mono)
         master_server_touch(server);
     else if (next == INT64_MAX)
@@ -504,7 +521,10 @@ int master_server_new(const struct master_server_options *options,
     server->event_stream_size_max = options->event_stream_size_max > 0
                                         ? options->event_stream_size_max
                                         : (size_t)64 * 1024 * 1024;
-    struct http_options http = {.queue_size_max = server->event_stream_size_max};
+    server->event_stream_timeout_ns =
+        options->event_stream_timeout_ns > 0 ? options->event_stream_timeout_ns : 60 * NS_PER_S;
+    struct http_options http = {.queue_size_max = server->event_stream_size_max,
+                                .stream_timeout_ns = server->event_stream_timeout_ns};
     api_router_add_name(server->router, options->master.hostname);
     int r = api_router_set_firewall(server->router, options->firewall_rules, err);
     if (r == 0)

@@ -26,27 +26,28 @@ struct master_page {
 
 struct master_server_options {
     struct env *env;
-    struct store *store;            // owned by the caller, outlives the server
-    const char *listen_ip;          // "0.0.0.0"
-    uint16_t listen_port;           // 0: any
-    uint16_t advertise_port;        // 0: the one it listens on
-    struct master_options master;   // `port` is filled in
-    bool is_advertised;             // others reach us at master.ip, which need not be ours
-    bool trusts_driver_addresses;   // --trust_driver_addresses
-    const char *zk;                 // the election's URL (election.h); NULL: none
-    int64_t zk_session_timeout_ns;  // with zk
-    const char *cluster;            // shown by /state; NULL: none
-    const char *log_dir;            // also shown; its log is readable as /master/log
-    const char *external_log_file;  // readable as /master/log instead; NULL: none
-    size_t event_stream_count_max;  // of the operator API; 0: 1000
-    size_t event_stream_size_max;   // bytes that wait on one stream of events; 0: 64 MiB
-    size_t answers_size_max;        // bytes of large answers that wait to be sent; 0: 1 GiB
-    const struct master_page *page; // NULL: none
-    const char *webui_dir;          // the page's files; NULL: those built in
-    const char *firewall_rules;     // JSON; NULL: none
-    const char *allowed_origins;    // NULL: none
-    struct api_gate_options gate;   // `env` is filled in
-    const struct flag_table *flags; // for /flags
+    struct store *store;             // owned by the caller, outlives the server
+    const char *listen_ip;           // "0.0.0.0"
+    uint16_t listen_port;            // 0: any
+    uint16_t advertise_port;         // 0: the one it listens on
+    struct master_options master;    // `port` is filled in
+    bool is_advertised;              // others reach us at master.ip, which need not be ours
+    bool trusts_driver_addresses;    // --trust_driver_addresses
+    const char *zk;                  // the election's URL (election.h); NULL: none
+    int64_t zk_session_timeout_ns;   // with zk
+    const char *cluster;             // shown by /state; NULL: none
+    const char *log_dir;             // also shown; its log is readable as /master/log
+    const char *external_log_file;   // readable as /master/log instead; NULL: none
+    size_t event_stream_count_max;   // of the operator API; 0: 1000
+    size_t event_stream_size_max;    // bytes that wait on one stream of events; 0: 64 MiB
+    int64_t event_stream_timeout_ns; // see transport_watch_peer(); 0: a minute
+    size_t answers_size_max;         // bytes of large answers that wait to be sent; 0: 1 GiB
+    const struct master_page *page;  // NULL: none
+    const char *webui_dir;           // the page's files; NULL: those built in
+    const char *firewall_rules;      // JSON; NULL: none
+    const char *allowed_origins;     // NULL: none
+    struct api_gate_options gate;    // `env` is filled in
+    const struct flag_table *flags;  // for /flags
     size_t flag_table_count;
     const void *flag_values;
 };

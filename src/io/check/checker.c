@@ -66,7 +66,7 @@ static void look(struct checker *checker)
         snprintf(result.text, sizeof(result.text), "%s", err.text);
         checker_finish(checker, &result);
     } else if (checker->timeout_ns != INT64_MAX) {
-        env_timer_set(checker->place.env, &checker->timer, checker->timeout_ns);
+        env_timeout_set(checker->place.env, &checker->timer, checker->timeout_ns);
     }
 }
 

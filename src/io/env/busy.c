@@ -14,6 +14,7 @@
 
 #define LONG_NS (100 * NS_PER_MS) // longer turns are logged
 #define TOLD_NS (1 * NS_PER_S)    // at most one such line in this time
+#define LAG_CHECK_NS (10 * NS_PER_S)
 #define WINDOW_NS (60 * NS_PER_S)
 
 static const char *const kinds[ENV_STEP_COUNT] = {
@@ -103,6 +104,19 @@ static void tell(struct env_busy *b, int64_t now, int64_t took, int64_t computed
     b->untold_count = 0;
 }
 
+// Warns if the process was behind for most of the time since the last check.
+static void check_lag(struct env_busy *b, struct instant now)
+{
+    int64_t passed = now.mono - b->lag_checked.mono, behind = now.behind - b->lag_checked.behind;
+    if (passed < LAG_CHECK_NS)
+        return;
+    if (behind > passed / 2)
+        log_warning("This process was stopped or could not keep up with its input for %lld of the "
+                    "last %lld s. That time does not count in the timeouts of its peers",
+                    (long long)(behind / NS_PER_S), (long long)(passed / NS_PER_S));
+    b->lag_checked = now;
+}
+
 static void begin_turn(struct env_busy *b, int64_t now)
 {
     b->turn_began = b->step_began = now;
@@ -135,6 +149,7 @@ void env_busy_end_turn(struct env *env)
     if (took >= LONG_NS)
         tell(b, now, took, computed - b->computed);
     b->computed = computed;
+    check_lag(b, env->now);
     if (now - b->window_began > WINDOW_NS) {
         b->former = b->recent;
         b->recent = (struct env_longest){0};
@@ -161,6 +176,7 @@ void env_busy_begin(struct env *env)
 {
     if (env->busy != NULL) {
         env->busy->window_began = env_read_clock(CLOCK_MONOTONIC);
+        env->busy->lag_checked = env->now;
         env->busy->computed = env_read_clock(CLOCK_THREAD_CPUTIME_ID);
         env->busy->slept = (int64_t)uv_metrics_idle_time(&env->loop);
         begin_turn(env->busy, env->busy->window_began);

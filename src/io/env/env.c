@@ -3,7 +3,8 @@
 // The loop and its turn. One libuv iteration runs timers, pending callbacks, prepare, poll
 // (sockets, processes, signals), check and close callbacks. Our turn ends in prepare, just before
 // the loop sleeps: all hooks queued since the last sleep run there once. Deadlines are in our own
-// heap. One uv_timer only bounds the sleep, and the check phase runs the timers that are due.
+// heap. One uv_timer only bounds the sleep, and the check phase reads the input that had to wait
+// (input.c) and runs the timers that are due.
 
 #include "env/env.h"
 
@@ -33,7 +34,7 @@ int64_t env_read_clock(clockid_t clock)
 
 struct instant env_refresh_now(struct env *env)
 {
-    env->now.mono = env_read_clock(CLOCK_MONOTONIC);
+    env_advance_clock(env, env_read_clock(CLOCK_MONOTONIC));
     env->now.wall = env_read_clock(CLOCK_REALTIME);
     env->now_is_stale = false;
     return env->now;
@@ -144,11 +145,15 @@ static void on_prepare(uv_prepare_t *prepare)
     run_hooks(env);
     if (!list_is_empty(&env->background))
         run_background(env);
-    if (list_is_empty(&env->background))
-        uv_idle_stop(&env->awake);
-    else
+    env->reads_late = env_has_input_waiting(env);
+    bool has_work = !list_is_empty(&env->background) || env->reads_late;
+    if (has_work)
         uv_idle_start(&env->awake, stay_awake);
+    else
+        uv_idle_stop(&env->awake);
     set_alarm(env);
+    env_advance_clock(env, env_read_clock(CLOCK_MONOTONIC));
+    env->wake_due = has_work ? env->now.mono : timers_next(&env->timers);
     env->now_is_stale = true;
     env_heap_end_turn(env);
     env_busy_end_turn(env);
@@ -166,6 +171,8 @@ static bool is_enough(const struct timers *timers)
 static void on_check(uv_check_t *check)
 {
     struct env *env = CHECK_CAST(env, ENV_MAGIC, check->data);
+    if (env->reads_late)
+        env_read_waiting(env);
     if (timers_next(&env->timers) != INT64_MAX) {
         env->timers_end = env_read_clock(CLOCK_MONOTONIC) + ENV_TIMERS_NS;
         timers_run(&env->timers, env_now(env));
@@ -185,6 +192,8 @@ int env_new(struct env **ret_env, struct error *err)
     }
     list_init(&env->hooks);
     list_init(&env->background);
+    list_init(&env->urgent);
+    list_init(&env->waiting);
     list_init(&env->reloads);
     list_init(&env->children);
     env->timers = TIMERS_INIT;
@@ -205,6 +214,7 @@ int env_new(struct env **ret_env, struct error *err)
     if (sigaction(SIGPIPE, NULL, &present) == 0 && present.sa_handler == SIG_DFL)
         signal(SIGPIPE, SIG_IGN);
     map_seed(env_random_u64());
+    env->woke = env->now.mono = env_read_clock(CLOCK_MONOTONIC);
     env_refresh_now(env);
     *ret_env = env;
     return 0;
@@ -292,6 +302,12 @@ void env_timer_set_at(struct env *env, struct timer *timer, int64_t delay_ns, co
 {
     timer->place = place;
     timer_set(&env->timers, timer, time_add(env_now(env).mono, delay_ns));
+}
+
+void env_timeout_set_at(struct env *env, struct timer *timer, int64_t delay_ns, const char *place)
+{
+    timer->place = place;
+    timer_set_timeout(&env->timers, timer, env_now(env), delay_ns);
 }
 
 void env_timer_cancel(struct env *env, struct timer *timer)

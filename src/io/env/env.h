@@ -48,6 +48,9 @@ uint64_t env_random_u64(void);
 struct timers *env_timers(struct env *env);
 #define env_timer_set(env, timer, delay_ns) env_timer_set_at(env, timer, delay_ns, ENV_PLACE)
 void env_timer_set_at(struct env *env, struct timer *timer, int64_t delay_ns, const char *place);
+// The same for giving up on a peer: the delay counts on the listening clock (base/timer.h).
+#define env_timeout_set(env, timer, delay_ns) env_timeout_set_at(env, timer, delay_ns, ENV_PLACE)
+void env_timeout_set_at(struct env *env, struct timer *timer, int64_t delay_ns, const char *place);
 void env_timer_cancel(struct env *env, struct timer *timer);
 
 // env_at_turn_end runs `run` once at the end of this turn, even if it is queued twice. Hooks run in
@@ -69,6 +72,20 @@ void env_before_turn_end_at(struct env *env, struct env_hook *hook, const char *
 void env_in_background_at(struct env *env, struct env_hook *hook, const char *place);
 bool env_piece_is_over(void); // may also be called outside such a hook
 void env_hook_cancel(struct env_hook *hook);
+
+// ---- input that has to wait (input.c) ----
+// Whether a socket that is ready may be read at once. If not, stop watching it and call
+// env_read_later.
+bool env_may_read(const struct env *env);
+struct env_input {
+    struct list link; // unlinked while not queued; call list_init first, and list_remove to cancel
+    void (*read)(struct env_input *input);
+    struct instant since;
+};
+// Runs `read` once, in the order of queueing. Urgent input gets three quarters of the reading time.
+void env_read_later(struct env *env, struct env_input *input, bool is_urgent);
+// Whether input has been waiting for more than 100 ms. New work should not be started then.
+bool env_is_behind(const struct env *env);
 
 // ---- work on threads ----
 // Nothing that may block runs on the loop: disks, name services and long computations go to

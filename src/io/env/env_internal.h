@@ -8,6 +8,8 @@
 
 #define ENV_MAGIC UINT32_C(0x454e5631)
 
+#define ENV_READING_NS (20 * NS_PER_MS) // a turn reads no more sockets after this long
+
 enum { ENV_SIGNAL_COUNT = 65 };
 
 struct env_signal {
@@ -32,6 +34,7 @@ struct env_busy {
     char longest_text[128];
     int64_t told_at; // when a long turn was last logged
     unsigned untold_count;
+    struct instant lag_checked;        // when the listening clock was last compared with real time
     struct env_longest recent, former; // this minute, and the one before
     int64_t window_began;
 };
@@ -48,6 +51,11 @@ struct env {
     int64_t timers_end;     // no more timers run in this turn after this time
     struct list hooks;      // env_hook.link, in the order of queueing
     struct list background; // the same, for background work
+    struct list urgent;     // env_input.link, oldest first
+    struct list waiting;    // the same, for input that is not urgent
+    bool reads_late;        // input was waiting when this turn began
+    int64_t wake_due;       // when the current sleep should end at the latest; monotonic
+    int64_t woke;           // the start of this turn, on the listening clock
     struct env_busy *busy;  // NULL: turns are not measured
     uintptr_t heap_from;    // start of the huge-page part of the heap; 0: not enabled
     uintptr_t heap_end;     // the heap's end at the last madvise
@@ -71,6 +79,11 @@ void env_busy_end_turn(struct env *env);
 void env_busy_forget_sleep(struct env *env); // after a signal, which libuv does not time
 
 void env_heap_end_turn(struct env *env);
+
+// input.c. env_advance_clock sets now.mono and now.behind.
+void env_advance_clock(struct env *env, int64_t mono);
+bool env_has_input_waiting(const struct env *env);
+void env_read_waiting(struct env *env);
 
 // The threads (work.c). env_work_close does not wait for a thread that may hang.
 void env_work_open(struct env *env);

@@ -7,6 +7,7 @@ env_lib = static_library('meseta-env', files(
     'discover.c',
     'env.c',
     'heap.c',
+    'input.c',
     'log_file.c',
     'names.c',
     'program.c',

@@ -257,7 +257,7 @@ int program_start(struct env *env, const struct program_order *order, program_en
     p->ctx = ctx;
     p->timeout.run = on_timeout;
     if (order->timeout_ns > 0)
-        env_timer_set(env, &p->timeout, order->timeout_ns);
+        env_timeout_set(env, &p->timeout, order->timeout_ns);
     watch(p, &p->output);
     watch(p, &p->errors);
     *ret_program = p;

@@ -100,7 +100,7 @@ static void send_waiting(struct libprocess_out *out)
         transport_write(peer->transport, peer->messages.data, peer->messages.size);
         transport_finish(peer->transport);
         buf_free(&peer->messages);
-        env_timer_set(out->env, &peer->timer, FINISH_NS);
+        env_timeout_set(out->env, &peer->timer, FINISH_NS);
     }
 }
 
@@ -220,6 +220,11 @@ static struct libprocess_peer *peer_new(struct libprocess_out *out, const char *
     return peer;
 }
 
+void libprocess_watch(struct libprocess_peer *peer, int64_t timeout_ns)
+{
+    transport_watch_peer(peer->transport, timeout_ns);
+}
+
 struct libprocess_out *libprocess_out_new(struct env *env)
 {
     struct libprocess_out *out = mem_zalloc(sizeof(*out));
@@ -286,7 +291,7 @@ struct libprocess_peer *libprocess_finish(struct libprocess_peer *peer)
     peer->out->finishing_count++;
     env_hook_cancel(&peer->hook);
     transport_finish(peer->transport); // the driver then closes its end
-    env_timer_set(peer->out->env, &peer->timer, FINISH_NS);
+    env_timeout_set(peer->out->env, &peer->timer, FINISH_NS);
     return NULL;
 }
 
@@ -312,7 +317,7 @@ void libprocess_send_once(struct libprocess_out *out, const char *ip, uint16_t p
     list_append(&host->waiting, &peer->link);
     host->waiting_count++;
     out->waiting_count++;
-    env_timer_set(out->env, &peer->timer, WAIT_NS);
+    env_timeout_set(out->env, &peer->timer, WAIT_NS);
     update_ready(out, host);
     send_waiting(out);
 }

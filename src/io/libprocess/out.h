@@ -26,6 +26,8 @@ struct libprocess_callbacks {
     // already freed.
     void (*on_broken)(void *ctx, const char *why, bool is_slow);
 };
+// Breaks a connection of libprocess_connect() whose machine is silent; see transport_watch_peer().
+void libprocess_watch(struct libprocess_peer *peer, int64_t timeout_ns);
 // Callbacks come from the loop, never from inside a call. `queue_size_max` bytes may be queued
 // for a driver that doesn't read.
 struct libprocess_peer *libprocess_connect(struct libprocess_out *out, const char *ip,

@@ -32,7 +32,7 @@ static void set_phase(struct conn *conn, enum conn_phase phase)
     conn->phase = phase;
     if (phase >= CONN_TIMED_COUNT || (phase == CONN_IDLE && conn->kept_open))
         return;
-    conn->since = env_now(server->env).mono;
+    conn->since = time_listened(env_now(server->env));
     conn->queued_then = transport_queued(conn->transport);
     bool first = list_is_empty(&server->phases[phase]);
     list_append(&server->phases[phase], &conn->timed);

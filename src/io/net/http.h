@@ -48,6 +48,7 @@ struct http_options {
     int64_t idle_timeout_ns;     // between requests; 0: 10 minutes
     int64_t head_timeout_ns;     // from first byte to whole head; 0: 30 s
     int64_t body_timeout_ns;     // without progress of a body; 0: 60 s
+    int64_t stream_timeout_ns;   // without a sign of life from a stream's machine; 0: 60 s
 };
 
 typedef void http_handler_fn(void *ctx, struct http_request *request);

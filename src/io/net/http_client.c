@@ -217,7 +217,7 @@ static void on_answer_head(void *ctx, int status)
 {
     struct http_client *c = CHECK_CAST(http_client, CLIENT_MAGIC, ctx);
     struct http_call *call = c->current;
-    c->heard_at = env_now(c->env).mono;
+    c->heard_at = time_listened(env_now(c->env));
     env_timer_cancel(c->env, &call->timer);
     if (call->callbacks.on_head != NULL)
         call->callbacks.on_head(call->ctx, call, status);
@@ -226,7 +226,7 @@ static void on_answer_head(void *ctx, int status)
 static void on_answer_data(void *ctx, const void *data, size_t size)
 {
     struct http_client *c = CHECK_CAST(http_client, CLIENT_MAGIC, ctx);
-    c->heard_at = env_now(c->env).mono;
+    c->heard_at = time_listened(env_now(c->env));
     if (c->current->callbacks.on_data != NULL)
         c->current->callbacks.on_data(c->current->ctx, c->current, data, size);
 }
@@ -393,9 +393,10 @@ static void on_call_timer(struct timer *timer, struct instant now)
     CHECK(call->magic == CALL_MAGIC);
     struct http_client *c = call->client;
     struct error err;
-    if (now.mono - c->heard_at < call->timeout_ns) {
+    if (time_listened(now) - c->heard_at < call->timeout_ns) {
         // The peer is still answering earlier calls, so extend the timeout.
-        env_timer_set(c->env, &call->timer, call->timeout_ns - (now.mono - c->heard_at));
+        env_timeout_set(c->env, &call->timer,
+                        call->timeout_ns - (time_listened(now) - c->heard_at));
         return;
     }
     error_set(&err, -ETIMEDOUT, "%s:%u: no answer in time", c->host, c->port);
@@ -447,7 +448,7 @@ struct http_call *http_client_send(struct http_client *c, const struct http_call
     put_request(c, options, &call->request);
     list_append(&c->calls, &call->link);
     call->timeout_ns = options->timeout_ns != 0 ? options->timeout_ns : CALL_TIMEOUT_NS;
-    env_timer_set(c->env, &call->timer, call->timeout_ns);
+    env_timeout_set(c->env, &call->timer, call->timeout_ns);
     ask_advance(c);
     return call;
 }

@@ -44,7 +44,7 @@ struct conn {
     struct buf waiting;       // input that follows the current request
     struct list all;          // in server->conns
     struct list timed;        // in server->phases[phase]
-    int64_t since;            // when it entered the phase (monotonic)
+    int64_t since;            // when it entered the phase (time_listened)
     size_t queued_then;       // bytes queued at that moment, to see progress
     struct env_hook hook;
     void (*on_upgraded)(void *ctx, struct transport *transport, const void *extra, size_t size);

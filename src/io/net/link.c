@@ -12,6 +12,7 @@
 
 #include "base/check.h"
 #include "base/mem.h"
+#include "base/shared_bytes.h"
 #include "net/answer.h"
 #include "net/frame.h"
 #include "net/transport.h"
@@ -19,7 +20,7 @@
 #define LINK_MAGIC UINT32_C(0x4c494e4b)
 
 #define OPEN_LIMIT_NS (15 * NS_PER_S)
-#define SEND_PAUSE_NS (10 * NS_PER_S)
+#define SEND_PAUSE_NS (20 * NS_PER_S) // longer than the default time between pings
 #define SILENCE_LIMIT_NS (60 * NS_PER_S)
 
 enum { QUEUE_SIZE_MAX = 64 * 1024 * 1024, REDIRECT_SIZE_MAX = 200 };
@@ -42,7 +43,7 @@ struct link {
     struct buf early;             // frames sent before the link is open
     struct frame_reader frames;
     int64_t sent_at;
-    int64_t received_at;
+    int64_t received_at; // on the listening clock
     struct timer timer;
     struct env_hook hook; // frees a dead link, or reports an overflow
     char peer[TRANSPORT_NAME_SIZE];
@@ -122,14 +123,14 @@ static void on_timer(struct timer *timer, struct instant now)
         link_fail(link, -ETIMEDOUT, "the link was not opened in time");
         return;
     }
-    if (now.mono >= link->received_at + SILENCE_LIMIT_NS) {
+    if (time_listened(now) >= link->received_at + SILENCE_LIMIT_NS) {
         link_fail(link, -ETIMEDOUT, "nothing was heard from the peer");
         return;
     }
     if (now.mono >= link->sent_at + SEND_PAUSE_NS)
         link_send(link, 0, NULL, 0);
     int64_t next = link->sent_at + SEND_PAUSE_NS;
-    int64_t silence = link->received_at + SILENCE_LIMIT_NS;
+    int64_t silence = link->received_at + SILENCE_LIMIT_NS + now.behind;
     timer_set(env_timers(link->env), &link->timer, next < silence ? next : silence);
 }
 
@@ -163,25 +164,31 @@ static bool on_frame(void *ctx, uint32_t channel, const void *data, size_t size)
 
 static void take_frames(struct link *link, const void *data, size_t size)
 {
-    link->received_at = env_now(link->env).mono;
+    link->received_at = time_listened(env_now(link->env));
     int r = frame_reader_feed(&link->frames, data, size, on_frame, link);
     if (r < 0)
         link_fail(link, r, "a frame beyond the limit of size");
 }
 
-int link_send(struct link *link, uint32_t channel, const void *data, size_t size)
+// False: the link is closed, or will be since its peer does not read.
+static bool takes_frames(struct link *link)
 {
     CHECK(link->magic == LINK_MAGIC && !link->dead);
-    if (size > LINK_FRAME_SIZE_MAX)
-        return -EMSGSIZE;
     if (link->state == LINK_CLOSED)
-        return 0;
+        return false;
     bool is_stuck = link->state == LINK_OPEN ? transport_is_stuck(link->transport, QUEUE_SIZE_MAX)
                                              : link->early.size > QUEUE_SIZE_MAX;
-    if (is_stuck) {
+    if (is_stuck)
         env_at_turn_end(link->env, &link->hook);
+    return !is_stuck;
+}
+
+int link_send(struct link *link, uint32_t channel, const void *data, size_t size)
+{
+    if (size > LINK_FRAME_SIZE_MAX)
+        return -EMSGSIZE;
+    if (!takes_frames(link))
         return 0;
-    }
     if (link->state != LINK_OPEN) {
         char head[FRAME_HEAD_SIZE];
         frame_put_head(head, channel, size);
@@ -198,6 +205,24 @@ int link_send(struct link *link, uint32_t channel, const void *data, size_t size
     return 0;
 }
 
+int link_send_shared(struct link *link, uint32_t channel, const struct buf *head,
+                     struct shared_bytes *shared, const void *tail, size_t tail_size)
+{
+    size_t size = head->size + shared->size + tail_size;
+    if (size > LINK_FRAME_SIZE_MAX)
+        return -EMSGSIZE;
+    if (!takes_frames(link))
+        return 0;
+    CHECK(link->state == LINK_OPEN);
+    frame_put_head(transport_reserve(link->transport, FRAME_HEAD_SIZE), channel, size);
+    transport_commit(link->transport, FRAME_HEAD_SIZE);
+    transport_write(link->transport, head->data, head->size);
+    transport_write_shared(link->transport, shared);
+    transport_write(link->transport, tail, tail_size);
+    link->sent_at = env_now(link->env).mono;
+    return 0;
+}
+
 size_t link_queued(const struct link *link)
 {
     return link->early.size + (link->state == LINK_OPEN ? transport_queued(link->transport) : 0);
@@ -206,10 +231,11 @@ size_t link_queued(const struct link *link)
 // Switches the transport to frames.
 static void link_open(struct link *link)
 {
-    int64_t now = env_now(link->env).mono;
+    struct instant now = env_now(link->env);
     link->state = LINK_OPEN;
-    link->sent_at = now;
-    link->received_at = now;
+    link->sent_at = now.mono;
+    link->received_at = time_listened(now);
+    transport_prefer(link->transport);
     env_timer_set(link->env, &link->timer, SEND_PAUSE_NS);
     transport_write(link->transport, link->early.data, link->early.size);
     buf_free(&link->early);
@@ -352,7 +378,7 @@ struct link *link_connect(struct env *env, const char *host, uint16_t port,
 {
     struct link *link = link_new(env, callbacks, ctx);
     bool bare_ip6 = strchr(host, ':') != NULL && host[0] != '[';
-    env_timer_set(env, &link->timer, OPEN_LIMIT_NS);
+    env_timeout_set(env, &link->timer, OPEN_LIMIT_NS);
     link->host = mem_printf(bare_ip6 ? "[%s]:%u" : "%s:%u", host, port);
     link->transport = transport_connect(env, host, port, &transport_callbacks, link);
     return link;
@@ -362,7 +388,7 @@ struct link *link_connect_from(struct env *env, const char *source, const char *
                                const struct link_callbacks *callbacks, void *ctx)
 {
     struct link *link = link_new(env, callbacks, ctx);
-    env_timer_set(env, &link->timer, OPEN_LIMIT_NS);
+    env_timeout_set(env, &link->timer, OPEN_LIMIT_NS);
     link->host = mem_printf("%s:%u", host, port);
     link->transport = transport_connect_from(env, source, host, port, &transport_callbacks, link);
     return link;

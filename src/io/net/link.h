@@ -23,6 +23,7 @@
 enum { LINK_FRAME_SIZE_MAX = 256 * 1024 * 1024 };
 
 struct link;
+struct shared_bytes;
 
 struct link_callbacks {
     void (*on_open)(void *ctx, struct link *link); // client side only
@@ -47,6 +48,10 @@ void link_set_authorization(struct link *link, const char *value);
 struct link *link_free(struct link *link);
 // -EMSGSIZE: more than LINK_FRAME_SIZE_MAX; nothing was sent.
 int link_send(struct link *link, uint32_t channel, const void *data, size_t size);
+// The same for a payload of `head`, `shared` and `tail` in a row. `shared` is not copied. The link
+// must have been opened.
+int link_send_shared(struct link *link, uint32_t channel, const struct buf *head,
+                     struct shared_bytes *shared, const void *tail, size_t tail_size);
 size_t link_queued(const struct link *link);
 const char *link_peer(const struct link *link);
 // The connection's local IP address, from which an agent learns its own. It is "" on the server

@@ -36,5 +36,6 @@ net_lib = static_library('meseta-net', files(
     'transport.c',
     'transport_connect.c',
     'transport_tls.c',
+    'transport_watch.c',
   ), include_directories: inc, dependencies: net_deps)
 net_dep = declare_dependency(link_with: net_lib, include_directories: inc, dependencies: net_deps)

@@ -411,6 +411,7 @@ static struct http_stream *open_stream(struct http_request *r, struct answer *a,
         r->keep_alive = false;
     a->keep_alive = r->keep_alive;
     send_head(r, a);
+    transport_watch_peer(conn_transport(r->conn), r->limits->stream_timeout_ns);
     return s;
 }
 

@@ -47,7 +47,8 @@ void server_watch_phase(struct http_server *server, enum conn_phase phase)
     if (list_is_empty(&server->phases[phase]))
         return;
     const struct conn *first = LIST_ENTRY(server->phases[phase].next, struct conn, timed);
-    int64_t deadline = first->since + server_phase_limit(server, phase);
+    int64_t deadline =
+        first->since + server_phase_limit(server, phase) + env_now(server->env).behind;
     if (!timer_is_set(&server->timer) || server->timer.deadline > deadline)
         timer_set(env_timers(server->env), &server->timer, deadline);
 }
@@ -61,7 +62,7 @@ static void on_timer(struct timer *timer, struct instant now)
         int64_t limit = server_phase_limit(server, (enum conn_phase)phase);
         while (!list_is_empty(queue)) {
             struct conn *conn = LIST_ENTRY(queue->next, struct conn, timed);
-            if (conn->since + limit > now.mono)
+            if (conn->since + limit > time_listened(now))
                 break;
             conn_time_out(conn);
         }
@@ -228,6 +229,7 @@ void http_options_fill(struct http_options *options)
     SET_DEFAULT(options->idle_timeout_ns, 600 * NS_PER_S);
     SET_DEFAULT(options->head_timeout_ns, 30 * NS_PER_S);
     SET_DEFAULT(options->body_timeout_ns, 60 * NS_PER_S);
+    SET_DEFAULT(options->stream_timeout_ns, 60 * NS_PER_S);
 }
 
 int http_server_new(struct env *env, const struct http_options *options, http_handler_fn *handler,

@@ -5,16 +5,18 @@
 // one request at a time. An idle connection holds no buffer. With TLS, transport_tls.c sits between
 // the queue and the socket.
 
+#include <errno.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include "base/check.h"
 #include "base/mem.h"
+#include "base/shared_bytes.h"
 #include "net/tls_session.h"
 #include "net/transport_internal.h"
 
 #define STUCK_NS (10 * NS_PER_S)
-#define READING_NS (20 * NS_PER_MS) // a turn reads no more sockets after this long
 
 enum {
     READ_BUFFER_SIZE = 64 * 1024,
@@ -30,10 +32,12 @@ enum {
 
 struct block {
     struct block *next;
-    char *data;    // follows this struct, or is an owned buffer
+    char *data;    // follows this struct, or is an owned buffer, or lies in `shared`
     size_t offset; // already written
     size_t size;   // filled
     size_t capacity;
+    struct shared_bytes *shared; // or NULL
+    size_t borrowed;             // its part of transport->borrowed
 };
 
 // Allocated on first use, because thread-local space is scarce in a library loaded by dlopen().
@@ -42,12 +46,16 @@ static _Thread_local size_t open_count; // transports that were not closed
 static _Thread_local size_t all_queued; // bytes queued in all transports
 
 static void flush(struct transport *t);
+static void read_late(struct env_input *input);
 
 // ---- life ----
 
-static void block_free(struct block *block)
+static void block_free(struct transport *t, struct block *block)
 {
-    if (block->data != (char *)(block + 1))
+    t->borrowed -= block->borrowed;
+    if (block->shared != NULL)
+        shared_bytes_drop(block->shared);
+    else if (block->data != (char *)(block + 1))
         mem_free(block->data);
     mem_free(block);
 }
@@ -57,7 +65,7 @@ static void drop_blocks(struct transport *t)
     while (t->first != NULL) {
         struct block *block = t->first;
         t->first = block->next;
-        block_free(block);
+        block_free(t, block);
     }
     t->last = NULL;
     all_queued -= t->queued;
@@ -105,6 +113,8 @@ struct transport *transport_alloc(struct env *env)
     t->env = env;
     list_init(&t->hook.link);
     t->hook.run = transport_on_hook;
+    list_init(&t->input.link);
+    t->input.read = read_late;
     return t;
 }
 
@@ -125,8 +135,10 @@ struct transport *transport_close(struct transport *t)
     open_count--;
     t->callbacks = NULL;
     env_hook_cancel(&t->hook);
+    list_remove(&t->input.link);
     connecting_stop(t->connecting);
     transport_tls_stop(t);
+    transport_watch_stop(t);
     // The handle is already closing while we switch to the next address (see reopen()).
     if (!uv_is_closing((uv_handle_t *)&t->tcp))
         uv_close((uv_handle_t *)&t->tcp, on_handle_closed);
@@ -180,17 +192,14 @@ void transport_break(struct transport *t, int code)
 
 // ---- reading ----
 
-// Once a turn has run too long, returns an empty buffer, which defers the read to a later turn. So
-// a burst of large messages doesn't hold up short requests.
+// An empty buffer makes libuv report UV_ENOBUFS instead of reading.
 static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *ret_buffer)
 {
     (void)suggested;
     const struct transport *t = CHECK_CAST(transport, TRANSPORT_MAGIC, handle->data);
-    bool is_late = env_turn_ns(t->env) > READING_NS;
     if (read_buffer == NULL) // followed by room for the decrypted bytes
         read_buffer = mem_alloc(READ_BUFFER_SIZE + TRANSPORT_PLAIN_SIZE);
-    ret_buffer->base = read_buffer;
-    ret_buffer->len = is_late ? 0 : READ_BUFFER_SIZE;
+    *ret_buffer = uv_buf_init(read_buffer, env_may_read(t->env) ? READ_BUFFER_SIZE : 0);
 }
 
 // Pauses reading until the end of the turn. A peer gets one buffer per turn, so it can't starve
@@ -228,7 +237,15 @@ void transport_tell_end(struct transport *t, int code)
 static void on_uv_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *buffer)
 {
     struct transport *t = CHECK_CAST(transport, TRANSPORT_MAGIC, stream->data);
+    if (size == UV_ENOBUFS) {
+        // It leaves the poll while it waits, so a turn costs the same however many are waiting. A
+        // new connection is urgent, since it may be an agent or a health check.
+        uv_read_stop(stream);
+        env_read_later(t->env, &t->input, t->is_urgent || !t->has_spoken);
+        return;
+    }
     if (size > 0) {
+        t->has_spoken = true;
         if (t->tls == NULL)
             t->callbacks->on_read(t->ctx, buffer->base, (size_t)size);
         else
@@ -237,7 +254,7 @@ static void on_uv_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *buffer
             rest(t);
         return;
     }
-    if (size == 0 || size == UV_ENOBUFS)
+    if (size == 0)
         return; // nothing was read
     int code = size == UV_EOF ? 0 : (int)size;
     if (t->tls == NULL)
@@ -246,9 +263,39 @@ static void on_uv_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *buffer
         transport_tls_ended(t, code);
 }
 
+static bool wants_input(struct transport *t)
+{
+    return !t->resting && t->broken == 0 && list_is_empty(&t->input.link) &&
+           (t->tls == NULL ? t->reading : transport_tls_reads(t));
+}
+
+// Does the read that had to wait, as libuv would have done it.
+static void read_late(struct env_input *input)
+{
+    struct transport *t = CONTAINER_OF(input, struct transport, input);
+    uv_os_fd_t fd;
+    if (!wants_input(t) || uv_fileno((uv_handle_t *)&t->tcp, &fd) < 0)
+        return;
+    transport_read_on(t);
+    uv_buf_t buffer = uv_buf_init(read_buffer, READ_BUFFER_SIZE);
+    ssize_t size = read(fd, buffer.base, buffer.len);
+    if (size < 0 && (errno == EAGAIN || errno == EINTR))
+        return;
+    if (size <= 0) {
+        size = size == 0 ? UV_EOF : -errno;
+        uv_read_stop((uv_stream_t *)&t->tcp);
+    }
+    on_uv_read((uv_stream_t *)&t->tcp, size, &buffer);
+}
+
+void transport_prefer(struct transport *t)
+{
+    t->is_urgent = true;
+}
+
 void transport_read_on(struct transport *t)
 {
-    if (t->resting || t->broken != 0 || !(t->tls == NULL ? t->reading : transport_tls_reads(t)))
+    if (!wants_input(t))
         return;
     int r = uv_read_start((uv_stream_t *)&t->tcp, on_alloc, on_uv_read);
     if (r < 0 && r != UV_EALREADY) {
@@ -284,7 +331,8 @@ static void append_block(struct transport *t, struct block *block, char *data, s
 // Appends a block with room for `size` bytes, and returns that room.
 static char *add_block(struct transport *t, size_t size)
 {
-    size_t capacity = t->last == NULL ? BLOCK_SIZE_MIN : t->last->capacity * BLOCK_GROWTH;
+    bool is_first = t->last == NULL || t->last->shared != NULL;
+    size_t capacity = is_first ? BLOCK_SIZE_MIN : t->last->capacity * BLOCK_GROWTH;
     if (capacity > BLOCK_SIZE_MAX)
         capacity = BLOCK_SIZE_MAX;
     if (capacity < size)
@@ -319,7 +367,7 @@ void transport_commit(struct transport *t, size_t size)
     t->queued += size;
     all_queued += size;
     if (t->queued == size) {
-        t->taken_at = env_now(t->env).mono;
+        t->taken_at = time_listened(env_now(t->env));
         transport_ask_flush(t); // otherwise a flush is already pending
     }
 }
@@ -342,10 +390,22 @@ void transport_write_owned(struct transport *t, char *data, size_t size)
     append_block(t, mem_alloc(sizeof(struct block)), data, size);
     t->last->size = size;
     if (t->queued == 0)
-        t->taken_at = env_now(t->env).mono;
+        t->taken_at = time_listened(env_now(t->env));
     t->queued += size;
     all_queued += size;
     transport_ask_flush(t);
+}
+
+void transport_write_shared(struct transport *t, struct shared_bytes *bytes)
+{
+    CHECK(t->magic == TRANSPORT_MAGIC && !t->finishing);
+    if (t->broken != 0)
+        return;
+    append_block(t, mem_alloc(sizeof(struct block)), bytes->data, bytes->size);
+    t->last->borrowed = bytes->size - bytes->size / bytes->holders;
+    t->last->shared = shared_bytes_hold(bytes);
+    t->borrowed += t->last->borrowed;
+    transport_commit(t, bytes->size);
 }
 
 size_t transport_write_now(struct transport *t, const void *data, size_t size)
@@ -373,13 +433,14 @@ size_t transport_queued(const struct transport *t)
 bool transport_is_stuck(const struct transport *t, size_t most)
 {
     size_t queued = transport_queued(t);
+    size_t own = queued > t->borrowed ? queued - t->borrowed : 0;
     return queued > most &&
-           (queued / STUCK_FACTOR > most || env_now(t->env).mono - t->taken_at > STUCK_NS);
+           (own / STUCK_FACTOR > most || time_listened(env_now(t->env)) - t->taken_at > STUCK_NS);
 }
 
 int64_t transport_still_ns(const struct transport *t)
 {
-    return transport_queued(t) > 0 ? env_now(t->env).mono - t->taken_at : 0;
+    return transport_queued(t) > 0 ? time_listened(env_now(t->env)) - t->taken_at : 0;
 }
 
 void transport_finish(struct transport *t)
@@ -406,7 +467,7 @@ void transport_consume(struct transport *t, size_t size)
     CHECK(t->queued >= size);
     t->queued -= size;
     all_queued -= size;
-    t->taken_at = env_now(t->env).mono;
+    t->taken_at = time_listened(env_now(t->env));
     while (size > 0) {
         struct block *block = t->first;
         CHECK(block != NULL);
@@ -419,7 +480,7 @@ void transport_consume(struct transport *t, size_t size)
         t->first = block->next;
         if (t->first == NULL)
             t->last = NULL;
-        block_free(block);
+        block_free(t, block);
     }
 }
 

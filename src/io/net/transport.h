@@ -14,6 +14,7 @@
 
 #include "env/env.h"
 
+struct shared_bytes;
 struct transport;
 
 struct transport_callbacks {
@@ -51,11 +52,18 @@ struct transport *transport_connect_from(struct env *env, const char *source, co
 void transport_set_owner(struct transport *t, const struct transport_callbacks *callbacks,
                          void *ctx);
 void transport_read(struct transport *t, bool on);
+// When the process is behind, this connection is read before ordinary ones.
+void transport_prefer(struct transport *t);
+// Breaks the connection if the peer's machine acknowledges nothing for `timeout_ns`. A peer that
+// only stops reading is not affected, as it would be by TCP_USER_TIMEOUT.
+void transport_watch_peer(struct transport *t, int64_t timeout_ns);
 
 // Queues bytes, to be written at the end of the turn. They are dropped if the connection is broken.
 void transport_write(struct transport *t, const void *data, size_t size);
 // The same without a copy: `data` is from mem_alloc and now belongs to the transport.
 void transport_write_owned(struct transport *t, char *data, size_t size);
+// The same for bytes that many queues hold. The transport takes a reference of its own.
+void transport_write_shared(struct transport *t, struct shared_bytes *bytes);
 // Writes at once as much as the kernel takes, unless bytes are queued. Returns the number written;
 // the rest is not queued.
 size_t transport_write_now(struct transport *t, const void *data, size_t size);
@@ -65,7 +73,8 @@ void transport_commit(struct transport *t, size_t size);
 // Bytes that the kernel has not taken yet.
 size_t transport_queued(const struct transport *t);
 // Whether the peer is too slow: more than `most` bytes are queued and it has read nothing for ten
-// seconds, or sixteen times `most` are queued. So a peer that reads survives a burst.
+// seconds, or sixteen times `most` are queued. So a peer that reads survives a burst. Shared
+// bytes count toward the second limit only with this queue's part of their memory.
 bool transport_is_stuck(const struct transport *t, size_t most);
 // How long the peer has read nothing while bytes are queued; 0 if none are.
 int64_t transport_still_ns(const struct transport *t);

@@ -98,7 +98,7 @@ static void on_uv_connect(uv_connect_t *request, int status)
         connecting_done(t);
         return;
     }
-    env_timer_set(t->env, &c->timer, CONNECT_MAX_NS);
+    env_timeout_set(t->env, &c->timer, CONNECT_MAX_NS);
     transport_tls_begin(t, c->host, 0);
 }
 
@@ -115,7 +115,7 @@ static int connect_to(struct transport *t, const struct sockaddr *address)
 {
     t->connecting->tried = address;
     t->connecting->connect.data = t;
-    env_timer_set(t->env, &t->connecting->timer, CONNECT_MAX_NS);
+    env_timeout_set(t->env, &t->connecting->timer, CONNECT_MAX_NS);
     return uv_tcp_connect(&t->connecting->connect, &t->tcp, address, on_uv_connect);
 }
 
@@ -155,6 +155,7 @@ static void reopen(struct transport *t, bool is_plain)
 {
     t->connecting->is_plain = is_plain;
     t->connected = false;
+    list_remove(&t->input.link);
     transport_tls_stop(t);
     transport_tls_free(t);
     uv_close((uv_handle_t *)&t->tcp, on_reopen);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Shared by transport.c, transport_connect.c and transport_tls.c only.
+// Shared by the files transport*.c only.
 
 #pragma once
 
@@ -10,12 +10,15 @@
 
 struct block;
 struct connecting;
+struct peer_watch;
 struct transport_tls;
 
 struct transport {
     uint32_t magic;
     bool reading;
-    bool resting; // it has had its share of this turn; read on in the next
+    bool resting;    // it has had its share of this turn; read on in the next
+    bool is_urgent;  // transport_prefer
+    bool has_spoken; // it was read at least once
     bool connected;
     bool finishing; // FIN when drained
     bool finished;
@@ -30,11 +33,14 @@ struct transport {
     struct block *first;
     struct block *last;
     size_t queued;       // bytes in blocks
+    size_t borrowed;     // of those, shared bytes that count for other queues
     uv_write_t *writing; // the write under way
     size_t writing_size;
-    int64_t taken_at;              // when the peer last read, or the queue last became non-empty
+    int64_t taken_at;              // time_listened of the last progress, or the queue's start
     struct connecting *connecting; // NULL once it is connected
     struct transport_tls *tls;     // NULL: it is plain
+    struct peer_watch *watch;      // NULL without transport_watch_peer
+    struct env_input input;        // queued while its input waits for the process
     struct env_hook hook;
     uv_tcp_t tcp;
 };
@@ -61,6 +67,9 @@ void transport_peer_ip(const struct transport *t, char ret_ip[TRANSPORT_NAME_SIZ
 // Report the handshake's result. `speaks_tls`: the peer did answer in TLS.
 void connecting_done(struct transport *t);
 void connecting_failed_tls(struct transport *t, const struct error *err, bool speaks_tls);
+
+// ---- transport_watch.c ----
+void transport_watch_stop(struct transport *t);
 
 // ---- transport_tls.c ----
 enum { TRANSPORT_PLAIN_SIZE = 64 * 1024 + 17 * 1024 }; // the most that one read can decrypt to

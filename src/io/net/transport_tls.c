@@ -303,7 +303,7 @@ static void look(struct transport *t, const char *data, size_t size)
     struct transport_tls *s = t->tls;
     if (s->in.size == 0) {
         transport_peer(t, s->peer);
-        env_timer_set(t->env, &s->timer, s->timeout_ns);
+        env_timeout_set(t->env, &s->timer, s->timeout_ns);
     }
     buf_append(&s->in, data, size);
     if (!may_be_tls(&s->in)) {
@@ -424,7 +424,7 @@ static void on_pushed(uv_write_t *request, int status)
         transport_break(t, status);
         return;
     }
-    t->taken_at = env_now(t->env).mono;
+    t->taken_at = time_listened(env_now(t->env));
     transport_ask_flush(t);
 }
 
@@ -459,7 +459,7 @@ static bool push(struct transport *t)
         return false;
     }
     if (n > 0)
-        t->taken_at = env_now(t->env).mono;
+        t->taken_at = time_listened(env_now(t->env));
     if (n == (int)s->out.size) {
         buf_free(&s->out);
         return true;

@@ -332,7 +332,7 @@ static void begin(struct place *p, enum order order)
     p->was_full = false;
     int64_t timeout_ns = order == COMMIT ? p->store_timeout_ns : p->fetch_timeout_ns;
     if (timeout_ns > 0)
-        env_timer_set(p->env, &p->patience, timeout_ns);
+        env_timeout_set(p->env, &p->patience, timeout_ns);
     give_order(p->worker, order);
 }
 

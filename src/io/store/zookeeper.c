@@ -73,7 +73,7 @@ struct place {
     char *leader_path; // the znode by which we lead; NULL before the election said so
     struct map keys;   // every key that is there; the value is a constant
     struct timer timeout;
-    int64_t heard_at;  // monotonic: the last useful response, or the start
+    int64_t heard_at;  // time_listened: the last useful response, or the start
     struct timer tick; // retries requests that were not queued or were lost
     struct env_hook hook;
     // TAKING: the layout is created part by part.
@@ -171,7 +171,7 @@ static void asked(struct place *p, int rc)
 
 static void note_answer(struct place *p)
 {
-    p->heard_at = env_now(p->env).mono;
+    p->heard_at = time_listened(env_now(p->env));
 }
 
 // The timeout applies to each response, so the amount of data does not matter.
@@ -181,8 +181,8 @@ static void on_timeout_due(struct timer *timer, struct instant now)
     struct error err;
     int64_t ns =
         p->state == WRITING || p->state == ASKING ? p->store_timeout_ns : p->fetch_timeout_ns;
-    if (now.mono - p->heard_at < ns) {
-        env_timer_set(p->env, timer, p->heard_at + ns - now.mono);
+    if (time_listened(now) - p->heard_at < ns) {
+        env_timer_set(p->env, timer, p->heard_at + ns - time_listened(now));
         return;
     }
     AUTO_BUF struct buf duration = BUF_INIT;

@@ -199,7 +199,7 @@ static void scheduler_on_event(void *ctx, const ProtobufCMessage *message)
     if (event->type == MESOS__V1__SCHEDULER__EVENT__TYPE__SUBSCRIBED && event->subscribed != NULL)
         scheduler_note_subscribed(s, event->subscribed);
     if (s->silence_max_ns > 0)
-        env_timer_set(s->env, &s->heartbeat_timer, s->silence_max_ns);
+        env_timeout_set(s->env, &s->heartbeat_timer, s->silence_max_ns);
     if (event->type == MESOS__V1__SCHEDULER__EVENT__TYPE__ERROR) {
         scheduler_break(s, -ECONNREFUSED,
                         event->error != NULL ? event->error->message : "no reason given");
@@ -214,7 +214,7 @@ static bool scheduler_on_record(void *ctx, const void *record, size_t size)
         !s->callbacks.on_packed(s->ctx, record, size))
         return false;
     if (s->silence_max_ns > 0)
-        env_timer_set(s->env, &s->heartbeat_timer, s->silence_max_ns);
+        env_timeout_set(s->env, &s->heartbeat_timer, s->silence_max_ns);
     return true;
 }
 

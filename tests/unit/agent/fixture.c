@@ -336,6 +336,7 @@ void f_stand_still(struct fixture *f, int64_t ns)
 {
     f->now.wall += ns;
     f->now.mono += ns;
+    f->now.behind += ns;
     agent_run_timers(f->agent, f->now);
 }
 

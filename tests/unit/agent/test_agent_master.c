@@ -5,9 +5,12 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/internal.h"
 #include "fixture.h"
+#include "model/task_details.h"
 
 #define STATE(name) MESOS__V1__TASK_STATE__TASK_##name
+#undef TO_MASTER
 #define TO_MASTER(name) MESETA__LINK__TO_MASTER__TYPE__##name
 
 static size_t count_sent(const struct fixture *f, Meseta__Link__ToMaster__Type type)
@@ -180,6 +183,45 @@ static void test_ping(void **state)
     assert_int_equal(f->reconnect_count, 0);
     f_advance(f, 94 * NS_PER_S);
     assert_int_equal(f->reconnect_count, 1);
+}
+
+static void test_a_slow_agent_keeps_its_master(void **state)
+{
+    struct fixture *f = *state;
+    f_register(f);
+    f_stand_still(f, 1000 * NS_PER_S);
+    // The pings are queued behind other messages.
+    for (int i = 0; i < 10; i++) {
+        f_advance(f, 60 * NS_PER_S);
+        f_receive(f, "{'type':'RECONCILE_OPERATIONS','reconcile_operations':{}}");
+    }
+    assert_int_equal(f->reconnect_count, 0);
+}
+
+static void test_a_report_that_is_too_large_is_trimmed(void **state)
+{
+    struct fixture *f = *state;
+    f_register(f);
+    f_run_task(f, "small", ",'labels':{'labels':[{'key':'k'}]}");
+    f_run_task(
+        f, "large",
+        arena_printf(f->arena, ",'kill_policy':{},'labels':{'labels':[{'key':'%03000d'}]}", 0));
+    agent_link_closed(f->agent, f->now);
+    agent_link_opened(f->agent, f->now);
+    f_advance(f, NS_PER_S);
+    size_t whole = agent_report_fit(f_last_sent(f), SIZE_MAX, f->arena);
+    assert_int_equal(agent_report_fit(f_last_sent(f), whole, f->arena), whole);
+    assert_true(agent_report_fit(f_last_sent(f), whole - 1, f->arena) < whole - 3000);
+    const Meseta__Link__FrameworkOnAgent *told = f_last_sent(f)->reregister->frameworks[0];
+    assert_int_equal(told->n_tasks, 2);
+    for (size_t i = 0; i < told->n_tasks; i++) {
+        Mesos__V1__Task *task = told->tasks[i];
+        const ProtobufCBinaryData *details = &told->task_details[i];
+        assert_int_equal(task_details_put(task, f->arena, details->data, details->len, NULL), 0);
+        bool is_large = strcmp(task->task_id->value, "large") == 0;
+        assert_int_equal(task->labels == NULL, is_large);
+        assert_int_equal(task->kill_policy != NULL, is_large);
+    }
 }
 
 static void test_reregistration_names_all_tasks(void **state)
@@ -559,6 +601,8 @@ int main(void)
         TEST(terminating_framework_is_not_named),
         TEST(refused_agent_tries_again),
         TEST(ping),
+        TEST(a_slow_agent_keeps_its_master),
+        TEST(a_report_that_is_too_large_is_trimmed),
         TEST(reregistration_names_all_tasks),
         TEST(reregistration_leaves_out_data),
         TEST(updates_are_ordered_and_retried),

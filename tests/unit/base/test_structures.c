@@ -338,6 +338,51 @@ static void timers_may_be_set_and_cancelled_by_those_that_run(void **state)
     timers_free(&timers);
 }
 
+static void count_run(struct timer *timer, struct instant now)
+{
+    (void)now;
+    struct alarm *alarm = CONTAINER_OF(timer, struct alarm, timer);
+    alarm->id++;
+    if (alarm->again != 0)
+        timer_set(alarm->timers, timer, alarm->again);
+}
+
+static void timeouts_count_only_the_time_of_listening(void **state)
+{
+    (void)state;
+    struct timers timers = TIMERS_INIT;
+    struct alarm timeout = {.timer.run = count_run}, plain = timeout;
+    timer_set_timeout(&timers, &timeout.timer, (struct instant){.mono = 100, .behind = 7}, 50);
+    timer_set(&timers, &plain.timer, 160);
+    timers_run(&timers, (struct instant){.mono = 200, .behind = 97});
+    assert_true(timeout.id == 0 && plain.id == 1);
+    assert_int_equal(timers_next(&timers), 240);
+    timers_run(&timers, (struct instant){.mono = 300, .behind = 157});
+    assert_int_equal(timeout.id, 1);
+    timers_free(&timers);
+}
+
+static bool is_never_enough(const struct timers *timers)
+{
+    (void)timers;
+    return false;
+}
+
+static void many_due_timers_run_once_each(void **state)
+{
+    (void)state;
+    struct timers timers = {.is_enough = is_never_enough};
+    static struct alarm alarms[300];
+    for (size_t i = 0; i < ARRAY_COUNT(alarms); i++) {
+        alarms[i] = (struct alarm){.timer.run = count_run, .timers = &timers, .again = 100};
+        timer_set(&timers, &alarms[i].timer, 10);
+    }
+    timers_run(&timers, (struct instant){.mono = 100});
+    for (size_t i = 0; i < ARRAY_COUNT(alarms); i++)
+        assert_int_equal(alarms[i].id, 1);
+    timers_free(&timers);
+}
+
 static void timers_agree_with_a_plain_table(void **state)
 {
     enum { TIMERS = 200, STEPS = 20000 };
@@ -603,6 +648,8 @@ int main(void)
         cmocka_unit_test(times_saturate),
         cmocka_unit_test(timers_run_in_order),
         cmocka_unit_test(timers_may_be_set_and_cancelled_by_those_that_run),
+        cmocka_unit_test(timeouts_count_only_the_time_of_listening),
+        cmocka_unit_test(many_due_timers_run_once_each),
         cmocka_unit_test(timers_agree_with_a_plain_table),
         cmocka_unit_test(prng_repeats_and_stays_in_bounds),
         cmocka_unit_test(uuids_are_version_4_and_round_trip),

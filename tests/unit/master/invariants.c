@@ -6,6 +6,18 @@
 
 #include "master/internal.h"
 
+static void check_report_size(struct agent *a)
+{
+    size_t size = 0;
+    LIST_FOREACH (&a->tasks, struct task, by_agent, t)
+        size += master_task_report_size(t->name, t->details_size);
+    LIST_FOREACH (&a->executors, struct executor, by_agent, e)
+        size += e->info->size;
+    MAP_FOREACH (&a->uses, entry)
+        size += ((const struct agent_use *)entry->value)->info_size;
+    CHECK(size == a->report_size);
+}
+
 // An agent's sums must equal what its tasks, executors and offers hold.
 static void check_agent(const struct agent *a)
 {
@@ -19,6 +31,7 @@ static void check_agent(const struct agent *a)
     LIST_FOREACH (&((struct agent *)a)->executors, struct executor, by_agent, e)
         resources_add(used, e->resources);
     CHECK(resources_is_equal(used, a->used));
+    check_report_size((struct agent *)a);
     AUTO_RESOURCES struct resources *offered = resources_new();
     LIST_FOREACH (&((struct agent *)a)->offers, struct offer, by_agent, o)
         resources_add(offered, o->resources);

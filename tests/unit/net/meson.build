@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-foreach name : ['client', 'link', 'parts', 'repeats', 'request', 'server', 'server_bodies', 'tls']
+foreach name : ['client', 'link', 'overload', 'parts', 'repeats', 'request', 'server', 'server_bodies', 'tls']
   program = executable('test_net_' + name, 'test_' + name + '.c', 'harness.c', 'certificates.c',
     dependencies: [net_dep, cmocka_dep])
   test('net-' + name, program, suite: 'unit')
