@@ -5,6 +5,7 @@ import base64
 import http.server
 import json
 import os
+import ssl
 import subprocess
 import threading
 
@@ -201,11 +202,12 @@ def test_secrets_from_files(cluster):
         assert "no such file" in ask("secrets-from-files", reference(name), MESOS_SECRETS=root)
 
 
-def test_secrets_from_vault(cluster, master):
+def test_secrets_from_vault(cluster, master, certificates):
     """A server that answers as Vault does, and the agent that asks it."""
     class Vault(http.server.BaseHTTPRequestHandler):
         def do_GET(self):
-            found = self.path == "/v1/secret/data/team/db" and self.headers["X-Vault-Token"] == "t0ken"
+            path = "/v1/secret/data/" + {None: "team/db", "admin/shop": "shop/db"}[self.headers["X-Vault-Namespace"]]
+            found = self.path == path and self.headers["X-Vault-Token"] == "t0ken"
             body = json.dumps({"data": {"data": {"password": "hunter2", "value": "plain"}, "metadata": {"version": 1}}}
                               if found else {"errors": ["permission denied"]}).encode()
             self.send_response(200 if found else 403)
@@ -217,13 +219,18 @@ def test_secrets_from_vault(cluster, master):
             pass
 
     server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Vault)
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(certificates.path("good.crt"), certificates.path("good.key"))
+    server.socket = context.wrap_socket(server.socket, server_side=True)
     threading.Thread(target=server.serve_forever, daemon=True).start()
     token = cluster.path("token")
     with open(token, "w", encoding="utf-8") as file:
         file.write("t0ken\n")
-    variables = {"VAULT_ADDR": "http://127.0.0.1:%d" % server.server_port, "VAULT_TOKEN_FILE": token}
+    variables = {"VAULT_ADDR": "https://127.0.0.1:%d" % server.server_port, "VAULT_TOKEN_FILE": token, "VAULT_CACERT": certificates.ca}
     try:
         assert ask("secrets-from-vault", reference("team/db"), **variables) == "plain"
+        assert ask("secrets-from-vault", reference("shop/db"), VAULT_NAMESPACE="admin/shop", **variables) == "plain"
+        assert "CERTIFICATE_VERIFY_FAILED" in ask("secrets-from-vault", reference("team/db"), **{**variables, "VAULT_CACERT": certificates.other_ca})
         assert "403" in ask("secrets-from-vault", reference("other"), **variables)
         assert "'none' is missing" in ask("secrets-from-vault", reference("team/db", "none"), **variables)
         assert "'VAULT_ADDR' is missing" in ask("secrets-from-vault", reference("team/db"))
