@@ -82,8 +82,14 @@ def start_by_podman(folder, root, runs):
     limits = ["nofile=1024:1024", "nproc=1024:1024"]
     (folder / "containers.conf").write_text("[containers]\ndefault_ulimits=%s\n" % json.dumps(limits), encoding="utf-8")
     own = [*APART, "podman", "--root", folder / "podman", "--runroot", folder / "podman-run", "--cgroup-manager=cgroupfs"]
-    return measure(runs, [*own, "run", "--rm", "--network=host", "--cgroups=disabled", "--rootfs", root, "/bin/true"],
-                   env={**os.environ, "CONTAINERS_CONF": str(folder / "containers.conf")})
+    env = {**os.environ, "CONTAINERS_CONF": str(folder / "containers.conf")}
+    runtime = subprocess.run([*own, "info", "--format={{.Host.OCIRuntime.Name}}"], env=env, stdout=subprocess.PIPE, text=True, check=True)
+    # Only crun can run a container without a control group.
+    cgroups = "--cgroups=disabled" if os.path.basename(runtime.stdout.strip()) == "crun" else "--cgroup-parent=/" + CGROUP
+    try:
+        return measure(runs, [*own, "run", "--rm", "--network=host", cgroups, "--rootfs", root, "/bin/true"], env=env)
+    finally:
+        remove_cgroups()
 
 
 def remove_cgroups():
