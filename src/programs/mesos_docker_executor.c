@@ -20,6 +20,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "check/command.h"
+#include "container/docker/call.h"
 #include "container/docker/inspect.h"
 #include "container/docker/run.h"
 #include "container/process.h"
@@ -30,10 +31,14 @@
 
 enum { EXECUTOR_MAGIC = 0x44457865 };
 
-// One run of a COMMAND check, inside the container.
+// One run of a COMMAND check, inside the container. It does not count if the engine is away.
 struct look {
-    struct checker *checker;
-    struct program *exec; // `docker exec`; NULL: none is running
+    struct docker_executor *owner;
+    struct checker *checker;  // NULL: none is running
+    struct program *exec;     // `docker exec`
+    int status;               // of `exec`
+    struct docker_call *call; // after `exec` has failed: asks whether the engine is there
+    struct timer skip_timer;
 };
 
 struct docker_executor {
@@ -161,11 +166,41 @@ static void end_at_once(struct one_task *t)
 
 // ---- command checks ----
 
+static struct docker_place place_of(const struct docker_executor *e)
+{
+    return (struct docker_place){.docker = e->order->docker, .socket = e->order->socket};
+}
+
+static void end_look(struct look *look, bool counts)
+{
+    checker_command_ended(TAKE_PTR(look->checker), counts ? 0 : -EAGAIN, look->status,
+                          "The engine is away");
+}
+
+static void skip_look(struct timer *timer, struct instant now)
+{
+    (void)now;
+    end_look(CONTAINER_OF(timer, struct look, skip_timer), false);
+}
+
+static void on_look_found(void *ctx, const struct docker_answer *answer)
+{
+    struct look *look = ctx;
+    look->call = NULL;
+    end_look(look, answer->is_done);
+}
+
+// `docker exec` exits with 1 if the command does, and also if it finds no engine.
 static void on_look_exit(void *ctx, struct program_result *result)
 {
     struct look *look = ctx;
+    const struct docker_executor *e = look->owner;
+    const struct docker_place place = place_of(e);
     look->exec = NULL;
-    checker_command_ended(look->checker, 0, result->status, NULL);
+    look->status = result->status;
+    if (look->status == 0 || docker_call_find(e->one.env, &place, e->order->name, on_look_found,
+                                              look, &look->call, NULL) != 0)
+        end_look(look, true);
 }
 
 // Returns the variable that marks the check's processes in the container.
@@ -183,14 +218,20 @@ static int start_look(void *ctx, struct checker *checker, const Mesos__V1__Comma
                       struct error *err)
 {
     struct docker_executor *e = owner_of(ctx);
-    struct look *look = e->looks[0].exec == NULL ? &e->looks[0] : &e->looks[1];
-    CHECK(look->exec == NULL);
-    look->checker = checker;
+    struct look *look = e->looks[0].checker == NULL ? &e->looks[0] : &e->looks[1];
+    CHECK(look->checker == NULL);
+    look->owner = e;
+    look->skip_timer.run = skip_look;
+    if (docker_run_is_away(e->run)) {
+        look->checker = checker;
+        env_timer_set(e->one.env, &look->skip_timer, 0);
+        return 0;
+    }
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     AUTO_FREE char **environment = command_inherited();
     AUTO_FREE char *variable = look_variable(e, look);
     const char *const options[] = {"-e", variable, NULL};
-    const struct docker_place place = {.docker = e->order->docker, .socket = e->order->socket};
+    const struct docker_place place = place_of(e);
     command = docker_exec_command(&place, e->order->name, options, command, arena);
     struct env_spawn spawn = {0};
     int r = command_prepare(command, environment, arena, &spawn, err);
@@ -200,7 +241,11 @@ static int start_look(void *ctx, struct checker *checker, const Mesos__V1__Comma
         .environment = environment,
         PROGRAM_FDS(-1, STDERR_FILENO, STDERR_FILENO),
     };
-    return r != 0 ? r : program_start(e->one.env, &order, on_look_exit, look, &look->exec, err);
+    if (r == 0)
+        r = program_start(e->one.env, &order, on_look_exit, look, &look->exec, err);
+    if (r == 0)
+        look->checker = checker;
+    return r;
 }
 
 // Kills a check's processes. The engine leaves them running after `docker exec` has ended, so
@@ -217,16 +262,38 @@ static void end_in_container(const char *variable)
         closedir(dir);
 }
 
+static void cancel_look(struct look *look)
+{
+    env_timer_cancel(look->owner->one.env, &look->skip_timer);
+    look->call = docker_call_cancel(look->call);
+    if (look->exec == NULL)
+        return;
+    look->exec = program_cancel(look->exec);
+    AUTO_FREE char *variable = look_variable(look->owner, look);
+    end_in_container(variable);
+}
+
 static void stop_look(void *ctx, struct checker *checker)
 {
     struct docker_executor *e = owner_of(ctx);
     for (size_t i = 0; i < ARRAY_COUNT(e->looks); i++) {
-        struct look *look = &e->looks[i];
-        if (look->exec == NULL || look->checker != checker)
-            continue;
-        look->exec = program_cancel(look->exec);
-        AUTO_FREE char *variable = look_variable(e, look);
-        end_in_container(variable);
+        if (e->looks[i].checker == checker) {
+            cancel_look(&e->looks[i]);
+            e->looks[i].checker = NULL;
+        }
+    }
+}
+
+// A call can hang while the engine restarts, because systemd keeps the socket open. The check would
+// then time out.
+static void on_away(void *ctx)
+{
+    struct docker_executor *e = CHECK_CAST(docker_executor, EXECUTOR_MAGIC, ctx);
+    for (size_t i = 0; i < ARRAY_COUNT(e->looks); i++) {
+        if (e->looks[i].checker != NULL) {
+            cancel_look(&e->looks[i]);
+            end_look(&e->looks[i], false);
+        }
     }
 }
 
@@ -248,7 +315,8 @@ static int check_task(struct one_task *t, struct error *err)
 
 static void launch(struct one_task *t)
 {
-    static const struct docker_run_callbacks callbacks = {.on_up = on_up, .on_end = on_end};
+    static const struct docker_run_callbacks callbacks = {
+        .on_up = on_up, .on_away = on_away, .on_end = on_end};
     static const struct check_command_ops looks = {.start = start_look, .stop = stop_look};
     struct docker_executor *e = CONTAINER_OF(t, struct docker_executor, one);
     one_task_add_checks(t, e->launcher_dir, &looks);

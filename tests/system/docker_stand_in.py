@@ -6,7 +6,9 @@
 
 FOLDER/calls has a line of JSON for each call: its words, HOME, and the lines of its --env-file. FOLDER/images/NAME says
 that an image is there; a name with "none" cannot be pulled, and for one with "hang" the engine does not answer. While
-FOLDER/away is there, nothing is answered at all.
+FOLDER/away is there, every call fails, with the file's text if it has any. If that is "hang", calls wait instead, as on a
+socket that systemd holds. A container of an image with "live" goes on meanwhile, as with live-restore, but its client
+fails, unless the text is "closing". While FOLDER/slow is there, `inspect` of a container waits.
 """
 
 import fcntl
@@ -58,7 +60,7 @@ class Engine:
             with open(self.path(name), encoding="utf-8") as file:
                 return json.load(file)
         except (FileNotFoundError, ValueError):
-            self.fail("Error: No such container: " + name)
+            self.fail("Error: %s is not known" % name)  # each engine has its own words
 
     def write(self, name, **state):
         with open(self.path(name) + ".new", "w", encoding="utf-8") as file:
@@ -73,6 +75,8 @@ class Engine:
                 self.fail("Error: No such image: " + name)
             print("[{}]")
             return
+        while os.path.exists(self.folder + "/slow"):
+            time.sleep(0.02)
         state = self.read(name)
         print(json.dumps([{"Id": "0", "Name": "/" + name, "State": state, "NetworkSettings": {
             "IPAddress": "", "Networks": {"net": {"IPAddress": "192.0.2.7"}}}}]))
@@ -96,12 +100,31 @@ class Engine:
             self.fail("docker: Error response from daemon: invalid image.\nSee 'docker run --help'.", 125)
         sandbox = next(v.split(":")[0] for v in options["-v"] if v.endswith(":/mnt/mesos/sandbox"))
         command = [*options.get("--entrypoint", []), *words[at + 1:]]
+        if "live" in words[at] and os.fork() != 0:
+            while not os.path.exists(self.path(name)):
+                time.sleep(0.02)
+            self.attach(name)
         process = subprocess.Popen(command, cwd=sandbox, start_new_session=True, env={"PATH": os.environ["PATH"], **self.variables(options)})
         self.write(name, Pid=process.pid, Running=True, ExitCode=0, OOMKilled=False, StartedAt="2026-01-01T00:00:00Z")
         status = process.wait()
         status = status if status >= 0 else 128 - status
         self.write(name, Pid=0, Running=False, ExitCode=status, OOMKilled="oom" in words[at], StartedAt="2026-01-01T00:00:00Z")
         sys.exit(status)
+
+    def attach(self, *words):
+        while self.read_away() in (None, "closing"):
+            state = self.read(words[-1])
+            if not state["Running"]:
+                sys.exit(state["ExitCode"])
+            time.sleep(0.02)
+        self.fail("error waiting for container: unexpected EOF", 125)
+
+    def read_away(self):
+        try:
+            with open(self.folder + "/away", encoding="utf-8") as file:
+                return file.read()
+        except FileNotFoundError:
+            return None
 
     def variables(self, options):
         lines = []
@@ -150,8 +173,10 @@ def main():
         fcntl.flock(file, fcntl.LOCK_EX)
         file.write(json.dumps(call) + "\n")
     engine = Engine(folder)
-    if os.path.exists(folder + "/away"):
-        engine.fail("Cannot connect to the Docker daemon at %s. Is the docker daemon running?" % words[1], 125 if "run" in words else 1)
+    while (away := engine.read_away()) == "hang":
+        time.sleep(0.02)
+    if away is not None:
+        engine.fail(away or "Cannot connect to the Docker daemon at %s. Is the docker daemon running?" % words[1], 125 if "run" in words else 1)
     assert words[0] == "-H" and re.match("[a-z]+$", words[2]), words
     getattr(engine, words[2])(*words[3:])
 

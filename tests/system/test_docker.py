@@ -82,7 +82,8 @@ def test_a_task_and_all_that_it_may_say(cluster, agent, scheduler, engine):
                      "-v", sandbox + ":/mnt/mesos/sandbox", "--net", "net", "--hostname", "host", "-p", "31000:80/tcp",
                      "--entrypoint", "/bin/sh", "--name", name, "--label", "mesos.agent=" + os.path.realpath(agent.flags["work_dir"]),
                      "--ulimit=nofile=9", "app", "-c", command["value"]]
-    assert engine.calls("run")[0]["variables"] == ["A=of the task", "S=hidden", "MESOS_SANDBOX=/mnt/mesos/sandbox", "MESOS_CONTAINER_NAME=" + name]
+    assert engine.calls("run")[0]["variables"] == ["A=of the task", "S=hidden", "MESOS_SANDBOX=/mnt/mesos/sandbox", "MESOS_CONTAINER_NAME=" + name,
+                                                   "MESOS_ALLOCATION_ROLE=*"]
     with open(sandbox + "/stdout", encoding="utf-8") as out, open(sandbox + "/stderr", encoding="utf-8") as err:
         assert out.read() == "out\nof the task\n/mnt/mesos/sandbox\n" and "err\n" in err.read()
     # What frameworks and mesos-dns read of it.

@@ -39,7 +39,7 @@ def engine(request, tmp_path_factory):
 def tidy(engine, cluster):
     """Podman clears up behind each container, in its own time."""
     yield
-    harness.leftovers.wait_until_gone(lambda: [c for c in harness.leftovers.find_descendants().values() if c.split()[0].endswith(("conmon", "podman"))], 30)
+    harness.leftovers.wait_until_gone(lambda: [c for c in harness.leftovers.find_descendants().values() if c.split(" ")[0].endswith(("conmon", "podman"))], 30)
 
 
 @pytest.fixture
@@ -241,3 +241,18 @@ def test_an_app_of_marathon(cluster, master, agent, engine):
     assert task["ipAddresses"][0]["ipAddress"].startswith("172."), task
     marathon.change("DELETE", "/v2/apps/web")
     wait_for(lambda: not engine.names(), 30, "the container to end")
+
+
+@pytest.mark.parametrize("engine", [docker_engine.Podman], indirect=True, ids=["podman"])
+def test_podman_under_the_name_docker(cluster, master, engine):
+    """As the package podman-docker installs it. Nothing listens at the socket."""
+    program = cluster.path("docker")
+    with open(program, "w", encoding="utf-8") as file:
+        file.write('#!/bin/sh\necho "Emulate Docker CLI using podman." >&2\nexec %s "$@"\n' % engine.program)
+    os.chmod(program, 0o755)
+    cluster.start_agent(master, **{**engine.flags, "docker": program})
+    scheduler = cluster.scheduler(master)
+    # The engine removes this container itself, so it does not know it at the end.
+    container = docker("busybox", parameters=[{"key": "rm", "value": "true"}])
+    end = scheduler.wait_end(start(scheduler, 'test "$MESOS_ALLOCATION_ROLE" = "*"', container), 60)
+    assert end["state"] == "TASK_FINISHED", end

@@ -105,6 +105,9 @@ char **agent_environment_make(const struct agent_executor *executor, struct aren
         environment_set_duration(&e, "MESOS_SUBSCRIPTION_BACKOFF_MAX",
                                  agent->options.executor_reregistration_timeout_ns / 5);
     }
+    const char *role = is_docker ? resources_role(executor->allocated) : NULL;
+    if (role != NULL)
+        environment_set(&e, "MESOS_ALLOCATION_ROLE", role);
     // For Docker, the command's variables go into the container, not to the program that starts it.
     if (!is_docker)
         put_command_variables(&e, executor->info->command);

@@ -153,6 +153,7 @@ struct container {
     bool is_orphan;                        // left by an earlier agent; its end is not reported
     bool is_overdue;                       // the destroy timeout was reported
     struct container_limits docker_limits; // the limits that the Docker engine was given
+    struct docker_change *docker_change;   // until it has taken them; else NULL
 };
 
 static inline bool container_is_nested(const struct container *container)

@@ -13,6 +13,8 @@
 #include "check/command.h"
 #include "env/program.h"
 
+#define PATIENCE_NS (60 * NS_PER_S)
+
 enum { COMPLAINT_SIZE_MAX = 700 };
 
 struct docker_call {
@@ -113,6 +115,36 @@ int docker_call_start(struct env *env, const struct docker_place *place, const c
     if (r == 0)
         *ret_call = TAKE_PTR(call);
     return r;
+}
+
+int docker_call_find(struct env *env, const struct docker_place *place, const char *name,
+                     void (*on_answer)(void *ctx, const struct docker_answer *answer), void *ctx,
+                     struct docker_call **ret_call, struct error *err)
+{
+    AUTO_FREE char *filter = mem_printf("name=%s", name);
+    const char *const words[] = {"ps", "-a", "--filter", filter, "--format", "{{.Names}}", NULL};
+    return docker_call_start(env, place, words, PATIENCE_NS, on_answer, ctx, ret_call, err);
+}
+
+bool docker_answer_lacks(const struct docker_answer *answer, const char *name)
+{
+    return answer->is_done && strstr(answer->output, name) == NULL;
+}
+
+// Only a local Podman has this option. Its version text would not do: that starts with the name by
+// which the program was called.
+bool docker_call_is_podman(const char *docker)
+{
+    AUTO_FREE char *file = NULL;
+    AUTO_PROGRAM_RESULT struct program_result result = {0};
+    if (command_find_program(docker, getenv("PATH"), &file, NULL) != 0)
+        return false;
+    const struct program_order order = {
+        .file = file,
+        .arguments = (const char *const[]){docker, "--events-backend=none", "--version", NULL},
+        .timeout_ns = PATIENCE_NS,
+    };
+    return program_run(&order, &result, NULL) == 0 && result.end == PROGRAM_SUCCEEDED;
 }
 
 struct docker_call *docker_call_cancel(struct docker_call *call)

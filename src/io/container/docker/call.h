@@ -29,10 +29,21 @@ int docker_call_start(struct env *env, const struct docker_place *place, const c
                       int64_t timeout_ns,
                       void (*on_answer)(void *ctx, const struct docker_answer *answer), void *ctx,
                       struct docker_call **ret_call, struct error *err);
+// Asks whether the engine has the container `name`. A failed command does not tell: its status is
+// the same for a missing container and a missing engine, and its text changes between versions.
+// Here the answer `is_done` whenever the engine responds.
+int docker_call_find(struct env *env, const struct docker_place *place, const char *name,
+                     void (*on_answer)(void *ctx, const struct docker_answer *answer), void *ctx,
+                     struct docker_call **ret_call, struct error *err);
+// Whether that answer shows an engine that responds and has no such container.
+bool docker_answer_lacks(const struct docker_answer *answer, const char *name);
 // Kills the program. Accepts NULL; returns NULL.
 struct docker_call *docker_call_cancel(struct docker_call *call);
 // Lets the program run on, without a callback.
 struct docker_call *docker_call_let_go(struct docker_call *call);
+
+// Whether the program is Podman, whatever its name. It blocks, but contacts no engine.
+bool docker_call_is_podman(const char *docker);
 
 // Fills in the file, arguments and environment for these `words`, in the arena. The environment is
 // this process's, with the HOME of `place`.

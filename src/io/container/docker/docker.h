@@ -21,11 +21,11 @@
 // How to call the engine.
 struct docker_place {
     const char *docker; // the program; looked for in PATH when it has no slash
-    const char *socket; // an absolute path, or a URL
+    const char *socket; // an absolute path, or a URL; "": the program is Podman
     const char *home;   // HOME for the program, where its logins are; NULL: unchanged
 };
 
-bool docker_is_podman(const char *docker);
+bool docker_is_podman(const struct docker_place *place);
 // Writes the start of every command, such as "docker -H unix:///var/run/docker.sock", to `words`.
 // Returns the number of words.
 enum { DOCKER_WORDS_MAX = 3 };

@@ -30,6 +30,7 @@ struct removal {
     struct docker_call *call;
     bool is_urgent; // the container may still be running
     bool has_failed;
+    char *why; // the last error of `docker rm`
 };
 
 // ---- run files ----
@@ -61,16 +62,16 @@ static void removal_free(struct removal *removal)
     env_timer_cancel(engine->owner->env, &removal->timer);
     list_remove(&removal->link);
     mem_free(removal->id);
+    mem_free(removal->why);
     mem_free(removal);
 }
 
-static void on_removed(void *ctx, const struct docker_answer *answer)
+static void end_try(struct removal *removal, bool is_gone)
 {
-    struct removal *removal = ctx;
     struct docker_engine *engine = removal->engine;
     removal->call = NULL;
     engine->call_count--;
-    if (answer->is_done || strcasestr(answer->why.text, "no such container") != NULL) {
+    if (is_gone) {
         AUTO_FREE char *path = docker_run_path(engine, removal->id);
         (void)unlink(path);
         removal_free(removal);
@@ -78,11 +79,31 @@ static void on_removed(void *ctx, const struct docker_answer *answer)
         if (!removal->has_failed)
             log_warning("Failed to remove the Docker container " DOCKER_NAME_PREFIX
                         "%s, and keep trying: %s",
-                        removal->id, answer->why.text);
+                        removal->id, removal->why);
         removal->has_failed = true;
         env_timer_set(engine->owner->env, &removal->timer, RETRY_NS);
     }
     start_next(engine);
+}
+
+static void on_found(void *ctx, const struct docker_answer *answer)
+{
+    struct removal *removal = ctx;
+    AUTO_FREE char *name = mem_printf(DOCKER_NAME_PREFIX "%s", removal->id);
+    end_try(removal, docker_answer_lacks(answer, name));
+}
+
+// Some engines fail to remove a container that is gone already.
+static void on_removed(void *ctx, const struct docker_answer *answer)
+{
+    struct removal *removal = ctx;
+    const struct docker_engine *engine = removal->engine;
+    AUTO_FREE char *name = mem_printf(DOCKER_NAME_PREFIX "%s", removal->id);
+    mem_free(removal->why);
+    removal->why = mem_strdup(answer->why.text);
+    if (answer->is_done || docker_call_find(engine->owner->env, &engine->place, name, on_found,
+                                            removal, &removal->call, NULL) != 0)
+        end_try(removal, answer->is_done);
 }
 
 static void start_next(struct docker_engine *engine)
@@ -93,7 +114,7 @@ static void start_next(struct docker_engine *engine)
         list_remove(&removal->link);
         AUTO_FREE char *name = mem_printf(DOCKER_NAME_PREFIX "%s", removal->id);
         // Without this, Podman would send SIGTERM and wait.
-        const char *const at_once = docker_is_podman(engine->place.docker) ? "--time=0" : NULL;
+        const char *const at_once = docker_is_podman(&engine->place) ? "--time=0" : NULL;
         const char *const words[] = {"rm", "-f", "-v", name, at_once, NULL};
         struct error err;
         if (docker_call_start(engine->owner->env, &engine->place, words, PATIENCE_NS, on_removed,
@@ -246,6 +267,10 @@ struct docker_engine *docker_engine_new(struct containerizer *c, struct error *e
         .socket = c->options.docker_socket,
         .home = engine->home,
     };
+    if (!docker_is_podman(&engine->place) && docker_call_is_podman(engine->place.docker)) {
+        log_info("The program '%s' is Podman, which needs no socket", engine->place.docker);
+        engine->place.socket = "";
+    }
     return engine;
 }
 

@@ -19,6 +19,7 @@
 
 enum { ORDER_SIZE_MAX = 120 * 1024 }; // the kernel takes 128 KiB in a variable
 
+#define CHANGE_PAUSE_MAX_NS (60 * NS_PER_S)
 #define SESSION_VARIABLE "MESETA_SESSION"
 
 // ---- the executor ----
@@ -47,7 +48,7 @@ static Meseta__DockerOrder *make_order(const struct container *container)
     AUTO_FREE char *run_file = docker_run_path(engine, spec->id);
     order->name = arena_printf(arena, DOCKER_NAME_PREFIX "%s", spec->id);
     order->docker = arena_strdup(arena, o->docker);
-    order->socket = arena_strdup(arena, o->docker_socket);
+    order->socket = arena_strdup(arena, engine->place.socket);
     order->sandbox = arena_strdup(arena, spec->sandbox);
     order->sandbox_directory = arena_strdup(arena, o->sandbox_directory);
     order->run_file = arena_strdup(arena, run_file);
@@ -103,35 +104,83 @@ static int check(struct container *container, struct error *err)
 
 // ---- while it runs ----
 
-static void on_updated(void *ctx, const struct docker_answer *answer)
+// New limits on their way to the engine. They are repeated until the engine takes them: it may be
+// restarting, or may not have started the container yet.
+struct docker_change {
+    struct container *container;
+    struct docker_call *call;
+    struct timer timer;
+    int64_t pause_ns; // before the latest try
+};
+
+static void forget(struct container *container)
 {
-    (void)ctx;
-    if (!answer->is_done)
-        log_warning("Failed to change the limits of a Docker container: %s", answer->why.text);
+    struct docker_change *change = TAKE_PTR(container->docker_change);
+    if (change == NULL)
+        return;
+    docker_call_cancel(change->call);
+    env_timer_cancel(container->owner->env, &change->timer);
+    mem_free(change);
+}
+
+static void change_later(struct docker_change *change, const char *why)
+{
+    if (change->pause_ns == 0)
+        log_warning("Failed to change the limits of the Docker container " DOCKER_NAME_PREFIX
+                    "%s, and keep trying: %s",
+                    change->container->id, why);
+    if (change->pause_ns < CHANGE_PAUSE_MAX_NS)
+        change->pause_ns += NS_PER_S;
+    env_timer_set(change->container->owner->env, &change->timer, change->pause_ns);
+}
+
+static void on_changed(void *ctx, const struct docker_answer *answer)
+{
+    struct docker_change *change = ctx;
+    change->call = NULL;
+    if (answer->is_done)
+        forget(change->container);
+    else
+        change_later(change, answer->why.text);
+}
+
+static void run_change(struct timer *timer, struct instant now)
+{
+    (void)now;
+    struct docker_change *change = CONTAINER_OF(timer, struct docker_change, timer);
+    const struct container *container = change->container;
+    const struct container_limits *told = &container->docker_limits;
+    AUTO_FREE char *name = mem_printf(DOCKER_NAME_PREFIX "%s", container->id);
+    int64_t shares = told->cpus * 1024 / 1000;
+    AUTO_FREE char *cpus = mem_printf("--cpu-shares=%lld", (long long)(shares < 2 ? 2 : shares));
+    AUTO_FREE char *memory = mem_printf("--memory=%llu", (unsigned long long)told->mem_bytes);
+    AUTO_FREE char *swap =
+        mem_printf("--memory-swap=%llu", (unsigned long long)told->mem_bytes * 2);
+    const char *const words[] = {"update", cpus, memory, swap, name, NULL};
+    struct error err;
+    if (docker_call_start(container->owner->env, &container->owner->docker->place, words,
+                          60 * NS_PER_S, on_changed, change, &change->call, &err) != 0)
+        change_later(change, err.text);
 }
 
 // Changes the limits when a custom executor gets a task or one ends. Memory is never lowered.
 static int update(struct container *container, struct error *err)
 {
+    (void)err;
     const struct container_limits *limits = &container->spec->limits;
     struct container_limits *told = &container->docker_limits;
-    const struct docker_engine *engine = container->owner->docker;
     bool is_more = limits->mem_bytes > told->mem_bytes;
     if (container->state != CONTAINER_RUNNING || container->spec->is_command_task ||
         (limits->cpus == told->cpus && !is_more))
         return 0;
     told->cpus = limits->cpus;
     told->mem_bytes = is_more ? limits->mem_bytes : told->mem_bytes;
-    AUTO_FREE char *name = mem_printf(DOCKER_NAME_PREFIX "%s", container->id);
-    int64_t shares = limits->cpus * 1024 / 1000;
-    AUTO_FREE char *cpus = mem_printf("--cpu-shares=%lld", (long long)(shares < 2 ? 2 : shares));
-    AUTO_FREE char *memory = mem_printf("--memory=%llu", (unsigned long long)told->mem_bytes);
-    AUTO_FREE char *swap =
-        mem_printf("--memory-swap=%llu", (unsigned long long)told->mem_bytes * 2);
-    const char *const words[] = {"update", cpus, memory, swap, name, NULL};
-    struct docker_call *call;
-    return docker_call_start(container->owner->env, &engine->place, words, 60 * NS_PER_S,
-                             on_updated, NULL, &call, err);
+    forget(container);
+    struct docker_change *change = container->docker_change = mem_zalloc(sizeof(*change));
+    change->container = container;
+    change->timer.run = run_change;
+    run_change(&change->timer, env_now(container->owner->env));
+    return 0;
 }
 
 // The earlier agent has already given these limits to the engine.
@@ -184,6 +233,7 @@ static const struct isolator isolator_docker = {
     .usage = usage,
     .recover = recover,
     .release = release,
+    .forget = forget,
 };
 
 const struct isolator *const docker_isolators[] = {&isolator_environment_secret, &isolator_docker,

@@ -134,7 +134,7 @@ char **docker_options_environment(const Meseta__DockerOrder *order,
                                   struct arena *arena)
 {
     const Mesos__V1__Environment *own = command->environment;
-    size_t count = 0, capacity = 3 + variables_count(base) + (own != NULL ? own->n_variables : 0);
+    size_t count = 0, capacity = 4 + variables_count(base) + (own != NULL ? own->n_variables : 0);
     char **all = arena_calloc(arena, capacity, sizeof(*all));
     for (char *const *v = base; v != NULL && *v != NULL; v++)
         if (is_inherited(*v))
@@ -147,6 +147,9 @@ char **docker_options_environment(const Meseta__DockerOrder *order,
     }
     all[count++] = arena_printf(arena, "MESOS_SANDBOX=%s", order->sandbox_directory);
     all[count++] = arena_printf(arena, "MESOS_CONTAINER_NAME=%s", order->name);
+    const char *role = getenv("MESOS_ALLOCATION_ROLE");
+    if (role != NULL)
+        all[count++] = arena_printf(arena, "MESOS_ALLOCATION_ROLE=%s", role);
     return variables_merge(arena, NULL, all); // of a repeated name, the last value counts
 }
 

@@ -34,7 +34,7 @@ int docker_options_make(const struct docker_options *options, struct arena *aren
 void docker_options_put_file(char *const *environment, struct buf *out);
 
 // Returns the container's variables: `base` (or NULL), the command's own, then those that Mesos
-// adds. The values of secrets come from this process's environment.
+// adds. The role and the values of secrets come from this process's environment.
 char **docker_options_environment(const Meseta__DockerOrder *order,
                                   const Mesos__V1__CommandInfo *command, char *const *base,
                                   struct arena *arena);

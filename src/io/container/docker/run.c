@@ -29,7 +29,7 @@
 #define FIRST_LOOK_NS (150 * NS_PER_MS)    // until the first `docker inspect`
 #define LOOK_INTERVAL_NS (500 * NS_PER_MS)
 #define AWAY_INTERVAL_NS NS_PER_S        // between retries while the engine restarts
-#define AWAY_PATIENCE_NS (60 * NS_PER_S) // then an unreachable container is given up
+#define AWAY_PATIENCE_NS (60 * NS_PER_S) // for the engine, while no process is known to live
 #define STOP_RESERVE_NS (10 * NS_PER_S)  // time for the kill, after the grace period
 
 enum {
@@ -54,6 +54,7 @@ struct docker_run {
     // `docker run` or `docker attach`; it passes on the container's output.
     struct env_child *client;
     int client_status;
+    bool has_lost_engine; // the client ended first, so its status is not the container's
     bool is_attached;
     bool was_up;
     pid_t pid;
@@ -203,23 +204,30 @@ static void take_end(struct docker_run *run, const Meseta__DockerContainer *cont
     finish(run, false);
 }
 
-// The engine does not know the container, or does not respond.
-static void take_end_without_engine(struct docker_run *run, const struct docker_answer *answer)
+// The engine does not know the container, or does not respond. The container may have started even
+// if no `docker inspect` has seen it yet.
+static void take_end_without_engine(struct docker_run *run, bool is_unknown)
 {
-    bool is_unknown = !answer->is_late && strcasestr(answer->why.text, "no such") != NULL;
-    bool has_failed = run->client_status == STATUS_ENGINE_FAILED;
     int64_t now = env_now(run->env).mono;
-    if (run->away_since == 0)
+    bool lives = is_alive(run);
+    if (run->away_since == 0 || lives)
         run->away_since = now;
-    if (!is_unknown && run->was_up && (is_alive(run) || now - run->away_since < AWAY_PATIENCE_NS)) {
+    if (lives || (!is_unknown && now - run->away_since < AWAY_PATIENCE_NS)) {
         look_again(run, AWAY_INTERVAL_NS);
         return;
     }
-    run->end.has_status = !has_failed;
+    run->end.has_status = !run->has_lost_engine && run->client_status != STATUS_ENGINE_FAILED;
     run->end.status = run->client_status;
-    if (has_failed)
+    if (!run->end.has_status)
         run->end.why = run->was_up ? "the engine does not tell how it ended" : read_complaint(run);
     finish(run, !is_unknown);
+}
+
+static void on_found(void *ctx, const struct docker_answer *answer)
+{
+    struct docker_run *run = run_cast(ctx);
+    run->call = NULL;
+    take_end_without_engine(run, docker_answer_lacks(answer, run->wish.order->name));
 }
 
 static void on_look(void *ctx, const struct docker_answer *answer)
@@ -228,16 +236,18 @@ static void on_look(void *ctx, const struct docker_answer *answer)
     run->call = NULL;
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     const Meseta__DockerContainer *container = NULL;
-    struct docker_answer read = *answer;
+    struct error err;
     if (answer->is_done &&
-        docker_inspect_read(answer->output, answer->size, arena, &container, &read.why) != 0)
-        log_error("%s", read.why.text);
+        docker_inspect_read(answer->output, answer->size, arena, &container, &err) != 0)
+        log_error("%s", err.text);
     if (container != NULL)
         run->away_since = 0;
     if (run->state == RUN_ASKING && container != NULL) {
         take_end(run, container, answer->output);
     } else if (run->state == RUN_ASKING) {
-        take_end_without_engine(run, &read);
+        if (docker_call_find(run->env, &run->place, run->wish.order->name, on_found, run,
+                             &run->call, NULL) != 0)
+            take_end_without_engine(run, false);
     } else if (container != NULL && docker_inspect_has_started(container)) {
         run->state = RUN_UP;
         note_up(run, container, answer->output);
@@ -267,9 +277,12 @@ static void on_client_exit(void *ctx, pid_t pid, int status)
     if (run->state == RUN_OVER)
         return;
     run->client_status = WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+    run->has_lost_engine = is_alive(run);
     run->state = RUN_ASKING;
     run->call = docker_call_cancel(run->call);
     env_timer_cancel(run->env, &run->look_timer);
+    if (run->callbacks.on_away != NULL)
+        run->callbacks.on_away(run->ctx);
     if (run->is_attached)
         look_again(run, AWAY_INTERVAL_NS); // the engine may be away; do not spin
     else
@@ -480,6 +493,11 @@ void docker_run_stop(struct docker_run *run, int64_t grace_ns)
 }
 
 // ---- set-up and clean-up ----
+
+bool docker_run_is_away(const struct docker_run *run)
+{
+    return run->state == RUN_ASKING;
+}
 
 pid_t docker_run_pid(const struct docker_run *run)
 {

@@ -26,10 +26,12 @@ struct docker_end {
     const char *why; // set if it did not run or its exit status is unknown
 };
 
-// Both run from the loop.
+// All run from the loop.
 struct docker_run_callbacks {
     // Called once when the container runs. `text` is the output of `docker inspect`.
     void (*on_up)(void *ctx, const Meseta__DockerContainer *container, const char *text);
+    // The connection to the engine has ended; see docker_run_is_away. May be NULL.
+    void (*on_away)(void *ctx);
     // Called once, last: the container has ended, or is left for the agent to kill.
     void (*on_end)(void *ctx, const struct docker_end *end);
 };
@@ -50,5 +52,7 @@ struct docker_run *docker_run_free(struct docker_run *run);
 
 // Sends SIGTERM, and SIGKILL after the grace period. Another call can only shorten that period.
 void docker_run_stop(struct docker_run *run, int64_t grace_ns);
+// Whether the engine is yet to say what has become of the container.
+bool docker_run_is_away(const struct docker_run *run);
 // The pid of the container's first process; 0 until it runs.
 pid_t docker_run_pid(const struct docker_run *run);

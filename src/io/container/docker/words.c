@@ -7,10 +7,11 @@
 #include "container/docker/docker.h"
 #include "wire/wire.h"
 
-bool docker_is_podman(const char *docker)
+bool docker_is_podman(const struct docker_place *place)
 {
-    const char *slash = strrchr(docker, '/');
-    return text_starts_with(slash != NULL ? slash + 1 : docker, "podman");
+    const char *slash = strrchr(place->docker, '/');
+    return place->socket[0] == '\0' ||
+           text_starts_with(slash != NULL ? slash + 1 : place->docker, "podman");
 }
 
 size_t docker_put_words(const struct docker_place *place, struct arena *arena,
@@ -19,7 +20,7 @@ size_t docker_put_words(const struct docker_place *place, struct arena *arena,
     size_t count = 0;
     words[count++] = arena_strdup(arena, place->docker);
     // Podman has no daemon, so it needs no socket.
-    if (!docker_is_podman(place->docker)) {
+    if (!docker_is_podman(place)) {
         words[count++] = arena_strdup(arena, "-H");
         words[count++] =
             arena_printf(arena, "%s%s", place->socket[0] == '/' ? "unix://" : "", place->socket);
