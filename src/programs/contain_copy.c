@@ -86,6 +86,13 @@ static void clear_directory(int fd)
     closedir(dir);
 }
 
+// ".wh.." and ".wh..." would name the directory itself and its parent.
+static bool is_whiteout_file(const char *name)
+{
+    return strncmp(name, WHITEOUT, strlen(WHITEOUT)) == 0 && strcmp(name, WHITEOUT ".") != 0 &&
+           strcmp(name, WHITEOUT "..") != 0;
+}
+
 // Removes from `to` what the layer's directory `from` hides.
 static void take_hidden(int from, int to)
 {
@@ -97,7 +104,7 @@ static void take_hidden(int from, int to)
     DIR *dir = open_list(from);
     for (struct dirent *entry; (entry = read_next(dir)) != NULL;) {
         struct stat there;
-        if (strncmp(entry->d_name, WHITEOUT, strlen(WHITEOUT)) == 0)
+        if (is_whiteout_file(entry->d_name))
             remove_tree(to, entry->d_name + strlen(WHITEOUT));
         else if (entry->d_type == DT_CHR &&
                  fstatat(from, entry->d_name, &there, AT_SYMLINK_NOFOLLOW) == 0 &&
@@ -115,7 +122,7 @@ static void copy_attributes(int from, int to, const char *name)
     ssize_t size = flistxattr(from, names, sizeof(names));
     for (char *at = names; size > 0 && at < names + size; at += strlen(at) + 1) {
         ssize_t value_size = fgetxattr(from, at, value, sizeof(value));
-        if (strncmp(at, "trusted.overlay.", 16) != 0 && value_size >= 0 &&
+        if (strncmp(at, "trusted.", 8) != 0 && value_size >= 0 &&
             fsetxattr(to, at, value, (size_t)value_size, 0) < 0 && errno != EOPNOTSUPP)
             contain_fail("Failed to set an attribute of", name);
     }

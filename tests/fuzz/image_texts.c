@@ -1,24 +1,34 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // What people and registries say of images: the first line is an image's name, the rest a Docker
-// configuration with logins, which is also read as an image's own configuration.
+// configuration with logins, which is also read as an image's own configuration, as a credential
+// helper's answer, as an index and as challenges.
 
 #include <stdint.h>
 #include <string.h>
 
 #include "base/check.h"
 #include "base/mem.h"
-#include "container/image/reference.h"
-#include "container/image/registry.h"
+#include "container/image/challenge.h"
+#include "container/image/login.h"
+#include "container/image/platform.h"
 #include "model/image_runtime.h"
 #include "wire/wire.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
+// Its parts become headers.
+static void check_login(const struct login *login)
+{
+    CHECK(login->basic == NULL || strpbrk(login->basic, "\r\n") == NULL);
+    CHECK(login->registry_token == NULL || strpbrk(login->registry_token, "\r\n") == NULL);
+    CHECK(login->helper == NULL || login->server != NULL);
+}
+
 static void check_name(const char *name, const char *config, struct arena *arena)
 {
     struct image_reference reference;
-    const char *login = NULL;
+    struct login login;
     struct error err = {0};
     if (image_reference_parse(name, "https://registry-1.docker.io", arena, &reference, &err) < 0) {
         CHECK(err.text[0] != '\0');
@@ -28,8 +38,28 @@ static void check_name(const char *name, const char *config, struct arena *arena
     CHECK(strpbrk(reference.repository, " \r\n?#%") == NULL && reference.repository[0] != '/');
     CHECK(strpbrk(reference.version, " /\r\n?#%") == NULL && reference.version[0] != '\0');
     CHECK(strchr(reference.registry, '/') == NULL && reference.registry[0] != '\0');
-    if (registry_find_login(config, reference.registry, arena, &login, &err) == 0 && login != NULL)
-        CHECK(strpbrk(login, "\r\n") == NULL);
+    if (login_find(config, &reference, arena, &login, &err) == 0)
+        check_login(&login);
+}
+
+static void check_answers(const char *text, struct arena *arena)
+{
+    struct login login;
+    if (login_read_answer(text, arena, &login, NULL) == 0) {
+        CHECK(login_is_given(&login));
+        check_login(&login);
+    }
+    struct challenges challenges = {0};
+    challenges_read(text, arena, &challenges);
+    CHECK(challenges.realm == NULL || challenges.realm[0] != '\0');
+    ProtobufCMessage *message;
+    if (wire_json_decode(&meseta__image_manifest__descriptor, arena, text, strlen(text), &message,
+                         NULL) < 0)
+        return;
+    const Meseta__ImageManifest *index = (const void *)message;
+    for (size_t i = 0; i < index->n_manifests; i++)
+        CHECK(platform_rank(&(struct platform){"amd64", "pni"}, index->manifests[i]->platform) >=
+              0);
 }
 
 static void check_runtime(const char *config, struct arena *arena)
@@ -60,5 +90,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     check_name(text, config, arena);
     check_runtime(config, arena);
+    check_answers(config, arena);
     return 0;
 }

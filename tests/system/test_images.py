@@ -53,7 +53,7 @@ class Store:
         ended = self.run("pull", name, **flags)
         assert ended.returncode == 0, ended.stderr
         records = {}
-        for file in os.listdir(self.path + "/images"):
+        for file in [file for file in os.listdir(self.path + "/images") if "@" not in file]:  # without older versions
             with open("%s/images/%s" % (self.path, file), encoding="utf-8") as text:
                 record = json.load(text)
                 records[record["name"]] = record
@@ -187,7 +187,7 @@ class StandIn(http.server.ThreadingHTTPServer):
         super().__init__(("127.0.0.1", 0), Asked)
         self.answers, self.asked = answers, []
         self.address = "127.0.0.1:%d" % self.server_port
-        threading.Thread(target=self.serve_forever, daemon=True).start()
+        threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
 
     def close(self):
         self.shutdown()

@@ -94,15 +94,22 @@ fetch_dep = declare_dependency(link_with: [fetch_lib, order_lib], include_direct
 image_crypto_dep = dependency('libcrypto')
 image_lib = static_library('meseta-image', files(
     'image/archive.c',
+    'image/challenge.c',
     'image/digest.c',
     'image/layer.c',
+    'image/login.c',
+    'image/manifest.c',
+    'image/platform.c',
     'image/pull.c',
     'image/reference.c',
     'image/registry.c',
+    'image/stack.c',
     'image/store.c',
+    'image/transfer.c',
     'image_use.c',
-  ), include_directories: inc, dependencies: [wire_dep, fetch_dep, image_crypto_dep])
-image_dep = declare_dependency(link_with: image_lib, include_directories: inc, dependencies: [wire_dep, fetch_dep, image_crypto_dep])
+  ), include_directories: inc, dependencies: [check_dep, wire_dep, fetch_dep, image_crypto_dep])
+image_dep = declare_dependency(link_with: image_lib, include_directories: inc,
+  dependencies: [check_dep, wire_dep, fetch_dep, image_crypto_dep])
 
 # mesos-network's.
 network_lib = static_library('meseta-network', files(

@@ -26,6 +26,8 @@
 
 #define WHITEOUT ".wh."
 #define WHITEOUT_ALL ".wh..wh..opq"
+#define OPAQUE "trusted.overlay.opaque"
+#define IMPLIED "trusted.meseta.implied"
 
 // ---- in the child: whiteouts ----
 
@@ -33,11 +35,12 @@
 static struct {
     bool is_on_overlayfs;
     bool has_hidden; // a whiteout has been made
+    bool has_implied;
 } layer;
 
 static int mark_opaque(const char *directory, struct error *err)
 {
-    if (setxattr(directory, "trusted.overlay.opaque", "y", 1, 0) == 0)
+    if (setxattr(directory, OPAQUE, "y", 1, 0) == 0)
         return 0;
     return error_errno(err, -errno, "Failed to mark the directory '%s'", directory);
 }
@@ -52,6 +55,7 @@ static int hide(const char *path, struct error *err)
         return 0;
     if (errno != EEXIST || lstat(path, &there) < 0)
         return error_errno(err, -errno, "Failed to hide '%s'", path);
+    (void)lremovexattr(path, IMPLIED); // the old directory's attributes are gone with it
     return S_ISDIR(there.st_mode) ? mark_opaque(path, err) : 0;
 }
 
@@ -66,8 +70,8 @@ static int uncover(const char *path, struct error *err)
     return mark_opaque(path, err);
 }
 
-// Does that for each parent of `path`, and for `path` itself if it is a directory.
-static int uncover_way(const char *path, bool is_directory, struct error *err)
+// Does that for the directory `path` and each of its parents.
+static int uncover_way(const char *path, struct error *err)
 {
     AUTO_FREE char *way = mem_strdup(path);
     int r = 0;
@@ -75,10 +79,8 @@ static int uncover_way(const char *path, bool is_directory, struct error *err)
         end += strspn(end, "/");
         end += strcspn(end, "/");
         char rest = *end;
-        bool is_last = end[strspn(end, "/")] == '\0';
         *end = '\0';
-        if (!is_last || is_directory)
-            r = uncover(way, err);
+        r = uncover(way, err);
         *end = rest;
     }
     return r;
@@ -90,8 +92,19 @@ static int make_parents(const char *path, struct error *err)
     if (slash == NULL)
         return 0;
     AUTO_FREE char *parents = mem_strndup(path, (size_t)(slash - path));
-    int r = layer.has_hidden ? uncover_way(parents, true, err) : 0;
-    return r < 0 || parents[0] == '\0' ? r : path_make_directories(parents, 0755, err);
+    int r = layer.has_hidden ? uncover_way(parents, err) : 0;
+    if (r < 0 || parents[0] == '\0' || access(parents, F_OK) == 0)
+        return r;
+    // A failure shows when the entry itself is written.
+    for (char *end = parents; end != NULL;) {
+        if ((end = strchr(end + 1, '/')) != NULL)
+            *end = '\0';
+        if (mkdir(parents, 0755) == 0 && setxattr(parents, IMPLIED, "y", 1, 0) == 0)
+            layer.has_implied = true;
+        if (end != NULL)
+            *end = '/';
+    }
+    return 0;
 }
 
 // Handles a whiteout entry. Returns 1 if the entry is not one.
@@ -105,6 +118,9 @@ static int take_whiteout(const char *path, struct error *err)
         return 0; // skip the metadata of older storage drivers
     if (!text_starts_with(name, WHITEOUT))
         return 1;
+    const char *target = name + strlen(WHITEOUT);
+    if (target[0] == '\0' || strcmp(target, ".") == 0 || strcmp(target, "..") == 0)
+        return 0; // it names no file
     int code = make_parents(path, err);
     if (code < 0)
         return code;
@@ -116,7 +132,7 @@ static int take_whiteout(const char *path, struct error *err)
         slash == NULL ? mem_strdup(".") : mem_strndup(path, (size_t)(slash - path));
     if (is_whole)
         return mark_opaque(directory[0] == '\0' ? "/" : directory, err);
-    AUTO_FREE char *hidden = mem_printf("%s/%s", directory, name + strlen(WHITEOUT));
+    AUTO_FREE char *hidden = mem_printf("%s/%s", directory, target);
     return hide(hidden, err);
 }
 
@@ -141,7 +157,10 @@ static int check_entry(struct archive_entry *entry, struct error *err)
 {
     if (archive_entry_pathname(entry) == NULL)
         return error_set(err, -EINVAL, "It has a file whose name cannot be read");
-    int r = take_whiteout(archive_entry_pathname(entry), err);
+    AUTO_FREE char *path = mem_strdup(archive_entry_pathname(entry));
+    for (size_t size = strlen(path); size > 1 && path[size - 1] == '/';)
+        path[--size] = '\0';
+    int r = take_whiteout(path, err);
     if (r <= 0)
         return r;
     // An image may not bring device files: a container gets only the devices that it may use.
@@ -150,7 +169,11 @@ static int check_entry(struct archive_entry *entry, struct error *err)
         return 0;
     if (archive_entry_xattr_count(entry) > 0)
         drop_trusted_attributes(entry);
-    r = layer.has_hidden ? uncover_way(archive_entry_pathname(entry), type == AE_IFDIR, err) : 0;
+    r = make_parents(path, err);
+    if (r == 0 && type == AE_IFDIR && layer.has_hidden)
+        r = uncover(path, err);
+    if (type == AE_IFDIR && layer.has_implied)
+        (void)lremovexattr(path, IMPLIED); // its entry comes after its contents
     return r < 0 ? r : 1;
 }
 
@@ -171,7 +194,10 @@ static int unpack_within(int fd, const char *directory, struct error *err)
     int flags = ARCHIVE_EXTRACT_TIME | ARCHIVE_EXTRACT_PERM | ARCHIVE_EXTRACT_ACL |
                 ARCHIVE_EXTRACT_XATTR | ARCHIVE_EXTRACT_UNLINK |
                 (geteuid() == 0 ? ARCHIVE_EXTRACT_OWNER : 0);
-    return fetch_unpack(reader, fd, flags, "unpack", check_entry, err);
+    int r = fetch_unpack(reader, fd, flags, "unpack", check_entry, err);
+    if (layer.has_implied)
+        (void)setxattr("/", IMPLIED, "y", 1, 0);
+    return r;
 }
 
 // ---- in the parent ----
@@ -216,4 +242,24 @@ int layer_wait(pid_t pid, int reply_fd, struct error *err)
     if (WIFEXITED(status) && WEXITSTATUS(status) == 0)
         return 0;
     return error_set(err, -EIO, "%s", size > 0 ? text : "The process that unpacked it has ended");
+}
+
+// ---- unpacked layers ----
+
+bool layer_is_implied(const char *directory)
+{
+    return lgetxattr(directory, IMPLIED, NULL, 0) > 0;
+}
+
+bool layer_has_whiteout_file(const char *directory, const char *name)
+{
+    AUTO_FREE char *path = mem_printf("%s/" WHITEOUT "%s", directory, name);
+    struct stat there;
+    return lstat(path, &there) == 0;
+}
+
+bool layer_is_opaque(const char *directory)
+{
+    return lgetxattr(directory, OPAQUE, NULL, 0) > 0 ||
+           layer_has_whiteout_file(directory, WHITEOUT ".opq");
 }

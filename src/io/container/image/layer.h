@@ -4,9 +4,13 @@
 // 0/0. A directory that hides the lower layers has the "opaque" attribute. A store that is itself
 // on overlayfs supports neither. There the archive's marker files stay (".wh.NAME",
 // ".wh..wh..opq"), and mesos-containerizer copies the layers (src/programs/contain_copy.c).
+//
+// A directory is *implied* if the archive has entries in it, but none for the directory itself. It
+// gets mode 0755 and a mark, by which stack.h gives it the attributes of the layers below.
 
 #pragma once
 
+#include <stdbool.h>
 #include <sys/types.h>
 
 #include "base/error.h"
@@ -16,3 +20,8 @@
 int layer_begin(int fd, const char *directory, pid_t *ret_pid, int *ret_reply_fd,
                 struct error *err);
 int layer_wait(pid_t pid, int reply_fd, struct error *err);
+
+// These take a directory of an unpacked layer. A root counts as implied if any directory in it is.
+bool layer_is_implied(const char *directory);
+bool layer_is_opaque(const char *directory);
+bool layer_has_whiteout_file(const char *directory, const char *name); // ".wh.NAME"

@@ -8,95 +8,18 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
-#include <sys/utsname.h>
 #include <unistd.h>
 
 #include "base/fd.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "container/fetch_steps.h"
 #include "container/image/archive.h"
 #include "container/image/digest.h"
 #include "container/image/layer.h"
-#include "container/image/registry.h"
-#include "wire/wire.h"
+#include "container/image/manifest.h"
+#include "container/image/stack.h"
 
-enum { CONFIG_SIZE_MAX = 8 << 20, LAYERS_MAX = 500 };
 #define LAYER_SIZE_MAX (UINT64_C(1) << 40)
-
-// ---- choosing the platform ----
-
-// Returns this machine's architecture by its name in Go, which images use.
-static const char *own_architecture(void)
-{
-    static const char *const names[][2] = {
-        {"x86_64", "amd64"},    {"aarch64", "arm64"},   {"i686", "386"},    {"armv7l", "arm"},
-        {"riscv64", "riscv64"}, {"ppc64le", "ppc64le"}, {"s390x", "s390x"},
-    };
-    static struct utsname machine;
-    uname(&machine);
-    for (size_t i = 0; i < ARRAY_COUNT(names); i++)
-        if (strcmp(machine.machine, names[i][0]) == 0)
-            return names[i][1];
-    return machine.machine;
-}
-
-static const Meseta__ImageDescriptor *choose(const Meseta__ImageManifest *index)
-{
-    for (size_t i = 0; i < index->n_manifests; i++) {
-        const Meseta__ImagePlatform *platform = index->manifests[i]->platform;
-        if (platform != NULL && text_is_equal(platform->os, "linux") &&
-            text_is_equal(platform->architecture, own_architecture())) {
-            return index->manifests[i];
-        }
-    }
-    return NULL;
-}
-
-// ---- manifests ----
-
-static int get_manifest(struct registry *registry, const char *version, struct arena *arena,
-                        Meseta__ImageManifest **ret_manifest, struct error *err)
-{
-    AUTO_BUF struct buf text = BUF_INIT;
-    ProtobufCMessage *message = NULL;
-    int r = registry_get_manifest(registry, version, &text, err);
-    if (r == 0) {
-        r = wire_json_decode(&meseta__image_manifest__descriptor, arena, text.data, text.size,
-                             &message, err);
-        if (r < 0)
-            return error_wrap(err, r, "The manifest cannot be read");
-        *ret_manifest = (Meseta__ImageManifest *)(void *)message;
-    }
-    return r;
-}
-
-static int check_manifest(const Meseta__ImageManifest *manifest, struct error *err)
-{
-    if (manifest->config == NULL)
-        return error_set(err, -ENOTSUP,
-                         "Its manifest has no configuration: it is of the first schema, which "
-                         "registries have given up; push the image anew");
-    if (manifest->n_layers > LAYERS_MAX)
-        return error_set(err, -EFBIG, "It has more than %d layers", LAYERS_MAX);
-    bool is_sound = digest_is_valid(manifest->config->digest);
-    for (size_t i = 0; i < manifest->n_layers; i++)
-        is_sound = is_sound && digest_is_valid(manifest->layers[i]->digest);
-    return is_sound ? 0 : error_set(err, -EBADMSG, "Its manifest has a digest that is none");
-}
-
-static int find_manifest(struct registry *registry, const char *version, struct arena *arena,
-                         Meseta__ImageManifest **ret_manifest, struct error *err)
-{
-    int r = get_manifest(registry, version, arena, ret_manifest, err);
-    if (r == 0 && (*ret_manifest)->n_manifests > 0) {
-        const Meseta__ImageDescriptor *own = choose(*ret_manifest);
-        if (own == NULL || !digest_is_valid(own->digest))
-            return error_set(err, -ENOENT, "There is none for linux on %s", own_architecture());
-        r = get_manifest(registry, own->digest, arena, ret_manifest, err);
-    }
-    return r != 0 ? r : check_manifest(*ret_manifest, err);
-}
 
 // ---- blobs ----
 
@@ -123,7 +46,7 @@ static int pull_config(const struct image_store *store, struct registry *registr
         return r;
     r = stage_file(store, arena, &staged, &fd, err);
     if (r == 0)
-        r = registry_get_blob(registry, digest, CONFIG_SIZE_MAX, fd, err);
+        r = registry_get_blob(registry, digest, IMAGE_CONFIG_SIZE_MAX, fd, err);
     return r < 0 ? r : image_store_put(staged, place, err);
 }
 
@@ -208,10 +131,14 @@ static int pull_layers(const struct image_store *store, const struct image_pull 
 
 // ---- an image ----
 
+// `layers` has room for one more.
 static int write_record(const struct image_store *store, const char *name, const char *config,
-                        const char *const *layers, size_t layer_count, int64_t size,
+                        const char **layers, size_t layer_count, int64_t size, struct arena *arena,
                         struct error *err)
 {
+    int r = stack_complete(store, layers, &layer_count, arena, err);
+    if (r < 0)
+        return r;
     Meseta__StoredImage image = MESETA__STORED_IMAGE__INIT;
     image.name = (char *)(uintptr_t)name;
     image.config = (char *)(uintptr_t)config;
@@ -233,24 +160,20 @@ static int write_pulled(const struct image_store *store, const char *name,
         size += manifest->layers[i]->size;
     }
     return write_record(store, name, manifest->config->digest, layers, manifest->n_layers, size,
-                        err);
+                        arena, err);
 }
 
 static int pull_from_registry(const struct image_store *store, const struct image_pull *pull,
                               struct arena *arena, struct error *err)
 {
     struct image_reference reference;
-    const char *login = NULL;
     struct registry *registry = NULL;
     Meseta__ImageManifest *manifest = NULL;
     int r = image_reference_parse(pull->name, pull->registry, arena, &reference, err);
-    for (size_t i = 0; r == 0 && login == NULL && i < ARRAY_COUNT(pull->configs); i++)
-        if (pull->configs[i] != NULL)
-            r = registry_find_login(pull->configs[i], reference.registry, arena, &login, err);
     if (r == 0)
-        r = registry_open(&reference, login, pull->stall_timeout_s, &registry, err);
+        r = registry_open(&reference, pull, &registry, err);
     if (r == 0)
-        r = find_manifest(registry, reference.version, arena, &manifest, err);
+        r = manifest_find(registry, reference.version, arena, &manifest, err);
     if (r == 0)
         r = pull_config(store, registry, manifest->config->digest, arena, err);
     if (r == 0)
@@ -325,13 +248,14 @@ static int take_parts(const struct image_store *store, const struct image_pull *
     const char **layers = arena_calloc(arena, image->layer_count + 1, sizeof(*layers));
     const char *config = NULL;
     int64_t size = 0;
-    int r = image->layer_count > LAYERS_MAX
-                ? error_set(err, -EFBIG, "It has more than %d layers", LAYERS_MAX)
+    int r = image->layer_count > IMAGE_LAYERS_MAX
+                ? error_set(err, -EFBIG, "It has more than %d layers", IMAGE_LAYERS_MAX)
                 : take_config(store, image->config, arena, &config, err);
     for (size_t i = 0; i < image->layer_count && r == 0; i++)
         r = take_layer(store, image->layers[i], arena, &layers[i], &size, err);
     return r < 0 ? r
-                 : write_record(store, pull->name, config, layers, image->layer_count, size, err);
+                 : write_record(store, pull->name, config, layers, image->layer_count, size, arena,
+                                err);
 }
 
 static int pull_from_folder(const struct image_store *store, const struct image_pull *pull,

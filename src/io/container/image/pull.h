@@ -12,7 +12,8 @@
 struct image_pull {
     const char *name;     // as the user wrote it
     const char *registry; // the default registry's URL, or a directory of archives
-    // Docker configurations with logins, as JSON, or NULL. A login in the first one wins.
+    // Docker configurations with logins, as JSON, or NULL: the image's own, whose login wins, and
+    // the agent's.
     const char *configs[2];
     int64_t stall_timeout_s;
     void (*say)(const char *format, ...) __attribute__((format(printf, 1, 2))); // progress

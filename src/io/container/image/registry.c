@@ -2,17 +2,16 @@
 
 #include "container/image/registry.h"
 
-#include <curl/curl.h>
 #include <errno.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "container/fetch_steps.h"
+#include "container/image/challenge.h"
 #include "container/image/digest.h"
+#include "container/image/login.h"
+#include "container/image/transfer.h"
 #include "proto/image.pb-c.h"
-#include "wire/json_tree.h"
 #include "wire/wire.h"
 
 #define MANIFEST_TYPES                                                                             \
@@ -20,318 +19,271 @@
     " application/vnd.docker.distribution.manifest.list.v2+json,"                                  \
     " application/vnd.docker.distribution.manifest.v2+json"
 
-enum {
-    MANIFEST_SIZE_MAX = 4 << 20,
-    TOKEN_SIZE_MAX = 1 << 20,
-    ERROR_BODY_SIZE_MAX = 4096,
-    CONNECT_TIMEOUT_S = 30,
-    SPEED_MIN = 1000,     // bytes per second; anything slower counts as stalled
-    TRIES_MAX = 5,        // when the registry is busy
-    TRIES_BROKEN_MAX = 3, // when it is unreachable, or the connection breaks
-    PAUSE_MAX_S = 30,
-};
+enum { MANIFEST_SIZE_MAX = 4 << 20, TOKEN_SIZE_MAX = 1 << 20 };
 
 struct registry {
+    struct arena *arena;
     const struct image_reference *image;
-    const char *login;
-    int64_t stall_timeout_s;
-    CURL *curl;
-    char *authorization; // the whole header, NULL: none yet
+    struct transfer_line line;
+    struct login login;
+    const char *login_trouble;    // why a configured login is not used; or NULL
+    struct challenges challenges; // the latest
+    const char *authorization;    // the whole header; NULL: none
 };
 
-// One response. The body goes to `body` or to `fd`; an error's body goes to `refusal`.
-struct answer {
-    CURL *curl;
-    struct buf *body;
-    int fd;
-    uint64_t size, size_max;
-    EVP_MD_CTX *hash;
-    struct buf refusal;
-    int code; // our own reason for aborting, or 0
-    struct error *err;
-};
+// ---- refusals ----
 
-// ---- one request ----
-
-static int take_body(struct answer *answer, const char *data, size_t size)
+// Returns ": " and the message of an error body, {"errors":[{"message":"..."}]}; or "".
+static const char *explain(const struct registry *r, const struct transfer *t)
 {
-    answer->size += size;
-    if (answer->size > answer->size_max) {
-        return error_set(answer->err, -EFBIG, "It has more than %llu bytes",
-                         (unsigned long long)answer->size_max);
-    }
-    EVP_DigestUpdate(answer->hash, data, size);
-    if (answer->body == NULL)
-        return fetch_write(answer->fd, data, size, answer->err);
-    buf_append(answer->body, data, size);
+    const char *text = t->refusal.size > 0 ? strstr(t->refusal.data, "\"message\"") : NULL;
+    if (text == NULL)
+        return "";
+    text += strlen("\"message\"");
+    text += strspn(text, " :\"");
+    AUTO_FREE char *message = mem_strndup(text, strcspn(text, "\"\r\n"));
+    AUTO_BUF struct buf out = BUF_INIT;
+    buf_puts(&out, ": ");
+    text_put_visible(&out, message);
+    return arena_strdup(r->arena, out.data);
+}
+
+static int refuse(const struct registry *r, const struct transfer *t, long status,
+                  struct error *err)
+{
+    const char *name = r->image->registry, *why = explain(r, t);
+    if (status == 401 || status == 403)
+        return error_set(err, -EACCES, "%s says that this is not allowed%s%s", name,
+                         login_is_given(&r->login) ? "" : ", without a login", why);
+    if (status == 404)
+        return error_set(err, -ENOENT, "%s does not have it%s", name, why);
+    int64_t pause_s = transfer_asked_pause_s(&r->line);
+    if (pause_s > 0)
+        return error_set(err, -EIO, "%s answers with status %ld, and asks to wait %lld s%s", name,
+                         status, (long long)pause_s, why);
+    return error_set(err, -EIO, "%s answers with status %ld%s", name, status, why);
+}
+
+static void note_trouble(struct registry *r, const char *text)
+{
+    r->login_trouble = arena_strdup(r->arena, text);
+    r->line.say("%s", text);
+}
+
+// A login that has expired must not keep anybody from public images.
+static void drop_login(struct registry *r, const char *why)
+{
+    note_trouble(
+        r, arena_printf(r->arena, "The login for %s is refused: %s", r->image->registry, why));
+    r->login = (struct login){0};
+}
+
+// ---- tokens ----
+
+static void put_parameter(struct buf *out, const char *name, const char *value)
+{
+    if (value == NULL)
+        return;
+    buf_printf(out, "%s%s=", out->size > 0 ? "&" : "", name);
+    text_percent_encode(out, value);
+}
+
+static int take_token(struct registry *r, const struct buf *body, struct error *err)
+{
+    const char *realm = r->challenges.realm;
+    ProtobufCMessage *message = NULL;
+    int code = wire_json_decode(&meseta__registry_token__descriptor, r->arena, body->data,
+                                body->size, &message, err);
+    if (code < 0)
+        return error_wrap(err, code, "What '%s' gives is no token", realm);
+    const Meseta__RegistryToken *token = (const void *)message;
+    const char *text =
+        token->token != NULL && token->token[0] != '\0' ? token->token : token->access_token;
+    if (text == NULL || text[0] == '\0' || strpbrk(text, "\r\n") != NULL)
+        return error_set(err, -EPROTO, "What '%s' gives has no token", realm);
+    r->authorization = arena_printf(r->arena, "Authorization: Bearer %s", text);
     return 0;
 }
 
-static size_t on_body(char *data, size_t item_size, size_t count, void *user)
+static const char *make_basic(const struct registry *r)
 {
-    struct answer *answer = user;
-    size_t size = item_size * count;
-    long status = 0;
-    curl_easy_getinfo(answer->curl, CURLINFO_RESPONSE_CODE, &status);
-    if (status != 200) {
-        buf_append(&answer->refusal, data, size); // up to its limit
-        return size;
-    }
-    answer->code = take_body(answer, data, size);
-    return answer->code < 0 ? 0 : size;
-}
-
-static void set_options(struct registry *r, const char *url, struct answer *answer, char *text)
-{
-    curl_easy_reset(r->curl); // keeps open connections
-    curl_easy_setopt(r->curl, CURLOPT_URL, url);
-    curl_easy_setopt(r->curl, CURLOPT_ERRORBUFFER, text);
-    curl_easy_setopt(r->curl, CURLOPT_NOSIGNAL, 1L);
-    curl_easy_setopt(r->curl, CURLOPT_FOLLOWLOCATION, 1L);
-    curl_easy_setopt(r->curl, CURLOPT_PROTOCOLS_STR, "http,https");
-    curl_easy_setopt(r->curl, CURLOPT_REDIR_PROTOCOLS_STR,
-                     r->image->is_plain ? "http,https" : "https");
-    curl_easy_setopt(r->curl, CURLOPT_CONNECTTIMEOUT, (long)CONNECT_TIMEOUT_S);
-    curl_easy_setopt(r->curl, CURLOPT_LOW_SPEED_LIMIT, (long)SPEED_MIN);
-    curl_easy_setopt(r->curl, CURLOPT_LOW_SPEED_TIME, (long)r->stall_timeout_s);
-    curl_easy_setopt(r->curl, CURLOPT_WRITEFUNCTION, on_body);
-    curl_easy_setopt(r->curl, CURLOPT_WRITEDATA, answer);
-    fetch_use_certificates(r->curl);
-}
-
-static void answer_reset(struct answer *answer)
-{
-    if (answer->body != NULL)
-        buf_clear(answer->body);
-    else if (answer->size > 0 &&
-             (ftruncate(answer->fd, 0) < 0 || lseek(answer->fd, 0, SEEK_SET) < 0))
-        answer->code = -errno;
-    answer->size = 0;
-    buf_clear(&answer->refusal);
-    answer->refusal.limit = ERROR_BODY_SIZE_MAX;
-    answer->refusal.overflow = false;
-    EVP_DigestInit_ex(answer->hash, EVP_sha256(), NULL);
-}
-
-// Sends a GET and returns the HTTP status, or a negative error. libcurl drops the Authorization
-// header on a redirect to another host, port or scheme.
-static long ask(struct registry *r, const char *url, const char *accept, const char *authorization,
-                struct answer *answer, struct error *err)
-{
-    char text[CURL_ERROR_SIZE] = "";
-    struct curl_slist *headers = accept != NULL ? curl_slist_append(NULL, accept) : NULL;
-    if (authorization != NULL)
-        headers = curl_slist_append(headers, authorization);
-    answer_reset(answer);
-    set_options(r, url, answer, text);
-    curl_easy_setopt(r->curl, CURLOPT_HTTPHEADER, headers);
-    CURLcode result = curl_easy_perform(r->curl);
-    curl_slist_free_all(headers);
-    long status = 0;
-    curl_easy_getinfo(r->curl, CURLINFO_RESPONSE_CODE, &status);
-    if (answer->code < 0)
-        return answer->code;
-    if (result != CURLE_OK)
-        return error_set(err, -EIO, "%s", text[0] == '\0' ? curl_easy_strerror(result) : text);
-    return status;
-}
-
-// The value of a header of the last response, or NULL. It is valid until the next request.
-static const char *find_header(struct registry *r, const char *name, size_t index)
-{
-    struct curl_header *header;
-    return curl_easy_header(r->curl, name, index, CURLH_HEADER, -1, &header) == CURLHE_OK
-               ? header->value
+    return r->login.basic != NULL
+               ? arena_printf(r->arena, "Authorization: Basic %s", r->login.basic)
                : NULL;
+}
+
+// Asks the token server: by OAuth 2 for an identity token, else by GET. -EACCES: it refuses.
+static int get_token(struct registry *r, struct error *err)
+{
+    const struct challenges *c = &r->challenges;
+    AUTO_BUF struct buf query = BUF_INIT;
+    AUTO_BUF struct buf body = BUF_INIT;
+    AUTO_TRANSFER struct transfer t = {.url = c->realm, .body = &body, .size_max = TOKEN_SIZE_MAX};
+    put_parameter(&query, "service", c->service);
+    put_parameter(&query, "scope",
+                  c->scope != NULL
+                      ? c->scope
+                      : arena_printf(r->arena, "repository:%s:pull", r->image->repository));
+    const char *url = arena_printf(r->arena, "%s%c%s", c->realm,
+                                   strchr(c->realm, '?') == NULL ? '?' : '&', query.data);
+    long status = 404; // a server without OAuth 2 says this, or 405
+    if (r->login.identity_token != NULL) {
+        put_parameter(&query, "grant_type", "refresh_token");
+        put_parameter(&query, "client_id", "meseta");
+        put_parameter(&query, "refresh_token", r->login.identity_token);
+        t.form = query.data;
+        status = transfer_run(&r->line, &t, err);
+    }
+    if (status == 404 || status == 405) {
+        t.url = url;
+        t.form = NULL;
+        t.authorization = make_basic(r);
+        status = transfer_run(&r->line, &t, err);
+    }
+    if (status < 0)
+        return error_wrap(err, (int)status, "Failed to get a token from '%s'", c->realm);
+    if (status != 200)
+        return error_set(err, status >= 400 && status <= 403 ? -EACCES : -EIO,
+                         "'%s' gives no token (status %ld)%s", c->realm, status, explain(r, &t));
+    return take_token(r, &body, err);
 }
 
 // ---- logging in ----
 
-// Whether the last response, after all redirects, came from the scheme, host and port of `url`.
-static bool came_from(struct registry *r, const char *url)
+// Runs the credential helper only once the registry wants a login, and only once.
+static void complete_login(struct registry *r)
 {
-    static const CURLUPart parts[] = {CURLUPART_SCHEME, CURLUPART_HOST, CURLUPART_PORT};
-    char *last = NULL;
-    curl_easy_getinfo(r->curl, CURLINFO_EFFECTIVE_URL, &last);
-    CURLU *a = curl_url(), *b = curl_url();
-    bool is_same = curl_url_set(a, CURLUPART_URL, url, 0) == CURLUE_OK &&
-                   curl_url_set(b, CURLUPART_URL, last, 0) == CURLUE_OK;
-    for (size_t i = 0; is_same && i < ARRAY_COUNT(parts); i++) {
-        char *x = NULL, *y = NULL;
-        is_same = curl_url_get(a, parts[i], &x, CURLU_DEFAULT_PORT) == CURLUE_OK &&
-                  curl_url_get(b, parts[i], &y, CURLU_DEFAULT_PORT) == CURLUE_OK &&
-                  text_is_equal_nocase(x, y);
-        curl_free(x);
-        curl_free(y);
-    }
-    curl_url_cleanup(a);
-    curl_url_cleanup(b);
-    return is_same;
+    struct error why;
+    if (r->login.helper != NULL && login_ask_helper(&r->login, r->arena, &why) < 0)
+        note_trouble(r, why.text);
 }
 
-// Returns a copy of the registry's Bearer challenge, or NULL. A challenge names the server that
-// gets the login, so one from the target of a redirect is ignored.
-static char *find_challenge(struct registry *r, const char *url)
+// Sets `authorization` as the latest challenge says. It is NULL if there is nothing to send.
+static int log_in(struct registry *r, struct error *err)
 {
+    const char *realm = r->challenges.realm;
+    struct error why;
+    complete_login(r);
+    if (realm == NULL) {
+        r->authorization = make_basic(r);
+        return 0;
+    }
+    if (r->login.registry_token != NULL) {
+        r->authorization =
+            arena_printf(r->arena, "Authorization: Bearer %s", r->login.registry_token);
+        return 0;
+    }
+    int code = strncasecmp(realm, "https://", strlen("https://")) == 0 || r->image->is_plain
+                   ? get_token(r, &why)
+                   : error_set(&why, -EPROTO, "It does not say safely who gives tokens");
+    if (code == -EACCES && login_is_given(&r->login)) {
+        drop_login(r, why.text);
+        code = get_token(r, &why);
+    }
+    return code < 0 ? error_set(err, code, "%s wants a login: %s", r->image->registry, why.text)
+                    : 0;
+}
+
+// Keeps the challenges of the last response, if it has any that we know.
+static bool take_challenges(struct registry *r)
+{
+    struct challenges found = {0};
     const char *value;
-    for (size_t i = 0; (value = find_header(r, "WWW-Authenticate", i)) != NULL; i++)
-        if (strncasecmp(value, "Bearer ", 7) == 0 && came_from(r, url))
-            return mem_strdup(value);
-    return NULL;
+    for (size_t i = 0; (value = transfer_header(&r->line, "WWW-Authenticate", i)) != NULL; i++)
+        challenges_read(value, r->arena, &found);
+    if (found.realm == NULL && !found.has_basic)
+        return false;
+    r->challenges = found;
+    return true;
 }
 
-// Returns the value of NAME="..." in a challenge, in the arena; or NULL.
-static char *find_parameter(const char *challenge, const char *name, struct arena *arena)
+// What one request has tried since it last made progress.
+struct tried {
+    bool challenge; // its authorization is a fresh answer to a challenge
+    bool basic;     // Basic without a challenge
+};
+
+// Decides after a refusal whether logging in could help. A challenge names the server that gets the
+// login, so one from the target of a redirect is ignored.
+static bool wants_login(struct registry *r, const struct transfer *t, long status,
+                        struct tried *tried)
 {
-    size_t size = strlen(name);
-    for (const char *at = challenge; (at = strstr(at, name)) != NULL; at += size) {
-        if ((at[-1] == ' ' || at[-1] == ',') && at[size] == '=' && at[size + 1] == '"') {
-            const char *value = at + size + 2;
-            return arena_strndup(arena, value, strcspn(value, "\""));
-        }
+    if (!transfer_came_from(&r->line, t->url))
+        return false;
+    bool is_challenged = status == 401 && take_challenges(r);
+    // ECR Public refuses an expired token, and a token for an expired login, with 400 or 403.
+    bool is_token_refused = r->challenges.realm != NULL && (status == 400 || status == 403);
+    if ((is_challenged || is_token_refused) && !tried->challenge) {
+        tried->challenge = true;
+        return true;
     }
-    return NULL;
-}
-
-static void put_parameter(CURL *curl, struct buf *url, const char *name, const char *value)
-{
-    if (value == NULL)
-        return;
-    char *escaped = curl_easy_escape(curl, value, 0);
-    buf_printf(url, "%c%s=%s", strchr(url->data, '?') == NULL ? '?' : '&', name, escaped);
-    curl_free(escaped);
-}
-
-static int get_token(struct registry *r, const char *challenge, struct error *err)
-{
-    AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    AUTO_BUF struct buf url = BUF_INIT;
-    AUTO_BUF struct buf body = BUF_INIT;
-    const char *realm = find_parameter(challenge, "realm", arena);
-    if (realm == NULL || (!text_starts_with(realm, "https://") && !r->image->is_plain))
-        return error_set(err, -EPROTO, "It does not say safely who gives tokens");
-    buf_puts(&url, realm);
-    put_parameter(r->curl, &url, "service", find_parameter(challenge, "service", arena));
-    const char *scope = find_parameter(challenge, "scope", arena);
-    put_parameter(r->curl, &url, "scope",
-                  scope != NULL ? scope
-                                : arena_printf(arena, "repository:%s:pull", r->image->repository));
-    struct answer answer = {.curl = r->curl, .body = &body, .size_max = TOKEN_SIZE_MAX, .err = err};
-    answer.hash = EVP_MD_CTX_new();
-    const char *basic =
-        r->login != NULL ? arena_printf(arena, "Authorization: Basic %s", r->login) : NULL;
-    long status = ask(r, url.data, NULL, basic, &answer, err);
-    EVP_MD_CTX_free(answer.hash);
-    buf_free(&answer.refusal);
-    if (status < 0)
-        return error_wrap(err, (int)status, "Failed to get a token from '%s'", realm);
-    if (status != 200)
-        return error_set(err, -EACCES, "'%s' gives no token (status %ld)", realm, status);
-    ProtobufCMessage *message = NULL;
-    int code = wire_json_decode(&meseta__registry_token__descriptor, arena, body.data, body.size,
-                                &message, err);
-    if (code < 0)
-        return error_wrap(err, code, "What '%s' gives is no token", realm);
-    const Meseta__RegistryToken *token = (const void *)message;
-    const char *text = token->token != NULL ? token->token : token->access_token;
-    if (text == NULL || strpbrk(text, "\r\n") != NULL)
-        return error_set(err, -EPROTO, "What '%s' gives has no token", realm);
-    mem_free(r->authorization);
-    r->authorization = mem_printf("Authorization: Bearer %s", text);
-    return 0;
+    if (is_token_refused && login_is_given(&r->login)) {
+        drop_login(r, arena_printf(r->arena, "status %ld%s", status, explain(r, t)));
+        return true;
+    }
+    // Some registries hide private images instead of sending a challenge.
+    if (is_challenged || t->authorization != NULL || tried->basic ||
+        transfer_was_redirected(&r->line))
+        return false;
+    tried->basic = status == 401 || status == 403 || status == 404;
+    return tried->basic;
 }
 
 // ---- manifests and blobs ----
 
-// Appends the message from an error body: {"errors":[{"code":"...","message":"..."}]}.
-static void put_refusal(struct buf *out, const struct buf *refusal)
+static int get(struct registry *r, struct transfer *t, struct error *err)
 {
-    const char *text = refusal->size > 0 ? strstr(refusal->data, "\"message\"") : NULL;
-    if (text == NULL)
-        return;
-    text += strlen("\"message\"");
-    text += strspn(text, " :\"");
-    AUTO_FREE char *message = mem_strndup(text, strcspn(text, "\"\r\n"));
-    buf_puts(out, ": ");
-    text_put_visible(out, message);
-}
-
-static int refuse(const struct registry *r, const struct answer *answer, long status,
-                  struct error *err)
-{
-    AUTO_BUF struct buf text = BUF_INIT;
-    put_refusal(&text, &answer->refusal);
-    const char *why = text.data != NULL ? text.data : "";
-    if (status == 401 || status == 403) {
-        return error_set(err, -EACCES, "%s says that this is not allowed%s%s", r->image->registry,
-                         r->login == NULL ? ", without a login" : "", why);
-    }
-    if (status == 404)
-        return error_set(err, -ENOENT, "%s does not have it%s", r->image->registry, why);
-    return error_set(err, -EIO, "%s answers with status %ld%s", r->image->registry, status, why);
-}
-
-static bool is_busy(long status)
-{
-    return status == 429 || (status >= 500 && status != 501);
-}
-
-// Sleeps before the next try. Returns false if there is to be none. `retry_after` may be NULL.
-static bool wait_for_next(int tries, int tries_max, const char *retry_after)
-{
-    int64_t pause_s;
-    if (retry_after == NULL || text_parse_i64(retry_after, &pause_s, NULL) < 0 || pause_s < 0)
-        pause_s = 1 << (tries - 1);
-    if (tries >= tries_max || pause_s > PAUSE_MAX_S)
-        return false;
-    sleep((unsigned)pause_s);
-    return true;
-}
-
-static int get(struct registry *r, const char *path, const char *accept, struct answer *answer,
-               struct error *err)
-{
-    AUTO_FREE char *url = mem_printf("%s://%s/v2/%s/%s", r->image->is_plain ? "http" : "https",
-                                     r->image->registry, r->image->repository, path);
-    bool has_asked_for_token = false;
-    for (int tries = 1;; tries++) {
-        long status = ask(r, url, accept, r->authorization, answer, err);
+    struct tried tried = {0};
+    for (uint64_t most = 0;;) {
+        t->authorization = r->authorization;
+        long status = transfer_run(&r->line, t, err);
+        if (t->code < 0)
+            return t->code;
         if (status == 200)
             return 0;
-        AUTO_FREE char *challenge =
-            status == 401 && !has_asked_for_token ? find_challenge(r, url) : NULL;
-        if (challenge != NULL) {
-            has_asked_for_token = true;
-            int code = get_token(r, challenge, err);
-            if (code < 0)
-                return error_wrap(err, code, "%s wants a login", r->image->registry);
-            continue;
+        if (status < 0)
+            return error_wrap(err, (int)status, "%s cannot be asked", r->image->registry);
+        if (t->size > most) { // a token can expire several times during one download
+            most = t->size;
+            tried = (struct tried){0};
         }
-        if (answer->code < 0)
-            return answer->code;
-        if ((status < 0 && wait_for_next(tries, TRIES_BROKEN_MAX, NULL)) ||
-            (is_busy(status) && wait_for_next(tries, TRIES_MAX, find_header(r, "Retry-After", 0))))
-            continue;
-        return status < 0 ? error_wrap(err, (int)status, "%s cannot be asked", r->image->registry)
-                          : refuse(r, answer, status, err);
+        if (!wants_login(r, t, status, &tried))
+            return refuse(r, t, status, err);
+        int code = log_in(r, err);
+        if (code < 0)
+            return code;
+        if (r->authorization == NULL)
+            return refuse(r, t, status, err);
     }
 }
 
-// Gets `path` and checks that the body has `digest`, unless that is NULL.
-static int get_checked(struct registry *r, const char *path, const char *accept, const char *digest,
-                       struct answer *answer, struct error *err)
+static bool has_digest(struct transfer *t, const char *digest, char ret_found[DIGEST_SIZE])
 {
-    answer->curl = r->curl;
-    answer->err = err;
-    answer->hash = EVP_MD_CTX_new();
-    int code = get(r, path, accept, answer, err);
+    digest_put(t->hash, ret_found);
+    return digest == NULL || strcmp(ret_found, digest) == 0;
+}
+
+// Gets a manifest or blob, and checks its digest unless `version` is a tag.
+static int get_checked(struct registry *r, const char *kind, const char *version,
+                       struct transfer *t, struct error *err)
+{
+    const char *digest = digest_is_valid(version) ? version : NULL;
     char found[DIGEST_SIZE];
-    digest_put(answer->hash, found);
-    EVP_MD_CTX_free(answer->hash);
-    buf_free(&answer->refusal);
-    if (code == 0 && digest != NULL && strcmp(found, digest) != 0) {
+    t->url = arena_printf(r->arena, "%s://%s/v2/%s/%s/%s", r->image->is_plain ? "http" : "https",
+                          r->image->registry, r->image->repository, kind, version);
+    int code = get(r, t, err);
+    bool is_right = code == 0 && has_digest(t, digest, found);
+    if (code == 0 && !is_right && t->is_resumed) { // the part that broke off may have been bad
+        transfer_rewind(t, err);
+        code = get(r, t, err);
+        is_right = code == 0 && has_digest(t, digest, found);
+    }
+    if (code == 0 && !is_right)
         return error_set(err, -EBADMSG, "What %s gives for %s is something else (%s)",
                          r->image->registry, digest, found);
+    if ((code == -EACCES || code == -ENOENT) && r->login_trouble != NULL && err != NULL) {
+        const char *text = arena_strdup(r->arena, err->text);
+        error_set(err, code, "%s. %s", text, r->login_trouble);
     }
     return code;
 }
@@ -339,10 +291,12 @@ static int get_checked(struct registry *r, const char *path, const char *accept,
 int registry_get_manifest(struct registry *r, const char *version, struct buf *out,
                           struct error *err)
 {
-    AUTO_FREE char *path = mem_printf("manifests/%s", version);
-    struct answer answer = {.body = out, .fd = -1, .size_max = MANIFEST_SIZE_MAX};
-    int code = get_checked(r, path, MANIFEST_TYPES, digest_is_valid(version) ? version : NULL,
-                           &answer, err);
+    AUTO_TRANSFER struct transfer t = {
+        .accept = MANIFEST_TYPES,
+        .body = out,
+        .size_max = MANIFEST_SIZE_MAX,
+    };
+    int code = get_checked(r, "manifests", version, &t, err);
     return code < 0 ? error_wrap(err, code, "Failed to get the manifest of %s:%s",
                                  r->image->repository, version)
                     : 0;
@@ -351,72 +305,63 @@ int registry_get_manifest(struct registry *r, const char *version, struct buf *o
 int registry_get_blob(struct registry *r, const char *digest, uint64_t size_max, int fd,
                       struct error *err)
 {
-    AUTO_FREE char *path = mem_printf("blobs/%s", digest);
-    struct answer answer = {.fd = fd, .size_max = size_max};
-    int code = get_checked(r, path, NULL, digest, &answer, err);
+    AUTO_TRANSFER struct transfer t = {.fd = fd, .size_max = size_max};
+    int code = get_checked(r, "blobs", digest, &t, err);
     return code < 0 ? error_wrap(err, code, "Failed to get %s", digest) : 0;
 }
 
-int registry_open(const struct image_reference *image, const char *login, int64_t stall_timeout_s,
+int registry_read_blob(struct registry *r, const char *digest, uint64_t size_max, struct buf *out,
+                       struct error *err)
+{
+    AUTO_TRANSFER struct transfer t = {.body = out, .size_max = size_max};
+    int code = get_checked(r, "blobs", digest, &t, err);
+    return code < 0 ? error_wrap(err, code, "Failed to get %s", digest) : 0;
+}
+
+// ---- set-up and clean-up ----
+
+// A helper runs with the agent's rights, so only the agent's configuration may name one.
+static int find_login(struct registry *r, const struct image_pull *pull, struct error *err)
+{
+    const char *own = pull->configs[0], *agents = pull->configs[1];
+    int code = own != NULL ? login_find(own, r->image, r->arena, &r->login, err) : 0;
+    bool had_helper = TAKE_PTR(r->login.helper) != NULL;
+    if (code < 0 || login_is_given(&r->login))
+        return code;
+    if (had_helper)
+        note_trouble(r, "The credential helper in the image's configuration is not run: only the "
+                        "agent's --docker_config may name one");
+    return agents != NULL ? login_find(agents, r->image, r->arena, &r->login, err) : 0;
+}
+
+int registry_open(const struct image_reference *image, const struct image_pull *pull,
                   struct registry **ret_registry, struct error *err)
 {
-    CURL *curl = curl_easy_init();
-    if (curl == NULL)
-        return error_set(err, -ENOMEM, "Failed to start a transfer");
     struct registry *r = mem_zalloc(sizeof(*r));
+    r->arena = arena_new(0, 0);
     r->image = image;
-    r->login = login;
-    r->stall_timeout_s = stall_timeout_s;
-    r->curl = curl;
-    if (login != NULL)
-        r->authorization = mem_printf("Authorization: Basic %s", login);
-    *ret_registry = r;
-    return 0;
+    r->line = (struct transfer_line){
+        .curl = curl_easy_init(),
+        .name = image->registry,
+        .is_plain = image->is_plain,
+        .stall_timeout_s = pull->stall_timeout_s,
+        .say = pull->say,
+    };
+    int code = r->line.curl == NULL ? error_set(err, -ENOMEM, "Failed to start a transfer")
+                                    : find_login(r, pull, err);
+    if (code < 0)
+        registry_close(r);
+    else
+        *ret_registry = r;
+    return code;
 }
-
-// ---- logins in a Docker configuration ----
-
-// "https://index.docker.io/v1/" is how Docker's own tools name Docker Hub.
-static bool is_of_registry(const char *key, const char *registry)
-{
-    AUTO_FREE char *own = mem_strdup(key);
-    char *host = strstr(own, "://");
-    host = host != NULL ? host + strlen("://") : own;
-    host[strcspn(host, "/")] = '\0';
-    return strcmp(host, registry) == 0 ||
-           (image_is_docker_hub(host) && image_is_docker_hub(registry));
-}
-
-int registry_find_login(const char *config, const char *registry, struct arena *arena,
-                        const char **ret_login, struct error *err)
-{
-    struct json_tree *json;
-    *ret_login = NULL;
-    if (json_tree_read(arena, config, strlen(config), &json, err) < 0)
-        return error_wrap(err, -EINVAL, "The Docker configuration cannot be read");
-    const struct json_tree *lists[] = {json, json_tree_get(json, "auths")};
-    for (size_t i = 0; i < ARRAY_COUNT(lists); i++) {
-        JSON_TREE_FOREACH (lists[i], entry) {
-            const struct json_tree *auth = json_tree_get(entry, "auth");
-            if (auth->type == JSON_TREE_TEXT && entry->key != NULL &&
-                is_of_registry(entry->key, registry))
-                *ret_login = auth->text;
-        }
-    }
-    if (*ret_login != NULL && strpbrk(*ret_login, "\r\n") != NULL)
-        return error_set(err, -EINVAL, "The login for %s in the Docker configuration is none",
-                         registry);
-    return 0;
-}
-
-// ---- clean-up ----
 
 struct registry *registry_close(struct registry *r)
 {
     if (r == NULL)
         return NULL;
-    curl_easy_cleanup(r->curl);
-    mem_free(r->authorization);
+    curl_easy_cleanup(r->line.curl);
+    arena_free(r->arena);
     mem_free(r);
     return NULL;
 }
