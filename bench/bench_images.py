@@ -93,8 +93,13 @@ def start_by_podman(folder, root, runs):
 
 
 def remove_cgroups():
-    for path in leftovers.find_cgroups(CGROUP):
-        leftovers.remove_cgroup(path)
+    """Podman's monitor stays in its group for a moment after the container has ended."""
+    def remove():
+        for path in leftovers.find_cgroups(CGROUP):
+            leftovers.remove_cgroup(path)
+        return leftovers.find_cgroups(CGROUP)
+
+    leftovers.wait_until_gone(remove, 30)
 
 
 def start_by_docker(folder, root, runs):
