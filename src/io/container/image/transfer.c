@@ -58,12 +58,10 @@ void transfer_rewind(struct transfer *t, struct error *err)
 
 const char *transfer_header(const struct transfer_line *line, const char *name, size_t index)
 {
-    // This walks the list because curl_easy_header of libcurl 7.88 can miss a repeated header.
-    for (struct curl_header *header = NULL;
-         (header = curl_easy_nextheader(line->curl, CURLH_HEADER, -1, header)) != NULL;)
-        if (text_is_equal_nocase(header->name, name) && index-- == 0)
-            return header->value;
-    return NULL;
+    struct curl_header *header;
+    return curl_easy_header(line->curl, name, index, CURLH_HEADER, -1, &header) == CURLHE_OK
+               ? header->value
+               : NULL;
 }
 
 bool transfer_came_from(const struct transfer_line *line, const char *url)
