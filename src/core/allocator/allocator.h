@@ -115,6 +115,11 @@ void allocator_avoid(struct allocator *a, const char *framework_id, const char *
 void allocator_track(struct allocator *a, const char *framework_id, const char *agent_id,
                      const struct resources *amount);
 
+// Reports that an offer was made (1) or has ended (-1). Reservations in open offers do not count
+// when their role is compared with its siblings, which could not have had them. It may be called
+// from the offer callback.
+void allocator_note_open_offer(struct allocator *a, const struct resources *offered, int sign);
+
 // Converts resources that a framework holds from `from` to `to`, and the agent's total with them:
 // for a reservation or a volume. Both have the same role, and `from` must be held (CHECKed). If
 // `from` is empty, `to` adds copies of a shared resource and the total stays. If `to` is empty, the

@@ -96,6 +96,7 @@ void role_free_if_unused(struct allocator *a, struct alloc_role *role)
         intern_drop(role->name);
         amounts_free(&role->all.amounts);
         amounts_free(&role->reserved);
+        amounts_free(&role->unused);
         amounts_free(&role->soft);
         amounts_free(&role->need);
         amounts_free(&role->need_below);

@@ -18,8 +18,9 @@
 
 // ---- shares ----
 
-static double share_of(const struct allocator *a, const struct amounts *amounts,
-                       const struct amounts *totals)
+// `less` may be NULL.
+static inline double share_without(const struct allocator *a, const struct amounts *amounts,
+                                   const struct amounts *less, const struct amounts *totals)
 {
     double share = 0.0;
     const int64_t *held = amounts_items(amounts);
@@ -27,11 +28,17 @@ static double share_of(const struct allocator *a, const struct amounts *amounts,
     for (size_t i = 0; i < amounts->count && i < totals->count; i++) {
         if (all[i] <= 0 || a->is_excluded[i])
             continue;
-        double part = (double)held[i] / (double)all[i];
+        double part = (double)(held[i] - (less != NULL ? amount_of(less, i) : 0)) / (double)all[i];
         if (part > share)
             share = part;
     }
     return share;
+}
+
+static double share_of(const struct allocator *a, const struct amounts *amounts,
+                       const struct amounts *totals)
+{
+    return share_without(a, amounts, NULL, totals);
 }
 
 double order_share(const struct allocator *a, const struct amounts *amounts)
@@ -42,7 +49,8 @@ double order_share(const struct allocator *a, const struct amounts *amounts)
 static double place_share(const struct allocator *a, const struct alloc_place *place,
                           const struct amounts *totals)
 {
-    return share_of(a, &place->amounts, totals) / place_weight(place);
+    const struct amounts *unused = place->has_unused ? &place_role(place)->unused : NULL;
+    return share_without(a, &place->amounts, unused, totals) / place_weight(place);
 }
 
 static void refresh_place(const struct allocator *a, struct alloc_place *place)
@@ -508,6 +516,25 @@ void order_weigh(struct allocator *a, struct alloc_role *role)
     if (role->all.in_places.is_in) {
         refresh_place(a, &role->all);
         tree_move(&role->parent->places, &role->all.in_places);
+    }
+}
+
+void allocator_note_open_offer(struct allocator *a, const struct resources *offered, int sign)
+{
+    for (uint32_t i = 0; i < offered->count; i++) {
+        const struct resource_entry *entry = &offered->entries[i];
+        const struct resource_kind *kind = entry->kind;
+        if (kind->role == NULL || kind->type != MESOS__V1__VALUE__TYPE__SCALAR || kind->shared)
+            continue;
+        size_t number = name_number(a, kind->interned_name);
+        uint64_t value = (uint64_t)entry->scalar * entry->count;
+        struct alloc_role *role = map_get(&a->roles, kind->role->text);
+        CHECK(role != NULL); // the agent's reservation outlives the offer
+        for (; role->parent != NULL; role = role->parent) {
+            amount_add(&role->unused, number, (int64_t)(sign > 0 ? value : -value));
+            role->all.has_unused = true;
+            order_weigh(a, role);
+        }
     }
 }
 

@@ -113,10 +113,11 @@ struct alloc_quota {
 struct alloc_place {
     struct tree_node in_places; // in the parent's `places`, or the role's if is_own
     double share;               // weighted, of `basis`; valid while in the tree
-    uint64_t allocations : 61;  // offers and uses so far
+    uint64_t allocations : 60;  // offers and uses so far
     bool is_own : 1;
     bool is_weighted : 1; // the role's weight applies and is not 1
     bool is_sated : 1;    // all wanting members here are sated
+    bool has_unused : 1;  // the role's `unused` applies and may be non-zero
     struct amounts amounts;
 };
 
@@ -142,6 +143,7 @@ struct alloc_role {
 
     struct alloc_quota *quota; // NULL: none
     struct amounts reserved;   // for it and its descendants
+    struct amounts unused;     // the part of `reserved` that is in open offers
     struct amounts need;       // valid only while some quota has guarantees
     struct amounts need_below; // the sum of the children's
     bool is_assured;           // need exceeds need_below for some name

@@ -57,6 +57,7 @@ void master_offer_arrived(void *ctx, const char *framework_id, const char *role,
     if (list_is_empty(&f->sending))
         list_append(&m->sending, &f->sending);
     resources_add(a->offered, o->resources);
+    allocator_note_open_offer(m->allocator, o->resources, 1);
     f->offered_others += resources_add_scalars(f->offered, o->resources);
     map_add_borrowed(&m->offers, o->id, o);
     if (m->options.offer_timeout_ns > 0)
@@ -74,6 +75,7 @@ void master_offer_remove(struct offer *o)
     list_remove(&o->by_agent);
     list_remove(&o->unsent);
     resources_subtract(o->agent->offered, o->resources);
+    allocator_note_open_offer(m->allocator, o->resources, -1);
     o->framework->offered_others -= resources_subtract_scalars(o->framework->offered, o->resources);
     map_remove(&m->offers, o->id);
     resources_free(o->resources);

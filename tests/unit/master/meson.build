@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 foreach name : ['life', 'large', 'launch', 'limits', 'group', 'maintenance', 'metrics', 'operator', 'quota', 'races', 'random', 'removal', 'operations',
-                'operations_random', 'overload']
+                'operations_random', 'overload', 'shares']
   test('master-' + name,
     executable('test_master_' + name,
       files('test_' + name + '.c', 'world.c', 'invariants.c') + (name == 'random' ? files('snapshots.c') : []) +
