@@ -98,6 +98,10 @@ ROWS = [
     ("master killed and started again → its agent is back", "73.5 s", [
         ("s", "failover", figure("restart_to_agents_back_seconds"), 1, False),
         ("growth with agents", "failover", restart_growth, None, False)]),
+    ("a master with a tenth of the CPU time that it needs", "", [
+        ("agents lost", "starved", key("agents_lost"), 0, False),
+        ("tasks lost", "starved", key("tasks_lost"), 0, False),
+        ("well again after, s", "starved", key("seconds_until_well"), 60, False)]),
     ("full /state; /health while it is polled", "14 µs per task", [
         ("µs per task", "swarm", figure("state_us_per_task"), 0.6, False),
         ("of the first one in a while", "swarm", figure("state_first_us_per_task"), 0.6, False),
