@@ -448,7 +448,7 @@ void master_host_teardown(struct master_host *host, const char *framework_id)
     char *id = arena_strdup(sim->scratch, framework_id);
     books_offers_end(host->books, id);
     master_host_touches(host);
-    master_teardown(host->core, id, sim->now);
+    master_teardown(host->core, id, NULL, sim->now, NULL);
     master_host_touched(host, "TEARDOWN by an operator");
 }
 

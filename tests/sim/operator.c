@@ -280,7 +280,7 @@ static void operate(struct master_host *host, const struct agent_host *a)
             chance(sim, 0.3));
         const char *why = "";
         int status = operation != NULL
-                         ? master_operate(host->core, a->id, operation, NULL, sim->now, &why)
+                         ? master_operate(host->core, a->id, operation, NULL, NULL, sim->now, &why)
                          : 0;
         if (status != 0)
             TRACE(sim, "an operation of an operator on agent %s: %d %s", a->id, status, why);

@@ -194,6 +194,7 @@ void agent_subscribe(struct agent *agent, const Mesos__V1__Executor__Call *call,
         agent_executor_shutdown(executor, now);
         return;
     }
+    agent_executor_resend_kills(executor);
     agent_drain_executor(executor, now);
     agent_executor_send_queued(executor);
 }

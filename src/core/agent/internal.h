@@ -101,6 +101,10 @@ bool agent_executor_launch_again(struct agent_executor *executor, struct instant
 void agent_executor_send_queued(struct agent_executor *executor);
 
 // ---- kill.c ----
+// KILL_TASK from the master. The task keeps the order, in case its executor is not connected.
+void agent_take_kill(struct agent *agent, const Meseta__Link__ToAgent__KillTask *message,
+                     struct instant now);
+void agent_executor_resend_kills(struct agent_executor *executor); // when it has subscribed
 void agent_kill_task(struct agent *agent, const Meseta__Link__ToAgent__KillTask *kill,
                      struct instant now);
 void agent_shutdown_framework(struct agent *agent, struct agent_framework *framework,

@@ -108,6 +108,41 @@ void agent_kill_task(struct agent *agent, const Meseta__Link__ToAgent__KillTask 
     }
 }
 
+void agent_take_kill(struct agent *agent, const Meseta__Link__ToAgent__KillTask *message,
+                     struct instant now)
+{
+    struct agent_task *task =
+        agent_find_task(agent, message->framework_id->value, message->task_id->value);
+    const Mesos__V1__KillPolicy *policy = message->kill_policy;
+    if (task != NULL && !task->is_to_kill) {
+        task->is_to_kill = true;
+        task->kill_grace_ns = -1;
+    }
+    if (task != NULL && policy != NULL && policy->grace_period != NULL) {
+        int64_t grace_ns =
+            policy->grace_period->nanoseconds > 0 ? policy->grace_period->nanoseconds : 0;
+        if (task->kill_grace_ns < 0 || grace_ns < task->kill_grace_ns)
+            task->kill_grace_ns = grace_ns;
+    }
+    agent_kill_task(agent, message, now);
+}
+
+void agent_executor_resend_kills(struct agent_executor *executor)
+{
+    LIST_FOREACH (&executor->launched, struct agent_task, link, task) {
+        if (!task->is_to_kill)
+            continue;
+        Mesos__V1__DurationInfo grace = MESOS__V1__DURATION_INFO__INIT;
+        Mesos__V1__KillPolicy policy = MESOS__V1__KILL_POLICY__INIT;
+        Mesos__V1__Executor__Event__Kill kill = MESOS__V1__EXECUTOR__EVENT__KILL__INIT;
+        grace.nanoseconds = task->kill_grace_ns;
+        policy.grace_period = &grace;
+        kill.task_id = task->info->task_id;
+        kill.kill_policy = task->kill_grace_ns >= 0 ? &policy : NULL;
+        agent_executor_send(executor, EXECUTOR_EVENT(KILL, .kill = &kill));
+    }
+}
+
 // Completes the ended tasks, whose acknowledgements will never come. Their updates are about to be
 // dropped, and these are the only record of their end. Without this step, the next agent process
 // would recover the tasks as live.

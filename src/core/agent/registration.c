@@ -119,6 +119,7 @@ static Meseta__Link__AgentDescription *describe(struct agent *agent, struct aren
     d->info = agent->info;
     d->version = arena_strdup(arena, SPOKEN_VERSION);
     d->pid = agent->pid;
+    d->has_gives_receipts = d->gives_receipts = true;
     d->n_capabilities = ARRAY_COUNT(capability_types);
     d->capabilities = arena_calloc(arena, d->n_capabilities, sizeof(d->capabilities[0]));
     for (size_t i = 0; i < d->n_capabilities; i++) {
@@ -410,6 +411,23 @@ static void handle_acknowledge(struct agent *agent,
     }
 }
 
+static void handle_shutdown_framework(struct agent *agent,
+                                      const Meseta__Link__ToAgent__ShutdownFramework *message,
+                                      struct instant now)
+{
+    struct agent_framework *framework = map_get(&agent->frameworks, message->framework_id->value);
+    if (framework != NULL) {
+        agent_shutdown_framework(agent, framework, now);
+    } else {
+        // Drop the updates of tasks that never had an executor: nobody will acknowledge them.
+        agent_streams_drop_framework(agent, message->framework_id->value);
+    }
+    Meseta__Link__ToMaster__Receipt receipt = MESETA__LINK__TO_MASTER__RECEIPT__INIT;
+    receipt.framework_id = message->framework_id;
+    if (message->wants_receipt)
+        agent_send(agent, TO_MASTER(RECEIPT, .receipt = &receipt));
+}
+
 static void handle_shutdown_executor(struct agent *agent,
                                      const Meseta__Link__ToAgent__ShutdownExecutor *message,
                                      struct instant now)
@@ -497,7 +515,6 @@ static void handle_update_framework(struct agent *agent,
 static void receive_registered(struct agent *agent, const Meseta__Link__ToAgent *message,
                                struct instant now)
 {
-    struct agent_framework *framework;
     switch (message->type) {
     case TYPE(RUN_TASK):
         agent_run_task(agent, message->run_task, now);
@@ -506,19 +523,13 @@ static void receive_registered(struct agent *agent, const Meseta__Link__ToAgent 
         agent_run_task_group(agent, message->run_task_group, now);
         break;
     case TYPE(KILL_TASK):
-        agent_kill_task(agent, message->kill_task, now);
+        agent_take_kill(agent, message->kill_task, now);
         break;
     case TYPE(ACKNOWLEDGE):
         handle_acknowledge(agent, message->acknowledge, now);
         break;
     case TYPE(SHUTDOWN_FRAMEWORK):
-        framework = map_get(&agent->frameworks, message->shutdown_framework->framework_id->value);
-        if (framework != NULL) {
-            agent_shutdown_framework(agent, framework, now);
-        } else {
-            // Drop the updates of tasks that never had an executor: nobody will acknowledge them.
-            agent_streams_drop_framework(agent, message->shutdown_framework->framework_id->value);
-        }
+        handle_shutdown_framework(agent, message->shutdown_framework, now);
         break;
     case TYPE(SHUTDOWN_EXECUTOR):
         handle_shutdown_executor(agent, message->shutdown_executor, now);

@@ -50,7 +50,9 @@ struct agent_task {
     Mesos__V1__TaskState state;     // the newest
     struct agent_status **statuses; // oldest first
     size_t status_count;
-    bool has_forwarded; // an update was sent to the master; the last one is:
+    bool is_to_kill;       // the master has sent KILL_TASK for it
+    int64_t kill_grace_ns; // the shortest grace period of those; negative: none had one
+    bool has_forwarded;    // an update was sent to the master; the last one is:
     Mesos__V1__TaskState forwarded_state;
     uint8_t forwarded_uuid[UUID_SIZE];
 };

@@ -192,6 +192,7 @@ static void launch_task(struct accepting *c, Mesos__V1__TaskInfo *info, struct r
     Mesos__V1__Task *task = master_make_task(m->scratch, f, info);
     struct task *t =
         master_task_add(a, f, task, task_details_take(task, m->scratch), TAKE_PTR(wanted));
+    master_orders_task_launched(t);
     f->operation_counts[OPERATION(LAUNCH)]++;
     // The task is forwarded as received, unless the master filled in more than its resources.
     if (info->executor != NULL || info->health_check != NULL)

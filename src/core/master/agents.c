@@ -258,6 +258,7 @@ void master_agent_describe(struct agent *a, const Meseta__Link__AgentDescription
     a->info->n_resources = shared->info->n_resources;
     a->info->resources = shared->info->resources;
     a->version = shared->version;
+    a->gives_receipts = description->gives_receipts;
     a->pid = arena_strdup(arena, description->pid);
     a->capability_count = shared->n_capabilities;
     a->capabilities = shared->capabilities;
@@ -393,6 +394,7 @@ static void disconnect(struct agent *a)
     if (a->master->options.agent_reregister_timeout_ns < a->master->options.agent_ping_timeout_ns)
         arm_ping(a);
     master_agent_deactivate(a);
+    master_orders_lose_agent(a);
     lose_volatile_tasks(a);
 }
 
@@ -471,6 +473,7 @@ void master_agent_remove(struct agent *a, enum agent_removal how, const char *me
     master_count(m, COUNT_SLAVE_REMOVALS);
     master_before_agent(a);
     a->leaving = true;
+    master_orders_lose_agent(a);
     master_agent_deactivate(a);
     if (how == AGENT_UNREACHABLE)
         master_operations_tell(a, OPERATION_STATE(UNREACHABLE), "Agent was marked unreachable");
@@ -538,6 +541,7 @@ static void executor_exited(struct agent *a, Meseta__Link__ToMaster__ExecutorExi
                  message->framework_id->value, a->id);
         return;
     }
+    master_orders_executor_ended(e);
     master_executor_remove(e, true);
     master_framework_send_failure(f, a->id, executor_id, &message->status);
 }
@@ -665,6 +669,8 @@ void master_agent_message(struct master *m, struct master_channel *channel,
         master_agent_operation_status(a, message->operation_status);
     } else if (message->type == TO_MASTER(OBSTACLE) && message->obstacle != NULL) {
         obstacle(a, message->obstacle);
+    } else if (message->type == TO_MASTER(RECEIPT) && message->receipt != NULL) {
+        master_orders_take_receipt(a, message->receipt->framework_id->value);
     } else if (message->type == TO_MASTER(UNREGISTER)) {
         master_count(m, COUNT_MESSAGES_UNREGISTER_SLAVE);
         master_count(m, COUNT_SLAVE_REMOVALS_UNREGISTERED);

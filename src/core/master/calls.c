@@ -87,49 +87,31 @@ static void reconcile_one(struct framework *f, Mesos__V1__Scheduler__Call__Kill 
     master_call_reconcile(f, &reconcile);
 }
 
-static void call_kill(struct framework *f, Mesos__V1__Scheduler__Call__Kill *call)
+static int call_kill(struct framework *f, Mesos__V1__Scheduler__Call__Kill *call, void *waiter,
+                     struct error *err)
 {
     struct master *m = f->master;
     master_count(m, COUNT_MESSAGES_KILL_TASK);
     struct task *t = map_get(&f->tasks, call->task_id->value);
     if (t == NULL) {
-        log_warning("Cannot kill task %s of framework %s because it is unknown; performing "
-                    "reconciliation",
+        log_warning("No registered agent has task %s of framework %s, which is to be killed; "
+                    "performing reconciliation",
                     call->task_id->value, f->id);
         reconcile_one(f, call);
-        return;
-    }
-    if (call->agent_id != NULL && strcmp(call->agent_id->value, t->agent_id) != 0) {
+    } else if (call->agent_id != NULL && strcmp(call->agent_id->value, t->agent_id) != 0) {
         log_warning("Cannot kill task %s of agent %s of framework %s because it belongs to "
                     "different agent %s",
                     t->id, call->agent_id->value, f->id, t->agent_id);
-        return;
+        return 202;
     }
-    t->kill_wanted = true;
-    if (t->agent->channel == NULL) {
-        log_warning("Cannot kill task %s of framework %s now: agent %s is disconnected; it is "
-                    "tried again when the agent is back",
-                    t->id, f->id, t->agent_id);
-        return;
-    }
-    master_agent_send_kill(t->agent, f->id, t->id, call->kill_policy);
+    return master_order_kill(f, t, call, waiter, err);
 }
 
-static void call_shutdown(struct framework *f, Mesos__V1__Scheduler__Call__Shutdown *call)
+static int call_teardown(struct framework *f, void *waiter, struct error *err)
 {
-    struct master *m = f->master;
-    struct agent *a = master_agent(m, call->agent_id->value);
-    if (a == NULL) {
-        log_warning("Unable to shut down executor '%s' of framework %s of unknown agent %s",
-                    call->executor_id->value, f->id, call->agent_id->value);
-        return;
-    }
-    Meseta__Link__ToAgent *message = master_make_to_agent(m->scratch, TO_AGENT(SHUTDOWN_EXECUTOR));
-    message->shutdown_executor = WIRE_NEW(m->scratch, Meseta__Link__ToAgent__ShutdownExecutor,
-                                          meseta__link__to_agent__shutdown_executor);
-    message->shutdown_executor->framework_id = master_make_framework_id(m->scratch, f->id);
-    message->shutdown_executor->executor_id = call->executor_id;
-    master_agent_send(a, message);
+    master_count(f->master, COUNT_MESSAGES_UNREGISTER_FRAMEWORK);
+    int status = master_check_teardown(f, err);
+    return status != 0 ? status : master_framework_remove(f, waiter, 202);
 }
 
 static void call_message(struct framework *f, Mesos__V1__Scheduler__Call__Message *call)
@@ -207,13 +189,12 @@ static int check_launch_size(const struct framework *f,
         size, count);
 }
 
-static int dispatch(struct framework *f, Mesos__V1__Scheduler__Call *call, struct error *err)
+static int dispatch(struct framework *f, Mesos__V1__Scheduler__Call *call, void *waiter,
+                    struct error *err)
 {
     switch (call->type) {
     case CALL(TEARDOWN):
-        master_count(f->master, COUNT_MESSAGES_UNREGISTER_FRAMEWORK);
-        master_framework_remove(f);
-        return 202;
+        return call_teardown(f, waiter, err);
     case CALL(ACCEPT):
         if (check_launch_size(f, call->accept, err) < 0)
             return 400;
@@ -239,11 +220,9 @@ static int dispatch(struct framework *f, Mesos__V1__Scheduler__Call *call, struc
         call_suppress(f, call->suppress);
         return 202;
     case CALL(KILL):
-        call_kill(f, call->kill);
-        return 202;
+        return call_kill(f, call->kill, waiter, err);
     case CALL(SHUTDOWN):
-        call_shutdown(f, call->shutdown);
-        return 202;
+        return master_order_shutdown(f, call->shutdown, waiter, err);
     case CALL(ACKNOWLEDGE):
         master_call_acknowledge(f, call->acknowledge);
         return 202;
@@ -296,14 +275,14 @@ static int find_caller(struct master *m, const Mesos__V1__Scheduler__Call *call,
 }
 
 int master_call_now(struct master *m, Mesos__V1__Scheduler__Call *call, const char *stream_id,
-                    struct error *err)
+                    void *waiter, struct error *err)
 {
     struct framework *f;
     int status = find_caller(m, call, stream_id, false, &f, err);
     if (status != 0)
         return status;
     master_principal_count(f, true);
-    return dispatch(f, call, err);
+    return dispatch(f, call, waiter, err);
 }
 
 int master_call(struct master *m, Mesos__V1__Scheduler__Call *call, const char *stream_id,
@@ -324,5 +303,5 @@ int master_call(struct master *m, Mesos__V1__Scheduler__Call *call, const char *
         return 429;
     }
     master_principal_count(f, true);
-    return dispatch(f, call, err);
+    return dispatch(f, call, waiter, err);
 }

@@ -218,6 +218,8 @@ void master_agent_send_shutdown_framework(struct agent *a, const char *framework
     message->shutdown_framework = WIRE_NEW(arena, Meseta__Link__ToAgent__ShutdownFramework,
                                            meseta__link__to_agent__shutdown_framework);
     message->shutdown_framework->framework_id = master_make_framework_id(arena, framework_id);
+    message->shutdown_framework->has_wants_receipt = a->gives_receipts;
+    message->shutdown_framework->wants_receipt = a->gives_receipts;
     master_agent_send(a, message);
 }
 

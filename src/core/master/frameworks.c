@@ -73,7 +73,8 @@ int master_framework_check_info(struct master *m, const Mesos__V1__FrameworkInfo
         return error_set(err, -EINVAL,
                          "User 'root' is not allowed to run frameworks without "
                          "--root_submissions set");
-    if (info->id != NULL && map_has(&m->completed_ids, info->id->value))
+    if (info->id != NULL && (map_has(&m->completed_ids, info->id->value) ||
+                             map_has(&m->orders.teardowns, info->id->value)))
         return error_set(err, -EINVAL, "Framework has been removed");
     return 0;
 }
@@ -174,7 +175,7 @@ static void on_failover_over(struct timer *timer, struct instant now)
     (void)now;
     struct framework *f = CONTAINER_OF(timer, struct framework, failover);
     log_info("Framework failover timeout, removing framework %s (%s)", f->id, f->info->name);
-    master_framework_remove(f);
+    master_framework_remove(f, NULL, 0);
 }
 
 // ---- life ----
@@ -225,10 +226,9 @@ struct framework *master_framework_add(struct master *m, const Mesos__V1__Framew
     struct framework *f = mem_zalloc(sizeof(*f));
     f->magic = FRAMEWORK_MAGIC;
     f->master = m;
-    if (info->id != NULL && info->id->value[0] != '\0')
-        f->id = mem_strdup(info->id->value);
-    else
-        f->id = make_id(m);
+    bool has_id = info->id != NULL && info->id->value[0] != '\0';
+    f->id = has_id ? mem_strdup(info->id->value) : make_id(m);
+    f->may_be_elsewhere = has_id; // an earlier master may have launched its tasks
     CHECK(!map_has(&m->frameworks, f->id));
     f->heartbeat.run = send_heartbeat;
     f->failover.run = on_failover_over;

@@ -86,12 +86,13 @@ static inline void master_before_task(struct task *t)
 // Runs a call that its rate limit delayed. The caller is checked again, since its framework may be
 // gone.
 int master_call_now(struct master *m, Mesos__V1__Scheduler__Call *call, const char *stream_id,
-                    struct error *err);
+                    void *waiter, struct error *err);
 
 // ---- limits.c: rate limits of frameworks' calls ----
 enum limit_result { LIMIT_PASSES, LIMIT_HELD, LIMIT_DROPPED };
 void master_limits_init(struct master *m, const Mesos__V1__RateLimits *limits);
 void master_limits_free(struct master *m);
+void master_limits_refuse_calls(struct master *m); // the held ones, with 503
 // On LIMIT_DROPPED, `err` has the reason and the framework was sent an ERROR event.
 enum limit_result master_limit_call(struct framework *f, Mesos__V1__Scheduler__Call *call,
                                     const char *stream_id, void *waiter, struct error *err);
@@ -119,6 +120,7 @@ const char *master_authorize_operation(const struct master *m, const char *princ
 // A pending registry write. The caller embeds it in a struct that describes the change.
 struct write {
     struct master *master;
+    void *waiter; // the call that on_durable answers; or NULL
     void (*on_durable)(struct write *write);
     void (*release)(struct write *write); // called after on_durable, or when the master ends first
 };
@@ -211,10 +213,41 @@ void master_framework_tell_agents(struct framework *f);
 const char *master_join_texts(struct arena *arena, const char *const *texts, size_t count);
 
 // ---- teardown.c ----
-void master_framework_remove(struct framework *f); // on TEARDOWN or failover timeout
+// On a teardown or the failover timeout. Returns `status`, or 0 if `waiter` gets it later.
+int master_framework_remove(struct framework *f, void *waiter, int status);
 void master_clearing_turn(struct timer *timer, struct instant now); // timer callback
 // Whether the framework was removed. An agent may still report its tasks long afterwards.
 bool master_framework_is_removed(const struct master *m, const char *id);
+
+// ---- orders.c, order_book.c: kills, shutdowns and teardowns, until they are carried out ----
+// These three send an order and keep it. They return an HTTP status, or 0 if `waiter` gets it once
+// the order is durable. `t` is NULL if no registered agent has the task.
+int master_order_kill(struct framework *f, const struct task *t,
+                      const Mesos__V1__Scheduler__Call__Kill *call, void *waiter,
+                      struct error *err);
+int master_order_shutdown(struct framework *f, const Mesos__V1__Scheduler__Call__Shutdown *call,
+                          void *waiter, struct error *err);
+int master_order_teardown(struct framework *f, void *waiter, int status);
+// Returns 503 if the teardown needs the registry and that has no room for it, otherwise 0.
+int master_check_teardown(const struct framework *f, struct error *err);
+// For a returning agent that reports a removed framework. master_orders_deliver() sends it.
+void master_order_teardown_on(struct agent *a, const char *framework_id);
+// Sends a returning agent its orders, once its report is merged.
+void master_orders_deliver(struct agent *a);
+// Call it when the agent disconnects or is removed, while it still has its tasks.
+void master_orders_lose_agent(struct agent *a);
+// These four end orders: the agent has reported the effect, or the id names a new task.
+void master_orders_task_ended(const struct task *t);
+void master_orders_executor_ended(const struct executor *e);
+void master_orders_take_receipt(struct agent *a, const char *framework_id);
+void master_orders_task_launched(const struct task *t);
+// Call it when an agent that was away is forgotten.
+void master_orders_review_soon(struct master *m);
+void master_orders_review(struct timer *timer, struct instant now); // timer callback
+int master_order_load(struct master *m, const char *number_text, ProtobufCMessage *message,
+                      struct error *err);
+void master_orders_init(struct master *m);
+void master_orders_free(struct master *m);
 
 // ---- descriptions.c: the parts of a description that many agents share ----
 // Only the resources (in `info`), the version and the capabilities are set.
@@ -444,8 +477,11 @@ void master_operate_accepted(struct accepting *c, Mesos__V1__Offer__Operation *o
 
 // ---- operations.c ----
 // Records the operation and sends it to the agent. `f` is NULL for an operator's operation.
-void master_operation_begin(struct agent *a, struct framework *f,
-                            Mesos__V1__Offer__Operation *info);
+// `waiter` is answered when the agent reports the result; it may be NULL.
+void master_operation_begin(struct agent *a, struct framework *f, Mesos__V1__Offer__Operation *info,
+                            void *waiter);
+// Answers the call that waits for the operation, if there is one, with 503.
+void master_operation_refuse_call(struct operation *o);
 // Rejects an operation with OPERATION_ERROR.
 void master_operation_drop(struct framework *f, const Mesos__V1__Offer__Operation *operation,
                            const char *text);

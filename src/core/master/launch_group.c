@@ -86,7 +86,8 @@ void master_launch_group(struct framework *f, struct agent *a,
         info->n_resources =
             resources_to_proto(amounts[i], m->scratch, RESOURCES_NEW_FORM, true, &info->resources);
         Mesos__V1__Task *task = master_make_task(m->scratch, f, info);
-        master_task_add(a, f, task, task_details_take(task, m->scratch), amounts[i]);
+        master_orders_task_launched(
+            master_task_add(a, f, task, task_details_take(task, m->scratch), amounts[i]));
     }
     Meseta__Link__ToAgent *message = master_make_to_agent(m->scratch, TO_AGENT(RUN_TASK_GROUP));
     message->run_task_group = WIRE_NEW(m->scratch, Meseta__Link__ToAgent__RunTaskGroup,

@@ -73,7 +73,8 @@ static void take_turn(struct limiter *l, int64_t now)
 
 static void answer(struct master *m, struct held_call *held, int status, const struct error *err)
 {
-    m->ops->answer(m->ctx, held->waiter, status, status >= 400 ? err->text : NULL);
+    if (status != 0) // else the call waits on, for the registry
+        m->ops->answer(m->ctx, held->waiter, status, status >= 400 ? err->text : NULL);
     list_remove(&held->link);
     mem_free(held);
 }
@@ -87,7 +88,7 @@ static void run_turn(struct timer *timer, struct instant now)
         take_turn(l, now.mono);
         l->waiting--;
         struct error err;
-        int status = master_call_now(m, held->call, held->stream_id, &err);
+        int status = master_call_now(m, held->call, held->stream_id, held->waiter, &err);
         answer(m, held, status, &err);
     }
     if (!list_is_empty(&l->held))
@@ -157,7 +158,7 @@ static void refuse_held(struct limiter *l)
     timer_cancel(&l->master->timers, &l->turn);
 }
 
-void master_refuse_held_calls(struct master *m)
+void master_limits_refuse_calls(struct master *m)
 {
     MAP_FOREACH (&m->limiters, entry)
         refuse_held(entry->value);

@@ -175,7 +175,6 @@ void master_agent_enter_maintenance(struct agent *a)
 
 struct change {
     struct write write;
-    void *waiter;
     struct maintenance *next;
 };
 
@@ -190,7 +189,7 @@ static void on_durable(struct write *write)
 {
     struct change *change = CONTAINER_OF(write, struct change, write);
     take_effect(write->master, TAKE_PTR(change->next));
-    master_answer(write->master, change->waiter, 200, NULL);
+    master_answer(write->master, change->write.waiter, 200, NULL);
 }
 
 static struct master_item pack_schedule(struct master *m, const void *data, size_t size)
@@ -233,7 +232,7 @@ static int write_change(struct master *m, struct maintenance *next, const struct
         return 400;
     }
     struct change *change = mem_zalloc(sizeof(*change));
-    change->waiter = waiter;
+    change->write.waiter = waiter;
     change->next = next;
     change->write.on_durable = on_durable;
     change->write.release = free_change;

@@ -27,6 +27,7 @@ void master_options_init(struct master_options *options)
         .registry_gc_interval_ns = 15 * 60 * NS_PER_S,
         .registry_max_agent_age_ns = INT64_C(14) * 24 * 60 * 60 * NS_PER_S,
         .registry_max_agent_count = 102400,
+        .max_orders = 100 * 1000,
         .max_frameworks = 100 * 1000,
         .max_completed_frameworks = 50,
         .max_completed_tasks_per_framework = 1000,
@@ -188,6 +189,7 @@ struct master *master_new(const struct master_options *options, const struct mas
     m->recovery.run = master_recovery_is_over;
     list_init(&m->removal_queue);
     m->removal_turn.run = master_removal_turn;
+    master_orders_init(m);
     copy_options(m, options);
     master_limits_init(m, options->rate_limits);
     m->options.rate_limits = NULL; // owned by the caller
@@ -289,6 +291,7 @@ struct master *master_free(struct master *m)
     map_free(&m->descriptions);
     free_absent_agents(m);
     master_deactivations_free(m);
+    master_orders_free(m);
     master_writes_free(m);
     map_free(&m->writing);
     map_free(&m->marking_gone);
@@ -346,12 +349,24 @@ void master_hold_offers(struct master *m, bool is_held)
     m->holds_offers = is_held;
 }
 
-bool master_teardown(struct master *m, const char *framework_id, struct instant now)
+int master_teardown(struct master *m, const char *framework_id, void *waiter, struct instant now,
+                    struct error *err)
 {
     master_enter(m, now);
     struct framework *f = master_framework(m, framework_id);
     if (f == NULL)
-        return false;
-    master_framework_remove(f);
-    return true;
+        return REFUSE(400, err, "No framework found with specified ID");
+    int status = master_check_teardown(f, err);
+    return status != 0 ? status : master_framework_remove(f, waiter, 200);
+}
+
+void master_refuse_held_calls(struct master *m)
+{
+    master_limits_refuse_calls(m);
+    MAP_FOREACH (&m->writes, entry)
+        master_answer(m, TAKE_PTR(((struct write *)entry->value)->waiter), 503,
+                      "This master is ending, and the registry has not confirmed the change: ask "
+                      "the next leader whether it was made");
+    MAP_FOREACH (&m->operations, entry)
+        master_operation_refuse_call(entry->value);
 }

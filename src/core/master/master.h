@@ -100,9 +100,9 @@ struct master_ops {
     void (*apply)(void *ctx, const struct master_item *items, size_t count, uint64_t token);
     // The master must exit, for the given reason. May be NULL if recovery_agent_removal_limit is 1.
     void (*give_up)(void *ctx, const char *why);
-    // Answers a call that waited for the registry or a rate limit, with an HTTP status and a text
-    // or NULL. `waiter` is the pointer that came with the call. May be NULL if no call has a
-    // waiter.
+    // Answers a call that waited for the registry, an agent or a rate limit, with an HTTP status
+    // and a text or NULL. `waiter` is the pointer that came with the call. May be NULL if no call
+    // has a waiter.
     void (*answer)(void *ctx, void *waiter, int status, const char *text);
     // Reports a change for the operator event stream. May be NULL. See master_notify_tasks().
     void (*notice)(void *ctx, const struct master_notice *notice);
@@ -150,6 +150,7 @@ struct master_options {
     int64_t registry_gc_interval_ns;
     int64_t registry_max_agent_age_ns;
     size_t registry_max_agent_count;
+    size_t max_orders; // in the registry; calls that need another one get a 503
     size_t max_frameworks;
     size_t max_completed_frameworks;
     size_t max_completed_tasks_per_framework;
@@ -206,23 +207,27 @@ void master_subscribe(struct master *m, Mesos__V1__Scheduler__Call__Subscribe *c
 void master_subscriber_closed(struct master *m, struct master_subscriber *subscriber,
                               struct instant now);
 // Handles any other validated call. `stream_id` is the request's header or NULL. Returns the HTTP
-// status: 200, 202, or an error with its text in `err`. Returns 0 if a rate limit delays the call;
-// ops->answer then gets `waiter` later, and `call` and `stream_id` must stay valid until then.
-// `waiter` may be NULL only without rate limits.
+// status: 200, 202, or an error with its text in `err`. Returns 0 if the call waits for a rate
+// limit or for the registry; ops->answer then gets `waiter` later, and `call` and `stream_id` must
+// stay valid until then. `waiter` may be NULL only without rate limits; the call then waits for
+// nothing.
 int master_call(struct master *m, Mesos__V1__Scheduler__Call *call, const char *stream_id,
                 void *waiter, struct instant now, struct error *err);
-// Answers all delayed calls with 503. Call it before master_free().
+// Answers every call that still waits with 503. Call it when the master gives up, and before
+// master_free().
 void master_refuse_held_calls(struct master *m);
-// An operator's teardown. False when the framework is unknown.
-bool master_teardown(struct master *m, const char *framework_id, struct instant now);
+// An operator's teardown. Returns 200, an error with its text in `err`, or 0 as master_call() does.
+int master_teardown(struct master *m, const char *framework_id, void *waiter, struct instant now,
+                    struct error *err);
 
 // ---- operators ----
 // Runs RESERVE, UNRESERVE, CREATE, DESTROY, GROW_VOLUME or SHRINK_VOLUME on an agent's free or
-// offered resources. Modifies `operation`. `principal` is the caller or NULL. Returns the HTTP
-// status: 202, or 400, 403 or 409 with Mesos' text in *ret_text, which is valid until the next
-// input.
+// offered resources. Modifies `operation`. `principal` is the caller or NULL. Returns 400, 403 or
+// 409 with Mesos' text in *ret_text, which is valid until the next input. Returns 0 once the
+// operation is sent; `waiter` then gets 202 when the agent has stored the result, or else 409 or
+// 503. Without a waiter it returns 202 instead.
 int master_operate(struct master *m, const char *agent_id, Mesos__V1__Offer__Operation *operation,
-                   const char *principal, struct instant now, const char **ret_text);
+                   const char *principal, void *waiter, struct instant now, const char **ret_text);
 
 // ---- agents ----
 // The core forwards these message types unchanged. A shell may pin them while decoding

@@ -111,7 +111,7 @@ static void convert(struct accepting *c, Mesos__V1__Offer__Operation *operation)
                             conversions.items[i].converted);
     c->has_converted = true;
     convert_total(a, &conversions);
-    master_operation_begin(a, f, operation);
+    master_operation_begin(a, f, operation, NULL);
 }
 
 // Checks that an operation with an id can get status updates. Returns the reason if not, or NULL.
@@ -231,7 +231,7 @@ static void rescind_for(struct agent *a, const struct conversions *conversions)
 }
 
 int master_operate(struct master *m, const char *agent_id, Mesos__V1__Offer__Operation *operation,
-                   const char *principal, struct instant now, const char **ret_text)
+                   const char *principal, void *waiter, struct instant now, const char **ret_text)
 {
     master_enter(m, now);
     struct arena *arena = m->scratch;
@@ -276,6 +276,6 @@ int master_operate(struct master *m, const char *agent_id, Mesos__V1__Offer__Ope
         return 409;
     convert_total(a, &conversions);
     allocator_update_agent(m->allocator, a->id, a->total);
-    master_operation_begin(a, NULL, operation);
-    return 202;
+    master_operation_begin(a, NULL, operation, waiter);
+    return waiter != NULL ? 0 : 202;
 }

@@ -8,6 +8,10 @@
 // once. The agent resends a status until it is acknowledged. An operation whose framework is
 // unknown is an orphan. After a failover the framework may still subscribe, so the master waits a
 // while before it acknowledges an orphan's status.
+//
+// An operator hears no status. So an operator's call is answered only when the agent has reported
+// the result. It is never sent again, since applying an operation twice would reserve twice as
+// much.
 
 #include <string.h>
 
@@ -15,6 +19,7 @@
 
 // How long orphans wait for their framework after the agent has returned, as in Mesos.
 #define ORPHAN_WAIT_NS (10 * 60 * NS_PER_S)
+#define OPERATOR_PATIENCE_NS (20 * NS_PER_S) // how long an operator's call waits for the agent
 enum { OPERATION_STATUSES_MAX = 8 };
 
 // ---- records ----
@@ -109,6 +114,7 @@ static void free_operation(struct operation *o)
     if (!operation_state_is_terminal(o->state))
         count_state(o, -1);
     struct agent *a = o->agent;
+    timer_cancel(&a->master->timers, &o->patience);
     map_remove(&a->master->operations, o->uuid_text);
     leave_framework(o);
     list_remove(&o->by_agent);
@@ -174,6 +180,43 @@ Mesos__V1__Operation *master_operation_message(const struct operation *o, struct
     return message;
 }
 
+// ---- to the operator ----
+
+void master_operation_refuse_call(struct operation *o)
+{
+    struct master *m = o->agent->master;
+    if (o->waiter == NULL)
+        return;
+    master_answer(m, TAKE_PTR(o->waiter), 503,
+                  arena_printf(m->scratch,
+                               "Agent %s has not confirmed the operation, and may or may not apply "
+                               "it: look at the agent's resources before you try again",
+                               o->agent->id));
+}
+
+static void on_patience_over(struct timer *timer, struct instant now)
+{
+    (void)now;
+    master_operation_refuse_call(CONTAINER_OF(timer, struct operation, patience));
+}
+
+static void answer_call(struct operation *o, const Mesos__V1__OperationStatus *status)
+{
+    struct master *m = o->agent->master;
+    if (o->waiter == NULL || !operation_state_is_terminal(status->state))
+        return;
+    if (status->state == OPERATION_STATE(FINISHED)) {
+        master_answer(m, TAKE_PTR(o->waiter), 202, NULL);
+        return;
+    }
+    const char *why = status->state == OPERATION_STATE(DROPPED) ? "its link broke first"
+                      : status->message != NULL                 ? status->message
+                                                                : "it gave no reason";
+    master_answer(
+        m, TAKE_PTR(o->waiter), 409,
+        arena_printf(m->scratch, "Agent %s did not apply the operation: %s", o->agent->id, why));
+}
+
 // ---- to the agent ----
 
 static ProtobufCBinaryData bytes_of(const uint8_t *uuid)
@@ -181,13 +224,18 @@ static ProtobufCBinaryData bytes_of(const uint8_t *uuid)
     return (ProtobufCBinaryData){.len = UUID_SIZE, .data = (uint8_t *)uuid};
 }
 
-void master_operation_begin(struct agent *a, struct framework *f, Mesos__V1__Offer__Operation *info)
+void master_operation_begin(struct agent *a, struct framework *f, Mesos__V1__Offer__Operation *info,
+                            void *waiter)
 {
     struct master *m = a->master;
     struct uuid uuid = uuid_random(&m->prng);
     struct operation *o = add(a, f != NULL ? f->id : NULL, info, uuid.bytes);
     if (f != NULL)
         f->operation_counts[o->type]++;
+    o->waiter = waiter;
+    o->patience.run = on_patience_over;
+    if (waiter != NULL)
+        timer_set(&m->timers, &o->patience, time_add(m->now.mono, OPERATOR_PATIENCE_NS));
     log_info("Sending operation '%s' (uuid %s, %s) of %s to agent %s", o->id != NULL ? o->id : "",
              o->uuid_text, operation_type_name(o->type), f != NULL ? f->id : "an operator", a->id);
     Meseta__Link__ToAgent *message = master_make_to_agent(m->scratch, TO_AGENT(APPLY_OPERATION));
@@ -290,7 +338,7 @@ static void put_resource(Mesos__V1__Resource *resource, void *ctx)
     resource_put_text(resource, out);
 }
 
-// Logs a lost operation. This is the only trace for an operator, who was already told 202.
+// Logs a lost operation. This is its only trace, unless it has an id or its call still waits.
 static void warn_of_loss(const struct operation *o, const char *why)
 {
     ProtobufCMessage *info =
@@ -344,6 +392,7 @@ void master_agent_operation_status(struct agent *a,
         return;
     master_count(m, COUNT_VALID_OPERATION_STATUSES);
     take_status(o, status);
+    answer_call(o, status);
     bool is_terminal = operation_state_is_terminal(o->state);
     if (is_awaited(o)) {
         if (o->framework == NULL)
@@ -454,7 +503,8 @@ void master_operations_take_over(struct agent *a, Mesos__V1__Operation *const *m
 
 void master_operations_give_up(struct agent *a)
 {
-    LIST_FOREACH (&a->operations, const struct operation, by_agent, o) {
+    LIST_FOREACH (&a->operations, struct operation, by_agent, o) {
+        master_operation_refuse_call(o);
         if (!operation_state_is_terminal(o->state))
             warn_of_loss(o, "may not have been done: there was no answer of");
     }

@@ -109,7 +109,6 @@ void master_deactivation_load(struct master *m, const char *agent_id,
 struct change {
     struct write write;
     char *agent_id;
-    void *waiter; // the call to answer, or NULL
     struct deactivation_state state;
     int64_t since_ns; // of being gone
 };
@@ -128,7 +127,7 @@ static struct change *change_new(const char *agent_id, void *waiter,
     change->write.on_durable = on_durable;
     change->write.release = free_change;
     change->agent_id = mem_strdup(agent_id);
-    change->waiter = waiter;
+    change->write.waiter = waiter;
     return change;
 }
 
@@ -214,7 +213,7 @@ static void on_state_durable(struct write *write)
         if (d->writes == 0 && !d->now.is_deactivated)
             master_deactivation_drop(m, change->agent_id);
     }
-    master_answer(m, change->waiter, status, text);
+    master_answer(m, change->write.waiter, status, text);
 }
 
 // Returns 0 if the write has started, or an HTTP status with a text in `err`.
@@ -339,8 +338,9 @@ static void on_gone_durable(struct write *write)
     }
     master_deactivation_drop(m, id);
     master_gone_add(m, id, change->since_ns);
+    master_orders_review_soon(m);
     log_info("Agent %s is gone", id);
-    master_answer(m, change->waiter, 200, NULL);
+    master_answer(m, change->write.waiter, 200, NULL);
 }
 
 static void write_gone(struct master *m, const char *agent_id, void *waiter)

@@ -235,7 +235,6 @@ static struct map with_configs(struct master *m, config_t *const *configs, size_
 
 struct change {
     struct write write;
-    void *waiter;
     struct arena *arena;
     config_t **configs;
     size_t count;
@@ -293,7 +292,7 @@ static void on_durable(struct write *write)
     for (size_t i = 0; i < change->count; i++)
         rescind_for(m, change->configs[i], &held);
     map_free(&held);
-    master_answer(m, change->waiter, 200, NULL);
+    master_answer(m, change->write.waiter, 200, NULL);
 }
 
 // Returns 0, or an HTTP status with a text in `err`.
@@ -308,7 +307,7 @@ static int write_configs(struct master *m, config_t *const *configs, size_t coun
     if (master_check_batch(items, count, err) < 0)
         return 400;
     struct change *change = mem_zalloc(sizeof(*change));
-    change->waiter = waiter;
+    change->write.waiter = waiter;
     change->write.on_durable = on_durable;
     change->write.release = free_change;
     change->arena = arena_new(1024, 0);

@@ -43,6 +43,9 @@ static void reconcile_task(struct framework *f, const char *task_id, const char 
         send_known(f, t);
         return;
     }
+    t = agent_id == NULL ? map_get(&f->unreachable, task_id) : NULL;
+    if (t != NULL)
+        agent_id = t->agent_id;
     if (agent_id != NULL ? map_has(&m->recovered, agent_id) : m->recovered.count > 0) {
         log_info("Dropping reconciliation of task %s of framework %s: agents have not yet "
                  "reregistered",

@@ -44,10 +44,9 @@ enum { TASK_STATUSES_INLINE = 2 };
 
 struct task {
     uint32_t magic;
-    uint8_t place;    // enum task_place
-    bool holds;       // its resources are counted as used
-    bool has_update;  // an update that needs an acknowledgement was forwarded
-    bool kill_wanted; // a KILL came; it is sent again when the agent returns
+    uint8_t place;   // enum task_place
+    bool holds;      // its resources are counted as used
+    bool has_update; // an update that needs an acknowledgement was forwarded
     Mesos__V1__TaskState state;
     Mesos__V1__TaskState update_state; // of the newest forwarded update
     uint8_t update_uuid[UUID_SIZE];
@@ -119,6 +118,8 @@ struct operation {
     struct packed *info;             // an encoded Offer.Operation
     struct packed **statuses;        // encoded OperationStatus, oldest first
     size_t status_count;
+    void *waiter;          // an operator's call that waits for the agent's status; or NULL
+    struct timer patience; // of that call
 };
 
 // What a framework holds on an agent.
@@ -169,6 +170,7 @@ struct agent {
     struct list unavailable; // master->unavailable, while it is in a maintenance schedule
     bool marking;            // it is being marked unreachable in the registry
     int64_t disconnected;    // when the link broke; on the listening clock
+    bool gives_receipts;     // for teardowns
     bool leaving;            // master_agent_remove() is running
     int64_t registered;      // wall clock, ns
     int64_t reregistered;    // 0: never
@@ -190,10 +192,11 @@ struct framework {
     Mesos__V1__Scheduler__OfferConstraints *offer_constraints; // in `arena`; NULL: none
     struct master_subscriber *subscriber;                      // NULL: not connected
     char stream_id[UUID_TEXT_SIZE];
-    bool active;                           // gets offers
-    bool recovered;                        // reported by agents, not subscribed yet
-    bool completed;                        // removed; kept for the endpoints
-    uint32_t seen;                         // see master_snapshot_take()
+    bool active;           // gets offers
+    bool recovered;        // reported by agents, not subscribed yet
+    bool may_be_elsewhere; // an agent that is away may run more of it than `uses` says
+    bool completed;        // removed; kept for the endpoints
+    uint32_t seen;         // see master_snapshot_take()
     struct reconciliation *reconciliation; // unanswered RECONCILE calls; or NULL
     struct timer heartbeat;
     struct timer failover;
@@ -295,6 +298,20 @@ struct quota {
     Mesos__V1__Quota__QuotaConfig *config;
 };
 
+// Kills, shutdowns and teardowns that agents have yet to carry out (orders.c).
+struct orders {
+    struct map by_agent;     // agent id -> struct map: name -> struct order
+    struct map teardowns;    // framework id -> number of its open teardowns
+    struct map disconnected; // ids of the agents in master->agents that have no link
+    struct list unwritten;   // order.unwritten, oldest first
+    struct timer write_turn; // writes the next batch of those
+    bool is_batch_open;      // the last batch is not durable yet
+    size_t write_count;      // pending writes, that batch included
+    size_t stored_count;     // orders that have a registry entry
+    uint64_t last_number;    // of those entries
+    struct timer review;     // ends the orders that no agent will carry out
+};
+
 enum counter {
     COUNT_SLAVE_REGISTRATIONS,
     COUNT_SLAVE_REREGISTRATIONS,
@@ -392,6 +409,7 @@ struct master {
     struct map operations;      // uuid as text -> struct operation
     // Counts by type and state. Terminal states accumulate since the master started.
     uint64_t operation_states[OPERATION_TYPE_COUNT][OPERATION_STATE_COUNT];
+    struct orders orders;
     struct map writes;                      // token as text -> struct write
     struct map writing;                     // agent id -> number of pending writes
     struct map weights;                     // role -> double *

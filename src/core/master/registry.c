@@ -162,6 +162,7 @@ static const struct {
     {"machines/", &mesos__v1__machine_info__descriptor, load_machine},
     {"weights/", &mesos__v1__weight_info__descriptor, load_weight},
     {"quotas/", &mesos__v1__quota__quota_config__descriptor, load_quota},
+    {"orders/", &meseta__registry__order__descriptor, master_order_load},
 };
 
 static bool is_of_kind(const struct master_item *item, size_t kind)

@@ -94,7 +94,7 @@ static void add_tasks(struct agent *a, struct framework *f,
     }
 }
 
-// Returns NULL if the framework was removed, and tells the agent to shut it down.
+// Returns NULL if the framework was removed, and orders the agent to shut it down.
 static struct framework *find_or_recover(struct agent *a, const Mesos__V1__FrameworkInfo *info)
 {
     struct master *m = a->master;
@@ -104,7 +104,7 @@ static struct framework *find_or_recover(struct agent *a, const Mesos__V1__Frame
         return f;
     if (master_framework_is_removed(m, id)) {
         log_info("Shutting down framework %s at agent %s: it was removed", id, a->id);
-        master_agent_send_shutdown_framework(a, id);
+        master_order_teardown_on(a, id);
         return NULL;
     }
     log_info("Recovering framework %s from agent %s", id, a->id);
@@ -122,6 +122,7 @@ static void resume(struct agent *a, const Meseta__Link__ToMaster__Reregister *me
             master_agent_send_framework_info(a, use->framework);
     }
     master_operations_take_over(a, message->operations, message->n_operations);
+    master_orders_deliver(a);
     master_agent_resume_drain(a);
     master_agent_enter_maintenance(a);
 }
@@ -286,10 +287,6 @@ void master_agent_return(struct agent *a, Meseta__Link__ToMaster__Reregister *me
             continue;
         add_executors(a, f, on_agent, true);
         add_tasks(a, f, on_agent, true, "Disconnected agent reregistered", true);
-    }
-    LIST_FOREACH (&a->tasks, struct task, by_agent, t) {
-        if (t->kill_wanted && master_task_state_counts(t->state))
-            master_agent_send_kill(a, t->framework->id, t->id, NULL);
     }
     resume(a, message);
     map_free(&tasks);

@@ -417,6 +417,8 @@ void master_agent_status_update(struct agent *a, Meseta__Link__ToMaster__StatusU
         latest = t->state;
     bool is_refused = is_refusal(t, status);
     master_task_update(t, status, latest);
+    if (task_state_is_terminal(t->state))
+        master_orders_task_ended(t);
     if (is_refused)
         allocator_avoid(m->allocator, f->id, a->id, t->resources, m->now);
     // An update without a uuid is never acknowledged.

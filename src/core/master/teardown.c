@@ -109,13 +109,12 @@ void master_clearing_turn(struct timer *timer, struct instant now)
     go_on(CONTAINER_OF(timer, struct master, clearing_turn));
 }
 
-void master_framework_remove(struct framework *f)
+int master_framework_remove(struct framework *f, void *waiter, int status)
 {
     struct master *m = f->master;
     log_info("Removing framework %s (%s)", f->id, f->info->name);
     master_framework_deactivate(f);
-    LIST_FOREACH (&f->uses, struct agent_use, by_framework, use)
-        master_agent_send_shutdown_framework(use->agent, f->id);
+    status = master_order_teardown(f, waiter, status);
     timer_cancel(&m->timers, &f->heartbeat);
     timer_cancel(&m->timers, &f->failover);
     f->unregistered = m->now.wall;
@@ -132,4 +131,5 @@ void master_framework_remove(struct framework *f)
     m->completed_count++;
     list_append(&m->clearing, &f->clearing);
     go_on(m);
+    return status;
 }

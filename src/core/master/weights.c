@@ -64,7 +64,6 @@ int master_weights_recovered(struct master *m, struct error *err)
 
 struct change {
     struct write write;
-    void *waiter;
     struct map weights; // role -> double *
 };
 
@@ -100,7 +99,7 @@ static void on_durable(struct write *write)
         if (concerns)
             master_offer_rescind(entry->value);
     }
-    master_answer(m, change->waiter, 200, NULL);
+    master_answer(m, change->write.waiter, 200, NULL);
 }
 
 bool master_role_is_allowed(const struct master *m, const char *role)
@@ -149,7 +148,7 @@ int master_update_weights(struct master *m, Mesos__V1__WeightInfo *const *infos,
     if (master_check_batch(items, count, err) < 0)
         return 400;
     struct change *change = mem_zalloc(sizeof(*change));
-    change->waiter = waiter;
+    change->write.waiter = waiter;
     change->write.on_durable = on_durable;
     change->write.release = free_change;
     for (size_t i = 0; i < count; i++) {

@@ -398,7 +398,7 @@ static void receive(void *ctx, struct http_request *r)
         status = decline_offers(d, r, &err);
     master_server_touch(server);
     if (status == 0)
-        return; // it is rate-limited; the core responds later
+        return; // the core responds later
     if (status >= 400)
         log_warning("Dropping a call from the driver %s: %s", address.text, err.text);
     http_respond_status(r, 202); // drivers take any other status for a broken connection

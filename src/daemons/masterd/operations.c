@@ -40,11 +40,11 @@ static void operate(struct master_server *server, struct http_request *r, const 
     // The core checks the ACLs after it has validated the operation.
     if (!api_pass(r, ACTION_ANY_PRINCIPAL))
         return;
-    int status = master_operate(server->core, agent_id, operation, api_principal(r)->name,
+    int status = master_operate(server->core, agent_id, operation, api_principal(r)->name, r,
                                 env_now(server->env), &text);
     if (status == 403)
         api_forbid(r, ACTION_ANY_PRINCIPAL);
-    else
+    else if (status != 0) // else the core responds when the agent has
         master_v1_answer(server, r, status, text);
     master_server_touch(server);
 }

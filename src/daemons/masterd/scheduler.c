@@ -218,7 +218,7 @@ static void scheduler(void *ctx, struct http_request *r)
     struct error err;
     int status = master_scheduler_call(server, r, call, stream_id, &err);
     master_server_touch(server);
-    if (status != 0) // else it is delayed by its rate limit, and the core responds later
+    if (status != 0) // else the core responds later
         master_v1_answer(server, r, status, status >= 400 ? err.text : NULL);
 }
 

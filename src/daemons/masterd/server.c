@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "masterd/answers.h"
 #include "masterd/internal.h"
+#include "masterd/v1.h"
 
 enum { REQUESTS_AT_AGENT_MAX = 50 }; // forwarded to one agent at a time
 
@@ -99,10 +100,18 @@ static void note_round(void *ctx, bool begins)
 // ---- the registry ----
 
 // Ends the program after this turn. The core is not stepped again.
-static void give_up(struct master_server *server)
+static void stop(struct master_server *server)
 {
     server->failed = true;
     env_stop(server->env, EXIT_FAILURE);
+}
+
+// Also answers the calls that wait, so that the responses go out with this turn.
+static void give_up(struct master_server *server)
+{
+    if (server->core != NULL)
+        master_refuse_held_calls(server->core);
+    stop(server);
 }
 
 static void core_gives_up(void *ctx, const char *why)
@@ -110,7 +119,7 @@ static void core_gives_up(void *ctx, const char *why)
     struct master_server *server = ctx;
     if (!server->failed)
         log_error("%s", why);
-    give_up(server);
+    stop(server);
 }
 
 #define DURABLE_NS (10 * NS_PER_MS) // later in a turn, durable writes are deferred
@@ -361,9 +370,9 @@ void master_teardown_for(struct master_server *server, struct http_request *r, c
     }
     if (!api_pass_on(r, ACTION_TEARDOWN_FRAMEWORK, (const char *[]){f->info->principal}, 1))
         return;
-    CHECK(master_teardown(server->core, id, env_now(server->env)));
-    master_server_touch(server);
-    http_respond_status(r, 200);
+    struct error err;
+    int status = master_teardown(server->core, id, r, env_now(server->env), &err);
+    master_v1_finish(server, r, status, &err);
 }
 
 static const struct api_route routes[] = {

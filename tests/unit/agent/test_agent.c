@@ -406,6 +406,20 @@ static void test_kill(void **state)
     assert_int_equal(f_last_status(f)->reason, REASON(EXECUTOR_TERMINATED));
 }
 
+static void test_kill_while_the_executor_is_away(void **state)
+{
+    struct fixture *f = *state;
+    int stream;
+    f_register(f);
+    start_task(f, "t1", &stream);
+    f_update(f, "t1", "t1", "TASK_RUNNING", 1);
+    agent_stream_closed(f->agent, "F", "t1", &stream);
+    kill_task(f, "t1");
+    assert_int_equal(f_subscribe(f, "t1", &stream), 0);
+    assert_int_equal(f_last_event(f)->type, EVENT(KILL));
+    assert_int_equal(f_last_event(f)->kill->kill_policy->grace_period->nanoseconds, 7);
+}
+
 static void test_shutdown_framework(void **state)
 {
     struct fixture *f = *state;
@@ -599,6 +613,7 @@ int main(void)
         TEST(registration_timeout),
         TEST(update_refused),
         TEST(kill),
+        TEST(kill_while_the_executor_is_away),
         TEST(shutdown_framework),
         TEST(shutdown_without_a_stream),
         TEST(messages),

@@ -284,9 +284,9 @@ static void test_removal(void **state)
     for (size_t i = 0; i < TASKS / 2; i++)
         finish(l, i);
     struct framework *f = framework_of(l);
-    assert_true(master_teardown(m, l->s.framework_id, l->w.now));
+    assert_int_equal(master_teardown(m, l->s.framework_id, NULL, l->w.now, NULL), 200);
     assert_true(l->s.closed && m->frameworks.count == 0);
-    assert_false(master_teardown(m, l->s.framework_id, l->w.now));
+    assert_int_equal(master_teardown(m, l->s.framework_id, NULL, l->w.now, NULL), 400);
     size_t pieces = 0;
     for (size_t before = TASKS / 2, after; before > 0; before = after, pieces++) {
         after = booked_tasks(m);

@@ -327,7 +327,7 @@ static int operate(struct scene *c, const char *json, const char **why)
         fail_msg("%s", err.text);
     *why = NULL;
     int status = master_operate(c->w.master, "M-S0", (Mesos__V1__Offer__Operation *)message, "p",
-                                c->w.now, why);
+                                NULL, c->w.now, why);
     if (*why != NULL)
         *why = arena_strdup(c->w.arena, *why);
     world_settle(&c->w);
@@ -561,7 +561,7 @@ static void catch_warning(void *ctx, enum log_level level, const char *file, int
         buf_puts(ctx, text);
 }
 
-// An operator was told that it is accepted, and hears no more of it: then the log says so.
+// The log names an operation that was lost.
 static void test_an_operators_operation_is_lost(void **state)
 {
     (void)state;

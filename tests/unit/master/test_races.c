@@ -545,11 +545,11 @@ static void test_a_removed_framework_does_not_return(void **state)
     const char *named = with_task(c, "F", "t", "TASK_RUNNING", amount(&c->w, "cpus:1"));
     reregister(c, 0, "OLD-S1", "cpus:2", named);
     end_break(&c->w, &c->e[0]);
-    assert_true(master_teardown(c->w.master, "F", c->w.now));
+    assert_int_equal(master_teardown(c->w.master, "F", NULL, c->w.now, NULL), 200);
     for (size_t i = 0; i <= c->w.master->options.max_completed_frameworks; i++) {
         struct stream s = {0};
         stream_subscribe(&c->w, &s, "{\"framework_info\":{\"user\":\"u\",\"name\":\"other\"}}");
-        assert_true(master_teardown(c->w.master, s.framework_id, c->w.now));
+        assert_int_equal(master_teardown(c->w.master, s.framework_id, NULL, c->w.now, NULL), 200);
         world_pass(&c->w, 0.01);
     }
     assert_false(map_has(&c->w.master->completed_ids, "F"));

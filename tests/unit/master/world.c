@@ -266,9 +266,11 @@ int stream_call(struct world *w, struct stream *s, const char *format, ...)
     Mesos__V1__Scheduler__Call *call =
         decode(w, &mesos__v1__scheduler__call__descriptor, text.data);
     w->err.text[0] = '\0';
+    size_t write_count = w->token_count;
     int status = master_call(w->master, call, s->id, w, w->now, &w->err);
+    bool waits_for_registry = status == 0 && w->token_count > write_count && !w->hold_writes;
     world_settle(w);
-    return status;
+    return waits_for_registry ? w->answer : status;
 }
 
 Mesos__V1__Scheduler__Event *stream_next(struct stream *s, int type)

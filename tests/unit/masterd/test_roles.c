@@ -362,7 +362,7 @@ static void test_changes_meanwhile(void **state)
         for (unsigned k = i; k < FRAMEWORKS; k += 8) {
             char id[16];
             snprintf(id, sizeof(id), "F%u", k);
-            assert_true(master_teardown(w.core, id, env_now(w.h.env)));
+            assert_int_equal(master_teardown(w.core, id, NULL, env_now(w.h.env), NULL), 200);
         }
         add_agent(&w, 10 + i, SCALAR("cpus", "1", FOR("new/role")), "");
         harness_receive(&w.h, fd, &answer, NULL);
@@ -410,7 +410,7 @@ static void test_quotas_in_metrics(void **state)
     int fd = harness_dial(&w.h);
     harness_puts(&w.h, fd, request);
     turn_until_visiting(&w, true);
-    assert_true(master_teardown(w.core, "F7", env_now(w.h.env)));
+    assert_int_equal(master_teardown(w.core, "F7", NULL, env_now(w.h.env), NULL), 200);
     buf_clear(&answer);
     harness_receive(&w.h, fd, &answer, NULL);
     close(fd);

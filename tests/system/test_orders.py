@@ -1,0 +1,104 @@
+# SPDX-License-Identifier: Apache-2.0
+"""An order that was accepted is carried out, whoever was away or restarted when it was given."""
+
+import concurrent.futures
+import os
+
+import pytest
+
+import harness
+import pods
+import zookeeper
+from harness import make_task, scalar, wait_for
+from proxy import Proxy
+from test_operations import RESOURCES, reserved
+
+DEAF = "trap '' TERM; echo $$ > pid.new; mv pid.new pid; while :; do sleep 0.1; done"
+HOUR = {"grace_period": {"nanoseconds": int(3600e9)}}
+
+
+def start(cluster, agent, scheduler, command=DEAF, **fields):
+    """Returns the task's id and its shell's pid."""
+    task = make_task(command, **fields)
+    task_id = pods.id_of(task)
+    scheduler.launch(scheduler.take_offer(lambda o: any(r["name"] == "cpus" for r in o["resources"])), [task], 0)
+    scheduler.wait_update(task_id, "TASK_RUNNING")
+    path = os.path.join(cluster.sandbox(agent, scheduler.framework_id, task_id), "pid")
+    wait_for(lambda: os.path.exists(path), what="the task's pid")
+    with open(path, encoding="ascii") as file:
+        return task_id, int(file.read())
+
+
+def stop_agent(master, agent):
+    agent.kill()
+    wait_for(lambda: master.metrics()["master/slaves_connected"] == 0, what="the master to miss the agent")
+
+
+def restart_master(master):
+    master.kill()
+    master.restart()
+    wait_for(lambda: master.get("/state").status == 200, what="the master to lead")
+
+
+def test_orders_for_an_agent_that_is_away_outlive_the_master(cluster):
+    master = cluster.start_master(registry="replicated_log")
+    agent = cluster.start_agent(master, executor_shutdown_grace_period="200ms")
+    leaving = cluster.scheduler(master, checkpoint=True, failover_timeout=3600)
+    _, torn_down = start(cluster, agent, leaving)
+    leaving.close()
+    staying = cluster.scheduler(master, checkpoint=True, failover_timeout=3600)
+    killed_id, killed = start(cluster, agent, staying, kill_policy=HOUR)
+    shut_down_id, shut_down = start(cluster, agent, staying)
+    _, spared = start(cluster, agent, staying)
+    agent_id = {"value": agent.state()["id"]}
+    stop_agent(master, agent)
+    staying.kill(killed_id, 0)
+    staying.call("SHUTDOWN", executor_id={"value": shut_down_id}, agent_id=agent_id)
+    assert master.post("/teardown", "frameworkId=" + leaving.framework_id).status == 200
+    restart_master(master)
+    agent.restart()
+    for pid in (killed, shut_down, torn_down):
+        wait_for(lambda: not harness.is_running(pid), what="the order to be carried out")
+    assert [f["id"] for f in master.state()["frameworks"]] == [staying.framework_id]
+    assert harness.is_running(spared)
+
+
+@pytest.fixture
+def proxy(master):
+    made = Proxy(master.address)
+    yield made
+    made.close()
+
+
+def test_a_reservation_is_accepted_only_if_the_agent_has_it(cluster, master, proxy):
+    agent = cluster.start_agent(master, master_flag=proxy.address, resources=RESOURCES)
+    call = {"type": "RESERVE_RESOURCES", "reserve_resources": {
+        "agent_id": {"value": agent.state()["id"]}, "resources": [reserved(scalar("cpus", 1), principal="lost")]}}
+    proxy.cuts_at = b"lost"
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        answer = pool.submit(master.post, "/api/v1", call, timeout=30)
+        wait_for(lambda: proxy.refuses and master.metrics()["master/slaves_connected"] == 0, what="the link to break")
+        proxy.refuses = False
+        assert answer.result().status == 409 and "did not apply the operation" in answer.result().text
+    assert agent.state()["reserved_resources"] == {}
+    assert master.post("/api/v1", call).status == 202
+    assert agent.state()["reserved_resources"]["storage"]["cpus"] == 1
+
+
+@pytest.mark.skipif(not zookeeper.is_installed(), reason="needs zookeeper and java")
+def test_a_call_is_answered_when_zookeeper_does_not_store_it(cluster):
+    ensemble = zookeeper.ZooKeeper()
+    between = zookeeper.Proxy(ensemble.nodes[0].port)
+    try:
+        master = cluster.start_master(registry="replicated_log", quorum=1, zk="zk://127.0.0.1:%d/mesos" % between.port,
+                                      registry_store_timeout="2secs")
+        wait_for(lambda: master.get("/weights").status == 200, 20, "the master to lead")
+        between.hold(b"quotas")
+        answer = master.post("/api/v1", {"type": "UPDATE_QUOTA", "update_quota": {
+            "quota_configs": [{"role": "ads", "limits": {"cpus": {"value": 1}}}]}}, timeout=60)
+        assert answer.status == 503 and "the registry has not confirmed the change" in answer.text
+        between.let_go()
+        assert master.process.wait(60) == 1
+    finally:
+        between.close()
+        ensemble.close()
