@@ -126,11 +126,11 @@ def test_the_stream_tells_each_change(cluster):
     wait_for(lambda: master.metrics()["master/operator_event_stream_subscribers"] == 1, 10, "the stream to be gone")
     daemon.kill()
     assert watcher.wait("TASK_UPDATED")["state"] == "TASK_UNREACHABLE"
+    assert watcher.wait("AGENT_REMOVED") == {"agent_id": agent_id}  # GET_AGENTS does not list it either
     daemon.restart()
-    cluster.wait_registered(daemon, master)
+    assert watcher.wait("AGENT_ADDED")["agent"]["agent_info"]["id"] == agent_id
     again.teardown()
     assert watcher.wait("FRAMEWORK_REMOVED")["framework_info"]["id"]["value"] == scheduler.framework_id
-    assert "AGENT_REMOVED" not in [event["type"] for event in watcher.events]  # it was only unreachable
     daemon.stop(signal.SIGUSR1)
     assert watcher.wait("AGENT_REMOVED") == {"agent_id": agent_id}
     watcher.close()

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Absent agents: recovered ones that have not reregistered yet, unreachable ones and gone ones. The
-// last two kinds are forgotten after a while.
+// last two kinds are forgotten after a while. An unreachable agent is given up earlier if its
+// machine goes down for maintenance, or if a new agent registers at its address.
 
 #include "master/internal.h"
 
@@ -40,6 +41,8 @@ void master_recovered_remove(struct master *m, const char *id)
     arena_free(r->arena);
     mem_free(r->id);
     mem_free(r);
+    if (m->recovered.count == 0)
+        map_free(&m->newcomers);
 }
 
 // Starts the garbage collection timer unless it is running.
@@ -50,7 +53,13 @@ static void watch_age(struct master *m)
                   time_add(m->now.mono, m->options.registry_gc_interval_ns));
 }
 
-void master_unreachable_add(struct master *m, const char *id, int64_t since_ns)
+static const char *host_address(struct master *m, const char *hostname, int32_t port)
+{
+    return arena_printf(m->scratch, "%s:%d", hostname, (int)port);
+}
+
+void master_unreachable_add(struct master *m, const char *id,
+                            const Meseta__Registry__Unreachable *entry)
 {
     struct unreachable_agent *u = map_get(&m->unreachable, id);
     if (u == NULL) {
@@ -59,7 +68,14 @@ void master_unreachable_add(struct master *m, const char *id, int64_t since_ns)
         list_init(&u->tasks);
         map_put(&m->unreachable, u->id, u);
     }
-    u->since_ns = since_ns;
+    if (u->hostname == NULL && entry->hostname != NULL) {
+        u->hostname = mem_strdup(entry->hostname);
+        u->pid = mem_strdup(entry->pid);
+        u->address =
+            mem_strdup(u->pid != NULL ? u->pid : host_address(m, u->hostname, entry->port));
+        map_put(&m->unreachable_at, u->address, u);
+    }
+    u->since_ns = entry->nanoseconds;
     watch_age(m);
 }
 
@@ -71,6 +87,15 @@ void master_gone_add(struct master *m, const char *id, int64_t since_ns)
     watch_age(m);
 }
 
+void master_unreachable_free(struct unreachable_agent *u)
+{
+    mem_free(u->address);
+    mem_free(u->pid);
+    mem_free(u->hostname);
+    mem_free(u->id);
+    mem_free(u);
+}
+
 void master_unreachable_remove(struct master *m, const char *id)
 {
     struct unreachable_agent *u = map_remove(&m->unreachable, id);
@@ -80,9 +105,66 @@ void master_unreachable_remove(struct master *m, const char *id)
         map_remove(&t->framework->unreachable, t->id);
         master_task_free(t);
     }
-    mem_free(u->id);
-    mem_free(u);
+    if (u->address != NULL && map_get(&m->unreachable_at, u->address) == u)
+        map_remove(&m->unreachable_at, u->address);
+    master_unreachable_free(u);
 }
+
+// ---- agents that will not return ----
+
+void master_unreachable_end_tasks(struct unreachable_agent *u, enum agent_removal how,
+                                  const char *reason)
+{
+    LIST_FOREACH (&u->tasks, struct task, by_agent, t) {
+        struct framework *f = t->framework;
+        bool is_gone = how == AGENT_GONE && FRAMEWORK_HAS(f->capabilities, PARTITION_AWARE);
+        Mesos__V1__TaskState state = is_gone ? STATE(GONE_BY_OPERATOR) : STATE(LOST);
+        Mesos__V1__TaskStatus *status = master_make_task_status(
+            t, state, is_gone ? REASON(AGENT_REMOVED_BY_OPERATOR) : REASON(AGENT_REMOVED), reason);
+        master_task_update(t, status, state);
+        master_count_task_end(f->master, status, state);
+        f->terminal[state]++;
+        master_task_finish(t);
+        master_framework_send_update(f, status);
+    }
+}
+
+void master_unreachable_give_up(struct master *m, struct unreachable_agent *u, const char *reason)
+{
+    if (map_has(&m->marking_gone, u->id))
+        return;
+    log_info("Removing unreachable agent %s (%s): %s", u->id, u->hostname, reason);
+    master_registry_forget_agent(m, u->id);
+    master_unreachable_end_tasks(
+        u, AGENT_LEFT, arena_printf(m->scratch, "Agent %s removed: %s", u->hostname, reason));
+    master_unreachable_remove(m, u->id);
+    master_orders_review_soon(m);
+}
+
+// The registry has no IP address of a recovered agent, and two machines may have the same host
+// name. So such an agent still gets its time to return.
+void master_absent_replace(const struct agent *a)
+{
+    struct master *m = a->master;
+    if (m->unreachable.count + m->recovered.count == 0)
+        return;
+    const char *addresses[] = {a->pid, host_address(m, a->info->hostname, a->info->port)};
+    for (size_t i = 0; i < ARRAY_COUNT(addresses); i++) {
+        struct unreachable_agent *u = map_get(&m->unreachable_at, addresses[i]);
+        if (u != NULL && !map_has(&m->writing, u->id))
+            master_unreachable_give_up(m, u, AGENT_REPLACED_TEXT);
+    }
+    if (m->recovered.count > 0)
+        map_put(&m->newcomers, addresses[1], m);
+}
+
+bool master_recovered_is_replaced(const struct recovered_agent *r)
+{
+    return map_has(&r->master->newcomers,
+                   host_address(r->master, r->info->hostname, r->info->port));
+}
+
+// ---- forgetting ----
 
 struct aged {
     const char *id;

@@ -161,7 +161,7 @@ static void replace_at(struct master *m, const char *pid, const char *id)
         return;
     master_count(m, COUNT_SLAVE_REMOVALS_REGISTERED);
     master_registry_forget_agent(m, old->id);
-    master_agent_remove(old, AGENT_LEFT, "a new agent registered at the same address", 0);
+    master_agent_remove(old, AGENT_LEFT, AGENT_REPLACED_TEXT, 0);
 }
 
 // Returns an unused id. Agents may bring ids from an earlier master with the same master id.
@@ -239,6 +239,7 @@ static void admit_new(struct admission *admission)
     allocator_set_agent_info(m->allocator, a->id, a->info);
     a->active = true; // a new id is not deactivated
     master_agent_connect(a, channel);
+    master_absent_replace(a);
     master_agent_enter_maintenance(a);
     master_notice_agent(a, NOTICE_AGENT_ADDED);
     master_count(m, COUNT_SLAVE_REGISTRATIONS);
@@ -438,16 +439,30 @@ static void admit_again(struct admission *admission)
 
 // ---- unreachable ----
 
+// The registry entry of a registered or recovered agent. It points into the agent's record.
+static Meseta__Registry__Unreachable describe_unreachable(const struct admission *admission)
+{
+    const struct agent *a = master_agent(admission->master, admission->agent_id);
+    const struct recovered_agent *r = map_get(&admission->master->recovered, admission->agent_id);
+    const Mesos__V1__AgentInfo *info = a != NULL ? a->info : r->info;
+    Meseta__Registry__Unreachable entry = MESETA__REGISTRY__UNREACHABLE__INIT;
+    entry.nanoseconds = admission->since_ns;
+    entry.hostname = info->hostname;
+    entry.has_port = true;
+    entry.port = info->port;
+    entry.pid = a != NULL ? (char *)(uintptr_t)a->pid : NULL;
+    return entry;
+}
+
 static void write_unreachable(struct master *m, const char *id, const char *reason)
 {
     struct admission *admission = begin(m, MARK_UNREACHABLE, id, NULL, NULL);
     admission->reason = reason;
     admission->since_ns = m->now.wall;
-    Mesos__V1__TimeInfo time = MESOS__V1__TIME_INFO__INIT;
-    time.nanoseconds = admission->since_ns;
+    Meseta__Registry__Unreachable entry = describe_unreachable(admission);
     struct master_item items[] = {
         {.key = agent_key(m, id)},
-        master_item_put(m, unreachable_key(m, id), &time.base),
+        master_item_put(m, unreachable_key(m, id), &entry.base),
     };
     master_write(m, &admission->write, items, ARRAY_COUNT(items));
 }
@@ -486,7 +501,8 @@ static void marked(struct admission *admission)
     if (a != NULL && a->marking) {
         master_count(m, COUNT_SLAVE_UNREACHABLE_COMPLETED);
         master_count(m, COUNT_SLAVE_REMOVALS_UNHEALTHY);
-        master_unreachable_add(m, id, admission->since_ns);
+        Meseta__Registry__Unreachable entry = describe_unreachable(admission);
+        master_unreachable_add(m, id, &entry);
         master_agent_remove(a, AGENT_UNREACHABLE, admission->reason, admission->since_ns);
         return;
     }
@@ -495,10 +511,16 @@ static void marked(struct admission *admission)
         master_count(m, COUNT_RECOVERY_SLAVE_REMOVALS);
         master_count(m, COUNT_SLAVE_REMOVALS_UNHEALTHY);
         master_count(m, COUNT_SLAVE_REMOVALS);
+        Meseta__Registry__Unreachable described = describe_unreachable(admission);
+        master_unreachable_add(m, id, &described);
+        bool is_replaced = master_recovered_is_replaced(map_get(&m->recovered, id));
         master_recovered_remove(m, id);
-        master_unreachable_add(m, id, admission->since_ns);
         MAP_FOREACH (&m->frameworks, entry)
             master_framework_send_failure(entry->value, id, NULL, NULL);
+        struct unreachable_agent *u = map_get(&m->unreachable, id);
+        bool is_returning = (uintptr_t)map_get(&m->writing, id) > 1;
+        if (!is_returning && (is_replaced || master_unreachable_is_down(m, u)))
+            master_unreachable_give_up(m, u, is_replaced ? AGENT_REPLACED_TEXT : AGENT_DOWN_TEXT);
     }
 }
 

@@ -275,6 +275,8 @@ enum agent_removal {
     AGENT_DOWN,        // its machine is down: its tasks are lost; it must forget its id
     AGENT_LEFT,        // it unregistered or was replaced: its tasks are lost
 };
+#define AGENT_REPLACED_TEXT "a new agent registered at the same address"
+#define AGENT_DOWN_TEXT "Operator initiated 'Machine DOWN'"
 // Removes and frees the agent. Frameworks without PARTITION_AWARE always get TASK_LOST.
 void master_agent_remove(struct agent *a, enum agent_removal how, const char *message,
                          int64_t since_ns);
@@ -308,9 +310,21 @@ void master_executor_remove(struct executor *e, bool recover);
 // The agent is given up after `timeout_ns`. With -1 it shares the recovery timeout.
 void master_recovered_add(struct master *m, const Mesos__V1__AgentInfo *info, int64_t timeout_ns);
 void master_recovered_remove(struct master *m, const char *id);
-void master_unreachable_add(struct master *m, const char *id, int64_t since_ns);
+void master_unreachable_add(struct master *m, const char *id,
+                            const Meseta__Registry__Unreachable *entry);
 // Also frees the records of the agent's tasks.
 void master_unreachable_remove(struct master *m, const char *id);
+// Ends the agent's tasks as `how` says, AGENT_GONE or another, and tells their frameworks.
+void master_unreachable_end_tasks(struct unreachable_agent *u, enum agent_removal how,
+                                  const char *reason);
+// Forgets an unreachable agent that will not return, and reports its tasks as lost. Its
+// reregistration must not be pending.
+void master_unreachable_give_up(struct master *m, struct unreachable_agent *u, const char *reason);
+// Gives up the agents that are away and had the address of this new agent.
+void master_absent_replace(const struct agent *a);
+// Whether a new agent has registered at the address of this recovered one.
+bool master_recovered_is_replaced(const struct recovered_agent *r);
+void master_unreachable_free(struct unreachable_agent *u);
 void master_gone_add(struct master *m, const char *id, int64_t since_ns);
 // Timer callback: forgets unreachable and gone agents that are too old or too many.
 void master_forget_agents(struct timer *timer, struct instant now);
@@ -360,6 +374,7 @@ int master_packed_schedule_load(struct master *m, const Meseta__Registry__Packed
                                 struct error *err);
 int master_machine_load(struct master *m, const Mesos__V1__MachineInfo *info, struct error *err);
 bool master_machine_is_down(struct master *m, const Meseta__Link__AgentDescription *description);
+bool master_unreachable_is_down(struct master *m, const struct unreachable_agent *u);
 // Whether the description has another host name or IP address than the agent.
 bool master_agent_is_elsewhere(const struct agent *a,
                                const Meseta__Link__AgentDescription *description);

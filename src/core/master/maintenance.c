@@ -80,6 +80,15 @@ bool master_machine_is_down(struct master *m, const Meseta__Link__AgentDescripti
     return machine != NULL && machine->is_down;
 }
 
+bool master_unreachable_is_down(struct master *m, const struct unreachable_agent *u)
+{
+    if (u->hostname == NULL)
+        return false;
+    const struct machine *machine = find_machine(m->maintenance, m->scratch, u->hostname,
+                                                 u->pid != NULL ? ip_of(m->scratch, u->pid) : NULL);
+    return machine != NULL && machine->is_down;
+}
+
 bool master_agent_is_elsewhere(const struct agent *a,
                                const Meseta__Link__AgentDescription *description)
 {
@@ -152,7 +161,7 @@ static void take_effect(struct master *m, struct maintenance *next)
         const struct machine *is = find_machine(next, m->scratch, a->info->hostname, ip);
         if (is != NULL && is->is_down) {
             master_registry_forget_agent(m, a->id);
-            master_agent_remove(a, AGENT_DOWN, "Operator initiated 'Machine DOWN'", 0);
+            master_agent_remove(a, AGENT_DOWN, AGENT_DOWN_TEXT, 0);
         } else if (!is_same(was, is)) {
             log_info("%s unavailability of agent %s (%s)", is != NULL ? "New" : "No", a->id,
                      a->info->hostname);
@@ -160,6 +169,10 @@ static void take_effect(struct master *m, struct maintenance *next)
             master_agent_rescind_offers(a);
             master_inverse_reset(a, is != NULL);
         }
+    }
+    MAP_FOREACH (&m->unreachable, entry) {
+        if (master_unreachable_is_down(m, entry->value) && !map_has(&m->writing, entry->key))
+            master_unreachable_give_up(m, entry->value, AGENT_DOWN_TEXT);
     }
     master_maintenance_free(before);
 }

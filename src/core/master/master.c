@@ -238,11 +238,10 @@ static void free_absent_agents(struct master *m)
         mem_free(r);
     }
     map_free(&m->recovered);
-    MAP_FOREACH (&m->unreachable, entry) {
-        struct unreachable_agent *u = entry->value;
-        mem_free(u->id);
-        mem_free(u);
-    }
+    MAP_FOREACH (&m->unreachable, entry)
+        master_unreachable_free(entry->value);
+    map_free(&m->unreachable_at);
+    map_free(&m->newcomers);
     map_free(&m->unreachable);
     master_map_free_all(&m->gone);
 }

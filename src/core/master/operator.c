@@ -297,25 +297,6 @@ int master_drain_agent(struct master *m, const char *agent_id,
 
 // ---- gone ----
 
-// Ends the unreachable tasks of an agent that was marked gone.
-static void end_unreachable_tasks(struct master *m, struct unreachable_agent *u,
-                                  const char *message)
-{
-    LIST_FOREACH (&u->tasks, struct task, by_agent, t) {
-        struct framework *f = t->framework;
-        bool is_aware = FRAMEWORK_HAS(f->capabilities, PARTITION_AWARE);
-        Mesos__V1__TaskState state = is_aware ? STATE(GONE_BY_OPERATOR) : STATE(LOST);
-        Mesos__V1__TaskStatus *status = master_make_task_status(
-            t, state, is_aware ? REASON(AGENT_REMOVED_BY_OPERATOR) : REASON(AGENT_REMOVED),
-            message);
-        master_task_update(t, status, state);
-        master_count_task_end(m, status, state);
-        f->terminal[state]++;
-        master_task_finish(t);
-        master_framework_send_update(f, status);
-    }
-}
-
 static void on_gone_durable(struct write *write)
 {
     struct change *change = CONTAINER_OF(write, struct change, write);
@@ -328,7 +309,7 @@ static void on_gone_durable(struct write *write)
     if (a != NULL)
         master_agent_remove(a, AGENT_GONE, message, 0);
     if (u != NULL) {
-        end_unreachable_tasks(m, u, message);
+        master_unreachable_end_tasks(u, AGENT_GONE, message);
         master_unreachable_remove(m, id);
     }
     if (map_has(&m->recovered, id)) {

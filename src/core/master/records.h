@@ -244,6 +244,9 @@ struct unreachable_agent {
     char *id;
     int64_t since_ns;  // wall clock
     struct list tasks; // task.by_agent: its unreachable tasks
+    char *hostname;    // NULL if an earlier release marked it
+    char *pid;         // NULL if that is not known
+    char *address;     // its key in master->unreachable_at; or NULL
 };
 
 // How an operator took an agent out of service. The agent may be registered, recovered or
@@ -395,13 +398,15 @@ struct master {
     struct map descriptions;            // hash -> struct shared_description
     struct map recovered;               // id -> struct recovered_agent
     struct map unreachable;             // id -> struct unreachable_agent
-    struct map gone;                    // id -> int64_t *: since when, wall clock
-    struct map marking_gone;            // ids of agents that are being marked gone
-    struct map deactivations;           // agent id -> struct deactivation
-    struct map frameworks;              // id -> struct framework
-    struct map completed_ids;           // id -> struct framework
-    struct map removed_ids;             // of frameworks dropped from `completed`
-    struct list completed;              // oldest first
+    struct map unreachable_at;          // pid, else "hostname:port" -> struct unreachable_agent
+    struct map newcomers;     // "hostname:port" of new agents, while there are recovered ones
+    struct map gone;          // id -> int64_t *: since when, wall clock
+    struct map marking_gone;  // ids of agents that are being marked gone
+    struct map deactivations; // agent id -> struct deactivation
+    struct map frameworks;    // id -> struct framework
+    struct map completed_ids; // id -> struct framework
+    struct map removed_ids;   // of frameworks dropped from `completed`
+    struct list completed;    // oldest first
     size_t completed_count;
     struct list clearing;       // removed frameworks that still have tasks
     struct timer clearing_turn; // removes the next of those tasks

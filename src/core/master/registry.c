@@ -90,7 +90,7 @@ static int load_unreachable(struct master *m, const char *id, ProtobufCMessage *
                             struct error *err)
 {
     (void)err;
-    master_unreachable_add(m, id, ((Mesos__V1__TimeInfo *)message)->nanoseconds);
+    master_unreachable_add(m, id, (const Meseta__Registry__Unreachable *)message);
     return 0;
 }
 
@@ -154,7 +154,7 @@ static const struct {
 } kinds[] = {
     {capability_prefix, &meseta__registry__minimum_capability__descriptor, NULL},
     {"agents/", &mesos__v1__agent_info__descriptor, load_agent},
-    {"unreachable/", &mesos__v1__time_info__descriptor, load_unreachable},
+    {"unreachable/", &meseta__registry__unreachable__descriptor, load_unreachable},
     {"gone/", &mesos__v1__time_info__descriptor, load_gone},
     {"drains/", &meseta__registry__deactivation__descriptor, load_deactivation},
     {"maintenance/schedule", &mesos__v1__maintenance__schedule__descriptor, load_schedule},

@@ -272,6 +272,58 @@ static void test_a_teardown_on_a_silent_link(void **state)
     send_receipt(c);
 }
 
+// ---- agents that will not return ----
+
+static void set_up_anew(struct scene *c)
+{
+    c->e = (struct end){0};
+    end_register(&c->w, &c->e, "host", "cpus:4;mem:1024");
+}
+
+static void take_down(struct scene *c)
+{
+    static const char json[] = "{\"windows\":[{\"machine_ids\":[{\"hostname\":\"host\"}],"
+                               "\"unavailability\":{\"start\":{\"nanoseconds\":1}}}]}";
+    ProtobufCMessage *message;
+    assert_int_equal(wire_json_decode(&mesos__v1__maintenance__schedule__descriptor, c->w.arena,
+                                      json, strlen(json), &message, NULL),
+                     0);
+    const Mesos__V1__Maintenance__Schedule *schedule = (Mesos__V1__Maintenance__Schedule *)message;
+    assert_int_equal(master_update_schedule(c->w.master, schedule, &c->w, c->w.now, NULL), 0);
+    assert_int_equal(master_start_maintenance(c->w.master, schedule->windows[0]->machine_ids, 1,
+                                              &c->w, c->w.now, NULL),
+                     0);
+    world_settle(&c->w);
+}
+
+static void test_an_unreachable_agent_is_given_up(void **state)
+{
+    (void)state;
+    enum { SAME_MASTER, MARKED_BEFORE_FAILOVER, RECOVERED, MARKED_AFTER_FAILOVER, CASES };
+    for (int i = 0; i < 2 * CASES; i++) {
+        int when = i / 2;
+        void *made;
+        set_up(&made);
+        struct scene *c = made;
+        end_break(&c->w, &c->e);
+        assert_int_equal(stream_call(&c->w, &c->s, KILL("")), 202);
+        world_pass(&c->w, when <= MARKED_BEFORE_FAILOVER ? 200 : 0);
+        if (when != SAME_MASTER)
+            fail_over(c);
+        world_pass(&c->w, when == MARKED_AFTER_FAILOVER ? 700 : 0);
+        c->s.seen = c->s.count;
+        (i % 2 == 0 ? set_up_anew : take_down)(c);
+        if (when == SAME_MASTER)
+            expect_update(&c->s, "t", "TASK_LOST", "REASON_AGENT_REMOVED", NULL);
+        assert_int_equal(c->w.master->recovered.count, when == RECOVERED);
+        world_pass(&c->w, when == RECOVERED ? 700 : 0);
+        assert_int_equal(c->w.master->unreachable.count, 0);
+        assert_false(map_has(&c->w.kept, "unreachable/M-S0"));
+        assert_false(map_has(&c->w.kept, "agents/M-S0"));
+        tear_down(&made);
+    }
+}
+
 // ---- calls that wait ----
 
 static const char *reserve(struct scene *c)
@@ -350,6 +402,7 @@ int main(void)
         TEST(test_shutdowns),
         TEST(test_a_teardown_outlives_masters),
         TEST(test_a_teardown_on_a_silent_link),
+        cmocka_unit_test(test_an_unreachable_agent_is_given_up),
         TEST(test_an_operator_hears_what_the_agent_did),
         TEST(test_a_master_that_ends_answers_who_waits),
     };
