@@ -11,7 +11,7 @@ import pods
 import zookeeper
 from harness import make_task, scalar, wait_for
 from proxy import Proxy
-from test_operations import RESOURCES, reserved
+from test_operations import FRAMEWORK, RESOURCES, create, reserve, reserved, task_on, volume
 
 DEAF = "trap '' TERM; echo $$ > pid.new; mv pid.new pid; while :; do sleep 0.1; done"
 HOUR = {"grace_period": {"nanoseconds": int(3600e9)}}
@@ -102,3 +102,33 @@ def test_a_call_is_answered_when_zookeeper_does_not_store_it(cluster):
     finally:
         between.close()
         ensemble.close()
+
+
+def test_a_drain_limits_the_grace_period_of_a_pod_that_is_being_killed(cluster, master, agent):
+    scheduler = cluster.scheduler(master, capabilities=[{"type": "TASK_KILLING_STATE"}])
+    task = make_task(DEAF, kill_policy=HOUR)
+    executor = pods.launch(scheduler, [task])
+    scheduler.wait_update(pods.id_of(task), "TASK_RUNNING")
+    wait_for(lambda: os.path.exists(os.path.join(pods.sandbox(agent, executor), "tasks", pods.id_of(task), "pid")))
+    scheduler.kill(pods.id_of(task))
+    scheduler.wait_update(pods.id_of(task), "TASK_KILLING")
+    assert master.post("/api/v1", {"type": "DRAIN_AGENT", "drain_agent": {
+        "agent_id": task["agent_id"], "max_grace_period": {"nanos": 1000}}}).status == 200
+    assert scheduler.wait_end(pods.id_of(task), 5)["state"] == "TASK_KILLED"
+
+
+@pytest.mark.parametrize("path", ["data", "other"])
+def test_two_tasks_of_a_pod_use_one_shared_volume(cluster, master, path):
+    cluster.start_agent(master, resources=RESOURCES)
+    scheduler = cluster.scheduler(master, **FRAMEWORK)
+    offer = scheduler.wait_offer()
+    data, least = volume("v", 10, shared=True), [scalar("cpus", 0.1), scalar("mem", 32)]
+    tasks = [task_on(offer, "touch data/first", *least, data),
+             task_on(offer, "until [ -e %s/first ]; do sleep 0.05; done; sleep 0.3; touch %s/second" % (path, path), *least,
+                     volume("v", 10, path, shared=True))]
+    scheduler.accept([offer], [reserve(reserved(scalar("disk", 10))), create(data), {"type": "LAUNCH_GROUP", "launch_group": {
+        "executor": pods.make_executor(scheduler), "task_group": {"tasks": tasks}}}], refuse_seconds=0)
+    for task in tasks:
+        status = scheduler.wait_end(pods.id_of(task))
+        assert status["state"] == "TASK_FINISHED", status
+    wait_for(lambda: master.state()["slaves"][0]["used_resources"]["disk"] == 0, what="both copies to be given back")

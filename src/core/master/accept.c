@@ -133,9 +133,7 @@ Mesos__V1__Task *master_make_task(struct arena *arena, struct framework *f,
     return task;
 }
 
-// Subtracts from the remaining resources. Any number of tasks may use a shared volume. Each holds
-// its own copy, so more copies are allocated than were offered if necessary.
-static void take_consumed(struct accepting *c, const struct resources *consumed)
+void master_take_consumed(struct accepting *c, const struct resources *consumed)
 {
     struct framework *f = c->framework;
     if (resources_is_empty(c->shared)) {
@@ -185,10 +183,10 @@ static void launch_task(struct accepting *c, Mesos__V1__TaskInfo *info, struct r
     }
     uint64_t instance = executor != NULL ? master_make_instance(m) : 0;
     if (executor != NULL) {
-        take_consumed(c, executor);
+        master_take_consumed(c, executor);
         master_executor_add(a, f, info->executor, instance, executor);
     }
-    take_consumed(c, wanted);
+    master_take_consumed(c, wanted);
     Mesos__V1__Task *task = master_make_task(m->scratch, f, info);
     struct task *t =
         master_task_add(a, f, task, task_details_take(task, m->scratch), TAKE_PTR(wanted));
@@ -306,7 +304,7 @@ static void run_operation(struct accepting *c, Mesos__V1__Offer__Operation *oper
                               : "The `id` field cannot be set on LAUNCH operations");
         return;
     }
-    master_launch_group(f, c->agent, operation->launch_group, c->role, c->remaining);
+    master_launch_group(c, operation->launch_group);
 }
 
 // Returns the unused resources. The filter applies to those that were offered, not to those that

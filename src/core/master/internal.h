@@ -472,6 +472,9 @@ struct accepting {
     bool has_converted;        // an operation has changed resources
     struct resources *shared;  // shared volumes; any number of tasks may use them
 };
+// Subtracts from the remaining resources. Any number of tasks may use a shared volume. Each holds
+// its own copy, so more copies are allocated than were offered if necessary.
+void master_take_consumed(struct accepting *c, const struct resources *consumed);
 // Reports and counts the end of a task that was never launched.
 void master_refuse_task(struct framework *f, const Mesos__V1__TaskInfo *task,
                         Mesos__V1__TaskState state, int reason, const char *text);
@@ -480,10 +483,8 @@ Mesos__V1__Task *master_make_task(struct arena *arena, struct framework *f,
                                   const Mesos__V1__TaskInfo *info);
 
 // ---- launch_group.c ----
-// Launches all tasks of the group or none, and subtracts their resources from `remaining`.
-void master_launch_group(struct framework *f, struct agent *a,
-                         Mesos__V1__Offer__Operation__LaunchGroup *operation, const char *role,
-                         struct resources *remaining);
+// Launches all tasks of the group or none, and subtracts their resources from `c->remaining`.
+void master_launch_group(struct accepting *c, Mesos__V1__Offer__Operation__LaunchGroup *operation);
 
 // ---- operate.c ----
 bool master_agent_can(const struct agent *a, Mesos__V1__AgentInfo__Capability__Type type);

@@ -49,10 +49,10 @@ static void complete_group(struct framework *f, Mesos__V1__TaskGroupInfo *group,
     }
 }
 
-void master_launch_group(struct framework *f, struct agent *a,
-                         Mesos__V1__Offer__Operation__LaunchGroup *operation, const char *role,
-                         struct resources *remaining)
+void master_launch_group(struct accepting *c, Mesos__V1__Offer__Operation__LaunchGroup *operation)
 {
+    struct framework *f = c->framework;
+    struct agent *a = c->agent;
     struct master *m = f->master;
     Mesos__V1__TaskGroupInfo *group = operation->task_group;
     Mesos__V1__ExecutorInfo *executor = operation->executor;
@@ -60,7 +60,9 @@ void master_launch_group(struct framework *f, struct agent *a,
         log_warning("Ignoring a task group without tasks of framework %s", f->id);
         return;
     }
-    complete_group(f, group, executor, role);
+    complete_group(f, group, executor, c->role);
+    AUTO_RESOURCES struct resources *available = resources_non_shared(c->remaining);
+    resources_add(available, c->shared);
     struct resources **amounts, *own;
     const char *why = NULL;
     for (size_t i = 0; why == NULL && i < group->n_tasks; i++)
@@ -70,19 +72,19 @@ void master_launch_group(struct framework *f, struct agent *a,
         return;
     }
     if (check_copies(m, group->n_tasks, executor, &why) < 0 ||
-        master_validate_group(f, a, group, executor, remaining, &amounts, &own, &why) < 0) {
+        master_validate_group(f, a, group, executor, available, &amounts, &own, &why) < 0) {
         refuse_group(f, group, REASON(TASK_GROUP_INVALID), why);
         return;
     }
     f->operation_counts[OPERATION(LAUNCH_GROUP)]++;
     uint64_t instance = own != NULL ? master_make_instance(m) : 0;
     if (own != NULL) {
-        resources_subtract(remaining, own);
+        master_take_consumed(c, own);
         master_executor_add(a, f, executor, instance, own);
     }
     for (size_t i = 0; i < group->n_tasks; i++) {
         Mesos__V1__TaskInfo *info = group->tasks[i];
-        resources_subtract(remaining, amounts[i]);
+        master_take_consumed(c, amounts[i]);
         info->n_resources =
             resources_to_proto(amounts[i], m->scratch, RESOURCES_NEW_FORM, true, &info->resources);
         Mesos__V1__Task *task = master_make_task(m->scratch, f, info);

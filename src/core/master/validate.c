@@ -261,7 +261,7 @@ static int check_available(const struct resources *available, struct resources *
         resources_add(total, amounts[i]);
     if (executor != NULL)
         resources_add(total, executor);
-    if (resources_contains(available, total))
+    if (resources_covers(available, total))
         return 0;
     *ret_text = arena_printf(arena,
                              "Total resources %s required by task group and its executor are more "

@@ -41,6 +41,7 @@ struct pod_task {
     bool is_launched;     // the agent has started its container
     const char *launch_error;
     bool is_killing;
+    int64_t kill_start;  // monotonic, with `is_killing`
     bool is_out_of_time; // by max_completion_time
     struct agent_call *launch, *wait, *kill;
     struct task_checks *checks; // NULL: it has none
@@ -117,7 +118,8 @@ void pod_judge(const struct pod_end *end, struct buf *text, struct pod_report *r
 void pod_wait(struct pod_task *task);
 
 // ---- pod_kill.c ----
-// Once the task has ended, the rest of its group is killed too.
+// Once the task has ended, the rest of its group is killed too. A second kill can only shorten the
+// grace period.
 void pod_kill(struct pod_task *task, int64_t grace_ns);
 void pod_kill_group(struct pod_group *group);
 void pod_kill_again(struct pod_task *task); // repeats a SIGTERM that came before the launch

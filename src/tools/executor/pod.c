@@ -134,7 +134,11 @@ static void shut_down(struct pod *pod)
         grace_ns > 2 * FORCED_KILL_RESERVE_NS ? grace_ns - FORCED_KILL_RESERVE_NS : grace_ns / 2;
     MAP_FOREACH (&pod->tasks, entry) {
         struct pod_task *task = CHECK_CAST(pod_task, POD_TASK_MAGIC, entry->value);
-        pod_kill(task, grace_ns < POD_KILL_GRACE_NS ? grace_ns : POD_KILL_GRACE_NS);
+        // A task that is being killed keeps its grace period, as far as the executor's lasts.
+        if (task->is_killing)
+            pod_kill(task, time_add(env_now(pod->env).mono - task->kill_start, grace_ns));
+        else
+            pod_kill(task, grace_ns < POD_KILL_GRACE_NS ? grace_ns : POD_KILL_GRACE_NS);
     }
 }
 
@@ -167,9 +171,8 @@ static void on_kill(struct pod *pod, const Mesos__V1__Executor__Event__Kill *kil
     const char *id = kill->task_id->value;
     struct pod_task *task = map_get(&pod->tasks, id);
     log_info("Received kill for task '%s'", id);
-    if (task == NULL || task->is_killing || pod->is_shutting_down) {
-        log_warning("Ignoring kill for task '%s': it %s", id,
-                    task == NULL ? "is no longer active" : "is being killed");
+    if (task == NULL) {
+        log_warning("Ignoring kill for task '%s': it is no longer active", id);
         return;
     }
     pod_kill(task, pod_grace_of(task, kill->kill_policy));

@@ -54,12 +54,29 @@ static void run_kill(struct timer *timer, struct instant now)
     send_kill(task, SIGKILL);
 }
 
+static void shorten_kill(struct pod_task *task, int64_t grace_ns)
+{
+    struct env *env = task->pod->env;
+    int64_t deadline = time_add(task->kill_start, grace_ns), now = env_now(env).mono;
+    if (task->kill_signal == SIGKILL || deadline >= task->kill_timer.deadline)
+        return;
+    int64_t remaining = deadline > now ? deadline - now : 0;
+    AUTO_BUF struct buf text = BUF_INIT;
+    text_put_duration(&text, remaining);
+    log_info("Rescheduling escalation to SIGKILL for task '%s' in %s from now", task->id,
+             text.data);
+    env_timer_set(env, &task->kill_timer, remaining);
+}
+
 void pod_kill(struct pod_task *task, int64_t grace_ns)
 {
     struct pod *pod = task->pod;
-    if (task->is_killing)
+    if (task->is_killing) {
+        shorten_kill(task, grace_ns);
         return;
+    }
     task->is_killing = true;
+    task->kill_start = env_now(pod->env).mono;
     task->kill_timer.run = run_kill;
     env_timer_cancel(pod->env, &task->completion_timer);
     task_checks_stop(task->checks);
@@ -89,7 +106,8 @@ void pod_kill_group(struct pod_group *group)
     if (!list_is_empty(&group->tasks))
         log_info("Killing the rest of the task group");
     LIST_FOREACH (&group->tasks, struct pod_task, member, task) {
-        pod_kill(task, POD_KILL_GRACE_NS);
+        if (!task->is_killing) // else it keeps the grace period that it was given
+            pod_kill(task, POD_KILL_GRACE_NS);
     }
 }
 

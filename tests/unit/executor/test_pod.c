@@ -301,6 +301,36 @@ static void test_kill(void **state)
 }
 
 // The agent may get the signal before the container is there; it is sent again then.
+#define GRACE(seconds) ",\"kill_policy\":{\"grace_period\":{\"nanoseconds\":" seconds "000000000}}"
+
+static void test_a_second_kill_only_shortens_the_grace_period(void **state)
+{
+    struct world *w = start(state, "");
+    send_group(w, TASK("a", "") "," TASK("b", ""));
+    expect(w, "a", STATE(STARTING), NULL);
+    expect(w, "b", STATE(STARTING), NULL);
+    answer(w, LAUNCH, "a", NULL);
+    answer(w, LAUNCH, "b", NULL);
+    expect(w, "a", STATE(RUNNING), NULL);
+    expect(w, "b", STATE(RUNNING), NULL);
+    send_kill(w, "a", GRACE("3600"));
+    assert_int_equal(take_signal(w, "a"), SIGTERM);
+    send_kill(w, "b", GRACE("3600"));
+    assert_int_equal(take_signal(w, "b"), SIGTERM);
+    const struct pod_task *b = map_get(&w->pod->tasks, "b");
+    int64_t deadline = b->kill_timer.deadline;
+    send_kill(w, "b", GRACE("7200"));
+    send_kill(w, "a", KILL_AT_ONCE);
+    assert_int_equal(take_signal(w, "a"), SIGKILL);
+    answer(w, WAIT, "a", ENDED("\"exit_status\":9"));
+    expect(w, "a", STATE(KILLED), "Command terminated with signal Killed");
+    assert_int_equal(b->kill_timer.deadline, deadline);
+    send_kill(w, "b", KILL_AT_ONCE);
+    assert_int_equal(take_signal(w, "b"), SIGKILL);
+    answer(w, WAIT, "b", ENDED("\"exit_status\":9"));
+    expect(w, "b", STATE(KILLED), "Command terminated with signal Killed");
+}
+
 static void test_kill_while_launching(void **state)
 {
     struct world *w = start(state, "");
@@ -524,6 +554,7 @@ int main(void)
         TEST(test_what_is_launched),
         TEST(test_sandbox_is_found_by_task),
         TEST(test_kill),
+        TEST(test_a_second_kill_only_shortens_the_grace_period),
         TEST(test_kill_while_launching),
         TEST(test_shutdown_ends_all),
         TEST(test_completion_time),
