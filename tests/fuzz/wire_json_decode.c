@@ -12,6 +12,7 @@
 #include "proto/executor.pb-c.h"
 #include "proto/master.pb-c.h"
 #include "proto/scheduler.pb-c.h"
+#include "wire/members.h"
 #include "wire/wire.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -64,6 +65,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
             check_round_trip(kinds[i], arena, m);
         else
             CHECK(err.code < 0 && err.text[0] != '\0');
+        const char *ignored = NULL;
+        if (members_check(kinds[i], (const char *[]){kinds[i]->name, NULL}, arena,
+                          (const char *)data, size, &ignored, &err) == 0)
+            CHECK(ignored == NULL || strpbrk(ignored, "\r\n\"") == NULL); // it goes into a header
     }
     ProtobufCMessage **messages;
     size_t count;

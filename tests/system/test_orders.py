@@ -2,7 +2,9 @@
 """An order that was accepted is carried out, whoever was away or restarted when it was given."""
 
 import concurrent.futures
+import json
 import os
+import urllib.parse
 
 import pytest
 
@@ -132,3 +134,31 @@ def test_two_tasks_of_a_pod_use_one_shared_volume(cluster, master, path):
         status = scheduler.wait_end(pods.id_of(task))
         assert status["state"] == "TASK_FINISHED", status
     wait_for(lambda: master.state()["slaves"][0]["used_resources"]["disk"] == 0, what="both copies to be given back")
+
+
+def test_a_member_with_a_wrong_name_changes_nothing(cluster, master, agent):
+    def call(kind, **content):
+        return master.post("/api/v1", {"type": kind, kind.lower(): content})
+
+    def settings():
+        return [master.get(path).json() for path in ("/quota", "/maintenance/schedule", "/weights")]
+
+    limits = {"cpus": {"value": 1}}
+    schedule = {"windows": [{"machine_ids": [{"hostname": "far"}], "unavailability": {"start": {"nanoseconds": 1}}}]}
+    harmless = call("UPDATE_QUOTA", quota_configs=[{"role": "ads", "limits": limits, "comment": "for now"}])
+    assert harmless.status == 200 and "'update_quota.quota_configs.comment' was ignored" in harmless.headers["Warning"]
+    assert master.post("/maintenance/schedule", schedule).status == 200
+    before, agent_id = settings(), agent.state()["id"]
+    misspelt = {**scalar("cpus", 1), "role": "ads", "reservation": {"principl": "p"}}
+    for answer, name in (
+            (call("UPDATE_QUOTA", quota_configs=[{"role": "ads", "limit": limits}]), "limit"),
+            (master.post("/maintenance/schedule", {"schedule": schedule}), "schedule"),
+            (call("DRAIN_AGENT", agent_id={"value": agent_id}, max_grace_period={"nanoseconds": 10**12}), "nanoseconds"),
+            (master.post("/quota", {"role": "new", "guarantees": [scalar("cpus", 1)]}), "guarantees"),
+            (master.request("PUT", "/weights", [{"roles": "ads", "weight": 2}]), "roles"),
+            (master.post("/machine/down", [{"hostname": "far", "IP": "10.0.0.1"}]), "IP"),
+            (master.post("/reserve", urllib.parse.urlencode({"slaveId": agent_id, "resources": json.dumps([misspelt])})),
+             "principl"),
+            (pods.call(agent, "KILL_CONTAINER", container_id={"value": "c"}, sginal=15), "sginal")):
+        assert answer.status == 400 and answer.text.startswith("Unknown member") and name + "':" in answer.text, answer.text
+    assert settings() == before and "drain_info" not in master.state()["slaves"][0]

@@ -9,6 +9,8 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/text.h"
+#include "wire/members.h"
 #include "wire/wire.h"
 
 // ---- members by name ----
@@ -78,6 +80,38 @@ static const ProtobufCEnumDescriptor *type_enum(const ProtobufCMessageDescriptor
     const ProtobufCFieldDescriptor *field = find_field(descriptor, "type");
     CHECK(field != NULL && field->type == PROTOBUF_C_TYPE_ENUM);
     return field->descriptor;
+}
+
+// ---- unknown members ----
+
+bool api_check_members(struct http_request *r, const ProtobufCMessageDescriptor *descriptor,
+                       const char *json, size_t size)
+{
+    // A missing field of these means "at once" or "no quota".
+    static const char *const strict[] = {"google.protobuf.Duration", "mesos.v1.quota.QuotaConfig",
+                                         NULL};
+    const char *ignored;
+    struct error err;
+    if (members_check(descriptor, strict, http_arena(r), json, size, &ignored, &err) < 0) {
+        http_respond_text(r, 400, "%s", err.text);
+        return false;
+    }
+    if (ignored != NULL) {
+        const char *text = arena_printf(http_arena(r), "Unknown member '%s' was ignored", ignored);
+        log_info("%s in a request for %s", text, http_path(r));
+        http_add_answer_header(r, "Warning", arena_printf(http_arena(r), "299 - \"%s\"", text));
+    }
+    return true;
+}
+
+static bool changes_something(const char *call_name)
+{
+    static const char *const readers[] = {"GET_",  "LIST_",   "READ_",
+                                          "WAIT_", "ATTACH_", "SUBSCRIBE"};
+    for (size_t i = 0; i < ARRAY_COUNT(readers); i++)
+        if (text_starts_with(call_name, readers[i]))
+            return false;
+    return true;
 }
 
 // ---- dispatch ----
@@ -155,7 +189,12 @@ void api_v1_handle(const struct api_v1 *api, struct http_request *r)
                            &q->recordio))
         return;
     log_debug("Processing call %s", q->name);
-    if (api_pass(r, row->action))
+    if (!api_pass(r, row->action))
+        return;
+    size_t size;
+    const char *body = http_body(r, &size);
+    if (request_type != CONTENT_JSON || !changes_something(q->name) ||
+        api_check_members(r, api->call, body, size))
         row->handle(q);
 }
 

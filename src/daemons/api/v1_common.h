@@ -57,6 +57,11 @@ bool api_v1_list(const void *api, size_t i, struct api_call *ret_call);
 // Handles a request to /api/v1.
 void api_v1_handle(const struct api_v1 *api, struct http_request *r);
 
+// For a request that changes something, after its JSON was decoded. Responds with 400 and returns
+// false if an unknown member would change its meaning. A harmless one is named in a Warning header.
+bool api_check_members(struct http_request *r, const ProtobufCMessageDescriptor *descriptor,
+                       const char *json, size_t size);
+
 // The member of the Response that belongs to the call, initialised, in the request's arena.
 ProtobufCMessage *api_v1_make_body(struct api_v1_request *q);
 // 200 with a Response of the call's type and that member.

@@ -65,7 +65,8 @@ static void schedule_endpoint(void *ctx, struct http_request *r)
         http_respond_text(r, 400, "%s", err.text);
         return;
     }
-    update_schedule(server, r, (const Mesos__V1__Maintenance__Schedule *)message);
+    if (api_check_members(r, message->descriptor, body, size))
+        update_schedule(server, r, (const Mesos__V1__Maintenance__Schedule *)message);
 }
 
 // ---- status ----
@@ -196,7 +197,8 @@ static void machine_endpoint(struct master_server *server, struct http_request *
         http_respond_text(r, 400, "%s", err.text);
         return;
     }
-    change_machines(server, r, (Mesos__V1__MachineID *const *)messages, count, change);
+    if (api_check_members(r, &mesos__v1__machine_id__descriptor, body, size))
+        change_machines(server, r, (Mesos__V1__MachineID *const *)messages, count, change);
 }
 
 static void down_endpoint(void *ctx, struct http_request *r)

@@ -119,7 +119,7 @@ static bool read_list(struct http_request *r, const char *field, const char *tex
         return false;
     }
     *ret_list = (Mesos__V1__Resource **)messages;
-    return true;
+    return api_check_members(r, &mesos__v1__resource__descriptor, value, strlen(value));
 }
 
 // The fields of the form are the lists of the operation's body; only `source` may be left out.

@@ -105,7 +105,8 @@ static void weights_endpoint(void *ctx, struct http_request *r)
                           body_text(r), err.text);
         return;
     }
-    update_weights(server, r, (Mesos__V1__WeightInfo *const *)messages, count);
+    if (api_check_members(r, &mesos__v1__weight_info__descriptor, body, size))
+        update_weights(server, r, (Mesos__V1__WeightInfo *const *)messages, count);
 }
 
 // ---- quotas ----
@@ -215,7 +216,8 @@ static void post_quota(struct master_server *server, struct http_request *r)
                           result == -EINVAL ? "validate" : "parse", body_text(r), err.text);
         return;
     }
-    set_quota(server, r, (const Mesos__V1__Quota__QuotaRequest *)message);
+    if (api_check_members(r, message->descriptor, body, size))
+        set_quota(server, r, (const Mesos__V1__Quota__QuotaRequest *)message);
 }
 
 // The role is what follows /quota/ (or /master/quota/); it may have slashes.
