@@ -45,6 +45,7 @@ static void check(struct master_host *host)
 {
     struct sim *sim = host->sim;
     books_check_offers(host->books);
+    promises_check(host);
     // Walking all the books after each event would be most of the work.
     if (++sim->check_count % (sim->config.is_large ? 4096 : 16) == 0)
         master_check(host->core);
@@ -177,6 +178,7 @@ static void send_event(void *ctx, struct master_subscriber *subscriber,
         snprintf(door->framework_id, sizeof(door->framework_id), "%s",
                  event->subscribed->framework_id->value);
         books_offers_end(door->host->books, door->framework_id);
+        promises_framework_subscribed(host, door->framework_id);
     }
     check_reader(door, event);
     books_event(host->books, door->framework_id, event);
@@ -211,6 +213,8 @@ static void note_to_agent(struct sim *sim, struct door *door, const Meseta__Link
                 door->agent_id);
         if (!door->is_admitted)
             books_agent_admitted(door->host->books, door->agent_id, door->registration);
+        if (!door->is_admitted && door->registration->reregister != NULL)
+            promises_agent_admitted(door->host, door->registration->reregister);
         door->is_admitted = true;
         if (message->type == MESETA__LINK__TO_AGENT__TYPE__REREGISTERED)
             mark(sim, MARK_AGENT_REREGISTERED);
@@ -256,6 +260,7 @@ static void send_agent(void *ctx, struct master_channel *channel,
     struct sim *sim = host->sim;
     struct door *door = CONTAINER_OF(channel, struct door, channel);
     note_to_agent(sim, door, message);
+    promises_to_agent(host, message);
     if (message->run_task_group != NULL)
         check_growth(host, message);
     if (sim->trace && message->type != MESETA__LINK__TO_AGENT__TYPE__PING)
@@ -306,6 +311,8 @@ static void take_agent_message(struct door *door, const void *data, size_t size)
         door->registration = WIRE_COPY(door->arena, Meseta__Link__ToMaster, message);
         arena_free(old);
     }
+    if (message->reregister != NULL)
+        promises_agent_reports(door->host, message->reregister);
     if (door->channel.agent != NULL)
         books_from_agent(door->host->books, door->agent_id, message);
     struct master_host *host = door->host;
@@ -346,12 +353,15 @@ static void take_call(struct door *door, const char *data, size_t size)
         wire_enum_name(&mesos__v1__scheduler__call__type__descriptor, (int)call->type);
     TRACE(sim, "framework %s -> master: %s", framework_id, type);
     books_call_begins(door->host->books, id, call);
+    const char *promise = promises_of_call(door->host, call);
     door->host->call_size = size;
     begin_call(door->host);
     int status = master_call(door->host->core, call, data, NULL, sim->now, &err);
     end_call(door->host, size, type);
     door->host->call_size = 0;
     books_call_ends(door->host->books, id, call, status);
+    if (promise != NULL && status == 202)
+        promises_give(door->host, promise);
     if (status >= 400) {
         TRACE(sim, "call of framework %s: %d %s", id, status, err.text);
         if (strstr(err.text, "stream ID") != NULL)
@@ -638,6 +648,7 @@ static void forget(struct master_host *host)
     host->env = process_free(host->env);
     host->books = books_free(host->books);
     map_free(&host->removed);
+    promises_forget_master(host);
     LIST_FOREACH (&host->doors, struct door, link, door)
         free_door(door);
     master_host_forget_writes(host);

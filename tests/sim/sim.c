@@ -268,6 +268,7 @@ static void end(struct sim *sim)
     net_free(sim);
     ledger_free(sim->ledger);
     registry_free(sim);
+    promises_free(sim);
     map_free(&sim->gone);
     // Removals of sandboxes may be under way: they free themselves.
     sim_run_until(sim, sim->now.mono + NS_PER_MIN);

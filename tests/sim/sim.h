@@ -28,6 +28,7 @@
 #include "model/resources.h"
 #include "sim/marks.h"
 #include "sim/net.h"
+#include "sim/promises.h"
 #include "sim/registry.h"
 #include "sim/zoo.h"
 #include "wire/wire.h"
@@ -104,6 +105,8 @@ struct master_host {
     struct timer start;  // of the process, or its end
     struct list doors;   // its ends of connections
     struct map removed;  // ids of frameworks that its core has removed
+    struct map promised; // kills and teardowns that may not be durable yet; see promises.h
+    struct map owed;     // those that the agent which is being admitted has yet to get
     struct list writes;  // that its store was asked for
     struct list waiters; // calls of operators
 };
@@ -210,6 +213,7 @@ struct sim {
     struct disk disk;
     struct zoo zoo;
     struct registry registry;
+    struct promises promises;
     struct master_host masters[MASTERS_MAX];
     unsigned generation; // of masters: counts their starts
     struct agent_host agents[AGENTS_MAX];

@@ -695,6 +695,7 @@ void zoo_forget(struct sim *sim)
     zoo_tree_free(&zoo->tree);
     zoo->tree = (struct zoo_tree){.zxid = 1};
     registry_forget(sim);
+    promises_free(sim);
     operator_forget_answers(sim);
     services_forget(sim);
 }
