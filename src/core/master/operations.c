@@ -235,7 +235,7 @@ void master_operation_begin(struct agent *a, struct framework *f, Mesos__V1__Off
     o->waiter = waiter;
     o->patience.run = on_patience_over;
     if (waiter != NULL)
-        timer_set(&m->timers, &o->patience, time_add(m->now.mono, OPERATOR_PATIENCE_NS));
+        timer_set_timeout(&m->timers, &o->patience, m->now, OPERATOR_PATIENCE_NS);
     log_info("Sending operation '%s' (uuid %s, %s) of %s to agent %s", o->id != NULL ? o->id : "",
              o->uuid_text, operation_type_name(o->type), f != NULL ? f->id : "an operator", a->id);
     Meseta__Link__ToAgent *message = master_make_to_agent(m->scratch, TO_AGENT(APPLY_OPERATION));
