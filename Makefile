@@ -97,8 +97,9 @@ compatibility: all
 sim:
 	grep -qs steps.h build-sim/build.ninja || { rm -rf build-sim; \
 	  meson setup build-sim --buildtype=release -Db_lto=true -Dsteps=true; }
-	ninja -C build-sim bin/mesos-sim
+	ninja -C build-sim bin/mesos-sim tests/unit/marathon/test_marathon_users
 	build-sim/bin/mesos-sim --first=$(FIRST) --seeds=$(SEEDS) --jobs=$(shell nproc) $(ARGS)
+	MARATHON_SEED=$(FIRST) MARATHON_SEEDS=$(SEEDS) build-sim/tests/unit/marathon/test_marathon_users
 
 clean:
 	rm -rf $(BUILD) build-asan build-gcc build-fuzz build-release build-sim build-deb build-released

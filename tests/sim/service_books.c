@@ -141,7 +141,7 @@ void service_books_change(struct service_host *host, const struct wishes *before
         bounds->ceiling = larger(bounds->ceiling, most_of(new));
         bool is_same =
             old->command == new->command && old->least == new->least && old->over == new->over;
-        bounds->is_scaled = bounds->is_scaled || old->is_there != new->is_there || new->is_torn ||
+        bounds->is_scaled = bounds->is_scaled || old->is_there != new->is_there ||
                             (is_same && old->instances != new->instances);
     }
 }
@@ -154,8 +154,7 @@ static void settle(struct service_host *host)
     for (size_t app = 0; app < SERVICE_APPS; app++) {
         const struct app_wish *wish = &host->wishes.of[app];
         size_t wanted = wish->is_there ? wish->instances : 0;
-        if (!wish->is_torn && count(host, app, false, true) == wanted &&
-            count(host, app, true, false) == wanted) {
+        if (count(host, app, false, true) == wanted && count(host, app, true, false) == wanted) {
             host->bounds[app] = (struct app_bounds){.ceiling = most_of(wish)};
             MAP_FOREACH (&host->beliefs, entry) {
                 struct belief *belief = entry->value;
@@ -197,7 +196,7 @@ static void note_kill(struct service_host *host, const char *task_id)
         return;
     belief->is_killed = true;
     const struct app_wish *wish = &host->wishes.of[belief->app];
-    if (!belief->is_ready || belief->was_away || !wish->is_there || wish->is_torn ||
+    if (!belief->is_ready || belief->was_away || !wish->is_there ||
         host->bounds[belief->app].is_scaled)
         return;
     size_t left = count(host, belief->app, true, false);

@@ -38,7 +38,7 @@ enum { INSTANCES_MAX = 4 };
 // A deployment that was asked for, to know what taking it back comes to.
 struct course {
     struct wishes before;
-    bool changes[SERVICE_APPS];
+    bool defines[SERVICE_APPS]; // more than the number
 };
 
 const char *service_app_id(size_t app)
@@ -138,16 +138,21 @@ static unsigned fraction_of(const struct json_tree *strategy, const char *key)
     return index;
 }
 
+static size_t find_app(struct sim *sim, const char *id)
+{
+    size_t app = 0;
+    while (app < SERVICE_APPS && strcmp(apps[app].id, id) != 0)
+        app++;
+    REQUIRE(sim, app < SERVICE_APPS, "a service has app %s, which nobody made", id);
+    return app;
+}
+
 static struct wishes look(struct service_host *host)
 {
     struct sim *sim = host->all->sim;
     struct wishes seen = {0};
     JSON_TREE_FOREACH (json_tree_get(service_get(host, "/v2/apps", NULL), "apps"), one) {
-        size_t app = 0;
-        while (app < SERVICE_APPS && strcmp(apps[app].id, json_tree_text(one, "id")) != 0)
-            app++;
-        REQUIRE(sim, app < SERVICE_APPS, "a service has app %s, which nobody made",
-                json_tree_text(one, "id"));
+        size_t app = find_app(sim, json_tree_text(one, "id"));
         const struct json_tree *strategy = json_tree_get(one, "upgradeStrategy");
         struct app_wish *wish = &seen.of[app];
         wish->is_there = true;
@@ -212,7 +217,10 @@ struct order {
     const char *method, *path, *query;
     struct buf body;
     struct wishes after;
-    bool changes[SERVICE_APPS];
+    bool defines[SERVICE_APPS];
+    // A rollback leaves the number to a later change. Which those are is not known after a
+    // failover.
+    bool may_keep_number[SERVICE_APPS];
     size_t versioned; // app whose definition the answer's version stands for; SERVICE_APPS: none
     bool may_conflict;
 };
@@ -247,10 +255,9 @@ static void set_wish(struct order *o, size_t app, struct app_wish wish)
     struct app_wish *old = &o->after.of[app];
     struct app_wish same = wish;
     same.instances = old->instances;
-    if (old->is_there && wish.is_there && is_shown_so(old, &same))
+    o->defines[app] = !is_shown_so(old, &same);
+    if (!o->defines[app])
         wish.changed_at = old->changed_at;
-    wish.is_torn = false;
-    o->changes[app] = old->is_there || wish.is_there;
     *old = wish;
 }
 
@@ -284,9 +291,8 @@ static void restart(struct services *s, struct order *o, size_t app)
 {
     o->method = "POST";
     o->path = arena_printf(s->sim->scratch, "/v2/apps%s/restart", apps[app].id);
-    o->changes[app] = true;
+    o->defines[app] = true;
     o->after.of[app].changed_at = s->sim->now.mono;
-    o->after.of[app].is_torn = false;
 }
 
 static void delete_app(struct order *o, size_t app)
@@ -295,7 +301,7 @@ static void delete_app(struct order *o, size_t app)
     set_wish(o, app, (struct app_wish){0});
 }
 
-// To a former definition, by its version.
+// To a former definition, by its version. The number stays.
 static void roll_back(struct services *s, struct order *o, size_t app)
 {
     const struct app_wish *found = NULL;
@@ -314,7 +320,8 @@ static void roll_back(struct services *s, struct order *o, size_t app)
         return;
     }
     struct app_wish wish = *found;
-    wish.changed_at = s->sim->now.mono;
+    wish.changed_at = 0; // tasks that still have that definition may stay
+    wish.instances = o->after.of[app].instances;
     o->method = "PUT";
     buf_printf(&o->body, "{\"version\":\"%s\"}", version);
     set_wish(o, app, wish);
@@ -390,36 +397,20 @@ static bool revert(struct services *s, struct service_host *host, struct order *
         return false;
     o->method = "DELETE";
     o->path = arena_printf(s->sim->scratch, "/v2/deployments/%s", id);
-    for (size_t app = 0; app < SERVICE_APPS; app++) {
-        if (!course->changes[app])
-            continue;
-        o->after.of[app] = course->before.of[app];
-        o->changes[app] = true;
+    JSON_TREE_FOREACH (json_tree_get(list->first, "affectedApps"), one) {
+        size_t app = find_app(s->sim, one->text);
+        const struct app_wish *before = &course->before.of[app];
+        o->defines[app] = course->defines[app];
+        o->may_keep_number[app] = course->defines[app] && o->after.of[app].is_there;
+        if (course->defines[app])
+            o->after.of[app] = *before;
+        else
+            o->after.of[app].instances = before->instances;
     }
     return true;
 }
 
 // ---- asking ----
-
-// Apps of deployments that are broken off by force, and not changed with it, stay half-way.
-static void note_torn(struct service_host *host, struct order *o)
-{
-    JSON_TREE_FOREACH (service_get(host, "/v2/deployments", NULL), deployment) {
-        bool is_hit = false;
-        const struct json_tree *list = json_tree_get(deployment, "affectedApps");
-        for (int pass = 0; pass < 2; pass++) {
-            JSON_TREE_FOREACH (list, one) {
-                for (size_t app = 0; app < SERVICE_APPS; app++) {
-                    if (strcmp(one->text, apps[app].id) != 0)
-                        continue;
-                    is_hit = is_hit || o->changes[app];
-                    if (pass == 1 && is_hit && !o->changes[app])
-                        o->after.of[app].is_torn = true;
-                }
-            }
-        }
-    }
-}
 
 static void note_version(struct services *s, const struct order *o,
                          const struct marathon_answer *answer)
@@ -439,12 +430,15 @@ static void take_answer(struct service_host *host, struct order *o,
                         const struct marathon_answer *answer)
 {
     struct services *s = host->all;
-    struct wishes before = host->wishes;
+    struct wishes before = host->wishes, seen = look(host);
     uint64_t number = 0;
+    for (size_t app = 0; app < SERVICE_APPS; app++)
+        if (o->may_keep_number[app] && seen.of[app].instances == before.of[app].instances)
+            o->after.of[app].instances = before.of[app].instances;
     if (answer->status == 200 || answer->status == 201) {
         struct course *course = mem_zalloc(sizeof(*course));
         course->before = before;
-        memcpy(course->changes, o->changes, sizeof(course->changes));
+        memcpy(course->defines, o->defines, sizeof(course->defines));
         mem_free(map_put(&s->deployments, answer->deployment, course));
         if (o->versioned < SERVICE_APPS)
             note_version(s, o, answer);
@@ -457,7 +451,6 @@ static void take_answer(struct service_host *host, struct order *o,
         service_books_change(host, &before);
         mark(s->sim, MARK_SERVICE_CHANGED);
     }
-    struct wishes seen = look(host);
     size_t app = find_difference(&host->wishes, &seen);
     REQUIRE(s->sim, app == SERVICE_APPS, "after %s %s (%d) app %s is %s, and shall be %s",
             o->method, o->path, answer->status, apps[app].id, describe(s, &seen.of[app]),
@@ -481,8 +474,6 @@ static void ask(struct service_host *host, struct order *o, bool is_forced)
     // An app's removal is forced unless the user says otherwise.
     bool is_removal = strcmp(o->method, "DELETE") == 0 && strncmp(o->path, "/v2/apps", 8) == 0;
     is_forced = is_forced || is_revert || is_removal;
-    if (is_forced)
-        note_torn(host, o);
     marathon_request(host->core, &request, &answer, s->sim->now);
     TRACE(s->sim, "a user asks service %zu for %s %s %s: %d", host->index, o->method, o->path,
           o->body.size > 0 ? o->body.data : "", answer.status);
@@ -538,21 +529,17 @@ static void act_in_trouble(struct services *s, struct service_host *host)
     ask(host, &o, service_chance(s, 0.4));
 }
 
-// What was broken off is asked for again; in the end all apps go.
+// In the end all apps go.
 static void act_calmly(struct services *s, struct service_host *host)
 {
-    if (service_get(host, "/v2/deployments", NULL)->count > 0)
+    if (!s->is_draining || service_get(host, "/v2/deployments", NULL)->count > 0)
         return;
     for (size_t app = 0; app < SERVICE_APPS; app++) {
-        const struct app_wish *wish = &host->wishes.of[app];
+        if (!host->wishes.of[app].is_there)
+            continue;
         struct order o = {.after = host->wishes, .versioned = SERVICE_APPS};
         o.path = arena_printf(s->sim->scratch, "/v2/apps%s", apps[app].id);
-        if (s->is_draining && wish->is_there)
-            delete_app(&o, app);
-        else if (wish->is_there && wish->is_torn)
-            restart(s, &o, app);
-        else
-            continue;
+        delete_app(&o, app);
         ask(host, &o, true);
         return;
     }
@@ -575,7 +562,7 @@ bool users_are_done(const struct services *s)
 {
     const struct service_host *host = service_leading(s);
     for (size_t app = 0; host != NULL && app < SERVICE_APPS; app++)
-        if (host->wishes.of[app].is_there && (s->is_draining || host->wishes.of[app].is_torn))
+        if (host->wishes.of[app].is_there && s->is_draining)
             return false;
     return host != NULL;
 }

@@ -20,7 +20,6 @@ struct app_wish {
     uint32_t instances;
     unsigned least, over; // index of upgradeStrategy's shares among the fractions
     int64_t changed_at;   // tasks from before are to be replaced (monotonic)
-    bool is_torn;         // a deployment was broken off: tasks may be of any former definition
 };
 
 struct wishes {

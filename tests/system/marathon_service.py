@@ -72,7 +72,8 @@ class Marathon:
     def check_unread(self):
         """With --max_answers_size=1MB: who does not read answers is cut off, and others are answered again."""
         app = {"id": "/long", "cmd": "true", "cpus": 1000, "labels": {"text": "x" * 8000000}}
-        assert self.ask("POST", "/v2/apps", app, timeout=60).status == 201
+        answer = self.ask("POST", "/v2/apps", app, timeout=60)
+        assert answer.status == 201, answer.text
         clients = []
 
         def is_refused():

@@ -143,10 +143,15 @@ def test_commands(cluster, marathon, master):
     assert cli("app list").splitlines()[1].split()[:4] == ["/shop/web", "running", "3", "3"]
     cli("app scale shop/web 1 --wait")
     assert len(running(master)) == 1 and running(master)[0] in cli("app info shop/web")
-    cli("app rollback shop/web --wait")
-    assert len(running(master)) == 3
+    cli("app rollback shop/web --wait", NOT_FOUND)  # scaling makes no other definition
+    first = marathon.get("/v2/apps/shop/web/versions")["versions"][-1]
+    assert "Nothing to roll back" in cli("app rollback shop/web " + first)
+    marathon.change("PUT", "/v2/apps/shop/web", {"env": {"COLOR": "blue"}})
+    cli("app scale shop/web 2 --wait")
     cli("app restart shop/web --wait")
-    assert json.loads(cli("app info shop/web -o json"))["tasksRunning"] == 3
+    cli("app rollback shop/web --wait")
+    app = json.loads(cli("app info shop/web -o json"))
+    assert "env" not in app and app["tasksRunning"] == len(running(master)) == 2
     cli("app info none", NOT_FOUND)
     cli("app scale shop/web many", USAGE)
     with open(cluster.path("bad.json"), "w", encoding="utf-8") as file:

@@ -135,7 +135,10 @@ def test_commands(cluster, marathon, master):
     cli("app scale shop/pair 2 --wait")
     tasks = [line.split()[0] for line in cli("app info shop/pair").splitlines() if ".instance-" in line]
     assert len(tasks) == 4 and len([task for task in tasks if ".web." in task]) == 2
+    cli("app rollback shop/pair --wait", NOT_FOUND)  # scaling makes no other definition
+    marathon.change("PUT", "/v2/pods/shop/pair", {**make_pod(), "labels": {"a": "b"}})
     cli("app rollback shop/pair --wait")
+    assert not marathon.get("/v2/pods/shop/pair").get("labels")
     assert [one["id"] for one in json.loads(cli("app list -o json"))] == ["/shop/pair"]
     assert len(json.loads(cli("app info shop/pair -o json"))["instances"]) == 1
     cli("app restart shop/pair", FAILED)

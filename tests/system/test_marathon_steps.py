@@ -157,6 +157,7 @@ def test_commands(cluster, marathon, master):
     cli("app deploy " + path)
     wait_for(lambda: "mesos app continue" in cli("app info sleep"), 20)
     first = marathon.get("/v2/deployments")
+    write(instances=2, cmd="sleep 2000", env={"A": "b"}, upgradeStrategy={"steps": [{"instances": 1}]})
     # Who waits for it waits on while the service starts anew.
     waiting = cluster.popen(cli.command("app deploy %s --force --wait" % path), env=cli.environment, stdout=subprocess.PIPE, text=True)
     wait_for(lambda: first[0]["id"] not in [one["id"] for one in marathon.get("/v2/deployments")], 20)
@@ -164,6 +165,8 @@ def test_commands(cluster, marathon, master):
     marathon.kill()
     marathon.start()
     wait_for(lambda: "mesos app continue" in cli("app info sleep"), 20)
+    assert "Scaled" in cli("app scale sleep 3 --force --wait") and "Scaled" in cli("app scale sleep 2 --force --wait")
+    assert "1 of 2 instances" in cli("app info sleep")
     assert "goes on" in cli("app continue sleep --wait")
     assert "as the file says" in waiting.communicate(timeout=30)[0] and waiting.returncode == 0
     assert app_of(marathon, "/sleep")["tasksRunning"] == 2
@@ -173,7 +176,7 @@ def test_commands(cluster, marathon, master):
     result = cli.run("app deploy %s --wait" % path)
     assert result.returncode == FAILED and "taken back" in result.stderr.decode()
     assert "InsufficientCpus" in result.stderr.decode()
-    write(instances=2, cmd="sleep 2000", labels={"a": "b"})
+    write(instances=2, cmd="sleep 2000", env={"A": "b"}, labels={"a": "b"})
     before = {task["id"] for task in marathon.tasks("sleep")}
     cli("app deploy %s --wait --no-restart" % path)
     assert before == {task["id"] for task in marathon.tasks("sleep")}

@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "marathon/internal.h"
 #include "marathon/pod.h"
 #include "marathon/reservation.h"
@@ -70,7 +71,7 @@ void app_free(struct app *app)
     list_remove(&app->waiting);
     list_remove(&app->touched);
     timer_cancel(&m->timers, &app->timer);
-    steps_end(app);
+    steps_set_former(app, NULL, 0);
     autoscale_end(app);
     unused_clear(app);
     health_plan_drop(app->health);
@@ -109,21 +110,44 @@ void app_define(struct app *app, const struct json_tree *definition)
     autoscale_follow(app);
 }
 
-void app_keep_version(struct app *app)
+#define SCALING_MARK ",\"scaling\":true}" // ends the text of a version that only scaled
+
+// Drops the oldest version that only scaled, or else the oldest. So scaling pushes no definition
+// out. The newest version stays.
+static void drop_version(struct app *app)
+{
+    size_t at = 0;
+    while (at + 1 < app->version_count && !text_ends_with(app->versions[at].text, SCALING_MARK))
+        at++;
+    at = at + 1 < app->version_count ? at : 0;
+    AUTO_FREE char *key = mem_printf("%s/%lld", app->id, (long long)app->versions[at].version);
+    marathon_keep(app->marathon, "version", key);
+    mem_free(app->versions[at].text);
+    memmove(app->versions + at, app->versions + at + 1,
+            (--app->version_count - at) * sizeof(*app->versions));
+}
+
+void app_keep_version(struct app *app, bool is_scaling)
 {
     struct marathon *m = app->marathon;
+    AUTO_FREE char *text = app_store(app);
     app->versions =
         mem_realloc_array(app->versions, app->version_count + 1, sizeof(*app->versions));
-    app->versions[app->version_count++] =
-        (struct app_version){.version = app->version, .text = app_store(app)};
+    app->versions[app->version_count++] = (struct app_version){
+        .version = app->version,
+        .text = mem_printf("%.*s%s", (int)strlen(text) - 1, text, is_scaling ? SCALING_MARK : "}")};
     AUTO_FREE char *key = mem_printf("%s/%lld", app->id, (long long)app->version);
     marathon_keep(m, "version", key);
-    while (app->version_count > m->options.versions_max) {
-        AUTO_FREE char *old = mem_printf("%s/%lld", app->id, (long long)app->versions[0].version);
-        marathon_keep(m, "version", old);
-        mem_free(app->versions[0].text);
-        memmove(app->versions, app->versions + 1, --app->version_count * sizeof(*app->versions));
-    }
+    while (app->version_count > m->options.versions_max)
+        drop_version(app);
+}
+
+const struct app_version *app_version_at(const struct app *app, int64_t version)
+{
+    for (size_t i = app->version_count; i > 0; i--)
+        if (app->versions[i - 1].version <= version)
+            return &app->versions[i - 1];
+    return NULL;
 }
 
 const struct app_version *app_version_find(const struct app *app, int64_t version)

@@ -174,9 +174,10 @@ static void take_amount(struct autoscale *a, double amount, bool has_waiting)
     a->is_known = true;
     mem_free(a->failure);
     a->failure = NULL;
-    if (app->deployment != NULL || a->wanted >= app->spec.instances) {
+    bool is_locked = app->scaling != NULL || app_is_changing(app);
+    if (is_locked || a->wanted >= app->spec.instances) {
         a->low_since = 0;
-        if (app->deployment == NULL && a->wanted > app->spec.instances && a->claimant == NULL)
+        if (!is_locked && a->wanted > app->spec.instances && a->claimant == NULL)
             autoscale_set_number(app, a->wanted);
         return;
     }

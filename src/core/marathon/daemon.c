@@ -28,6 +28,11 @@ static bool is_old_and_idle(const struct instance *i)
     return is_old(i) && !instance_is_ready(i) && !(i->is_unheard && i->state == INSTANCE_RUNNING);
 }
 
+static bool is_abandoned(const struct instance *i)
+{
+    return is_old(i) && instance_is_abandoned(i);
+}
+
 static size_t count_some(const struct app *app, bool (*choose)(const struct instance *i))
 {
     size_t count = 0;
@@ -45,6 +50,8 @@ static void replace(struct marathon *m, struct app *app)
     size_t low = (size_t)ceil((double)there * app->spec.minimum_health);
     size_t old = count_some(app, is_old), fresh = there > old ? there - old : 0;
     size_t left = target > fresh ? target - fresh : 0; // to be replaced in this part
+    size_t abandoned = count_some(app, is_abandoned);
+    left = left > abandoned ? left : abandoned;
     size_t idle = count_some(app, is_old_and_idle);
     app_end_some(m, app, left, is_old_and_idle, false); // they are not ready anyway
     left -= idle < left ? idle : left;
@@ -90,14 +97,14 @@ void daemon_settle(struct marathon *m, struct app *app)
         app_set_instances(app, count);
 }
 
-bool daemon_is_settled(const struct app *app)
+bool daemon_is_settled(const struct app *app, enum plan_type type)
 {
     struct census c = app_census(app);
     size_t there = c.alive - (c.alive > 0), rest = there - steps_target(app, there);
     if (c.ending > 0 || c.waiting != 1)
         return false;
-    if (app->plan == PLAN_RESTART)
-        return c.old <= rest && c.fresh_ready + c.old == there;
+    if (type == PLAN_RESTART)
+        return c.old <= rest && c.abandoned == 0 && c.fresh_ready + c.old == there;
     // The number of instances is unknown until some offers have been seen.
     return c.ready == there && app->last_unused_at != 0;
 }

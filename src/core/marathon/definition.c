@@ -58,7 +58,8 @@ static struct json_tree *merge(struct problems *p, const struct json_tree *forme
         json_tree_remove(merged, "cmd");
     if (json_tree_has(given, "cmd") && !is_filled(given, "args"))
         json_tree_remove(merged, "args");
-    json_tree_remove(merged, "resourceLimits"); // as Marathon did: they are set with the resources
+    if (json_tree_has(given, "cpus") || json_tree_has(given, "mem"))
+        json_tree_remove(merged, "resourceLimits"); // they are set together with the resources
     JSON_TREE_FOREACH (given, one)
         if (one->type != JSON_TREE_NULL)
             json_tree_set(merged, one->key, json_tree_copy(p->arena, one));

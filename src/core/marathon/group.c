@@ -58,6 +58,44 @@ void group_drop_replaced(struct marathon *m)
     }
 }
 
+void group_set_dependencies(struct marathon *m, struct group *group, const char *dependencies)
+{
+    if (strcmp(dependencies, group->dependencies) == 0)
+        return;
+    history_note(m, group->id, group->dependencies, true);
+    mem_free(group->dependencies);
+    group->dependencies = mem_strdup(dependencies);
+    marathon_keep(m, "group", group->id);
+}
+
+static void note_ancestors(struct map *used, const char *id, struct arena *arena)
+{
+    do
+        id = id_parent(arena, id);
+    while (map_put(used, id, used) == NULL);
+}
+
+void group_take_back(struct marathon *m, const struct group_changes *changes)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct map used = MAP_INIT;
+    MAP_FOREACH (&changes->replaced, entry)
+        group_set_dependencies(m, group_add(m, entry->key), entry->value);
+    if (changes->created.count == 0)
+        return;
+    MAP_FOREACH (&m->apps, entry)
+        if (!((const struct app *)entry->value)->is_removed)
+            note_ancestors(&used, entry->key, arena);
+    MAP_FOREACH (&m->groups, entry)
+        if (!map_has(&changes->created, entry->key))
+            note_ancestors(&used, entry->key, arena);
+    MAP_FOREACH (&m->groups, entry)
+        if (map_has(&changes->created, entry->key) && !map_has(&used, entry->key) &&
+            !map_has(&m->enforcing, entry->key))
+            group_drop(m, entry->value);
+    map_free(&used);
+}
+
 void group_enforce_role(struct marathon *m, const char *id, bool is_on)
 {
     if (is_on)

@@ -132,11 +132,12 @@ void health_begin(struct instance *i)
 static struct health_plan *find_plan(const struct instance *i)
 {
     struct app *app = i->app;
-    int64_t version = i->version;
     if (i->configured_at == app->configured_at)
         return app->health;
-    if (app_version_find(app, version) == NULL)
+    const struct app_version *kept = app_version_at(app, i->version); // a scaling may be gone
+    if (kept == NULL)
         return NULL;
+    int64_t version = kept->version;
     if (app->old_health == NULL || app->old_health->version != version) {
         AUTO_ARENA struct arena *arena = arena_new(0, 0);
         app->old_health = health_plan_drop(app->old_health);

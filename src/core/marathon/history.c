@@ -198,6 +198,37 @@ bool history_find(const struct marathon *m, const char *group, int64_t version, 
     return true;
 }
 
+// Returns whether an app has taken the place of the group, or of one of its ancestors.
+static bool is_displaced(const struct map *apps, const char *id, struct arena *arena)
+{
+    while (strcmp(id, "/") != 0 && !map_has(apps, id))
+        id = id_parent(arena, id);
+    return strcmp(id, "/") != 0;
+}
+
+void history_find_groups(const struct marathon *m, int64_t version, struct arena *arena,
+                         struct group_changes *changes)
+{
+    struct map apps = MAP_INIT, groups = MAP_INIT; // that later changes have touched
+    for (size_t at = m->past_count; at > 0 && m->past[at - 1].version >= version; at--) {
+        const struct past *past = &m->past[at - 1];
+        for (size_t i = 0; i < past->count; i++) {
+            const struct past_item *item = &past->items[i];
+            if (past->version > version)
+                map_put(item->is_group ? &groups : &apps, item->id, arena);
+            else if (!item->is_group || map_has(&groups, item->id) ||
+                     is_displaced(&apps, item->id, arena))
+                continue;
+            else if (item->before != NULL)
+                map_put(&changes->replaced, item->id, arena_strdup(arena, item->before));
+            else
+                map_put(&changes->created, item->id, arena);
+        }
+    }
+    map_free(&apps);
+    map_free(&groups);
+}
+
 void former_state_free(struct former_state *state)
 {
     map_free(&state->apps);

@@ -245,7 +245,7 @@ static size_t count_needed(const struct app *app)
 void inherit_settle(struct marathon *m, struct app *app)
 {
     struct map *tasks = tasks_of(m, app->id);
-    if (tasks == NULL || (app->deployment != NULL && app->plan == PLAN_NONE))
+    if (tasks == NULL || (!app->is_removed && app_waits_for_step(app)))
         return; // an app that waits for its step starts no successors yet
     size_t needed = count_needed(app), kept = 0;
     MAP_FOREACH (tasks, entry) {

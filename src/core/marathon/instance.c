@@ -210,6 +210,12 @@ bool instance_is_outdated(const struct instance *i)
     return i->state != INSTANCE_SCHEDULED && i->configured_at != i->app->configured_at;
 }
 
+bool instance_is_abandoned(const struct instance *i)
+{
+    const struct former *former = i->app->former;
+    return former != NULL && instance_is_outdated(i) && i->configured_at > former->configured_at;
+}
+
 // ---- tasks ----
 
 void instance_put_task_id(const struct instance *i, struct buf *out)

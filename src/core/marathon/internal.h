@@ -119,14 +119,18 @@ enum why {
     WHY_COUNT,
 };
 
-// An app's definition before a change in steps. The instances that are not replaced yet keep it.
+// The definition that an app's instances keep until their turn comes (steps.c).
 struct former {
+    char *text; // as app_store wrote it
+    int64_t version, configured_at;
+    char *role;
+    size_t part; // the current step of a change in steps
+    // The rest is parsed when an instance first needs it.
     struct arena *arena;
     struct json_tree *definition;
     char *shown;
     struct spec spec;
     struct health_plan *health;
-    int64_t version, configured_at;
 };
 
 struct unused_offer;
@@ -147,22 +151,21 @@ struct app {
     struct app_version *versions; // the oldest first
     struct list instances;        // those that are SCHEDULED come first
     size_t instance_count;
-    size_t stopping_count;         // instances with `is_stopping`
-    size_t inactive_count;         // instances that are INACTIVE
-    size_t scheduled_count;        // instances that are SCHEDULED
-    struct list reservations;      // struct reservation; those without an instance come first
-    struct list waiting;           // in marathon->waiting, while instances wait for offers
-    uint64_t round;                // the last round of offers that it has seen
-    struct list touched;           // in marathon->touched: something changed
-    struct deployment *deployment; // the one that locks the app; NULL: none
-    enum plan_type plan;           // what the deployment does to it; NONE before its step
-    struct plan_action *action;    // NULL before its step
-    bool is_hidden;                // it belongs to a job's run, and is not in marathon->apps
-    struct run *run;               // that run, until it ends
-    struct former *former;         // set during a change in steps, except in the last step
-    struct autoscale *autoscale;   // NULL: no autoscaling
-    size_t part;                   // the current step of a change in steps
-    char *failure;                 // the last task failure, as JSON; NULL: none
+    size_t stopping_count;       // instances with `is_stopping`
+    size_t inactive_count;       // instances that are INACTIVE
+    size_t scheduled_count;      // instances that are SCHEDULED
+    struct list reservations;    // struct reservation; those without an instance come first
+    struct list waiting;         // in marathon->waiting, while instances wait for offers
+    uint64_t round;              // the last round of offers that it has seen
+    struct list touched;         // in marathon->touched: something changed
+    struct changed_app *change;  // the entry of the deployment that changes its definition; or NULL
+    struct changed_app *scaling; // the same for a deployment that changes only its number
+    enum plan_type plan;         // what `change` does to it; NONE before its step
+    bool is_hidden;              // it belongs to a job's run, and is not in marathon->apps
+    struct run *run;             // that run, until it ends
+    struct former *former;       // NULL: all instances may have the current definition
+    struct autoscale *autoscale; // NULL: no autoscaling
+    char *failure;               // the last task failure, as JSON; NULL: none
     // Back-off.
     int64_t delay_ns;      // before the next launch; 0: none
     int64_t delayed_until; // monotonic
@@ -203,6 +206,7 @@ struct past {
 struct plan_action {
     enum plan_type type;
     char *app_id;
+    struct changed_app *changed; // NULL: the app had left the deployment when that was loaded
     bool is_pod;
     bool is_done;
     size_t part;       // the finished steps of a change in steps
@@ -218,11 +222,16 @@ struct step {
     size_t unkept; // actions that are done, but not stored as done
 };
 
-// An app as it was before a deployment, for the rollback.
+// An entry in a deployment's list: an app that the deployment really changes. The entry locks the
+// app. A forced change takes the definition, the number or both away from the entry.
 struct changed_app {
     char *id;
+    struct deployment *deployment;
     bool is_pod;
-    char *before; // as stored; NULL: the app did not exist
+    bool sets_definition; // it also creates, restarts or removes the app
+    bool sets_number;
+    char *before;               // as app_store_whole wrote it; NULL: the app did not exist
+    struct plan_action *action; // the latest that has begun; NULL: none has
 };
 
 struct deployment {
@@ -230,6 +239,10 @@ struct deployment {
     int64_t version;
     size_t changed_count;
     struct changed_app *changed;
+    size_t held_count; // entries that still set something
+    bool is_gated;     // it waits for an app that another deployment has taken
+    bool is_stuck;     // its automatic rollback is refused, which has been logged
+    bool is_old;       // an earlier release has stored it, and it is not converted yet
     size_t step_count;
     struct step *steps;
     size_t current;     // index of the current step
@@ -325,8 +338,13 @@ void marathon_tell_roles(struct marathon *m); // tells the master, if they have 
 void marathon_repeat_roles(struct marathon *m);
 
 // ---- store.c ----
-void marathon_write(struct marathon *m); // writes what marathon_keep has marked
-char *app_store(const struct app *app);  // the caller frees it
+void marathon_write(struct marathon *m);      // writes what marathon_keep has marked
+char *app_store(const struct app *app);       // the caller frees it
+char *app_store_whole(const struct app *app); // the same, with its former definition
+
+// ---- deployment_store.c ----
+char *deployment_store(const struct deployment *d); // the caller frees it
+void deployment_read(struct marathon *m, const char *id, const struct json_tree *json);
 
 // ---- app.c ----
 struct app *app_find(const struct marathon *m, const char *id); // NULL for a removed app, too
@@ -337,11 +355,14 @@ void app_free(struct app *app);
 char *app_show_members(struct arena *arena, const struct json_tree *definition);
 // Replaces the app's definition by a copy of a normalized one.
 void app_define(struct app *app, const struct json_tree *definition);
-void app_keep_version(struct app *app); // adds the current definition to the app's versions
+// Adds the current definition to the app's versions. `is_scaling`: only the number has changed.
+void app_keep_version(struct app *app, bool is_scaling);
 bool app_is_delayed(const struct app *app);
 void app_reset_delay(struct app *app);
 void app_delay(struct app *app); // backs off, after a task has ended unasked
 const struct app_version *app_version_find(const struct app *app, int64_t version);
+// Returns the newest version that is not later than `version`, or NULL.
+const struct app_version *app_version_at(const struct app *app, int64_t version);
 // Parses that version as app_store wrote it. Returns NULL if it is not kept.
 struct json_tree *app_read_version(const struct app *app, int64_t version, struct arena *arena);
 void app_set_instances(struct app *app, size_t count); // in place: no new version, no deployment
@@ -363,6 +384,14 @@ void group_drop_replaced(struct marathon *m); // drops the groups at or below an
 // Sets `enforceRole` of a top-level group: new apps in the group must have its name as their role.
 void group_enforce_role(struct marathon *m, const char *id, bool is_on);
 bool group_enforces_role(const struct marathon *m, const char *id); // by its top-level group
+void group_set_dependencies(struct marathon *m, struct group *group, const char *dependencies);
+// What a change did to groups, without those that later changes have touched.
+struct group_changes {
+    struct map replaced; // id -> its former dependencies, as JSON
+    struct map created;  // id -> any value
+};
+// Restores the replaced groups, and drops the created ones that are empty.
+void group_take_back(struct marathon *m, const struct group_changes *changes);
 bool group_exists(const struct marathon *m, const char *id);
 
 // ---- history.c ----
@@ -380,6 +409,9 @@ struct former_state {
 // Rebuilds a group's contents as they were after that change. Returns false for an unknown version.
 bool history_find(const struct marathon *m, const char *group, int64_t version, struct arena *arena,
                   struct former_state *ret_state);
+// Adds the group changes of `version` to `changes`. Finds none if that version has expired.
+void history_find_groups(const struct marathon *m, int64_t version, struct arena *arena,
+                         struct group_changes *changes);
 void former_state_free(struct former_state *state);
 
 // ---- instance.c ----
@@ -408,6 +440,8 @@ void instance_kill_again(struct marathon *m, struct instance *i); // only if a k
 bool instance_is_alive(const struct instance *i);
 bool instance_is_ready(const struct instance *i); // runs, and is healthy
 bool instance_is_outdated(const struct instance *i);
+// Returns whether it has a definition that came after the app's former one, and was given up.
+bool instance_is_abandoned(const struct instance *i);
 const char *instance_condition(const struct instance *i);
 Mesos__V1__TaskState instance_task_state(const struct instance *i);
 void instance_set_timer(struct marathon *m, struct instance *i); // sets the timeout for its state
@@ -448,6 +482,7 @@ struct census {
     size_t ready;              // alive and ready
     size_t old, old_ready;     // alive, with an outdated definition
     size_t fresh, fresh_ready; // alive, with the current definition or waiting for an offer
+    size_t abandoned;          // of the old ones
     size_t ending;
 };
 struct census app_census(const struct app *app);
@@ -455,12 +490,13 @@ struct census app_census(const struct app *app);
 // `for_good` is set.
 void app_end_some(struct marathon *m, struct app *app, size_t count,
                   bool (*choose)(const struct instance *i), bool for_good);
-// Returns whether the deployment's current step is done for this app.
-bool app_is_settled(const struct app *app);
+// Returns whether an action of that type is done.
+bool app_is_settled(const struct app *app, enum plan_type type);
+bool app_waits_for_step(const struct app *app); // of a deployment
 
 // ---- daemon.c ----
 void daemon_settle(struct marathon *m, struct app *app);
-bool daemon_is_settled(const struct app *app);
+bool daemon_is_settled(const struct app *app, enum plan_type type);
 // Returns true for a daemon app in which only the spare instance waits.
 bool daemon_is_complete(const struct app *app);
 
@@ -481,13 +517,23 @@ void show_autoscale(const struct app *app, struct json_writer *w); // key and va
 void yield_begin(struct marathon *m); // call when an app can give instances back
 
 // ---- steps.c ----
+// Sets the app's former definition to a copy of `text`, which app_store wrote. NULL clears it.
+void steps_set_former(struct app *app, const char *text, size_t part);
+// Reads the former definition from what app_store_whole wrote.
+void steps_read_former(struct app *app, const struct json_tree *stored);
+// Chooses the former definition for a change, and may set its `configured_at`. The app does not
+// have the new definition yet.
+void steps_prepare(struct app *app, struct change *change, bool is_return);
 // Call when an action of a deployment begins, or resumes after a restart.
 void steps_begin(struct marathon *m, struct deployment *d, struct plan_action *action);
 // Call when the current part is done. Returns whether the action has to pause.
 bool steps_pause(struct marathon *m, struct deployment *d, struct plan_action *action);
+// Clears the former definition, unless the app is in one of its steps.
 void steps_end(struct app *app);
-void steps_watch(struct marathon *m, struct deployment *d);      // sets its timer
-size_t steps_continue(struct marathon *m, struct deployment *d); // returns how many apps resume
+void steps_recover(struct app *app);                        // call when the stored state is loaded
+void steps_watch(struct marathon *m, struct deployment *d); // sets its timer
+// Resumes the paused app `id`, or all if that is NULL. Returns how many apps resume.
+size_t steps_continue(struct marathon *m, struct deployment *d, const char *id);
 // Returns how many instances may have the current definition.
 size_t steps_target(const struct app *app, size_t instances);
 // Returns how many waiting instances get the current definition. The others get the former one.
@@ -552,14 +598,19 @@ Mesos__V1__Environment *task_pod_environment(const struct marathon *m, const str
                                              const struct json_tree *container, const char *task_id,
                                              const char *executor_id, struct arena *arena);
 
-// ---- deployment.c ----
+// ---- change.c ----
 struct change {
     const char *id;
-    struct json_tree *definition; // normalized; NULL: remove the app
-    int64_t configured_at;        // for a rollback: tasks with this configuration stay; or 0
-    bool is_restart;              // restart even if nothing changed
-    bool is_pod;                  // set by marathon_change
-    unsigned depth;               // in the graph of dependencies; set by plan.c
+    struct json_tree *definition;   // normalized; NULL: remove the app
+    int64_t configured_at;          // tasks with this configuration stay; 0: none do
+    const struct json_tree *stored; // for a deployment's rollback: the app as it was; or NULL
+    bool is_restart;                // restart even if nothing changed
+    bool is_scaling;                // the request is about the number of instances alone
+    // These are set by plan.c.
+    enum plan_type type;
+    bool sets_definition, sets_number;
+    bool is_pod;
+    unsigned depth; // in the graph of dependencies
 };
 struct change_set {
     struct arena *arena;
@@ -567,21 +618,32 @@ struct change_set {
     size_t count;
     const struct map *groups; // groups to create: id -> dependencies, a JSON list; or NULL
     bool is_forced;
-    bool is_dry;          // only report the steps
-    bool keeps_tasks;     // restart nothing; 422 if that is impossible
-    bool is_return;       // it rolls a deployment back
-    bool replaces_groups; // an app replaces an empty group; set by plan.c
+    bool is_dry;               // only report the steps
+    bool keeps_tasks;          // restart nothing; 422 if that is impossible
+    struct deployment *undone; // the deployment that it rolls back; NULL: none
+    bool replaces_groups;      // an app replaces an empty group; set by plan.c
 };
 // Applies the changes and starts a deployment, whose id goes into the response. Returns false if
 // nothing was changed; the response then says why.
 bool marathon_change(struct marathon *m, struct change_set *set, struct marathon_answer *answer);
-void deployment_advance(struct marathon *m, struct deployment *d); // may free apps
 // Rolls the deployment back by starting a new one.
 bool deployment_revert(struct marathon *m, struct deployment *d, struct marathon_answer *answer);
-void deployment_cancel(struct marathon *m, struct deployment *d); // without a rollback
-void deployment_answer(const struct deployment *d, struct marathon_answer *answer); // id, version
+
+// ---- deployment.c ----
+struct deployment *deployment_new(struct marathon *m, const char *id, size_t changed_max);
 void deployment_free(struct deployment *d);
-void deployment_resume(struct marathon *m, struct deployment *d); // after a restart
+// Locks the apps on its list, and starts its current step or resumes it after a restart.
+void deployment_start(struct marathon *m, struct deployment *d, bool is_resumed);
+void deployment_touch(struct marathon *m, struct changed_app *changed); // its app was settled
+void deployment_advance(struct marathon *m, struct deployment *d);      // may free it
+// Takes an app off the list, for a forced change. May free the deployment.
+void deployment_leave(struct marathon *m, struct changed_app *changed);
+void deployment_cancel(struct marathon *m, struct deployment *d); // without a rollback
+bool changed_is_held(
+    const struct changed_app *changed); // false for NULL, or after the app has left
+// Returns whether a deployment is starting or replacing the app's instances, or has yet to set
+// their number. A paused one does neither.
+bool app_is_changing(const struct app *app);
 
 // ---- plan.c ----
 // Sets each change's depth in the graph of dependencies. Returns -EINVAL for a cycle, and -EEXIST
@@ -596,8 +658,10 @@ void plan_daemons(const struct marathon *m, struct change_set *set);
 bool plan_is_scaling_only(const struct json_tree *a, const struct json_tree *b);
 // Returns -EINVAL if all apps together would have too many instances.
 int plan_count(const struct marathon *m, const struct change_set *set, struct error *err);
-// Returns what a change requires of an app. The app still has its former definition.
-enum plan_type plan_of(const struct app *app, const struct change *change, bool keeps_tasks);
+// Decides what each change really changes, and what that requires of its app.
+void plan_changes(const struct marathon *m, struct change_set *set);
+// Sets `instances`, unless the definition does not allow that number.
+void plan_set_number(struct json_tree *definition, int64_t count, struct arena *arena);
 // Returns -EINVAL if one of the changes needs a restart.
 int plan_keep_tasks(const struct marathon *m, const struct change_set *set, struct error *err);
 const char *plan_name(enum plan_type type);
@@ -649,6 +713,7 @@ void show_time(struct json_writer *w, const char *key, int64_t ms);   // writes 
 void show_ports(const struct instance *i, struct json_writer *w);     // key and value
 void show_addresses(const struct instance *i, struct json_writer *w); // key and value
 void show_deployment(const struct marathon *m, const struct deployment *d, struct json_writer *w);
+void deployment_answer(const struct deployment *d, struct marathon_answer *answer); // id, version
 void show_steps(const struct deployment *d, struct json_writer *w);
 void show_step(const struct step *step, struct json_writer *w);
 const char *why_name(enum why why); // its name in the API

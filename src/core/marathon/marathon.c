@@ -294,7 +294,7 @@ void marathon_forget_framework(struct marathon *m, struct instant now)
 int64_t marathon_next(const struct marathon *m)
 {
     if (!list_is_empty(&m->touched) || !list_is_empty(&m->offers) || m->is_placing ||
-        m->unwritten.count > 0)
+        !list_is_empty(&m->moved) || m->unwritten.count > 0)
         return INT64_MIN;
     return timers_next(&m->timers);
 }
@@ -305,11 +305,12 @@ static void settle_touched(struct marathon *m)
         struct app *app = LIST_ENTRY(m->touched.next, struct app, touched);
         list_remove(&app->touched);
         app_settle(m, app);
-        if (app->action != NULL)
-            app->action->is_quiet = false;
-        if (app->deployment != NULL && list_is_empty(&app->deployment->moved))
-            list_append(&m->moved, &app->deployment->moved);
-        else if (app->deployment == NULL && app->is_removed && app->instance_count == 0)
+        if (app->change != NULL)
+            deployment_touch(m, app->change);
+        if (app->scaling != NULL)
+            deployment_touch(m, app->scaling);
+        if (app->change == NULL && app->scaling == NULL && app->is_removed &&
+            app->instance_count == 0)
             app_free(app);
     }
 }
@@ -328,7 +329,7 @@ void marathon_step(struct marathon *m, struct instant now)
     m->add_room = ADDS_MAX;
     timers_run(&m->timers, now);
     // A deployment whose step is done touches the apps of its next one.
-    while (!list_is_empty(&m->touched)) {
+    while (!list_is_empty(&m->touched) || !list_is_empty(&m->moved)) {
         settle_touched(m);
         while (!list_is_empty(&m->moved)) {
             struct deployment *d = LIST_ENTRY(m->moved.next, struct deployment, moved);

@@ -396,7 +396,7 @@ static void fill(struct placing *p, struct instance *i, const struct offer *o, i
     i->configured_at = p->app->configured_at;
     i->staged_at = marathon_now_ms(p->marathon);
     health_begin(i);
-    if (spec->readiness != NULL && p->app->deployment != NULL)
+    if (spec->readiness != NULL && (p->app->change != NULL || p->app->scaling != NULL))
         i->readiness = READINESS_PENDING;
     i->agent_id = mem_strdup(o->offer->agent_id->value);
     i->host = mem_strdup(o->offer->hostname);

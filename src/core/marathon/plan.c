@@ -320,19 +320,53 @@ static bool has_outdated(const struct app *app)
     return is_found;
 }
 
-enum plan_type plan_of(const struct app *app, const struct change *change, bool keeps_tasks)
+void plan_set_number(struct json_tree *definition, int64_t count, struct arena *arena)
 {
-    if (change->definition == NULL)
-        return app != NULL ? PLAN_STOP : PLAN_NONE;
-    if (app == NULL || (app->is_removed && app->instance_count == 0))
-        return PLAN_START;
-    int64_t instances = json_tree_integer(change->definition, "instances");
+    struct problems problems = {.arena = arena};
+    struct place root = {0};
+    int64_t own = json_tree_integer(definition, "instances");
+    json_tree_set(definition, "instances", json_tree_new_integer(arena, count));
+    definition_check_number(&problems, definition, &root);
+    if (problems.details != NULL)
+        json_tree_set(definition, "instances", json_tree_new_integer(arena, own));
+}
+
+// Plans the change of an app that exists and stays.
+static void plan_update(const struct app *app, struct change *change, bool keeps_tasks)
+{
     bool is_same = plan_is_scaling_only(app->definition, change->definition);
-    // Rolling back a restart leaves the definition the same, but changes which instances are
-    // outdated.
-    bool is_return = change->configured_at != 0 && change->configured_at != app->configured_at;
-    if (app->is_removed || change->is_restart || is_return ||
-        (!keeps_tasks && (has_outdated(app) || !is_same)))
-        return PLAN_RESTART;
-    return !is_same || instances != app->spec.instances ? PLAN_SCALE : PLAN_NONE;
+    change->sets_number = json_tree_integer(change->definition, "instances") != app->spec.instances;
+    change->type = PLAN_RESTART;
+    if (change->is_restart || change->stored != NULL || (!is_same && !keeps_tasks))
+        return;
+    // A replacement that is half done goes on, with the instances that it has so far. A change
+    // without a restart takes it over from its deployment. The same definition resumes a stopped
+    // one.
+    bool may_go_on =
+        is_same ? app->change == NULL && !keeps_tasks && !change->is_scaling : app->change != NULL;
+    if (may_go_on && (app->former != NULL || has_outdated(app))) {
+        change->configured_at = app->configured_at;
+        return;
+    }
+    change->sets_definition = !is_same;
+    change->type = !is_same || change->sets_number ? PLAN_SCALE : PLAN_NONE;
+}
+
+void plan_changes(const struct marathon *m, struct change_set *set)
+{
+    for (size_t i = 0; i < set->count; i++) {
+        struct change *change = &set->changes[i];
+        const struct app *app = map_get(&m->apps, change->id);
+        bool has_instances = app != NULL && app->instance_count > 0;
+        bool has_steps = change->stored != NULL && json_tree_has(change->stored, "former");
+        change->is_pod = change->definition != NULL ? definition_is_pod(change->definition)
+                                                    : app != NULL && app->spec.is_pod;
+        change->sets_definition = change->sets_number = true;
+        if (change->definition == NULL)
+            change->type = app != NULL ? PLAN_STOP : PLAN_NONE;
+        else if (app == NULL || app->is_removed)
+            change->type = has_instances || has_steps ? PLAN_RESTART : PLAN_START;
+        else
+            plan_update(app, change, set->keeps_tasks);
+    }
 }

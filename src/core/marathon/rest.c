@@ -223,7 +223,7 @@ unsigned rest_embedded(const struct rest_call *c)
 
 // ---- changes ----
 
-// Makes a change that restores the app's definition of version `time`.
+// Makes a change that restores the app's definition of version `time`, with today's number.
 static bool read_old_version(struct rest_call *c, const struct app *app, const char *time,
                              struct change *ret_change)
 {
@@ -239,6 +239,7 @@ static bool read_old_version(struct rest_call *c, const struct app *app, const c
         return false;
     }
     ret_change->definition = json_tree_find(stored, "definition");
+    plan_set_number(ret_change->definition, app->spec.instances, c->arena);
     return true;
 }
 
@@ -249,6 +250,24 @@ static bool is_version_only(const struct json_tree *given)
             one->type != JSON_TREE_NULL)
             return false;
     return json_tree_get(given, "version")->type == JSON_TREE_TEXT;
+}
+
+static bool is_number_only(const struct json_tree *given)
+{
+    return json_tree_has(given, "instances") && given->count == 1U + json_tree_has(given, "id");
+}
+
+// Makes a change that sets the number of `valid`. The rest stays exactly as it is, even if today's
+// defaults would differ.
+static struct change scale_to(const struct app *app, const struct json_tree *valid,
+                              struct arena *arena)
+{
+    struct change change = {.id = arena_strdup(arena, app->id),
+                            .definition = json_tree_copy(arena, app->definition),
+                            .is_scaling = true};
+    json_tree_set(change.definition, "instances",
+                  json_tree_copy(arena, json_tree_get(valid, "instances")));
+    return change;
 }
 
 bool rest_read_app(struct rest_call *c, struct rest_update *update, struct change *ret_change)
@@ -279,6 +298,7 @@ bool rest_read_app(struct rest_call *c, struct rest_update *update, struct chang
         .id = update->id,
         .former = app != NULL && update->is_partial ? app->definition : NULL,
     };
+    bool is_scaling = order.former != NULL && is_number_only(update->given);
     struct definition_rules rules = m->rules;
     if (order.former != NULL && !json_tree_has(update->given, "role"))
         rules.enforcing = NULL; // an existing app keeps its role
@@ -287,6 +307,8 @@ bool rest_read_app(struct rest_call *c, struct rest_update *update, struct chang
     if (rest_refuse(c, &problems))
         return false;
     ret_change->id = json_tree_text(ret_change->definition, "id");
+    if (is_scaling)
+        *ret_change = scale_to(app, ret_change->definition, c->arena);
     return true;
 }
 

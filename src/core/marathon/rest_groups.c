@@ -405,7 +405,8 @@ static bool scale(struct wish *wish, const char *id, double factor)
         if (app->is_removed || !id_is_in(app->id, id) || app->spec.is_daemon)
             continue;
         struct change change = {.id = arena_strdup(c->arena, app->id),
-                                .definition = json_tree_copy(c->arena, app->definition)};
+                                .definition = json_tree_copy(c->arena, app->definition),
+                                .is_scaling = true};
         double instances = ceil((double)app->spec.instances * factor);
         json_tree_set(change.definition, "instances",
                       json_tree_new_integer(c->arena, (int64_t)instances));
@@ -430,17 +431,13 @@ static void keep_groups(const struct wish *wish)
         struct group *group = group_add(m, wished->id);
         if (group == NULL)
             continue;
-        if (wished->dependencies != NULL &&
-            strcmp(wished->dependencies, group->dependencies) != 0) {
-            history_note(m, group->id, group->dependencies, true);
-            mem_free(group->dependencies);
-            group->dependencies = mem_strdup(wished->dependencies);
-        }
+        if (wished->dependencies != NULL)
+            group_set_dependencies(m, group, wished->dependencies);
         marathon_keep(m, "group", group->id);
     }
 }
 
-// Restores the group's contents to the version `time`.
+// Restores the group's contents to the version `time`. Apps that exist keep their numbers.
 static bool roll_back(struct wish *wish, const char *time)
 {
     struct rest_call *c = wish->call;
@@ -451,8 +448,11 @@ static bool roll_back(struct wish *wish, const char *time)
     MAP_FOREACH (&state.apps, entry) {
         struct change change = {.id = arena_strdup(c->arena, entry->key)};
         struct json_tree *stored = doc_parse(c->arena, entry->value);
+        const struct app *app = app_find(c->marathon, change.id);
         if (stored != NULL)
             change.definition = json_tree_find(stored, "definition");
+        if (change.definition != NULL && app != NULL)
+            plan_set_number(change.definition, app->spec.instances, c->arena);
         add_change(wish, change);
     }
     MAP_FOREACH (&c->marathon->apps, entry) {

@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "marathon/id.h"
 #include "marathon/internal.h"
 
 static void list_queue(struct rest_call *c)
@@ -44,14 +45,18 @@ void rest_queue(struct rest_call *c)
     c->answer->status = 204;
 }
 
-// POST /v2/deployments/<id>/continue resumes a paused change in steps.
+// POST /v2/deployments/<id>/continue resumes paused changes in steps; with ?app=, only that app's.
 static void go_on(struct rest_call *c, struct deployment *d)
 {
+    const char *app = rest_query(c, "app");
+    struct error err;
     if (!rest_is(c, "POST")) {
         rest_refuse_method(c, "POST");
+    } else if (app != NULL && id_resolve(c->arena, "/", app, &app, &err) < 0) {
+        marathon_answer_error(c->answer, 422, "'app': each part %s", err.text);
     } else if (d == NULL) {
         marathon_answer_error(c->answer, 404, "DeploymentPlan '%s' does not exist", c->id + 1);
-    } else if (steps_continue(c->marathon, d) == 0) {
+    } else if (steps_continue(c->marathon, d, app) == 0) {
         marathon_answer_error(c->answer, 409, "Deployment '%s' does not wait: it goes on by itself",
                               d->id);
     } else {

@@ -54,6 +54,7 @@ static bool scale_down(struct rest_call *c, const struct selection *selection)
             change = &changes[count++];
             change->id = arena_strdup(c->arena, app->id);
             change->definition = json_tree_copy(c->arena, app->definition);
+            change->is_scaling = true;
             map_put(&apps, app->id, change);
         }
         int64_t instances = json_tree_integer(change->definition, "instances");

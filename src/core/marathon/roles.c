@@ -19,8 +19,12 @@ size_t marathon_roles(const struct marathon *m, struct arena *arena, char ***ret
 {
     struct map found = MAP_INIT;
     map_put(&found, m->options.role, (void *)(uintptr_t)m);
-    MAP_FOREACH (&m->apps, entry)
-        map_put(&found, ((const struct app *)entry->value)->spec.role, entry->value);
+    MAP_FOREACH (&m->apps, entry) {
+        const struct app *app = entry->value;
+        map_put(&found, app->spec.role, entry->value);
+        if (app->former != NULL)
+            map_put(&found, app->former->role, entry->value);
+    }
     MAP_FOREACH (&m->reservations, entry)
         map_put(&found, ((const struct reservation *)entry->value)->role, entry->value);
     char **roles = arena_calloc(arena, found.count + 1, sizeof(*roles));

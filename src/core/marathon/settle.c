@@ -28,6 +28,8 @@ static int compare(const void *left, const void *right)
 {
     const struct instance *x = *(struct instance *const *)left,
                           *y = *(struct instance *const *)right;
+    if (instance_is_abandoned(x) != instance_is_abandoned(y))
+        return instance_is_abandoned(x) ? -1 : 1;
     if (rank(x) != rank(y))
         return rank(x) - rank(y);
     if (x->started_at != y->started_at)
@@ -82,6 +84,7 @@ struct census app_census(const struct app *app)
         c.waiting += i->state == INSTANCE_SCHEDULED && is_alive;
         c.ready += is_ready;
         c.old += is_alive && is_old;
+        c.abandoned += is_alive && is_old && instance_is_abandoned(i);
         c.old_ready += is_ready && is_old;
         c.fresh += is_alive && !is_old;
         c.fresh_ready += is_ready && !is_old;
@@ -99,6 +102,32 @@ static void add_some(struct marathon *m, struct app *app, size_t count)
         instance_add(m, app);
     if (count > 0)
         marathon_touch_later(m, app);
+}
+
+static size_t above(size_t a, size_t b)
+{
+    return a > b ? a - b : 0;
+}
+
+static bool is_fresh(const struct instance *i)
+{
+    return instance_is_alive(i) && !instance_is_outdated(i);
+}
+
+static bool is_launched_fresh(const struct instance *i)
+{
+    return is_fresh(i) && i->state != INSTANCE_SCHEDULED;
+}
+
+// When an app shrinks during a change in steps, its share of the new definition shrinks too.
+static void shrink_share(struct marathon *m, struct app *app)
+{
+    size_t wanted = app->spec.instances;
+    if (app->former == NULL || count_alive(app) <= wanted)
+        return;
+    struct census c = app_census(app);
+    size_t surplus = above(c.fresh - c.waiting, steps_target(app, wanted));
+    stop_some(m, app, least(surplus, c.alive - wanted), is_launched_fresh);
 }
 
 // Instances that are ending count towards the maximum. Otherwise an app that may have only one
@@ -134,14 +163,14 @@ static bool is_old(const struct instance *i)
     return instance_is_alive(i) && instance_is_outdated(i);
 }
 
+static bool is_abandoned_and_idle(const struct instance *i)
+{
+    return is_old_and_idle(i) && instance_is_abandoned(i);
+}
+
 static bool is_any(const struct instance *i)
 {
     return !i->is_stopping;
-}
-
-static bool is_fresh(const struct instance *i)
-{
-    return instance_is_alive(i) && !instance_is_outdated(i);
 }
 
 static bool is_waiting(const struct instance *i)
@@ -149,13 +178,8 @@ static bool is_waiting(const struct instance *i)
     return i->state == INSTANCE_SCHEDULED;
 }
 
-static size_t above(size_t a, size_t b)
-{
-    return a > b ? a - b : 0;
-}
-
 // The number of instances with the current and with the former definition. A waiting instance
-// counts for the definition that it will get.
+// counts for the definition that it will get. An abandoned one counts for neither.
 struct mix {
     struct census all;
     size_t fresh, old;
@@ -167,7 +191,7 @@ static struct mix mix_of(const struct app *app, size_t target, size_t rest)
     size_t launched = mix.all.fresh - mix.all.waiting;
     size_t as_fresh = rest == 0 ? mix.all.waiting : least(mix.all.waiting, above(target, launched));
     mix.fresh = launched + as_fresh;
-    mix.old = mix.all.old + mix.all.waiting - as_fresh;
+    mix.old = mix.all.old - mix.all.abandoned + mix.all.waiting - as_fresh;
     return mix;
 }
 
@@ -175,7 +199,12 @@ static struct mix mix_of(const struct app *app, size_t target, size_t rest)
 static void replace(struct marathon *m, struct app *app)
 {
     size_t wanted = app->spec.instances;
-    size_t target = steps_target(app, wanted), rest = wanted - target;
+    size_t target = steps_target(app, wanted);
+    if (target < wanted) { // instances that have the new definition keep it
+        struct census c = app_census(app);
+        target = least(wanted, target + above(c.fresh - c.waiting, target));
+    }
+    size_t rest = wanted - target;
     size_t low = (size_t)ceil((double)wanted * app->spec.minimum_health);
     size_t high = (size_t)floor((double)wanted * (1 + app->spec.maximum_over));
     // The new instance can use a volume only after the old one has ended.
@@ -183,19 +212,21 @@ static void replace(struct marathon *m, struct app *app)
         low = high - 1;
     struct mix mix = mix_of(app, target, rest);
     if (rest > 0) { // drop surplus waiting instances that would get the former definition
-        size_t surplus = above(mix.old, rest), waiting = mix.old - mix.all.old;
+        size_t surplus = above(mix.old, rest), waiting = mix.old + mix.all.abandoned - mix.all.old;
         stop_some(m, app, least(surplus, waiting), is_waiting);
         mix = mix_of(app, target, rest);
     }
     // Outdated instances that are not ready serve nobody, so they go first.
+    stop_some(m, app, mix.all.abandoned, is_abandoned_and_idle);
     stop_some(m, app, above(mix.old, rest), is_old_and_idle);
     mix = mix_of(app, target, rest);
     if (rest == 0 && mix.fresh > wanted) {
         stop_some(m, app, mix.fresh - wanted, is_fresh);
         mix = mix_of(app, target, rest);
     }
-    if (mix.all.ready > low && mix.all.old_ready > 0 && mix.old > rest) {
-        size_t spare = least(mix.all.ready - low, mix.old - rest);
+    size_t unwanted = mix.all.abandoned + above(mix.old, rest);
+    if (mix.all.ready > low && mix.all.old_ready > 0 && unwanted > 0) {
+        size_t spare = least(mix.all.ready - low, unwanted);
         stop_some(m, app, least(spare, mix.all.old_ready), is_old);
         mix = mix_of(app, target, rest);
     }
@@ -205,6 +236,20 @@ static void replace(struct marathon *m, struct app *app)
     size_t missing = above(target, mix.fresh) + above(rest, mix.old), total = mix.all.total;
     if (total < high)
         add_some(m, app, least(missing, high - total));
+}
+
+bool app_waits_for_step(const struct app *app)
+{
+    if (app->change != NULL)
+        return app->plan != PLAN_RESTART && app->plan != PLAN_SCALE;
+    return app->scaling != NULL && app->scaling->action == NULL;
+}
+
+// Returns whether somebody else than the app's waiting deployment decides its number.
+static bool is_scaled_meanwhile(const struct app *app)
+{
+    return app->change != NULL && !app_is_changing(app) && !app->spec.is_daemon &&
+           (app->scaling != NULL ? app->scaling->action != NULL : app->autoscale != NULL);
 }
 
 void app_settle(struct marathon *m, struct app *app)
@@ -218,9 +263,11 @@ void app_settle(struct marathon *m, struct app *app)
         stop_some(m, app, SIZE_MAX, is_any);
         return;
     }
-    // The app waits for its step. Meanwhile its instances only replace tasks that end.
-    if (app->deployment != NULL && app->plan != PLAN_RESTART && app->plan != PLAN_SCALE)
+    // While the app waits for its step, its instances only replace tasks that end.
+    if (app_waits_for_step(app) && !is_scaled_meanwhile(app))
         return;
+    if (!app->spec.is_daemon)
+        shrink_share(m, app);
     if (app->plan == PLAN_RESTART)
         stop_some(m, app, SIZE_MAX, is_old_and_away);
     if (app->spec.is_daemon)
@@ -231,18 +278,20 @@ void app_settle(struct marathon *m, struct app *app)
         scale(m, app);
 }
 
-bool app_is_settled(const struct app *app)
+bool app_is_settled(const struct app *app, enum plan_type type)
 {
     struct census c = app_census(app);
-    size_t wanted = app->spec.instances, target = steps_target(app, wanted);
-    if (app->plan == PLAN_STOP)
+    size_t wanted = app->spec.instances;
+    if (type == PLAN_STOP)
         return app->instance_count == 0;
-    if (app->plan != PLAN_SCALE && app->plan != PLAN_RESTART)
+    if (type != PLAN_SCALE && type != PLAN_RESTART)
         return true;
     if (app->spec.is_daemon)
-        return daemon_is_settled(app);
-    if (app->plan == PLAN_SCALE)
+        return daemon_is_settled(app, type);
+    if (type == PLAN_SCALE)
         return c.alive == wanted && c.ready == wanted && c.ending == 0;
-    return c.fresh == target && c.fresh_ready == target && c.old <= wanted - target &&
-           c.ending == 0;
+    // A step does not wait for instances that get the former definition, which may be broken.
+    size_t launched = c.fresh - c.waiting;
+    return launched >= steps_target(app, wanted) && c.fresh_ready == launched &&
+           c.alive <= wanted && c.abandoned == 0 && c.ending == 0;
 }

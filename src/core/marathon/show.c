@@ -180,6 +180,15 @@ static bool is_after_scaling(const struct instance *i)
     return i->staged_at >= i->app->scaled_at;
 }
 
+static void put_lock(const struct changed_app *changed, struct json_writer *w)
+{
+    if (changed == NULL)
+        return;
+    json_object_open(w);
+    JSON_KEY_STRING(w, "id", changed->deployment->id);
+    json_object_close(w);
+}
+
 void show_app(const struct app *app, unsigned what, struct json_writer *w)
 {
     struct app_tally tally = app_count(app);
@@ -190,11 +199,8 @@ void show_app(const struct app *app, unsigned what, struct json_writer *w)
     JSON_KEY_U64(w, "tasksHealthy", tally.healthy);
     JSON_KEY_U64(w, "tasksUnhealthy", tally.unhealthy);
     DOC_OPEN_ARRAY(w, "deployments");
-    if (app->deployment != NULL) {
-        json_object_open(w);
-        JSON_KEY_STRING(w, "id", app->deployment->id);
-        json_object_close(w);
-    }
+    put_lock(app->change, w);
+    put_lock(app->scaling, w);
     json_array_close(w);
     show_autoscale(app, w);
     if (what & SHOW_READINESS) {
@@ -273,7 +279,7 @@ static void put_affected(const struct deployment *d, const char *key, bool are_p
     json_key(w, key);
     json_array_open(w);
     for (size_t i = 0; i < d->changed_count; i++)
-        if (d->changed[i].is_pod == are_pods)
+        if (changed_is_held(&d->changed[i]) && d->changed[i].is_pod == are_pods)
             json_string(w, d->changed[i].id);
     json_array_close(w);
 }
@@ -291,6 +297,15 @@ void show_deployment(const struct marathon *m, const struct deployment *d, struc
     JSON_KEY_U64(w, "currentStep", d->current + 1);
     JSON_KEY_U64(w, "totalSteps", d->step_count);
     json_object_close(w);
+}
+
+void deployment_answer(const struct deployment *d, struct marathon_answer *answer)
+{
+    struct json_writer w;
+    answer_open(answer, 200, &w);
+    DOC_KEY_TIME(&w, "version", d->version);
+    JSON_KEY_STRING(&w, "deploymentId", d->id);
+    json_object_close(&w);
 }
 
 // ---- the queue ----

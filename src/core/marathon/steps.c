@@ -2,44 +2,77 @@
 //
 // Changes in steps, and their timeouts. Some instances get the new definition; then the deployment
 // pauses for a set time, or until a user resumes it. Meanwhile the other instances restart with the
-// former definition. A step that times out rolls the deployment back.
+// former definition. So do those of an app that waits for its turn in a deployment.
+//
+// The former definition and the current step belong to the app. So they outlast a deployment that
+// is stopped or replaced, and a rollback restores them. A step that times out rolls the deployment
+// back.
 
 #include <string.h>
 
+#include "base/log.h"
 #include "base/mem.h"
 #include "marathon/internal.h"
+#include "marathon/volume.h"
 
 #define TRY_AGAIN_MS 10000
 
 // ---- two definitions at a time ----
 
-static void free_former(struct app *app)
+static void free_former(struct former *former)
 {
-    struct former *former = TAKE_PTR(app->former);
-    if (former == NULL)
-        return;
     health_plan_drop(former->health);
     spec_free(&former->spec);
     arena_free(former->arena);
+    mem_free(former->text);
+    mem_free(former->role);
     mem_free(former);
 }
 
-static struct former *read_former(const char *text)
+static struct former *new_former(const char *text, const struct json_tree *stored)
 {
-    struct arena *arena = arena_new(1024, 0);
-    struct json_tree *stored = doc_parse(arena, text);
-    if (stored == NULL) {
-        arena_free(arena);
-        return NULL;
-    }
     struct former *former = mem_zalloc(sizeof(*former));
-    former->arena = arena;
-    former->definition = json_tree_find(stored, "definition");
-    former->shown = app_show_members(arena, former->definition);
+    former->text = mem_strdup(text);
     former->version = json_tree_integer(stored, "version");
     former->configured_at = json_tree_integer(stored, "configured");
+    former->role = mem_strdup(json_tree_text(json_tree_get(stored, "definition"), "role"));
+    return former;
+}
+
+void steps_set_former(struct app *app, const char *text, size_t part)
+{
+    if (text == NULL && app->former == NULL)
+        return;
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    const struct json_tree *stored = text != NULL ? doc_parse(arena, text) : NULL;
+    if (app->former != NULL) {
+        marathon_note_role(app->marathon, app->former->role);
+        free_former(TAKE_PTR(app->former));
+    }
+    if (stored != NULL && json_tree_get(stored, "definition")->type == JSON_TREE_OBJECT) {
+        app->former = new_former(text, stored);
+        app->former->part = part;
+        marathon_note_role(app->marathon, app->former->role);
+    }
+    marathon_keep(app->marathon, "app", app->id);
+}
+
+void steps_read_former(struct app *app, const struct json_tree *stored)
+{
+    AUTO_FREE char *text = doc_print(json_tree_get(stored, "former"));
+    steps_set_former(app, text, (size_t)json_tree_integer(stored, "part"));
+}
+
+static struct former *parse_former(struct former *former)
+{
+    if (former->arena != NULL)
+        return former;
+    former->arena = arena_new(1024, 0);
+    struct json_tree *stored = doc_parse(former->arena, arena_strdup(former->arena, former->text));
+    former->definition = json_tree_find(stored, "definition");
+    former->shown = app_show_members(former->arena, former->definition);
     former->health = health_plan_new(former->definition, 0);
-    spec_read(arena, former->definition, &former->spec);
+    spec_read(former->arena, former->definition, &former->spec);
     return former;
 }
 
@@ -52,7 +85,8 @@ static struct former *read_former(const char *text)
 
 void steps_swap(struct app *app)
 {
-    struct former *former = app->former;
+    struct former *former = parse_former(app->former);
+    former->spec.instances = app->spec.instances;
     SWAP(app->arena, former->arena);
     SWAP(app->definition, former->definition);
     SWAP(app->shown, former->shown);
@@ -64,7 +98,11 @@ void steps_swap(struct app *app)
 
 size_t steps_target(const struct app *app, size_t instances)
 {
-    return app->former != NULL ? rollout_target(app->definition, app->part, instances) : instances;
+    if (app->former == NULL)
+        return instances;
+    if (app->change != NULL && app->plan == PLAN_NONE)
+        return 0;
+    return rollout_target(app->definition, app->former->part, instances);
 }
 
 size_t steps_room(const struct app *app)
@@ -80,49 +118,82 @@ size_t steps_room(const struct app *app)
 
 // ---- the parts ----
 
-static void set_part(struct app *app, size_t part)
+void steps_prepare(struct app *app, struct change *change, bool is_return)
 {
-    app->part = part;
-    if (part >= rollout_count(app->definition) ||
-        rollout_target(app->definition, part, app->spec.instances) >= app->spec.instances)
-        free_former(app); // this part replaces all instances
+    if (is_return) {
+        bool was_in_step =
+            (size_t)json_tree_integer(change->stored, "part") < rollout_count(change->definition);
+        steps_set_former(app, NULL, 0);
+        if (was_in_step)
+            steps_read_former(app, change->stored);
+        return;
+    }
+    if (app->is_removed || change->configured_at != 0)
+        return; // there is no former definition, or the same replacement goes on
+    if (app->spec.volume_count > 0 || volumes_have(change->definition, "persistent")) {
+        steps_set_former(app, NULL, 0); // reservations fit only one definition
+    } else if (app->former == NULL) {
+        AUTO_FREE char *text = app_store(app);
+        steps_set_former(app, text, 0);
+    } else if (!change->is_restart &&
+               plan_is_scaling_only(parse_former(app->former)->definition, change->definition)) {
+        change->configured_at = app->former->configured_at; // most instances still have it
+        steps_set_former(app, NULL, 0);
+    } else {
+        app->former->part = 0; // nobody has approved the definition that is being replaced
+    }
+}
+
+void steps_end(struct app *app)
+{
+    if (app->former != NULL && app->former->part >= rollout_count(app->definition))
+        steps_set_former(app, NULL, 0);
+}
+
+// Call when a part begins. If it replaces all instances, no pause follows.
+static void begin_part(struct app *app)
+{
+    if (steps_target(app, app->spec.instances) >= app->spec.instances)
+        steps_set_former(app, NULL, 0);
+    steps_end(app);
 }
 
 void steps_begin(struct marathon *m, struct deployment *d, struct plan_action *action)
 {
     struct app *app = map_get(&m->apps, action->app_id);
-    if (action->begun_at == 0)
+    bool is_new = action->begun_at == 0;
+    if (is_new)
         action->begun_at = marathon_now_ms(m);
-    action->limit_ms = app != NULL && !d->is_return ? rollout_limit_ms(app->definition) : 0;
-    if (app == NULL || action->type != PLAN_RESTART || d->is_return ||
-        action->part >= rollout_count(app->definition))
+    action->limit_ms = !d->is_return ? rollout_limit_ms(app->definition) : 0;
+    if (!is_new || app->change != action->changed || app->former == NULL)
         return;
-    for (size_t i = 0; i < d->changed_count; i++)
-        if (strcmp(d->changed[i].id, app->id) == 0 && d->changed[i].before != NULL) {
-            free_former(app);
-            app->former = read_former(d->changed[i].before);
-        }
-    if (app->former != NULL && app->former->spec.instances == 0)
-        free_former(app); // no instance could keep the former definition
-    if (app->former != NULL)
-        set_part(app, action->part);
+    action->part = app->former->part;
+    if (app->configured_at != d->version)
+        steps_end(app); // an earlier deployment has begun this part
+    else if (app->instance_count == app->stopping_count)
+        steps_set_former(app, NULL, 0); // no instance could keep the former definition
+    else
+        begin_part(app);
 }
 
-void steps_end(struct app *app)
+// An earlier release may have finished the change, and left the app's record as it was.
+void steps_recover(struct app *app)
 {
-    free_former(app);
-    app->part = 0;
+    if (app->former == NULL || app->change != NULL)
+        return;
+    struct census c = app_census(app);
+    if (c.old == 0 && c.fresh - c.waiting > steps_target(app, c.alive) &&
+        c.alive == app->spec.instances)
+        steps_set_former(app, NULL, 0);
 }
 
 bool steps_pause(struct marathon *m, struct deployment *d, struct plan_action *action)
 {
     const struct app *app = map_get(&m->apps, action->app_id);
-    if (app->former == NULL)
+    if (app->former == NULL || action->type != PLAN_RESTART)
         return false;
-    if (action->paused_at == 0) {
-        action->paused_at = marathon_now_ms(m);
-        marathon_keep(m, "deployment", d->id);
-    }
+    action->paused_at = marathon_now_ms(m);
+    marathon_keep(m, "deployment", d->id);
     return true;
 }
 
@@ -131,22 +202,25 @@ static void go_on(struct marathon *m, struct deployment *d, struct plan_action *
     struct app *app = map_get(&m->apps, action->app_id);
     action->paused_at = 0;
     action->begun_at = marathon_now_ms(m);
-    action->part++;
     marathon_keep(m, "deployment", d->id);
-    if (app != NULL) {
-        set_part(app, action->part);
-        marathon_touch(m, app);
-    }
+    if (app == NULL)
+        return;
+    if (app->former != NULL)
+        action->part = ++app->former->part;
+    begin_part(app);
+    marathon_keep(m, "app", app->id);
+    marathon_touch(m, app);
 }
 
-size_t steps_continue(struct marathon *m, struct deployment *d)
+size_t steps_continue(struct marathon *m, struct deployment *d, const char *id)
 {
     size_t count = 0;
     struct step *step = &d->steps[d->current];
     for (size_t i = 0; i < step->count; i++) {
-        if (step->actions[i].paused_at == 0)
+        struct plan_action *action = &step->actions[i];
+        if (action->paused_at == 0 || (id != NULL && strcmp(id, action->app_id) != 0))
             continue;
-        go_on(m, d, &step->actions[i]);
+        go_on(m, d, action);
         count++;
     }
     return count;
@@ -160,7 +234,7 @@ static int64_t find_end(const struct marathon *m, struct plan_action *action)
     if (action->is_done || (action->paused_at == 0 && action->limit_ms == 0))
         return INT64_MAX; // the common case
     const struct app *app = map_get(&m->apps, action->app_id);
-    if (app == NULL || app->is_removed)
+    if (app == NULL || app->is_removed || !changed_is_held(action->changed))
         return INT64_MAX;
     // These calls reset times that lie in the future because the clock was set back.
     marathon_age_ms(m, &action->paused_at);
@@ -179,9 +253,14 @@ static void take_back(struct marathon *m, struct deployment *d)
     d->reason = "A step took longer than upgradeStrategy.timeoutSeconds";
     deployment_revert(m, d, &answer);
     if (map_has(&m->deployments, id)) {
-        // The rollback was refused: too many deployments run, or the former definitions are invalid
-        // by now. Try again later.
+        // The rollback was refused, for example because it would drop a volume. Try again later.
         struct step *step = &d->steps[d->current];
+        if (!d->is_stuck)
+            log_warning("Deployment %s took longer than upgradeStrategy.timeoutSeconds, but cannot "
+                        "be rolled back: %s",
+                        id, answer.body.data);
+        d->is_stuck = true;
+        d->reason = NULL;
         for (size_t i = 0; i < step->count; i++)
             step->actions[i].begun_at += TRY_AGAIN_MS;
         steps_watch(m, d);

@@ -4,14 +4,15 @@
 //
 //   format                    1
 //   framework                 the framework's id
-//   app/ID                    {"definition", "version", "scaled", "configured", "removed"}
-//   version/ID/MILLISECONDS   the same, as it was then
+//   app/ID                    {"definition", "version", "scaled", "configured", "removed"};
+//                             during a change in steps also "former", in the same form, and "part"
+//   version/ID/MILLISECONDS   the app as it was then; "scaling": only its number was new
 //   group/ID                  {"dependencies", "version"}
 //   instance/ID               its state and its task
 //   reservation/ID            an instance's reserved resources and persistent volumes
 //   reserver                  the framework id in the labels of reservations
 //   inheritance               {"tasks"}: the framework was taken over after a loss of the state
-//   deployment/ID             {"version", "current", "changed", "steps"}
+//   deployment/ID             deployment_store.c
 //   past/MILLISECONDS         what a change replaced: {"apps", "groups"}
 //   subscribers               a list of URLs that events are sent to
 //   failure/ID                the last failure of an app, as the API shows it
@@ -48,6 +49,15 @@ char *app_store(const struct app *app)
         JSON_KEY_BOOL(&w, "removed", true);
     json_object_close(&w);
     return buf_take(&text);
+}
+
+char *app_store_whole(const struct app *app)
+{
+    AUTO_FREE char *text = app_store(app);
+    if (app->former == NULL)
+        return TAKE_PTR(text);
+    text[strlen(text) - 1] = '\0'; // the closing brace
+    return mem_printf("%s,\"former\":%s,\"part\":%zu}", text, app->former->text, app->former->part);
 }
 
 static char *store_instance(const struct instance *i)
@@ -90,51 +100,6 @@ static char *store_instance(const struct instance *i)
     return buf_take(&text);
 }
 
-static char *store_deployment(const struct deployment *d)
-{
-    AUTO_BUF struct buf text = BUF_INIT;
-    struct json_writer w;
-    doc_begin(&w, &text);
-    JSON_KEY_I64(&w, "version", d->version);
-    JSON_KEY_U64(&w, "current", d->current);
-    if (d->is_return)
-        JSON_KEY_BOOL(&w, "return", true);
-    DOC_OPEN_ARRAY(&w, "changed");
-    for (size_t i = 0; i < d->changed_count; i++) {
-        json_object_open(&w);
-        JSON_KEY_STRING(&w, "id", d->changed[i].id);
-        if (d->changed[i].is_pod)
-            JSON_KEY_BOOL(&w, "pod", true);
-        if (d->changed[i].before != NULL)
-            DOC_KEY_RAW(&w, "before", d->changed[i].before);
-        json_object_close(&w);
-    }
-    json_array_close(&w);
-    DOC_OPEN_ARRAY(&w, "steps");
-    for (size_t i = 0; i < d->step_count; i++) {
-        json_array_open(&w);
-        for (size_t j = 0; j < d->steps[i].count; j++) {
-            const struct plan_action *action = &d->steps[i].actions[j];
-            json_object_open(&w);
-            JSON_KEY_STRING(&w, "action", plan_name(action->type));
-            JSON_KEY_STRING(&w, "app", action->app_id);
-            if (action->is_pod)
-                JSON_KEY_BOOL(&w, "pod", true);
-            JSON_KEY_BOOL(&w, "done", action->is_done);
-            if (action->part > 0)
-                JSON_KEY_U64(&w, "part", action->part);
-            if (action->paused_at > 0)
-                JSON_KEY_I64(&w, "paused", action->paused_at);
-            JSON_KEY_I64(&w, "begun", action->begun_at);
-            json_object_close(&w);
-        }
-        json_array_close(&w);
-    }
-    json_array_close(&w);
-    json_object_close(&w);
-    return buf_take(&text);
-}
-
 static char *store_version(const struct marathon *m, const char *rest)
 {
     const char *slash = strrchr(rest, '/');
@@ -156,7 +121,7 @@ static char *value_of(const struct marathon *m, const char *key)
     }
     if (text_starts_with(key, "deployment/")) {
         const struct deployment *d = map_get(&m->deployments, rest + 1);
-        return d != NULL ? store_deployment(d) : NULL;
+        return d != NULL ? deployment_store(d) : NULL;
     }
     if (text_starts_with(key, "version/"))
         return store_version(m, rest);
@@ -189,7 +154,7 @@ static char *value_of(const struct marathon *m, const char *key)
     const struct app *app = map_get(&m->apps, rest);
     if (app == NULL)
         return NULL;
-    return text_starts_with(key, "app/") ? app_store(app)
+    return text_starts_with(key, "app/") ? app_store_whole(app)
            : app->failure != NULL        ? mem_strdup(app->failure)
                                          : NULL;
 }
@@ -231,6 +196,7 @@ static int read_app(struct marathon *m, const char *id, const struct json_tree *
     app->scaled_at = json_tree_integer(json, "scaled");
     app->configured_at = json_tree_integer(json, "configured");
     app->is_removed = json_tree_is_true(json, "removed");
+    steps_read_former(app, json);
     note_version(m, app->version);
     return 0;
 }
@@ -300,55 +266,6 @@ static int read_instance(struct marathon *m, const char *id, const struct json_t
     return 0;
 }
 
-static enum plan_type plan_of_name(const char *name)
-{
-    for (enum plan_type type = PLAN_STOP; type <= PLAN_RESTART; type++)
-        if (strcmp(plan_name(type), name) == 0)
-            return type;
-    return PLAN_NONE;
-}
-
-static void read_step(struct step *step, const struct json_tree *list)
-{
-    step->actions = mem_calloc(list->count + 1, sizeof(*step->actions));
-    JSON_TREE_FOREACH (list, one)
-        step->actions[step->count++] = (struct plan_action){
-            .type = plan_of_name(json_tree_text(one, "action")),
-            .app_id = mem_strdup(json_tree_text(one, "app")),
-            .is_pod = json_tree_is_true(one, "pod"),
-            .is_done = json_tree_is_true(one, "done"),
-            .part = (size_t)json_tree_integer(one, "part"),
-            .paused_at = json_tree_integer(one, "paused"),
-            .begun_at = json_tree_integer(one, "begun"),
-        };
-}
-
-static void read_deployment(struct marathon *m, const char *id, const struct json_tree *json)
-{
-    struct deployment *d = mem_zalloc(sizeof(*d));
-    const struct json_tree *changed = json_tree_get(json, "changed");
-    const struct json_tree *steps = json_tree_get(json, "steps");
-    snprintf(d->id, sizeof(d->id), "%s", id);
-    d->version = json_tree_integer(json, "version");
-    d->current = (size_t)json_tree_integer(json, "current");
-    d->is_return = json_tree_is_true(json, "return");
-    d->marathon = m;
-    list_init(&d->moved);
-    d->changed = mem_calloc(changed->count + 1, sizeof(*d->changed));
-    d->steps = mem_calloc(steps->count + 1, sizeof(*d->steps));
-    JSON_TREE_FOREACH (changed, one)
-        d->changed[d->changed_count++] = (struct changed_app){
-            .id = mem_strdup(json_tree_text(one, "id")),
-            .is_pod = json_tree_is_true(one, "pod"),
-            .before = doc_print(json_tree_get(one, "before")),
-        };
-    JSON_TREE_FOREACH (steps, one)
-        read_step(&d->steps[d->step_count++], one);
-    note_version(m, d->version);
-    map_put(&m->deployments, d->id, d);
-    deployment_resume(m, d);
-}
-
 static void read_group(struct marathon *m, const char *id, const struct json_tree *json)
 {
     struct group *group = group_add(m, id);
@@ -392,7 +309,8 @@ static int read_json(struct marathon *m, const struct marathon_item *item,
     } else if (text_starts_with(key, "reservation/")) {
         reservation_restore(m, rest + 1, json);
     } else if (text_starts_with(key, "deployment/")) {
-        read_deployment(m, rest + 1, json);
+        note_version(m, json_tree_integer(json, "version"));
+        deployment_read(m, rest + 1, json);
     } else if (text_starts_with(key, "past/")) {
         int64_t version = strtoll(rest + 1, NULL, 10);
         note_version(m, version);
@@ -424,6 +342,15 @@ static int read_item(struct marathon *m, const struct marathon_item *item, struc
     return 0;
 }
 
+// Stores a converted deployment together with its apps, which hold their former definitions.
+static void keep_converted(struct marathon *m, struct deployment *d)
+{
+    for (size_t i = 0; i < d->changed_count; i++)
+        marathon_keep(m, "app", d->changed[i].id);
+    marathon_keep(m, "deployment", d->id);
+    d->is_old = false;
+}
+
 int marathon_recover(struct marathon *m, const struct marathon_item *items, size_t count,
                      struct instant now, struct error *err)
 {
@@ -443,6 +370,11 @@ int marathon_recover(struct marathon *m, const struct marathon_item *items, size
     m->is_recovered = true;
     if (is_new)
         marathon_keep(m, "format", "");
+    MAP_FOREACH (&m->deployments, entry)
+        if (((struct deployment *)entry->value)->is_old)
+            keep_converted(m, entry->value);
+    MAP_FOREACH (&m->apps, entry)
+        steps_recover(entry->value);
     m->may_have_other_roles = true;
     marathon_tell_roles(m); // records the initial roles
     jobs_resume(m);

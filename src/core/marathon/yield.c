@@ -227,7 +227,7 @@ static bool keeps_own(const struct look *l, const struct elastic *e)
 static bool may_go(const struct look *l, const struct candidate *c)
 {
     const struct elastic *e = c->owner;
-    bool is_changing = e->app->deployment != NULL && e->app->plan != PLAN_SCALE;
+    bool is_changing = app_is_changing(e->app) && e->app->plan != PLAN_SCALE;
     return c->instance->is_stopping || (!is_changing && e->launched > e->least && keeps_own(l, e));
 }
 

@@ -200,19 +200,30 @@ int cli_app_put_change(struct cli *cli, const struct json_tree *app, struct erro
 
 // ---- the outcome ----
 
-// Fails if the app or group is gone, or has a newer version than ours.
-static int look_at(struct cli *cli, const char *path, const char *version, struct error *err)
+// Fails if the app or group is gone, or has a newer version than ours. An app that was only scaled
+// since still has our definition. With `follows`, waits for an earlier deployment of the app.
+static int look_at(struct cli *cli, const char *path, const char *version, bool follows,
+                   struct error *err)
 {
-    struct json_tree *json;
+    struct json_tree *json = NULL;
     int r = cli_app_ask(cli, "GET", path, NULL, &json, err);
     if (r != 0 && r != CLI_ERROR_NOT_FOUND)
         return r;
-    const struct json_tree *app = r == 0 ? json_tree_get(json, "app") : NULL;
-    const char *present = r != 0                          ? ""
-                          : app->type == JSON_TREE_OBJECT ? json_tree_text(app, "version")
-                                                          : json_tree_text(json, "version");
-    if (r == 0 && strcmp(present, version) <= 0)
-        return 0;
+    if (r == 0) {
+        const struct json_tree *app =
+            json_tree_has(json, "app") ? json_tree_get(json, "app") : json;
+        const struct json_tree *other = json_tree_get(app, "deployments")->first;
+        const char *configured =
+            json_tree_text(json_tree_get(app, "versionInfo"), "lastConfigChangeAt");
+        int order = strcmp(json_tree_text(app, "version"), version);
+        if (order < 0 && follows && other != NULL) {
+            const char *own = json_tree_text(app, "version");
+            r = cli_app_wait(cli, json_tree_text(other, "id"), err);
+            return r == 0 ? look_at(cli, path, own, false, err) : r;
+        }
+        if (order <= 0 || strcmp(configured, version) == 0)
+            return 0;
+    }
     return error_set(err, CLI_ERROR_FAILED,
                      "The change was taken back, or another one took its place");
 }
@@ -223,18 +234,19 @@ int cli_app_check(struct cli *cli, const char *target, const char *body, const c
     char *path = arena_strndup(cli->arena, target, strcspn(target, "?"));
     struct json_tree *given;
     bool is_group = text_starts_with(path, "/v2/groups");
+    bool is_whole = strstr(target, "partialUpdate=false") != NULL;
     if (text_ends_with(path, "/restart"))
         path[strlen(path) - strlen("/restart")] = '\0';
     if (!is_group && strcmp(path, "/v2/apps") != 0)
-        return look_at(cli, path, version, err);
+        return look_at(cli, path, version, is_whole, err);
     if (body == NULL || json_tree_read(cli->arena, body, strlen(body), &given, NULL) < 0)
         return 0;
     if (is_group)
         return look_at(cli, cli_app_path(cli, "/v2/groups", json_tree_text(given, "id"), ""),
-                       version, err);
+                       version, false, err);
     JSON_TREE_FOREACH (given, one) {
         int r = look_at(cli, cli_app_path(cli, "/v2/apps", json_tree_text(one, "id"), ""), version,
-                        err);
+                        is_whole, err);
         if (r != 0)
             return r;
     }
@@ -254,9 +266,10 @@ int cli_app_continue(struct cli *cli, struct error *err)
     if (first == NULL)
         return error_set(err, CLI_ERROR_NOT_FOUND, "%s does not wait: nothing changes it", id);
     const char *deployment = json_tree_text(first, "id");
-    r = cli_app_ask(cli, "POST",
-                    arena_printf(cli->arena, "/v2/deployments/%s/continue", deployment), NULL, NULL,
-                    err);
+    AUTO_BUF struct buf target = BUF_INIT; // other apps of the deployment stay paused
+    buf_printf(&target, "/v2/deployments/%s/continue?app=", deployment);
+    text_percent_encode(&target, id);
+    r = cli_app_ask(cli, "POST", target.data, NULL, NULL, err);
     if (r == 0)
         cli_say(cli, "The change goes on (deployment %s)", deployment);
     return r == 0 && cli_has_flag(cli, "wait") ? cli_app_wait(cli, deployment, err) : r;

@@ -56,7 +56,7 @@ static void put_trouble(struct cli *cli, const struct cli_answer *answer, struct
         buf_puts(out, "another change is under way; `mesos app list` shows where");
         for (size_t i = 0; cli_flag_at(cli->command, i) != NULL; i++)
             if (strcmp(cli_flag_at(cli->command, i)->name, "force") == 0)
-                buf_puts(out, ", and --force puts this one in its place");
+                buf_puts(out, ", and --force makes this one anyway");
         return;
     }
     buf_puts(out, json_tree_text(json, "message"));
@@ -313,8 +313,8 @@ static const char *query_of(const struct cli *cli)
     return cli_has_flag(cli, "force") ? "?force=true" : "";
 }
 
-static int change(struct cli *cli, const char *method, const char *target, const char *body,
-                  const char *done, struct error *err)
+int cli_app_change(struct cli *cli, const char *method, const char *target, const char *body,
+                   const char *done, struct error *err)
 {
     struct json_tree *json;
     int r = cli_app_ask(cli, method, target, body, &json, err);
@@ -359,22 +359,23 @@ static int run_app_deploy(struct cli *cli, struct error *err)
         arena_printf(cli->arena, "%s%s", cli_has_flag(cli, "force") ? "&force=true" : "",
                      cli_has_flag(cli, "no-restart") ? "&restart=false" : "");
     if (json->type == JSON_TREE_ARRAY)
-        return change(cli, "PUT", arena_printf(cli->arena, "/v2/apps?partialUpdate=false%s", more),
-                      text, "The apps are as the file says", err);
+        return cli_app_change(cli, "PUT",
+                              arena_printf(cli->arena, "/v2/apps?partialUpdate=false%s", more),
+                              text, "The apps are as the file says", err);
     if (id[0] == '\0')
         return error_set(err, CLI_ERROR_USAGE, "%s: it has no id", cli->words[0]);
     if (is_group)
-        return change(cli, "PUT",
-                      arena_printf(cli->arena, "/v2/groups%s%s", more[0] != '\0' ? "?" : "",
-                                   more[0] != '\0' ? more + 1 : ""),
-                      text, "The group is as the file says", err);
+        return cli_app_change(cli, "PUT",
+                              arena_printf(cli->arena, "/v2/groups%s%s", more[0] != '\0' ? "?" : "",
+                                           more[0] != '\0' ? more + 1 : ""),
+                              text, "The group is as the file says", err);
     if (json_tree_get(json, "containers")->type == JSON_TREE_ARRAY &&
         cli_has_flag(cli, "no-restart"))
         return error_set(err, CLI_ERROR_USAGE, "--no-restart is not for pods");
     if (json_tree_get(json, "containers")->type == JSON_TREE_ARRAY)
         return cli_pod_put(cli, json, "The pod is as the file says", err);
     const char *target = path_of(cli, id, arena_printf(cli->arena, "?partialUpdate=false%s", more));
-    return change(cli, "PUT", target, text, "The app is as the file says", err);
+    return cli_app_change(cli, "PUT", target, text, "The app is as the file says", err);
 }
 
 static int run_app_scale(struct cli *cli, struct error *err)
@@ -392,7 +393,8 @@ static int run_app_scale(struct cli *cli, struct error *err)
     }
     const char *body =
         arena_printf(cli->arena, "{\"instances\":%llu}", (unsigned long long)instances);
-    return change(cli, "PUT", path_of(cli, cli->words[0], query_of(cli)), body, "Scaled", err);
+    return cli_app_change(cli, "PUT", path_of(cli, cli->words[0], query_of(cli)), body, "Scaled",
+                          err);
 }
 
 static int run_app_restart(struct cli *cli, struct error *err)
@@ -406,28 +408,7 @@ static int run_app_restart(struct cli *cli, struct error *err)
                          "Marathon's API cannot restart a pod: a change of it replaces its "
                          "instances, of a label for example");
     const char *rest = arena_printf(cli->arena, "/restart%s", query_of(cli));
-    return change(cli, "POST", path_of(cli, cli->words[0], rest), NULL, "Restarted", err);
-}
-
-static int run_app_rollback(struct cli *cli, struct error *err)
-{
-    struct json_tree *json, *pod;
-    const char *version = cli->word_count > 1 ? cli->words[1] : NULL;
-    int r = cli_pod_find(cli, cli->words[0], &pod, err);
-    if (r == 0 && pod != NULL)
-        return cli_pod_rollback(cli, cli->words[0], version, err);
-    if (r == 0)
-        r = cli_app_ask(cli, "GET", path_of(cli, cli->words[0], "/versions"), NULL, &json, err);
-    if (r != 0)
-        return r;
-    if (version == NULL)
-        version = cli_former_version(json_tree_get(json, "versions"));
-    if (version == NULL)
-        return error_set(err, CLI_ERROR_NOT_FOUND, "The app has no former version");
-    struct json_tree *body = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL);
-    json_tree_set(body, "version", json_tree_new(cli->arena, JSON_TREE_TEXT, version));
-    return change(cli, "PUT", path_of(cli, cli->words[0], query_of(cli)), cli_json_text(cli, body),
-                  "Rolled back", err);
+    return cli_app_change(cli, "POST", path_of(cli, cli->words[0], rest), NULL, "Restarted", err);
 }
 
 static int run_app_delete(struct cli *cli, struct error *err)
@@ -438,7 +419,7 @@ static int run_app_delete(struct cli *cli, struct error *err)
         r = cli_pod_find(cli, cli->words[0], &pod, err);
     if (r != 0 || pod != NULL)
         return r != 0 ? r : cli_pod_delete(cli, pod, err);
-    return change(cli, "DELETE", path_of(cli, cli->words[0], ""), NULL, "Deleted", err);
+    return cli_app_change(cli, "DELETE", path_of(cli, cli->words[0], ""), NULL, "Deleted", err);
 }
 
 // ---- the commands ----
@@ -501,12 +482,12 @@ const struct cli_command cli_app_commands[] = {
      .run = run_app_restart},
     {.name = "app rollback",
      .summary = "Return an app to an earlier definition.",
-     .help =
-         "VERSION is the timestamp of a definition. Default: the version before the current one.",
+     .help = "VERSION is the timestamp of a definition. Default: the last definition that differs "
+             "from the current one. The number of instances stays as it is.",
      .words = {ONE("APP", CLI_TEXT), OPTIONAL("VERSION", CLI_TEXT)},
      .flags = APP_CHANGE_FLAGS,
-     .examples = {{"app rollback shop/web --wait", "return to the previous version, and wait"}},
-     .run = run_app_rollback},
+     .examples = {{"app rollback shop/web --wait", "return to the previous definition, and wait"}},
+     .run = cli_app_rollback},
     {.name = "app delete",
      .summary = "Stop an app and delete its definition.",
      .help = "Its instances get their grace period.",

@@ -54,9 +54,6 @@ void cli_pod_add_row(struct cli *cli, struct cli_table *table, const struct json
 int cli_pod_info(struct cli *cli, const char *id, struct error *err);
 int cli_pod_put(struct cli *cli, const struct json_tree *pod, const char *done, struct error *err);
 void cli_pod_set_instances(struct cli *cli, struct json_tree *pod, uint64_t instances);
-// Returns the second newest of a list of versions, or NULL.
-const char *cli_former_version(const struct json_tree *versions);
-int cli_pod_rollback(struct cli *cli, const char *id, const char *version, struct error *err);
 // Waits until no deployment affects the pod.
 int cli_pod_wait(struct cli *cli, const char *id, struct error *err);
 int cli_pod_delete(struct cli *cli, const struct json_tree *pod, struct error *err);
@@ -68,7 +65,12 @@ int cli_app_wait(struct cli *cli, const char *deployment, struct error *err); //
 // Gives up after half a minute of errors.
 typedef int cli_app_look_fn(struct cli *cli, void *ctx, bool *ret_is_over, struct error *err);
 int cli_app_look_on(struct cli *cli, cli_app_look_fn *look, void *ctx, struct error *err);
-// Fails if the app or group that the request changed is gone, or has a version after `version`.
+// Sends a change, waits for it with --wait, and then prints `done`.
+int cli_app_change(struct cli *cli, const char *method, const char *target, const char *body,
+                   const char *done, struct error *err);
+int cli_app_rollback(struct cli *cli, struct error *err);
+// Fails if the app or group that the request changed is gone, or was changed after `version`. If an
+// app's whole definition changed nothing, waits for the deployment that is already rolling it out.
 int cli_app_check(struct cli *cli, const char *target, const char *body, const char *version,
                   struct error *err);
 // Prints a field that says what the app's deployment is waiting for.

@@ -170,30 +170,6 @@ void cli_pod_set_instances(struct cli *cli, struct json_tree *pod, uint64_t inst
     json_tree_set(pod, "scaling", scaling);
 }
 
-const char *cli_former_version(const struct json_tree *versions)
-{
-    const struct json_tree *newest = versions->first;
-    return newest != NULL && newest->next != NULL ? newest->next->text : NULL;
-}
-
-int cli_pod_rollback(struct cli *cli, const char *id, const char *version, struct error *err)
-{
-    struct json_tree *json;
-    int r =
-        cli_app_ask(cli, "GET", cli_app_path(cli, "/v2/pods", id, "::versions"), NULL, &json, err);
-    if (r != 0)
-        return r;
-    if (version == NULL)
-        version = cli_former_version(json);
-    if (version == NULL)
-        return error_set(err, CLI_ERROR_NOT_FOUND, "The pod has no former version");
-    AUTO_BUF struct buf rest = BUF_INIT;
-    buf_puts(&rest, "::versions/");
-    text_percent_encode(&rest, version);
-    r = cli_app_ask(cli, "GET", cli_app_path(cli, "/v2/pods", id, rest.data), NULL, &json, err);
-    return r != 0 ? r : cli_pod_put(cli, json, "Rolled back", err);
-}
-
 int cli_pod_delete(struct cli *cli, const struct json_tree *pod, struct error *err)
 {
     const char *id = json_tree_text(pod, "id");

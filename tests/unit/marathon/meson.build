@@ -3,11 +3,13 @@ test('marathon-definition',
   executable('test_marathon_definition', 'test_definition.c', c_args: '-DDEFINITIONS="' + meson.current_source_dir() / 'definitions.json' + '"',
     dependencies: [marathon_dep, cmocka_dep]),
   suite: 'unit')
-foreach name : ['autoscale', 'daemon', 'deployment', 'events', 'groups', 'health', 'history', 'jobs', 'order', 'pods', 'random', 'scaling', 'steps', 'volumes',
+foreach name : ['autoscale', 'daemon', 'deployment', 'events', 'groups', 'health', 'history', 'jobs', 'lists', 'order', 'pods', 'random', 'scaling', 'steps', 'volumes',
                 'yield']
   test('marathon-' + name, executable('test_marathon_' + name, 'test_' + name + '.c', 'world.c', dependencies: [marathon_dep, cmocka_dep]),
     suite: 'unit', timeout: 120)
 endforeach
+test('marathon-users', executable('test_marathon_users', 'test_users.c', 'promises.c', 'world.c', dependencies: [marathon_dep, cmocka_dep]),
+  suite: 'unit', timeout: 120)
 test('marathon-task',
   executable('test_marathon_task', 'test_task.c', 'world.c', c_args: '-DTASKS="' + meson.current_source_dir() / 'tasks.json' + '"',
     dependencies: [marathon_dep, cmocka_dep]),

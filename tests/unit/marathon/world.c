@@ -52,6 +52,8 @@ static void on_publish(void *ctx, const char *type, const struct buf *json)
     assert_string_equal(json_tree_text(event, "eventType"), type);
     snprintf(w->last_event, sizeof(w->last_event), "%s", type);
     w->events++;
+    if (w->on_event != NULL)
+        w->on_event(w, event);
 }
 
 static struct world_task *find(struct world *w, const char *id);
@@ -450,8 +452,8 @@ static void step(struct world *w)
     store(w);
     size_t count = w->call_count;
     struct buf calls[ARRAY_COUNT(w->calls)];
-    memcpy(calls, w->calls, sizeof(calls));
-    memset(w->calls, 0, sizeof(w->calls));
+    memcpy(calls, w->calls, count * sizeof(*calls));
+    memset(w->calls, 0, count * sizeof(*calls));
     w->call_count = 0;
     for (size_t i = 0; i < count; i++) {
         AUTO_ARENA struct arena *arena = arena_new(0, 0);

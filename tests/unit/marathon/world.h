@@ -83,8 +83,9 @@ struct world {
     struct room_role claims[4];
     size_t events;
     char last_event[64];
-    struct marathon_answer answer; // of the last request
-    struct json_tree *json;        // its body
+    void (*on_event)(struct world *w, const struct json_tree *event); // may be NULL
+    struct marathon_answer answer;                                    // of the last request
+    struct json_tree *json;                                           // its body
 };
 
 // Agents have 4 cpus, 4096 MB and 100 ports each; "a0", "a1" ...

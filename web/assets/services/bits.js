@@ -108,7 +108,7 @@ export function useQueueItem(id) {
 
 /** What is being changed already is changed only after a “yes, in spite of that”. */
 function Force({ field }) {
-  return html`<label class="check"><input type="checkbox" ref=${field} /> ${t('Also if it is being changed: that deployment is broken off')}</label>`;
+  return html`<label class="check"><input type="checkbox" ref=${field} /> ${t('Also if it is being changed: this change takes precedence')}</label>`;
 }
 
 /** A change of an app that asks first. `path` and `body` are of the call; children say what will happen. */

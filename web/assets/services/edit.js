@@ -89,7 +89,7 @@ function Editor({ id, before, first }) {
       <${Changes} before=${before} after=${value} />
       <h3>${t('Steps')}</h3>
       ${plan.steps.length > 0 ? html`<${Steps} steps=${plan.steps} />` : html`<p class="muted">${t('None: nothing has to be started or ended.')}</p>`}
-      ${error?.status === 409 && html`<label class="check"><input type="checkbox" ref=${isForced} /> ${t('Also if it is being changed: that deployment is broken off')}</label>`}
+      ${error?.status === 409 && html`<label class="check"><input type="checkbox" ref=${isForced} /> ${t('Also if it is being changed: this change takes precedence')}</label>`}
       <p class="buttons"><button type="button" id="apply" class="primary" disabled=${isSent} onClick=${() => send(false)}>${isNew ? t('Start it') : t('Change it')}</button></p>
     </div><//></div>`}
   </form>`;
@@ -103,7 +103,7 @@ function Change({ id, version }) {
   if (error) return html`${head}<${error.status === 404 ? Empty : Failure} error=${error} title=${t('There is no such app')} />`;
   if (!now.data || (version && !former.data)) return html`${head}<${Skeleton} lines=${8} />`;
   const before = definitionOf(now.data.app);
-  return html`${head}<${Editor} id=${id} before=${before} first=${version ? definitionOf(former.data) : before} />`;
+  return html`${head}<${Editor} id=${id} before=${before} first=${version ? { ...definitionOf(former.data), instances: before.instances } : before} />`;
 }
 
 export default function Edit({ params, query }) {

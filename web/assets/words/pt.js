@@ -23,7 +23,7 @@ export default {
   'All its instances end, and its definition goes.': 'Todas as suas instâncias terminam, e a definição é apagada.',
   'All its instances end. Its definition stays, and it can be scaled up again.': 'Todas as suas instâncias terminam. A definição fica, e ele pode ser escalado de novo.',
   'All labels': 'Todas as etiquetas',
-  'Also if it is being changed: that deployment is broken off': 'Mesmo que esteja sendo alterado: essa implantação é interrompida',
+  'Also if it is being changed: this change takes precedence': 'Mesmo que esteja sendo alterado: esta alteração tem precedência',
   'An app keeps so many instances of a program running.': 'Um app mantém tantas instâncias de um programa em execução.',
   'Another one takes its place.': 'Outra toma o lugar dela.',
   'Another service leads now: going to {0}': 'Outro serviço lidera agora: indo para {0}',

@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The stored form of a deployment:
+//
+//   {"version", "current", "return",
+//    "changed": [{"id", "pod", "definition", "number", "before"}],
+//    "steps": [[{"action", "app" or "left", "pod", "done", "part", "paused", "begun"}]]}
+//
+// Earlier releases wrote neither "definition" nor "number", and also listed unchanged apps.
+
+#include "base/mem.h"
+#include "marathon/internal.h"
+
+char *deployment_store(const struct deployment *d)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    struct json_writer w;
+    doc_begin(&w, &text);
+    JSON_KEY_I64(&w, "version", d->version);
+    JSON_KEY_U64(&w, "current", d->current);
+    if (d->is_return)
+        JSON_KEY_BOOL(&w, "return", true);
+    DOC_OPEN_ARRAY(&w, "changed");
+    for (size_t i = 0; i < d->changed_count; i++) {
+        if (!changed_is_held(&d->changed[i]))
+            continue;
+        json_object_open(&w);
+        JSON_KEY_STRING(&w, "id", d->changed[i].id);
+        JSON_KEY_BOOL(&w, "definition", d->changed[i].sets_definition);
+        JSON_KEY_BOOL(&w, "number", d->changed[i].sets_number);
+        if (d->changed[i].is_pod)
+            JSON_KEY_BOOL(&w, "pod", true);
+        if (d->changed[i].before != NULL)
+            DOC_KEY_RAW(&w, "before", d->changed[i].before);
+        json_object_close(&w);
+    }
+    json_array_close(&w);
+    DOC_OPEN_ARRAY(&w, "steps");
+    for (size_t i = 0; i < d->step_count; i++) {
+        json_array_open(&w);
+        for (size_t j = 0; j < d->steps[i].count; j++) {
+            const struct plan_action *action = &d->steps[i].actions[j];
+            json_object_open(&w);
+            JSON_KEY_STRING(&w, "action", plan_name(action->type));
+            json_key(&w, changed_is_held(action->changed) ? "app" : "left");
+            json_string(&w, action->app_id);
+            if (action->is_pod)
+                JSON_KEY_BOOL(&w, "pod", true);
+            JSON_KEY_BOOL(&w, "done", action->is_done);
+            if (action->part > 0)
+                JSON_KEY_U64(&w, "part", action->part);
+            if (action->paused_at > 0)
+                JSON_KEY_I64(&w, "paused", action->paused_at);
+            JSON_KEY_I64(&w, "begun", action->begun_at);
+            json_object_close(&w);
+        }
+        json_array_close(&w);
+    }
+    json_array_close(&w);
+    json_object_close(&w);
+    return buf_take(&text);
+}
+
+static enum plan_type plan_of_name(const char *name)
+{
+    for (enum plan_type type = PLAN_STOP; type <= PLAN_RESTART; type++)
+        if (strcmp(plan_name(type), name) == 0)
+            return type;
+    return PLAN_NONE;
+}
+
+static void read_step(struct step *step, const struct json_tree *list)
+{
+    step->actions = mem_calloc(list->count + 1, sizeof(*step->actions));
+    JSON_TREE_FOREACH (list, one)
+        step->actions[step->count++] = (struct plan_action){
+            .type = plan_of_name(json_tree_text(one, "action")),
+            .app_id = mem_strdup(json_tree_text(one, json_tree_has(one, "left") ? "left" : "app")),
+            .is_pod = json_tree_is_true(one, "pod"),
+            .is_done = json_tree_is_true(one, "done"),
+            .part = (size_t)json_tree_integer(one, "part"),
+            .paused_at = json_tree_integer(one, "paused"),
+            .begun_at = json_tree_integer(one, "begun"),
+        };
+}
+
+// Works out what an earlier release's entry sets, from the app's last action. Such a release kept
+// the former definition of a change in steps only in the entry.
+static void convert(struct marathon *m, struct changed_app *changed, const struct json_tree *before,
+                    const struct plan_action *action)
+{
+    struct app *app = app_find(m, changed->id);
+    const struct json_tree *definition = json_tree_get(before, "definition");
+    int64_t count = json_tree_integer(definition, "instances");
+    changed->deployment->is_old = changed->sets_definition = changed->sets_number = true;
+    if (app == NULL || changed->before == NULL)
+        return;
+    changed->sets_definition =
+        action->type != PLAN_SCALE || !plan_is_scaling_only(definition, app->definition);
+    changed->sets_number = !changed->sets_definition || count != app->spec.instances;
+    bool is_whole =
+        rollout_target(app->definition, action->part, app->spec.instances) >= app->spec.instances;
+    bool has_steps = action->type == PLAN_RESTART && !action->is_done && count > 0 && !is_whole &&
+                     !changed->deployment->is_return;
+    steps_set_former(app, has_steps ? changed->before : NULL, action->part);
+}
+
+void deployment_read(struct marathon *m, const char *id, const struct json_tree *json)
+{
+    const struct json_tree *list = json_tree_get(json, "changed");
+    const struct json_tree *steps = json_tree_get(json, "steps");
+    struct deployment *d = deployment_new(m, id, list->count);
+    struct map last = MAP_INIT, entries = MAP_INIT; // by the app's id
+    d->version = json_tree_integer(json, "version");
+    d->current = (size_t)json_tree_integer(json, "current");
+    d->is_return = json_tree_is_true(json, "return");
+    d->steps = mem_calloc(steps->count + 1, sizeof(*d->steps));
+    JSON_TREE_FOREACH (steps, one) {
+        struct step *step = &d->steps[d->step_count++];
+        read_step(step, one);
+        for (size_t i = 0; i < step->count; i++)
+            map_put(&last, step->actions[i].app_id, &step->actions[i]);
+    }
+    JSON_TREE_FOREACH (list, one) {
+        const struct plan_action *action = map_get(&last, json_tree_text(one, "id"));
+        if (action == NULL)
+            continue; // the app is unchanged
+        struct changed_app *changed = &d->changed[d->changed_count++];
+        *changed = (struct changed_app){
+            .id = mem_strdup(action->app_id),
+            .deployment = d,
+            .is_pod = json_tree_is_true(one, "pod"),
+            .sets_definition = json_tree_is_true(one, "definition"),
+            .sets_number = json_tree_is_true(one, "number"),
+            .before = doc_print(json_tree_get(one, "before")),
+        };
+        if (!changed_is_held(changed))
+            convert(m, changed, json_tree_get(one, "before"), action);
+        map_put(&entries, changed->id, changed);
+    }
+    for (size_t i = 0; i < d->step_count; i++)
+        for (size_t j = 0; j < d->steps[i].count; j++)
+            d->steps[i].actions[j].changed = map_get(&entries, d->steps[i].actions[j].app_id);
+    map_free(&last);
+    map_free(&entries);
+    map_put(&m->deployments, d->id, d);
+    deployment_start(m, d, true);
+}

@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// `mesos app rollback`, for apps and pods. It restores a definition, and keeps the current number
+// of instances.
+
+#include <errno.h>
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "cli/cli_commands.h"
+#include "cli/cli_parts.h"
+
+struct subject {
+    bool is_pod;
+    const char *versions;      // the path of its versions
+    struct json_tree *present; // its current definition
+};
+
+static int read_version(struct cli *cli, const struct subject *s, const char *version,
+                        struct json_tree **ret_json, struct error *err)
+{
+    AUTO_BUF struct buf path = BUF_INIT;
+    buf_printf(&path, "%s/", s->versions);
+    text_percent_encode(&path, version);
+    return cli_app_ask(cli, "GET", path.data, NULL, ret_json, err);
+}
+
+// Scaling and restarts make new versions, too. They change only these members.
+static bool is_same(struct cli *cli, const struct json_tree *a, const struct json_tree *b)
+{
+    static const char *const ignored[] = {"instances", "scaling", "version", "versionInfo"};
+    struct json_tree *x = json_tree_copy(cli->arena, a), *y = json_tree_copy(cli->arena, b);
+    for (size_t i = 0; i < ARRAY_COUNT(ignored); i++) {
+        json_tree_remove(x, ignored[i]);
+        json_tree_remove(y, ignored[i]);
+    }
+    return json_tree_is_equal(x, y);
+}
+
+// Reads the current definition. Then finds the version that the user named, or else the newest one
+// that differs.
+static int find_version(struct cli *cli, struct subject *s, struct json_tree **ret_json,
+                        struct error *err)
+{
+    struct json_tree *json;
+    int r = cli_app_ask(cli, "GET", s->versions, NULL, &json, err);
+    if (r != 0)
+        return r;
+    JSON_TREE_FOREACH (s->is_pod ? json : json_tree_get(json, "versions"), one) {
+        if (one->type != JSON_TREE_TEXT)
+            continue;
+        r = read_version(cli, s, one->text, ret_json, err);
+        if (r != 0 || (s->present != NULL && !is_same(cli, s->present, *ret_json)))
+            return r;
+        if (s->present == NULL)
+            s->present = *ret_json;
+        if (cli->word_count > 1)
+            return read_version(cli, s, cli->words[1], ret_json, err);
+    }
+    return error_set(err, CLI_ERROR_NOT_FOUND,
+                     "The %s has no former version with another definition",
+                     s->is_pod ? "pod" : "app");
+}
+
+int cli_app_rollback(struct cli *cli, struct error *err)
+{
+    const char *id = cli->words[0];
+    struct json_tree *pod, *found = NULL;
+    int r = cli_pod_find(cli, id, &pod, err);
+    if (r != 0)
+        return r;
+    struct subject s = {
+        .is_pod = pod != NULL,
+        .versions = pod != NULL ? cli_app_path(cli, "/v2/pods", id, "::versions")
+                                : cli_app_path(cli, "/v2/apps", id, "/versions"),
+    };
+    r = find_version(cli, &s, &found, err);
+    if (r != 0)
+        return r;
+    if (is_same(cli, s.present, found)) {
+        cli_say(cli, "Nothing to roll back: that version has the current definition");
+        return 0;
+    }
+    if (s.is_pod) {
+        int64_t count = json_tree_integer(json_tree_get(pod, "scaling"), "instances");
+        cli_pod_set_instances(cli, found, (uint64_t)count);
+        return cli_pod_put(cli, found, "Rolled back", err);
+    }
+    struct json_tree *body = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL);
+    json_tree_set(body, "version", json_tree_copy(cli->arena, json_tree_get(found, "version")));
+    const char *target =
+        cli_app_path(cli, "/v2/apps", id, cli_has_flag(cli, "force") ? "?force=true" : "");
+    return cli_app_change(cli, "PUT", target, cli_json_text(cli, body), "Rolled back", err);
+}
