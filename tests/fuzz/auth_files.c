@@ -58,7 +58,7 @@ static void sign(const struct token_key *key, const void *data, size_t size,
 static void check_token(const char *text)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    const struct token_key key = {"", 0, sign};
+    const struct token_key key = {.data = "", .sign = sign};
     struct token_claims claims, again;
     if (token_read(arena, &key, text, 0, &claims, NULL) < 0)
         return;

@@ -12,9 +12,9 @@ import subprocess
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 CORES = sorted(glob.glob("core/*/", root_dir=os.path.join(ROOT, "src")))
-# Below the cores. Of base, fd.c makes system calls, text_file.c and flags.c read files through it.
+# Below the cores. Of base, fd.c makes system calls, text_file.c, flags.c and variables.c read files through it.
 BELOW = ["base/", "wire/"]
-IMPURE_OBJECTS = {"base/fd.c.o", "base/text_file.c.o", "base/flags.c.o"}
+IMPURE_OBJECTS = {"base/fd.c.o", "base/text_file.c.o", "base/flags.c.o", "base/variables.c.o"}
 
 # These may do one thing more each: get memory, and report a failed CHECK.
 EXCEPTIONS = {

@@ -5,12 +5,17 @@ not acknowledged, as the v1 executor API wants it.
 
 A task's data are JSON: {"evidence": directory, "delay": seconds, "end": state}; without "end" it runs until it is
 killed. Into the directory go a line of <task>.start when it starts and <task>.end before its end is told.
+
+It uses the plain port and sends no token, unless its arguments say "token", "socket" or "tls". It reads all that once.
 """
 
 import base64
 import http.client
 import json
 import os
+import socket
+import ssl
+import sys
 import threading
 import time
 import uuid
@@ -20,6 +25,12 @@ IDS = {"framework_id": {"value": os.environ["MESOS_FRAMEWORK_ID"]},
        "executor_id": {"value": os.environ["MESOS_EXECUTOR_ID"]}}
 HEADERS = {"Content-Type": "application/json", "Accept": "application/json"}
 PATIENCE_S = 30
+if "token" in sys.argv:
+    HEADERS["Authorization"] = "Bearer " + os.environ["MESOS_EXECUTOR_AUTHENTICATION_TOKEN"]
+if "tls" in sys.argv:
+    TLS = ssl.create_default_context(cafile=os.environ["MESOS_EXECUTOR_SSL_CA_FILE"])
+    if "LIBPROCESS_SSL_CERT_FILE" in os.environ:
+        TLS.load_cert_chain(os.environ["LIBPROCESS_SSL_CERT_FILE"], os.environ["LIBPROCESS_SSL_KEY_FILE"])
 
 lock = threading.Lock()
 tasks = {}  # id -> TaskInfo, until an update of it is acknowledged
@@ -33,8 +44,18 @@ def note(task_id, data, what):
         file.write(what + "\n")
 
 
+def connect(timeout=None):
+    if "tls" in sys.argv:
+        return http.client.HTTPSConnection(ADDRESS, timeout=timeout, context=TLS)
+    connection = http.client.HTTPConnection(ADDRESS, timeout=timeout)
+    if "socket" in sys.argv:
+        connection.sock = socket.socket(socket.AF_UNIX)
+        connection.sock.connect(os.environ["MESOS_DOMAIN_SOCKET"])
+    return connection
+
+
 def call(kind, **body):
-    connection = http.client.HTTPConnection(ADDRESS, timeout=10)
+    connection = connect(timeout=10)
     connection.request("POST", "/api/v1/executor", json.dumps({"type": kind, **IDS, **body}), HEADERS)
     connection.getresponse().read()
     connection.close()
@@ -88,7 +109,7 @@ def handle(event):
 
 def subscribe():
     """One subscription, until it breaks (True) or the executor is to end (False)."""
-    connection = http.client.HTTPConnection(ADDRESS)
+    connection = connect()
     with lock:
         body = {"type": "SUBSCRIBE", **IDS, "subscribe": {"unacknowledged_tasks": list(tasks.values()),
                                                           "unacknowledged_updates": list(updates.values())}}

@@ -57,7 +57,7 @@ def test_executors_use_it(cluster, master, place):
     task_id = task["task_id"]["value"]
     scheduler.launch(scheduler.take_offer(), [task])
     scheduler.wait_update(task_id, "TASK_RUNNING")
-    executors = [pid for pid, words in leftovers.find_descendants(agent.pid).items() if "mesos-executor" in words.split()[0]]
+    executors = [pid for pid, words in leftovers.find_descendants(agent.pid).items() if "mesos-executor" in words.partition(" ")[0]]
     assert executors
     for pid in executors:
         assert find_inodes(pid) & read_inodes("unix", 6) and not find_inodes(pid) & read_inodes("tcp", 9)

@@ -4,6 +4,7 @@
 import base64
 import json
 import os
+import re
 import shutil
 import subprocess
 
@@ -46,9 +47,10 @@ def call(agent, scheduler, kind, token=None):
     return stream.status
 
 
-def call_from(agent, scheduler, kind, prefix=(), user=None):
+def call_from(agent, scheduler, kind, prefix=(), user=None, socket=None):
     """From another process."""
-    words = ["curl", "-q", "-s", "--noproxy", "*", "-m", "5", "-o", "/dev/null", "-w", "%{http_code}", "-H", "Content-Type: application/json",
+    words = ["curl", "-q", *(["--unix-socket", socket] if socket else []),
+             "-s", "--noproxy", "*", "-m", "5", "-o", "/dev/null", "-w", "%{http_code}", "-H", "Content-Type: application/json",
              "-d", json.dumps(make_call(scheduler, kind)), "http://" + agent.address + PATH]
     return int(subprocess.run([*prefix, *words], user=user, capture_output=True, text=True, check=False).stdout)
 
@@ -92,8 +94,10 @@ def test_nobody_speaks_for_a_command_task(cluster, master, flags):
     expect_unharmed(scheduler)
 
 
-@pytest.mark.parametrize("launch", [lambda _, scheduler: launch_command(scheduler), launch_without_token], ids=["command", "custom"])
-def test_tasks_from_before_the_passwords_go_on(cluster, master, launch):
+@pytest.mark.parametrize("launch,status", [(lambda _, scheduler: launch_command(scheduler), 403),  # it has a token
+                                           (launch_without_token, 503)],  # the same user, but the executor is connected
+                         ids=["command", "custom"])
+def test_tasks_from_before_the_passwords_go_on(cluster, master, launch, status):
     agent = cluster.start_agent(master, http_executor_domain_sockets=True)
     scheduler = cluster.scheduler(master, checkpoint=True, failover_timeout=100)
     launch(cluster, scheduler)
@@ -102,7 +106,7 @@ def test_tasks_from_before_the_passwords_go_on(cluster, master, launch):
     agent.flags.update(http_credentials=write_credentials(cluster), authenticate_http_readonly=True, authenticate_http_readwrite=True)
     agent.restart()
     cluster.wait_registered(agent, master)
-    assert call(agent, scheduler, "SUBSCRIBE") == 503  # the same user, but the executor is connected
+    assert call(agent, scheduler, "SUBSCRIBE") == status
     expect_unharmed(scheduler)
 
 
@@ -118,6 +122,22 @@ def test_an_executor_on_the_old_wire_goes_on(cluster, master):
     expect_unharmed(scheduler, task["task_id"]["value"])
 
 
+def test_no_executor_takes_the_driver_of_another(cluster, master):
+    agent = start_locked(cluster, master)
+    scheduler = cluster.scheduler(master)
+    task = make_told("run")
+    scheduler.launch(scheduler.take_offer(), [task], refuse_seconds=0)
+    scheduler.wait_update(task["task_id"]["value"], "TASK_RUNNING")
+    silent = {"executor_id": {"value": "e"}, "command": {"value": "sleep 1000"}}
+    scheduler.launch(scheduler.take_offer(), [make_task(task_id="e", executor=silent)])
+    wait_for(lambda: agent.metrics()["slave/executors_registering"] == 1)
+    driver = re.search(r"The driver of executor 'old' .* is at (\S+)", agent.read_log())[1]
+    body = old_wire.encode("RegisterExecutorMessage", framework_id={"value": scheduler.framework_id}, executor_id={"value": "e"})
+    assert agent.post("/slave(1)/mesos.internal.RegisterExecutorMessage", body, headers={"Libprocess-From": driver}).status == 409
+    expect_unharmed(scheduler, task["task_id"]["value"])
+    agent.kill_machine()
+
+
 @pytest.mark.root
 @pytest.mark.parametrize("how", [{"user": "daemon"}, {"before": "setpriv --reuid=daemon"}], ids=["as its user", "changes its user"])
 @pytest.mark.rest
@@ -127,12 +147,14 @@ def test_another_user_of_the_machine(cluster, master, how):
     launch_without_token(cluster, scheduler, **{**how, "before": "until [ -e %s ]; do sleep 0.05; done; %s" % (
         cluster.path("go"), how.get("before", ""))})
     wait_for(lambda: agent.metrics()["slave/executors_registering"] == 1)
-    assert call_from(agent, scheduler, "SUBSCRIBE", user="nobody") == 403  # before the executor has connected
+    path = os.path.join(agent.flags["runtime_dir"], "agent.sock")
+    for socket in None, path:  # before the executor has connected
+        assert call_from(agent, scheduler, "SUBSCRIBE", user="nobody", socket=socket) == 403
     os.mkdir(cluster.path("go"))
     scheduler.wait_update("e", "TASK_RUNNING")
     assert [call_from(agent, scheduler, kind, user="nobody") for kind in KINDS] == [403, 403, 403]
-    path = os.path.join(agent.flags["runtime_dir"], "agent.sock")
-    assert [ask(path, "POST", PATH, make_call(scheduler, kind))[0] for kind in KINDS] == [503, 403, 403]
+    assert [call_from(agent, scheduler, kind, user="nobody", socket=path) for kind in KINDS] == [403, 403, 403]
+    assert [call_from(agent, scheduler, kind, user="daemon", socket=path) for kind in ("SUBSCRIBE", "MESSAGE")] == [503, 202]
     expect_unharmed(scheduler)
 
 

@@ -10,6 +10,7 @@
 
 #include "base/arena.h"
 #include "base/error.h"
+#include "base/map.h"
 
 enum { TOKEN_MAC_SIZE = 32 };
 
@@ -19,6 +20,8 @@ struct token_key {
     // Computes the HMAC of `data`.
     void (*sign)(const struct token_key *key, const void *data, size_t size,
                  unsigned char ret_mac[TOKEN_MAC_SIZE]);
+    // Its keys are tokens that count without this key's signature. May be NULL.
+    const struct map *kept;
 };
 
 struct token_claims {

@@ -3,9 +3,10 @@
 // Decides whether a call of the executor API comes from the executor that it names.
 //
 //   - An agent that asks for no passwords takes every call.
-//   - With --authenticate_http_executors only the executor's token counts.
+//   - With --authenticate_http_executors, and on the token socket, only the executor's token
+//   counts.
 //   - Any other agent also takes calls without a token, since pymesos, libmesos' drivers and
-//     executors from before the passwords send none. It judges such a call by its socket. Such a
+//     executors of earlier releases may send none. It judges such a call by its socket. Such a
 //     call never replaces a connected executor, and never speaks for one that uses its token.
 
 #include <arpa/inet.h>
@@ -24,6 +25,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "net/http_origin.h"
 
 enum {
     PROCESSES_MAX = 64, // of an executor that are searched for a user
@@ -124,8 +126,6 @@ enum origin { ORIGIN_EXECUTOR, ORIGIN_STRANGER, ORIGIN_UNKNOWN };
 static enum origin find_origin(const struct agent_daemon *d, const struct http_request *r,
                                const struct agent_executor *e, const struct endpoint *peer)
 {
-    if (peer->ip[0] == '\0')
-        return ORIGIN_UNKNOWN; // the domain socket
     struct endpoint own = {.port = http_server_port(d->server)};
     http_local_ip(r, own.ip);
     // The engine starts such an executor, so its user and its address are not known here.
@@ -133,7 +133,8 @@ static enum origin find_origin(const struct agent_daemon *d, const struct http_r
     bool is_in_docker =
         container != NULL && container->type == MESOS__V1__CONTAINER_INFO__TYPE__DOCKER;
     uid_t uid;
-    if (find_owner(peer, &own, &uid)) {
+    bool is_on_socket = peer->ip[0] == '\0';
+    if (is_on_socket ? http_origin_user(r, &uid) : find_owner(peer, &own, &uid)) {
         // These users can read the executor's token in /proc anyway.
         int budget = PROCESSES_MAX;
         if (uid == 0 || uid == geteuid() ||
@@ -141,6 +142,8 @@ static enum origin find_origin(const struct agent_daemon *d, const struct http_r
             return ORIGIN_EXECUTOR;
         return is_in_docker ? ORIGIN_UNKNOWN : ORIGIN_STRANGER;
     }
+    if (is_on_socket)
+        return ORIGIN_STRANGER;
     if (container_has_ip(d, e->container_id, peer->ip))
         return ORIGIN_EXECUTOR;
     // Executors call the advertised address, so NAT on the way there hides where they come from.
@@ -170,60 +173,66 @@ static bool passes_without_token(const struct agent_daemon *d, const struct http
            (origin == ORIGIN_UNKNOWN && (subscribes || strcmp(peer.ip, subscriber.ip) == 0));
 }
 
-static bool shows_token(const struct agent_daemon *d, struct http_request *r,
-                        const struct agent_executor *e)
+// NULL: the request has no valid token of that executor.
+static const char *find_token(const struct agent_daemon *d, struct http_request *r,
+                              const struct agent_executor *e)
 {
-    const struct token_claims *claims = api_principal(r)->executor;
-    // The gate reads tokens only where it demands them.
-    struct token_claims read;
     const char *value = http_get_header(r, "Authorization");
-    if (claims == NULL && value != NULL && strncasecmp(value, "Bearer ", 7) == 0 &&
-        token_read(http_arena(r), &d->tokens, value + 7, env_now(d->env).wall / NS_PER_S, &read,
-                   NULL) == 0)
-        claims = &read;
-    return claims != NULL && e != NULL && strcmp(claims->container_id, e->container_id) == 0 &&
-           strcmp(claims->executor_id, e->id) == 0 &&
-           strcmp(claims->framework_id, e->framework->id) == 0;
+    return e != NULL && value != NULL && strncasecmp(value, "Bearer ", 7) == 0 &&
+                   agent_tokens_is_of(d, value + 7, e)
+               ? value + 7
+               : NULL;
+}
+
+// False: the request was refused, and has been answered.
+static bool check_without_token(const struct agent_daemon *d, struct http_request *r,
+                                const struct agent_executor *e, const char *name, bool subscribes)
+{
+    if (!passes_without_token(d, r, e, name, subscribes)) {
+        log_warning("Refused a call from '%s' for executor '%s' of framework %s: it has no valid "
+                    "token, and does not come from that executor",
+                    name[0] != '\0' ? name : "the domain socket", e->id, e->framework->id);
+        api_audit(r, e->id, "it does not come from that executor");
+        http_respond_text(r, 403,
+                          "Only executor '%s' itself may make this call. It can prove that "
+                          "with MESOS_EXECUTOR_AUTHENTICATION_TOKEN",
+                          e->id);
+        return false;
+    }
+    if (subscribes && e->stream != NULL) {
+        // Not 403: an executor whose old connection has only just closed is to try again.
+        http_respond_text(r, 503, "Executor '%s' is connected already", e->id);
+        return false;
+    }
+    return true;
 }
 
 bool executor_caller_check(struct agent_daemon *d, struct http_request *r,
                            const Mesos__V1__Executor__Call *call)
 {
-    const struct agent_flags *f = d->flags;
-    if (!f->authenticate_http_executors &&
-        ((!f->daemon.authenticate_http_readonly && !f->daemon.authenticate_http_readwrite) ||
-         call->type == MESOS__V1__EXECUTOR__CALL__TYPE__HEARTBEAT)) // it has no effect
+    const struct daemon_flags *f = &d->flags->daemon;
+    bool needs_token = d->flags->authenticate_http_executors || api_principal(r)->executor != NULL;
+    bool is_locked = (f->authenticate_http_readonly || f->authenticate_http_readwrite) &&
+                     call->type != MESOS__V1__EXECUTOR__CALL__TYPE__HEARTBEAT; // it has no effect
+    bool subscribes = call->type == MESOS__V1__EXECUTOR__CALL__TYPE__SUBSCRIBE;
+    if (!needs_token && !is_locked && !subscribes)
         return true;
     const char *framework_id = call->framework_id->value, *id = call->executor_id->value;
     struct agent_executor *e = agent_find_executor(d->agent, framework_id, id);
-    bool has_token = shows_token(d, r, e);
-    if (!has_token && f->authenticate_http_executors) {
+    const char *token = find_token(d, r, e);
+    if (token == NULL && needs_token) {
         http_respond_text(r, 403, "The token is another executor's than '%s' of framework %s", id,
                           framework_id);
         return false;
     }
     char name[TRANSPORT_NAME_SIZE];
     http_peer(r, name);
-    bool subscribes = call->type == MESOS__V1__EXECUTOR__CALL__TYPE__SUBSCRIBE;
-    if (!has_token && !passes_without_token(d, r, e, name, subscribes)) {
-        log_warning("Refused a call from '%s' for executor '%s' of framework %s: it has no valid "
-                    "token, and does not come from that executor",
-                    name, id, framework_id);
-        api_audit(r, id, "it does not come from that executor");
-        http_respond_text(r, 403,
-                          "Only executor '%s' itself may make this call. It can prove that "
-                          "with MESOS_EXECUTOR_AUTHENTICATION_TOKEN",
-                          id);
+    if (token == NULL && is_locked && !check_without_token(d, r, e, name, subscribes))
         return false;
-    }
-    if (!has_token && subscribes && e->stream != NULL) {
-        // Not 403: an executor whose old connection has only just closed is to try again.
-        http_respond_text(r, 503, "Executor '%s' is connected already", id);
-        return false;
-    }
-    if (subscribes) {
-        e->caller.uses_token = has_token;
+    if (subscribes && e != NULL) {
+        e->caller.uses_token = token != NULL;
         text_format(e->caller.address, sizeof(e->caller.address), "%s", name);
+        agent_survivors_note(d, r, e, token);
     }
     return true;
 }

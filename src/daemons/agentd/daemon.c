@@ -111,10 +111,15 @@ static int container_launch(void *ctx, struct container_spec *spec, struct error
 {
     struct agent_daemon *d = daemon_cast(ctx);
     spec->is_held = spec->has_latest = true;
-    agent_tokens_add(d, spec);
+    AUTO_FREE char *id = mem_strdup(spec->id);
     agent_sandbox_keep(d, spec->sandbox);
-    int r = containerizer_launch(d->containerizer, spec, err);
+    int r = agent_contacts_add(d, spec, err);
+    if (r == 0)
+        r = containerizer_launch(d->containerizer, spec, err);
+    else
+        container_spec_free(spec);
     if (r < 0) {
+        agent_contacts_forget(d, id);
         agent_readiness_doubt(d);
         return r;
     }
@@ -227,6 +232,7 @@ static void on_terminated(void *ctx, const char *container_id,
         if (!is_nested) {
             agent_container_terminated(d->agent, container_id, t, env_now(d->env));
             agent_drivers_forget(d, container_id);
+            agent_contacts_forget(d, container_id);
             if (t->has_reason &&
                 t->reason == MESOS__V1__TASK_STATUS__REASON__REASON_CONTAINER_LAUNCH_FAILED)
                 agent_readiness_doubt(d);
@@ -250,6 +256,7 @@ static void on_name(void *ctx, const char *name)
     d->name_lookup = NULL;
     d->is_address_known = true;
     agent_set_address(d->agent, d->local_ip, name != NULL ? name : d->local_ip);
+    agent_survivors_note_ip(d);
     if (name != NULL)
         api_router_add_name(d->router, name);
     agent_link_opened(d->agent, env_now(d->env));
@@ -334,6 +341,15 @@ static char *find_launcher_dir(void)
     return absolute_path(installed);
 }
 
+// Helpers and executors run in other directories. The path need not exist yet.
+static const char *make_absolute(const struct agent_daemon *d, const char *path)
+{
+    char *here = path[0] != '/' ? getcwd(NULL, 0) : NULL;
+    const char *absolute = here != NULL ? arena_printf(d->arena, "%s/%s", here, path) : path;
+    free(here);
+    return absolute;
+}
+
 static int set_paths(struct agent_daemon *d, struct error *err)
 {
     const struct agent_flags *f = d->flags;
@@ -348,7 +364,7 @@ static int set_paths(struct agent_daemon *d, struct error *err)
                                        : find_launcher_dir();
     d->launcher_dir = arena_strdup(d->arena, launcher_dir);
     if (f->container.runtime_dir != NULL)
-        d->runtime_dir = f->container.runtime_dir;
+        d->runtime_dir = make_absolute(d, f->container.runtime_dir);
     else if (geteuid() == 0)
         d->runtime_dir = "/var/run/mesos";
     else
@@ -367,17 +383,6 @@ static const char *fetcher_cache_directory(const struct agent_daemon *d)
     return arena_printf(d->arena, "%s/%s", d->flags->container.fetcher_cache_dir, name.data + cut);
 }
 
-// Makes --docker_store_dir absolute, because helpers run in other directories. It need not exist
-// yet.
-static const char *find_image_store(const struct agent_daemon *d)
-{
-    const char *path = d->flags->container.docker_store_dir;
-    char *here = path[0] != '/' ? getcwd(NULL, 0) : NULL;
-    const char *absolute = here != NULL ? arena_printf(d->arena, "%s/%s", here, path) : path;
-    free(here);
-    return absolute;
-}
-
 static int start_containerizer(struct agent_daemon *d, struct error *err)
 {
     const struct agent_flags *f = d->flags;
@@ -386,7 +391,7 @@ static int start_containerizer(struct agent_daemon *d, struct error *err)
     options.work_dir = d->work_dir;
     options.runtime_dir = d->runtime_dir;
     options.fetcher_cache_dir = fetcher_cache_directory(d);
-    options.docker_store_dir = find_image_store(d);
+    options.docker_store_dir = make_absolute(d, f->container.docker_store_dir);
     options.has_images = f->image_providers != NULL;
     options.recovers = true;
     static const struct containerizer_callbacks callbacks = {
@@ -404,6 +409,9 @@ static int set_gate(struct agent_daemon *d, struct error *err)
     struct api_gate_options gate = {
         .env = d->env,
         .find_principal = agent_driver_principal,
+        .needs_token = agent_sockets_need_token,
+        .ctx = d,
+        .tokens = &d->tokens,
         .credentials = d->flags->daemon.credentials,
         .credentials_flag = "http_credentials",
         .acls = d->flags->daemon.acls,
@@ -417,7 +425,6 @@ static int set_gate(struct agent_daemon *d, struct error *err)
             },
     };
     int r = agent_tokens_begin(d, err);
-    gate.tokens = d->tokens.data != NULL ? &d->tokens : NULL;
     return r < 0 ? r : api_router_set_gate(d->router, &gate, err);
 }
 
@@ -427,6 +434,8 @@ static int start_server(struct agent_daemon *d, struct error *err)
                                          .queue_size_max = d->flags->max_event_stream_size};
     d->router = api_router_new("slave(1)");
     int r = set_gate(d, err);
+    if (r == 0) // before the port, which executors try when they find no socket
+        r = agent_sockets_open(d, err);
     if (r == 0)
         r = http_server_new(d->env, &options, api_router_dispatch, d->router, &d->server, err);
     if (r < 0)
@@ -442,7 +451,7 @@ static int start_server(struct agent_daemon *d, struct error *err)
     }
     if (r == 0 && !d->flags->daemon.authenticate_http_readwrite)
         api_warn_open(ip, http_server_port(d->server));
-    return r < 0 ? r : agent_domain_socket_open(d, &options, err);
+    return r;
 }
 
 static int start_core(struct agent_daemon *d, struct error *err)
@@ -586,7 +595,7 @@ struct agent_daemon *agent_daemon_free(struct agent_daemon *d)
     env_lookup_forget(d->name_lookup);
     agent_credential_end(d);
     agent_link_free(d->link);
-    http_server_free(d->local_server);
+    agent_sockets_close(d);
     http_server_free(d->server);
     agent_drivers_free(d);
     agent_oversubscribe_free(d);
@@ -600,6 +609,7 @@ struct agent_daemon *agent_daemon_free(struct agent_daemon *d)
     agent_images_free(d);
     agent_effects_free(d);
     agent_recovery_free(d);
+    agent_contacts_free(d);
     env_hook_cancel(&d->hook); // set again when the server closed its streams
     arena_free(d->arena);
     mem_free(d->attached_id);

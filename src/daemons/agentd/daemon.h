@@ -35,10 +35,14 @@ struct agent_daemon {
     struct agent *agent;
     struct containerizer *containerizer;
     struct http_server *server;
-    struct http_server *local_server; // on a domain socket, for executors; NULL: none
-    const char *domain_socket;        // its path
+    struct map sockets;               // path of a Unix socket -> its struct http_server
+    const char *domain_socket;        // the path of one of these, or NULL
+    const char *token_socket;         // likewise (model/contact.h)
+    struct http_server *token_server; // on that socket
+    struct map contacts;              // container id -> struct agent_contact (contacts.c)
     struct api_router *router;
-    struct token_key tokens; // signs executors' tokens; `data` NULL: no tokens
+    struct token_key tokens; // signs executors' tokens
+    struct map kept_tokens;  // of former keys, as `tokens.kept`
     struct api_common *common;
     struct agent_link *link;
     struct env_reload credential_reload; // rereads --credential on SIGHUP
@@ -103,9 +107,44 @@ int agent_setup_environment(struct agent_daemon *daemon, const char *hostname,
                             char ***ret_environment, struct error *err);
 
 // ---- domain_socket.c ----
-// Does nothing without --http_executor_domain_sockets.
-int agent_domain_socket_open(struct agent_daemon *daemon, const struct http_options *options,
-                             struct error *err);
+// Opens the token socket, and the domain socket if --http_executor_domain_sockets asks for it.
+int agent_sockets_open(struct agent_daemon *daemon, struct error *err);
+// Serves the domain socket of an earlier agent too. Fails unless `path` is a socket of this user
+// that nobody listens on; with `may_be_gone` it may also be missing.
+int agent_sockets_open_former(struct agent_daemon *daemon, const char *path, bool may_be_gone,
+                              struct error *err);
+// The path of the socket that the request came by, or NULL.
+const char *agent_sockets_find(const struct agent_daemon *daemon, const struct http_request *r);
+bool agent_sockets_need_token(void *ctx, const struct http_request *r); // of api_gate_options
+void agent_sockets_close(struct agent_daemon *daemon);
+
+// ---- contacts.c ----
+// Adds the token and the way to the agent to the spec of an executor's container.
+int agent_contacts_add(struct agent_daemon *daemon, struct container_spec *spec, struct error *err);
+// Writes the contact file of a recovered executor.
+int agent_contacts_renew(struct agent_daemon *daemon, const struct agent_executor *executor,
+                         struct error *err);
+// Until the executor's container ends, its `token` of a former key counts, and its former domain
+// `socket` stays. Either may be NULL.
+void agent_contacts_keep(struct agent_daemon *daemon, const struct agent_executor *executor,
+                         const char *token, const char *socket);
+// Write and read the executor's note, which is a list of variables for survivors.c.
+int agent_contacts_write_note(struct agent_daemon *daemon, const char *container_id,
+                              const struct buf *note, struct error *err);
+char **agent_contacts_read_note(const struct agent_daemon *daemon, const char *container_id,
+                                struct arena *arena);
+void agent_contacts_forget(struct agent_daemon *daemon, const char *container_id); // it has ended
+void agent_contacts_sweep(struct agent_daemon *daemon); // removes the files of unknown containers
+void agent_contacts_free(struct agent_daemon *daemon);
+
+// ---- survivors.c ----
+// Notes how the executor has subscribed. `token` is the valid token that it showed, or NULL.
+void agent_survivors_note(struct agent_daemon *daemon, struct http_request *r,
+                          const struct agent_executor *executor, const char *token);
+void agent_survivors_note_ip(const struct agent_daemon *daemon); // call when it becomes known
+// Call once the core has recovered, before anything is stored or ended. Makes sure that each
+// running executor can reach this agent; -EBUSY: the agent's settings would lock one out.
+int agent_survivors_admit(struct agent_daemon *daemon, struct error *err);
 
 // ---- images.c ----
 void agent_images_new(struct agent_daemon *daemon);
@@ -147,10 +186,13 @@ void agent_sandbox_attach(struct agent_daemon *daemon, const char *agent_id);
 void agent_sandbox_put_all(void *ctx, struct json_writer *w);
 
 // ---- tokens.c ----
-// Reads or creates the signing key, if executors need tokens.
+// Reads or creates the signing key.
 int agent_tokens_begin(struct agent_daemon *daemon, struct error *err);
-// Adds the token to the environment of an executor's container.
-void agent_tokens_add(const struct agent_daemon *daemon, struct container_spec *spec);
+const char *agent_tokens_make(const struct agent_daemon *daemon,
+                              const struct agent_executor *executor, struct arena *arena);
+// Whether the token is valid, and names that executor.
+bool agent_tokens_is_of(const struct agent_daemon *daemon, const char *token,
+                        const struct agent_executor *executor);
 
 // ---- credential.c ----
 int agent_credential_begin(struct agent_daemon *daemon, struct error *err);
@@ -272,7 +314,8 @@ void agent_drivers_new(struct agent_daemon *daemon);
 void agent_drivers_free(struct agent_daemon *daemon); // after the server, before the core
 void agent_drivers_add_routes(struct agent_daemon *daemon);
 const char *agent_driver_principal(void *ctx, const struct http_request *r); // of api_gate_options
-void agent_drivers_forget(struct agent_daemon *daemon, const char *container_id); // it has ended
+bool agent_drivers_has(const struct agent_daemon *daemon, const char *container_id); // a kept one
+void agent_drivers_forget(struct agent_daemon *daemon, const char *container_id);    // it has ended
 // Call for each checkpoint record before agent_recover; false means that the record is the core's.
 // After the recovery, agent_drivers_reconnect asks the drivers that still run to register again.
 bool agent_drivers_recover(struct agent_daemon *daemon, const struct agent_record *record);

@@ -1,7 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The Unix domain socket for executors (--http_executor_domain_sockets). It has its own HTTP
-// server, which serves only the executor API and the operator API.
+// The Unix sockets for executors. Each has its own HTTP server, which serves only the executor API
+// and the operator API.
+//
+//   - The domain socket (--http_executor_domain_sockets) asks for the same logins as the port.
+//   - A former domain socket does too. It stays for executors that know no other.
+//   - The token socket (model/contact.h) takes only executors' tokens. It is always there, so it
+//     must not let a task do what client certificates keep it from doing at the port.
 
 #include <errno.h>
 #include <fcntl.h>
@@ -12,10 +17,12 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "agentd/daemon.h"
+#include "agentd/v1.h"
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "model/contact.h"
+#include "net/http_origin.h"
 
 #define SOCKET_NAME "agent.sock"
 #define FROM_SYSTEMD "systemd:"
@@ -23,6 +30,7 @@
 
 enum {
     SOCKET_MODE = 0666, // executors run as the users of their tasks
+    FOLDER_MODE = 0711,
     PASSED_FD_FIRST = 3,
 };
 
@@ -102,12 +110,23 @@ static void on_request(void *ctx, struct http_request *r)
         http_respond_text(r, 403, "This socket has the executors' API and the agent's, no more.");
 }
 
-int agent_domain_socket_open(struct agent_daemon *d, const struct http_options *options,
-                             struct error *err)
+static int serve(struct agent_daemon *d, const char *path, int fd, struct error *err)
+{
+    const struct http_options options = {.wants_parts = agent_v1_is_input,
+                                         .queue_size_max = d->flags->max_event_stream_size};
+    struct http_server *server;
+    int r = http_server_new(d->env, &options, on_request, d, &server, err);
+    if (r < 0) {
+        close(fd);
+        return r;
+    }
+    http_server_free(map_put(&d->sockets, path, server));
+    return http_server_listen_local(server, fd, err);
+}
+
+static int open_domain_socket(struct agent_daemon *d, struct error *err)
 {
     const char *location = d->flags->domain_socket_location;
-    if (!d->flags->http_executor_domain_sockets)
-        return 0;
     int fd = -1;
     int r;
     if (location != NULL && text_starts_with(location, FROM_SYSTEMD)) {
@@ -121,10 +140,87 @@ int agent_domain_socket_open(struct agent_daemon *d, const struct http_options *
         free(absolute);
     }
     if (r == 0)
-        r = http_server_new(d->env, options, on_request, d, &d->local_server, err);
-    if (r == 0)
-        r = http_server_listen_local(d->local_server, fd, err);
+        r = serve(d, d->domain_socket, fd, err);
     if (r == 0)
         log_info("Using domain socket at %s", d->domain_socket);
     return r;
+}
+
+static int open_token_socket(struct agent_daemon *d, struct error *err)
+{
+    const char *folder = arena_printf(d->arena, "%s/" CONTACT_FOLDERS, d->runtime_dir);
+    const char *path = arena_printf(d->arena, "%s/" CONTACT_SOCKET, folder);
+    int fd = -1;
+    int r = path_make_directories(folder, FOLDER_MODE, err);
+    if (r == 0 && chmod(folder, FOLDER_MODE) < 0)
+        r = error_errno(err, -errno, "Failed to open '%s' to executors", folder);
+    if (r == 0)
+        r = make_socket(path, &fd, err);
+    if (r == 0)
+        r = serve(d, path, fd, err);
+    if (r < 0)
+        return r;
+    d->token_socket = path;
+    d->token_server = map_get(&d->sockets, path);
+    return 0;
+}
+
+int agent_sockets_open(struct agent_daemon *d, struct error *err)
+{
+    int r = d->flags->http_executor_domain_sockets ? open_domain_socket(d, err) : 0;
+    if (r == 0 && open_token_socket(d, err) < 0 && d->flags->daemon.tls.enabled)
+        log_warning("Executors have to speak TLS, for lack of a socket: %s", err->text);
+    return r;
+}
+
+static bool is_abandoned(const char *path)
+{
+    struct sockaddr_un address = {.sun_family = AF_UNIX};
+    text_format(address.sun_path, sizeof(address.sun_path), "%s", path);
+    AUTO_CLOSE int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    return connect(fd, (const struct sockaddr *)&address, sizeof(address)) < 0 &&
+           errno == ECONNREFUSED;
+}
+
+int agent_sockets_open_former(struct agent_daemon *d, const char *path, bool may_be_gone,
+                              struct error *err)
+{
+    if (map_has(&d->sockets, path))
+        return 0;
+    struct stat found;
+    if (lstat(path, &found) < 0) {
+        if (errno != ENOENT || !may_be_gone)
+            return error_errno(err, -errno, "Failed to find '%s'", path);
+    } else if (found.st_mode != (S_IFSOCK | SOCKET_MODE) || found.st_uid != geteuid() ||
+               !is_abandoned(path)) {
+        return error_set(err, -EADDRINUSE, "Something else is at '%s'", path);
+    }
+    int fd = -1;
+    int r = make_socket(path, &fd, err);
+    if (r == 0 && (r = serve(d, path, fd, err)) == 0)
+        log_info("Also using the former domain socket at %s, while executors need it", path);
+    return r;
+}
+
+const char *agent_sockets_find(const struct agent_daemon *d, const struct http_request *r)
+{
+    MAP_FOREACH (&d->sockets, entry) {
+        if (entry->value == http_origin_server(r))
+            return entry->key;
+    }
+    return NULL;
+}
+
+bool agent_sockets_need_token(void *ctx, const struct http_request *r)
+{
+    const struct agent_daemon *d = ctx;
+    return d->token_server != NULL && http_origin_server(r) == d->token_server;
+}
+
+void agent_sockets_close(struct agent_daemon *d)
+{
+    MAP_FOREACH (&d->sockets, entry) {
+        http_server_free(entry->value);
+    }
+    map_free(&d->sockets);
 }

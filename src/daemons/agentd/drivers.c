@@ -27,8 +27,8 @@
 
 struct agent_drivers {
     struct libprocess_out *out;
-    struct map by_address; // of the driver, as text -> struct driver
-    struct map kept;       // ids of containers with a checkpointed driver -> the daemon
+    struct map by_address; // driver_key() -> struct driver
+    struct map kept;       // ids of containers with a checkpointed driver -> its driver_key()
     struct list former;    // former_driver.link, from the recovery until they are asked
 };
 
@@ -49,6 +49,13 @@ struct driver {
     struct http_request *request;   // while it is CONNECTING,
     const Mesos__V1__Executor__Call *call;
 };
+
+// A driver names its own address, and drivers in different networks may name the same. The caller
+// frees the key.
+static char *driver_key(const struct libprocess_address *address, const char *ip)
+{
+    return mem_printf("%s@%s:%u", address->name, ip, (unsigned)address->port);
+}
 
 // ---- callbacks of the core ----
 
@@ -73,9 +80,9 @@ static void driver_send(struct executor_stream *s, const struct buf *bytes)
 static void leave_map(struct driver *e)
 {
     struct agent_drivers *drivers = e->base.daemon->drivers;
-    const char *address = e->wire.route.to.text;
-    if (drivers != NULL && map_get(&drivers->by_address, address) == e)
-        map_remove(&drivers->by_address, address);
+    AUTO_FREE char *key = driver_key(&e->wire.route.to, e->ip);
+    if (drivers != NULL && map_get(&drivers->by_address, key) == e)
+        map_remove(&drivers->by_address, key);
 }
 
 static void driver_close(struct executor_stream *s)
@@ -114,10 +121,6 @@ static const struct agent_executor *find_executor(const struct agent_daemon *d,
 static void keep(struct agent_daemon *d, const char *container_id, const ProtobufCMessage *message)
 {
     AUTO_FREE char *key = mem_printf(KEY_PREFIX "%s", container_id);
-    if (message != NULL)
-        map_put(&d->drivers->kept, container_id, d);
-    else
-        map_remove(&d->drivers->kept, container_id);
     agent_effects_keep(d, key, message);
 }
 
@@ -131,12 +134,20 @@ static void keep_driver(struct agent_daemon *d, const struct driver *e)
     message.address = (char *)(uintptr_t)e->wire.route.to.text;
     message.ip = (char *)(uintptr_t)e->ip;
     message.agent = (char *)(uintptr_t)e->wire.route.from.text;
+    mem_free(
+        map_put(&d->drivers->kept, executor->container_id, driver_key(&e->wire.route.to, e->ip)));
     keep(d, executor->container_id, &message.base);
+}
+
+bool agent_drivers_has(const struct agent_daemon *d, const char *container_id)
+{
+    return map_has(&d->drivers->kept, container_id);
 }
 
 void agent_drivers_forget(struct agent_daemon *d, const char *container_id)
 {
-    if (map_has(&d->drivers->kept, container_id))
+    AUTO_FREE char *key = map_remove(&d->drivers->kept, container_id);
+    if (key != NULL)
         keep(d, container_id, NULL);
 }
 
@@ -150,7 +161,6 @@ bool agent_drivers_recover(struct agent_daemon *d, const struct agent_record *re
     struct error err;
     text_format(former->container_id, sizeof(former->container_id), "%s",
                 record->key + strlen(KEY_PREFIX));
-    map_put(&d->drivers->kept, former->container_id, d);
     list_append(&d->drivers->former, &former->link);
     int r = wire_decode_own(&meseta__checkpoint__driver__descriptor, arena, record->value,
                             record->size, NULL, &message, &err);
@@ -163,6 +173,8 @@ bool agent_drivers_recover(struct agent_daemon *d, const struct agent_record *re
         text_format(former->ip, sizeof(former->ip), "%s", driver->ip);
     else
         log_warning("Leaving out the record '%s': %s", record->key, err.text);
+    mem_free(map_put(&d->drivers->kept, former->container_id,
+                     driver_key(&former->route.to, former->ip)));
     return true;
 }
 
@@ -193,20 +205,37 @@ void agent_drivers_reconnect(struct agent_daemon *d)
 
 // ---- registering ----
 
-// Fills in the driver's IP address, and the agent's address as the executor knows it. If no flag
-// sets the latter, it comes from the connection.
-static bool find_addresses(const struct agent_daemon *d, const struct http_request *r,
-                           struct driver *e)
+// The agent's address as the executor knows it. If no flag sets it, it comes from the connection.
+static void find_own_address(const struct agent_daemon *d, const struct http_request *r,
+                             struct libprocess_address *ret_address)
 {
-    char name[TRANSPORT_NAME_SIZE];
-    struct libprocess_address *self = &e->wire.route.from;
-    http_peer(r, name);
-    if (!libprocess_peer_ip(name, e->ip))
-        return false;
-    http_local_ip(r, name);
-    if (libprocess_address_parse(d->agent->pid, self, NULL) < 0)
-        libprocess_address_make("slave(1)", name, http_server_port(d->server), self);
-    return true;
+    char ip[TRANSPORT_NAME_SIZE];
+    http_local_ip(r, ip);
+    if (libprocess_address_parse(d->agent->pid, ret_address, NULL) < 0)
+        libprocess_address_make("slave(1)", ip, http_server_port(d->server), ret_address);
+}
+
+static bool is_for(const struct driver *e, const Mesos__V1__Executor__Call *call)
+{
+    return strcmp(e->base.framework_id, call->framework_id->value) == 0 &&
+           strcmp(e->base.executor_id, call->executor_id->value) == 0;
+}
+
+// Whether the driver belongs to another executor than the call's. After a restart, that executor
+// may not have registered again yet.
+static bool is_anothers(const struct agent_daemon *d, const char *key,
+                        const Mesos__V1__Executor__Call *call)
+{
+    const struct driver *e = map_get(&d->drivers->by_address, key);
+    if (e != NULL)
+        return !is_for(e, call);
+    const struct agent_executor *own =
+        agent_find_executor(d->agent, call->framework_id->value, call->executor_id->value);
+    MAP_FOREACH (&d->drivers->kept, entry) {
+        if (strcmp(entry->value, key) == 0 && map_get(&d->agent->containers, entry->key) != own)
+            return true;
+    }
+    return false;
 }
 
 // The connection to the driver is established.
@@ -266,12 +295,20 @@ static void on_abort(void *ctx, struct http_request *r)
 }
 
 static void begin(struct agent_daemon *d, struct http_request *r,
-                  const struct libprocess_address *address, const Mesos__V1__Executor__Call *call,
-                  bool is_back)
+                  const struct libprocess_address *address, const char *ip,
+                  const Mesos__V1__Executor__Call *call, bool is_back)
 {
     static const struct libprocess_callbacks callbacks = {.on_connect = on_connect,
                                                           .on_broken = on_broken};
-    struct driver *former = map_get(&d->drivers->by_address, address->text);
+    AUTO_FREE char *key = driver_key(address, ip);
+    if (is_anothers(d, key, call)) {
+        log_warning("Executor '%s' of framework %s cannot register: the driver %s is another "
+                    "executor's",
+                    call->executor_id->value, call->framework_id->value, address->text);
+        http_respond_text(r, 409, "The driver %s is another executor's", address->text);
+        return;
+    }
+    struct driver *former = map_get(&d->drivers->by_address, key);
     if (former != NULL && former->request != NULL) {
         http_respond_status(r, 202); // a retry, while we are still connecting
         return;
@@ -286,14 +323,11 @@ static void begin(struct agent_daemon *d, struct http_request *r,
     e->wire.arena = arena_new(1024, 0);
     e->wire.is_back = is_back;
     e->wire.route.to = *address;
-    if (!find_addresses(d, r, e)) {
-        http_respond_status(r, 400);
-        executor_stream_end(&e->base);
-        return;
-    }
+    text_format(e->ip, sizeof(e->ip), "%s", ip);
+    find_own_address(d, r, &e->wire.route.from);
     e->request = r;
     e->call = call;
-    map_put(&d->drivers->by_address, address->text, e);
+    map_put(&d->drivers->by_address, key, e);
     http_on_abort(r, on_abort, &e->base);
     e->peer = libprocess_connect(d->drivers->out, e->ip, address->port,
                                  d->flags->max_event_stream_size, &callbacks, &e->base);
@@ -311,15 +345,6 @@ const char *agent_driver_principal(void *ctx, const struct http_request *r)
                     "show a token, and those that load Apache Mesos' libmesos do not",
                     address.text);
     return NULL;
-}
-
-// Anybody can claim a driver's name, so check the source IP address too.
-static bool is_from(const struct driver *e, const struct http_request *r)
-{
-    char name[TRANSPORT_NAME_SIZE];
-    char ip[LIBPROCESS_IP_MAX + 1];
-    http_peer(r, name);
-    return libprocess_peer_ip(name, ip) && strcmp(ip, e->ip) == 0;
 }
 
 static void receive(void *ctx, struct http_request *r)
@@ -342,14 +367,20 @@ static void receive(void *ctx, struct http_request *r)
         log_warning("Refusing a message of the driver %s: %s", address.text, err.text);
     if (!executor_api_check(d, r, call))
         return;
-    if (call->type == MESOS__V1__EXECUTOR__CALL__TYPE__SUBSCRIBE) {
-        begin(d, r, &address, call, is_back);
+    char name[TRANSPORT_NAME_SIZE];
+    char ip[LIBPROCESS_IP_MAX + 1];
+    http_peer(r, name);
+    if (!libprocess_peer_ip(name, ip)) {
+        http_respond_status(r, 400);
         return;
     }
-    const struct driver *e = map_get(&d->drivers->by_address, address.text);
-    if (e == NULL || e->request != NULL || !is_from(e, r) ||
-        strcmp(e->base.framework_id, call->framework_id->value) != 0 ||
-        strcmp(e->base.executor_id, call->executor_id->value) != 0) {
+    if (call->type == MESOS__V1__EXECUTOR__CALL__TYPE__SUBSCRIBE) {
+        begin(d, r, &address, ip, call, is_back);
+        return;
+    }
+    AUTO_FREE char *key = driver_key(&address, ip);
+    const struct driver *e = map_get(&d->drivers->by_address, key);
+    if (e == NULL || e->request != NULL || !is_for(e, call)) {
         log_warning("Dropping a message of the driver %s for executor '%s' of framework %s, which "
                     "it has not registered",
                     address.text, call->executor_id->value, call->framework_id->value);
@@ -398,6 +429,9 @@ void agent_drivers_free(struct agent_daemon *d)
     }
     LIST_FOREACH (&drivers->former, struct former_driver, link, former)
         mem_free(former);
+    MAP_FOREACH (&drivers->kept, entry) {
+        mem_free(entry->value);
+    }
     map_free(&drivers->by_address);
     map_free(&drivers->kept);
     mem_free(drivers);

@@ -176,7 +176,7 @@ static const struct flag rows[] = {
         "cleanup (end them, and then this agent: for an incompatible upgrade)."),
     ROW(strict, FLAG_BOOL, "true", 0,
         "Whether checkpoints that cannot be understood keep the agent from starting. Otherwise "
-        "they are left out."),
+        "they are left out. Likewise for settings that would lock out a running executor."),
     ROW(reconfiguration_policy, FLAG_TEXT, "equal", 0,
         "What may have changed since the former agent, so that its id and tasks are taken over: "
         "equal (nothing) or additive (more resources and attributes, and a first domain)."),
@@ -219,7 +219,7 @@ static const struct flag rows[] = {
         struct agent_flags, jwt_secret_key, "jwt_secret_key", "executor_secret_key", FLAG_TEXT,
         NULL, FLAG_OWN_FILE | FLAG_NOT_EMPTY,
         "A file whose bytes are the key that these tokens are signed with. Not given: the agent "
-        "makes one when it needs it, and keeps it in its work_dir."),
+        "makes one, and keeps it in its work_dir."),
     ROW(credential, FLAG_TEXT, NULL, FLAG_OWN_FILE | FLAG_NOT_EMPTY,
         "A file with the principal and the secret by which this agent logs in at the master: "
         "{\"principal\":..,\"secret\":..}, or both in one line. A path, or file:// and a path."),

@@ -189,6 +189,8 @@ int agent_recovery_run(struct agent_daemon *d, struct error *err)
         advise(d, loaded.result);
         return error_wrap(err, loaded.result, "Failed to perform recovery");
     }
+    if ((r = agent_survivors_admit(d, err)) < 0)
+        return r;
     AUTO_FREE char *wish = new_agent_path(d);
     if (unlink(wish) < 0 && errno != ENOENT)
         return error_errno(err, -errno, "Failed to remove '%s'", wish);

@@ -48,6 +48,8 @@ struct api_gate_options {
     // Returns the principal of a client that logged in earlier by other means than HTTP Basic, else
     // NULL. Used in the realms of schedulers and executors. May be NULL.
     const char *(*find_principal)(void *ctx, const struct http_request *r);
+    // Whether only an executor's token counts for this request, in any realm. May be NULL.
+    bool (*needs_token)(void *ctx, const struct http_request *r);
     void *ctx;
 };
 // Call it before the router serves. Fails if a file is unreadable, or a closed realm has no

@@ -47,6 +47,7 @@ struct login {
     http_handler_fn *go_on;
     void *ctx;
     const char *(*find_principal)(void *ctx, const struct http_request *r);
+    bool (*needs_token)(void *ctx, const struct http_request *r);
     void *find_ctx;
     struct audit *audit;
     struct list users; // user.link, also those that are gone
@@ -155,6 +156,7 @@ int login_new(const struct api_gate_options *options, const struct acls *acls, s
     login->go_on = go_on;
     login->ctx = ctx;
     login->find_principal = options->find_principal;
+    login->needs_token = options->needs_token;
     login->find_ctx = options->ctx;
     login->audit = audit;
     list_init(&login->users);
@@ -412,6 +414,12 @@ bool login_check(struct login *login, struct http_request *r, enum api_realm rea
                  const struct principal **ret_principal)
 {
     *ret_principal = NULL;
+    if (login->needs_token != NULL && login->needs_token(login->find_ctx, r)) {
+        if (take_token(login, r, ret_principal))
+            return true;
+        refuse(login, r, realm);
+        return false;
+    }
     if (!login->is_closed[realm])
         return true;
     bool takes_tokens =

@@ -10,13 +10,14 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "model/contact.h"
 #include "model/image_runtime.h"
 
 #define PATH_DEFAULT "/usr/local/bin:/usr/bin:/bin:/usr/local/sbin:/usr/sbin:/sbin"
 
 // Only the executor may see these variables.
-static const char *const hidden[] = {"MESOS_EXECUTOR_AUTHENTICATION_TOKEN=",
-                                     IMAGE_RUNTIME_VARIABLE "="};
+static const char *const hidden[] = {CONTACT_TOKEN_VARIABLE "=", CONTACT_VARIABLE "=",
+                                     CONTACT_SOCKET_VARIABLE "=", IMAGE_RUNTIME_VARIABLE "="};
 
 static bool is_named(const char *variable, const char *name, size_t size)
 {

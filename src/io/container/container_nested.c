@@ -28,7 +28,6 @@
 
 enum {
     ID_SIZE_MAX = 250, // the id is a file name
-    ENVIRONMENT_SIZE_MAX = 1024 * 1024,
     ENDED_MAX = 10000, // per outermost container; the oldest is dropped
 };
 
@@ -171,35 +170,13 @@ int container_make_way(int start_fd, const char *path, bool whole, int *ret_fd,
 
 // ---- the environment ----
 
-// Reads the environment of a recovered container from /proc. Returns NULL on failure.
-static char **read_environment(const struct container *container, struct arena *arena)
-{
-    char path[64];
-    pid_t pid = container_inner_pid(container);
-    snprintf(path, sizeof(path), "/proc/%d/environ", (int)pid);
-    char *data;
-    size_t size;
-    if (pid <= 0 || file_read(path, ENVIRONMENT_SIZE_MAX, &data, &size, NULL) < 0)
-        return NULL;
-    size_t count = 0;
-    for (size_t i = 0; i < size; i++)
-        count += data[i] == '\0';
-    char **environment = arena_calloc(arena, count + 1, sizeof(environment[0]));
-    size_t kept = 0;
-    for (const char *at = data; at < data + size; at += strlen(at) + 1)
-        if (strchr(at, '=') != NULL && kept < count)
-            environment[kept++] = arena_strdup(arena, at);
-    mem_free(data);
-    return environment;
-}
-
 void container_complete_environment(struct container *container)
 {
     struct container_spec *spec = container->spec;
     if (spec->is_session) {
         char **inherited = container->parent->spec->environment;
         if (inherited == NULL)
-            inherited = read_environment(container->parent, spec->arena);
+            inherited = process_read_variables(container_inner_pid(container->parent), spec->arena);
         spec->environment = variables_merge(spec->arena, inherited, spec->environment);
         for (char **at = spec->environment; *at != NULL; at++)
             *at = arena_strdup(spec->arena, *at); // the parent may be freed first

@@ -297,6 +297,13 @@ pid_t container_inner_pid(const struct container *container)
     return file.is_alive && file.pid == container->pid && !file.has_status ? file.inner : 0;
 }
 
+pid_t containerizer_find_survivor(const struct containerizer *c, const char *container_id)
+{
+    struct run_file file;
+    read_run_file(c, container_id, &file);
+    return !file.is_alive || file.has_status ? 0 : file.inner > 0 ? file.inner : file.pid;
+}
+
 static void note_status(struct container *container, const struct run_file *file)
 {
     container->end.has_status = file->has_status;

@@ -203,6 +203,11 @@ static int read_default_info(struct containerizer *c, struct error *err)
     return 0;
 }
 
+const Mesos__V1__ContainerInfo *containerizer_default_info(const struct containerizer *c)
+{
+    return c->default_info;
+}
+
 static int prepare(struct containerizer *c, struct error *err)
 {
     int code = isolation_parse(c->options.isolation, &c->isolation, err);

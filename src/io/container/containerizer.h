@@ -185,6 +185,11 @@ bool containerizer_is_standalone(const struct containerizer *c, const char *cont
 // Returns the sandbox path of a standalone container; the caller frees it.
 char *containerizer_standalone_sandbox(const struct containerizer *c, const char *container_id);
 pid_t containerizer_pid(const struct containerizer *c, const char *container_id); // 0: none
+// The first process of a container that an earlier agent left running, or 0. Works before
+// containerizer_recover, and changes nothing.
+pid_t containerizer_find_survivor(const struct containerizer *c, const char *container_id);
+// --default_container_info, or NULL.
+const Mesos__V1__ContainerInfo *containerizer_default_info(const struct containerizer *c);
 
 // Sets new limits, for example when an executor gets another task or one ends.
 int containerizer_update(struct containerizer *c, const char *container_id,

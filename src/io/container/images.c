@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "env/program.h"
+#include "model/contact.h"
 #include "wire/wire.h"
 
 enum { PULLS_MAX = 32 }; // concurrent pulls; others are queued
@@ -81,7 +82,7 @@ struct image *image_release(struct image *image)
 // Errors are ignored: each container makes what is missing here.
 static void make_base(const char *base, const char *sandbox_directory)
 {
-    static const char *const directories[] = {"proc", "sys", "dev", "etc"};
+    static const char *const directories[] = {"proc", "sys", "dev", "etc", CONTACT_FOLDER_INSIDE};
     static const char *const files[] = {"etc/hosts", "etc/hostname", "etc/resolv.conf"};
     AUTO_FREE char *sandbox = mem_printf("%s/%s", base, sandbox_directory);
     for (size_t i = 0; i < ARRAY_COUNT(directories); i++) {

@@ -13,44 +13,14 @@
 enum {
     ENVIRONMENT_STEP = 16 * 1024,
     ENVIRONMENT_SIZE_MAX = 256 * 1024, // the rest of a longer environment is ignored
+    WHOLE_SIZE_MAX = 8 << 20,          // more than exec takes
 };
 
-size_t variables_count(char *const *variables)
+char **process_read_variables(pid_t pid, struct arena *arena)
 {
-    size_t count = 0;
-    while (variables != NULL && variables[count] != NULL)
-        count++;
-    return count;
-}
-
-const char *variables_get(char *const *variables, const char *name)
-{
-    size_t size = strlen(name);
-    for (; variables != NULL && *variables != NULL; variables++)
-        if (strncmp(*variables, name, size) == 0 && (*variables)[size] == '=')
-            return *variables + size + 1;
-    return NULL;
-}
-
-char **variables_merge(struct arena *arena, char *const *base, char *const *over)
-{
-    size_t count = variables_count(base);
-    char **all = arena_calloc(arena, count + variables_count(over) + 1, sizeof(*all));
-    if (count > 0)
-        memcpy(all, base, count * sizeof(*all));
-    for (; over != NULL && *over != NULL; over++) {
-        size_t size = strcspn(*over, "=") + 1;
-        bool is_new = true;
-        for (size_t i = 0; i < count; i++) {
-            if (strncmp(all[i], *over, size) == 0) {
-                all[i] = *over;
-                is_new = false;
-            }
-        }
-        if (is_new)
-            all[count++] = *over;
-    }
-    return all;
+    return pid > 0 ? variables_read(arena, arena_printf(arena, "/proc/%d/environ", (int)pid),
+                                    WHOLE_SIZE_MAX)
+                   : NULL;
 }
 
 bool process_has_variable(pid_t pid, const char *text, bool is_start)

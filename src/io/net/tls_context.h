@@ -10,4 +10,5 @@
 
 const struct tls_settings *tls_active_settings(void);
 SSL_CTX *tls_active_context(void);
+SSL *tls_session_ssl(const struct tls_session *s);
 const char *tls_last_reason(void); // of this thread's last error

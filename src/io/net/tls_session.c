@@ -108,6 +108,11 @@ struct tls_session *tls_session_free(struct tls_session *s)
     return NULL;
 }
 
+SSL *tls_session_ssl(const struct tls_session *s)
+{
+    return s->ssl;
+}
+
 static void begin(struct tls_session *s, const char *data, size_t size, struct buf *out)
 {
     s->in = data;

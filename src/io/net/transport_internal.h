@@ -11,6 +11,7 @@
 struct block;
 struct connecting;
 struct peer_watch;
+struct tls_session;
 struct transport_tls;
 
 struct transport {
@@ -87,4 +88,5 @@ void transport_tls_ended(struct transport *t, int code);
 // Encrypts and writes the queue. Returns false if bytes are left, or the connection broke.
 bool transport_tls_flush(struct transport *t);
 size_t transport_tls_write_now(struct transport *t, const char *data, size_t size);
+const struct tls_session *transport_tls_session(const struct transport *t); // NULL: it is plain
 const char *transport_tls_why(const struct transport *t); // the TLS error that broke it, or NULL

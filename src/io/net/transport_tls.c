@@ -116,6 +116,11 @@ const char *transport_tls_why(const struct transport *t)
     return t->tls != NULL ? t->tls->why : NULL;
 }
 
+const struct tls_session *transport_tls_session(const struct transport *t)
+{
+    return t->tls != NULL ? t->tls->session : NULL;
+}
+
 // ---- failure ----
 
 static void tell_log(struct transport *t, const struct error *err)

@@ -10,12 +10,16 @@
 
 #include "base/error.h"
 
+struct env;
+struct http_client;
+
 enum { ADDRESS_HOST_SIZE = 256, ADDRESS_PORT_MASTER = 5050, ADDRESS_PORT_AGENT = 5051 };
 
 struct address {
     char host[ADDRESS_HOST_SIZE]; // name or IP; an IPv6 address without its brackets
     uint16_t port;
-    bool is_tls; // it was written with https://
+    bool is_tls;   // it was written with https://
+    bool is_plain; // speak no TLS there, whatever the settings of this process are
 };
 
 // Parses "host:port", "[::1]:5050", or "host" with `default_port`. The -EINVAL text quotes the
@@ -32,3 +36,5 @@ int address_parse_master(const char *text, struct address *ret_address, struct e
 
 // Parses a Location header: "//host:port/path", with an optional http: or https: in front.
 int address_parse_location(const char *location, struct address *ret_address, struct error *err);
+
+struct http_client *address_new_client(struct env *env, const struct address *address);

@@ -15,8 +15,10 @@
 #include "base/mem.h"
 #include "base/uuid.h"
 #include "client/backoff.h"
+#include "client/contact.h"
 #include "client/poster.h"
 #include "client/stream.h"
+#include "model/contact.h"
 #include "net/tls.h"
 
 #define EXECUTOR_TARGET "/api/v1/executor"
@@ -64,7 +66,7 @@ struct executor {
     enum content_type content;
     struct executor_callbacks callbacks;
     void *ctx;
-    char *authorization; // header value, or NULL
+    struct executor_contact contact; // of the last subscription
     struct backoff backoff;
     struct event_stream *stream; // SUBSCRIBING, SUBSCRIBED
     struct poster *poster;       // SUBSCRIBED
@@ -257,9 +259,9 @@ static void executor_on_open(void *ctx, const char *stream_id)
     (void)stream_id;
     struct executor *x = CHECK_CAST(executor, EXECUTOR_MAGIC, ctx);
     struct poster_order order = {
-        .address = &x->environment.agent_api,
+        .address = &x->contact.address,
         .target = EXECUTOR_TARGET,
-        .authorization = x->authorization,
+        .authorization = x->contact.authorization,
         .content = x->content,
     };
     x->poster = poster_new(x->env, &order);
@@ -332,7 +334,7 @@ static void executor_on_end(void *ctx, int status, const char *location, const s
         executor_disconnect(x, why, false);
         return;
     }
-    if (event_stream_is_refusal(status))
+    if (event_stream_is_refusal(status) && !executor_contact_is_stale(&x->environment, &x->contact))
         executor_end(x, why);
     else
         executor_disconnect(x, why, status == 0 || status == 200);
@@ -366,11 +368,15 @@ static void executor_subscribe(struct executor *x)
         arena_calloc(arena, task_count + 1, sizeof(*subscribe.unacknowledged_tasks));
     LIST_FOREACH (&x->tasks, struct executor_task, link, task)
         subscribe.unacknowledged_tasks[subscribe.n_unacknowledged_tasks++] = task->info;
+    executor_contact_free(&x->contact);
+    executor_contact_read(&x->environment, &x->contact);
+    bool reads_contact = x->environment.checkpoint && executor_contact_is_readable(&x->environment);
     struct event_stream_order order = {
-        .address = &x->environment.agent_api,
+        .address = &x->contact.address,
         .target = EXECUTOR_TARGET,
-        .authorization = x->authorization,
+        .authorization = x->contact.authorization,
         .content = x->content,
+        .header = {reads_contact ? CONTACT_HEADER : NULL, "1"},
         .call = &call.base,
         .descriptor = &mesos__v1__executor__event__descriptor,
     };
@@ -389,8 +395,6 @@ struct executor *executor_new(struct env *env, const struct executor_environment
     x->content = content;
     x->callbacks = *callbacks;
     x->ctx = ctx;
-    if (environment->token != NULL)
-        x->authorization = mem_printf("Bearer %s", environment->token);
     list_init(&x->updates);
     list_init(&x->tasks);
     x->retry_timer.run = executor_run_retry;
@@ -417,7 +421,7 @@ struct executor *executor_free(struct executor *x)
         update_free(x, update);
     LIST_FOREACH (&x->tasks, struct executor_task, link, task)
         task_free(task);
-    mem_free(x->authorization);
+    executor_contact_free(&x->contact);
     x->magic = 0;
     mem_free(x);
     return NULL;

@@ -24,6 +24,7 @@
 #include "wire/content.h"
 
 // What the agent tells an executor through its environment. The strings belong to the environment.
+// Addresses and token hold for the executor's start; contact.h has the current ones.
 struct executor_environment {
     const char *framework_id;         // MESOS_FRAMEWORK_ID
     const char *executor_id;          // MESOS_EXECUTOR_ID
@@ -32,6 +33,8 @@ struct executor_environment {
     const char *directory;            // MESOS_DIRECTORY, or NULL
     const char *sandbox;              // MESOS_SANDBOX, or NULL
     const char *token;                // MESOS_EXECUTOR_AUTHENTICATION_TOKEN, or NULL
+    const char *contact_folder;       // MESOS_EXECUTOR_CONTACT, or NULL
+    const char *token_socket;         // MESOS_EXECUTOR_SOCKET, or NULL
     bool is_local;                    // MESOS_LOCAL
     bool checkpoint;                  // MESOS_CHECKPOINT is "1"
     int64_t recovery_timeout_ns;      // MESOS_RECOVERY_TIMEOUT; required with checkpoint
@@ -39,7 +42,7 @@ struct executor_environment {
     int64_t shutdown_grace_period_ns; // MESOS_EXECUTOR_SHUTDOWN_GRACE_PERIOD; 5 s when not there
 };
 
-// Reads the variables, and starts TLS if the agent uses it (tls_start_client). Returns -EINVAL with
+// Reads the variables, and starts TLS if it is needed (tls_start_client). Returns -EINVAL with
 // Mesos' text, such as "Expecting 'MESOS_FRAMEWORK_ID' to be set in the environment".
 int executor_environment_read(char *const environment[], struct executor_environment *ret,
                               struct error *err);

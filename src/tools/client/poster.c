@@ -83,7 +83,7 @@ static void post_on_end(void *ctx, struct http_call *call, const struct error *e
 struct poster *poster_new(struct env *env, const struct poster_order *order)
 {
     struct poster *p = mem_zalloc(sizeof(*p));
-    p->http = http_client_new(env, order->address->host, order->address->port);
+    p->http = address_new_client(env, order->address);
     http_client_pipeline(p->http, POSTS_UNDER_WAY_MAX);
     p->target = mem_strdup(order->target);
     p->authorization = mem_strdup(order->authorization);

@@ -150,15 +150,17 @@ struct event_stream *event_stream_new(struct env *env, const struct event_stream
     buf_init(&s->text, STREAM_TEXT_MAX);
     list_init(&s->end_hook.link);
     s->end_hook.run = stream_run_end;
-    s->http = http_client_new(env, order->address->host, order->address->port);
+    s->http = address_new_client(env, order->address);
 
     AUTO_BUF struct buf body = BUF_INIT;
     content_encode(order->content, order->call, &body);
     const char *name = content_type_name(order->content);
-    struct http_header headers[3] = {{"Content-Type", name}, {"Accept", name}};
+    struct http_header headers[4] = {{"Content-Type", name}, {"Accept", name}};
     size_t count = 2;
     if (order->authorization != NULL)
         headers[count++] = (struct http_header){"Authorization", order->authorization};
+    if (order->header.name != NULL)
+        headers[count++] = order->header;
     struct http_call_options options = {
         .method = "POST",
         .target = order->target,

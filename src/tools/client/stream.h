@@ -20,6 +20,7 @@ struct event_stream_order {
     const struct address *address;
     const char *target;                           // "/api/v1/scheduler"
     const char *authorization;                    // header value, or NULL
+    struct http_header header;                    // one more, if it has a name
     enum content_type content;                    // of the request and of the events
     const ProtobufCMessage *call;                 // SUBSCRIBE
     const ProtobufCMessageDescriptor *descriptor; // of the events

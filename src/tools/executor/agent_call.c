@@ -8,17 +8,20 @@
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/mem.h"
+#include "client/contact.h"
 #include "net/http_client.h"
 #include "wire/content.h"
 
 #define AGENT_TARGET "/api/v1"
 #define PATIENCE_NS (INT64_C(100) * 365 * 24 * 3600 * NS_PER_S) // no timeout
 
-enum { AGENT_CALL_MAGIC = 0x41434c4c, ANSWER_SIZE_MAX = 1024 * 1024 };
+enum { AGENT_CALL_MAGIC = 0x41434c4c, ANSWER_SIZE_MAX = 1024 * 1024, STATUS_NEEDS_TLS = 426 };
 
 struct agent_call {
     uint32_t magic;
     struct env *env;
+    const struct executor_environment *environment;
+    struct executor_contact contact;
     struct http_client *http;
     agent_call_fn *on_answer;
     void *ctx;
@@ -40,6 +43,11 @@ static void tell(struct env_hook *hook, struct instant now)
     if (call->failure.code != 0) {
         answer.status = 0;
         answer.text = call->failure.text;
+    } else if (call->status == STATUS_NEEDS_TLS ||
+               (call->status == 401 &&
+                executor_contact_is_stale(call->environment, &call->contact))) {
+        answer.status = 0; // so that the caller tries again
+        answer.text = "The agent has come back with other settings";
     } else if (call->status != 200) {
         const char *text = call->body.data != NULL ? call->body.data : "";
         answer.text = arena_strndup(arena, text, strcspn(text, "\r\n"));
@@ -101,16 +109,16 @@ struct agent_call *agent_call_send(struct env *env, const struct executor_enviro
         message->type == MESOS__V1__AGENT__CALL__TYPE__LAUNCH_NESTED_CONTAINER_SESSION;
     call->hook.run = tell;
     list_init(&call->hook.link);
-    call->http = http_client_new(env, environment->agent_api.host, environment->agent_api.port);
+    call->environment = environment;
+    executor_contact_read(environment, &call->contact);
+    call->http = address_new_client(env, &call->contact.address);
     AUTO_BUF struct buf body = BUF_INIT;
     content_encode(CONTENT_PROTOBUF, &message->base, &body);
     struct http_header headers[3] = {{"Content-Type", CONTENT_PROTOBUF_NAME},
                                      {"Accept", CONTENT_PROTOBUF_NAME}};
     size_t count = 2;
-    AUTO_FREE char *bearer =
-        environment->token != NULL ? mem_printf("Bearer %s", environment->token) : NULL;
-    if (bearer != NULL)
-        headers[count++] = (struct http_header){"Authorization", bearer};
+    if (call->contact.authorization != NULL)
+        headers[count++] = (struct http_header){"Authorization", call->contact.authorization};
     struct http_call_options options = {
         .method = "POST",
         .target = AGENT_TARGET,
@@ -131,6 +139,7 @@ struct agent_call *agent_call_free(struct agent_call *call)
     CHECK(call->magic == AGENT_CALL_MAGIC);
     env_hook_cancel(&call->hook);
     http_client_free(call->http);
+    executor_contact_free(&call->contact);
     buf_free(&call->body);
     call->magic = 0;
     mem_free(call);

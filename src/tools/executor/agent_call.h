@@ -23,6 +23,7 @@ struct agent_call_answer {
 typedef void agent_call_fn(void *ctx, struct agent_call *call,
                            const struct agent_call_answer *answer);
 
+// `environment` must outlive the call.
 struct agent_call *agent_call_send(struct env *env, const struct executor_environment *environment,
                                    const Mesos__V1__Agent__Call *message, agent_call_fn *on_answer,
                                    void *ctx);

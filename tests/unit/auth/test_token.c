@@ -22,7 +22,7 @@ static void sign(const struct token_key *key, const void *data, size_t size,
     HMAC(EVP_sha256(), key->data, (int)key->size, data, size, ret_mac, NULL);
 }
 
-static const struct token_key key = {"secret", 6, sign};
+static const struct token_key key = {.data = "secret", .size = 6, .sign = sign};
 
 #define GOOD                                                                                       \
     "eyJhbGciOiJIUzI1NiIsInR5cCI6IkpXVCJ9.eyJjaWQiOiJjPz4iLCJlaWQiOiJlIiwiZmlkIjoiZiJ9."           \

@@ -14,6 +14,7 @@
 #include "base/text.h"
 #include "container/isolators/isolator.h"
 #include "container/order_write.h"
+#include "model/contact.h"
 #include "model/image_runtime.h"
 #include "model/volume_path.h"
 #include "net/tls.h"
@@ -74,7 +75,7 @@ static void complete_environment(struct container *container, const char *sandbo
     }
 }
 
-// ---- the agent's certificates ----
+// ---- the way to the agent ----
 
 // Mounts the CA certificates for the executor's TLS into the image, and points the variables there.
 static void show_authorities(struct container *container, struct buf *order)
@@ -101,6 +102,18 @@ static void show_authorities(struct container *container, struct buf *order)
     }
 }
 
+// Mounts the folder that the agent has made for the executor (model/contact.h).
+static void show_contact(const struct container *container, struct buf *order)
+{
+    const struct container_spec *spec = container->spec;
+    if (container->parent != NULL || spec->is_standalone ||
+        !text_is_equal(variables_get(spec->environment, CONTACT_VARIABLE), CONTACT_FOLDER_INSIDE))
+        return;
+    AUTO_FREE char *folder =
+        mem_printf("%s/" CONTACT_FOLDERS "/%s", container->owner->options.runtime_dir, spec->id);
+    order_put_mount(order, "", folder, spec->sandbox, CONTACT_FOLDER_INSIDE, ORDER_MOUNT_READ_ONLY);
+}
+
 // ---- the root ----
 
 static int enter(struct container *container, struct buf *order, struct error *err)
@@ -123,6 +136,7 @@ static int enter(struct container *container, struct buf *order, struct error *e
     order_put_text(order, ORDER_ROOT, place);
     if (text_is_equal(variables_get(spec->environment, TLS_EXECUTOR_PREFIX "SSL_ENABLED"), "true"))
         show_authorities(container, order);
+    show_contact(container, order);
     if (spec->is_command_task) {
         order_put_number(order, ORDER_FILE_OUTSIDE, 1);
         return 0;

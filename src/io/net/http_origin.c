@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "net/http_origin.h"
+
+#include <sys/socket.h>
+
+#include "net/http_server.h"
+#include "net/transport_internal.h"
+
+const struct http_server *http_origin_server(const struct http_request *r)
+{
+    return r->conn != NULL ? r->conn->server : NULL;
+}
+
+bool http_origin_user(const struct http_request *r, uid_t *ret_uid)
+{
+    struct ucred peer;
+    socklen_t size = sizeof(peer);
+    uv_os_fd_t fd;
+    if (r->conn == NULL || !r->conn->server->is_local ||
+        uv_fileno((const uv_handle_t *)&r->conn->transport->tcp, &fd) != 0 ||
+        getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) < 0)
+        return false;
+    *ret_uid = peer.uid;
+    return true;
+}
+
+const struct tls_session *http_origin_tls(const struct http_request *r)
+{
+    return r->conn != NULL ? transport_tls_session(r->conn->transport) : NULL;
+}
