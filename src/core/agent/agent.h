@@ -169,6 +169,10 @@ void agent_stream_closed(struct agent *agent, const char *framework_id, const ch
 void agent_call(struct agent *agent, const Mesos__V1__Executor__Call *call, struct instant now);
 
 // ---- containers ----
+// Reports that a container starts or stops waiting for an image. Its executor's time to register
+// does not run meanwhile; the containerizer limits the wait.
+void agent_container_pulling(struct agent *agent, const char *container_id, bool is_pulling,
+                             struct instant now);
 void agent_container_launched(struct agent *agent, const char *container_id, pid_t pid,
                               struct instant now);
 void agent_container_terminated(struct agent *agent, const char *container_id,

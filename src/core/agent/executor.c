@@ -273,6 +273,21 @@ void agent_volumes_updated(struct agent *agent, const char *container_id)
         (void)agent_executor_refresh(executor);
 }
 
+void agent_container_pulling(struct agent *agent, const char *container_id, bool is_pulling,
+                             struct instant now)
+{
+    struct agent_executor *executor = map_get(&agent->containers, container_id);
+    if (executor == NULL || executor->state != EXECUTOR_REGISTERING || executor->is_recovering)
+        return;
+    executor->is_pulling = is_pulling;
+    if (!is_pulling)
+        agent_executor_arm_registration(executor, now);
+    else if (list_is_empty(&executor->queued))
+        agent_executor_shutdown(executor, now); // its tasks were killed
+    else
+        timer_cancel(&agent->timers, &executor->timer);
+}
+
 void agent_container_launched(struct agent *agent, const char *container_id, pid_t pid,
                               struct instant now)
 {

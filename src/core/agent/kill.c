@@ -96,8 +96,8 @@ void agent_kill_task(struct agent *agent, const Meseta__Link__ToAgent__KillTask 
                     agent_executor_state_name(executor->state));
     } else if (task->stage == TASK_QUEUED) {
         kill_queued(task, now);
-        if (executor->state == EXECUTOR_RUNNING && !executor->was_sent_task &&
-            list_is_empty(&executor->queued)) {
+        if ((executor->state == EXECUTOR_RUNNING || executor->is_pulling) &&
+            !executor->was_sent_task && list_is_empty(&executor->queued)) {
             agent_executor_shutdown(executor, now);
         }
     } else if (executor->state == EXECUTOR_RUNNING) {

@@ -84,6 +84,7 @@ struct agent_executor {
     pid_t pid;         // 0 while unknown
     void *stream;      // owned by the shell; NULL while it is not connected
     bool uses_volumes; // it, or a task that it had, named a persistent volume
+    bool is_pulling;   // its container waits for an image, so `timer` is not set
     bool was_sent_task;
     bool was_told_to_end; // by SHUTDOWN
     bool is_recovering;   // recovered from a checkpoint; neither back nor gone yet

@@ -394,9 +394,12 @@ static int start_containerizer(struct agent_daemon *d, struct error *err)
     options.docker_store_dir = make_absolute(d, f->container.docker_store_dir);
     options.has_images = f->image_providers != NULL;
     options.recovers = true;
+    if (options.image_pull_timeout_ns < f->core.executor_registration_timeout_ns)
+        options.image_pull_timeout_ns = f->core.executor_registration_timeout_ns;
     static const struct containerizer_callbacks callbacks = {
         .on_launched = on_launched,
         .on_terminated = on_terminated,
+        .on_pulling = agent_images_pulling,
         .on_image_pulled = agent_images_pulled,
         .on_volumes_updated = on_volumes_updated,
         .find_resources = find_resources,

@@ -154,8 +154,10 @@ static const struct flag rows[] = {
     ROW(disk_watch_interval, FLAG_DURATION, "1mins", 0, "How often the disk's usage is looked at."),
     CORE_TIME(registration_backoff_factor, "1secs",
               "The unit of the back-off between tries to register."),
-    CORE_TIME(executor_registration_timeout, "1mins",
-              "How long an executor may take from its launch to its SUBSCRIBE."),
+    CORE_TIME(
+        executor_registration_timeout, "1mins",
+        "How long an executor may take from its launch to its SUBSCRIBE. The time starts anew "
+        "once its images are pulled."),
     CORE_TIME(
         executor_reregistration_timeout, "10secs",
         "How long executors of checkpointing frameworks may take to come back to an agent that was "
@@ -253,6 +255,9 @@ static const struct flag rows[] = {
         container.image_backend, "image_provisioner_backend", FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
         "How the layers of an image become a root: overlay mounts them, copy copies them for each "
         "container. Not given, or any other: overlay, and copy where that does not work."),
+    CONTAINER_TIME(image_pull_timeout, "1hrs",
+                   "How long a container may wait for one image, of type MESOS or DOCKER. If "
+                   "--executor_registration_timeout is longer, that counts."),
     ROW(image_gc_config, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
         "Removes images that no container has when the disk fills. JSON, or a file with it: "
         "{\"image_disk_headroom\":0.1,\"image_disk_watch_interval\":{\"nanoseconds\":"
@@ -457,6 +462,7 @@ static int check_values(struct agent_flags *f, struct error *err)
         {"container_disk_watch_interval", f->container.container_disk_watch_interval_ns},
         {"registration_backoff_factor", f->core.registration_backoff_factor_ns},
         {"executor_registration_timeout", f->core.executor_registration_timeout_ns},
+        {"image_pull_timeout", f->container.image_pull_timeout_ns},
         {"network_cni_timeout", f->container.network_cni_timeout_ns},
         {"container_ports_watch_interval", f->container.container_ports_watch_interval_ns},
     };

@@ -110,6 +110,13 @@ static void on_due(struct timer *timer, struct instant now)
 
 // ---- pulls ----
 
+void agent_images_pulling(void *ctx, const char *container_id, bool is_pulling)
+{
+    struct agent_daemon *d = ctx;
+    agent_container_pulling(d->agent, container_id, is_pulling, env_now(d->env));
+    agent_daemon_touch(d);
+}
+
 void agent_images_pulled(void *ctx, int64_t took_ns)
 {
     struct agent_daemon *d = ctx;

@@ -86,6 +86,8 @@ static void put_executor(struct json_writer *w, const struct principal *who,
         json_key_string(w, "type",
                         wire_enum_name(&mesos__v1__executor_info__type__descriptor, info->type));
     }
+    const struct agent_daemon *d = executor->framework->agent->ctx;
+    containerizer_put_pulling(d->containerizer, executor->container_id, w);
     json_key(w, "tasks");
     json_array_open(w);
     put_tasks(w, who, &executor->launched);

@@ -129,6 +129,8 @@ struct container {
     size_t volumes_given;           // how many of spec->volumes belong to its user so far
     int out_fd, err_fd;             // the sandbox's stdout and stderr, until it runs
     struct image_wait image_wait;   // while QUEUED
+    const char *pulling;            // the image that it waits for; or NULL
+    struct timer pull_timer;        // limits that wait; for type DOCKER, see docker/pulls.c
     struct container_image *images; // the root image, if any, comes first
     size_t image_count;
     bool keeps_images;         // they are safe from pruning
@@ -260,6 +262,10 @@ int container_add_image(struct container *container, const struct container_imag
                         struct error *err);
 // Pulls the missing images. False: the container is waiting for one, or has failed.
 bool container_has_images(struct container *container);
+// Sets `pulling`, and logs a new name.
+void container_show_pull(struct container *container, const char *name);
+// Calls on_pulling.
+void container_report_pull(const struct container *container, bool is_pulling);
 // Protects its images from pruning, and pulls again any that were pruned meanwhile. False: the
 // container is waiting for that, or has failed.
 bool container_keeps_images(struct container *container);

@@ -69,6 +69,8 @@ static void stop_waiting(struct container *container)
     container_forget_volumes(container);
     container->resolver = program_cancel(container->resolver);
     image_wait_cancel(&container->image_wait);
+    env_timer_cancel(container->owner->env, &container->pull_timer);
+    container->pulling = NULL;
     container_close_files(container);
 }
 

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "container/container.h"
@@ -63,15 +64,49 @@ static struct container_image *find_missing(struct container *container)
     return NULL;
 }
 
+void container_show_pull(struct container *container, const char *name)
+{
+    if (text_is_equal(name, container->pulling))
+        return;
+    if (name != NULL)
+        log_info("Container %s waits for the image '%s'", container->id, name);
+    container->pulling = arena_strdup(container->spec->arena, name);
+}
+
+void container_report_pull(const struct container *container, bool is_pulling)
+{
+    const struct containerizer *owner = container->owner;
+    if (owner->callbacks.on_pulling != NULL)
+        owner->callbacks.on_pulling(owner->ctx, container->id, is_pulling);
+}
+
+// The pull itself goes on, so a later task may find the image.
+static void on_pull_overdue(struct timer *timer, struct instant now)
+{
+    (void)now;
+    struct container *container = CONTAINER_OF(timer, struct container, pull_timer);
+    AUTO_BUF struct buf time = BUF_INIT;
+    text_put_duration(&time, container->owner->options.image_pull_timeout_ns);
+    container_fail(container, "Failed to pull the image '%s' within %s (--image_pull_timeout)",
+                   container->pulling, time.data);
+}
+
 // Queues the container again instead of starting it: many may have waited for the same image.
 static void on_image(struct image_wait *wait, struct image *image, const struct error *err)
 {
     struct container *container = CONTAINER_OF(wait, struct container, image_wait);
     CHECK(container->magic == CONTAINER_MAGIC && container->state == CONTAINER_QUEUED);
     if (image == NULL) {
-        container_fail(container, "%s", err->text);
+        AUTO_FREE char *named = mem_printf("image '%s'", container->pulling);
+        if (strstr(err->text, named) != NULL)
+            container_fail(container, "%s", err->text);
+        else
+            container_fail(container, "Failed to pull the %s: %s", named, err->text);
         return;
     }
+    env_timer_cancel(container->owner->env, &container->pull_timer);
+    container_show_pull(container, NULL);
+    container_report_pull(container, false);
     find_missing(container)->image = image_hold(image);
     container_enqueue(container);
 }
@@ -88,6 +123,11 @@ bool container_has_images(struct container *container)
             one->image = image_hold(known);
             continue;
         }
+        container_show_pull(container, name);
+        container_report_pull(container, true);
+        container->pull_timer.run = on_pull_overdue;
+        env_timer_set(container->owner->env, &container->pull_timer,
+                      container->owner->options.image_pull_timeout_ns);
         container->image_wait.on_brought = on_image;
         images_bring(images, name, one->wanted->cached, find_logins(container, one->wanted),
                      &container->image_wait);
@@ -183,6 +223,32 @@ void containerizer_put_pulls(const struct containerizer *c, struct json_writer *
 {
     if (c->images != NULL)
         images_put_pulls(c->images, w);
+}
+
+static void put_pulling(const struct container *container, bool *is_open, struct json_writer *w)
+{
+    if (container->pulling == NULL)
+        return;
+    if (!*is_open) {
+        json_key(w, "pulling");
+        json_array_open(w);
+    }
+    *is_open = true;
+    json_string(w, container->pulling);
+}
+
+void containerizer_put_pulling(const struct containerizer *c, const char *container_id,
+                               struct json_writer *w)
+{
+    const struct container *container = map_get(&c->containers, container_id);
+    bool is_open = false;
+    if (container == NULL)
+        return;
+    put_pulling(container, &is_open, w);
+    LIST_FOREACH (&container->children, struct container, sibling, child)
+        put_pulling(child, &is_open, w);
+    if (is_open)
+        json_array_close(w);
 }
 
 // ---- the order, and clean-up ----

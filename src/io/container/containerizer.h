@@ -42,6 +42,7 @@ struct containerizer_options {
     const char *docker_registry, *docker_store_dir;
     const char *docker_config; // JSON, or the path of a file with it; or NULL
     bool ignores_image_runtime;
+    int64_t image_pull_timeout_ns; // for type DOCKER too
     const char *image_backend;     // "overlay", "copy"; anything else: whichever works
     const char *sandbox_directory; // where the sandbox appears inside an image
     bool lacks_mesos;              // only containers of type DOCKER are accepted
@@ -99,6 +100,8 @@ struct containerizer_callbacks {
     // and `reason`/`message` say why).
     void (*on_terminated)(void *ctx, const char *container_id,
                           const struct container_termination *termination);
+    // The container starts or stops waiting for an image. May be NULL.
+    void (*on_pulling)(void *ctx, const char *container_id, bool is_pulling);
     void (*on_image_pulled)(void *ctx, int64_t took_ns); // may be NULL
     // After containerizer_update_volumes. May be NULL.
     void (*on_volumes_updated)(void *ctx, const char *container_id);
@@ -223,6 +226,10 @@ int containerizer_pull_image(struct containerizer *c, const char *name, images_a
 // Writes a JSON object for each image that is being pulled.
 struct json_writer;
 void containerizer_put_pulls(const struct containerizer *c, struct json_writer *w);
+// Writes the member "pulling": the images that the container and those directly in it wait for.
+// Writes nothing if there are none.
+void containerizer_put_pulling(const struct containerizer *c, const char *container_id,
+                               struct json_writer *w);
 
 // Finds a container's networks and its addresses in them; the result points into the containerizer.
 // An empty list means the host's network. False: no such container.

@@ -29,6 +29,7 @@ container_lib = static_library('meseta-container', files(
     'docker/cgroup.c',
     'docker/engine.c',
     'docker/isolator.c',
+    'docker/pulls.c',
     'fetch_cache.c',
     'fetcher.c',
     'image_use.c',

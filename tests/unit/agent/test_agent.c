@@ -356,6 +356,24 @@ static void test_registration_timeout(void **state)
     assert_string_equal(f_last_status(f)->message, "Executor did not register within 1mins");
 }
 
+static void test_pull_is_no_part_of_registration(void **state)
+{
+    struct fixture *f = *state;
+    f_register(f);
+    f_run_task(f, "t1", "");
+    struct agent_framework *framework = map_next(&f->agent->frameworks, &(size_t){0})->value;
+    const char *id = agent_find_executor(f->agent, framework->id, "t1")->container_id;
+    f_advance(f, 30 * NS_PER_S);
+    agent_container_pulling(f->agent, id, true, f->now);
+    f_advance(f, 40 * NS_PER_S);
+    assert_int_equal(f->destroyed_count, 0);
+    agent_container_pulling(f->agent, id, false, f->now);
+    f_advance(f, 59 * NS_PER_S);
+    assert_int_equal(f->destroyed_count, 0);
+    f_advance(f, 2 * NS_PER_S);
+    assert_int_equal(f->destroyed_count, 1);
+}
+
 static void test_update_refused(void **state)
 {
     struct fixture *f = *state;
@@ -611,6 +629,7 @@ int main(void)
         TEST(memory_limit_is_told),
         TEST(launch_refused),
         TEST(registration_timeout),
+        TEST(pull_is_no_part_of_registration),
         TEST(update_refused),
         TEST(kill),
         TEST(kill_while_the_executor_is_away),

@@ -18,6 +18,13 @@
 // An agent recognizes its own containers by this label; the value is its work_dir.
 #define DOCKER_LABEL "mesos.agent"
 
+// The first letter of the order's `pull_file`. Until the container starts, the executor tells the
+// agent through that file.
+enum {
+    DOCKER_PULL_RUNS = 'p',   // the image's name follows
+    DOCKER_PULL_FAILED = 'f', // the reason follows; only for a custom executor
+};
+
 // How to call the engine.
 struct docker_place {
     const char *docker; // the program; looked for in PATH when it has no slash

@@ -28,3 +28,7 @@ char *docker_run_path(const struct docker_engine *engine, const char *container_
 bool docker_read_pid(const struct docker_engine *engine, const char *container_id, pid_t *ret_pid);
 // Removes the container after a delay, by force if it runs. Another call can only make it sooner.
 void docker_remove_in(struct docker_engine *engine, const char *container_id, int64_t delay_ns);
+
+// ---- pulls.c ----
+extern const struct isolator isolator_docker_pull;
+char *docker_pull_path(const struct docker_engine *engine, const char *container_id);

@@ -56,6 +56,10 @@ static Meseta__DockerOrder *make_order(const struct container *container)
     order->home = arena_strdup(arena, engine->home);
     order->has_stop_timeout_ns = true;
     order->stop_timeout_ns = o->docker_stop_timeout_ns;
+    AUTO_FREE char *pull_file = docker_pull_path(engine, spec->id);
+    order->pull_file = arena_strdup(arena, pull_file);
+    order->has_pull_timeout_ns = true;
+    order->pull_timeout_ns = o->image_pull_timeout_ns;
     order->has_enables_cfs = true;
     order->enables_cfs = o->cgroups_enable_cfs;
     order->default_dns = arena_strdup(arena, o->default_container_dns);
@@ -236,8 +240,8 @@ static const struct isolator isolator_docker = {
     .forget = forget,
 };
 
-const struct isolator *const docker_isolators[] = {&isolator_environment_secret, &isolator_docker,
-                                                   NULL};
+const struct isolator *const docker_isolators[] = {&isolator_environment_secret,
+                                                   &isolator_docker_pull, &isolator_docker, NULL};
 
 // ---- sessions ----
 

@@ -100,6 +100,13 @@ static void finish(struct docker_run *run, bool is_left)
     env_timer_set(run->env, &run->end_timer, 0);
 }
 
+static void tell_agent(const struct docker_run *run, char letter, const char *text)
+{
+    AUTO_FREE char *line = mem_printf("%c%.2000s", letter, text);
+    if (run->wish.order->pull_file != NULL)
+        (void)file_write(run->wish.order->pull_file, line, strlen(line), NULL);
+}
+
 static void fail(struct docker_run *run, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 static void fail(struct docker_run *run, const char *format, ...)
@@ -110,6 +117,8 @@ static void fail(struct docker_run *run, const char *format, ...)
     buf_vprintf(&text, format, args);
     va_end(args);
     run->end.why = arena_strdup(run->arena, text.data);
+    if (run->wish.task == NULL) // then no status update carries the reason
+        tell_agent(run, DOCKER_PULL_FAILED, text.data);
     finish(run, false);
 }
 
@@ -376,8 +385,13 @@ static void on_pulled(void *ctx, const struct docker_answer *answer)
 {
     struct docker_run *run = run_cast(ctx);
     run->call = NULL;
+    AUTO_BUF struct buf time = BUF_INIT;
+    text_put_duration(&time, run->wish.order->pull_timeout_ns);
     if (answer->is_done)
         start_or_fail(run);
+    else if (answer->is_late)
+        fail(run, "Failed to pull the image '%s' within %s (--image_pull_timeout)", image_of(run),
+             time.data);
     else
         fail(run, "Failed to pull the image '%s': %s", image_of(run), answer->why.text);
 }
@@ -388,7 +402,9 @@ static void pull(struct docker_run *run)
     struct error err;
     run->state = RUN_PULLING;
     log_info("Pulling the image '%s'", image_of(run));
-    if (docker_call_start(run->env, &run->place, words, 0, on_pulled, run, &run->call, &err) != 0)
+    tell_agent(run, DOCKER_PULL_RUNS, image_of(run));
+    if (docker_call_start(run->env, &run->place, words, run->wish.order->pull_timeout_ns, on_pulled,
+                          run, &run->call, &err) != 0)
         fail(run, "Failed to pull the image '%s': %s", image_of(run), err.text);
 }
 
