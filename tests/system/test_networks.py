@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Containers in networks of their own, with Debian's CNI plugins, in a network namespace that goes with the test."""
 
+import glob
 import json
 import os
 import signal
@@ -119,6 +120,7 @@ def wait_left(cluster, agent):
     """Nothing is left of any container's network."""
     wait_for(lambda: not kept(agent) and not leases(cluster) and not find_interfaces(), 20, "containers to leave their networks")
     assert not leftovers.find_mounts_below(agent.flags["runtime_dir"])
+    wait_for(lambda: not glob.glob(agent.flags["work_dir"] + "/isolators/network/cni/*"), 20, "the copies in work_dir to go")
 
 
 SERVER = "echo from $(hostname) >index.html; exec python3 -m http.server 8000"
@@ -437,4 +439,19 @@ def test_a_container_listens_on_a_port_that_it_has_not(cluster, master):
         assert scheduler.states_of(task)[-1] == "TASK_RUNNING"
         scheduler.kill(task)
         scheduler.wait_end(task)
+    wait_left(cluster, agent)
+
+
+def test_addresses_are_given_back_after_a_reboot(cluster, master):
+    """A reboot ends all processes and empties runtime_dir. The plugins' leases stay."""
+    agent = start_agent(cluster, master)
+    scheduler = cluster.scheduler(master)
+    _, status = launch(scheduler, "sleep 1000", joins("net"))
+    agent.kill()
+    wait_for(lambda: not os.path.exists("/proc/%d/ns/net" % status["container_status"]["executor_pid"]), 20, "the executor to end")
+    for point in leftovers.find_mounts_below(agent.flags["runtime_dir"]):
+        subprocess.run(["umount", point], check=True)
+    subprocess.run(["rm", "-r", agent.flags["runtime_dir"] + "/isolators"], check=True)
+    assert leases(cluster) == addresses(status)
+    agent.restart()
     wait_left(cluster, agent)

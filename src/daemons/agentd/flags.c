@@ -294,8 +294,8 @@ static const struct flag rows[] = {
         "How long a plugin may take to join a container to a network, or to take it out."),
     CONTAINER(
         network_cni_root_dir_persist, FLAG_BOOL, "false", 0,
-        "Keep what is known of the containers' networks in work_dir rather than in runtime_dir, so "
-        "that their addresses are given back also after a restart of the machine."),
+        "Keep the containers' network namespaces and their files for /etc in work_dir rather than "
+        "in runtime_dir. What is needed to give their addresses back is always in work_dir."),
     CONTAINER(network_cni_metrics, FLAG_BOOL, "true", 0,
               "Tell what containers send and receive in networks of their own."),
     CONTAINER(

@@ -157,18 +157,31 @@ static int write_file(const char *folder, const char *name, const char *text, st
                : r;
 }
 
+// Saves what a DEL needs: the configuration, and with `config` NULL the result.
+static int save(const struct joining *j, const char *config, struct error *err)
+{
+    const char *const places[] = {j->order->folder, j->order->lasting_folder};
+    int r = 0;
+    for (size_t i = 0; i < ARRAY_COUNT(places) && places[i] != NULL && r == 0; i++) {
+        const char *folder = arena_printf(j->arena, "%s/%s", places[i], j->network->name);
+        const char *inner = arena_printf(j->arena, "%s/%s", folder, j->interface);
+        r = path_make_directories(inner, 0700, err);
+        if (r == 0) {
+            r = config != NULL ? write_file(folder, "network.conf", config, err)
+                               : write_file(inner, "network.info", j->answer, err);
+        }
+    }
+    return r;
+}
+
 static int call_plugins(struct joining *j, struct error *err)
 {
-    const char *folder = arena_printf(j->arena, "%s/%s", j->order->folder, j->network->name);
-    const char *inner = arena_printf(j->arena, "%s/%s", folder, j->interface);
     AUTO_BUF struct buf config = BUF_INIT;
     cni_config_put(j->network, j->order->plugins_dir, &config);
-    int r = path_make_directories(inner, 0700, err);
-    if (r == 0)
-        r = write_file(folder, "network.conf", config.data, err);
+    int r = save(j, config.data, err);
     for (size_t i = 0; i < j->network->count && r == 0; i++)
         r = add_plugin(j, &j->network->plugins[i], err);
-    return r == 0 ? write_file(inner, "network.info", j->answer, err) : r;
+    return r == 0 ? save(j, NULL, err) : r;
 }
 
 // Joins one network, and puts the container's addresses into `info`.
@@ -247,6 +260,11 @@ int network_attach(const Meseta__NetworkOrder *order, struct arena *arena,
     int r = lock_folder(order->folder, &lock, err);
     if (r == 0)
         (void)leave_all(order, NULL);
+    if (r == 0 && order->lasting_folder != NULL) {
+        Meseta__NetworkOrder former = *order; // from before a reboot
+        former.folder = TAKE_PTR(former.lasting_folder);
+        (void)leave_all(&former, NULL);
+    }
     if (r == 0 && order->n_networks > 0)
         r = join_all(order, status, &names, arena, err);
     if (r == 0)
@@ -363,6 +381,10 @@ static int leave_one(const Meseta__NetworkOrder *order, const char *name, struct
         free(interfaces[i]);
     }
     free(interfaces);
+    if (r == 0 && order->lasting_folder != NULL) {
+        AUTO_FREE char *copy = mem_printf("%s/%s", order->lasting_folder, name);
+        r = path_remove_tree(copy, err);
+    }
     return r != 0 ? r : path_remove_tree(folder, err);
 }
 
@@ -393,5 +415,7 @@ int network_detach(const Meseta__NetworkOrder *order, struct error *err)
         r = leave_all(order, err);
     else if (r == -ENOENT)
         return 0;
+    if (r == 0 && order->lasting_folder != NULL)
+        (void)rmdir(order->lasting_folder);
     return r == 0 ? path_remove_tree(order->folder, err) : r;
 }

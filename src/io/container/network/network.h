@@ -12,6 +12,9 @@
 // The configuration is saved before a plugin is called. So a later process can always take the
 // container out of its networks, even if the agent or this program was killed. A lock on the folder
 // keeps an attach and a detach apart.
+//
+// A reboot empties runtime_dir, but plugins keep their leases. So the files of each NETWORK are
+// also in the order's `lasting_folder`, which then serves as the container's folder.
 
 #pragma once
 

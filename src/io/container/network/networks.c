@@ -83,13 +83,13 @@ int networks_new(const struct containerizer_options *options, struct networks **
                  struct error *err)
 {
     struct networks *networks = mem_zalloc(sizeof(*networks));
-    bool persists = options->network_cni_root_dir_persist;
-    const char *const folders[] = {options->runtime_dir, options->work_dir};
     networks->options = options;
     networks->arena = arena_new(0, 0);
     list_init(&networks->waiting);
-    networks->folder = mem_printf("%s/isolators/network/cni", folders[persists]);
-    networks->other_folder = mem_printf("%s/isolators/network/cni", folders[!persists]);
+    networks->runtime_folder = mem_printf("%s/isolators/network/cni", options->runtime_dir);
+    networks->lasting_folder = mem_printf("%s/isolators/network/cni", options->work_dir);
+    networks->folder =
+        options->network_cni_root_dir_persist ? networks->lasting_folder : networks->runtime_folder;
     int r = check_folders(options, err);
     if (r == 0)
         r = read_dns(networks, err);
@@ -104,8 +104,8 @@ int networks_new(const struct containerizer_options *options, struct networks **
 struct networks *networks_free(struct networks *networks)
 {
     if (networks != NULL) {
-        mem_free(networks->folder);
-        mem_free(networks->other_folder);
+        mem_free(networks->runtime_folder);
+        mem_free(networks->lasting_folder);
         arena_free(networks->arena);
         mem_free(networks);
     }
@@ -249,6 +249,8 @@ static void put_order(const struct container_network *network, struct buf *out)
     Meseta__NetworkOrder order = MESETA__NETWORK_ORDER__INIT;
     order.container_id = arena_strdup(arena, container->id);
     order.folder = network->folder;
+    char *lasting = arena_printf(arena, "%s/%s", networks->lasting_folder, container->id);
+    order.lasting_folder = strcmp(lasting, network->folder) != 0 ? lasting : NULL;
     order.config_dir = arena_strdup(arena, o->network_cni_config_dir);
     order.plugins_dir = arena_strdup(arena, o->network_cni_plugins_dir);
     order.hostname = arena_strdup(arena, network->hostname);
@@ -391,6 +393,6 @@ static void recover_folder(struct containerizer *c, const char *folder)
 
 void networks_recover(struct containerizer *c)
 {
-    recover_folder(c, c->networks->folder);
-    recover_folder(c, c->networks->other_folder);
+    recover_folder(c, c->networks->runtime_folder);
+    recover_folder(c, c->networks->lasting_folder); // a copy counts only without its original
 }

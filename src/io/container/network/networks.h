@@ -17,8 +17,9 @@ struct container;
 // The state shared by all containers.
 struct networks {
     const struct containerizer_options *options;
-    char *folder;       // holds one folder per container (network.h)
-    char *other_folder; // the same for the other value of --network_cni_root_dir_persist
+    // In runtime_dir and in work_dir. Each holds one folder per container (network.h).
+    char *runtime_folder, *lasting_folder;
+    const char *folder; // the one for new containers, by --network_cni_root_dir_persist
     struct arena *arena;
     const Meseta__ContainerDns *dns; // --default_container_dns; or NULL
     // Running programs. They are limited, because plugins wait for each other and have a timeout.
