@@ -82,11 +82,13 @@ void contain_show_processes(void);
 // ---- a root from an image ----
 
 struct contain_root {
-    const char *store;  // the directory that holds the layers
-    const char *layers; // their names, colon-separated, top first
-    const char *base;   // a lowest layer that holds the usual mount points; or NULL
-    const char *place;  // this container's own directory, created if missing
-    const char *image;  // its name, for errors
+    const char *store;   // the directory that holds the layers
+    const char *layers;  // their names, colon-separated, top first
+    const char *base;    // a lowest layer that holds the usual mount points; or NULL
+    const char *place;   // this container's own directory, created if missing
+    const char *image;   // its name, for errors
+    const char *tally;   // the file ORDER_ROOT_COPIED; or NULL
+    const char *project; // a directory whose XFS project the writable layer joins; or NULL
     enum order_backend backend;
     bool is_nosuid; // setuid bits and file capabilities have no effect
 };
@@ -97,6 +99,12 @@ int contain_make_root(const struct contain_root *root);
 // ---- contain_copy.c ----
 // Copies the layers to the empty directory `target`, which becomes a mount of its own.
 void contain_copy_layers(const struct contain_root *root, const char *target);
+// ---- contain_disk.c ----
+// Makes what is written through a new overlay count for root->project. `upper` is its upper
+// directory, opened before the mount.
+void contain_join_project(const struct contain_root *root, int place, int upper);
+// Adds the size of `copy` to root->tally; 0 for NULL.
+void contain_tally(const struct contain_root *root, const char *copy);
 // ---- contain_root.c ----
 // Opens a path inside the root, and creates it if it is missing.
 int contain_place(int root, const char *path, bool is_directory);

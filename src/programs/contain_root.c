@@ -160,6 +160,7 @@ void contain_join_layers(const struct contain_root *root)
     if (place < 0 || mkdirat(place, "upper", 0755) < 0 || mkdirat(place, "work", 0755) < 0)
         contain_fail("Failed to create directories in", root->place);
     snprintf(target, sizeof(target), "%s/" ORDER_ROOT_MADE, root->place);
+    int upper = root->project != NULL ? open(target, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
     bool is_mounted = root->backend != ORDER_BACKEND_COPY && mount_layers(root, target, place);
     if (!is_mounted && root->backend == ORDER_BACKEND_OVERLAY)
         contain_fail("Overlayfs cannot mount the layers of the image", root->image);
@@ -168,6 +169,12 @@ void contain_join_layers(const struct contain_root *root)
     if (!is_mounted && root->is_nosuid &&
         mount(NULL, target, NULL, MS_BIND | MS_REMOUNT | MS_NOSUID, NULL) < 0)
         contain_fail("Failed to take rights from the programs of the image", root->image);
+    if (is_mounted && root->project != NULL)
+        contain_join_project(root, place, upper);
+    if (root->tally != NULL)
+        contain_tally(root, is_mounted ? NULL : target);
+    if (upper >= 0)
+        close(upper);
     close(place);
 }
 

@@ -91,7 +91,7 @@ if not import('fs').exists('/usr/lib' / musl / 'libc.a')
   error('The C library musl is missing. \'./dev all\' installs it (Debian\'s package musl-dev).')
 endif
 containerizer_row = {
-  'sources': files('mesos_containerizer.c', 'supervise.c', 'contain_copy.c', 'contain_mount.c', 'contain_network.c',
+  'sources': files('mesos_containerizer.c', 'supervise.c', 'contain_copy.c', 'contain_disk.c', 'contain_mount.c', 'contain_network.c',
     'contain_root.c', 'contain_space.c', 'contain_user.c', 'contain_volumes.c') + order_source,
   'dependencies': [declare_dependency(include_directories: inc)],
   'c_args': ['-isystem', '/usr/include' / musl, '-fno-sanitize=all'],

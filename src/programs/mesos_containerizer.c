@@ -187,6 +187,12 @@ static bool take_root_record(struct plan *plan, const struct order_record *recor
     case ORDER_ROOT_BASE:
         plan->root.base = record->data;
         return true;
+    case ORDER_ROOT_TALLY:
+        plan->root.tally = record->data;
+        return true;
+    case ORDER_ROOT_PROJECT:
+        plan->root.project = record->data;
+        return true;
     case ORDER_ROOT_NOSUID:
         plan->root.is_nosuid = true;
         return true;

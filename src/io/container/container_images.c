@@ -273,6 +273,13 @@ void container_put_image(const struct container *container, const struct image *
     if (container->user != NULL && container->user->uid != 0)
         order_put_number(order, ORDER_ROOT_NOSUID, 1);
     order_put_number(order, ORDER_ROOT_BACKEND, find_backend(options->image_backend));
+    if (container->owner->xfs != NULL)
+        order_put_text(order, ORDER_ROOT_PROJECT, container_root(container)->spec->sandbox);
+    if (container->owner->disks != NULL) {
+        AUTO_FREE char *place = images_place(container->owner->images, container->id);
+        AUTO_FREE char *tally = mem_printf("%s/" ORDER_ROOT_COPIED, place);
+        order_put_text(order, ORDER_ROOT_TALLY, tally);
+    }
 }
 
 void container_release_images(struct container *container)

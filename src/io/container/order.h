@@ -79,7 +79,9 @@ enum order_tag {
     // A text, then three numbers: a device's path, and its major, minor and mode. For images only.
     ORDER_DEVICE_PATH,
     ORDER_DEVICE,
-    ORDER_SECCOMP, // bytes: struct sock_filter, repeated
+    ORDER_SECCOMP,    // bytes: struct sock_filter, repeated
+    ORDER_ROOT_TALLY, // texts: further members of struct contain_root
+    ORDER_ROOT_PROJECT,
 };
 
 // In the run file, this letter starts the line with the pid of the supervised process. The line is
@@ -101,6 +103,8 @@ enum order_uri_option {
     ORDER_URI_CACHED = 4, // the cache file is there and complete: take it
 };
 
+// In a container's place: a line for each of its images, with the bytes that were copied there.
+#define ORDER_ROOT_COPIED "copied"
 #define ORDER_ROOT_MADE "upper" // the joined layers, inside a container's place
 
 // How the layers are joined into that directory.

@@ -2,7 +2,8 @@
 //
 // Measures a container's sandbox and persistent volumes with du(1) every
 // --container_disk_watch_interval. With --enforce_container_disk_quota, a container that exceeds
-// its request is destroyed. Nested containers count as part of the sandbox.
+// its request is destroyed. Nested containers count as part of the sandbox, and so does what
+// they all write over their images.
 //
 // A large directory takes long to measure. So at most one du runs per container, and only a few in
 // all. One on a hanging disk never ends, so after a while it stops counting against that limit.
@@ -12,12 +13,14 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "container/isolators/disk.h"
 #include "container/isolators/isolator.h"
 
-enum { WORKERS_MAX = 4 };
+enum { WORKERS_MAX = 4, TALLY_SIZE_MAX = 64 * 1024 };
 
 #define TURN_NS (20 * NS_PER_S)
 
@@ -37,6 +40,7 @@ struct disk_watch {
     // The latest output: a NUL-terminated "BYTES\tPATH" per place. NULL: none yet.
     char *report;
     size_t report_size;
+    uint64_t written_bytes; // over images, as of that output
 };
 
 // ---- the latest result ----
@@ -51,11 +55,45 @@ static bool find_used(const struct container *container, const char *path, uint6
         char *name;
         uint64_t bytes = strtoull(at, &name, 10);
         if (*name == '\t' && strcmp(name + 1, path) == 0) {
-            *ret_bytes = bytes;
+            *ret_bytes =
+                bytes + (strcmp(path, container->spec->sandbox) == 0 ? watch->written_bytes : 0);
             return true;
         }
     }
     return false;
+}
+
+// Returns what a container has written in its place (images.h). A place without a tally is of an
+// earlier release or another isolation, and may hold a copy of the image; it counts as empty.
+static uint64_t count_written(const char *place, uint64_t bytes)
+{
+    AUTO_FREE char *path = mem_printf("%s/" ORDER_ROOT_COPIED, place);
+    AUTO_FREE char *text = NULL;
+    size_t size;
+    if (file_read(path, TALLY_SIZE_MAX, &text, &size, NULL) < 0)
+        return 0;
+    for (char *at = text, *end = NULL; at != NULL; at = end != at ? end : NULL) {
+        uint64_t copied = strtoull(at, &end, 10);
+        bytes -= copied < bytes ? copied : bytes;
+    }
+    return bytes;
+}
+
+// This reads on the loop, right after du has read the same directories.
+static void sum_written(struct disk_watch *watch)
+{
+    const struct container *container = watch->container;
+    if (container->owner->images == NULL)
+        return;
+    AUTO_FREE char *prefix = images_place(container->owner->images, container->id);
+    watch->written_bytes = 0;
+    for (const char *at = watch->report; at < watch->report + watch->report_size;
+         at += strlen(at) + 1) {
+        char *name;
+        uint64_t bytes = strtoull(at, &name, 10);
+        if (*name == '\t' && text_starts_with(name + 1, prefix))
+            watch->written_bytes += count_written(name + 1, bytes);
+    }
 }
 
 // ---- running du ----
@@ -80,6 +118,7 @@ static void on_summed_up(void *ctx, struct program_result *result)
         mem_free(watch->report);
         watch->report = mem_dup(result->output, result->output_size + 1);
         watch->report_size = result->output_size;
+        sum_written(watch);
     }
     go_on_later(watch);
     start_waiting(owner->disks);
@@ -87,18 +126,42 @@ static void on_summed_up(void *ctx, struct program_result *result)
         disk_enforce(container, find_used);
 }
 
+static size_t count_containers(const struct container *container)
+{
+    size_t count = 1;
+    LIST_FOREACH (&container->children, struct container, sibling, child)
+        count += count_containers(child);
+    return count;
+}
+
+// A container that does not run yet may be copying its image.
+static void put_places(const struct container *container, struct arena *arena,
+                       const char **arguments, size_t *count)
+{
+    if (container->state != CONTAINER_RUNNING || container->owner->images == NULL)
+        return;
+    AUTO_FREE char *place = images_place(container->owner->images, container->id);
+    if (container->has_mounts)
+        arguments[(*count)++] = arena_strdup(arena, place);
+    LIST_FOREACH (&container->children, struct container, sibling, child)
+        put_places(child, arena, arguments, count);
+}
+
 static int start_summing_up(struct disk_watch *watch, struct error *err)
 {
     const struct container_spec *spec = watch->container->spec;
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
     // Count bytes and skip other mounted file systems, but follow a volume that is a link.
     const char *const options[] = {program, "-s", "-0", "-x", "-D", "-B1", "--"};
     size_t count = ARRAY_COUNT(options);
-    AUTO_FREE const char **arguments =
-        mem_calloc(count + spec->volume_count + 2, sizeof(*arguments));
+    const char **arguments =
+        arena_calloc(arena, count + spec->volume_count + count_containers(watch->container) + 2,
+                     sizeof(*arguments));
     memcpy(arguments, options, sizeof(options));
     arguments[count++] = spec->sandbox;
     for (size_t i = 0; i < spec->volume_count; i++)
         arguments[count++] = spec->volumes[i].source;
+    put_places(watch->container, arena, arguments, &count);
     const struct program_order order = {
         .arguments = arguments,
         .environment = (char *[]){NULL},
