@@ -34,6 +34,8 @@
 #define CONTAINERIZER_MAGIC UINT32_C(0x434f4e5a)
 #define CONTAINER_MAGIC UINT32_C(0x434f4e54)
 
+enum { CONTAINER_SECCOMP_NAME_MAX = 255 };
+
 struct docker_engine;
 
 enum container_state {
@@ -98,6 +100,7 @@ struct container {
     struct map ended;         // outermost container only: nested id -> struct container_end
     bool shares_limits;       // with the parent
     bool keeps_limits;        // launched under other isolation, so its limits cannot be set
+    const char *seccomp_name; // its profile; "": none; NULL: not known
     bool has_tty;
     bool has_mounts;    // it has a mount namespace other than the agent's
     bool has_processes; // the same for its pid namespace

@@ -91,6 +91,8 @@ struct run_file {
     bool has_status;
     int status;
     bool is_gone; // no process was left when the supervisor ended
+    bool has_seccomp;
+    char seccomp[CONTAINER_SECCOMP_NAME_MAX + 1];
     // For nested and standalone containers only.
     bool is_standalone;
     char user[USER_SIZE_MAX]; // "": the agent's own
@@ -119,6 +121,7 @@ enum run_mark {
     RUN_LIMITS = 'l',
     RUN_STANDALONE = 'a',
     RUN_TTY = 't',
+    RUN_SECCOMP = 'f',
     RUN_MOUNTS = 'm'
 };
 
@@ -155,6 +158,8 @@ int container_write_head(const struct container *container, int fd, struct error
         return error_set(err, -ENAMETOOLONG, "The name of user '%s' is too long",
                          container->spec->user);
     }
+    if (container->seccomp_name != NULL && !container->spec->is_session)
+        buf_printf(&head, "%c%s\n", RUN_SECCOMP, container->seccomp_name);
     ssize_t written = head.size > 0 ? write(fd, head.data, head.size) : 0;
     if (written != (ssize_t)head.size) {
         return error_errno(err, written < 0 ? -errno : -ENOSPC,
@@ -186,6 +191,10 @@ static bool read_mark(const char *line, size_t size, struct run_file *file)
         break;
     case RUN_STANDALONE:
         file->is_standalone = true;
+        break;
+    case RUN_SECCOMP:
+        snprintf(file->seccomp, sizeof(file->seccomp), "%.*s", (int)(size - 1), line + 1);
+        file->has_seccomp = true;
         break;
     case RUN_TTY:
         file->has_tty = true;
@@ -408,6 +417,8 @@ static void go_on_or_end(struct container *container, bool is_rebooted)
     read_run_file(c, id, &file);
     container->pid = file.pid;
     container->has_mounts = file.has_mounts;
+    if (file.has_seccomp)
+        container->seccomp_name = arena_strdup(container->spec->arena, file.seccomp);
     int pidfd = file.is_alive && file.pid > 0 ? open_supervisor(c, id, file.pid) : -1;
     find_processes(container, pidfd >= 0 ? file.pid : 0);
     if (pidfd >= 0) {

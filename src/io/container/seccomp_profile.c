@@ -3,7 +3,10 @@
 #include "container/seccomp_profile.h"
 
 #include <errno.h>
+#include <linux/filter.h>
+#include <linux/seccomp.h>
 #include <seccomp.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/utsname.h>
@@ -11,13 +14,18 @@
 
 #include "base/fd.h"
 #include "base/log.h"
+#include "base/map.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "proto/mesos.pb-c.h"
 #include "proto/seccomp.pb-c.h"
 #include "wire/wire.h"
 
-enum { ARGUMENTS_MAX = 6 };
+enum {
+    ARGUMENTS_MAX = 6,
+    NUMBERS_MAX = 1000, // an architecture's system calls are numbered within such a range
+    X32_FIRST = 0x40000000,
+};
 
 typedef Meseta__SeccompProfile profile_t;
 typedef Meseta__SeccompProfile__Rule rule_t;
@@ -212,6 +220,76 @@ static int add_architectures(scmp_filter_ctx filter, const profile_t *profile, s
     return code;
 }
 
+// ---- calls that the profile cannot know ----
+//
+// Programs try a new system call first, and fall back on an older one only after ENOSYS. So a
+// profile that denies by default gives ENOSYS for calls above the highest that it names, as in
+// runc, and for those that the library does not know. Instructions before the library's decide
+// that.
+
+static void put_instruction(struct buf *out, struct sock_filter instruction)
+{
+    buf_append(out, &instruction, sizeof(instruction));
+}
+
+#define STATEMENT(...) put_instruction(out, (struct sock_filter)BPF_STMT(__VA_ARGS__))
+#define JUMP(test, ...)                                                                            \
+    put_instruction(out, (struct sock_filter)BPF_JUMP(BPF_JMP | (test) | BPF_K, __VA_ARGS__))
+
+static void put_range(uint32_t architecture, uint32_t first, uint32_t last, struct buf *out)
+{
+    STATEMENT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, arch));
+    JUMP(BPF_JEQ, architecture == SCMP_ARCH_X32 ? SCMP_ARCH_X86_64 : architecture, 0, 4);
+    STATEMENT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr));
+    JUMP(BPF_JGE, first, 0, 2);
+    JUMP(BPF_JGT, last, 1, 0);
+    STATEMENT(BPF_RET | BPF_K, SCMP_ACT_ERRNO(ENOSYS));
+}
+
+static void put_unknown_of(uint32_t architecture, const struct map *named, struct buf *out)
+{
+    int some = seccomp_syscall_resolve_name_arch(architecture, "read");
+    uint32_t base = some >= X32_FIRST ? X32_FIRST : (uint32_t)some / NUMBERS_MAX * NUMBERS_MAX;
+    bool is_known[NUMBERS_MAX];
+    uint32_t end = 0; // after the highest that the profile names
+    for (uint32_t i = 0; i < NUMBERS_MAX; i++) {
+        char *name = seccomp_syscall_resolve_num_arch(architecture, (int)(base + i));
+        is_known[i] = name != NULL;
+        end = name != NULL && map_has(named, name) ? i + 1 : end;
+        free(name);
+    }
+    for (uint32_t i = 0; end > 0 && i < NUMBERS_MAX; i++) {
+        uint32_t first = i;
+        while (i < NUMBERS_MAX && (i >= end || !is_known[i]))
+            i++;
+        if (i > first)
+            put_range(architecture, base + first, base + i - 1, out);
+    }
+}
+
+static void put_unknown(scmp_filter_ctx filter, const profile_t *profile, struct buf *out)
+{
+    static const uint32_t architectures[] = {
+        SCMP_ARCH_X86_64,  SCMP_ARCH_X86,      SCMP_ARCH_X32,    SCMP_ARCH_AARCH64, SCMP_ARCH_ARM,
+        SCMP_ARCH_PPC64LE, SCMP_ARCH_PPC64,    SCMP_ARCH_PPC,    SCMP_ARCH_S390X,   SCMP_ARCH_S390,
+        SCMP_ARCH_RISCV64, SCMP_ARCH_MIPSEL64, SCMP_ARCH_MIPSEL,
+    };
+    struct map named = MAP_INIT;
+    for (size_t i = 0; i < profile->n_syscalls; i++) {
+        rule_t *rule = profile->syscalls[i];
+        if (rule->name != NULL)
+            map_put(&named, rule->name, rule);
+        for (size_t j = 0; j < rule->n_names; j++)
+            map_put(&named, rule->names[j], rule);
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(architectures); i++)
+        if (seccomp_arch_exist(filter, architectures[i]) == 0)
+            put_unknown_of(architectures[i], &named, out);
+    map_free(&named);
+}
+
+// ---- the whole ----
+
 static int write_out(scmp_filter_ctx filter, struct buf *out, struct error *err)
 {
     AUTO_CLOSE int fd = memfd_create("seccomp", MFD_CLOEXEC);
@@ -249,6 +327,9 @@ int seccomp_compile(const char *text, size_t size, uint64_t capabilities, struct
     for (size_t i = 0; code == 0 && i < profile->n_syscalls; i++)
         if (counts(profile->syscalls[i], capabilities))
             code = add_rule(filter, profile->syscalls[i], usual, err);
+    if (code == 0 && usual != SCMP_ACT_ALLOW && usual != SCMP_ACT_LOG &&
+        strcmp(profile->defaultaction, "SCMP_ACT_TRACE") != 0)
+        put_unknown(filter, profile, out);
     if (code == 0)
         code = write_out(filter, out, err);
     seccomp_release(filter);

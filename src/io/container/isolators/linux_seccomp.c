@@ -108,11 +108,16 @@ static void stop(struct containerizer *c)
     c->seccomp = NULL;
 }
 
-// A session gets the profile of its parent.
+// A session gets the profile of the container that it is in.
 static int find_name(const struct container *container, const char **ret_name, struct error *err)
 {
-    const struct container *asked =
-        container->spec->is_session && container->parent != NULL ? container->parent : container;
+    const struct container *asked = container;
+    while (asked->spec->is_session && asked->parent != NULL)
+        asked = asked->parent;
+    if (asked->seccomp_name != NULL) {
+        *ret_name = asked->seccomp_name[0] != '\0' ? asked->seccomp_name : NULL;
+        return 0;
+    }
     const Mesos__V1__ContainerInfo *info = asked->spec->info;
     const Mesos__V1__SeccompInfo *seccomp =
         info != NULL && info->linux_info != NULL ? info->linux_info->seccomp : NULL;
@@ -130,7 +135,18 @@ static int find_name(const struct container *container, const char **ret_name, s
 static int check(struct container *container, struct error *err)
 {
     const char *name = NULL;
-    return find_name(container, &name, err);
+    int code = find_name(container, &name, err);
+    if (code < 0)
+        return code;
+    // The name becomes a line of the run file.
+    if (name != NULL && (name[0] == '\0' || strchr(name, '\n') != NULL ||
+                         strlen(name) > CONTAINER_SECCOMP_NAME_MAX)) {
+        return error_set(err, -EINVAL,
+                         "'%.60s' is no name of a seccomp profile: one line of 1 to %d bytes", name,
+                         CONTAINER_SECCOMP_NAME_MAX);
+    }
+    container->seccomp_name = name != NULL ? name : "";
+    return 0;
 }
 
 static int enter(struct container *container, struct buf *order, struct error *err)
