@@ -45,10 +45,15 @@ def start_agent(cluster, master):
     library = cluster.path("libnvidia-ml.so.1")
     subprocess.run([os.environ.get("CC", "cc"), "-shared", "-fPIC", "-o", library, cluster.path("nvml.c")], check=True)
 
+    # It stands in for the driver's program, and runs in the agent's own /dev.
+    with open(cluster.path("nvidia-modprobe"), "w", encoding="utf-8") as file:
+        file.write('#!/bin/sh\ntest "$*" = "-u -c 0" && mknod /dev/nvidia-uvm c 195 254\n')
+    os.chmod(cluster.path("nvidia-modprobe"), 0o755)
+
     def begin(**flags):
         script = DEVICES.format(cluster.path("dev"))
         return cluster.start_agent(
-            master, launcher="linux", environment={"LD_LIBRARY_PATH": cluster.directory, "PATH": os.environ["PATH"]},
+            master, launcher="linux", environment={"LD_LIBRARY_PATH": cluster.directory, "PATH": cluster.directory + ":" + os.environ["PATH"]},
             prefix=["unshare", "--mount", "--propagation", "private", "sh", "-c", script, "sh"],
             **{"isolation": "cgroups/cpu,cgroups/mem,cgroups/devices,filesystem/linux,gpu/nvidia", **flags})
     return begin
@@ -103,6 +108,24 @@ def test_gpus_in_images(cluster, master, start_agent):
         scheduler.teardown()
     finally:
         registry.close()
+
+
+def test_cuda_images_of_today(cluster, master, start_agent):
+    """They ask for the driver by a variable, and need a device that is missing after a reboot."""
+    for name, visible in [("cuda", "all"), ("void", "void")]:
+        registries.save(cluster.path("images"), name, [imaged.make_base()],
+                        Env=["NVIDIA_VISIBLE_DEVICES=" + visible, "LD_LIBRARY_PATH=/usr/local/cuda/lib64"])
+    agent = start_agent(image_providers="docker", docker_registry=cluster.path("images"), launcher_dir=imaged.find_programs(cluster),
+                        docker_store_dir=cluster.path("store"))
+    scheduler = cluster.scheduler(master, capabilities=[{"type": "GPU_RESOURCES"}])
+    command = "ls /dev/nvidia-uvm /usr/local/nvidia/lib64/*; echo $LD_LIBRARY_PATH"
+    tasks = {name: make_task(command, container=imaged.image(name), **take_gpus(1)) for name in ("cuda", "void")}
+    scheduler.launch(scheduler.take_offer(), list(tasks.values()))
+    for task in tasks.values():
+        scheduler.wait_end(id_of(task))
+    seen_by = {name: output(cluster, agent, scheduler, id_of(task)) for name, task in tasks.items()}
+    assert seen_by == {"void": "/dev/nvidia-uvm\n/usr/local/cuda/lib64\n",
+                       "cuda": "/dev/nvidia-uvm\n/usr/local/nvidia/lib64/libnvidia-ml.so.1\n/usr/local/cuda/lib64:/usr/local/nvidia/lib64\n"}
 
 
 @pytest.mark.parametrize("flags, why", [

@@ -2,7 +2,7 @@
 //
 // Gives whole NVIDIA GPUs to containers with the resource `gpus`: it allows the devices in the
 // cgroup, and creates them in an image's /dev. An image with the label com.nvidia.volumes.needed
-// also gets the driver's files at /usr/local/nvidia.
+// or the variable NVIDIA_VISIBLE_DEVICES also gets the driver's files at /usr/local/nvidia.
 //
 // mesos-gpus lists the GPUs at start, in its own process because the driver's library may hang or
 // crash. A file per container records its GPUs, for a later agent.
@@ -18,6 +18,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "check/command.h"
 #include "container/isolators/gpus.h"
 #include "container/isolators/isolator.h"
 #include "container/order_write.h"
@@ -25,6 +26,7 @@
 enum { FILES_MAX = 256, REPORT_SIZE_MAX = 256 * 1024 };
 
 #define LABEL "com.nvidia.volumes.needed"
+#define UVM_DEVICE "/dev/nvidia-uvm"
 #define DRIVER_DIRECTORY "/usr/local/nvidia"
 #define TIMEOUT_NS (60 * NS_PER_S)
 
@@ -66,16 +68,41 @@ static int take_line(struct gpus *gpus, char *line, const bool *is_chosen, struc
     return device_find(device, DEVICE_READ | DEVICE_WRITE, &gpus->all[gpus->count++], err);
 }
 
+// CUDA needs this device. After a reboot it is missing until something loads its module, which no
+// container can do. Tasks that use the GPUs without CUDA work all the same.
+static void load_uvm(void)
+{
+    AUTO_FREE char *file = NULL;
+    AUTO_PROGRAM_RESULT struct program_result result = {0};
+    struct error err = {.text = "it made no such device"};
+    if (access(UVM_DEVICE, F_OK) == 0)
+        return;
+    if (command_find_program("nvidia-modprobe", getenv("PATH"), &file, &err) == 0) {
+        const struct program_order order = {
+            .arguments = (const char *[]){file, "-u", "-c", "0", NULL},
+            PROGRAM_FDS(-1, STDERR_FILENO, STDERR_FILENO),
+            .timeout_ns = TIMEOUT_NS,
+        };
+        (void)program_run(&order, &result, &err);
+    }
+    if (access(UVM_DEVICE, F_OK) < 0) {
+        log_warning("CUDA will not work in containers without " UVM_DEVICE
+                    ". 'nvidia-modprobe -u -c 0' failed: %s",
+                    err.text);
+    }
+}
+
 static int take_report(struct gpus *gpus, char *report, const bool *is_chosen, struct error *err)
 {
-    static const char *const others[] = {"/dev/nvidiactl", "/dev/nvidia-uvm",
-                                         "/dev/nvidia-uvm-tools"};
+    static const char *const others[] = {"/dev/nvidiactl", UVM_DEVICE, "/dev/nvidia-uvm-tools"};
     char *save = NULL;
     int code = 0;
     for (char *line = strtok_r(report, "\n", &save); line != NULL && code == 0;
          line = strtok_r(NULL, "\n", &save)) {
         code = take_line(gpus, line, is_chosen, err);
     }
+    if (code == 0 && gpus->count > 0)
+        load_uvm();
     for (size_t i = 0; i < ARRAY_COUNT(others); i++)
         if (device_find(others[i], DEVICE_READ | DEVICE_WRITE, &gpus->others[gpus->other_count],
                         NULL) == 0)
@@ -291,7 +318,18 @@ static bool needs_driver(const struct container *container)
     for (size_t i = 0; i < runtime->n_labels; i++)
         if (strcmp(runtime->labels[i]->key, LABEL) == 0)
             return true;
-    return false;
+    const char *visible = variables_get(container->spec->environment, "NVIDIA_VISIBLE_DEVICES");
+    return visible != NULL && visible[0] != '\0' && strcmp(visible, "void") != 0;
+}
+
+// Older CUDA images name the driver's directories themselves; newer ones do not.
+static void add_directory(struct container *container, const char *name, const char *directory)
+{
+    const char *list = variables_get(container->spec->environment, name);
+    if (list == NULL || list[0] == '\0')
+        container_set_variable(container, "%s=%s", name, directory);
+    else if (strstr(list, directory) == NULL)
+        container_set_variable(container, "%s=%s:%s", name, list, directory);
 }
 
 static int enter(struct container *container, struct buf *order, struct error *err)
@@ -304,7 +342,11 @@ static int enter(struct container *container, struct buf *order, struct error *e
         return 0;
     for (size_t i = 0; i < count; i++)
         container_put_device(&devices[i], order);
-    for (size_t i = 0; count > 0 && needs_driver(container) && i < gpus->file_count; i++) {
+    if (count == 0 || !needs_driver(container))
+        return 0;
+    add_directory(container, "PATH", DRIVER_DIRECTORY "/bin");
+    add_directory(container, "LD_LIBRARY_PATH", DRIVER_DIRECTORY "/lib64");
+    for (size_t i = 0; i < gpus->file_count; i++) {
         AUTO_FREE char *target = mem_printf(DRIVER_DIRECTORY "/%s", gpus->files[i].name);
         order_put_mount(order, "", gpus->files[i].path, container->spec->sandbox, target,
                         ORDER_MOUNT_READ_ONLY);
