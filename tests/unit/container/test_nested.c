@@ -107,7 +107,7 @@ static void test_refusals(void **state)
         {"pod.", NULL, NULL, -EINVAL},    {"pod.a/b", NULL, NULL, -EINVAL},
         {"pod.a.b", NULL, NULL, -ENOENT}, {"pod.a", "x", "../y", -EINVAL},
         {"pod.a", "/x", "y", -EINVAL},    {"pod.a", "x/../../y", "y", -EINVAL},
-        {"pod.a", "x//y", "y", -EINVAL},  {"pod.a", "x", "", -EINVAL},
+        {"pod.a", "./", "y", -EINVAL},    {"pod.a", "x", "", -EINVAL},
     };
     for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
         struct order order = {
