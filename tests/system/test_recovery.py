@@ -320,6 +320,32 @@ def test_reconfiguration(cluster, agent, scheduler, policy, resources, attribute
     assert agent.state()["frameworks"][0]["executors"][0]["tasks"][0]["id"] == task_id
 
 
+def test_an_addition_is_taken_back(cluster, master, agent, scheduler):
+    """But not while a task uses it."""
+    agent_id, before = agent.state()["id"], dict(agent.flags)
+    start(scheduler)
+    agent.kill()
+    agent.flags.update(resources="cpus:4;mem:1024;disk:1024", reconfiguration_policy="additive")
+    come_back(cluster, agent)
+    offer = scheduler.take_offer(lambda o: any(r["name"] == "cpus" and r["scalar"]["value"] > 3 for r in o["resources"]))
+    scheduler.launch(offer, [make_task("sleep 1000", cpus=3, task_id="large")], refuse_seconds=0)
+    scheduler.wait_update("large", "TASK_RUNNING")
+    agent.kill()
+    agent.flags = dict(before)
+    assert agent.start().process.wait(30) == 1
+    assert "Resources decreased by cpus:2, which tasks still need" in agent.read_log()
+    agent.flags["resources"] = "cpus:4;mem:1024;disk:1024"
+    come_back(cluster, agent)
+    scheduler.kill("large", 0)
+    assert scheduler.wait_end("large")["state"] == "TASK_KILLED"
+    wait_for(lambda: len(agent.state()["frameworks"][0]["executors"]) == 1, what="the agent to forget that task")
+    agent.stop()
+    agent.flags = before
+    assert come_back(cluster, agent)["id"] == agent_id
+    wait_for(lambda: master.state()["slaves"][0]["resources"]["cpus"] == 2, what="the master to have the former resources")
+    scheduler.take_offer(lambda o: any(r["name"] == "cpus" and 1 < r["scalar"]["value"] < 2 for r in o["resources"]))
+
+
 def test_reboot(cluster, agent, scheduler):
     """Another boot id, and no process of before."""
     task_id, _ = start(scheduler)

@@ -103,8 +103,10 @@ void agent_run_timers(struct agent *agent, struct instant now)
 
 void agent_set_id(struct agent *agent, const char *id)
 {
-    if (id == NULL)
+    if (id == NULL) {
         agent_operations_forget(agent);
+        agent->first_info = NULL;
+    }
     struct arena *arena = arena_new(0, 0);
     agent->info->id = NULL;
     Mesos__V1__AgentInfo *info = WIRE_COPY(arena, Mesos__V1__AgentInfo, agent->info);

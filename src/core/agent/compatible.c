@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Decides whether a restarted agent may keep its id after a change of configuration:
-// --reconfiguration_policy.
+// --reconfiguration_policy. As in Mesos, the policy compares with the configuration under which the
+// agent got its id, so an addition can be taken back while nothing uses it. The configuration of
+// the last run is always accepted too.
 
 #include <errno.h>
 #include <stdarg.h>
@@ -11,6 +13,8 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "model/operation.h"
+#include "proto/checkpoint.pb-c.h"
 #include "wire/wire.h"
 
 #define PREFIX "Configuration change not permitted under 'additive' policy: "
@@ -173,13 +177,80 @@ static int check_equal(const struct agent *agent, const Mesos__V1__AgentInfo *be
 }
 
 int agent_check_compatible(const struct agent *agent, const Mesos__V1__AgentInfo *before,
-                           bool is_additive, struct error *err)
+                           const Mesos__V1__AgentInfo *first, bool is_additive, struct error *err)
 {
     struct arena *arena AUTO_ARENA = arena_new(0, 0);
     Mesos__V1__AgentInfo *now = WIRE_COPY(arena, Mesos__V1__AgentInfo, agent->info);
     now->id = before->id;
     if (text_is_equal_nocase(now->hostname, before->hostname))
         now->hostname = before->hostname;
-    return is_additive ? check_additive(agent, before, now, err)
-                       : check_equal(agent, before, now, err);
+    if (first == NULL)
+        first = before;
+    if (text_is_equal_nocase(now->hostname, first->hostname)) {
+        Mesos__V1__AgentInfo *copy = WIRE_COPY(arena, Mesos__V1__AgentInfo, first);
+        copy->hostname = now->hostname;
+        first = copy;
+    }
+    if (is_additive)
+        return check_additive(agent, first, now, err);
+    return wire_is_equal(&first->base, &now->base) ? 0 : check_equal(agent, before, now, err);
+}
+
+// ---- taking an addition back ----
+
+static void add_messages(struct resources *sum, Mesos__V1__Resource *const *messages, size_t count)
+{
+    struct resources *some AUTO_RESOURCES = NULL;
+    if (resources_from_proto(messages, count, &some, NULL) < 0)
+        return;
+    struct resources *firm AUTO_RESOURCES = resources_non_revocable(some);
+    resources_unallocate(firm);
+    resources_add(sum, firm);
+}
+
+// NULL: the record is of another kind, or unreadable, which the recovery reports later.
+static const void *decode(const struct agent_record *record, const char *prefix,
+                          const ProtobufCMessageDescriptor *descriptor, struct arena *arena)
+{
+    ProtobufCMessage *message;
+    bool is_read =
+        text_starts_with(record->key, prefix) &&
+        wire_decode_own(descriptor, arena, record->value, record->size, NULL, &message, NULL) == 0;
+    return is_read ? message : NULL;
+}
+
+// The master does not admit an agent whose tasks have more than the agent.
+int agent_check_room(const struct agent *agent, const Mesos__V1__AgentInfo *before,
+                     const struct agent_recovery *recovery, struct error *err)
+{
+    struct resources *former AUTO_RESOURCES = resources_new();
+    add_messages(former, before->resources, before->n_resources);
+    if (resources_contains(agent->total, former))
+        return 0;
+    struct arena *arena AUTO_ARENA = arena_new(0, 0);
+    struct resources *used AUTO_RESOURCES = resources_new();
+    struct resources *made AUTO_RESOURCES = resources_new();
+    for (size_t i = 0; i < recovery->count; i++) {
+        const struct agent_record *record = &recovery->records[i];
+        const Meseta__Checkpoint__Task *task =
+            decode(record, "task/", &meseta__checkpoint__task__descriptor, arena);
+        const Meseta__Checkpoint__Executor *executor =
+            decode(record, "executor/", &meseta__checkpoint__executor__descriptor, arena);
+        const Meseta__Checkpoint__Resources *kept =
+            decode(record, "resources", &meseta__checkpoint__resources__descriptor, arena);
+        if (task != NULL && task->ended == NULL)
+            add_messages(used, task->info->resources, task->info->n_resources);
+        if (executor != NULL && !executor->is_generated)
+            add_messages(used, executor->info->resources, executor->info->n_resources);
+        if (kept != NULL)
+            add_messages(made, kept->resources, kept->n_resources);
+    }
+    struct resources *total AUTO_RESOURCES = NULL;
+    const char *why;
+    bool is_reserved = resources_apply_checkpointed(agent->total, made, arena, &total, &why) < 0;
+    if (!is_reserved && resources_covers(total, used))
+        return 0;
+    return error_set(err, -EINVAL, "Resources decreased by %s, which %s still need",
+                     difference(former, agent->total, arena),
+                     is_reserved ? "reservations or volumes" : "tasks");
 }

@@ -263,8 +263,13 @@ bool agent_names_volume(Mesos__V1__Resource *const *resources, size_t count);
 int agent_executor_update_volumes(struct agent_executor *executor, struct error *err);
 
 // ---- compatible.c ----
+// `before` is the configuration of the last run. `first` is that of the registration, or NULL if it
+// is the same.
 int agent_check_compatible(const struct agent *agent, const Mesos__V1__AgentInfo *before,
-                           bool is_additive, struct error *err);
+                           const Mesos__V1__AgentInfo *first, bool is_additive, struct error *err);
+// Fails if the agent has less than in its last run, and its stored tasks or reservations need that.
+int agent_check_room(const struct agent *agent, const Mesos__V1__AgentInfo *before,
+                     const struct agent_recovery *recovery, struct error *err);
 
 // ---- recover.c ----
 void agent_recovery_init(struct agent *agent);

@@ -326,6 +326,9 @@ static int take_over(struct loading *l, const Meseta__Checkpoint__Agent *self, s
     void (*checkpoint)(void *, const char *, const ProtobufCMessage *) = agent->ops.checkpoint;
     agent->ops.checkpoint = NULL;
     agent_set_id(agent, self->info->id->value);
+    const Mesos__V1__AgentInfo *first = self->first_info != NULL ? self->first_info : self->info;
+    if (!wire_is_equal(&first->base, &agent->info->base))
+        agent->first_info = WIRE_COPY(agent->arena, Mesos__V1__AgentInfo, first);
     if (self->drain != NULL)
         agent_drain_recover(agent, self->drain, now);
     agent->is_loading = true;
@@ -409,7 +412,9 @@ static int recover_self(struct agent *agent, const struct agent_recovery *recove
     if (recovery->takes_hostname)
         agent->info->hostname = arena_strdup(agent->info_arena, self->info->hostname);
     struct error why = {0};
-    r = agent_check_compatible(agent, self->info, recovery->is_additive, &why);
+    r = agent_check_compatible(agent, self->info, self->first_info, recovery->is_additive, &why);
+    if (r == 0)
+        r = agent_check_room(agent, self->info, recovery, &why);
     if (r < 0 && *ret_is_rebooted) {
         log_warning("Falling back to recover as a new agent due to error: %s", why.text);
         forget_all(agent, recovery);

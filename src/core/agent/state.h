@@ -179,8 +179,9 @@ struct agent {
     struct prng prng;
     double start_time; // seconds since 1970
 
-    struct arena *info_arena;   // owns `info`
-    Mesos__V1__AgentInfo *info; // `id` is NULL until registered
+    struct arena *info_arena;         // owns `info`
+    Mesos__V1__AgentInfo *info;       // `id` is NULL until registered
+    Mesos__V1__AgentInfo *first_info; // when it got its id, in `arena`; NULL: the same
     char *ip;
     char *pid;                        // "slave(1)@ip:port"
     struct resources *oversubscribed; // revocable; NULL: there is no estimator
@@ -236,6 +237,14 @@ Mesos__V1__Operation *agent_operation_message(const struct agent_operation *oper
 // The volumes that the executor and its tasks use, in the arena.
 size_t agent_executor_volumes(const struct agent_executor *executor, struct arena *arena,
                               struct container_volume **ret_volumes);
+// A directory for persistent volumes: a volume, also a destroyed one whose content is still there,
+// or a disk of --resources as container/disk_marks.h defines it.
+struct agent_place {
+    const char *path;
+    bool is_mount, is_volume;
+};
+size_t agent_list_places(const struct agent *agent, struct arena *arena,
+                         struct agent_place **ret_places);
 struct container_limits agent_executor_limits(const struct agent_executor *executor);
 // The spec of the executor's container, without the parts that only a launch needs.
 struct container_spec *agent_executor_describe(const struct agent_executor *executor);

@@ -385,29 +385,38 @@ static void test_reboot(void **state)
 static void test_policies(void **state)
 {
     struct fixture *f = *state;
-    run(f, "t");
 #define CPUS(n) "{\"name\":\"cpus\",\"type\":\"SCALAR\",\"scalar\":{\"value\":" n "}}"
 #define MEM ",{\"name\":\"mem\",\"type\":\"SCALAR\",\"scalar\":{\"value\":4096}}"
+#define TEXT(name, value)                                                                          \
+    "{\"name\":\"" name "\",\"type\":\"TEXT\",\"text\":{\"value\":\"" value "\"}}"
+#define ATTRIBUTES(list) ",\"attributes\":[" list "]"
+#define BOTH ATTRIBUTES(TEXT("q", "1") "," TEXT("r", "1"))
     static const struct {
         const char *resources, *attributes;
         bool is_additive;
         const char *refusal; // or NULL
     } cases[] = {
-        {CPUS("4") MEM, "", false, NULL},
-        {CPUS("5") MEM, "", false, "Incompatible agent info detected: resources more by cpus:1"},
-        {CPUS("3") MEM, "", false, "Incompatible agent info detected: resources less by cpus:1"},
-        {CPUS("4") MEM,
-         ",\"attributes\":[{\"name\":\"r\",\"type\":\"TEXT\",\"text\":{\"value\":\"1\"}}]", false,
-         "Incompatible agent info detected: a new attribute 'r'"},
-        {CPUS("3") MEM, "", true, "Resources decreased by cpus:1"},
-        {CPUS("5") MEM,
-         ",\"attributes\":[{\"name\":\"r\",\"type\":\"TEXT\",\"text\":{\"value\":\"1\"}}]", true,
-         NULL},
-        {CPUS("5") MEM, "", true, "Couldn't find attribute 'r'"},
-        {CPUS("5") MEM,
-         ",\"attributes\":[{\"name\":\"r\",\"type\":\"TEXT\",\"text\":{\"value\":\"2\"}}]", true,
-         "Value of attribute 'r' changed"},
+        {CPUS("4") MEM, ATTRIBUTES(TEXT("q", "1")), false, NULL},
+        {CPUS("5") MEM, ATTRIBUTES(TEXT("q", "1")), false,
+         "Incompatible agent info detected: resources more by cpus:1"},
+        {CPUS("3") MEM, ATTRIBUTES(TEXT("q", "1")), false,
+         "Incompatible agent info detected: resources less by cpus:1"},
+        {CPUS("4") MEM, BOTH, false, "Incompatible agent info detected: a new attribute 'r'"},
+        {CPUS("3") MEM, ATTRIBUTES(TEXT("q", "1")), true, "Resources decreased by cpus:1"},
+        {CPUS("6") MEM, BOTH, true, NULL},
+        {CPUS("6") MEM, "", true, "Couldn't find attribute 'q'"},
+        {CPUS("6") MEM, ATTRIBUTES(TEXT("q", "2")), true, "Value of attribute 'q' changed"},
+        // The last configuration is accepted, and so is each step back to the first one.
+        {CPUS("6") MEM, BOTH, false, NULL},
+        {CPUS("5") MEM, BOTH, false, "resources less by cpus:1"},
+        {CPUS("5") MEM, BOTH, true, NULL},
+        {CPUS("3") MEM, BOTH, true, "Resources decreased by cpus:1"},
+        {CPUS("4") MEM, ATTRIBUTES(TEXT("q", "1")), false, NULL},
     };
+    f->attributes = ATTRIBUTES(TEXT("q", "1"));
+    restart(f);
+    agent_recovery_start(f->agent, f->now);
+    run(f, "t");
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         f->resources = cases[i].resources;
         f->attributes = cases[i].attributes;
