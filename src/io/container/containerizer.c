@@ -278,14 +278,17 @@ static void on_poll_closed(uv_handle_t *handle)
 
 static void destroy_all_now(struct containerizer *c)
 {
+    // Choose first: a nested container is left only as long as it knows its parent.
+    struct map left = MAP_INIT;
     MAP_FOREACH (&c->containers, entry) {
-        struct container *container = entry->value;
-        if (container_is_left(container)) {
-            log_info("Container %s goes on", container->id);
-            map_remove(&c->containers, container->id);
-            container_free(container);
-        }
+        if (container_is_left(entry->value))
+            map_put(&left, entry->key, entry->value);
     }
+    MAP_FOREACH (&left, entry) {
+        log_info("Container %s goes on", entry->key);
+        container_free(map_remove(&c->containers, entry->key));
+    }
+    map_free(&left);
     for (int i = 0; i < FREE_TRIES_MAX && c->containers.count > 0; i++) {
         MAP_FOREACH (&c->containers, entry) {
             struct container *container = entry->value;

@@ -45,7 +45,8 @@ struct known_session {
 };
 
 struct session {
-    char *mark; // the container's MESOS_SANDBOX variable; NULL: not known
+    char *mark;       // the container's MESOS_SANDBOX variable; NULL: not known
+    char *inner_mark; // the start of that variable in its nested containers
     pid_t leader;
     bool leader_gone;
     uint64_t start_ticks;        // the leader's, or 0; an older process cannot be a member
@@ -59,6 +60,7 @@ struct session *session_free(struct session *session)
 {
     if (session != NULL) {
         mem_free(session->mark);
+        mem_free(session->inner_mark);
         mem_free(session->known);
         mem_free(session->processes);
         mem_free(session);
@@ -134,6 +136,7 @@ struct session *session_new(pid_t leader, const char *sandbox)
 {
     struct session *session = mem_zalloc(sizeof(*session));
     session->mark = sandbox == NULL ? NULL : mem_printf(SANDBOX_NAME "%s", sandbox);
+    session->inner_mark = sandbox == NULL ? NULL : mem_printf("%s/containers/", session->mark);
     session->leader_gone = leader <= 0;
     if (leader <= 0)
         return session;
@@ -166,7 +169,9 @@ static void find_named(struct session *session)
         struct process *process = &session->processes[i];
         if (process->start_ticks < session->start_ticks || process->state == 'Z')
             continue;
-        process->named = process_has_variable(process->pid, session->mark, false);
+        // Nested containers count too: without their run files nothing else finds them.
+        process->named = process_has_variable(process->pid, session->mark, false) ||
+                         process_has_variable(process->pid, session->inner_mark, true);
     }
 }
 
