@@ -149,8 +149,16 @@ class Engine:
             os.killpg(state["Pid"], signal.SIGKILL)
         os.unlink(self.path(words[-1]))
 
-    def ps(self, *_):
-        print("\n".join(os.listdir(self.folder + "/containers")))
+    def ps(self, *words):
+        label = words[words.index("--filter") + 1].removeprefix("label=") if "--filter" in words else None
+        for name in os.listdir(self.folder + "/containers"):
+            if label is None or label in self.labels(name):
+                print(name)
+
+    def labels(self, name):
+        """Those of the call that started the container."""
+        runs = [call["words"] for call in read_calls(self.folder, "run") if name in call["words"]]
+        return [value for words in runs for option, value in zip(words, words[1:]) if option == "--label"]
 
     def exec(self, *words):
         at = 0

@@ -25,6 +25,10 @@ class Engine:
     def calls(self, kind=None):
         return docker_stand_in.read_calls(self.folder, kind)
 
+    def add_ended(self, name, label):
+        subprocess.run([self.program, "-H", "unix://", "run", "--name", name, "--label", label,
+                        "-v", self.folder + ":/mnt/mesos/sandbox", "app", "true"], check=True)
+
     def words(self, kind):
         """Of the one call of that kind, without those of every call."""
         [call] = self.calls(kind)
@@ -40,6 +44,11 @@ def engine(cluster):
 @pytest.fixture
 def agent(cluster, master, engine):
     return cluster.start_agent(master, **engine.flags)
+
+
+def own_id(agent):
+    with open(agent.flags["work_dir"] + "/id", encoding="utf-8") as file:
+        return file.readline().strip()
 
 
 def docker(image="app", **more):
@@ -80,7 +89,7 @@ def test_a_task_and_all_that_it_may_say(cluster, agent, scheduler, engine):
     assert file.startswith("/proc/")
     assert words == ["run", "--privileged", "--cpu-shares", "512", "--memory", str(64 << 20), "--env-file", "-v", "/etc:/etc/x:ro",
                      "-v", sandbox + ":/mnt/mesos/sandbox", "--net", "net", "--hostname", "host", "-p", "31000:80/tcp",
-                     "--entrypoint", "/bin/sh", "--name", name, "--label", "mesos.agent=" + os.path.realpath(agent.flags["work_dir"]),
+                     "--entrypoint", "/bin/sh", "--name", name, "--label", "mesos.agent=" + own_id(agent),
                      "--ulimit=nofile=9", "app", "-c", command["value"]]
     assert engine.calls("run")[0]["variables"] == ["A=of the task", "S=hidden", "MESOS_SANDBOX=/mnt/mesos/sandbox", "MESOS_CONTAINER_NAME=" + name,
                                                    "MESOS_ALLOCATION_ROLE=*"]

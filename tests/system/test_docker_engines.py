@@ -15,7 +15,7 @@ import netns
 from cli import Cli
 from harness import make_task, wait_for
 from marathon_service import Marathon
-from test_docker import docker, start
+from test_docker import docker, own_id, start
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="engines need root")
 
@@ -188,10 +188,12 @@ def test_what_nobody_knows_any_more(cluster, master, agent, scheduler, engine):
         if "mesos-docker-executor" in command or "mesos-containerizer" in command:
             os.kill(pid, signal.SIGKILL)
     place = os.path.realpath(agent.flags["work_dir"])
-    engine("run", "-d", "--name=mesos-old", "--label=mesos.agent=" + place, "busybox", "sleep", "1000")
+    engine("run", "-d", "--name=mesos-old", "--label=mesos.agent=" + own_id(agent), "busybox", "sleep", "1000")
+    os.makedirs(place + "/slaves/a/frameworks/f/executors/e/runs/of-an-earlier-release")
+    engine("run", "-d", "--name=mesos-of-an-earlier-release", "--label=mesos.agent=" + place, "busybox", "sleep", "1000")
     engine("run", "-d", "--name=mesos-another-s", "--label=mesos.agent=%s-2" % place, "busybox", "sleep", "1000")
     agent.restart()
-    wait_for(lambda: not {name, "mesos-old"} & set(engine.names("-a")), 30, "the lost ones to go")
+    wait_for(lambda: not {name, "mesos-old", "mesos-of-an-earlier-release"} & set(engine.names("-a")), 30, "the lost ones to go")
     assert engine.names() == ["mesos-another-s"]
     engine("rm", "-f", "mesos-another-s")
 

@@ -61,7 +61,8 @@ struct agent_ops {
     // Starts creating the directory. True once volume_make can report the result without waiting.
     bool (*volume_prepare)(void *ctx, const char *path, bool is_mount);
     // Removes a volume's content. 0: the path shows none of it any more. Positive: in progress;
-    // call again after agent_volume_moved. Negative: some content is still there.
+    // call again after agent_volume_moved. Negative: some content is still there; -ENODEV if its
+    // disk is away.
     int (*volume_remove)(void *ctx, const char *path, bool is_mount, struct error *err);
     // Finds a container's networks and addresses, which the core copies. A count of 0 means the
     // agent's network. False: no such container. If NULL, all containers are in the agent's

@@ -17,12 +17,14 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "model/operation.h"
 #include "model/volume_path.h"
 #include "proto/checkpoint.pb-c.h"
 #include "wire/wire.h"
 
 #define RETRY_NS (60 * NS_PER_S)       // for content that could not be moved
+#define AWAY_RETRY_NS NS_PER_S         // for content whose disk is not mounted
 #define WRITE_WAIT_NS (10 * NS_PER_MS) // polls until the mark is durable
 
 #define SOURCE(NAME) MESOS__V1__RESOURCE__DISK_INFO__SOURCE__TYPE__##NAME
@@ -31,6 +33,7 @@ struct doomed_volume {
     char *path;
     bool is_mount;
     char *failure; // why its content could not be moved; NULL: it was not tried, or is being moved
+    int64_t retry_time; // monotonic; 0 while a move is under way
 };
 
 // ---- paths ----
@@ -81,6 +84,38 @@ static bool lists_path(Mesos__V1__Resource *const *resources, size_t count,
     return false;
 }
 
+size_t agent_list_places(const struct agent *agent, struct arena *arena,
+                         struct agent_place **ret_places)
+{
+    Mesos__V1__Resource **all;
+    size_t total = resources_to_proto(agent->total, arena, RESOURCES_NEW_FORM, false, &all);
+    struct agent_place *places =
+        arena_calloc(arena, total + agent->doomed.count + 1, sizeof(places[0]));
+    size_t count = 0;
+    for (size_t i = 0; i < total; i++) {
+        const Mesos__V1__Resource__DiskInfo *disk = all[i]->disk;
+        const Mesos__V1__Resource__DiskInfo__Source *source = disk != NULL ? disk->source : NULL;
+        struct agent_place *place = &places[count];
+        if (disk != NULL && disk->persistence != NULL) {
+            place->path = agent_volume_path(agent, all[i], arena, &place->is_mount);
+            place->is_volume = true;
+        } else if (source != NULL && source->type == SOURCE(MOUNT) && source->mount != NULL) {
+            place->path = disk_root(agent, source->mount->root, arena);
+            place->is_mount = true;
+        } else if (source != NULL && source->type == SOURCE(PATH) && source->path != NULL) {
+            place->path =
+                arena_printf(arena, "%s/volumes", disk_root(agent, source->path->root, arena));
+        }
+        count += place->path != NULL;
+    }
+    MAP_FOREACH (&agent->doomed, entry) {
+        const struct doomed_volume *doomed = entry->value;
+        places[count++] = (struct agent_place){doomed->path, doomed->is_mount, true};
+    }
+    *ret_places = places;
+    return count;
+}
+
 // ---- the end of volumes ----
 
 static void doomed_free(struct agent *agent, struct doomed_volume *doomed)
@@ -102,6 +137,8 @@ static int remove_doomed(struct agent *agent, struct doomed_volume *doomed, stru
     } else if (r < 0) {
         mem_free(doomed->failure);
         doomed->failure = mem_strdup(err->text);
+    } else {
+        doomed->retry_time = 0;
     }
     return r;
 }
@@ -117,6 +154,24 @@ static bool has_volume_at(const struct agent *agent, const char *path)
     return lists_path(messages, count, agent, path, arena);
 }
 
+// Returns when to try again, or INT64_MAX.
+static int64_t try_removal(struct agent *agent, struct doomed_volume *doomed, struct instant now)
+{
+    if (now.mono < doomed->retry_time)
+        return doomed->retry_time;
+    AUTO_FREE char *before = mem_strdup(doomed->failure);
+    struct error err;
+    int r = remove_doomed(agent, doomed, &err);
+    if (r >= 0)
+        return INT64_MAX;
+    if (r != -ENODEV || !text_is_equal(before, err.text)) {
+        log_error("Failed to remove the persistent volume at '%s', and will try again: %s",
+                  doomed->path, err.text);
+    }
+    doomed->retry_time = now.mono + (r == -ENODEV ? AWAY_RETRY_NS : RETRY_NS);
+    return doomed->retry_time;
+}
+
 static void on_doomed_due(struct timer *timer, struct instant now)
 {
     struct agent *agent = CONTAINER_OF(timer, struct agent, doomed_turn);
@@ -124,18 +179,19 @@ static void on_doomed_due(struct timer *timer, struct instant now)
         timer_set(&agent->timers, timer, now.mono + WRITE_WAIT_NS);
         return;
     }
+    int64_t next = INT64_MAX;
     MAP_FOREACH (&agent->doomed, entry) {
         struct doomed_volume *doomed = entry->value;
-        struct error err;
         if (has_volume_at(agent, doomed->path)) {
             agent_checkpoint_doomed(agent, doomed->path, doomed->is_mount, false);
             doomed_free(agent, doomed);
-        } else if (remove_doomed(agent, doomed, &err) < 0) {
-            log_error("Failed to remove the persistent volume at '%s', and will try again: %s",
-                      doomed->path, err.text);
-            timer_set(&agent->timers, timer, now.mono + RETRY_NS);
+        } else {
+            int64_t again = try_removal(agent, doomed, now);
+            next = again < next ? again : next;
         }
     }
+    if (next != INT64_MAX)
+        timer_set(&agent->timers, timer, next);
 }
 
 int agent_volume_make(struct agent *agent, const Mesos__V1__Resource *volume, struct error *err)

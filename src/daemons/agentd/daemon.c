@@ -373,13 +373,16 @@ static int set_paths(struct agent_daemon *d, struct error *err)
 }
 
 // Each agent has its own directory in --fetcher_cache_dir, because it empties that directory when
-// it starts. The name is the encoded work directory, or its end if that is too long.
-static const char *fetcher_cache_directory(const struct agent_daemon *d)
+// it starts. The name is the encoded work directory, or its end if that is too long, and the
+// agent's own id if it has one.
+static const char *fetcher_cache_directory(const struct agent_daemon *d, const char *id)
 {
     enum { NAME_SIZE_MAX = 200 };
     AUTO_BUF struct buf name = BUF_INIT;
     text_percent_encode(&name, d->work_dir);
     size_t cut = name.size > NAME_SIZE_MAX ? name.size - NAME_SIZE_MAX : 0;
+    if (id != NULL)
+        buf_printf(&name, ".%s", id);
     return arena_printf(d->arena, "%s/%s", d->flags->container.fetcher_cache_dir, name.data + cut);
 }
 
@@ -390,7 +393,11 @@ static int start_containerizer(struct agent_daemon *d, struct error *err)
     options.launcher_dir = d->launcher_dir;
     options.work_dir = d->work_dir;
     options.runtime_dir = d->runtime_dir;
-    options.fetcher_cache_dir = fetcher_cache_directory(d);
+    options.own_id = d->own_id;
+    options.former_id = d->former_id;
+    options.fetcher_cache_dir = fetcher_cache_directory(d, d->own_id);
+    if (d->former_id != NULL || d->is_upgraded)
+        options.fetcher_former_cache_dir = fetcher_cache_directory(d, d->former_id);
     options.docker_store_dir = make_absolute(d, f->container.docker_store_dir);
     options.has_images = f->image_providers != NULL;
     options.recovers = true;
@@ -403,6 +410,7 @@ static int start_containerizer(struct agent_daemon *d, struct error *err)
         .on_image_pulled = agent_images_pulled,
         .on_volumes_updated = on_volumes_updated,
         .find_resources = find_resources,
+        .has_volume = agent_disks_know_volume,
     };
     return containerizer_new(d->env, &options, &callbacks, d, &d->containerizer, err);
 }
@@ -558,6 +566,8 @@ int agent_daemon_new(struct env *env, const struct agent_flags *flags,
     if (r == 0)
         r = agent_predecessor_check(d, err);
     if (r == 0)
+        r = agent_identity_find(d, err);
+    if (r == 0)
         r = start_containerizer(d, err);
     if (r == 0)
         r = start_server(d, err);
@@ -577,6 +587,8 @@ int agent_daemon_new(struct env *env, const struct agent_flags *flags,
         agent_daemon_free(d);
         return r;
     }
+    agent_identity_note(d);
+    agent_disks_check(d);
     agent_sandbox_sweep(d);
     agent_readiness_start(d);
     agent_images_start(d);

@@ -51,6 +51,8 @@ struct agent_daemon {
     const char *work_dir;                // absolute
     const char *launcher_dir;
     const char *runtime_dir;
+    const char *own_id, *former_id; // as in struct containerizer_options
+    bool is_upgraded;               // a release without such ids used the work directory last
     bool is_address_known;
     const char *local_ip;           // our end of the master link, if no flag gives an IP
     struct env_lookup *name_lookup; // reverse lookup of local_ip, while it runs
@@ -164,6 +166,19 @@ struct agent_disk {
 // called.
 void agent_disk_look(struct agent_daemon *daemon, enum env_pool pool, const char *path,
                      void (*tell)(struct agent_daemon *daemon, const struct agent_disk *disk));
+
+// ---- disks.c ----
+void agent_disks_check(struct agent_daemon *daemon); // once the core has recovered
+// Both count the content of destroyed volumes too.
+bool agent_disks_have_volumes(const struct agent_daemon *daemon, const char *disk);
+bool agent_disks_know_volume(void *ctx, const char *path);
+
+// ---- identity.c ----
+// Reads or makes the agent's own id. -ENODEV: the work directory is the wrong one, and was not
+// written to.
+int agent_identity_find(struct agent_daemon *daemon, struct error *err);
+// Notes the id in the runtime directory. Call once the containers there are taken over.
+void agent_identity_note(const struct agent_daemon *daemon);
 
 // ---- sandbox.c ----
 // Call before a sandbox is created: cancels pending removals of its parent directories.

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 agentd_sources = files(
-  'authorize.c', 'caller.c', 'contacts.c', 'containers.c', 'credential.c', 'daemon.c', 'disk.c', 'domain_socket.c', 'drivers.c', 'effects.c',
-  'executor.c', 'flags.c', 'held.c', 'images.c', 'leftovers.c',
+  'authorize.c', 'caller.c', 'contacts.c', 'containers.c', 'credential.c', 'daemon.c', 'disk.c', 'disks.c', 'domain_socket.c', 'drivers.c', 'effects.c',
+  'executor.c', 'flags.c', 'held.c', 'identity.c', 'images.c', 'leftovers.c',
   'link.c', 'metrics.c', 'oversubscribe.c', 'predecessor.c', 'readiness.c', 'recovery.c', 'sandbox.c', 'setup.c', 'state.c', 'survivors.c', 'tokens.c', 'v1.c',
   'v1_containers.c', 'v1_id.c', 'v1_input.c', 'v1_look.c', 'v1_refuse.c', 'v1_session.c', 'volumes.c')
 ssl_dep = dependency('libcrypto')

@@ -2,7 +2,8 @@
 //
 // Creates and deletes the directories of persistent volumes, on threads. The content of a destroyed
 // volume is first moved away within its file system, so that a new volume can take the name. Then
-// it is deleted, together with any trash that an earlier agent left there.
+// it is deleted, together with any trash that an earlier agent left there. Nothing is done on a
+// disk that lacks its mark (container/disk_marks.h).
 
 #include <dirent.h>
 #include <errno.h>
@@ -12,11 +13,11 @@
 #include <unistd.h>
 
 #include "agentd/daemon.h"
-#include "base/check.h"
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "container/disk_marks.h"
 
 enum { VOLUME_MODE = 0755, TRASH_MODE = 0700 };
 
@@ -26,8 +27,10 @@ struct volume_making {
     struct env_work work;
     struct agent_daemon *daemon;
     char *path;
+    char *work_dir, *disk;
     bool is_mount;
-    bool is_done; // or not, as `result` says
+    bool has_neighbours; // the disk has volumes already
+    bool is_done;        // or not, as `result` says
     int result;
     struct error err;
 };
@@ -37,14 +40,13 @@ static void make_on_thread(struct env_work *work)
     struct volume_making *making = CONTAINER_OF(work, struct volume_making, work);
     const char *path = making->path;
     struct error *err = &making->err;
-    struct stat there;
-    int r = making->is_mount ? 0 : path_make_directories(path, VOLUME_MODE, err);
+    unsigned flags =
+        (making->is_mount ? DISK_IS_MOUNT : 0) | (making->has_neighbours ? DISK_HAS_VOLUMES : 0);
+    int r = disk_mark_check(making->work_dir, making->disk, flags, err);
+    if (r == 0 && !making->is_mount)
+        r = path_make_directories(path, VOLUME_MODE, err);
     if (r < 0)
         r = error_wrap(err, r, "Failed to create the persistent volume at '%s'", path);
-    else if (making->is_mount && stat(path, &there) < 0)
-        r = error_errno(err, -errno, "Failed to find the MOUNT disk at '%s'", path);
-    else if (making->is_mount && !S_ISDIR(there.st_mode))
-        r = error_set(err, -ENOTDIR, "The MOUNT disk '%s' is not a directory", path);
     making->result = r;
 }
 
@@ -52,6 +54,8 @@ static void making_free(struct env_work *work)
 {
     struct volume_making *making = CONTAINER_OF(work, struct volume_making, work);
     mem_free(making->path);
+    mem_free(making->work_dir);
+    mem_free(making->disk);
     mem_free(making);
 }
 
@@ -74,7 +78,10 @@ bool agent_volumes_prepare(void *ctx, const char *path, bool is_mount)
     making->work = (struct env_work){.run = make_on_thread, .done = on_made, .drop = making_free};
     making->daemon = d;
     making->path = mem_strdup(path);
+    making->work_dir = mem_strdup(d->work_dir);
+    making->disk = disk_of_volume(path, is_mount);
     making->is_mount = is_mount;
+    making->has_neighbours = agent_disks_have_volumes(d, making->disk);
     map_put(&d->volume_makings, making->path, making);
     env_work_start(d->env, ENV_POOL_VOLUMES, &making->work);
     return false;
@@ -115,13 +122,14 @@ struct volume_removal {
     struct env_work work;
     struct agent_daemon *daemon;
     char *path;
+    char *work_dir;
     bool is_mount; // the directory itself has to stay
     bool is_moved; // or not, as `result` says
     uint64_t mark, number;
     char *base;         // directory of the trash
     const char *prefix; // of all trash names
     char *own;          // prefix of this process's trash names
-    char *trash;
+    char *trash;        // NULL: the disk was not touched
     int result;
     struct error err;
 };
@@ -154,6 +162,7 @@ static void removal_free(struct env_work *work)
 {
     struct volume_removal *removal = CONTAINER_OF(work, struct volume_removal, work);
     mem_free(removal->path);
+    mem_free(removal->work_dir);
     mem_free(removal->base);
     mem_free(removal->own);
     mem_free(removal->trash);
@@ -204,24 +213,12 @@ static int empty_into(const char *path, const char *prefix, const char *trash, s
     return r;
 }
 
-// Turns "ROOT/volumes/roles/ROLE/ID" into "ROOT/volumes".
-static char *trash_place(const char *path)
-{
-    char *base = mem_strdup(path);
-    for (int i = 0; i < 3; i++) {
-        char *slash = strrchr(base, '/');
-        CHECK(slash != NULL);
-        *slash = '\0';
-    }
-    return base;
-}
-
 static void name_trash(struct volume_removal *removal)
 {
     mem_free(removal->base);
     mem_free(removal->own);
     mem_free(removal->trash);
-    removal->base = removal->is_mount ? mem_strdup(removal->path) : trash_place(removal->path);
+    removal->base = disk_of_volume(removal->path, removal->is_mount);
     removal->prefix = removal->is_mount ? ".doomed-" : "doomed-";
     // The random mark keeps the names apart from those of earlier processes.
     removal->own = mem_printf("%s%016llx-", removal->prefix, (unsigned long long)removal->mark);
@@ -233,6 +230,11 @@ static void move_on_thread(struct env_work *work)
 {
     struct volume_removal *removal = CONTAINER_OF(work, struct volume_removal, work);
     struct stat there;
+    AUTO_FREE char *disk = disk_of_volume(removal->path, removal->is_mount);
+    unsigned flags = DISK_HAS_VOLUMES | (removal->is_mount ? DISK_IS_MOUNT : 0);
+    removal->result = disk_mark_check(removal->work_dir, disk, flags, &removal->err);
+    if (removal->result < 0)
+        return;
     name_trash(removal);
     int r = removal->is_mount ? -EBUSY : path_move(removal->path, removal->trash);
     if (r == -ENOENT && lstat(removal->path, &there) < 0 && errno == ENOENT) {
@@ -265,6 +267,7 @@ static void start_moving(struct agent_daemon *d, const char *path, bool is_mount
         (struct env_work){.run = move_on_thread, .done = on_moved, .drop = removal_free};
     removal->daemon = d;
     removal->path = mem_strdup(path);
+    removal->work_dir = mem_strdup(d->work_dir);
     removal->is_mount = is_mount;
     removal->mark = d->trash_mark;
     removal->number = d->trash_count++;
@@ -284,6 +287,10 @@ int agent_volumes_remove(void *ctx, const char *path, bool is_mount, struct erro
     int r = removal->result;
     if (r < 0)
         *err = removal->err;
+    if (removal->trash == NULL) {
+        removal_free(&removal->work);
+        return r;
+    }
     removal->work =
         (struct env_work){.run = remove_on_thread, .done = on_removed, .drop = removal_free};
     env_work_start(d->env, ENV_POOL_REMOVALS, &removal->work);

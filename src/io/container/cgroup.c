@@ -386,7 +386,7 @@ static int make_directory(const struct cgroup *cgroup, const struct cgroup_base 
     if (mkdir(path, 0755) < 0)
         return error_errno(err, -errno, "Failed to create the cgroup '%s'", path);
     if (sandbox != NULL)
-        (void)cgroup_mark(path, sandbox);
+        cgroup_mark_own(cgroup->driver, path, sandbox);
     AUTO_FREE char *inner = mem_printf("%s/%s", path, leaf);
     if (leaf[0] != '\0' && mkdir(inner, 0755) < 0) {
         int code = error_errno(err, -errno, "Failed to create the cgroup '%s'", inner);

@@ -147,4 +147,6 @@ int cgroup_remove_tree(int base_fd, const char *path);
 // Marks a cgroup as made by an agent. `path` is absolute; `sandbox` is the container's, or "" for
 // the root. Returns false if the kernel does not support the mark.
 bool cgroup_mark(const char *path, const char *sandbox);
+// The same for a container's cgroup, with the agent's own id.
+void cgroup_mark_own(const struct cgroup_driver *driver, const char *path, const char *sandbox);
 bool cgroup_is_marked(const char *path);

@@ -2,8 +2,9 @@
 //
 // Trees of cgroups: walking, killing and removing them, and recognizing ours. Others may use the
 // same root, such as a systemd slice with services in it. So an agent marks the cgroups that it
-// makes, and treats only marked ones as orphans. The first release set no marks. Its cgroups have a
-// UUID as their name, and a process whose environment names a sandbox of this agent.
+// makes with its own id, and treats only those as orphans. Some earlier releases left the id out.
+// The first release set no marks. Its cgroups have a UUID as their name, and a process whose
+// environment names a sandbox of this agent.
 
 #include <dirent.h>
 #include <errno.h>
@@ -171,12 +172,29 @@ bool cgroup_make_way(const char *directory)
 // Marks are extended attributes. An agent that is root only in a user namespace needs the second.
 static const char *const marks[] = {"trusted.mesos", "user.mesos"};
 
-bool cgroup_mark(const char *path, const char *sandbox)
+static bool set_mark(const char *path, const char *value, size_t size)
 {
     for (size_t i = 0; i < ARRAY_COUNT(marks); i++)
-        if (setxattr(path, marks[i], sandbox, strlen(sandbox), 0) == 0)
+        if (setxattr(path, marks[i], value, size, 0) == 0)
             return true;
     return false;
+}
+
+bool cgroup_mark(const char *path, const char *sandbox)
+{
+    return set_mark(path, sandbox, strlen(sandbox));
+}
+
+// The id follows a NUL, so that earlier releases read only the sandbox.
+void cgroup_mark_own(const struct cgroup_driver *driver, const char *path, const char *sandbox)
+{
+    AUTO_BUF struct buf value = BUF_INIT;
+    buf_puts(&value, sandbox);
+    if (driver->options->own_id != NULL) {
+        buf_putc(&value, '\0');
+        buf_puts(&value, driver->options->own_id);
+    }
+    (void)set_mark(path, value.data, value.size);
 }
 
 bool cgroup_is_marked(const char *path)
@@ -195,22 +213,46 @@ static void find_variable(void *ctx, pid_t pid)
         *wanted = NULL;
 }
 
-// Whether the mark names an existing sandbox in this agent's work directory. An agent in another
-// container may use the same paths, but its sandboxes have other UUIDs.
-static bool is_of_this_agent(const struct cgroup_driver *driver, const char *path, const char *name)
+struct mark {
+    char sandbox[PATH_MAX + UUID_TEXT_SIZE];
+    const char *owner; // an agent's own id; NULL: the mark has none
+};
+
+static bool read_mark(const char *path, struct mark *ret_mark)
 {
-    const char *own = strchr(driver->sandbox_variable, '=') + 1;
-    char sandbox[PATH_MAX];
-    struct uuid uuid;
     for (size_t i = 0; i < ARRAY_COUNT(marks); i++) {
-        ssize_t size = getxattr(path, marks[i], sandbox, sizeof(sandbox) - 1);
-        if (size > 0) {
-            sandbox[size] = '\0';
-            return uuid_parse(name, &uuid) && text_starts_with(sandbox, own) &&
-                   access(sandbox, F_OK) == 0;
-        }
+        ssize_t size = getxattr(path, marks[i], ret_mark->sandbox, sizeof(ret_mark->sandbox) - 1);
+        if (size < 0)
+            continue;
+        ret_mark->sandbox[size] = '\0';
+        size_t length = strlen(ret_mark->sandbox);
+        ret_mark->owner = length < (size_t)size ? ret_mark->sandbox + length + 1 : NULL;
+        return true;
     }
     return false;
+}
+
+static void ignore_process(void *ctx, pid_t pid)
+{
+    (void)ctx;
+    (void)pid;
+}
+
+static bool is_marked_as_ours(const struct cgroup_driver *driver, const struct cgroup_base *base,
+                              const char *name, const struct mark *mark)
+{
+    const struct containerizer_options *options = driver->options;
+    if (mark->owner != NULL) {
+        // Another agent may just be restarting, so its cgroups stay while they have processes.
+        return text_is_equal(mark->owner, options->own_id) ||
+               text_is_equal(mark->owner, options->former_id) ||
+               (driver->is_alone && cgroup_visit_tree(base->fd, name, ignore_process, NULL) == 0);
+    }
+    // An agent in another container may use the same paths, but its sandboxes have other UUIDs.
+    const char *own = strchr(driver->sandbox_variable, '=') + 1;
+    struct uuid uuid;
+    return driver->is_alone || (uuid_parse(name, &uuid) && text_starts_with(mark->sandbox, own) &&
+                                access(mark->sandbox, F_OK) == 0);
 }
 
 static bool is_lost(const struct cgroup_driver *driver, const struct cgroup_base *base,
@@ -218,10 +260,11 @@ static bool is_lost(const struct cgroup_driver *driver, const struct cgroup_base
 {
     AUTO_FREE char *path = mem_printf("%s/%s", base->path, name);
     struct uuid uuid;
+    struct mark mark;
+    if (read_mark(path, &mark))
+        return is_marked_as_ours(driver, base, name, &mark);
     if (!driver->is_alone)
-        return is_of_this_agent(driver, path, name);
-    if (cgroup_is_marked(path))
-        return true;
+        return false;
     const char *wanted = driver->sandbox_variable;
     if (uuid_parse(name, &uuid))
         cgroup_visit_tree(base->fd, name, find_variable, (void *)&wanted);

@@ -219,7 +219,7 @@ struct containerizer {
     struct map former_drivers;    // for containers that were started with other flags
     struct fetcher *fetcher;
     struct lookups *lookups;
-    struct images *images;        // NULL: this agent does not support images
+    struct images *images;        // NULL: this agent has never had images
     struct docker_engine *docker; // NULL: without containers of type DOCKER
     struct networks *networks;
     struct ports_watch *ports; // isolators/network_ports.c

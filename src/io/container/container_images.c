@@ -19,7 +19,7 @@ int container_add_image(struct container *container, const struct container_imag
                         struct error *err)
 {
     const Mesos__V1__Image *wanted = image->wanted;
-    if (container->owner->images == NULL)
+    if (!container->owner->options.has_images)
         return error_set(err, -ENOTSUP,
                          "Images are not supported by this agent: --image_providers is not set");
     if (wanted->type != MESOS__V1__IMAGE__TYPE__DOCKER || wanted->docker == NULL)
@@ -169,7 +169,7 @@ bool container_keeps_images(struct container *container)
         }
     }
     container->lookup.on_found = on_mark;
-    images_look(images, container->owner->lookups, &container->lookup);
+    images_look(images, container->id, &container->lookup);
     return false;
 }
 
@@ -178,7 +178,7 @@ bool container_keeps_images(struct container *container)
 int containerizer_prune_images(struct containerizer *c, const char *const *kept, size_t count,
                                images_answer_fn *on_done, void *ctx)
 {
-    if (c->images == NULL)
+    if (!c->options.has_images)
         return -ENOTSUP;
     images_prune(c->images, kept, count, on_done, ctx);
     return 0;
@@ -186,7 +186,7 @@ int containerizer_prune_images(struct containerizer *c, const char *const *kept,
 
 int containerizer_list_images(struct containerizer *c, images_answer_fn *on_done, void *ctx)
 {
-    if (c->images == NULL)
+    if (!c->options.has_images)
         return -ENOTSUP;
     images_list(c->images, on_done, ctx);
     return 0;
@@ -208,7 +208,7 @@ static void on_asked_image(struct image_wait *wait, struct image *image, const s
 int containerizer_pull_image(struct containerizer *c, const char *name, images_answer_fn *on_done,
                              void *ctx)
 {
-    if (c->images == NULL)
+    if (!c->options.has_images)
         return -ENOTSUP;
     struct pull_asked *asked = mem_zalloc(sizeof(*asked));
     asked->wait.on_brought = on_asked_image;

@@ -479,6 +479,24 @@ static bool is_supervisor(pid_t pid)
            text_starts_with(name, "mesos-container");
 }
 
+bool containerizer_finds_running(const char *runtime_dir)
+{
+    AUTO_FREE char *folder = mem_printf("%s/containers", runtime_dir);
+    struct run_file file = {0};
+    DIR *dir = opendir(folder);
+    for (struct dirent *entry; dir != NULL && !file.is_alive && (entry = readdir(dir)) != NULL;) {
+        AUTO_CLOSE int fd = openat(dirfd(dir), entry->d_name, O_RDWR | O_NONBLOCK | O_CLOEXEC);
+        if (fd < 0 || flock(fd, LOCK_SH | LOCK_NB) == 0)
+            continue;
+        file = (struct run_file){0};
+        read_lines(fd, &file);
+        file.is_alive = is_supervisor(file.pid);
+    }
+    if (dir != NULL)
+        closedir(dir);
+    return file.is_alive;
+}
+
 // Destroys an unclaimed container if it is alive, and removes its run file. Other files in that
 // directory, such as a daemon's locked pid file, are left alone.
 static void recover_orphan(struct containerizer *c, const char *id, const struct run_file *file)

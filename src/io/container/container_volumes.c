@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Persistent volumes in containers. A volume is chowned to the container's user unless others are
-// using it, and appears in the sandbox as a symbolic link (isolators/filesystem_posix.c). Threads
-// do this, because the disks may hang. A new container waits for it. A running container keeps
-// running while its volumes change:
+// Persistent volumes in containers. A volume's disk must have its mark (disk_marks.h). The volume
+// is chowned to the container's user unless others are using it, and appears in the sandbox as a
+// symbolic link (isolators/filesystem_posix.c). Threads do this, because the disks may hang. A new
+// container waits for it. A running container keeps running while its volumes change:
 //
 //   LOOKS (chown the new volumes) --> LINKS (update the sandbox) --> DONE --> freed
 //
@@ -18,14 +18,28 @@
 #include "base/check.h"
 #include "base/fd.h"
 #include "base/mem.h"
+#include "container/disk_marks.h"
 #include "container/isolators/isolator.h"
 #include "container/volume_gids.h"
 #include "wire/wire.h"
 
 // ---- changing the owner, on a thread ----
 
+enum { DETAIL_WORK_DIR, DETAIL_IS_MOUNT };
+
+static int check_disk(const char *path, struct error *err)
+{
+    bool is_mount = *lookup_detail(path, DETAIL_IS_MOUNT) != '\0';
+    AUTO_FREE char *disk = disk_of_volume(path, is_mount);
+    return disk_mark_check(lookup_detail(path, DETAIL_WORK_DIR), disk,
+                           DISK_HAS_VOLUMES | (is_mount ? DISK_IS_MOUNT : 0), err);
+}
+
 static int give(const char *path, uint64_t how, bool is_shared, struct error *err)
 {
+    int code = check_disk(path, err);
+    if (code < 0)
+        return error_wrap(err, code, "Failed to open the persistent volume at '%s'", path);
     uid_t uid = (uid_t)(how >> 32);
     gid_t gid = (gid_t)how;
     AUTO_CLOSE int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -71,6 +85,12 @@ static const struct lookup_kind giving_shared = {
     .complaint = COMPLAINT,
 };
 
+static bool is_mount_disk(const Mesos__V1__Resource *volume)
+{
+    return volume != NULL && volume->disk != NULL && volume->disk->source != NULL &&
+           volume->disk->source->type == MESOS__V1__RESOURCE__DISK_INFO__SOURCE__TYPE__MOUNT;
+}
+
 static int begin_giving(struct container *container, const struct container_volume *volume,
                         uid_t uid, gid_t gid, struct lookup *lookup, struct error *err)
 {
@@ -82,8 +102,11 @@ static int begin_giving(struct container *container, const struct container_volu
     // The agent's own user needs no chown: it is root, or owns all volumes already.
     if (volume->keeps_owner || uid == geteuid())
         uid = gid = (uid_t)-1;
-    lookup_begin(container->owner->lookups, group != 0 ? &giving_shared : &giving_alone,
-                 volume->source, (uint64_t)uid << 32 | (group != 0 ? group : gid), lookup);
+    const char *const details[] = {container->owner->options.work_dir,
+                                   is_mount_disk(volume->resource) ? "yes" : "", NULL};
+    lookup_begin_with(container->owner->lookups, group != 0 ? &giving_shared : &giving_alone,
+                      volume->source, details, (uint64_t)uid << 32 | (group != 0 ? group : gid),
+                      lookup);
     return 0;
 }
 

@@ -260,7 +260,7 @@ int containerizer_new(struct env *env, const struct containerizer_options *optio
         return code;
     }
     c->fetcher = fetcher_new(env, &c->options, c->lookups);
-    c->images = options->has_images ? images_new(env, &c->options, on_image_pulled, c) : NULL;
+    c->images = images_new(env, &c->options, c->lookups, on_image_pulled, c);
     if (options->has_docker && (c->docker = docker_engine_new(c, err)) == NULL) {
         containerizer_free(c);
         return -EIO;

@@ -32,8 +32,13 @@ struct containerizer_options {
     const char *launcher_dir; // where mesos-containerizer and mesos-fetcher are
     const char *work_dir;
     const char *runtime_dir; // no other agent may use it
+    // The agent's own id, which marks its things in shared places; NULL: it has none. `former_id`
+    // is that of the last agent in this runtime_dir, if it was another: its leftovers are removed
+    // too.
+    const char *own_id, *former_id;
     bool switch_user;
     const char *fetcher_cache_dir;
+    const char *fetcher_former_cache_dir; // emptied at the start; or NULL
     uint64_t fetcher_cache_size;
     int64_t fetcher_stall_timeout_ns;
     const char *frameworks_home; // prefix for relative URIs, or NULL
@@ -108,6 +113,8 @@ struct containerizer_callbacks {
     // Returns the resources of an executor's container, or of the agent for a NULL id. Returns NULL
     // if the container is no executor's. May be NULL.
     const struct resources *(*find_resources)(void *ctx, const char *container_id);
+    // Whether the agent has a persistent volume at that path, or the content of one. May be NULL.
+    bool (*has_volume)(void *ctx, const char *path);
 };
 
 int containerizer_new(struct env *env, const struct containerizer_options *options,
@@ -115,6 +122,8 @@ int containerizer_new(struct env *env, const struct containerizer_options *optio
                       struct containerizer **ret_containerizer, struct error *err);
 struct containerizer *containerizer_free(struct containerizer *c); // kills what still runs
 
+// Whether a container of some agent runs with that runtime directory. Changes nothing.
+bool containerizer_finds_running(const char *runtime_dir);
 // Takes over the containers that outlived the previous agent. Call it once, before the first
 // launch. It takes ownership of the specs, which need no command and no environment. Each leads to
 // on_launched if it still runs, or else to on_terminated, with the status if known. Other

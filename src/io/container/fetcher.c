@@ -75,10 +75,12 @@ enum { CACHE_MAKE, CACHE_EMPTY };
 static void *prepare_cache(const char *directory, uint64_t how, struct error *err)
 {
     (void)err;
-    if (how == CACHE_EMPTY)
+    if (how == CACHE_EMPTY) {
         fetch_cache_empty(directory);
-    else
+        fetch_cache_empty(lookup_detail(directory, 0)); // the former one, or ""
+    } else {
         (void)path_make_directories(directory, 0755, NULL);
+    }
     return mem_zalloc(1);
 }
 
@@ -109,8 +111,10 @@ struct fetcher *fetcher_new(struct env *env, const struct containerizer_options 
     fetcher->lookups = lookups;
     list_init(&fetcher->emptying.link);
     fetcher->emptying.on_found = on_emptied;
-    lookup_begin(lookups, &cache_lookup, options->fetcher_cache_dir, CACHE_EMPTY,
-                 &fetcher->emptying);
+    const char *former = options->fetcher_former_cache_dir;
+    const char *const details[] = {former != NULL ? former : "", NULL};
+    lookup_begin_with(lookups, &cache_lookup, options->fetcher_cache_dir, details, CACHE_EMPTY,
+                      &fetcher->emptying);
     fetch_cache_init(&fetcher->cache, options->fetcher_cache_dir, options->fetcher_cache_size);
     fetcher->program = mem_printf("%s/mesos-fetcher", options->launcher_dir);
     fetcher->options = options;

@@ -2,9 +2,10 @@
 //
 // Records which images containers use. An agent has a directory of "places", one per container with
 // images. A place holds a link per image, with the target "<version id>/<name>". A prune reads the
-// links of all agents that use the store.
+// links of all agents that use the store. It may run in a container that cannot see their work
+// directories, so each agent copies its links to agents/<its own id> in the store.
 //
-// A prune first renews the store's mark, then reads the links. An agent first makes its link, then
+// A prune first renews the store's mark, then reads the links. An agent first makes its links, then
 // reads the mark. If the mark has not changed since the pull, the image is there and will stay.
 
 #pragma once
@@ -31,6 +32,13 @@ int image_use_note(const char *place, size_t index, const char *id, const char *
                    struct error *err);
 // Whether the container has a root from an image.
 bool image_use_has_root(const char *place);
-// Calls `found` for each link in all places. -ENOENT: there is no such directory.
-int image_use_list(const char *places, void (*found)(void *ctx, const char *id, const char *name),
-                   void *ctx);
+// Calls `found` for each link in all places; `use` is "<container>/<link>". -ENOENT: there is no
+// such directory.
+typedef void image_use_fn(void *ctx, const char *use, const char *id, const char *name);
+int image_use_list(const char *places, image_use_fn *found, void *ctx);
+// Makes the store's copy of a container's links equal to its place, which may be gone. A
+// `container_id` of "" means all containers. Does nothing if the store does not exist yet.
+int image_use_copy(const char *places, const char *container_id, const char *store,
+                   const char *agent_id, struct error *err);
+// Removes all copies of an agent from the store.
+void image_use_drop_agent(const char *store, const char *agent_id);

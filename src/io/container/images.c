@@ -25,6 +25,7 @@ enum { PULLS_MAX = 32 }; // concurrent pulls; others are queued
 struct images {
     struct env *env;
     const struct containerizer_options *options;
+    struct lookups *lookups;
     void (*on_pulled)(void *ctx, int64_t took_ns);
     void *ctx;
     char *base;
@@ -39,6 +40,13 @@ struct images {
     struct list next_askers;
     bool is_looking;
     uint64_t look_count; // reads of the store's mark so far
+    struct list copyings;
+};
+
+// An update of the store's notes that no container waits for.
+struct copying {
+    struct list link;
+    struct lookup lookup;
 };
 
 struct asker {
@@ -102,11 +110,17 @@ static void tell(struct pull *pull, struct image *image, const struct error *err
 static void take_askers(struct images *images);
 
 struct images *images_new(struct env *env, const struct containerizer_options *options,
+                          struct lookups *lookups,
                           void (*on_image_pulled)(void *ctx, int64_t took_ns), void *ctx)
 {
+    AUTO_FREE char *places = mem_printf("%s/provisioner", options->work_dir);
+    if (!options->has_images && access(places, F_OK) < 0)
+        return NULL;
     struct images *images = mem_zalloc(sizeof(*images));
     images->env = env;
     images->options = options;
+    images->lookups = lookups;
+    list_init(&images->copyings);
     images->on_pulled = on_image_pulled;
     images->ctx = ctx;
     images->progress_timer.run = on_progress_due;
@@ -114,7 +128,6 @@ struct images *images_new(struct env *env, const struct containerizer_options *o
     list_init(&images->askers);
     list_init(&images->next_askers);
     // If this fails, the containers that need the directory report it.
-    AUTO_FREE char *places = mem_printf("%s/provisioner", options->work_dir);
     // Copies of images may hold setuid programs that other users must not reach.
     (void)path_make_private_directory(places, NULL);
     images->base = mem_printf("%s/image_base", options->work_dir);
@@ -159,6 +172,10 @@ struct images *images_free(struct images *images)
     LIST_FOREACH (&images->askers, struct asker, link, asker) {
         mem_free(asker);
     }
+    LIST_FOREACH (&images->copyings, struct copying, link, copying) {
+        lookup_cancel(&copying->lookup);
+        mem_free(copying);
+    }
     mem_free(images->base);
     mem_free(images);
     return NULL;
@@ -176,12 +193,24 @@ int images_note(const struct images *images, const char *container_id, size_t in
     return image_use_note(place, index, image->id, image->name, err);
 }
 
-// ---- the store's mark ----
+// ---- the store's notes and mark ----
+
+enum { DETAIL_PLACES, DETAIL_CONTAINER, DETAIL_OWN_ID, DETAIL_FORMER_ID };
 
 static void *read_mark(const char *store, uint64_t how, struct error *err)
 {
     (void)how;
-    (void)err;
+    const char *container_id = lookup_detail(store, DETAIL_CONTAINER);
+    const char *own_id = lookup_detail(store, DETAIL_OWN_ID);
+    const char *former_id = lookup_detail(store, DETAIL_FORMER_ID);
+    // Containers start even if the store's disk is full.
+    if (*own_id != '\0' &&
+        image_use_copy(lookup_detail(store, DETAIL_PLACES), container_id, store, own_id, err) < 0) {
+        log_warning("Failed to note in the store '%s' which images are in use: %s", store,
+                    err->text);
+    }
+    if (*container_id == '\0' && *former_id != '\0')
+        image_use_drop_agent(store, former_id);
     struct image_mark *mark = mem_alloc(sizeof(*mark));
     *mark = image_use_read_mark(store);
     return mark;
@@ -197,11 +226,36 @@ static const struct lookup_kind mark_lookup = {
     .complaint = "does not answer: its file system hangs. Containers with images wait",
 };
 
-void images_look(struct images *images, struct lookups *lookups, struct lookup *lookup)
+void images_look(struct images *images, const char *container_id, struct lookup *lookup)
 {
+    const struct containerizer_options *o = images->options;
+    AUTO_FREE char *places = mem_printf("%s/provisioner", o->work_dir);
+    const char *const details[] = {places, container_id, o->own_id != NULL ? o->own_id : "",
+                                   o->former_id != NULL ? o->former_id : "", NULL};
     // A new `how` each time: sharing a running lookup could give the mark from before the note.
-    lookup_begin(lookups, &mark_lookup, images->options->docker_store_dir, ++images->look_count,
-                 lookup);
+    lookup_begin_with(images->lookups, &mark_lookup, o->docker_store_dir, details,
+                      ++images->look_count, lookup);
+}
+
+static void on_copied(struct lookup *lookup, const void *found, const struct error *err)
+{
+    struct copying *copying = CONTAINER_OF(lookup, struct copying, lookup);
+    (void)found;
+    (void)err;
+    list_remove(&copying->link);
+    mem_free(copying);
+}
+
+// Updates the store's notes of one container, or of all for "".
+static void copy_notes(struct images *images, const char *container_id)
+{
+    if (images->options->own_id == NULL)
+        return;
+    struct copying *copying = mem_zalloc(sizeof(*copying));
+    copying->lookup.on_found = on_copied;
+    list_init(&copying->lookup.link);
+    list_append(&images->copyings, &copying->link);
+    images_look(images, container_id, &copying->lookup);
 }
 
 // ---- mesos-image's output ----
@@ -546,6 +600,9 @@ static void on_moved_away(struct env_work *work)
         leaving_free(work);
         return;
     }
+    const char *name = strrchr(leaving->path, '/') + 1;
+    if (name[0] != '.')
+        copy_notes(leaving->images, name);
     work->run = leave;
     work->done = on_left;
     env_work_start(leaving->images->env, ENV_POOL_REMOVALS, work);
@@ -586,6 +643,7 @@ void images_sweep(struct images *images, const struct map *containers)
         images_leave(images, place->key);
     }
     map_free(&found);
+    copy_notes(images, "");
 }
 
 uint64_t images_errors(const struct images *images)

@@ -29,19 +29,22 @@ struct image *image_hold(struct image *image);
 struct image *image_release(struct image *image); // NULL is fine; returns NULL
 
 struct images;
-// `on_pulled` is told how long each pull took.
+// `on_pulled` is told how long each pull took. Without options->has_images, the result only cleans
+// up after an earlier agent's containers, and is NULL if no agent here had images.
 struct images *images_new(struct env *env, const struct containerizer_options *options,
-                          void (*on_pulled)(void *ctx, int64_t took_ns), void *ctx);
+                          struct lookups *lookups, void (*on_pulled)(void *ctx, int64_t took_ns),
+                          void *ctx);
 struct images *images_free(struct images *images); // accepts NULL; no container may be waiting
 
 // Returns a cached image, or NULL. Call image_hold to keep it.
 struct image *images_find(const struct images *images, const char *name);
 // images_note records that the container uses the image; `index` is 0 for its root. After noting
-// all of them, call images_look, which reads the store's struct image_mark on a thread. An image
-// whose mark equals that one is still there, and stays as long as the container (image_use.h).
+// all of them, call images_look. On a thread, it copies the notes to the store and reads the
+// store's struct image_mark. An image whose mark equals that one is still there, and stays as long
+// as the container (image_use.h).
 int images_note(const struct images *images, const char *container_id, size_t index,
                 const struct image *image, struct error *err);
-void images_look(struct images *images, struct lookups *lookups, struct lookup *lookup);
+void images_look(struct images *images, const char *container_id, struct lookup *lookup);
 
 // A wait for a pull. The caller owns the struct.
 struct image_wait {

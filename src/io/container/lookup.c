@@ -3,7 +3,9 @@
 #include "container/lookup.h"
 
 #include <inttypes.h>
+#include <string.h>
 
+#include "base/buf.h"
 #include "base/log.h"
 #include "base/map.h"
 #include "base/mem.h"
@@ -21,7 +23,7 @@ struct query {
     struct lookups *all;
     const struct lookup_kind *kind;
     char *key;
-    char *name;
+    char *name; // followed by the details, each with its NUL
     uint64_t how;
     void *found; // NULL on an error
     struct error err;
@@ -119,15 +121,35 @@ void lookups_free(struct lookups *all)
 void lookup_begin(struct lookups *all, const struct lookup_kind *kind, const char *name,
                   uint64_t how, struct lookup *lookup)
 {
-    AUTO_FREE char *key = mem_printf("%p %" PRIu64 " %s", (const void *)kind, how, name);
-    struct query *query = map_get(&all->queries, key);
+    lookup_begin_with(all, kind, name, (const char *const[]){NULL}, how, lookup);
+}
+
+const char *lookup_detail(const char *name, size_t index)
+{
+    for (size_t i = 0; i <= index; i++)
+        name += strlen(name) + 1;
+    return name;
+}
+
+void lookup_begin_with(struct lookups *all, const struct lookup_kind *kind, const char *name,
+                       const char *const *details, uint64_t how, struct lookup *lookup)
+{
+    AUTO_BUF struct buf key = BUF_INIT;
+    AUTO_BUF struct buf texts = BUF_INIT;
+    buf_printf(&key, "%p %" PRIu64 " %s", (const void *)kind, how, name);
+    buf_append(&texts, name, strlen(name) + 1);
+    for (; *details != NULL; details++) {
+        buf_printf(&key, "\n%s", *details);
+        buf_append(&texts, *details, strlen(*details) + 1);
+    }
+    struct query *query = map_get(&all->queries, key.data);
     if (query == NULL) {
         query = mem_zalloc(sizeof(*query));
         query->work = (struct env_work){.run = look, .done = done, .drop = drop};
         query->all = all;
         query->kind = kind;
-        query->key = TAKE_PTR(key);
-        query->name = mem_strdup(name);
+        query->key = buf_take(&key);
+        query->name = buf_take(&texts);
         query->how = how;
         query->patience.run = takes_long;
         list_init(&query->waiters);

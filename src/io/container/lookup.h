@@ -32,4 +32,9 @@ struct lookup {
 };
 void lookup_begin(struct lookups *all, const struct lookup_kind *kind, const char *name,
                   uint64_t how, struct lookup *lookup);
+// The same, with further texts for `find`. `details` ends with NULL.
+void lookup_begin_with(struct lookups *all, const struct lookup_kind *kind, const char *name,
+                       const char *const *details, uint64_t how, struct lookup *lookup);
+// For `find`: returns one of those texts. `name` is what `find` was given.
+const char *lookup_detail(const char *name, size_t index);
 void lookup_cancel(struct lookup *lookup); // harmless if it is not waiting

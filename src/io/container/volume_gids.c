@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The assignments are saved in a file in the work directory, one "GID PATH" per line. The group of
-// a deleted volume is reused.
+// a deleted volume is reused. A volume that the agent still has is not deleted, even if its path is
+// missing: its disk may be away.
 
 #include "container/volume_gids.h"
 
@@ -19,6 +20,7 @@
 enum { FILE_SIZE_MAX = 64 << 20 };
 
 struct volume_gids {
+    struct containerizer *owner;
     gid_t first, last;
     char *file;
     struct map paths;     // GID as text -> path
@@ -72,6 +74,12 @@ static const struct lookup_kind gone_lookup = {
     .complaint = "does not answer, so groups of volumes that are gone stay theirs",
 };
 
+static bool is_volume(const struct volume_gids *gids, const char *path)
+{
+    const struct containerizer *c = gids->owner;
+    return c->callbacks.has_volume != NULL && c->callbacks.has_volume(c->ctx, path);
+}
+
 static void on_gone(struct lookup *lookup, const void *found, const struct error *err)
 {
     struct volume_gids *gids = CONTAINER_OF(lookup, struct volume_gids, lookup);
@@ -79,7 +87,7 @@ static void on_gone(struct lookup *lookup, const void *found, const struct error
     char *rest = text, *path;
     (void)err;
     for (char *gid; (gid = next_line(&rest, &path)) != NULL;)
-        if (text_is_equal(map_get(&gids->paths, gid), path))
+        if (text_is_equal(map_get(&gids->paths, gid), path) && !is_volume(gids, path))
             mem_free(map_remove(&gids->paths, gid));
 }
 
@@ -98,6 +106,7 @@ int volume_gids_start(struct containerizer *c, struct error *err)
     if (range == NULL)
         return 0;
     struct volume_gids *gids = c->volume_gids = mem_zalloc(sizeof(*gids));
+    gids->owner = c;
     gids->paths = MAP_INIT;
     gids->lookup.on_found = on_gone;
     list_init(&gids->lookup.link);
@@ -139,7 +148,8 @@ static gid_t find_free(struct volume_gids *gids)
         for (gid_t gid = gids->first; gid <= gids->last; gid++) {
             snprintf(name, sizeof(name), "%u", gid);
             const char *owner = map_get(&gids->paths, name);
-            if (owner == NULL || (looks && access(owner, F_OK) < 0 && errno == ENOENT))
+            if (owner == NULL ||
+                (looks && access(owner, F_OK) < 0 && errno == ENOENT && !is_volume(gids, owner)))
                 return gid;
         }
     }

@@ -395,6 +395,24 @@ static void test_content_that_cannot_be_removed(void **state)
     assert_int_equal(f->volumes_removed_count, 1);
 }
 
+// The end of one removal does not start again another that has just failed.
+static void test_failed_removal_waits(void **state)
+{
+    struct fixture *f = *state;
+    f_register(f);
+    apply(f, 'a', RESERVE(DISK("10")));
+    apply(f, 'b', CREATE(VOLUME("v", "10", "")));
+    apply(f, 'c', DESTROY(VOLUME("v", "10", "")));
+    f->refuse_removal = "the disk is broken";
+    f_advance(f, 0);
+    f->refuse_removal = NULL;
+    agent_volume_moved(f->agent, f->now);
+    f_advance(f, 0);
+    assert_int_equal(f->volumes_removed_count, 0);
+    f_advance(f, 60 * NS_PER_S);
+    assert_int_equal(f->volumes_removed_count, 1);
+}
+
 static void test_mount_disk(void **state)
 {
     struct fixture *f = *state;
@@ -476,6 +494,7 @@ int main(void)
         TEST(test_destroyed_and_made_at_once),
         TEST(test_content_that_takes_long_to_move),
         TEST(test_content_that_cannot_be_removed),
+        TEST(test_failed_removal_waits),
         TEST(test_mount_disk),
         TEST(test_flags_that_do_not_fit),
         TEST(test_unsound_records),

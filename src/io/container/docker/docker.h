@@ -15,7 +15,7 @@
 #define DOCKER_ORDER_VARIABLE "MESETA_DOCKER"
 // A container's Docker name is this prefix and its id, as in Mesos.
 #define DOCKER_NAME_PREFIX "mesos-"
-// An agent recognizes its own containers by this label; the value is its work_dir.
+// An agent recognizes its own containers by this label; the value is its own id (orphans.c).
 #define DOCKER_LABEL "mesos.agent"
 
 // The first letter of the order's `pull_file`. Until the container starts, the executor tells the

@@ -2,7 +2,6 @@
 
 #include "container/docker/engine.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,8 +15,6 @@
 
 #define PATIENCE_NS (60 * NS_PER_S)
 #define RETRY_NS (60 * NS_PER_S)
-// Sweep twice: an orphaned executor may have been about to start a container the first time.
-#define SECOND_SWEEP_NS (30 * NS_PER_S)
 
 enum { CALLS_MAX = 4 }; // concurrent removals; each is a process
 
@@ -165,71 +162,6 @@ void docker_engine_hurry(struct docker_engine *engine)
         engine->is_ending = true;
 }
 
-// ---- orphans of an earlier agent ----
-
-static void sweep(struct docker_engine *engine);
-
-static void run_sweep(struct timer *timer, struct instant now)
-{
-    (void)now;
-    sweep(CONTAINER_OF(timer, struct docker_engine, sweep_timer));
-}
-
-static bool is_known(const struct docker_engine *engine, const char *container_id)
-{
-    const struct container *container = map_get(&engine->owner->containers, container_id);
-    return (container != NULL && !container->is_orphan) || map_has(&engine->removals, container_id);
-}
-
-static void on_listed(void *ctx, const struct docker_answer *answer)
-{
-    struct docker_engine *engine = ctx;
-    engine->sweep_call = NULL;
-    if (!answer->is_done) {
-        log_warning("Failed to look for containers that an earlier agent left, and keep trying: %s",
-                    answer->why.text);
-        env_timer_set(engine->owner->env, &engine->sweep_timer, RETRY_NS);
-        return;
-    }
-    AUTO_FREE char *names = mem_strndup(answer->output, answer->size);
-    char *save = NULL;
-    for (char *name = strtok_r(names, "\n", &save); name != NULL;
-         name = strtok_r(NULL, "\n", &save)) {
-        const char *id = text_trim(name) + strlen(DOCKER_NAME_PREFIX);
-        if (!text_starts_with(text_trim(name), DOCKER_NAME_PREFIX) || is_known(engine, id))
-            continue;
-        log_info("Removing the Docker container %s: nobody knows it any more", name);
-        docker_remove_in(engine, id, 0);
-    }
-    if (!engine->has_swept)
-        env_timer_set(engine->owner->env, &engine->sweep_timer, SECOND_SWEEP_NS);
-    engine->has_swept = true;
-}
-
-static void sweep(struct docker_engine *engine)
-{
-    AUTO_FREE char *filter =
-        mem_printf("label=" DOCKER_LABEL "=%s", engine->owner->options.work_dir);
-    const char *const words[] = {"ps", "-a", "--filter", filter, "--format", "{{.Names}}", NULL};
-    struct error err;
-    if (docker_call_start(engine->owner->env, &engine->place, words, PATIENCE_NS, on_listed, engine,
-                          &engine->sweep_call, &err) != 0)
-        log_error("Failed to look for Docker containers: %s", err.text);
-}
-
-void docker_engine_recover(struct docker_engine *engine)
-{
-    if (!engine->owner->options.docker_kill_orphans)
-        return;
-    DIR *dir = opendir(engine->runs_dir);
-    for (struct dirent *entry; dir != NULL && (entry = readdir(dir)) != NULL;)
-        if (entry->d_name[0] != '.' && !is_known(engine, entry->d_name))
-            docker_remove_in(engine, entry->d_name, 0);
-    if (dir != NULL)
-        closedir(dir);
-    sweep(engine);
-}
-
 // ---- set-up and clean-up ----
 
 // Makes a HOME in which the engine's program finds the agent's logins. A file is linked, not
@@ -257,7 +189,7 @@ struct docker_engine *docker_engine_new(struct containerizer *c, struct error *e
     struct docker_engine *engine = mem_zalloc(sizeof(*engine));
     engine->owner = c;
     engine->runs_dir = mem_printf("%s/docker", c->options.runtime_dir);
-    engine->sweep_timer.run = run_sweep;
+    list_init(&engine->sandboxes.link);
     list_init(&engine->queue);
     if (path_make_private_directory(engine->runs_dir, err) != 0 || make_home(engine, err) != 0 ||
         cgroup_mounts_find(&engine->mounts, c->options.cgroups_hierarchy, err) != 0)
@@ -285,6 +217,8 @@ struct docker_engine *docker_engine_free(struct docker_engine *engine)
     }
     map_free(&engine->removals);
     docker_call_cancel(engine->sweep_call);
+    lookup_cancel(&engine->sandboxes);
+    mem_free(engine->listed);
     env_timer_cancel(engine->owner->env, &engine->sweep_timer);
     cgroup_mounts_free(&engine->mounts);
     mem_free(engine->runs_dir);

@@ -17,6 +17,10 @@ struct docker_engine {
     struct map removals; // container id -> struct removal
     struct list queue;   // removals that are due
     unsigned call_count;
+    // The search for orphans (orphans.c).
+    unsigned sweep_step;
+    char *listed; // the names that the last step found, one per line
+    struct lookup sandboxes;
     struct docker_call *sweep_call;
     struct timer sweep_timer;
     bool has_swept;

@@ -52,7 +52,7 @@ static Meseta__DockerOrder *make_order(const struct container *container)
     order->sandbox = arena_strdup(arena, spec->sandbox);
     order->sandbox_directory = arena_strdup(arena, o->sandbox_directory);
     order->run_file = arena_strdup(arena, run_file);
-    order->agent = arena_strdup(arena, o->work_dir);
+    order->agent = arena_strdup(arena, o->own_id != NULL ? o->own_id : o->work_dir);
     order->home = arena_strdup(arena, engine->home);
     order->has_stop_timeout_ns = true;
     order->stop_timeout_ns = o->docker_stop_timeout_ns;

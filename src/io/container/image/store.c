@@ -10,9 +10,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/random.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/check.h"
 #include "base/fd.h"
 #include "base/map.h"
 #include "base/mem.h"
@@ -35,6 +37,9 @@ enum {
 static const char *const folders[] = {"layers", "configs", "images", "agents", "staging"};
 
 // The state of this process.
+// Its names in staging/ start with a random number. A pid would not do: processes in different
+// containers may have the same.
+static unsigned long long staged_mark;
 static unsigned staged_count;
 static char *claims; // its file of claims; NULL: nothing claimed yet
 static int claims_fd = -1;
@@ -123,7 +128,7 @@ int image_store_open(struct image_store *store, const char *path, struct error *
 void image_store_close(struct image_store *store)
 {
     for (unsigned i = 0; i < staged_count; i++) {
-        AUTO_FREE char *left = mem_printf("%s/staging/%d-%u", store->path, (int)getpid(), i);
+        AUTO_FREE char *left = mem_printf("%s/staging/%016llx-%u", store->path, staged_mark, i);
         path_remove_tree(left, NULL);
     }
     if (claims != NULL)
@@ -206,7 +211,9 @@ const char *image_store_config(const struct image_store *store, const char *dige
 
 const char *image_store_stage(const struct image_store *store, struct arena *arena)
 {
-    return arena_printf(arena, "%s/staging/%d-%u", store->path, (int)getpid(), staged_count++);
+    if (staged_count == 0)
+        CHECK(getrandom(&staged_mark, sizeof(staged_mark), 0) == sizeof(staged_mark));
+    return arena_printf(arena, "%s/staging/%016llx-%u", store->path, staged_mark, staged_count++);
 }
 
 int image_store_put(const char *staged, const char *place, struct error *err)
@@ -417,9 +424,7 @@ int image_store_add_agent(const struct image_store *store, const char *places, s
                : 0;
 }
 
-typedef void use_fn(void *ctx, const char *id, const char *name);
-
-static void walk_uses(const struct image_store *store, use_fn *found, void *ctx)
+static void walk_uses(const struct image_store *store, image_use_fn *found, void *ctx)
 {
     AUTO_FREE char *folder = mem_printf("%s/agents", store->path);
     DIR *dir = opendir(folder);
@@ -434,13 +439,14 @@ static void walk_uses(const struct image_store *store, use_fn *found, void *ctx)
 
 struct count {
     const char *id, *name;
-    size_t uses;
+    struct map uses; // each is found twice if its agent's work directory can be seen from here
 };
 
-static void count_use(void *ctx, const char *id, const char *name)
+static void count_use(void *ctx, const char *use, const char *id, const char *name)
 {
     struct count *count = ctx;
-    count->uses += strcmp(id, count->id) == 0 && strcmp(name, count->name) == 0;
+    if (strcmp(id, count->id) == 0 && strcmp(name, count->name) == 0)
+        map_put(&count->uses, use, count);
 }
 
 size_t image_store_count_uses(const struct image_store *store, const Meseta__StoredImage *image)
@@ -448,7 +454,9 @@ size_t image_store_count_uses(const struct image_store *store, const Meseta__Sto
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     struct count count = {.id = id_of(image, arena), .name = image->name};
     walk_uses(store, count_use, &count);
-    return count.uses;
+    size_t uses = count.uses.count;
+    map_free(&count.uses);
+    return uses;
 }
 
 // ---- removal ----
@@ -461,9 +469,10 @@ struct kept {
 };
 
 // Keeps an image with its layers and configuration. `id` selects an older version, or is NULL.
-static void keep(void *ctx, const char *id, const char *name)
+static void keep(void *ctx, const char *use, const char *id, const char *name)
 {
     struct kept *kept = ctx;
+    (void)use;
     AUTO_FREE char *path = record_path(kept->store, name);
     AUTO_FREE char *former = id != NULL ? mem_printf("%s@%s", path, id) : NULL;
     const char *found = former != NULL && access(former, F_OK) == 0 ? former : path;
@@ -536,7 +545,7 @@ int image_store_prune(const struct image_store *store, const char *const *names,
         result = file_replace(mark, "", 0, 0600, err);
     if (result == 0) {
         for (size_t i = 0; i < name_count; i++)
-            keep(&kept, NULL, names[i]);
+            keep(&kept, NULL, NULL, names[i]);
         walk_uses(store, keep, &kept);
         keep_claims(&kept);
         // Names go first: a crash in between leaves no image without its layers.
