@@ -90,6 +90,7 @@ static void on_timer(struct timer *timer, struct instant now)
     struct marathon_probe probe = {
         .id = a->app->id, // starts with a slash, unlike an instance's id
         .host = is_mapped ? i->host : i->addresses[0],
+        .agent_ip = i->agent_ip,
         .port = (uint16_t)(is_mapped ? i->ports[port] : i->app->spec.ports[port].container_port),
         .path = json_tree_text(rules, "path"),
         .timeout_ns = TIMEOUT_NS,

@@ -189,6 +189,11 @@ static int64_t next_by_hours(const struct cron *cron, const struct zone *zone, i
     return INT64_MAX;
 }
 
+bool cron_is_hourly(const struct cron *cron)
+{
+    return cron->hours == HOURS_ALL;
+}
+
 int64_t cron_next(const struct cron *cron, const struct zone *zone, int64_t after)
 {
     int64_t local = zone_local(zone, after);

@@ -33,6 +33,7 @@ int repetition_read(const char *text, struct repetition *ret_repetition, struct 
 // Parses "2026-01-01", "2026-01-01T10:30" or "2026-01-01T10:30:00.5+02:00".
 int time_read(const char *text, int64_t *ret_time, bool *ret_is_local, struct error *err);
 
+bool cron_is_hourly(const struct cron *cron); // it names all hours
 // The first time after `after`; INT64_MAX: there is none.
 int64_t cron_next(const struct cron *cron, const struct zone *zone, int64_t after);
 int64_t repetition_next(const struct repetition *r, const struct zone *zone, int64_t after);

@@ -253,6 +253,7 @@ static void aim(const struct instance *i, const struct health_check *check,
     bool is_inside = i->address_count > 0 && (check->port != 0 || mapped <= 0) &&
                      i->app->spec.mode == NETWORK_CONTAINER;
     probe->host = i->host;
+    probe->agent_ip = i->agent_ip;
     for (size_t at = 0; is_inside && at < i->address_count; at++)
         if (at == 0 || (strchr(i->addresses[at], ':') != NULL) == check->is_ipv6)
             probe->host = i->addresses[at];

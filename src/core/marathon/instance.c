@@ -102,6 +102,7 @@ void instance_clear_task(struct instance *i)
     pod_free_tasks(i);
     mem_free(i->agent_id);
     mem_free(i->host);
+    mem_free(TAKE_PTR(i->agent_ip));
     mem_free(i->region);
     mem_free(i->zone);
     mem_free(i->ports);
@@ -116,7 +117,7 @@ void instance_clear_task(struct instance *i)
     i->probe_status = 0;
     i->readiness = READINESS_NOT_ASKED;
     health_clear(i);
-    i->is_killing = false;
+    i->is_killing = i->is_unanswered = false;
     i->killed_at = i->due_at = 0;
     i->staged_at = i->started_at = i->unreachable_at = i->unknown_since = 0;
 }
@@ -302,6 +303,16 @@ void instance_kill(struct marathon *m, struct instance *i, bool for_good)
     event_instance_changed(m, i, "Killing");
     send_kill(m, i);
     instance_set_timer(m, i);
+}
+
+void instance_end_task(struct marathon *m, struct instance *i)
+{
+    if (i->state != INSTANCE_UNREACHABLE) {
+        instance_kill(m, i, i->state == INSTANCE_INACTIVE); // an inactive one has been replaced
+        return;
+    }
+    event_instance_changed(m, i, "Killed");
+    instance_forget_task(m, i);
 }
 
 void instance_hurry(struct marathon *m, struct instance *i, int64_t within_ms)

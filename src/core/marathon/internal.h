@@ -67,6 +67,7 @@ struct instance {
     bool is_condemned;          // the kill is for failing one of our health checks
     int64_t killed_at;          // ms since 1970: when the master was first asked
     int64_t due_at;             // ms: the task's deadline; 0: its grace period applies
+    bool is_unanswered;         // the master has not answered its reconciliation yet
     bool has_check;             // its task's definition has health checks
     bool is_unheard;            // some check has had no result since our start
     struct health_plan *plan;   // the checks of that definition; NULL: none
@@ -82,6 +83,7 @@ struct instance {
     int64_t unreachable_at;
     int64_t unknown_since;                 // monotonic: the master does not know the task; or 0
     char *agent_id, *host, *region, *zone; // NULL while SCHEDULED
+    char *agent_ip; // for probes, if `host` cannot be resolved; NULL: not known, or the same
     size_t port_count;
     int32_t *ports;       // host ports; 0: that port is not mapped
     size_t value_count;   // one per constraint
@@ -304,6 +306,8 @@ struct marathon {
     int64_t revived_at;
     struct timer revive_timer;
     struct timer reconcile_timer;
+    struct timer ask_timer; // reconciles the unanswered instances again
+    int64_t ask_pause_ns;
     struct timer look_timer; // for the next query about other roles' guarantees
     bool is_looking;         // that query is in flight
     bool was_short;          // the last query found too little room for them
@@ -312,6 +316,8 @@ struct marathon {
     uint64_t round;          // counts rounds, in which all waiting apps see the offers
     bool is_placing;         // the current round needs another step
     size_t launch_room;      // how many more launches this round may make
+    size_t round_size;       // bytes of this round's launches
+    struct map refusals;     // id of an instance -> why its launch is not sent
     uint64_t launched, ended;
 };
 
@@ -431,6 +437,9 @@ struct instance *instance_of_task(const struct marathon *m, const char *task_id,
                                   uint32_t *ret_incarnation);
 // Kills the task. The instance then starts again, or with `for_good` is removed.
 void instance_kill(struct marathon *m, struct instance *i, bool for_good);
+// Kills the task for a user. A task on an unreachable agent is given up, and killed if it returns.
+// May free the instance.
+void instance_end_task(struct marathon *m, struct instance *i);
 // Kills the instance for good, with a deadline. This also shortens a kill that is under way.
 void instance_hurry(struct marathon *m, struct instance *i, int64_t within_ms);
 // Gives up a task for which no final status will come. May free the instance.
@@ -546,6 +555,15 @@ void marathon_take_offers(struct marathon *m, const Mesos__V1__Scheduler__Event_
 void marathon_rescind(struct marathon *m, const char *offer_id);
 void marathon_use_offers(struct marathon *m); // places waiting instances; declines the rest
 void marathon_drop_offers(struct marathon *m);
+
+// ---- refusal.c ----
+// Each returns whether the launch may be sent. If not, refusal_report fails the instance.
+bool refusal_check_task(struct marathon *m, const struct instance *i,
+                        const Mesos__V1__TaskInfo *task);
+bool refusal_check_pod(struct marathon *m, const struct instance *i,
+                       const Mesos__V1__Offer__Operation *operation);
+bool refusal_is_round_full(const struct marathon *m); // by the size of its launches
+void refusal_report(struct marathon *m);              // call while no app is being placed
 
 // ---- revive.c ----
 void marathon_ask_for_offers(struct marathon *m); // sends REVIVE or SUPPRESS, as needed
@@ -719,65 +737,10 @@ void show_step(const struct step *step, struct json_writer *w);
 const char *why_name(enum why why); // its name in the API
 void show_queue_item(const struct app *app, bool with_offers, struct json_writer *w);
 
-// ---- rest.c and its parts ----
+// ---- rest.c: rest.h has the rest ----
 // Starts the answer anew, and opens the object that is its body.
 void answer_open(struct marathon_answer *answer, int status, struct json_writer *w);
 void answer_invalid(struct marathon_answer *answer, const char *text); // 422, for the path "/"
-struct rest_call {
-    struct marathon *marathon;
-    const struct marathon_request *request;
-    struct marathon_answer *answer;
-    struct arena *arena;
-    const char *id;   // of the app, group or deployment in the path; "/" for none
-    const char *verb; // the next part of the path: "tasks", "versions", ...; or NULL
-    const char *item; // the part after the verb: a task, a version; or NULL
-    bool is_group;    // the path ended with /*: all apps in the group `id`
-};
-bool rest_is(const struct rest_call *c, const char *method);
-bool rest_is_get(const struct rest_call *c); // or HEAD
-void rest_refuse_path(struct rest_call *c);  // 404
-// Answers 405. `allowed` goes into the Allow header.
-void rest_refuse_method(struct rest_call *c, const char *allowed);
-bool rest_is_set(const struct rest_call *c, const char *name, bool fallback); // a query flag
-const char *rest_query(const struct rest_call *c, const char *name);          // NULL: absent
-// Iterates over the values of a query parameter. Start with *at = 0.
-const char *rest_query_next(const struct rest_call *c, const char *name, size_t *at);
-bool rest_read_id(struct rest_call *c, const char *path); // sets c->id; false: it answered 404
-struct json_tree *rest_body(struct rest_call *c);         // NULL: it has answered 400
-// Starts the answer anew, with status 200.
-void rest_open(struct rest_call *c, struct json_writer *w);
-void rest_open_object(struct rest_call *c, struct json_writer *w); // and opens an object
-// Answers 422 if there are problems. Returns whether it did.
-bool rest_refuse(struct rest_call *c, const struct problems *p);
-struct app *rest_find_app(struct rest_call *c, const char *id); // NULL: it has answered 404
-// Answers with the version of an app or pod that the path names, or with 404.
-void rest_show_version(struct rest_call *c, const struct app *app);
-unsigned rest_embedded(const struct rest_call *c); // the SHOW_... flags that ?embed= asks for
-// The input of rest_read_app and rest_read_pod. These turn it into a change, or set an error
-// response and return false.
-struct rest_update {
-    struct json_tree *given;
-    const char *id;      // NULL: it is in `given`
-    const char *base;    // the group that relative ids are resolved against
-    bool is_partial;     // omitted fields keep their values
-    struct place *place; // of `given` in the body
-};
-bool rest_read_app(struct rest_call *c, struct rest_update *update, struct change *ret_change);
-bool rest_read_pod(struct rest_call *c, struct rest_update *update, struct change *ret_change);
-// `groups` is as in struct change_set.
-bool rest_change(struct rest_call *c, struct change *changes, size_t count,
-                 const struct map *groups);
-void rest_apps(struct rest_call *c);
-void rest_pods(struct rest_call *c);
-void rest_app_tasks(struct rest_call *c);
-void rest_tasks(struct rest_call *c);
-void rest_groups(struct rest_call *c);
-void rest_queue(struct rest_call *c);
-void rest_deployments(struct rest_call *c);
-void rest_subscribers(struct rest_call *c);
-void rest_jobs(struct rest_call *c);
-void rest_job_queue(struct rest_call *c);
-void rest_chronos(struct rest_call *c);
 
 // ---- selector.c ----
 // Matches labels against a selector: "a", "a==b", "a!=b", "a in (b, c)" or "a notin (b, c)", joined

@@ -10,7 +10,7 @@
 enum {
     MS_PER_S = 1000,
     LOOK_AGAIN_MS = 300 * MS_PER_S,      // the longest wait: the clock may be set meanwhile
-    CLOCK_BACK_MS = 3 * 3600 * MS_PER_S, // a smaller step back repeats no run
+    CLOCK_BACK_MS = 3 * 3600 * MS_PER_S, // a smaller step back repeats no time of day
     DUE_MAX = 200,                       // the most jobs that start in one step
 };
 
@@ -146,6 +146,16 @@ static void set_due(struct job *job, int64_t due)
     marathon_keep(job->marathon, "job", job->id);
 }
 
+// Returns how far the clock must go back before the job follows it. A job that runs at least hourly
+// is about elapsed time, so it follows at once.
+static int64_t clock_back_ms(const struct schedule *s)
+{
+    const struct repetition *r = &s->repetition;
+    bool is_frequent = s->is_repetition ? r->months == 0 && r->days == 0 && r->seconds <= 3600
+                                        : cron_is_hourly(&s->cron);
+    return is_frequent ? 0 : CLOCK_BACK_MS;
+}
+
 static void on_due(struct timer *timer, struct instant instant)
 {
     struct job *job = CONTAINER_OF(timer, struct job, timer);
@@ -166,8 +176,8 @@ static void on_due(struct timer *timer, struct instant instant)
             run_start(job, NULL, now + job->schedule.deadline_ms, NULL);
         }
         set_due(job, job_next(job, now));
-    } else if (now < job->due_since - CLOCK_BACK_MS) {
-        set_due(job, job_next(job, now)); // the clock was set back by hours or more
+    } else if (now < job->due_since - clock_back_ms(&job->schedule)) {
+        set_due(job, job_next(job, now)); // the clock was set back
     }
     job_set_timer(job);
 }

@@ -338,6 +338,7 @@ void marathon_step(struct marathon *m, struct instant now)
         }
     }
     marathon_use_offers(m);
+    refusal_report(m);
     marathon_tell_roles(m);
     marathon_ask_for_offers(m);
     marathon_write(m);

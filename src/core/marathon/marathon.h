@@ -32,6 +32,7 @@ struct marathon_probe {
     const char *id; // is passed back to marathon_take_probe
     enum marathon_protocol { MARATHON_HTTP, MARATHON_HTTPS, MARATHON_TCP } protocol;
     const char *host;
+    const char *agent_ip; // to try if `host` is a name that cannot be resolved; NULL: none
     uint16_t port;
     const char *path; // for HTTP
     bool is_ipv6;     // use only IPv6

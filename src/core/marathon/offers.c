@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/text.h"
 #include "marathon/inherit.h"
 #include "marathon/internal.h"
 #include "marathon/pod.h"
@@ -118,24 +119,16 @@ void marathon_take_offers(struct marathon *m, const Mesos__V1__Scheduler__Event_
     }
 }
 
-// Frees the offer with that id; all of them if it is NULL.
-static void drop(struct list *offers, const char *id)
+static void drop(struct list *offers)
 {
     LIST_FOREACH (offers, struct offer, link, o)
-        if (id == NULL || strcmp(o->offer->id->value, id) == 0)
-            free_offer(o);
-}
-
-void marathon_rescind(struct marathon *m, const char *offer_id)
-{
-    drop(&m->offers, offer_id);
-    drop(&m->new_offers, offer_id);
+        free_offer(o);
 }
 
 void marathon_drop_offers(struct marathon *m)
 {
-    drop(&m->offers, NULL);
-    drop(&m->new_offers, NULL);
+    drop(&m->offers);
+    drop(&m->new_offers);
     m->is_placing = false;
 }
 
@@ -192,6 +185,7 @@ struct placing {
     struct app *app;
     struct tally *tallies; // one per constraint
     bool may_allow_again;  // GROUP_BY may later allow an agent that it has refused
+    bool is_refused;       // a launch was too large, and the next would be too
     size_t looks;
 };
 
@@ -400,6 +394,8 @@ static void fill(struct placing *p, struct instance *i, const struct offer *o, i
         i->readiness = READINESS_PENDING;
     i->agent_id = mem_strdup(o->offer->agent_id->value);
     i->host = mem_strdup(o->offer->hostname);
+    const char *ip = o->offer->url != NULL ? o->offer->url->address->ip : NULL;
+    i->agent_ip = !text_is_equal(ip, i->host) ? mem_strdup(ip) : NULL;
     i->region = mem_strdup(find_zone(o->offer, true));
     i->zone = mem_strdup(find_zone(o->offer, false));
     i->ports = ports;
@@ -418,13 +414,19 @@ static void start(struct placing *p, struct instance *i, struct offer *o,
 {
     struct marathon *m = p->marathon;
     if (p->app->spec.is_pod) {
-        add_operation(o, pod_make_launch(m, i, o->offer->agent_id, found, o->arena));
+        Mesos__V1__Offer__Operation *operation =
+            pod_make_launch(m, i, o->offer->agent_id, found, o->arena);
+        p->is_refused = !refusal_check_pod(m, i, operation);
+        if (!p->is_refused)
+            add_operation(o, operation);
     } else {
         Mesos__V1__TaskInfo *task = task_make(m, i, o->offer->agent_id, o->arena);
         task->n_resources =
             resources_to_proto(found, o->arena, RESOURCES_OLD_FORM, false, &task->resources);
         o->tasks = mem_realloc_array(o->tasks, o->task_count + 1, sizeof(Mesos__V1__TaskInfo *));
-        o->tasks[o->task_count++] = task;
+        o->tasks[o->task_count] = task;
+        p->is_refused = !refusal_check_task(m, i, task);
+        o->task_count += !p->is_refused;
     }
     o->here++;
     for (size_t at = 0; at < i->value_count; at++)
@@ -444,6 +446,8 @@ static bool launch(struct placing *p, struct instance *i, struct offer *o)
         return false;
     }
     start(p, i, o, found);
+    if (p->is_refused)
+        resources_add(o->left, found);
     return true;
 }
 
@@ -478,25 +482,6 @@ static int32_t *kept_ports(const struct spec *spec, Mesos__V1__Resource *const *
     return ports;
 }
 
-static int64_t sum_of(Mesos__V1__Resource *const *kept, size_t count, const char *name)
-{
-    int64_t sum = 0;
-    for (size_t i = 0; i < count; i++)
-        if (strcmp(kept[i]->name, name) == 0 && kept[i]->scalar != NULL && kept[i]->disk == NULL)
-            sum += scalar_from_double(kept[i]->scalar->value);
-    return sum;
-}
-
-// Returns whether the offer has all reserved amounts besides the volumes. Some are missing while a
-// task or its executor is still ending.
-static bool is_whole(const struct spec *spec, Mesos__V1__Resource *const *kept, size_t count)
-{
-    return sum_of(kept, count, "cpus") >= scalar_from_double(spec->cpus) &&
-           sum_of(kept, count, "mem") >= scalar_from_double(spec->mem) &&
-           sum_of(kept, count, "disk") >= scalar_from_double(spec->disk) &&
-           sum_of(kept, count, "gpus") >= scalar_from_double(spec->gpus);
-}
-
 // Launches the instance on its reservation. Returns false if that is not on offer.
 static bool launch_at_home(struct placing *p, struct instance *i)
 {
@@ -505,7 +490,7 @@ static bool launch_at_home(struct placing *p, struct instance *i)
         p->looks++;
         size_t count = reservation_find(i->reservation, o->offer, o->arena, &kept);
         AUTO_RESOURCES struct resources *found = NULL;
-        if (count == 0 || !is_whole(&p->app->spec, kept, count) ||
+        if (count == 0 || !reservation_is_whole(&p->app->spec, kept, count) ||
             resources_from_proto(kept, count, &found, NULL) < 0)
             continue;
         instance_clear_task(i);
@@ -598,13 +583,18 @@ static void note_reasons(struct placing *p, bool waits_for_home)
         marathon_touch(p->marathon, app); // the number of instances is known now
 }
 
+static bool has_room(const struct placing *p, size_t room)
+{
+    return room > 0 && !p->is_refused && !refusal_is_round_full(p->marathon);
+}
+
 // Places instances with persistent volumes. One that has to wait for its agent does not block the
 // others.
 static void place_at_home(struct placing *p, size_t *room)
 {
     bool is_full = false, has_waiting = false;
     LIST_FOREACH (&p->app->instances, struct instance, in_app, i) {
-        if (i->state != INSTANCE_SCHEDULED || *room == 0)
+        if (i->state != INSTANCE_SCHEDULED || !has_room(p, *room))
             break;
         if (i->reservation == NULL)
             reservation_take_over(i);
@@ -629,7 +619,7 @@ static void place_at_home(struct placing *p, size_t *room)
 static void place_anywhere(struct placing *p, size_t *room)
 {
     struct app *app = p->app;
-    while (app->scheduled_count > 0 && *room > 0) {
+    while (app->scheduled_count > 0 && has_room(p, *room)) {
         // SCHEDULED instances are first in the list.
         struct instance *i = LIST_ENTRY(app->instances.next, struct instance, in_app);
         struct offer *o = choose(p);
@@ -708,6 +698,22 @@ static void accept(struct marathon *m, struct offer *o, Mesos__V1__Filters *filt
     marathon_call(m, &call, MESOS__V1__SCHEDULER__CALL__TYPE__ACCEPT);
 }
 
+// Launches that a round has already placed on the offer are sent anyway. The master then reports
+// them as dropped, and their instances are placed again.
+void marathon_rescind(struct marathon *m, const char *offer_id)
+{
+    struct list *const lists[] = {&m->offers, &m->new_offers};
+    for (size_t i = 0; i < ARRAY_COUNT(lists); i++) {
+        LIST_FOREACH (lists[i], struct offer, link, o) {
+            if (strcmp(o->offer->id->value, offer_id) != 0)
+                continue;
+            if (o->task_count > 0 || o->operation_count > 0)
+                accept(m, o, NULL);
+            free_offer(o);
+        }
+    }
+}
+
 static void answer(struct marathon *m)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
@@ -730,7 +736,7 @@ static void answer(struct marathon *m)
     call.decline = &body;
     if (body.n_offer_ids > 0)
         marathon_call(m, &call, MESOS__V1__SCHEDULER__CALL__TYPE__DECLINE);
-    drop(&m->offers, NULL);
+    drop(&m->offers);
 }
 
 // One round shows the same offers to all waiting apps. It may take several steps.
@@ -742,6 +748,7 @@ void marathon_use_offers(struct marathon *m)
     if (!m->is_placing) {
         m->round++;
         m->launch_room = LAUNCHES_MAX;
+        m->round_size = 0;
         LIST_FOREACH (&m->offers, struct offer, link, o) {
             Mesos__V1__Offer__Operation *operations[RESERVATION_OPERATIONS];
             size_t count = reservation_sweep(m, o->offer, o->arena, operations);
@@ -762,7 +769,7 @@ void marathon_use_offers(struct marathon *m)
         size_t most = inherit_room(app), room = most < m->launch_room ? most : m->launch_room;
         m->launch_room -= room;
         looks += place_all(m, app, &room);
-        m->launch_room += room;
+        m->launch_room = refusal_is_round_full(m) ? 0 : m->launch_room + room;
     }
     answer(m);
     if (m->launch_room == 0)

@@ -209,7 +209,8 @@ static int assign(const struct marathon *m, struct change *change, bool *is_take
             if (*next > m->options.port_max)
                 return error_set(err, -ENOSPC,
                                  "No service port is free between --local_port_min, %d, and "
-                                 "--local_port_max, %d",
+                                 "--local_port_max, %d: widen that range, or give apps that need "
+                                 "no port \"portDefinitions\": []",
                                  m->options.port_min, m->options.port_max);
             port = *next;
         }

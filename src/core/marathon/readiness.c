@@ -25,6 +25,7 @@ void instance_probe(struct marathon *m, struct instance *i)
     struct marathon_probe probe = {
         .id = i->id,
         .host = is_mapped ? i->host : i->addresses[0],
+        .agent_ip = i->agent_ip,
         .port = (uint16_t)(is_mapped ? port : spec->ports[spec->readiness_port].container_port),
         .path = json_tree_text(spec->readiness, "path"),
         .timeout_ns = doc_duration_ns(spec->readiness, "timeoutSeconds"),

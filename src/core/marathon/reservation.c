@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "marathon/id.h"
+#include "model/value.h"
 
 #define ASKED_MAX_NS (20 * NS_PER_S)          // a new reservation must be offered within this
 #define FREED_NS (10 * NS_PER_S)              // a freed one that stays away for this long is gone
@@ -266,6 +267,23 @@ size_t reservation_find(const struct reservation *r, const Mesos__V1__Offer *off
     }
     *ret_resources = found;
     return volumes == r->volume_count ? count : 0;
+}
+
+static int64_t sum_of(Mesos__V1__Resource *const *kept, size_t count, const char *name)
+{
+    int64_t sum = 0;
+    for (size_t i = 0; i < count; i++)
+        if (strcmp(kept[i]->name, name) == 0 && kept[i]->scalar != NULL && kept[i]->disk == NULL)
+            sum += scalar_from_double(kept[i]->scalar->value);
+    return sum;
+}
+
+bool reservation_is_whole(const struct spec *spec, Mesos__V1__Resource *const *kept, size_t count)
+{
+    return sum_of(kept, count, "cpus") >= scalar_from_double(spec->cpus) &&
+           sum_of(kept, count, "mem") >= scalar_from_double(spec->mem) &&
+           sum_of(kept, count, "disk") >= scalar_from_double(spec->disk) &&
+           sum_of(kept, count, "gpus") >= scalar_from_double(spec->gpus);
 }
 
 // ---- PATH and MOUNT disks ----

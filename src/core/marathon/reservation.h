@@ -64,6 +64,9 @@ bool reservation_has(const Mesos__V1__Resource *resource);
 // Returns 0 if a volume is missing.
 size_t reservation_find(const struct reservation *r, const Mesos__V1__Offer *offer,
                         struct arena *arena, Mesos__V1__Resource ***ret_resources);
+// Returns whether the offer has all reserved amounts besides the volumes. Some are missing while a
+// task or its executor is still ending.
+bool reservation_is_whole(const struct spec *spec, Mesos__V1__Resource *const *kept, size_t count);
 // Chooses a disk from the offer for each PATH or MOUNT volume. The entries for root volumes are
 // NULL. Returns false if some volume finds no disk.
 bool reservation_find_disks(const struct spec *spec, const Mesos__V1__Offer *offer,

@@ -12,6 +12,7 @@
 #include "base/text.h"
 #include "marathon/id.h"
 #include "marathon/internal.h"
+#include "marathon/rest.h"
 
 // ---- answers ----
 

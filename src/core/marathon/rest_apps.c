@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "marathon/id.h"
 #include "marathon/internal.h"
+#include "marathon/rest.h"
 
 // ---- reading ----
 

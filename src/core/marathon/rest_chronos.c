@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "marathon/job.h"
+#include "marathon/rest.h"
 
 static void refuse(struct rest_call *c, const char *message)
 {

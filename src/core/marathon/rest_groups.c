@@ -11,6 +11,7 @@
 #include "marathon/id.h"
 #include "marathon/internal.h"
 #include "marathon/pod.h"
+#include "marathon/rest.h"
 
 // ---- reading ----
 

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "marathon/job.h"
+#include "marathon/rest.h"
 
 enum { PARTS_MAX = 6 }; // of a path: "prod.email/runs/20260131103000Ab3dE/actions/stop"
 

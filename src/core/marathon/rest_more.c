@@ -6,6 +6,7 @@
 
 #include "marathon/id.h"
 #include "marathon/internal.h"
+#include "marathon/rest.h"
 
 static void list_queue(struct rest_call *c)
 {

@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "marathon/pod.h"
 #include "marathon/reservation.h"
+#include "marathon/rest.h"
 
 // ---- requests ----
 
@@ -146,7 +147,7 @@ static void end(struct rest_call *c, struct instance *i)
 {
     if (rest_is_set(c, "wipe", false))
         reservation_wipe(i);
-    instance_kill(c->marathon, i, false);
+    instance_end_task(c->marathon, i);
 }
 
 static void end_instances(struct rest_call *c, const struct app *pod)

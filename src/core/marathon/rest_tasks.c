@@ -10,6 +10,7 @@
 #include "marathon/inherit.h"
 #include "marathon/internal.h"
 #include "marathon/reservation.h"
+#include "marathon/rest.h"
 
 // ---- ending tasks ----
 
@@ -94,7 +95,7 @@ static void end_tasks(struct rest_call *c, const struct selection *selection, bo
     for (size_t i = 0; i < selection->count; i++) {
         if (selection->is_wiping)
             reservation_wipe(selection->instances[i]);
-        instance_kill(c->marathon, selection->instances[i], false);
+        instance_end_task(c->marathon, selection->instances[i]);
     }
 }
 

@@ -11,8 +11,14 @@
 #include "model/task_state.h"
 
 #define TASK(NAME) MESOS__V1__TASK_STATE__TASK_##NAME
-#define ASK_AGAIN_NS (10 * NS_PER_S)   // reconcile again this soon after TASK_UNKNOWN
+#define ASK_AGAIN_NS (10 * NS_PER_S) // reconcile again this soon after TASK_UNKNOWN
+#define ASK_FIRST_NS (5 * NS_PER_S)  // the first pause before unanswered tasks are reconciled again
+#define ASK_PAUSE_MAX_NS (30 * NS_PER_S)
 #define UNKNOWN_MAX_NS (60 * NS_PER_S) // time for its agent to reach a new master
+
+enum { ASKED_MAX = 50000 }; // tasks in one call, so that the master takes its size
+
+static void ask_later(struct marathon *m, int64_t pause_ns);
 
 static void acknowledge(struct marathon *m, const Mesos__V1__TaskStatus *status)
 {
@@ -253,6 +259,12 @@ void marathon_take_status(struct marathon *m, const Mesos__V1__TaskStatus *statu
         Mesos__V1__TaskState known = task != NULL ? task->state : instance_task_state(i);
         bool is_answer = status->has_reason &&
                          status->reason == MESOS__V1__TASK_STATUS__REASON__REASON_RECONCILIATION;
+        // The update for a returning agent has no health, but the answer to a reconciliation does.
+        i->is_unanswered =
+            i->has_check && !status->has_healthy && status->has_reason &&
+            status->reason == MESOS__V1__TASK_STATUS__REASON__REASON_AGENT_REREGISTERED;
+        if (i->is_unanswered && !timer_is_set(&m->ask_timer))
+            ask_later(m, ASK_FIRST_NS);
         if (!is_answer || status->state != known)
             event_status(m, i, status);
         if (task != NULL) {
@@ -280,33 +292,67 @@ static void ask_about(Mesos__V1__Scheduler__Call__Reconcile *body, const struct 
     body->tasks[body->n_tasks++] = task;
 }
 
+static void send_reconcile(struct marathon *m, Mesos__V1__Scheduler__Call__Reconcile *body)
+{
+    Mesos__V1__Scheduler__Call call = MESOS__V1__SCHEDULER__CALL__INIT;
+    call.reconcile = body;
+    marathon_call(m, &call, MESOS__V1__SCHEDULER__CALL__TYPE__RECONCILE);
+    body->n_tasks = 0;
+}
+
+// A new master says nothing about the tasks of an agent that has not returned yet, and nothing when
+// it returns. So the question is repeated until there is an answer.
+static void ask_unanswered(struct marathon *m, int64_t pause_ns)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    Mesos__V1__Scheduler__Call__Reconcile body = MESOS__V1__SCHEDULER__CALL__RECONCILE__INIT;
+    MAP_FOREACH (&m->instances, entry) {
+        const struct instance *i = entry->value;
+        size_t at = 0;
+        if (i->state == INSTANCE_SCHEDULED || !i->is_unanswered)
+            continue;
+        if (body.tasks == NULL)
+            body.tasks = arena_alloc(arena, ASKED_MAX * sizeof(*body.tasks));
+        for (char *id; (id = instance_next_task_id(i, &at, arena)) != NULL;) {
+            ask_about(&body, i, id, arena);
+            if (body.n_tasks == ASKED_MAX)
+                send_reconcile(m, &body);
+        }
+    }
+    if (body.n_tasks > 0)
+        send_reconcile(m, &body);
+    if (body.tasks != NULL)
+        ask_later(m, pause_ns);
+}
+
+static void on_ask_timer(struct timer *timer, struct instant now)
+{
+    struct marathon *m = CONTAINER_OF(timer, struct marathon, ask_timer);
+    m->now = now;
+    if (m->is_subscribed)
+        ask_unanswered(m, 2 * m->ask_pause_ns);
+}
+
+static void ask_later(struct marathon *m, int64_t pause_ns)
+{
+    m->ask_pause_ns = pause_ns < ASK_PAUSE_MAX_NS ? pause_ns : ASK_PAUSE_MAX_NS;
+    m->ask_timer.run = on_ask_timer;
+    timer_set(&m->timers, &m->ask_timer, m->now.mono + m->ask_pause_ns);
+}
+
 void marathon_reconcile(struct marathon *m)
 {
+    Mesos__V1__Scheduler__Call__Reconcile all = MESOS__V1__SCHEDULER__CALL__RECONCILE__INIT;
     timer_set(&m->timers, &m->reconcile_timer, time_add(m->now.mono, m->options.reconcile_ns));
     if (!m->is_subscribed)
         return;
     if (inherit_reconcile(m))
         reconcile_soon(m);
-    AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    Mesos__V1__Scheduler__Call__Reconcile body = MESOS__V1__SCHEDULER__CALL__RECONCILE__INIT;
-    Mesos__V1__Scheduler__Call call = MESOS__V1__SCHEDULER__CALL__INIT;
-    call.reconcile = &body;
     // The empty list asks about all tasks that the master knows, including any that we do not.
-    marathon_call(m, &call, MESOS__V1__SCHEDULER__CALL__TYPE__RECONCILE);
-    size_t count = 0;
+    send_reconcile(m, &all);
     MAP_FOREACH (&m->instances, entry)
-        count += 1 + ((struct instance *)entry->value)->task_count;
-    body.tasks = arena_calloc(arena, count + 1, sizeof(*body.tasks));
-    MAP_FOREACH (&m->instances, entry) {
-        const struct instance *i = entry->value;
-        size_t at = 0;
-        if (i->state == INSTANCE_SCHEDULED)
-            continue;
-        for (char *id; (id = instance_next_task_id(i, &at, arena)) != NULL;)
-            ask_about(&body, i, id, arena);
-    }
-    if (body.n_tasks > 0)
-        marathon_call(m, &call, MESOS__V1__SCHEDULER__CALL__TYPE__RECONCILE);
+        ((struct instance *)entry->value)->is_unanswered = true;
+    ask_unanswered(m, ASK_FIRST_NS);
     MAP_FOREACH (&m->instances, entry)
         instance_kill_again(m, entry->value);
 }

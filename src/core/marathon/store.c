@@ -86,6 +86,7 @@ static char *store_instance(const struct instance *i)
             JSON_KEY_BOOL(&w, "pending", true);
         JSON_KEY_STRING(&w, "agent", i->agent_id);
         JSON_KEY_STRING(&w, "host", i->host);
+        DOC_KEY_OPTIONAL(&w, "ip", i->agent_ip);
         DOC_KEY_OPTIONAL(&w, "region", i->region);
         DOC_KEY_OPTIONAL(&w, "zone", i->zone);
         DOC_OPEN_ARRAY(&w, "ports");
@@ -254,6 +255,7 @@ static int read_instance(struct marathon *m, const char *id, const struct json_t
     i->unreachable_at = json_tree_integer(json, "unreachable");
     i->agent_id = read_text(json, "agent");
     i->host = read_text(json, "host");
+    i->agent_ip = read_text(json, "ip");
     i->region = read_text(json, "region");
     i->zone = read_text(json, "zone");
     i->values = doc_copy_texts(json_tree_get(json, "values"), &i->value_count);

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "marathon/internal.h"
+#include "marathon/rest.h"
 
 enum { SUBSCRIBERS_MAX = 50, URL_SIZE_MAX = 2048 };
 

@@ -67,6 +67,7 @@ static void free_question(struct question *q)
     buf_free(&q->answer);
     mem_free(q->id);
     mem_free(q->url);
+    mem_free(q->other_url);
     mem_free(q->type);
     mem_free(q);
 }
@@ -153,6 +154,13 @@ static void finish(struct asker *asker, struct question *q, CURLcode result)
     mem_free(TAKE_PTR(q->under));
     list_remove(&q->link);
     asker->under_way--;
+    if (result == CURLE_COULDNT_RESOLVE_HOST && q->other_url != NULL) {
+        mem_free(q->url);
+        q->url = TAKE_PTR(q->other_url);
+        buf_clear(&q->answer);
+        begin(asker, q);
+        return;
+    }
     pthread_mutex_lock(&asker->lock);
     list_append(&asker->answers, &q->link);
     if (!asker->is_over)

@@ -26,6 +26,7 @@ struct question {
     struct list link;
     char *id; // the caller's key for the result
     char *url;
+    char *other_url;      // is tried if the host of `url` cannot be resolved; NULL: none
     struct buf body;      // JSON, to be POSTed; empty: it is a GET
     bool is_connection;   // only connect; send no request
     bool is_ipv6;         // use IPv6 only

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/text.h"
 #include "marathond/internal.h"
 #include "net/http_client.h"
 #include "net/transport.h"
@@ -83,6 +84,19 @@ static void on_ended(struct env_hook *hook, struct instant now)
     free_forward(CONTAINER_OF(hook, struct forward, end));
 }
 
+// A leader on another machine may advertise a loopback address, because Debian maps a machine's own
+// name to 127.0.1.1. That address would lead to this machine, so use the leader's name.
+static const char *find_leader_host(const struct marathon_server *server)
+{
+    const Mesos__V1__Address *leader = server->leader->address;
+    bool is_elsewhere = leader->hostname != NULL && strcmp(leader->hostname, server->hostname) != 0;
+    bool is_own =
+        strcmp(server->flags->http_address, "0.0.0.0") == 0 &&
+        text_starts_with(leader->ip, "127.") &&
+        (strcmp(leader->ip, "127.0.1.1") == 0 || leader->port == marathon_server_port(server));
+    return is_elsewhere && is_own ? leader->hostname : leader->ip;
+}
+
 void forward_request(struct marathon_server *server, struct http_request *r)
 {
     static const char *const passed[] = {"Accept", "Authorization", "Content-Type"};
@@ -99,7 +113,8 @@ void forward_request(struct marathon_server *server, struct http_request *r)
         return;
     }
     if (server->leader == NULL || server->leader->address == NULL ||
-        http_get_header(r, VIA) != NULL || count >= FORWARD_COUNT_MAX) {
+        server->leader->address->ip == NULL || http_get_header(r, VIA) != NULL ||
+        count >= FORWARD_COUNT_MAX) {
         http_respond_error(server, r, 502,
                            count >= FORWARD_COUNT_MAX ? "Too many requests are under way"
                                                       : "No service leads");
@@ -121,7 +136,7 @@ void forward_request(struct marathon_server *server, struct http_request *r)
     list_init(&f->end.link);
     buf_init(&f->body, ANSWER_SIZE_MAX);
     list_append(&server->forwards, &f->link);
-    f->client = http_client_new(server->env, server->leader->address->ip,
+    f->client = http_client_new(server->env, find_leader_host(server),
                                 (uint16_t)server->leader->address->port);
     if (strcmp(server_scheme(server), "http") == 0) // assume that the leader's port is like ours
         http_client_speak_plainly(f->client);

@@ -146,7 +146,11 @@ static bool is_ready(struct marathon_server *server, struct http_request *r)
         forward_request(server, r);
     else if (!server->recovered || server->failed)
         http_respond_error(server, r, 503, "The service is starting: its state is being read");
-    return server->leads && server->recovered && !server->failed;
+    else if (server->is_displaced)
+        http_respond_error(server, r, 503,
+                           "Another service has subscribed with this one's framework id. Use that "
+                           "one, or stop it and restart this one");
+    return server->leads && server->recovered && !server->failed && !server->is_displaced;
 }
 
 void http_refuse_more(struct marathon_server *server, struct http_request *r)

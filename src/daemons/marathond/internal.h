@@ -59,6 +59,7 @@ struct marathon_server {
     struct map refused_roles; // roles that the current master refuses to this framework
     bool leads, recovered;
     bool is_lost;           // the master is unreachable, which has been logged
+    bool is_displaced;      // another service has our framework id
     bool failed;            // the program ends with this turn
     bool is_refused;        // the master refused the subscription; subscribe again
     struct instant started; // for metrics
@@ -75,6 +76,12 @@ bool server_can_write(const struct marathon_server *server); // false: a write h
 const char *server_scheme(const struct marathon_server *server);
 // Formats the leader's "host:port", which may be our own. Returns false if there is no leader.
 bool server_leader(const struct marathon_server *server, char *ret_address, size_t size);
+// Sends a call to the master, once the core's writes so far are durable.
+void server_call(void *ctx, const Mesos__V1__Scheduler__Call *call);
+
+// ---- framework.c ----
+int framework_connect(struct marathon_server *server, struct error *err); // makes the scheduler
+void framework_set_roles(void *ctx, char **roles, size_t count); // for struct marathon_effects
 
 // ---- http.c ----
 extern const struct api_route marathon_routes[];

@@ -6,7 +6,7 @@
 // of frameworks only as their agents return.
 //
 // If there is one, the service tears down the framework that it has just subscribed. The master
-// then refuses that id, and server.c subscribes with the predecessor's.
+// then refuses that id, and framework.c subscribes with the predecessor's.
 
 #include <errno.h>
 #include <string.h>

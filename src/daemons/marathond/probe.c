@@ -50,22 +50,26 @@ static void put_path(struct buf *url, const char *path)
             buf_putc(url, *at);
 }
 
+static char *make_url(const struct marathon_probe *order, const char *host)
+{
+    AUTO_BUF struct buf url = BUF_INIT;
+    buf_printf(&url, strchr(host, ':') != NULL ? "%s://[%s]:%u" : "%s://%s:%u",
+               order->protocol == MARATHON_HTTPS ? "https" : "http", host, (unsigned)order->port);
+    if (order->protocol != MARATHON_TCP)
+        put_path(&url, order->path);
+    return buf_take(&url);
+}
+
 void probe_send(void *ctx, const struct marathon_probe *order)
 {
     struct marathon_server *server = ctx;
-    AUTO_BUF struct buf url = BUF_INIT;
-    bool is_ipv6 = strchr(order->host, ':') != NULL;
     struct asker **asker = map_has(&server->silent, order->id) ? &server->patient : &server->prober;
     if (*asker == NULL)
         *asker = make_asker(server);
-    buf_printf(&url, is_ipv6 ? "%s://[%s]:%u" : "%s://%s:%u",
-               order->protocol == MARATHON_HTTPS ? "https" : "http", order->host,
-               (unsigned)order->port);
-    if (order->protocol != MARATHON_TCP)
-        put_path(&url, order->path);
     struct question *q = mem_zalloc(sizeof(*q));
     q->id = mem_strdup(order->id);
-    q->url = buf_take(&url);
+    q->url = make_url(order, order->host);
+    q->other_url = order->agent_ip != NULL ? make_url(order, order->agent_ip) : NULL;
     q->is_connection = order->protocol == MARATHON_TCP;
     q->is_ipv6 = order->is_ipv6;
     q->takes_any_peer = true; // Marathon does not verify certificates either

@@ -62,6 +62,9 @@ void store_backend_copied(struct store *store, int result, void *data, size_t si
 // with -EBADMSG instead of being read up to the damage.
 int sqlite_place_open(const char *path, bool is_synced, void **ret_place,
                       const struct store_backend **ret_backend, struct error *err);
+// Converts the table to one with rowids, which keeps the keys in an index of their own. Without
+// that, each search reads the large values that it passes. A failure is only logged.
+void sqlite_place_use_rowids(void *place);
 
 struct store *store_new(const struct store_backend *backend, void *place);
 // The place behind a store.

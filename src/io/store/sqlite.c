@@ -367,6 +367,28 @@ int sqlite_place_open(const char *path, bool is_synced, void **ret_place,
     return 0;
 }
 
+void sqlite_place_use_rowids(void *opened)
+{
+    struct place *place = opened;
+    struct error err;
+    int count = 0;
+    int r = ask(
+        place,
+        "SELECT count(*) FROM sqlite_master WHERE name = 'entries' AND sql LIKE '%WITHOUT ROWID'",
+        &count, &err);
+    if (r == 0 && count > 0)
+        r = execute(place,
+                    "BEGIN IMMEDIATE; "
+                    "CREATE TABLE converted (key TEXT PRIMARY KEY NOT NULL, value BLOB NOT NULL); "
+                    "INSERT INTO converted SELECT key, value FROM entries; "
+                    "DROP TABLE entries; ALTER TABLE converted RENAME TO entries; COMMIT",
+                    "convert the store", &err);
+    if (r < 0) {
+        sqlite3_exec(place->db, "ROLLBACK", NULL, NULL, NULL);
+        log_warning("%s; large changes stay slow", err.text);
+    }
+}
+
 int store_sqlite_open(const char *path, struct store **ret_store, struct error *err)
 {
     void *place;

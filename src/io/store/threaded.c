@@ -459,6 +459,8 @@ int store_threaded_open(struct env *env, const struct store_threaded_options *op
     int r = sqlite_place_open(options->path, true, &inner, &backend, err);
     if (r < 0)
         return r;
+    if (options->has_large_values)
+        sqlite_place_use_rowids(inner);
     struct store *store = store_new(backend, inner);
     r = store_give_thread(env, store, "registry", options->path, err);
     if (r < 0) {

@@ -13,6 +13,7 @@
 #include "marathon/id.h"
 #include "model/operation.h"
 #include "model/task_state.h"
+#include "model/validate.h"
 #include "wire/wire.h"
 
 #define TASK(NAME) MESOS__V1__TASK_STATE__TASK_##NAME
@@ -279,7 +280,8 @@ static void take_reconcile(struct world *w, const Mesos__V1__Scheduler__Call__Re
         Mesos__V1__TaskState state = task == NULL || task->is_over    ? TASK(GONE)
                                      : w->agents[task->agent].is_away ? TASK(UNREACHABLE)
                                                                       : task->state;
-        send_status(w, task, id, state, NULL);
+        const bool is_healthy = true;
+        send_status(w, task, id, state, w->tells_health ? &is_healthy : NULL);
     }
 }
 
@@ -287,6 +289,8 @@ static void take_call(struct world *w, const Mesos__V1__Scheduler__Call *call)
 {
     switch (call->type) {
     case CALL(ACCEPT):
+        assert_int_equal(validate_task_sizes(call, NULL), 0);
+        assert_true(protobuf_c_message_get_packed_size(&call->base) <= 64 * 1024 * 1024);
         take_accept(w, call->accept);
         break;
     case CALL(DECLINE):

@@ -68,6 +68,7 @@ struct world {
     size_t role_count, next_role;
     struct map refused; // "a0/role": declined, and nothing came to it since
     bool loses_calls;   // what the core asks for does not arrive
+    bool tells_health;  // answers to a reconciliation say that the task is healthy
     unsigned group_count;
     bool wants_offers;
     bool is_connected;

@@ -1,0 +1,246 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The service as a framework: its subscription, its roles, and what it does when the master refuses
+// something.
+
+#include <pwd.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "marathond/internal.h"
+#include "wire/wire.h"
+
+static void on_event(void *ctx, const Mesos__V1__Scheduler__Event *event)
+{
+    struct marathon_server *server = ctx;
+    if (event->type == MESOS__V1__SCHEDULER__EVENT__TYPE__SUBSCRIBED) {
+        server->is_lost = false;
+        log_info("Subscribed as framework %s", event->subscribed->framework_id->value);
+        predecessor_ask(server);
+    }
+    marathon_take_event(server->core, event, env_now(server->env));
+    server_touch(server);
+}
+
+// The master may refuse an app's role. Such apps wait, and all others go on. The error's text ends
+// with the roles: "Roles { a, b } are not ...". Returns false for any other error.
+static bool note_refused_roles(struct marathon_server *server, const char *text)
+{
+    const char *begin = strstr(text, "{ ");
+    for (const char *next = begin; next != NULL; next = strstr(next + 1, "{ "))
+        begin = next;
+    const char *end = begin != NULL ? strstr(begin, " }") : NULL;
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    char **roles;
+    size_t count = marathon_roles(server->core, arena, &roles), found = 0;
+    if (end == NULL || end < begin + 2)
+        return false;
+    char *list = arena_strndup(arena, begin + 2, (size_t)(end - begin) - 2);
+    for (char *rest = NULL, *one = strtok_r(list, ", ", &rest); one != NULL;
+         one = strtok_r(NULL, ", ", &rest)) {
+        bool is_wanted = false;
+        for (size_t i = 0; i < count; i++)
+            is_wanted = is_wanted || strcmp(roles[i], one) == 0;
+        if (!is_wanted || strcmp(one, server->flags->mesos_role) == 0 ||
+            map_put(&server->refused_roles, one, server) != NULL)
+            continue;
+        log_warning("The master refuses the role '%s': apps that have it get no offers until "
+                    "another master, or this one after a restart, allows it: %s",
+                    one, text);
+        found++;
+    }
+    return found > 0;
+}
+
+// Returns the core's roles, without those that the master refuses.
+static size_t find_roles(const struct marathon_server *server, struct arena *arena,
+                         char ***ret_roles)
+{
+    size_t count = marathon_roles(server->core, arena, ret_roles), kept = 0;
+    for (size_t i = 0; i < count; i++)
+        if (!map_has(&server->refused_roles, (*ret_roles)[i]))
+            (*ret_roles)[kept++] = (*ret_roles)[i];
+    return kept;
+}
+
+static void subscribe_with_roles(struct marathon_server *server, bool is_subscribed);
+
+static void on_disconnected(void *ctx, const struct error *why)
+{
+    struct marathon_server *server = ctx;
+    if (server->refused_roles.count > 0) { // the next master may allow them
+        map_clear(&server->refused_roles);
+        subscribe_with_roles(server, false);
+    }
+    if (!server->is_lost)
+        log_warning("Not connected to the master, which is tried until it answers: %s", why->text);
+    server->is_lost = true;
+    marathon_disconnected(server->core, env_now(server->env));
+    server_touch(server);
+}
+
+// Another service has subscribed with our framework id. If this one exited and were restarted, the
+// two would displace each other for ever. With ZooKeeper, the election decides who is right.
+static void give_way(struct marathon_server *server)
+{
+    log_error("Another service has subscribed as framework %s. Both use the same state, or a copy "
+              "of it: stop one of them",
+              marathon_framework_id(server->core));
+    marathon_disconnected(server->core, env_now(server->env));
+    if (server->flags->zk != NULL)
+        server_give_up(server);
+    server->is_displaced = true;
+}
+
+static void on_refused(void *ctx, const struct error *why)
+{
+    struct marathon_server *server = ctx;
+    if (note_refused_roles(server, why->text)) {
+        marathon_disconnected(server->core, env_now(server->env));
+        server->is_refused = true;
+        server_touch(server);
+        return;
+    }
+    if (strstr(why->text, "Framework failed over") != NULL) {
+        give_way(server);
+        return;
+    }
+    if (strstr(why->text, "has been removed") == NULL ||
+        marathon_framework_id(server->core)[0] == '\0') {
+        log_error("The master refuses this framework: %s", why->text);
+        server_give_up(server);
+        return;
+    }
+    marathon_disconnected(server->core, env_now(server->env));
+    if (!predecessor_take_over(server)) {
+        log_warning("The master has removed framework %s and ended its tasks: all apps are started "
+                    "anew under another id",
+                    marathon_framework_id(server->core));
+        marathon_forget_framework(server->core, env_now(server->env));
+    }
+    server->is_refused = true;
+    server_touch(server);
+}
+
+static void on_call_refused(void *ctx, Mesos__V1__Scheduler__Call__Type type, int status,
+                            const char *text)
+{
+    struct marathon_server *server = ctx;
+    if (type == MESOS__V1__SCHEDULER__CALL__TYPE__UPDATE_FRAMEWORK &&
+        note_refused_roles(server, text)) {
+        subscribe_with_roles(server, true);
+        server_touch(server);
+        return;
+    }
+    log_warning("The master refused a call %s (%d): %s",
+                wire_enum_name(&mesos__v1__scheduler__call__type__descriptor, (int)type), status,
+                text);
+    // The call's offers are unanswered, and its tasks unknown. A new subscription settles both.
+    if (type == MESOS__V1__SCHEDULER__CALL__TYPE__ACCEPT ||
+        type == MESOS__V1__SCHEDULER__CALL__TYPE__DECLINE)
+        scheduler_reconnect(server->scheduler);
+}
+
+static Mesos__V1__FrameworkInfo *make_framework(const struct marathon_server *server,
+                                                const char *id, char **roles, size_t role_count,
+                                                struct arena *arena)
+{
+    const struct marathon_flags *flags = server->flags;
+    const struct {
+        Mesos__V1__FrameworkInfo__Capability__Type type;
+        bool is_ours;
+    } capabilities[] = {
+        {MESOS__V1__FRAMEWORK_INFO__CAPABILITY__TYPE__PARTITION_AWARE, true},
+        {MESOS__V1__FRAMEWORK_INFO__CAPABILITY__TYPE__REGION_AWARE, true},
+        {MESOS__V1__FRAMEWORK_INFO__CAPABILITY__TYPE__MULTI_ROLE, true},
+        {MESOS__V1__FRAMEWORK_INFO__CAPABILITY__TYPE__GPU_RESOURCES, flags->has_gpus},
+        {MESOS__V1__FRAMEWORK_INFO__CAPABILITY__TYPE__TASK_KILLING_STATE, flags->has_killing_state},
+    };
+    const struct passwd *user = getpwuid(geteuid());
+    Mesos__V1__FrameworkInfo *info =
+        WIRE_NEW(arena, Mesos__V1__FrameworkInfo, mesos__v1__framework_info);
+    info->user = arena_strdup(arena, flags->mesos_user != NULL ? flags->mesos_user
+                                     : user != NULL            ? user->pw_name
+                                                               : "root");
+    info->name = arena_strdup(arena, flags->framework_name);
+    info->has_failover_timeout = info->has_checkpoint = true;
+    info->failover_timeout = (double)flags->failover_timeout;
+    info->checkpoint = flags->checkpoint && !flags->disable_checkpoint;
+    info->hostname = arena_strdup(arena, server->hostname);
+    info->principal = arena_strdup(arena, flags->principal);
+    info->webui_url = flags->webui_url != NULL
+                          ? arena_strdup(arena, flags->webui_url)
+                          : arena_printf(arena, "%s://%s:%u", server_scheme(server),
+                                         server->hostname, (unsigned)marathon_server_port(server));
+    info->labels = predecessor_labels(server, arena);
+    info->roles = roles;
+    info->n_roles = role_count;
+    info->capabilities =
+        arena_calloc(arena, ARRAY_COUNT(capabilities), sizeof(*info->capabilities));
+    for (size_t i = 0; i < ARRAY_COUNT(capabilities); i++) {
+        if (!capabilities[i].is_ours)
+            continue;
+        Mesos__V1__FrameworkInfo__Capability *capability = WIRE_NEW(
+            arena, Mesos__V1__FrameworkInfo__Capability, mesos__v1__framework_info__capability);
+        capability->has_type = true;
+        capability->type = capabilities[i].type;
+        info->capabilities[info->n_capabilities++] = capability;
+    }
+    if (id[0] != '\0') {
+        info->id = WIRE_NEW(arena, Mesos__V1__FrameworkID, mesos__v1__framework_id);
+        info->id->value = arena_strdup(arena, id);
+    }
+    return info;
+}
+
+// Sets the roles for the next subscription. With `is_subscribed`, also updates the current one.
+static void subscribe_with_roles(struct marathon_server *server, bool is_subscribed)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    Mesos__V1__Scheduler__Call__Subscribe subscribe = MESOS__V1__SCHEDULER__CALL__SUBSCRIBE__INIT;
+    Mesos__V1__Scheduler__Call__UpdateFramework update =
+        MESOS__V1__SCHEDULER__CALL__UPDATE_FRAMEWORK__INIT;
+    Mesos__V1__Scheduler__Call call = MESOS__V1__SCHEDULER__CALL__INIT;
+    char **roles;
+    if (server->scheduler == NULL)
+        return;
+    size_t count = find_roles(server, arena, &roles);
+    subscribe.framework_info = update.framework_info =
+        make_framework(server, scheduler_framework_id(server->scheduler), roles, count, arena);
+    scheduler_set_subscribe(server->scheduler, &subscribe);
+    call.has_type = true;
+    call.type = MESOS__V1__SCHEDULER__CALL__TYPE__UPDATE_FRAMEWORK;
+    call.update_framework = &update;
+    if (is_subscribed)
+        server_call(server, &call);
+}
+
+void framework_set_roles(void *ctx, char **roles, size_t count)
+{
+    (void)roles;
+    (void)count; // subscribe_with_roles asks the core for them
+    subscribe_with_roles(ctx, true);
+}
+
+int framework_connect(struct marathon_server *server, struct error *err)
+{
+    static const struct scheduler_callbacks callbacks = {
+        .on_event = on_event,
+        .on_disconnected = on_disconnected,
+        .on_refused = on_refused,
+        .on_call_refused = on_call_refused,
+    };
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    char **roles;
+    size_t role_count = find_roles(server, arena, &roles);
+    const char *id = marathon_framework_id(server->core);
+    struct scheduler_options options = {
+        .master = server->flags->master,
+        .content = CONTENT_PROTOBUF,
+        .framework_info = make_framework(server, id, roles, role_count, arena),
+        .principal = server->flags->secret != NULL ? server->flags->principal : NULL,
+        .secret = server->flags->secret,
+    };
+    return scheduler_new(server->env, &options, &callbacks, server, &server->scheduler, err);
+}
