@@ -7,6 +7,7 @@
 // <work_dir>/id has the id and the directory's path, so that a copy gets an id of its own.
 // <runtime_dir>/id has the same, and the directory's mount point. From that file the next agent
 // learns that its work directory is not the one that the running containers belong to.
+// <work_dir>/meta/runtime_dir names the runtime directory, for the same check the other way round.
 
 #include <errno.h>
 #include <limits.h>
@@ -65,6 +66,29 @@ static const char *find_doubt(const struct agent_daemon *d, const struct id_file
     return NULL;
 }
 
+static char *runtime_note_path(const struct agent_daemon *d)
+{
+    return mem_printf("%s/meta/runtime_dir", d->work_dir);
+}
+
+// In another runtime directory the agent would find no run files. It would report its tasks as
+// lost, and could not end all their processes.
+static int check_runtime_dir(struct agent_daemon *d, const struct id_file *last, struct error *err)
+{
+    if (text_is_equal(last->id, d->own_id) && containerizer_finds_running(d->runtime_dir))
+        return 0;
+    AUTO_FREE char *path = runtime_note_path(d);
+    AUTO_FREE char *former = NULL;
+    if (file_read(path, PATH_MAX, &former, NULL, NULL) < 0 ||
+        !text_is_equal(read_id_file(d, former).id, d->own_id) ||
+        !containerizer_finds_running(former))
+        return 0;
+    return error_set(err, -EBUSY,
+                     "The containers of this agent run with --runtime_dir=%s. Start it with that, "
+                     "and change the flag when it has no tasks. No task was ended",
+                     former);
+}
+
 // Without an id the agent marks its things by the work directory's path. That is better than not
 // starting on a full disk.
 static void make_id(struct agent_daemon *d)
@@ -103,7 +127,7 @@ int agent_identity_find(struct agent_daemon *d, struct error *err)
     else
         make_id(d);
     d->former_id = text_is_equal(last.id, d->own_id) ? NULL : last.id;
-    return 0;
+    return d->own_id != NULL ? check_runtime_dir(d, &last, err) : 0;
 }
 
 void agent_identity_note(const struct agent_daemon *d)
@@ -115,4 +139,7 @@ void agent_identity_note(const struct agent_daemon *d)
     struct error err;
     if (file_write(path, text, strlen(text), &err) < 0)
         log_warning("Failed to note the agent's id in its runtime directory: %s", err.text);
+    AUTO_FREE char *note = runtime_note_path(d);
+    if (file_write(note, d->runtime_dir, strlen(d->runtime_dir), &err) < 0)
+        log_warning("Failed to note the agent's runtime directory: %s", err.text);
 }
