@@ -69,10 +69,14 @@ class Process:
         try:
             while self.reads.wait() and self._read_message(file):
                 connection.sendall(b"HTTP/1.1 202 Accepted\r\nDate: Thu, 01 Jan 1970 00:00:00 GMT\r\nContent-Length: 0\r\n\r\n")
+            if file.peek(1):
+                connection.shutdown(socket.SHUT_RDWR)
         except OSError:
             pass
 
     def _read_message(self, file):
+        if file.peek(1)[:1] == b"\x16":  # a TLS handshake, at which a libprocess without TLS hangs up
+            return False
         words = file.readline().split()
         if not words:
             return False
