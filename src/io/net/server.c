@@ -122,18 +122,8 @@ static void warn_of_refusals(struct http_server *server, struct instant now)
     }
 }
 
-static void on_connection(uv_stream_t *listener, int status)
+static void admit(struct http_server *server, struct transport *transport)
 {
-    struct http_server *server = CHECK_CAST(http_server, SERVER_MAGIC, listener->data);
-    if (status < 0) {
-        log_warning("cannot accept a connection: %s", uv_strerror(status));
-        return;
-    }
-    struct transport *transport = transport_accept(
-        server->env, listener,
-        server->is_local || server->options.is_plain ? 0 : server->options.head_timeout_ns);
-    if (transport == NULL)
-        return;
     struct list *idle = &server->phases[CONN_IDLE];
     bool is_full = server->conn_count >= server->options.connection_count_max ||
                    is_short_of_descriptors(server);
@@ -145,6 +135,27 @@ static void on_connection(uv_stream_t *listener, int status)
         return;
     }
     conn_new(server, transport);
+}
+
+static void on_connection(uv_stream_t *listener, int status)
+{
+    struct http_server *server = CHECK_CAST(http_server, SERVER_MAGIC, listener->data);
+    if (status < 0) {
+        log_warning("cannot accept a connection: %s", uv_strerror(status));
+        return;
+    }
+    int64_t handshake_ns =
+        server->is_local || server->options.is_plain ? 0 : server->options.head_timeout_ns;
+    struct transport *transport = transport_accept(server->env, listener, handshake_ns);
+    if (transport != NULL)
+        admit(server, transport);
+    // libuv 1.45 and later accept one connection per turn. That is too few when turns are slow.
+    for (int i = 0; i < BACKLOG && !env_may_read(server->env) && !server->closing; i++) {
+        transport = transport_accept_next(server->env, listener, handshake_ns);
+        if (transport == NULL)
+            break;
+        admit(server, transport);
+    }
 }
 
 static void on_listener_closed(uv_handle_t *handle)

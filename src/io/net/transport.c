@@ -159,16 +159,38 @@ void transport_prepare_socket(uv_tcp_t *tcp)
     uv_tcp_keepalive(tcp, 1, KEEP_ALIVE_S);
 }
 
+static struct transport *begin_accepted(struct transport *t, int64_t handshake_timeout_ns)
+{
+    t->connected = true;
+    if (tls_is_on() && handshake_timeout_ns > 0)
+        transport_tls_begin(t, NULL, handshake_timeout_ns);
+    return t;
+}
+
 struct transport *transport_accept(struct env *env, uv_stream_t *listener,
                                    int64_t handshake_timeout_ns)
 {
     struct transport *t = transport_new(env);
     if (uv_accept(listener, (uv_stream_t *)&t->tcp) != 0)
         return transport_close(t);
-    t->connected = true;
-    if (tls_is_on() && handshake_timeout_ns > 0)
-        transport_tls_begin(t, NULL, handshake_timeout_ns);
-    return t;
+    return begin_accepted(t, handshake_timeout_ns);
+}
+
+struct transport *transport_accept_next(struct env *env, uv_stream_t *listener,
+                                        int64_t handshake_timeout_ns)
+{
+    uv_os_fd_t fd;
+    if (uv_fileno((uv_handle_t *)listener, &fd) < 0)
+        return NULL;
+    fd = accept4(fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+    if (fd < 0)
+        return NULL;
+    struct transport *t = transport_new(env);
+    if (uv_tcp_open(&t->tcp, fd) != 0) {
+        close(fd);
+        return transport_close(t);
+    }
+    return begin_accepted(t, handshake_timeout_ns);
 }
 
 size_t transport_count(void)

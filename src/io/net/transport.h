@@ -39,6 +39,9 @@ void transport_prepare_socket(uv_tcp_t *tcp);
 // handshake must finish within `handshake_timeout_ns`; 0 turns TLS off.
 struct transport *transport_accept(struct env *env, uv_stream_t *listener,
                                    int64_t handshake_timeout_ns);
+// The same outside the listener's callback. Returns NULL if no connection is waiting.
+struct transport *transport_accept_next(struct env *env, uv_stream_t *listener,
+                                        int64_t handshake_timeout_ns);
 // `host` is a name, an address, or the path of a Unix domain socket (never encrypted). A name's
 // addresses are tried in order, with 5 seconds each for connecting and for the handshake.
 struct transport *transport_connect(struct env *env, const char *host, uint16_t port,

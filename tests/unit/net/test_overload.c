@@ -8,6 +8,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/mem.h"
+
 enum { CLIENTS = 8, SLOW_MS = 40 }; // one slow request takes more than a turn's reading time
 
 struct crowd {
@@ -127,6 +129,27 @@ static void test_a_new_connection_goes_first(void **state)
     crowd_end(&c);
 }
 
+static void test_connections_do_not_wait_for_a_turn_each(void **state)
+{
+    (void)state;
+    struct crowd c;
+    crowd_begin(&c);
+    harness_turn(&c.h);
+    size_t before = transport_count();
+    int fds[20];
+    for (size_t i = 0; i < ARRAY_COUNT(fds); i++)
+        fds[i] = harness_dial(&c.h);
+    harness_turn(&c.h);
+    assert_int_equal(transport_count() - before, ARRAY_COUNT(fds));
+    c.is_slow = false;
+    struct buf answer AUTO_BUF = BUF_INIT;
+    harness_puts(&c.h, fds[10], "GET /0 HTTP/1.1\r\nHost: a\r\n\r\n");
+    harness_receive(&c.h, fds[10], &answer, "HTTP/1.1 200 ");
+    for (size_t i = 0; i < ARRAY_COUNT(fds); i++)
+        close(fds[i]);
+    crowd_end(&c);
+}
+
 // The kernel's TCP_USER_TIMEOUT would end this stream.
 static void test_a_peer_that_only_stops_reading_stays(void **state)
 {
@@ -153,6 +176,7 @@ int main(void)
         cmocka_unit_test(test_everybody_is_read_in_turn),
         cmocka_unit_test(test_a_timeout_waits_for_unread_input),
         cmocka_unit_test(test_a_new_connection_goes_first),
+        cmocka_unit_test(test_connections_do_not_wait_for_a_turn_each),
         cmocka_unit_test(test_a_peer_that_only_stops_reading_stays),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
