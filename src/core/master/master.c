@@ -163,6 +163,18 @@ static void make_info(struct master *m)
     m->info = info;
 }
 
+// Thousands of pings may be due at once. They are spread over several steps.
+static void count_timer(struct timers *timers, const struct timer *timer)
+{
+    (void)timer;
+    CONTAINER_OF(timers, struct master, timers)->timers_run++;
+}
+
+static bool has_run_enough(const struct timers *timers)
+{
+    return CONTAINER_OF(timers, struct master, timers)->timers_run >= MASTER_STEP_TIMERS_MAX;
+}
+
 struct master *master_new(const struct master_options *options, const struct master_ops *ops,
                           void *ctx, struct instant now)
 {
@@ -177,7 +189,7 @@ struct master *master_new(const struct master_options *options, const struct mas
     m->started = now;
     m->arena = arena_new(0, 0);
     m->scratch = arena_new(16 * 1024, 0);
-    m->timers = TIMERS_INIT;
+    m->timers = (struct timers){.on_run = count_timer, .is_enough = has_run_enough};
     list_init(&m->completed);
     list_init(&m->clearing);
     m->clearing_turn.run = master_clearing_turn;
@@ -324,6 +336,7 @@ int64_t master_next(const struct master *m)
 void master_step(struct master *m, struct instant now)
 {
     master_enter(m, now);
+    m->timers_run = 0;
     if (timers_next(&m->timers) <= now.mono)
         timers_run(&m->timers, now);
     if (!master_round_is_due(m, now))

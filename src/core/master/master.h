@@ -185,7 +185,9 @@ void master_notify_tasks(struct master *m, bool is_wanted);
 void master_set_whitelist(struct master *m, const char *const *hosts, size_t count);
 
 // master_next() returns the next deadline on the monotonic clock, or INT64_MAX. Once that is
-// reached, call master_step() at the end of the turn; it runs the timers and the allocator.
+// reached, call master_step() at the end of the turn; it runs the timers and the allocator. If
+// more than MASTER_STEP_TIMERS_MAX timers are due, the rest wait for the next step.
+enum { MASTER_STEP_TIMERS_MAX = 1024 };
 int64_t master_next(const struct master *m);
 void master_step(struct master *m, struct instant now);
 // While offers are held, no round runs. Offers cause most of a master's work, so the shell holds

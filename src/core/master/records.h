@@ -436,6 +436,7 @@ struct master {
     struct list removal_queue;
     struct timer removal_turn; // for the first in the queue
     int64_t removal_next;      // earliest time of the next removal, monotonic
+    size_t timers_run;         // in this step
     bool holds_offers;         // see master_hold_offers()
     bool offering;             // within the allocator's round
     uint32_t snapshot;         // number of the running snapshot; 0: none

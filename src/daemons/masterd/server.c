@@ -33,8 +33,8 @@ static bool pace_offers(struct master_server *server, struct instant now)
     return is_held;
 }
 
-// Runs what is due in the core, and schedules the next step: in this turn, or by the timer. Most
-// turns leave the timer as it is.
+// Runs what is due in the core, and sets the timer for the next step. Most turns leave the timer as
+// it is.
 static void step_core(struct master_server *server, struct instant now)
 {
     bool is_held = pace_offers(server, now);
@@ -45,9 +45,7 @@ static void step_core(struct master_server *server, struct instant now)
     }
     if (is_held && next > now.mono + HOLD_CHECK_NS)
         next = now.mono + HOLD_CHECK_NS;
-    if (next <= now.mono)
-        master_server_touch(server);
-    else if (next == INT64_MAX)
+    if (next == INT64_MAX)
         env_timer_cancel(server->env, &server->timer);
     else if (!timer_is_set(&server->timer) || server->timer.deadline != next)
         timer_set(env_timers(server->env), &server->timer, next);

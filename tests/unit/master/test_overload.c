@@ -75,6 +75,29 @@ static void test_those_who_are_away_get_their_whole_time(void **state)
     scene_end(c);
 }
 
+static void do_nothing(struct timer *timer, struct instant now)
+{
+    (void)timer;
+    (void)now;
+}
+
+static void test_a_step_runs_a_limited_number_of_timers(void **state)
+{
+    (void)state;
+    struct scene *c = scene_begin();
+    struct master *m = c->w.master;
+    static struct timer timers[MASTER_STEP_TIMERS_MAX + 1];
+    for (size_t i = 0; i < ARRAY_COUNT(timers); i++) {
+        timers[i].run = do_nothing;
+        timer_set(&m->timers, &timers[i], c->w.now.mono);
+    }
+    master_step(m, c->w.now);
+    assert_true(master_next(m) <= c->w.now.mono);
+    master_step(m, c->w.now);
+    assert_true(master_next(m) > c->w.now.mono);
+    scene_end(c);
+}
+
 static void decline(struct scene *c, int seconds)
 {
     assert_int_equal(
@@ -169,6 +192,7 @@ int main(void)
         cmocka_unit_test(test_pings_go_on_and_silence_does_not_count),
         cmocka_unit_test(test_any_message_answers_a_ping),
         cmocka_unit_test(test_those_who_are_away_get_their_whole_time),
+        cmocka_unit_test(test_a_step_runs_a_limited_number_of_timers),
         cmocka_unit_test(test_held_offers_come_later),
         cmocka_unit_test(test_a_successor_does_not_inherit_filters),
         cmocka_unit_test(test_an_agent_gets_no_more_than_it_can_report),
