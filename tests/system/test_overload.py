@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A master that is stopped, a scheduler whose machine is silent, and messages that add up to too much."""
+"""Daemons that are stopped, a scheduler whose machine is silent, and messages that add up to too much."""
 
 import os
 import re
@@ -11,6 +11,7 @@ import pytest
 
 import netns
 from harness import BIN, make_task, wait_for
+from marathon_service import Marathon
 
 MB = 1 << 20
 
@@ -95,3 +96,40 @@ def test_a_large_framework_info_reaches_the_agent(cluster, agent):
     assert labels() == [label(20000)]
     cluster.scheduler(**{**scheduler.framework, "labels": label(30000)})
     wait_for(lambda: labels() == [label(30000)], what="the new FrameworkInfo")
+
+
+# At the second connection it stops the process that asks, for longer than the check's timeout. The handshake needs both.
+SERVER = """
+import os, signal, socket, ssl, sys, time
+context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+context.load_cert_chain(sys.argv[3])
+listener = socket.create_server(("127.0.0.1", int(os.environ["PORT0"])))
+for number in range(1000):
+    plain = listener.accept()[0]
+    if number == 1:
+        os.kill(int(sys.argv[1]), signal.SIGSTOP)
+        time.sleep(5)
+        os.kill(int(sys.argv[1]), signal.SIGCONT)
+    try:
+        with context.wrap_socket(plain, server_side=True) as peer:
+            peer.recv(65536)
+            peer.sendall(b"HTTP/1.1 200 OK\\r\\nContent-Length: 0\\r\\n\\r\\n")
+    except OSError:
+        pass  # the probe was given up
+    if number == 3:
+        open(sys.argv[2], "w").close()
+"""
+
+
+def test_a_stopped_service_does_not_fail_a_health_check(cluster, master, agent):
+    with open(cluster.path("server.py"), "w", encoding="utf-8") as file:
+        file.write(SERVER)
+    marathon = Marathon(cluster, master).start()
+    pem = cluster.path("server.pem")
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=task", "-keyout", pem, "-out", pem],
+                   check=True, capture_output=True)
+    command = "exec python3 %s %d %s %s" % (cluster.path("server.py"), marathon.process.pid, cluster.path("asked-again"), pem)
+    check = {"protocol": "HTTPS", "intervalSeconds": 1, "timeoutSeconds": 4, "delaySeconds": 0}
+    assert marathon.ask("POST", "/v2/apps", {"id": "/a", "cmd": command, "cpus": 0.1, "mem": 32, "healthChecks": [check]}).status == 201
+    wait_for(lambda: os.path.exists(cluster.path("asked-again")), 30, "further probes")
+    assert "timed out" not in (marathon.tasks("a")[0]["healthCheckResults"][0].get("lastFailureCause") or "")

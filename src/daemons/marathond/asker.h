@@ -32,6 +32,7 @@ struct question {
     bool is_ipv6;         // use IPv6 only
     bool takes_any_peer;  // don't verify the certificate
     int64_t timeout_ns;   // for the whole request
+    struct instant asked; // not used by the asker
     int status;           // HTTP status; 0: no response, and `answer` says why
     char *type;           // Content-Type of `answer`, or NULL
     struct buf answer;    // the body; a long one is cut

@@ -15,9 +15,32 @@ enum {
     SILENT_MAX = 10000, // ended tasks stay in the map, so it is cleared at this size
 };
 
+// libcurl's timeout runs in real time. If this process was stopped or behind for much of it, the
+// task is not to blame, and the probe is repeated. Returns whether it was.
+static bool repeat_if_unheard(struct marathon_server *server, struct question *q)
+{
+    int64_t listened = time_listened(env_now(server->env)) - time_listened(q->asked);
+    if (!q->is_late || listened >= q->timeout_ns / 4 * 3)
+        return false;
+    struct question *again = mem_zalloc(sizeof(*again));
+    again->id = TAKE_PTR(q->id);
+    again->url = TAKE_PTR(q->url);
+    again->is_connection = q->is_connection;
+    again->is_ipv6 = q->is_ipv6;
+    again->takes_any_peer = q->takes_any_peer;
+    again->timeout_ns = q->timeout_ns;
+    again->asked = q->asked;
+    asker_ask(map_has(&server->silent, again->id) && server->patient != NULL ? server->patient
+                                                                             : server->prober,
+              again);
+    return true;
+}
+
 static void on_answer(void *ctx, struct question *q)
 {
     struct marathon_server *server = ctx;
+    if (repeat_if_unheard(server, q))
+        return;
     if (server->silent.count >= SILENT_MAX)
         map_clear(&server->silent);
     if (q->is_late)
@@ -74,6 +97,7 @@ void probe_send(void *ctx, const struct marathon_probe *order)
     q->is_ipv6 = order->is_ipv6;
     q->takes_any_peer = true; // Marathon does not verify certificates either
     q->timeout_ns = order->timeout_ns;
+    q->asked = env_now(server->env);
     asker_ask(*asker, q);
 }
 
