@@ -138,7 +138,7 @@ def main():
                         type=lambda path: pathlib.Path(path).resolve(), help="the build directory")
     parser.add_argument("--agents", type=int, default=10000, help="each has a connection and runs ten tasks")
     parser.add_argument("--frameworks", type=int, help="default: a tenth of the agents")
-    parser.add_argument("--task_seconds", type=float, default=20, help="how long a task runs, on average")
+    parser.add_argument("--task_seconds", type=float, default=60, help="how long a task runs, on average")
     parser.add_argument("--part", type=float, default=0.1, help="of the CPU time that it needs, the master gets this")
     parser.add_argument("--measure", type=int, default=15, help="seconds of measuring what the master needs")
     parser.add_argument("--starve", type=int, default=180, help="seconds under the limit")
