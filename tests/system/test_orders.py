@@ -162,3 +162,16 @@ def test_a_member_with_a_wrong_name_changes_nothing(cluster, master, agent):
             (pods.call(agent, "KILL_CONTAINER", container_id={"value": "c"}, sginal=15), "sginal")):
         assert answer.status == 400 and answer.text.startswith("Unknown member") and name + "':" in answer.text, answer.text
     assert settings() == before and "drain_info" not in master.state()["slaves"][0]
+
+
+def test_a_machine_that_is_set_up_anew_ends_its_unreachable_tasks(cluster):
+    master = cluster.start_master(agent_reregister_timeout="300ms")
+    agent = cluster.start_agent(master)
+    scheduler = cluster.scheduler(master, checkpoint=True, capabilities=[{"type": "PARTITION_AWARE"}])
+    task_id, _ = start(cluster, agent, scheduler)
+    agent.kill_machine()
+    scheduler.wait_update(task_id, "TASK_UNREACHABLE")
+    agent.flags["work_dir"] += "-anew"
+    agent.restart()
+    assert "a new agent registered at the same address" in scheduler.wait_update(task_id, "TASK_LOST", 5)["message"]
+    assert master.metrics()["master/slaves_unreachable"] == 0
