@@ -151,11 +151,35 @@ static void end_app_tasks(struct rest_call *c, struct app *app)
     end_tasks(c, &selection, false);
 }
 
+// Frees an instance that has no task and waits for its volumes, since their machine may have lost
+// them. The request names the instance or its last task. Returns false if there is no such
+// instance.
+static bool wipe_waiting(struct rest_call *c, const struct app *app)
+{
+    uint32_t incarnation = 0;
+    struct instance *i = instance_of_task(c->marathon, c->item, &incarnation);
+    if (i == NULL)
+        i = map_get(&c->marathon->instances, c->item);
+    if (i == NULL || i->app != app || i->state != INSTANCE_SCHEDULED || i->reservation == NULL)
+        return false;
+    reservation_wipe(i);
+    marathon_touch(c->marathon, i->app);
+    struct json_writer w;
+    rest_open_object(c, &w);
+    json_key(&w, "task");
+    json_object_open(&w);
+    json_key_string(&w, "id", c->item);
+    json_key_string(&w, "appId", app->id);
+    json_object_close(&w);
+    json_object_close(&w);
+    return true;
+}
+
 static void end_app_task(struct rest_call *c, const struct app *app)
 {
     struct instance *i = find_task(c->marathon, c->item);
     struct selection selection = {.instances = &i, .count = 1};
-    if (!read_options(c, &selection))
+    if (!read_options(c, &selection) || (selection.is_wiping && wipe_waiting(c, app)))
         return;
     if (i == NULL || i->app != app)
         marathon_answer_error(c->answer, 404, "Task '%s' does not exist", c->item);

@@ -119,6 +119,31 @@ static void test_away(void **state)
     world_close(&w);
 }
 
+static void test_wipe_one_that_waits(void **state)
+{
+    (void)state;
+    struct world w;
+    world_open_as(&w, 2, "eng", AGENT);
+    start(&w, 1);
+    const char *volume = volume_of(&w, 0);
+    struct world_task *task = world_task(&w, "/db", 0);
+    world_lose_agent(&w, task->agent);
+    world_end_task(&w, task, MESOS__V1__TASK_STATE__TASK_LOST);
+    world_pass(&w, 600);
+    assert_int_equal(world_count(&w, NULL), 0);
+    const struct json_tree *app = json_tree_get(world_get(&w, "/v2/apps/db"), "app");
+    const char *path =
+        arena_printf(w.arena, "/v2/apps/db/tasks/%s",
+                     json_tree_text(json_tree_get(app, "lastTaskFailure"), "taskId"));
+    assert_int_equal(world_ask(&w, "DELETE", path, NULL), 404);
+    assert_int_equal(world_ask(&w, "DELETE", arena_printf(w.arena, "%s?wipe=true", path), NULL),
+                     200);
+    world_pass(&w, 5);
+    assert_int_equal(world_count(&w, NULL), 1);
+    assert_string_not_equal(volume_of(&w, 0), volume);
+    world_close(&w);
+}
+
 // An agent that has lost its id still has its volumes, and the instance returns to them.
 static void test_another_id(void **state)
 {
@@ -419,12 +444,19 @@ static void test_enforced_role(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_return),     cmocka_unit_test(test_away),
-        cmocka_unit_test(test_another_id), cmocka_unit_test(test_wipe),
-        cmocka_unit_test(test_changes),    cmocka_unit_test(test_crashes),
-        cmocka_unit_test(test_lost),       cmocka_unit_test(test_constraint),
-        cmocka_unit_test(test_disks),      cmocka_unit_test(test_roles_of_the_first_moment),
-        cmocka_unit_test(test_roles),      cmocka_unit_test(test_enforced_role),
+        cmocka_unit_test(test_return),
+        cmocka_unit_test(test_away),
+        cmocka_unit_test(test_another_id),
+        cmocka_unit_test(test_wipe),
+        cmocka_unit_test(test_changes),
+        cmocka_unit_test(test_crashes),
+        cmocka_unit_test(test_lost),
+        cmocka_unit_test(test_constraint),
+        cmocka_unit_test(test_disks),
+        cmocka_unit_test(test_roles_of_the_first_moment),
+        cmocka_unit_test(test_roles),
+        cmocka_unit_test(test_enforced_role),
+        cmocka_unit_test(test_wipe_one_that_waits),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
