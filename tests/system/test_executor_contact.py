@@ -5,6 +5,7 @@ executors it keeps the former way open, or it refuses to start."""
 import base64
 import json
 import os
+import socket
 import subprocess
 
 import pytest
@@ -230,3 +231,31 @@ def test_executors_of_an_earlier_release(cluster, world):
     world.refuse("would lock out 2 running executors", authenticate_http_executors=True)
     world.change(http_executor_domain_sockets=False)
     world.finish()
+
+
+@pytest.mark.root
+def test_a_custom_executor_in_docker_has_its_folder(cluster, world):
+    engine = Engine(cluster)
+    world.start(**engine.flags)
+    executor = {"executor_id": {"value": "e"}, "command": {"value": "exit 1"}, "container": docker()}
+    world.scheduler.launch(world.scheduler.take_offer(), [make_task(task_id="t", executor=executor)])
+    world.scheduler.wait_end("t")
+    container = os.path.basename(os.path.realpath(cluster.sandbox(world.agent, world.scheduler.framework_id, "e")))
+    assert "%s/executors/%s:/mnt/mesos/agent/contact:ro" % (world.agent.flags["runtime_dir"], container) in engine.words("run")
+
+
+def test_a_token_that_changes_during_a_call(cluster):
+    """A starting agent listens before it has written the contact files."""
+    with socket.create_server(("127.0.0.1", 0)) as agent:
+        agent.settimeout(10 * harness.PATIENCE)
+        executor = cluster.popen([os.path.join(BIN, "mesos-executor")], stderr=subprocess.DEVNULL, env={
+            "MESOS_FRAMEWORK_ID": "f", "MESOS_EXECUTOR_ID": "e", "MESOS_AGENT_ENDPOINT": "127.0.0.1:%d" % agent.getsockname()[1],
+            "MESOS_EXECUTOR_AUTHENTICATION_TOKEN": "old", "MESOS_EXECUTOR_CONTACT": cluster.directory})
+        for token in b"old", b"new":
+            with agent.accept()[0] as call, call.makefile("rb") as request:
+                assert b"Authorization: Bearer %s\r\n" % token in list(iter(request.readline, b"\r\n"))
+                with open(cluster.path("contact"), "wb") as file:
+                    file.write(b"MESOS_EXECUTOR_AUTHENTICATION_TOKEN=new\0")
+                call.sendall(b"HTTP/1.1 401 Unauthorized\r\nContent-Length: 0\r\n\r\n")
+                request.read()
+        executor.wait(30 * harness.PATIENCE)  # the second refusal is final
