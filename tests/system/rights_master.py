@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The master's rows in the table of rights.py."""
 
+import concurrent.futures
 import json
 import signal
 
@@ -138,13 +139,17 @@ def frozen(ask):
         if login is NOBODY or login == WRONG:
             return ask(world, login, whose)
         world.agent.send_signal(signal.SIGSTOP)
+        pool, answers = concurrent.futures.ThreadPoolExecutor(), []
         try:
-            for one, by in ("hidden", OPS), ("shown", HALF):
-                answer = call("master", "RESERVE_RESOURCES", on_agent(resources=disk))(world, by, one)
-                assert answer.status == 202, answer.text
+            for one, by in ("hidden", OPS), ("shown", HALF):  # these calls wait for the agent, too
+                answers.append(pool.submit(call("master", "RESERVE_RESOURCES", on_agent(resources=disk)), world, by, one))
+                wait_for(lambda: len(world.call("master", "GET_OPERATIONS").get("operations", [])) == len(answers),
+                         what="the operation to be pending")
             return ask(world, login, whose)
         finally:
             world.agent.send_signal(signal.SIGCONT)
+            pool.shutdown()
+            assert [answer.result().status for answer in answers] == [202, 202]
             wait_for(lambda: not world.call("master", "GET_OPERATIONS").get("operations"), what="the operations")
             for one, by in ("hidden", OPS), ("shown", HALF):
                 call("master", "UNRESERVE_RESOURCES", on_agent(resources=its_disk))(world, by, one)
