@@ -25,10 +25,15 @@ enum { PROGRAM_SIZE_MAX = 256 * 1024 * 1024, ANSWER_SIZE_MAX = 4096 };
 
 // ---- which MPI ----
 
-static char *find_in_path(const char *name)
+static char *copy_path(void)
 {
     const char *path = getenv("PATH");
-    AUTO_FREE char *copy = mem_strdup(path != NULL ? path : "/usr/local/bin:/usr/bin:/bin");
+    return mem_strdup(path != NULL ? path : "/usr/local/bin:/usr/bin:/bin");
+}
+
+static char *find_in_path(const char *name)
+{
+    AUTO_FREE char *copy = copy_path();
     char *save = NULL;
     for (char *part = strtok_r(copy, ":", &save); part != NULL; part = strtok_r(NULL, ":", &save)) {
         AUTO_FREE char *file = mem_printf("%s/%s", part, name);
@@ -94,20 +99,46 @@ static const char *kind_name(enum mpirun_kind kind)
     return kind == MPIRUN_MPICH ? "MPICH" : "Open MPI";
 }
 
-// Debian installs both MPIs under different names. Other systems have one `mpiexec`.
+// Finds the first mpiexec of this MPI in PATH. Debian installs both MPIs under different names.
+// Other systems have one `mpiexec`.
 static char *find_mpiexec(enum mpirun_kind kind)
 {
     static const char *const names[][3] = {
         [MPIRUN_MPICH] = {"mpiexec.mpich", "mpiexec.hydra", "mpiexec"},
         [MPIRUN_OPENMPI] = {"mpiexec.openmpi", "orterun", "mpiexec"},
     };
-    for (size_t i = 0; i < ARRAY_COUNT(names[kind]); i++) {
-        AUTO_FREE char *found = find_in_path(names[kind][i]);
-        enum mpirun_kind is;
-        if (found != NULL && (i < 2 || (find_kind_of_mpiexec(found, &is) && is == kind)))
-            return TAKE_PTR(found);
+    AUTO_FREE char *copy = copy_path();
+    char *save = NULL;
+    for (char *part = strtok_r(copy, ":", &save); part != NULL; part = strtok_r(NULL, ":", &save)) {
+        for (size_t i = 0; i < ARRAY_COUNT(names[kind]); i++) {
+            AUTO_FREE char *file = mem_printf("%s/%s", part, names[kind][i]);
+            enum mpirun_kind is;
+            if (file[0] == '/' && access(file, X_OK) == 0 &&
+                (i < 2 || (find_kind_of_mpiexec(file, &is) && is == kind)))
+                return TAKE_PTR(file);
+        }
     }
     return NULL;
+}
+
+// Chooses the MPI for a script: that of `mpiexec` in PATH, or else the only one that is installed.
+static int find_usual(struct mpirun_mpi *ret_mpi, struct error *err)
+{
+    AUTO_FREE char *plain = find_in_path("mpiexec");
+    enum mpirun_kind kind;
+    if (plain != NULL && find_kind_of_mpiexec(plain, &kind)) {
+        *ret_mpi = (struct mpirun_mpi){kind, find_mpiexec(kind)};
+        return 0;
+    }
+    AUTO_FREE char *mpich = find_mpiexec(MPIRUN_MPICH);
+    AUTO_FREE char *openmpi = find_mpiexec(MPIRUN_OPENMPI);
+    if (mpich != NULL && openmpi != NULL)
+        return error_set(err, -EINVAL,
+                         "Both MPIs are installed, and no mpiexec in PATH says which one to use: "
+                         "give --mpi=mpich or --mpi=openmpi");
+    *ret_mpi = mpich != NULL ? (struct mpirun_mpi){MPIRUN_MPICH, TAKE_PTR(mpich)}
+                             : (struct mpirun_mpi){MPIRUN_OPENMPI, TAKE_PTR(openmpi)};
+    return 0;
 }
 
 int mpirun_mpi_find(const struct mpirun_options *o, struct mpirun_mpi *ret_mpi, struct error *err)
@@ -135,13 +166,10 @@ int mpirun_mpi_find(const struct mpirun_options *o, struct mpirun_mpi *ret_mpi, 
         *ret_mpi = (struct mpirun_mpi){is, TAKE_PTR(path)};
         return 0;
     }
-    for (int kind = MPIRUN_MPICH; !is_known && kind <= MPIRUN_OPENMPI; kind++) {
-        mpi.kind = (enum mpirun_kind)kind;
+    if (is_known)
         mpi.mpiexec = find_mpiexec(mpi.kind);
-        is_known = mpi.mpiexec != NULL;
-    }
-    if (is_known && mpi.mpiexec == NULL)
-        mpi.mpiexec = find_mpiexec(mpi.kind);
+    else if (find_usual(&mpi, err) < 0)
+        return -EINVAL;
     if (mpi.mpiexec == NULL) {
         return error_set(err, -ENOENT,
                          "There is no mpiexec of %s here; the packages are mpich and openmpi-bin",
@@ -171,6 +199,28 @@ struct list_of_texts {
 static void put(struct list_of_texts *list, const char *text)
 {
     list->items[list->count++] = arena_strdup(list->arena, text);
+}
+
+// Adds the user's words. Options of mpiexec may precede the program, and ":" begins another one.
+static void put_programs(const struct mpirun_order *order, struct list_of_texts *list)
+{
+    const struct mpirun_options *o = order->options;
+    bool is_mpich = order->mpi->kind == MPIRUN_MPICH;
+    // Hydra never closes the standard input of ranks other than 0. Open MPI gives them /dev/null.
+    if (is_mpich && o->words[0][0] != '-') {
+        put(list, "/bin/sh");
+        put(list, "-c");
+        put(list, "[ \"${PMI_RANK:-0}\" = 0 ] || exec </dev/null; exec \"$@\"");
+        put(list, "mesos-mpirun");
+    }
+    for (size_t i = 0; i < o->word_count; i++) {
+        // Hydra passes our PATH on by itself.
+        if (!is_mpich && getenv("PATH") != NULL && (i == 0 || strcmp(o->words[i - 1], ":") == 0)) {
+            put(list, "-x");
+            put(list, "PATH");
+        }
+        put(list, i == 0 && order->program != NULL ? order->program : o->words[i]);
+    }
 }
 
 static void put_arguments(const struct mpirun_order *order, const char *hosts,
@@ -205,8 +255,7 @@ static void put_arguments(const struct mpirun_order *order, const char *hosts,
         put(list, "-n");
         put(list, arena_printf(list->arena, "%lld", (long long)order->ranks));
     }
-    for (size_t i = 0; i < o->word_count; i++)
-        put(list, i == 0 && order->program != NULL ? order->program : o->words[i]);
+    put_programs(order, list);
 }
 
 // Variables from another launcher, or from an enclosing job, would override our settings.
@@ -270,7 +319,7 @@ int mpirun_mpi_command(const struct mpirun_order *order, struct arena *arena,
     size_t count = 0;
     while (environment[count] != NULL)
         count++;
-    arguments.items = arena_calloc(arena, order->options->word_count + OWN_MAX, sizeof(char *));
+    arguments.items = arena_calloc(arena, 3 * order->options->word_count + OWN_MAX, sizeof(char *));
     variables.items = arena_calloc(arena, count + OWN_MAX, sizeof(char *));
     put_arguments(order, hosts, &arguments);
     // Our variables come first, because the first of two equal names counts.

@@ -64,7 +64,7 @@ struct mpirun_mpi {
     enum mpirun_kind kind;
     char *mpiexec; // absolute path
 };
-// Chooses the MPI: by --mpi and --mpiexec, else by the program's libraries, else the installed one.
+// Chooses the MPI: by --mpi and --mpiexec, else by the program's libraries, else by PATH.
 int mpirun_mpi_find(const struct mpirun_options *options, struct mpirun_mpi *ret_mpi,
                     struct error *err);
 
