@@ -24,20 +24,22 @@ define fetch
 @{ $(2); } || { echo "Without $(1), tests can't run. The reason is above; pip, npm and mvn use their usual settings." >&2; exit 1; }
 endef
 
-.PHONY: all prepared programs deb demo test test-all soak test-package lint bench bench-quick sim fuzz asan clean compatibility
-all: $(BUILD)/build.ninja
+.PHONY: all configured prepared programs deb demo test test-all soak test-package lint bench bench-quick sim fuzz asan clean compatibility
+all: configured
+	ninja -C $(BUILD)
+
+configured: $(BUILD)/build.ninja
 	@# The JVM's binding was left out, and a JDK has come since.
 	@if [ -e $(BUILD)/src/tools/libmesos/jvm/left-out ] && [ -e $(JNI) ]; then \
 		rm $(BUILD)/src/tools/libmesos/jvm/left-out && meson setup --reconfigure $(BUILD); fi
-	ninja -C $(BUILD)
 
 # Each of these keeps one processor busy for some seconds, so they run side by side.
 prepared:
 	@$(MAKE) -s -j2 --output-sync $(BUILD)/build.ninja $(VENV)/.ready
 
 # What runs, without tests and benchmarks.
-programs: $(BUILD)/build.ninja
-	ninja -C $(BUILD) programs
+programs: configured
+	ninja -C $(BUILD) programs src/tools/libmesos/libmesos.so.1.0.0
 
 # build-deb/meseta_VERSION_ARCHITECTURE.deb, of a release build.
 deb:
