@@ -21,6 +21,6 @@ fi
     echo "$SETTINGS" | sed 's/^\["\{0,1\}//; s/"\{0,1\}\]$//; s/","/\n/g; s/\\"/"/g; s/\\\\/\\/g'
 } >>settings
 export SPARK_HOME SPARK_DAEMON_MEMORY="$((${MARATHON_APP_RESOURCE_MEM%.*} * 2 / 3))m"
-set -- --master "mesos://$MASTER" --host "$HOST" --port "$PORT_JOBS" --webui-port "$PORT_PAGE" --properties-file settings
+set -- --name "$NAME" --master "mesos://$MASTER" --host "$HOST" --port "$PORT_JOBS" --webui-port "$PORT_PAGE" --properties-file settings
 [ -z "$ZOOKEEPER" ] || set -- "$@" --zk "$ZOOKEEPER"
 exec "$SPARK_HOME/bin/spark-class" org.apache.spark.deploy.mesos.MesosClusterDispatcher "$@"

@@ -57,5 +57,6 @@ def test_a_job_through_the_dispatcher(cluster, master):
     results = [line for line in output.splitlines() if line.startswith('{"')]
     assert state == "FINISHED" and results, output + mesos(["task", "logs", "--stderr", submission])
     assert json.loads(results[0])["joined"] == JOINED
-    mesos(["package", "uninstall", "spark", "--yes"])
+    assert "is torn down" in mesos(["package", "uninstall", "spark", "--yes"])
+    assert [one["name"] for one in master.state()["frameworks"]] == ["marathon"]
     wait_for(lambda: not listens(port), 30, "the shuffle service to end")

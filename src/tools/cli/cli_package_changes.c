@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// mesos package: installing, changing and removing.
+// mesos package: installing, and the parts that updating and removing share with it.
 
 #include <errno.h>
 #include <stdio.h>
@@ -53,7 +53,7 @@ static void put_steps(struct cli *cli, const struct json_tree *plan)
     }
 }
 
-static int show_dry_run(struct cli *cli, const struct json_tree *group, struct error *err)
+int cli_package_show_dry_run(struct cli *cli, const struct json_tree *group, struct error *err)
 {
     const char *target = cli_app_path(cli, "/v2/groups", json_tree_text(group, "id"), "?plan=true");
     struct json_tree *plan = NULL;
@@ -64,6 +64,8 @@ static int show_dry_run(struct cli *cli, const struct json_tree *group, struct e
         has_service ? cli_app_ask(cli, "PUT", target, cli_json_text(cli, group), &plan, err) : 0;
     if (r != 0)
         return r;
+    if (has_service)
+        cli_package_warn_of_agents(cli, group);
     if (cli->output == CLI_JSON) {
         struct json_tree *both = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL);
         json_tree_set(both, "group", json_tree_copy(cli->arena, group));
@@ -81,19 +83,6 @@ static int show_dry_run(struct cli *cli, const struct json_tree *group, struct e
         fprintf(stderr, "Without a service there is no plan. %s\n",
                 cli_clean(cli->arena, trouble.text));
     return 0;
-}
-
-static int change_group(struct cli *cli, const struct json_tree *group, const char *query,
-                        struct error *err)
-{
-    const char *target = cli_app_path(cli, "/v2/groups", json_tree_text(group, "id"), query);
-    const char *body = cli_json_text(cli, group);
-    struct json_tree *json;
-    int r = cli_app_ask(cli, "PUT", target, body, &json, err);
-    if (r != 0 || cli_has_flag(cli, "no-wait"))
-        return r;
-    r = cli_app_wait(cli, json_tree_text(json, "deploymentId"), err);
-    return r == 0 ? cli_app_check(cli, target, body, json_tree_text(json, "version"), err) : r;
 }
 
 // Returns the master's address for a package's tasks: the zk:// URL, or the leader's hostname and
@@ -173,7 +162,7 @@ static bool is_own(const struct json_tree *definition, const struct json_tree *i
                   json_tree_text(installed, "id")) == 0;
 }
 
-static struct json_tree *new_group(struct cli *cli, const char *id)
+struct json_tree *cli_package_new_group(struct cli *cli, const char *id)
 {
     static const char *const lists[] = {"apps", "pods", "groups"};
     struct json_tree *group = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL);
@@ -218,7 +207,8 @@ static bool keep_others(struct cli *cli, const struct json_tree *installed,
     struct json_tree *groups = json_tree_find(group, "groups");
     JSON_TREE_FOREACH (json_tree_get(present, "groups"), below) {
         struct json_tree *own = find_group(cli, group, id, json_tree_text(below, "id"));
-        struct json_tree *kept = own != NULL ? own : new_group(cli, json_tree_text(below, "id"));
+        struct json_tree *kept =
+            own != NULL ? own : cli_package_new_group(cli, json_tree_text(below, "id"));
         bool is_kept = keep_others(cli, installed, below, kept);
         has_others = has_others || is_kept;
         if (is_kept && own == NULL && groups != NULL && groups->type == JSON_TREE_ARRAY)
@@ -227,8 +217,8 @@ static bool keep_others(struct cli *cli, const struct json_tree *installed,
     return has_others;
 }
 
-static int add_others(struct cli *cli, const struct json_tree *installed, struct json_tree *group,
-                      bool *ret_has_others, struct error *err)
+int cli_package_add_others(struct cli *cli, const struct json_tree *installed,
+                           struct json_tree *group, bool *ret_has_others, struct error *err)
 {
     struct json_tree *present;
     const char *target = cli_app_path(cli, "/v2/groups", json_tree_text(installed, "id"), "");
@@ -242,8 +232,9 @@ static int add_others(struct cli *cli, const struct json_tree *installed, struct
 
 // Carries over earlier options that were not set again, and refuses a change of a fixed one.
 // Options that the package has lost are dropped.
-static int keep_options(struct cli *cli, const struct package *package,
-                        const struct json_tree *before, struct json_tree *given, struct error *err)
+int cli_package_keep_options(struct cli *cli, const struct package *package,
+                             const struct json_tree *before, struct json_tree *given,
+                             struct error *err)
 {
     JSON_TREE_FOREACH (given, one) {
         const struct json_tree *option = package_option(package, one->key);
@@ -267,8 +258,8 @@ static int keep_options(struct cli *cli, const struct package *package,
     return 0;
 }
 
-static int read_options(struct cli *cli, const struct package *package, struct json_tree *given,
-                        struct error *err)
+int cli_package_read_options(struct cli *cli, const struct package *package,
+                             struct json_tree *given, struct error *err)
 {
     for (size_t i = 0; i < cli->many_count; i++)
         if (package_set(cli->arena, package, cli->many[i], given, err) < 0)
@@ -276,8 +267,8 @@ static int read_options(struct cli *cli, const struct package *package, struct j
     return 0;
 }
 
-static int make_group(struct cli *cli, const struct package *package, struct json_tree *given,
-                      struct json_tree **ret_group, struct error *err)
+int cli_package_fill_group(struct cli *cli, const struct package *package, struct json_tree *given,
+                           struct json_tree **ret_group, struct error *err)
 {
     add_places(cli, package, given);
     int r = package_add_random(cli->arena, package, given, err);
@@ -286,19 +277,36 @@ static int make_group(struct cli *cli, const struct package *package, struct jso
     return r < 0 ? CLI_ERROR_USAGE : 0;
 }
 
-static int finish(struct cli *cli, const struct package *package, const struct json_tree *given,
-                  const struct json_tree *group, const char *query, struct error *err)
+int cli_package_put_result(struct cli *cli, const struct package *package,
+                           const struct json_tree *given, const struct json_tree *group,
+                           const char *verb, struct error *err)
 {
     const char *id = json_tree_text(group, "id");
-    int r = change_group(cli, group, query, err);
-    if (r != 0)
-        return r;
     if (cli->output == CLI_JSON)
         cli_app_put_json(cli, group);
     else
-        cli_say(cli, cli_has_flag(cli, "no-wait") ? "%s starts as %s" : "%s runs as %s",
-                package->name, id);
+        cli_say(cli, "%s %s as %s", package->name, verb, id);
     return cli_package_put_notes(cli, package, given, id, err);
+}
+
+static int start_group(struct cli *cli, const struct package *package,
+                       const struct json_tree *given, const struct json_tree *group,
+                       struct error *err)
+{
+    const char *target = cli_app_path(cli, "/v2/groups", json_tree_text(group, "id"), "");
+    const char *body = cli_json_text(cli, group);
+    bool waits = !cli_has_flag(cli, "no-wait");
+    struct json_tree *json;
+    cli_package_warn_of_agents(cli, group);
+    cli_package_warn_of_downloads(cli, group);
+    int r = cli_app_ask(cli, "PUT", target, body, &json, err);
+    if (r == 0 && waits)
+        r = cli_app_wait(cli, json_tree_text(json, "deploymentId"), err);
+    if (r == 0 && waits)
+        r = cli_app_check(cli, target, body, json_tree_text(json, "version"), err);
+    return r != 0
+               ? r
+               : cli_package_put_result(cli, package, given, group, waits ? "runs" : "starts", err);
 }
 
 static bool is_set_so(const struct package *package, const struct json_tree *before,
@@ -319,11 +327,9 @@ static int find_begun(struct cli *cli, const struct package *package, const char
                       const struct json_tree *given, const struct json_tree **ret_options,
                       const char **ret_deployment, struct error *err)
 {
-    struct json_tree *all, *deployments;
+    struct json_tree *all;
     *ret_deployment = NULL;
     int r = cli_package_list_installed(cli, &all, err);
-    if (r == 0)
-        r = cli_app_ask(cli, "GET", "/v2/deployments", NULL, &deployments, err);
     if (r != 0)
         return r;
     JSON_TREE_FOREACH (all, one) {
@@ -332,12 +338,7 @@ static int find_begun(struct cli *cli, const struct package *package, const char
             strcmp(json_tree_text(one, "package"), package->name) != 0 ||
             !is_set_so(package, *ret_options, given))
             continue;
-        JSON_TREE_FOREACH (deployments, deployment)
-            JSON_TREE_FOREACH (json_tree_get(deployment, "affectedApps"), app)
-                JSON_TREE_FOREACH (json_tree_get(one, "apps"), own)
-                    if (strcmp(app->text, own->text) == 0)
-                        *ret_deployment = json_tree_text(deployment, "id");
-        return 0;
+        return cli_package_find_deployment(cli, one, ret_deployment, err);
     }
     return 0;
 }
@@ -370,7 +371,7 @@ int cli_package_install(struct cli *cli, struct error *err)
     struct error trouble;
     int r = cli_package_read(cli, cli->words[0], &package, err);
     if (r == 0)
-        r = read_options(cli, &package, given, err);
+        r = cli_package_read_options(cli, &package, given, err);
     if (r != 0)
         return r;
     const char *id = json_tree_text(given, "id");
@@ -389,334 +390,59 @@ int cli_package_install(struct cli *cli, struct error *err)
     if (r != 0 && !is_dry)
         return r;
     bool goes_on = r == 0 && left != NULL;
-    r = goes_on ? keep_options(cli, &package, json_tree_get(left, "options"), given, err) : 0;
+    r = goes_on
+            ? cli_package_keep_options(cli, &package, json_tree_get(left, "options"), given, err)
+            : 0;
     if (r == 0)
-        r = make_group(cli, &package, given, &group, err);
+        r = cli_package_fill_group(cli, &package, given, &group, err);
     if (r == 0 && goes_on)
-        r = add_others(cli, left, group, &has_others, err);
+        r = cli_package_add_others(cli, left, group, &has_others, err);
     if (r != 0)
         return r;
-    return is_dry ? show_dry_run(cli, group, err) : finish(cli, &package, given, group, "", err);
+    return is_dry ? cli_package_show_dry_run(cli, group, err)
+                  : start_group(cli, &package, given, group, err);
 }
 
-static const char *force_of(struct cli *cli, const char *before)
+// ---- deployments ----
+
+const char *cli_package_force(struct cli *cli, const char *before)
 {
     return cli_has_flag(cli, "force") ? arena_printf(cli->arena, "%sforce=true", before) : "";
 }
 
-// Finds an app in a group by its absolute id. Ids in group.json are relative.
-static struct json_tree *find_definition(struct cli *cli, const struct json_tree *group,
-                                         const char *parent, const char *id)
+bool cli_package_has(const struct json_tree *installed, const char *id)
 {
-    JSON_TREE_FOREACH (json_tree_get(group, "apps"), app) {
-        const char *name = json_tree_text(app, "id");
-        if (strcmp(name, id) == 0 ||
-            strcmp(arena_printf(cli->arena, "%s/%s", parent, name), id) == 0)
-            return app;
-    }
-    JSON_TREE_FOREACH (json_tree_get(group, "groups"), one) {
-        const char *name = json_tree_text(one, "id");
-        if (name[0] != '/')
-            name = arena_printf(cli->arena, "%s/%s", parent, name);
-        struct json_tree *found = find_definition(cli, one, name, id);
-        if (found != NULL)
-            return found;
-    }
-    return NULL;
-}
-
-// Returns the "autoscale" rules that the group gives this app, or NULL.
-static const struct json_tree *find_rules(struct cli *cli, const struct json_tree *group,
-                                          const char *id)
-{
-    const struct json_tree *app =
-        group != NULL ? find_definition(cli, group, json_tree_text(group, "id"), id) : NULL;
-    return app != NULL && json_tree_has(app, "autoscale") ? json_tree_get(app, "autoscale") : NULL;
-}
-
-static bool is_of(const struct json_tree *installed, const struct json_tree *app)
-{
-    JSON_TREE_FOREACH (json_tree_get(installed, "apps"), id)
-        if (strcmp(id->text, json_tree_text(app, "id")) == 0)
+    JSON_TREE_FOREACH (json_tree_get(installed, "apps"), own)
+        if (strcmp(own->text, id) == 0)
             return true;
     return false;
 }
 
-// Keeps the current instance count of autoscaled apps, clamped to their new bounds.
-static int keep_measured(struct cli *cli, const struct json_tree *installed,
-                         struct json_tree *group, struct error *err)
+int cli_package_find_deployment(struct cli *cli, const struct json_tree *installed,
+                                const char **ret_id, struct error *err)
 {
-    struct json_tree *json;
-    int r = cli_app_ask(cli, "GET", "/v2/apps", NULL, &json, err);
-    if (r != 0)
-        return r;
-    JSON_TREE_FOREACH (json_tree_get(json, "apps"), app) {
-        const char *id = json_tree_text(app, "id");
-        const struct json_tree *rules = find_rules(cli, group, id);
-        if (!is_of(installed, app) || rules == NULL || !json_tree_has(app, "autoscale"))
-            continue;
-        int64_t least = json_tree_integer(rules, "minInstances"),
-                most = json_tree_integer(rules, "maxInstances"),
-                count = json_tree_integer(app, "instances");
-        count = count > most ? most : count;
-        json_tree_set(find_definition(cli, group, json_tree_text(group, "id"), id), "instances",
-                      json_tree_new_integer(cli->arena, count < least ? least : count));
-    }
-    return 0;
-}
-
-// Lists the changes that need no restart, for each app whose options label is out of date: the new
-// label, and the autoscale rules from `group`, which may be NULL.
-static int list_changes(struct cli *cli, const struct json_tree *installed,
-                        const struct json_tree *given, const struct json_tree *group,
-                        struct json_tree **ret_changes, struct error *err)
-{
-    struct json_tree *json, *changes = json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL);
-    const char *options = cli_json_text(cli, given);
-    int r = cli_app_ask(cli, "GET", "/v2/apps", NULL, &json, err);
-    if (r != 0)
-        return r;
-    JSON_TREE_FOREACH (json_tree_get(json, "apps"), app) {
-        if (!is_of(installed, app) ||
-            strcmp(cli_package_label(app, PACKAGE_OPTIONS_LABEL), options) == 0)
-            continue;
-        const char *id = json_tree_text(app, "id");
-        struct json_tree *labels = json_tree_copy(cli->arena, json_tree_get(app, "labels"));
-        struct json_tree *change = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL);
-        const struct json_tree *rules = find_rules(cli, group, id);
-        json_tree_set(labels, PACKAGE_OPTIONS_LABEL,
-                      json_tree_new(cli->arena, JSON_TREE_TEXT, options));
-        json_tree_set(change, "id", cli_text_tree(cli, id));
-        json_tree_set(change, "labels", labels);
-        if (rules != NULL)
-            json_tree_set(change, "autoscale", json_tree_copy(cli->arena, rules));
-        json_tree_add(changes, change);
-    }
-    *ret_changes = changes;
-    return 0;
-}
-
-// Applies these changes without restarting instances.
-static int make_changes(struct cli *cli, const struct json_tree *changes, bool waits,
-                        struct error *err)
-{
-    struct json_tree *json;
-    const char *target = arena_printf(cli->arena, "/v2/apps?restart=false%s", force_of(cli, "&"));
-    if (changes->count == 0)
-        return 0;
-    int r = cli_app_ask(cli, "PUT", target, cli_json_text(cli, changes), &json, err);
-    return r == 0 && waits ? cli_app_wait(cli, json_tree_text(json, "deploymentId"), err) : r;
-}
-
-int cli_package_update(struct cli *cli, struct error *err)
-{
-    struct package package;
-    const struct json_tree *installed;
-    struct json_tree *given = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL), *group, *plan,
-                     *changes;
-    bool has_others;
-    int r = cli_package_find_installed(cli, cli->words[0], &installed, err);
-    if (r == 0)
-        r = cli_package_read(cli, json_tree_text(installed, "package"), &package, err);
-    if (r == 0)
-        r = read_options(cli, &package, given, err);
-    if (r != 0)
-        return r;
-    const char *id = json_tree_text(installed, "id");
-    r = keep_options(cli, &package, json_tree_get(installed, "options"), given, err);
-    if (r == 0)
-        r = make_group(cli, &package, given, &group, err);
-    if (r == 0)
-        r = keep_measured(cli, installed, group, err);
-    if (r == 0)
-        r = add_others(cli, installed, group, &has_others, err);
-    if (r != 0)
-        return r;
-    if (cli_has_flag(cli, "dry-run"))
-        return show_dry_run(cli, group, err);
-    const char *target = cli_app_path(cli, "/v2/groups", id, "?plan=true");
-    r = cli_app_ask(cli, "PUT", target, cli_json_text(cli, group), &plan, err); // is it accepted?
-    if (r == 0)
-        r = list_changes(cli, installed, given, group, &changes, err);
-    if (r == 0)
-        r = make_changes(cli, changes, true, err);
-    return r == 0 ? finish(cli, &package, given, group, force_of(cli, "?"), err) : r;
-}
-
-// ---- scaling ----
-
-// Sets the instance count. Unless the app is autoscaled, the count is also stored as an option, so
-// that a later update keeps it.
-static int set_number(struct cli *cli, const struct json_tree *installed, const char *option,
-                      const struct json_tree *app, uint64_t number, struct error *err)
-{
-    const char *id = json_tree_text(app, "id");
-    struct json_tree *given = json_tree_copy(cli->arena, json_tree_get(installed, "options"));
-    struct json_tree *changes = json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL), *own = NULL;
-    int r = 0;
-    if (option[0] != '\0' && !json_tree_has(app, "autoscale")) {
-        json_tree_set(given, option, json_tree_new_integer(cli->arena, (int64_t)number));
-        r = list_changes(cli, installed, given, NULL, &changes, err);
-    }
-    if (r != 0)
-        return r;
-    JSON_TREE_FOREACH (changes, change)
-        if (strcmp(json_tree_text(change, "id"), id) == 0)
-            own = change;
-    if (own == NULL) {
-        own = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL);
-        json_tree_set(own, "id", cli_text_tree(cli, id));
-        json_tree_add(changes, own);
-    }
-    json_tree_set(own, "instances", json_tree_new_integer(cli->arena, (int64_t)number));
-    return make_changes(cli, changes, !cli_has_flag(cli, "no-wait"), err);
-}
-
-static int check_number(const struct json_tree *app, const char *package, uint64_t number,
-                        struct error *err)
-{
-    const struct json_tree *rules = json_tree_get(app, "autoscale");
-    if (rules->type != JSON_TREE_OBJECT ||
-        ((double)number >= json_tree_number(rules, "minInstances") &&
-         (double)number <= json_tree_number(rules, "maxInstances")))
-        return 0;
-    return error_set(err, CLI_ERROR_FAILED,
-                     "%s may have %.0f to %.0f instances; `mesos package describe %s` has the "
-                     "options that say so, and `mesos package update` changes them",
-                     json_tree_text(app, "id"), json_tree_number(rules, "minInstances"),
-                     json_tree_number(rules, "maxInstances"), package);
-}
-
-int cli_package_scale(struct cli *cli, struct error *err)
-{
-    struct package package;
-    const struct json_tree *installed;
-    struct json_tree *json;
-    uint64_t number;
-    if (text_parse_u64(cli->words[1], &number, NULL) < 0 || number > INT32_MAX)
-        return error_set(err, CLI_ERROR_USAGE, "'%s' is no number of nodes", cli->words[1]);
-    int r = cli_package_find_installed(cli, cli->words[0], &installed, err);
-    if (r == 0)
-        r = cli_package_read(cli, json_tree_text(installed, "package"), &package, err);
-    if (r != 0)
-        return r;
-    const struct json_tree *scale = json_tree_get(package.json, "scale");
-    const char *group = json_tree_text(installed, "id");
-    const char *id = arena_printf(cli->arena, "%s/%s", group, json_tree_text(scale, "app"));
-    const char *target = cli_app_path(cli, "/v2/apps", id, "");
-    if (scale->type == JSON_TREE_NULL)
-        return error_set(err, CLI_ERROR_FAILED,
-                         "Package %s has no nodes whose number could change; `mesos package "
-                         "describe %s` has its options",
-                         package.name, package.name);
-    r = cli_app_ask(cli, "GET", target, NULL, &json, err);
-    if (r != 0)
-        return r;
-    if (strcmp(json_tree_text(json_tree_get(json, "app"), "scheduler"), "daemon") == 0)
-        return error_set(err, CLI_ERROR_FAILED, "%s runs on every agent that has room", id);
-    r = check_number(json_tree_get(json, "app"), package.name, number, err);
-    if (r == 0)
-        r = set_number(cli, installed, json_tree_text(scale, "option"), json_tree_get(json, "app"),
-                       number, err);
-    if (r == 0)
-        cli_say(cli,
-                cli_has_flag(cli, "no-wait") ? "%s will have %s instances" : "%s has %s instances",
-                id, cli->words[1]);
+    static const char *const lists[] = {"affectedApps", "affectedPods"};
+    struct json_tree *deployments;
+    *ret_id = NULL;
+    int r = cli_app_ask(cli, "GET", "/v2/deployments", NULL, &deployments, err);
+    for (size_t i = 0; i < ARRAY_COUNT(lists) && r == 0; i++)
+        JSON_TREE_FOREACH (deployments, deployment)
+            JSON_TREE_FOREACH (json_tree_get(deployment, lists[i]), id)
+                if (id->text != NULL && cli_package_has(installed, id->text))
+                    *ret_id = json_tree_text(deployment, "id");
     return r;
 }
 
-// ---- removing ----
-
-static bool has_volumes(const struct json_tree *definition)
+int cli_package_check_idle(struct cli *cli, const struct json_tree *installed, struct error *err)
 {
-    const struct json_tree *container = json_tree_get(definition, "container");
-    const struct json_tree *lists[] = {json_tree_get(container, "volumes"),
-                                       json_tree_get(definition, "volumes")};
-    for (size_t i = 0; i < ARRAY_COUNT(lists); i++)
-        JSON_TREE_FOREACH (lists[i], volume)
-            if (json_tree_get(volume, "persistent")->type == JSON_TREE_OBJECT)
-                return true;
-    return false;
-}
-
-static int ask_and_wait(struct cli *cli, const char *method, const char *target, const char *body,
-                        struct error *err)
-{
-    struct json_tree *json;
-    int r = cli_app_ask(cli, method, target, body, &json, err);
-    return r == 0 ? cli_app_wait(cli, json_tree_text(json, "deploymentId"), err) : r;
-}
-
-// Takes down one app or pod, if `wants_data` matches whether it has persistent volumes. With
-// volumes it is scaled to 0; without, it is deleted.
-static int take_down(struct cli *cli, const char *id, bool wants_data, struct error *err)
-{
-    struct json_tree *json, *pod;
-    int r = cli_pod_find(cli, id, &pod, err);
-    const char *target = cli_app_path(cli, pod != NULL ? "/v2/pods" : "/v2/apps", id, "");
-    if (r == 0 && pod == NULL)
-        r = cli_app_ask(cli, "GET", target, NULL, &json, err);
-    if (r != 0)
-        return r == CLI_ERROR_NOT_FOUND ? 0 : r; // it is gone already
-    if (has_volumes(pod != NULL ? pod : json_tree_get(json, "app")) != wants_data)
-        return 0;
-    const char *method = wants_data ? "PUT" : "DELETE";
-    if (pod != NULL) {
-        cli_pod_set_instances(cli, pod, 0);
-        r = cli_app_ask(cli, method, target, wants_data ? cli_json_text(cli, pod) : NULL, NULL,
-                        err);
-        if (r == 0)
-            r = cli_pod_wait(cli, id, err); // the response for a pod names no deployment
-    } else {
-        r = ask_and_wait(cli, method, target, wants_data ? "{\"instances\":0}" : NULL, err);
-    }
-    if (r == 0 && wants_data)
-        cli_say(cli, "%s stays, without instances, as it has data", id);
-    return r;
-}
-
-// Removes the rest of the installation. The group stays if it has other apps.
-static int remove_group(struct cli *cli, const struct json_tree *installed, struct error *err)
-{
-    const char *id = json_tree_text(installed, "id");
-    const char *target = cli_app_path(cli, "/v2/groups", id, "");
-    struct json_tree *rest = new_group(cli, id);
-    bool has_others;
-    int r = add_others(cli, installed, rest, &has_others, err);
-    if (r != 0)
-        return r == CLI_ERROR_NOT_FOUND ? 0 : r; // it is gone already
-    return has_others ? ask_and_wait(cli, "PUT", target, cli_json_text(cli, rest), err)
-                      : ask_and_wait(cli, "DELETE", target, NULL, err);
-}
-
-int cli_package_uninstall(struct cli *cli, struct error *err)
-{
-    const struct json_tree *installed, *left;
-    bool is_all = cli_has_flag(cli, "with-data");
-    int r = cli_package_find_installed(cli, cli->words[0], &installed, err);
-    if (r != 0)
-        return r;
-    const char *id = json_tree_text(installed, "id");
-    r = cli_confirm(cli, err, is_all ? "End %s and destroy its data?" : "End %s?", id);
-    if (r == 0 && is_all)
-        r = remove_group(cli, installed, err);
-    for (int wants_data = 0; wants_data < 2 && !is_all; wants_data++)
-        JSON_TREE_FOREACH (json_tree_get(installed, "apps"), app)
-            if (r == 0)
-                r = take_down(cli, app->text, wants_data == 1, err);
-    if (r != 0)
-        return r;
-    if (!is_all)
-        r = cli_package_find_installed(cli, id, &left, err);
-    bool has_left = !is_all && r == 0;
-    if (r == CLI_ERROR_NOT_FOUND)
-        r = remove_group(cli, installed, err);
-    if (r == 0 && has_left)
-        cli_say(cli,
-                "`mesos package install` takes its data up again; `mesos package uninstall %s "
-                "--with-data` destroys them",
-                id);
-    else if (r == 0)
-        cli_say(cli, "%s is removed", id);
-    return r;
+    const char *deployment = NULL;
+    int r = cli_has_flag(cli, "force")
+                ? 0
+                : cli_package_find_deployment(cli, installed, &deployment, err);
+    return deployment == NULL
+               ? r
+               : error_set(err, CLI_ERROR_FAILED,
+                           "%s is left as it is: another change is under way; `mesos app list` "
+                           "shows where, and --force makes this one anyway",
+                           json_tree_text(installed, "id"));
 }

@@ -106,8 +106,14 @@ static void add_installed(struct cli *cli, struct json_tree *all, const struct j
         json_tree_set(found, "apps", json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL));
         json_tree_add(all, found);
     }
-    if (options->count > 0)
-        json_tree_set(found, "options", options);
+    uint64_t revision;
+    if (text_parse_u64(cli_package_label(app, PACKAGE_REVISION_LABEL), &revision, NULL) < 0 ||
+        revision > INT32_MAX)
+        revision = 0;
+    if (text[0] != '\0' && (int64_t)revision >= json_tree_integer(found, "revision")) {
+        json_tree_set(found, "options", json_tree_copy(cli->arena, options));
+        json_tree_set(found, "revision", json_tree_new_integer(cli->arena, (int64_t)revision));
+    }
     if (rank_of(state) < rank_of(json_tree_text(found, "state")))
         json_tree_set(found, "state", cli_text_tree(cli, state));
     json_tree_add(json_tree_find(found, "apps"), cli_text_tree(cli, id));
@@ -404,10 +410,12 @@ const struct cli_command cli_package_commands[] = {
     {.name = "package uninstall",
      .summary = "Stop a package and remove its apps.",
      .help = "Apps with persistent volumes are scaled to 0 and kept, so no data is lost. "
-             "--with-data removes them too. PACKAGE is the package's name or its group.",
+             "--with-data removes them too. Frameworks that the apps registered are torn down, "
+             "with their tasks. PACKAGE is the package's name or its group.",
      .words = {ONE("PACKAGE", CLI_TEXT)},
      .flags = {AT_SERVICE,
                {0, "with-data", NULL, "Also destroy the package's volumes.", NULL, 0},
+               FORCE,
                YES},
      .examples = {{"package uninstall spark", "ask for confirmation first"},
                   {"package uninstall zookeeper --with-data --yes",

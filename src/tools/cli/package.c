@@ -363,6 +363,14 @@ bool package_uses(struct arena *arena, const struct package *package, const char
            strstr(text, arena_printf(arena, "${%s}", name)) != NULL;
 }
 
+int package_read_group(struct arena *arena, const struct package *package,
+                       struct json_tree **ret_json, struct error *err)
+{
+    const char *text = "";
+    int r = read_file(arena, package->name, package->folder, "group.json", &text, err);
+    return r < 0 ? r : json_tree_read(arena, text, strlen(text), ret_json, err);
+}
+
 struct filling {
     struct arena *arena;
     const struct package *package;

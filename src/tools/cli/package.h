@@ -16,7 +16,11 @@ enum { PACKAGE_FILE_SIZE_MAX = 1024 * 1024, PACKAGE_GROUP_SIZE_MAX = 8 * 1024 * 
 // The labels that identify a package's apps.
 #define PACKAGE_LABEL "MESOS_PACKAGE"
 #define PACKAGE_GROUP_LABEL "MESOS_PACKAGE_GROUP"
-#define PACKAGE_OPTIONS_LABEL "MESOS_PACKAGE_OPTIONS" // the options that were set, as JSON
+#define PACKAGE_OPTIONS_LABEL "MESOS_PACKAGE_OPTIONS"   // the options that were set, as JSON
+#define PACKAGE_REVISION_LABEL "MESOS_PACKAGE_REVISION" // the options with the highest one count
+// group.json sets these: the name of an app's framework, and where that stores its state.
+#define PACKAGE_FRAMEWORK_LABEL "MESOS_PACKAGE_FRAMEWORK"
+#define PACKAGE_FRAMEWORK_STATE_LABEL "MESOS_PACKAGE_FRAMEWORK_STATE"
 
 struct package {
     const char *name;
@@ -46,6 +50,9 @@ int package_add_random(struct arena *arena, const struct package *package, struc
                        struct error *err);
 // Returns true if group.json refers to the option.
 bool package_uses(struct arena *arena, const struct package *package, const char *name);
+// Parses group.json, without substitutions.
+int package_read_group(struct arena *arena, const struct package *package,
+                       struct json_tree **ret_json, struct error *err);
 // Builds the group from `text`, or from group.json if that is NULL. Options take their values from
 // `given`, else their defaults.
 int package_make_group(struct arena *arena, const struct package *package,

@@ -1,0 +1,184 @@
+# SPDX-License-Identifier: Apache-2.0
+"""mesos package with installations that are sick, refused, rolled back or scaled by hand, and with what they lack or leave behind."""
+
+import functools
+import http.server
+import os
+import shutil
+import sys
+import threading
+
+import pytest
+
+import cli
+import harness
+from harness import wait_for
+from marathon_service import Marathon
+from test_packages import GROUP, PACKAGE, catalogue, marathon, tasks, write  # noqa: F401 (fixtures)
+
+DESK, STORE = GROUP["apps"]
+# A desk that says "wrong" never gets healthy.
+CHECK = {"protocol": "COMMAND", "command": {"value": 'test "$GREETING" != wrong -a ! -e "$BROKEN$GREETING"'},
+         "delaySeconds": 0, "intervalSeconds": 1, "gracePeriodSeconds": 0, "maxConsecutiveFailures": 0}
+
+
+class Shop:
+    def __init__(self, cluster, master, folder):
+        self.mesos = cli.Cli(cluster, master)
+        self.folder = folder
+        self.broken = cluster.path("broken-")
+        self.define()
+
+    def define(self, **more):
+        desk = {**DESK, "env": {**DESK["env"], "BROKEN": self.broken}, "healthChecks": [CHECK], **more}
+        write(self.folder, "shop", PACKAGE, {"apps": [desk, STORE]})
+
+    def run(self, verb, *words, status=cli.DONE):
+        """Returns all that it says."""
+        result = self.mesos.run(["package", verb, "shop", *words, *([] if verb == "uninstall" else ["--catalogue=" + self.folder])], timeout=15)
+        assert result.returncode == status, result
+        return (result.stdout + result.stderr).decode()
+
+    def installed(self):
+        return self.mesos.json(["package", "list", "--catalogue=" + self.folder])["installed"][0]
+
+
+@pytest.fixture
+def shop(cluster, master, marathon, catalogue):  # noqa: F811
+    return Shop(cluster, master, catalogue)
+
+
+def desk_of(service):
+    return service.get("/v2/apps/shop/desk")["app"]
+
+
+def test_a_first_installation_with_a_mistake(shop, marathon):  # noqa: F811
+    shop.run("install", "--set=greeting=wrong", "--no-wait")
+    assert "--force" in shop.run("update", "--set=greeting=right", status=cli.FAILED)
+    assert shop.installed()["options"] == {"greeting": "wrong"}
+    assert "shop runs" in shop.run("update", "--set=greeting=right", "--force")
+    assert marathon.get("/v2/deployments") == [] and desk_of(marathon)["tasksHealthy"] == 1
+    # Earlier releases read the options from any app.
+    assert {app["labels"]["MESOS_PACKAGE_OPTIONS"] for app in marathon.get("/v2/apps")["apps"]} == {'{"greeting":"right"}'}
+
+
+def test_it_is_removed_by_force(shop, marathon):  # noqa: F811
+    for words, left in (([], ["/shop/store"]), (["--with-data"], [])):
+        shop.run("install", "--set=greeting=wrong", "--no-wait")
+        assert "--force" in shop.run("uninstall", "--yes", *words, status=cli.FAILED)
+        shop.run("uninstall", "--yes", "--force", *words)
+        assert [app["id"] for app in marathon.get("/v2/apps")["apps"]] == left and marathon.get("/v2/deployments") == []
+
+
+def test_a_package_that_fell_sick(shop, marathon):  # noqa: F811
+    shop.run("install")
+    store = tasks(marathon, "shop/store")
+    with open(shop.broken + "hello", "w", encoding="ascii"):
+        pass
+    wait_for(lambda: desk_of(marathon)["tasksUnhealthy"] == 1, what="the desk to fall sick")
+    assert "shop is unhealthy" in shop.run("update")
+    shop.run("update", "--set=greeting=better", "--no-wait")
+    wait_for(lambda: shop.installed()["state"] == "running", 20, "the package to recover")
+    assert shop.installed()["options"] == {"greeting": "better"} and tasks(marathon, "shop/store") == store
+    shop.run("uninstall", "--yes")
+    assert shop.installed()["options"] == {"greeting": "better"}
+
+
+def test_a_rollback_takes_the_options_back(shop, marathon):  # noqa: F811
+    shop.run("install", "--set=greeting=good")
+    for words in (["update", "--set=greeting=wrong"], ["scale", "500"]):
+        shop.run(*words, "--no-wait")
+        assert shop.installed()["options"] != {"greeting": "good"}
+        deployment, = marathon.get("/v2/deployments")
+        marathon.change("DELETE", "/v2/deployments/" + deployment["id"])
+        assert shop.installed()["options"] == {"greeting": "good"}
+
+
+def test_a_number_that_was_set_by_hand(shop, marathon):  # noqa: F811
+    shop.run("install")
+    marathon.change("PUT", "/v2/apps/shop/desk", {"instances": 2})
+    assert "/shop/desk keeps its 2 instances" in shop.run("update", "--set=words=a")
+    assert len(tasks(marathon, "shop/desk")) == 2
+    assert "/shop/desk goes from 2 to 1 instances" in shop.run("update", "--set=desks=1")
+    assert len(tasks(marathon, "shop/desk")) == 1
+
+
+def test_new_bounds_of_autoscaling(shop, marathon):  # noqa: F811
+    shop.run("install")
+    shop.define(autoscale={"path": "/nowhere", "values": ["waiting"], "perInstance": 1, "minInstances": "${desks}", "maxInstances": 5})
+    desks = tasks(marathon, "shop/desk")
+    shop.run("update")
+    shop.run("update", "--set=desks=2")
+    assert len(tasks(marathon, "shop/desk")) == 2 and tasks(marathon, "shop/desk") > desks
+    shop.run("update", "--set=desks=3", "--set=greeting=other")
+    assert len(tasks(marathon, "shop/desk") - desks) == 3 and desk_of(marathon)["autoscale"]["minInstances"] == 3
+
+
+def test_what_is_missing_is_said_first(shop):
+    assert "Warning" not in shop.run("install", "--dry-run")
+    assert "store needs an agent with 0.1 CPUs, 32 MB of memory and 5000 MB of disk" in shop.run("install", "--dry-run", "--set=room=5000")
+    server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), functools.partial(http.server.SimpleHTTPRequestHandler, directory=shop.folder))
+    threading.Thread(target=server.serve_forever).start()
+    url = "http://127.0.0.1:%d/shop/" % server.server_port
+    try:
+        shop.define(constraints=[["hostname", "UNIQUE"]], fetch=[{"uri": url + "run.sh"}, {"uri": url + "no.tgz"}])
+        said = shop.run("install", "--set=desks=3", "--no-wait")
+    finally:
+        server.shutdown()
+        server.server_close()
+    assert "desk needs 3 machines, one for each instance, and the cluster has 1" in said
+    assert url + "no.tgz, and this machine cannot: The server has no such file" in said and "run.sh" not in said
+
+
+# ---- the catalogue's Spark, with a program in its place that only listens ----
+
+SPARK_CLASS = """#!%s
+import os, signal, socket, sys
+server = socket.create_server(("127.0.0.1", int(os.environ["PORT0"])))
+if "--name" in sys.argv:
+    with open(os.path.join(os.environ["FOLDER"], "name"), "w") as file:
+        file.write(sys.argv[sys.argv.index("--name") + 1])
+signal.pause()
+""" % sys.executable
+
+
+def install_spark(cluster, master, *words):
+    folder = cluster.path("spark")
+    os.makedirs(folder + "/bin")
+    with open(os.open(folder + "/bin/spark-class", os.O_WRONLY | os.O_CREAT, 0o755), "w", encoding="utf-8") as file:
+        file.write(SPARK_CLASS)
+    mesos = cli.Cli(cluster, master)
+    mesos(["package", "install", "spark", "--set=folder=" + folder, "--set=library=" + folder, "--set=mem=64", "--set=shuffle_mem=64", *words])
+    return mesos, folder
+
+
+@pytest.mark.skipif(not shutil.which("java"), reason="Spark's scripts look for Java")
+def test_spark_on_agents_of_one_machine(cluster, master):
+    port = harness.find_port()
+    for first in (31100, 31200):
+        cluster.start_agent(master, resources="cpus:2;mem:1024;disk:1024;ports:[%d-%d,%d-%d]" % (first, first + 99, port, port))
+    service = Marathon(cluster, master).start()
+    mesos, folder = install_spark(cluster, master, "--set=shuffle_port=%d" % port)
+    app = service.get("/v2/apps/spark/shuffle")["app"]
+    assert app["instances"] == 1 and "lastTaskFailure" not in app
+
+    # The dispatcher's framework and a driver's outlast their schedulers. Another installation's has the same name.
+    with open(folder + "/name", encoding="utf-8") as file:
+        name = file.read()
+    own, other, stranger = (cluster.scheduler(master, name=one, failover_timeout=1e9) for one in (name, name, "stranger"))
+    driver = cluster.scheduler(master, name="job", failover_timeout=1e9, id={"value": own.framework_id + "-driver-1"})
+    for one in (own, stranger, driver):
+        one.close()
+    wait_for(lambda: sum(not one["connected"] for one in master.state()["frameworks"]) == 3, what="the schedulers to leave")
+    mesos(["package", "uninstall", "spark", "--yes"])
+    left = {one["id"] for one in master.state()["frameworks"]}
+    assert left & {one.framework_id for one in (own, other, stranger, driver)} == {other.framework_id, stranger.framework_id}
+
+
+def test_a_framework_with_stored_state_is_data(cluster, master, shop):
+    shop.define(labels={"MESOS_PACKAGE_FRAMEWORK": "till", "MESOS_PACKAGE_FRAMEWORK_STATE": "zk"})
+    cluster.scheduler(master, name="till", failover_timeout=1e9).close()
+    for words, stays in (([], True), (["--with-data"], False)):
+        shop.run("install")
+        assert ("stays with its tasks" in shop.run("uninstall", "--yes", *words)) == stays
+        assert ("till" in [one["name"] for one in master.state()["frameworks"]]) == stays
