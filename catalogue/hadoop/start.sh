@@ -2,6 +2,8 @@
 # their places and ports.
 set -eu
 command -v curl >/dev/null || { echo "This agent has no curl, by which the servers find each other" >&2; exit 1; }
+[ -n "${JAVA_HOME:-}" ] || command -v java >/dev/null || { echo "This agent has no Java" >&2; exit 1; }
+[ -z "$FOLDER" ] || [ -d "$FOLDER" ] || { echo "This agent has no folder $FOLDER (option folder)" >&2; exit 1; }
 home=${FOLDER:-$(echo "$PWD"/hadoop-*)}
 bind=${BIND:-$HOST}
 mkdir -p conf data

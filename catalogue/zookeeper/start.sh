@@ -1,6 +1,10 @@
 # A server of the ensemble. The service says where the others are. A server's number is made of its
 # host's name, so that all agree on it without having talked.
 set -eu
+for program in java curl; do
+    command -v $program >/dev/null || { echo "This agent has no $program" >&2; exit 1; }
+done
+[ -z "$FOLDER" ] || [ -d "$FOLDER" ] || { echo "This agent has no folder $FOLDER (option folder)" >&2; exit 1; }
 mkdir -p data
 config=data/ensemble
 

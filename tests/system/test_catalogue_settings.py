@@ -32,7 +32,7 @@ def read_settings(folder, part):
     server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Service)
     threading.Thread(target=server.serve_forever).start()
     ports = {"PORT_" + name: str(31010 + n) for n, name in enumerate(("RPC", "HTTP", "CLIENT", "SCHEDULER", "TRACKER", "ADMIN"))}
-    variables = {"PART": part, "HOST": "here", "FOLDER": "/nowhere", "BIND": "", "SERVICE": "http://127.0.0.1:%d" % server.server_port, "REPLICATION": "2",
+    variables = {"PART": part, "HOST": "here", "FOLDER": str(folder), "BIND": "", "SERVICE": "http://127.0.0.1:%d" % server.server_port, "REPLICATION": "2",
                  "SETTINGS": "", "JAVA_OPTIONS": "", "JAVA_HOME": str(folder / "java"), "MARATHON_APP_ID": "/hadoop/" + part, "MARATHON_APP_RESOURCE_MEM": "400.0"}
     try:
         subprocess.run(["sh", os.path.join(ROOT, "catalogue/hadoop/start.sh")], cwd=folder, env={"PATH": os.environ["PATH"], **ports, **variables},
