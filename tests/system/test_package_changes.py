@@ -65,7 +65,7 @@ def test_a_first_installation_with_a_mistake(shop, marathon):  # noqa: F811
 def test_it_is_removed_by_force(shop, marathon):  # noqa: F811
     for words, left in (([], ["/shop/store"]), (["--with-data"], [])):
         shop.run("install", "--set=greeting=wrong", "--no-wait")
-        assert "--force" in shop.run("uninstall", "--yes", *words, status=cli.FAILED)
+        assert "--force" in shop.run("uninstall", "--yes", "--with-data", status=cli.FAILED)
         shop.run("uninstall", "--yes", "--force", *words)
         assert [app["id"] for app in marathon.get("/v2/apps")["apps"]] == left and marathon.get("/v2/deployments") == []
 

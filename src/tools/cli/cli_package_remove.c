@@ -162,7 +162,7 @@ int cli_package_uninstall(struct cli *cli, struct error *err)
     struct json_tree *json;
     bool is_all = cli_has_flag(cli, "with-data");
     int r = cli_package_find_installed(cli, cli->words[0], &installed, err);
-    if (r == 0)
+    if (r == 0 && is_all) // refuse before asking for confirmation
         r = cli_package_check_idle(cli, installed, err);
     if (r == 0)
         r = cli_app_ask(cli, "GET",
