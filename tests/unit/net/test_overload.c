@@ -104,7 +104,7 @@ static void test_a_timeout_waits_for_unread_input(void **state)
     harness_turn(&c.h);
     c.timeout.run = on_timeout;
     // Reading every client once takes longer than this.
-    env_timeout_set(c.h.env, &c.timeout, 250 * NS_PER_MS);
+    env_timeout_set(c.h.env, &c.timeout, 150 * NS_PER_MS);
     HARNESS_UNTIL(&c.h, c.has_timed_out);
     assert_true(c.least_at_timeout >= 1);
     crowd_end(&c);
