@@ -198,5 +198,5 @@ export function start() {
   overview.set({ versions });
   open();
   document.addEventListener('visibilitychange', () => !document.hidden && (changed.size > 0 || isAllChanged) && later());
-  setTimeout(() => store.get().apps === null && reload(), 1500); // it tells what is wrong
+  setTimeout(() => store.get().apps === null && !timer && reload(), 1500); // it tells what is wrong
 }
