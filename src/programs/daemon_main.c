@@ -28,6 +28,8 @@ static int run(const struct daemon_program *program, struct daemon_flags *flags,
         r = env_new(&env, err);
     if (r < 0)
         return r;
+    env_log_use_threads();
+    env_log_flush_at_crash();
     r = env_log_set_format(flags->log_format, err);
     if (r == 0)
         r = env_log_open(program->log_name, flags->log_dir, flags->quiet, flags->logging_level,
@@ -64,7 +66,7 @@ int daemon_main(const struct daemon_program *program, int parsed, struct error *
     }
     flags_hide_secrets(program->tables, program->table_count, argc, argv);
     int r = run(program, flags, err);
-    if (r < 0)
+    if (r < 0 && env_log_flush())
         fprintf(stderr, "%s: %s\n", program->name, err->text);
     flags_free(program->tables, program->table_count, flags);
     return r == 0 ? EXIT_SUCCESS : EXIT_FAILURE;

@@ -517,6 +517,8 @@ class Daemon:
             return True
 
     def read_log(self):
+        if self.process is not None:
+            leftovers.wait_for_log(self.pid)
         try:
             with open(self.log_path, encoding="utf-8", errors="replace") as log:
                 return log.read()[-8000:]

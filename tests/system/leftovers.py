@@ -144,3 +144,17 @@ def kill_all(pids):
         except ProcessLookupError:
             pass
     return len(pids)
+
+
+def wait_for_log(pid):
+    """A daemon's threads named "log" write its lines a moment later. This waits until they sleep again, two seconds at most."""
+    deadline = time.monotonic() + 2
+    try:
+        threads = os.listdir("/proc/%d/task" % pid)
+    except OSError:
+        return
+    for thread in threads:
+        while b"(log) R" in (stat := read_proc(pid, "task/%s/stat" % thread)) or b"(log) D" in stat:
+            if time.monotonic() > deadline:
+                return
+            time.sleep(0.001)

@@ -8,6 +8,7 @@ import socket
 import subprocess
 import threading
 
+import leftovers
 from harness import BIN, find_port, request, wait_for
 
 
@@ -40,6 +41,7 @@ class Marathon:
         return self
 
     def read_log(self):
+        leftovers.wait_for_log(self.process.pid)
         with open(self.cluster.path(self.name + ".log"), encoding="utf-8") as log:
             return log.read()
 

@@ -7,6 +7,7 @@ import subprocess
 
 import pytest
 
+import leftovers
 from harness import BIN, find_port, get, wait_for
 
 PROGRAMS = ["mesos-master", "mesos-agent"]
@@ -122,6 +123,7 @@ def test_a_work_dir_of_apache_mesos(cluster):
     for daemon, text in texts.items():
         daemon.stop()
         daemon.restart()
+        leftovers.wait_for_log(daemon.pid)
         with open(daemon.log_path, encoding="utf-8") as log:
             assert log.read().count(text) == 1
 
@@ -129,6 +131,7 @@ def test_a_work_dir_of_apache_mesos(cluster):
 def test_logs_are_never_held_back(cluster):
     master = cluster.start_master(logbufsecs=30, log_dir=cluster.path("logs"))
     assert master.get("/flags").json()["flags"]["logbufsecs"] == "30"
+    leftovers.wait_for_log(master.pid)
     with open(cluster.path("logs", "mesos-master.INFO"), encoding="utf-8") as log:
         assert "Elected as the leading master" in log.read()
 

@@ -14,12 +14,15 @@ import time
 
 import pytest
 
+import leftovers
 from harness import BIN, ROOT, make_task, wait_for
 
 LINE = re.compile(r"[IWE]\d{4} \d\d:\d\d:\d\d\.\d{6} +\d+ [a-z_0-9]+\.c:\d+\] .+")
 
 
 def read(path):
+    for pid in leftovers.find_descendants():
+        leftovers.wait_for_log(pid)
     with open(path, encoding="utf-8") as log:
         return log.read()
 

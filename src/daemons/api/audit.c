@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Lines collect in `waiting` until the turn ends. Then a batch takes them and the file descriptor
-// to a thread. Lines that come meanwhile form the next batch. So only one thread uses the file at a
-// time.
+// The loop formats the lines, and the thread of a queue writes them (env/line_queue.h).
 
 #include "api/audit.h"
 
@@ -16,98 +14,22 @@
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "env/line_queue.h"
 #include "wire/json.h"
-
-#define END_PATIENCE_NS (5 * NS_PER_S)
-
-// Owned by the thread while it runs.
-struct batch {
-    struct env_work work;
-    struct audit *audit;
-    int fd;
-    char *path; // reopen this file first; NULL: do not
-    struct buf lines;
-    bool is_cut;   // the last line in the file has no end
-    unsigned lost; // lines that could not be written
-    int error;     // errno of the failed write
-    int reopen_error;
-};
 
 struct audit {
     struct env *env;
     char *path;
     bool with_looks;
-    struct buf waiting;
-    unsigned lost; // lines lost before those in `waiting`
-    bool is_cut;
-    bool wants_reopen;
-    bool has_told;       // the loss of lines has been logged
-    int fd;              // -1: the batch has it
-    struct batch *batch; // NULL: none is under way
-    struct env_hook hook;
+    struct line_queue *queue;
     struct env_reload reload;
+    // The thread owns these.
+    int fd;
+    int open_error; // errno of the first attempt
+    unsigned lost;  // lines that are missing at the end of the file
+    bool is_cut;    // the last line in the file has no end
+    bool has_told;  // the loss of lines has been logged
 };
-
-// ---- the thread ----
-
-static int open_file(const char *path)
-{
-    return open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
-}
-
-static unsigned count_lines(const char *text, size_t size)
-{
-    unsigned count = 0;
-    for (const char *at = text; (at = memchr(at, '\n', size - (size_t)(at - text))) != NULL; at++)
-        count++;
-    return count;
-}
-
-static void write_lines(struct batch *b)
-{
-    const char *at = b->lines.data;
-    size_t left = b->lines.size;
-    while (left > 0) {
-        ssize_t n = write(b->fd, at, left);
-        if (n < 0 && errno == EINTR)
-            continue;
-        if (n <= 0) {
-            b->error = n < 0 ? errno : ENOSPC;
-            b->lost = count_lines(at, left);
-            b->is_cut = at > b->lines.data && at[-1] != '\n';
-            return;
-        }
-        at += n;
-        left -= (size_t)n;
-    }
-    b->is_cut = false;
-}
-
-static void run_batch(struct env_work *work)
-{
-    struct batch *b = CONTAINER_OF(work, struct batch, work);
-    if (b->path != NULL) {
-        int fd = open_file(b->path);
-        if (fd < 0) {
-            b->reopen_error = errno;
-        } else {
-            close(b->fd);
-            b->fd = fd;
-        }
-    }
-    write_lines(b);
-}
-
-static void drop_batch(struct env_work *work)
-{
-    struct batch *b = CONTAINER_OF(work, struct batch, work);
-    fd_close_at(&b->fd);
-    buf_free(&b->lines);
-    mem_free(b->path);
-    mem_free(b);
-}
-
-// ---- the loop ----
 
 static void put_time(struct json_writer *w, int64_t wall)
 {
@@ -120,84 +42,86 @@ static void put_time(struct json_writer *w, int64_t wall)
     json_key_string(w, "time", text);
 }
 
-static void put_loss(struct audit *a, struct buf *out)
+// ---- the thread ----
+
+static void open_file(void *ctx)
 {
-    struct json_writer w;
-    if (a->is_cut)
-        buf_putc(out, '\n');
+    struct audit *a = ctx;
+    int fd = open(a->path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+    if (fd >= 0) {
+        fd_close_at(&a->fd);
+        a->fd = fd;
+    } else if (a->fd < 0) {
+        a->open_error = errno;
+    } else {
+        log_error("cannot open the audit log %s again: %s; going on with the old one", a->path,
+                  strerror(errno));
+    }
+}
+
+static void close_file(void *ctx)
+{
+    struct audit *a = ctx;
+    fd_close_at(&a->fd);
+}
+
+static bool write_whole(struct audit *a, const char *text, size_t size)
+{
+    while (size > 0) {
+        ssize_t n = write(a->fd, text, size);
+        if (n < 0 && errno == EINTR)
+            continue;
+        if (n <= 0) {
+            if (!a->has_told)
+                log_error("The audit log %s cannot be written: %s. A line there will say how many "
+                          "are missing",
+                          a->path, strerror(n < 0 ? errno : ENOSPC));
+            a->has_told = true;
+            return false;
+        }
+        a->is_cut = text[n - 1] != '\n';
+        text += n;
+        size -= (size_t)n;
+    }
+    a->has_told = false;
+    return true;
+}
+
+// False: the line about the missing ones could not be written either.
+static bool tell_loss(struct audit *a)
+{
     if (a->lost == 0)
-        return;
-    json_begin(&w, out);
+        return true;
+    AUTO_BUF struct buf line = BUF_INIT;
+    struct json_writer w;
+    struct timespec now;
+    clock_gettime(CLOCK_REALTIME, &now);
+    if (a->is_cut)
+        buf_putc(&line, '\n');
+    json_begin(&w, &line);
     json_object_open(&w);
-    put_time(&w, env_now(a->env).wall);
+    put_time(&w, now.tv_sec * NS_PER_S + now.tv_nsec);
     json_key_u64(&w, "missing_lines", a->lost);
     json_object_close(&w);
-    buf_putc(out, '\n');
+    buf_putc(&line, '\n');
+    if (write_whole(a, line.data, line.size))
+        a->lost = 0;
+    return a->lost == 0;
 }
 
-static void on_written(struct env_work *work);
-
-static struct batch *make_batch(struct audit *a)
+static void write_line(void *ctx, unsigned kind, const char *line, size_t size)
 {
-    struct batch *b = mem_zalloc(sizeof(*b));
-    b->work = (struct env_work){.run = run_batch, .done = on_written, .drop = drop_batch};
-    b->audit = a;
-    b->fd = TAKE_FD(a->fd);
-    b->path = a->wants_reopen ? mem_strdup(a->path) : NULL;
-    if (a->lost > 0 || a->is_cut) {
-        put_loss(a, &b->lines);
-        buf_append(&b->lines, a->waiting.data, a->waiting.size);
-        buf_clear(&a->waiting);
-    } else {
-        b->lines = a->waiting;
-        a->waiting = BUF_INIT;
-    }
-    a->lost = 0;
-    a->is_cut = false;
-    a->wants_reopen = false;
-    return b;
+    struct audit *a = ctx;
+    (void)kind;
+    if (!tell_loss(a) || !write_whole(a, line, size))
+        a->lost++;
 }
 
-static void start_batch(struct env_hook *hook, struct instant now)
+static void on_dropped(void *ctx, const unsigned counts[LINE_QUEUE_KINDS])
 {
-    (void)now;
-    struct audit *a = CONTAINER_OF(hook, struct audit, hook);
-    if (a->batch != NULL || (a->waiting.size == 0 && !a->wants_reopen))
-        return;
-    a->batch = make_batch(a);
-    env_work_start(a->env, ENV_POOL_AUDIT, &a->batch->work);
-}
-
-static void take_back(struct audit *a, struct batch *b)
-{
-    a->fd = TAKE_FD(b->fd);
-    a->is_cut = b->is_cut;
-    a->lost += b->lost;
-    if (b->reopen_error != 0)
-        log_error("cannot open the audit log %s again: %s; going on with the old one", a->path,
-                  strerror(b->reopen_error));
-    if (b->error != 0 && !a->has_told)
-        log_error("The audit log %s cannot be written: %s. A line there will say how many are "
-                  "missing",
-                  a->path, strerror(b->error));
-    a->has_told = b->error != 0;
-}
-
-static void on_written(struct env_work *work)
-{
-    struct batch *b = CONTAINER_OF(work, struct batch, work);
-    struct audit *a = b->audit;
-    a->batch = NULL;
-    take_back(a, b);
-    drop_batch(work);
-    env_at_turn_end(a->env, &a->hook);
-}
-
-static void reopen(struct env_reload *reload)
-{
-    struct audit *a = CONTAINER_OF(reload, struct audit, reload);
-    a->wants_reopen = true;
-    env_at_turn_end(a->env, &a->hook);
+    struct audit *a = ctx;
+    a->lost += counts[0];
+    (void)tell_loss(a);
 }
 
 // ---- telling ----
@@ -220,12 +144,9 @@ void audit_note(struct audit *a, const struct audit_entry *entry)
     const struct acls_decision *d = &entry->decision;
     if (!audit_wants(a, entry))
         return;
-    if (a->waiting.size >= AUDIT_WAITING_MAX) {
-        a->lost++;
-        return;
-    }
+    AUTO_BUF struct buf line = BUF_INIT;
     struct json_writer w;
-    json_begin(&w, &a->waiting);
+    json_begin(&w, &line);
     json_object_open(&w);
     put_time(&w, env_now(a->env).wall);
     json_key_bool(&w, "allowed", d->is_allowed);
@@ -245,26 +166,33 @@ void audit_note(struct audit *a, const struct audit_entry *entry)
         json_key_string(&w, "rule", "permissive");
     put_if(&w, "why", entry->refused);
     json_object_close(&w);
-    buf_putc(&a->waiting, '\n');
-    if (a->batch == NULL)
-        env_at_turn_end(a->env, &a->hook);
+    buf_putc(&line, '\n');
+    line_queue_add(a->queue, 0, line.data, line.size);
 }
 
 // ---- life ----
 
+static void reopen(struct env_reload *reload)
+{
+    line_queue_reopen(CONTAINER_OF(reload, struct audit, reload)->queue);
+}
+
 int audit_new(struct env *env, const char *path, bool with_looks, struct audit **ret_audit,
               struct error *err)
 {
-    int fd = open_file(path);
-    if (fd < 0)
-        return error_errno(err, -errno, "Flag 'audit_log': cannot open '%s'", path);
+    static const struct line_queue_ops ops = {
+        .open = open_file, .write = write_line, .on_dropped = on_dropped, .close = close_file};
     struct audit *a = mem_zalloc(sizeof(*a));
     a->env = env;
     a->path = mem_strdup(path);
     a->with_looks = with_looks;
-    a->fd = fd;
-    a->hook.run = start_batch;
-    list_init(&a->hook.link);
+    a->fd = -1;
+    a->queue = line_queue_new(&ops, a, AUDIT_WAITING_MAX);
+    int r = a->queue == NULL ? -EAGAIN : !line_queue_flush(a->queue) ? -ETIMEDOUT : -a->open_error;
+    if (r < 0) {
+        audit_free(a);
+        return error_errno(err, r, "Flag 'audit_log': cannot open '%s'", path);
+    }
     a->reload.run = reopen;
     env_on_reload(env, &a->reload);
     *ret_audit = a;
@@ -275,27 +203,12 @@ struct audit *audit_free(struct audit *a)
 {
     if (a == NULL)
         return NULL;
-    env_hook_cancel(&a->hook);
     env_reload_forget(&a->reload);
-    bool is_written = true;
-    if (a->batch != NULL) {
-        is_written = env_work_await(a->env, &a->batch->work, END_PATIENCE_NS);
-        if (is_written) {
-            take_back(a, a->batch);
-            drop_batch(&a->batch->work);
-        }
-    }
-    if (is_written && a->waiting.size > 0) {
-        struct batch *last = make_batch(a);
-        is_written = env_work_wait(a->env, ENV_POOL_AUDIT, &last->work, END_PATIENCE_NS);
-        if (is_written)
-            drop_batch(&last->work);
-    }
-    if (!is_written)
+    if (!line_queue_end(a->queue)) {
         log_error("The last lines of the audit log %s may be missing: its disk does not answer",
                   a->path);
-    fd_close_at(&a->fd);
-    buf_free(&a->waiting);
+        return NULL; // the thread still uses it
+    }
     mem_free(a->path);
     mem_free(a);
     return NULL;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // --audit_log: one line of JSON per decision, with the principal, the action, the object and the
-// deciding rule. A thread writes the lines in batches, so a slow disk blocks nothing. Lines beyond
+// deciding rule. A thread writes the lines, so a slow disk blocks nothing. Lines beyond
 // AUDIT_WAITING_MAX, and lines that could not be written, are replaced by one line with their
 // count. SIGHUP reopens the file.
 
@@ -21,7 +21,7 @@ struct audit;
 // read.
 int audit_new(struct env *env, const char *path, bool with_looks, struct audit **ret_audit,
               struct error *err);
-// Writes the waiting lines, with a timeout of five seconds. Call it after the loop has ended. NULL
+// Writes the waiting lines, unless the disk hangs. Call it after the loop has ended. NULL
 // is fine; returns NULL.
 struct audit *audit_free(struct audit *audit);
 

@@ -59,7 +59,11 @@ NO_SANITIZERS static int map_fds(struct env_child_order *order)
         if (source != i && dup2(source, i) < 0)
             return -1;
     }
-    return close_range((unsigned)count, ~0U, 0);
+    // Closing a file on NFS or FUSE waits for its server. The exec closes these after it has let
+    // the parent go on (Linux 5.11).
+    return close_range((unsigned)count, ~0U, CLOSE_RANGE_CLOEXEC) == 0
+               ? 0
+               : close_range((unsigned)count, ~0U, 0);
 }
 
 NO_SANITIZERS int env_child_exec(void *argument)

@@ -103,7 +103,7 @@ enum env_pool {
     ENV_POOL_PACKING,    // gzip and gunzip; env_free waits for this pool
     ENV_POOL_HANDSHAKES, // TLS handshakes; env_free waits for this pool
     ENV_POOL_SECRETS,    // hashing passwords
-    ENV_POOL_AUDIT,      // writing the audit log
+    ENV_POOL_USAGE,      // reading the usage of all processes from /proc
     ENV_POOL_PORTS,      // finding the ports that containers listen on
     ENV_POOL_ANSWERS,    // processing long responses from other servers
     ENV_POOL_COUNT,
@@ -205,6 +205,13 @@ int env_log_set_format(const char *format, struct error *err);
 // Reopens the log files by name, after logrotate has moved them.
 void env_log_reopen(void);
 void env_log_close(void);
+// For a daemon, before its one env_log_open: threads write the log, so that logging never blocks.
+// Up to 1 MiB of lines wait for each destination; a line tells how many more were dropped.
+void env_log_use_threads(void);
+// Waits until the threads have written all lines, unless they hang. False: standard error hangs.
+bool env_log_flush(void);
+// Calls env_log_flush when the program aborts or crashes (signals.c).
+void env_log_flush_at_crash(void);
 // For programs without a log: warnings and errors go to standard error, as plain lines.
 void env_log_print_warnings(void);
 

@@ -6,6 +6,9 @@
 // the newest. A file holds its severity and all higher ones, and can be reopened for logrotate. A
 // line that cannot be written is lost; when writing works again, a line says how many were. Clients
 // can cause floods, so each place in the code writes at most LINES_A_SECOND.
+//
+// In a daemon, standard error and the files each have a queue and a thread (line_queue.h). So one
+// that hangs holds up neither the loop nor the other.
 
 #include <dirent.h>
 #include <errno.h>
@@ -25,17 +28,18 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "env/env.h"
+#include "env/line_queue.h"
 
 // Each start makes new files; the newest LOGS_KEPT of each severity are kept.
 enum { SEVERITY_COUNT = 3, LOG_LINE_SIZE = 8192, LOG_NAME_SIZE = 256, LOGS_KEPT = 100 };
-enum { LINES_A_SECOND = 1000, PLACES_COUNTED = 256 };
+enum { LINES_A_SECOND = 1000, PLACES_COUNTED = 256, QUEUE_SIZE = 1 << 20 };
 
 static const char *const severity_names[SEVERITY_COUNT] = {"INFO", "WARNING", "ERROR"};
 
 // Lines lost for one destination. Atomic, because threads log too.
 struct loss {
     atomic_uint line_count;
-    atomic_int error;   // of the last write that failed
+    atomic_int error;   // of the last write that failed; 0: the queue was full
     atomic_bool is_cut; // the last line was written only in part
 };
 
@@ -45,6 +49,11 @@ static struct {
     int fds[SEVERITY_COUNT];
     char *paths[SEVERITY_COUNT];
     bool has_files;
+    bool uses_threads;
+    struct line_queue *to_stderr, *to_files; // NULL: the caller writes
+    char *program, *directory, *user;
+    struct error open_error; // of the first attempt
+    atomic_bool was_opened;  // that attempt is over, or nobody waits for it
     struct loss lost[SEVERITY_COUNT], lost_to_stderr;
 } log_file = {.fds = {-1, -1, -1}};
 
@@ -206,12 +215,15 @@ static size_t put_text(char *out, enum log_level level, const char *file, int li
 }
 
 // Writes a line that says how many lines were lost. False: that write failed too.
-static bool tell_loss(int fd, enum log_level level, struct loss *loss)
+static bool tell_loss(int fd, int severity, struct loss *loss)
 {
+    enum log_level level = severity == 2 ? LOG_LEVEL_ERROR : LOG_LEVEL_WARNING;
     unsigned count = atomic_exchange(&loss->line_count, 0);
+    int error = atomic_load(&loss->error);
     char text[160], line[LOG_LINE_SIZE];
     snprintf(text, sizeof(text), "%u log line%s could not be written here: %s", count,
-             count == 1 ? "" : "s", strerrordesc_np(atomic_load(&loss->error)));
+             count == 1 ? "" : "s",
+             error != 0 ? strerrordesc_np(error) : "The log hung, and its queue was full");
     struct buf json AUTO_BUF = BUF_INIT;
     size_t size = 0;
     if (log_file.is_json)
@@ -228,18 +240,61 @@ static bool tell_loss(int fd, enum log_level level, struct loss *loss)
 
 static void write_to(int fd, int severity, struct loss *loss, const char *line, size_t size)
 {
-    enum log_level level = severity == 2 ? LOG_LEVEL_ERROR : LOG_LEVEL_WARNING;
-    bool is_whole = atomic_load(&loss->line_count) == 0 || tell_loss(fd, level, loss);
+    bool is_whole = atomic_load(&loss->line_count) == 0 || tell_loss(fd, severity, loss);
     if (!is_whole || !write_whole(fd, line, size, loss))
         atomic_fetch_add(&loss->line_count, 1);
 }
 
+// Reports the dropped lines of that severity and all higher ones.
+static void tell_dropped(int fd, int severity, struct loss *loss, const unsigned counts[])
+{
+    unsigned count = 0;
+    for (int i = severity; i < SEVERITY_COUNT; i++)
+        count += counts[i];
+    if (count == 0)
+        return;
+    atomic_store(&loss->error, 0);
+    atomic_fetch_add(&loss->line_count, count);
+    (void)tell_loss(fd, severity, loss);
+}
+
+static void write_to_stderr(void *ctx, unsigned severity, const char *line, size_t size)
+{
+    (void)ctx;
+    (void)severity;
+    write_to(STDERR_FILENO, 0, &log_file.lost_to_stderr, line, size);
+}
+
+static void on_stderr_dropped(void *ctx, const unsigned counts[LINE_QUEUE_KINDS])
+{
+    (void)ctx;
+    tell_dropped(STDERR_FILENO, 0, &log_file.lost_to_stderr, counts);
+}
+
+static void write_to_files(void *ctx, unsigned severity, const char *line, size_t size)
+{
+    (void)ctx;
+    for (int i = 0; i <= (int)severity; i++)
+        write_to(log_file.fds[i], i, &log_file.lost[i], line, size);
+}
+
+static void on_files_dropped(void *ctx, const unsigned counts[LINE_QUEUE_KINDS])
+{
+    (void)ctx;
+    for (int i = 0; i < SEVERITY_COUNT; i++)
+        tell_dropped(log_file.fds[i], i, &log_file.lost[i], counts);
+}
+
 static void write_line(int severity, const char *line, size_t size)
 {
-    if (!log_file.quiet)
-        write_to(STDERR_FILENO, 0, &log_file.lost_to_stderr, line, size);
-    for (int i = 0; i <= severity && log_file.has_files; i++)
-        write_to(log_file.fds[i], i, &log_file.lost[i], line, size);
+    if (log_file.to_stderr != NULL)
+        line_queue_add(log_file.to_stderr, (unsigned)severity, line, size);
+    else if (!log_file.quiet)
+        write_to_stderr(NULL, (unsigned)severity, line, size);
+    if (log_file.to_files != NULL)
+        line_queue_add(log_file.to_files, (unsigned)severity, line, size);
+    else if (log_file.has_files)
+        write_to_files(NULL, (unsigned)severity, line, size);
 }
 
 // Counts this thread's lines from that place in the current second, including this one.
@@ -335,19 +390,18 @@ static void remove_oldest(const char *program, const char *directory, int severi
         closedir(dir);
 }
 
-static int open_file(const char *program, const char *directory, int severity, struct error *err)
+static int open_file(int severity, struct error *err)
 {
+    const char *program = log_file.program, *directory = log_file.directory;
     char host[256] = "unknown";
     gethostname(host, sizeof(host) - 1);
-    struct passwd *user = getpwuid(geteuid());
     time_t now = time(NULL);
     struct tm tm;
     localtime_r(&now, &tm);
     char when[32];
     strftime(when, sizeof(when), "%Y%m%d-%H%M%S", &tm);
-    char *name AUTO_FREE =
-        mem_printf("%s.%s.%s.log.%s.%s.%d", program, host, user != NULL ? user->pw_name : "unknown",
-                   severity_names[severity], when, (int)getpid());
+    char *name AUTO_FREE = mem_printf("%s.%s.%s.log.%s.%s.%d", program, host, log_file.user,
+                                      severity_names[severity], when, (int)getpid());
     char *path AUTO_FREE = mem_printf("%s/%s", directory, name);
     char *link_path AUTO_FREE =
         mem_printf("%s/%s.%s", directory, program, severity_names[severity]);
@@ -372,18 +426,84 @@ int env_log_set_format(const char *format, struct error *err)
     return 0;
 }
 
+static int reopen_file(int severity, struct error *err)
+{
+    int fd = open_path(log_file.paths[severity]);
+    if (fd < 0) {
+        return error_set(err, -errno,
+                         "cannot open the log file %s again: %s; going on with the old one",
+                         log_file.paths[severity], strerror(errno));
+    }
+    close(log_file.fds[severity]);
+    log_file.fds[severity] = fd;
+    return 0;
+}
+
+// Opens the files, or reopens them by name.
+static void open_files(void *ctx)
+{
+    (void)ctx;
+    for (int i = 0; i < SEVERITY_COUNT; i++) {
+        struct error err = {0};
+        int r = log_file.paths[i] != NULL                                   ? reopen_file(i, &err)
+                : path_make_directories(log_file.directory, 0755, &err) < 0 ? -1
+                                                                            : open_file(i, &err);
+        if (r < 0 && log_file.was_opened)
+            log_error("%s", err.text);
+        else if (r < 0 && log_file.open_error.code == 0)
+            log_file.open_error = err;
+    }
+    log_file.was_opened = true;
+}
+
+static void close_files(void)
+{
+    for (int i = 0; i < SEVERITY_COUNT; i++) {
+        fd_close_at(&log_file.fds[i]);
+        log_file.fds[i] = -1;
+        mem_free(TAKE_PTR(log_file.paths[i]));
+        log_file.lost[i] = (struct loss){0};
+    }
+    mem_free(TAKE_PTR(log_file.program));
+    mem_free(TAKE_PTR(log_file.directory));
+    mem_free(TAKE_PTR(log_file.user));
+    log_file.has_files = false;
+}
+
 void env_log_reopen(void)
 {
-    for (int i = 0; i < SEVERITY_COUNT && log_file.has_files; i++) {
-        int fd = open_path(log_file.paths[i]);
-        if (fd < 0) {
-            log_error("cannot open the log file %s again: %s; going on with the old one",
-                      log_file.paths[i], strerror(errno));
-            continue;
-        }
-        close(log_file.fds[i]);
-        log_file.fds[i] = fd;
+    if (log_file.to_files != NULL)
+        line_queue_reopen(log_file.to_files);
+    else if (log_file.has_files)
+        open_files(NULL);
+}
+
+// 1: the directory does not answer, and its thread keeps waiting.
+static int begin_files(const char *program, const char *directory, struct error *err)
+{
+    static const struct line_queue_ops ops = {
+        .open = open_files, .write = write_to_files, .on_dropped = on_files_dropped};
+    const struct passwd *user = getpwuid(geteuid());
+    log_file.user = mem_strdup(user != NULL ? user->pw_name : "unknown");
+    log_file.program = mem_strdup(program);
+    log_file.directory = mem_strdup(directory);
+    log_file.open_error = (struct error){0};
+    log_file.was_opened = false;
+    log_file.has_files = true;
+    log_file.to_files = log_file.uses_threads ? line_queue_new(&ops, NULL, QUEUE_SIZE) : NULL;
+    if (log_file.to_files == NULL)
+        open_files(NULL);
+    if (!line_queue_flush(log_file.to_files)) {
+        log_file.was_opened = true;
+        return 1;
     }
+    const struct error *why = &log_file.open_error;
+    return why->code < 0 ? error_set(err, why->code, "%s", why->text) : 0;
+}
+
+void env_log_use_threads(void)
+{
+    log_file.uses_threads = true;
 }
 
 int env_log_open(const char *program, const char *directory, bool quiet, const char *level,
@@ -400,31 +520,38 @@ int env_log_open(const char *program, const char *directory, bool quiet, const c
     }
     env_log_close();
     log_file.quiet = quiet;
-    if (directory != NULL) {
-        int r = path_make_directories(directory, 0755, err);
-        for (int i = 0; r == 0 && i < SEVERITY_COUNT; i++)
-            r = open_file(program, directory, i, err);
-        if (r < 0) {
-            env_log_close();
-            return r;
-        }
-        log_file.has_files = true;
+    int r = directory != NULL ? begin_files(program, directory, err) : 0;
+    if (r < 0) {
+        env_log_close();
+        return r;
     }
+    static const struct line_queue_ops ops = {.write = write_to_stderr,
+                                              .on_dropped = on_stderr_dropped};
+    if (log_file.uses_threads && !quiet)
+        log_file.to_stderr = line_queue_new(&ops, NULL, QUEUE_SIZE);
     log_set_level(least);
     log_set_sink(sink, NULL);
+    if (r > 0)
+        log_warning("The log directory %s does not answer: its files begin when it does",
+                    directory);
     return 0;
+}
+
+bool env_log_flush(void)
+{
+    (void)line_queue_flush(log_file.to_files);
+    return line_queue_flush(log_file.to_stderr);
 }
 
 void env_log_close(void)
 {
     log_set_sink(NULL, NULL);
-    for (int i = 0; i < SEVERITY_COUNT; i++) {
-        fd_close_at(&log_file.fds[i]);
-        log_file.fds[i] = -1;
-        mem_free(TAKE_PTR(log_file.paths[i]));
-        log_file.lost[i] = (struct loss){0};
+    if (log_file.uses_threads) {
+        // The queues stay, because a worker thread may be adding a line.
+        (void)env_log_flush();
+        return;
     }
-    log_file.has_files = false;
+    close_files();
 }
 
 static void print(void *ctx, enum log_level level, const char *file, int line, const char *text,

@@ -8,6 +8,7 @@ env_lib = static_library('meseta-env', files(
     'env.c',
     'heap.c',
     'input.c',
+    'line_queue.c',
     'log_file.c',
     'names.c',
     'program.c',

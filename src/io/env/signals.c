@@ -60,6 +60,32 @@ void env_reload_all(struct env *env)
         reload->run(reload);
 }
 
+// ---- crashes ----
+
+static struct sigaction before_crash[ENV_SIGNAL_COUNT]; // the default, or a sanitizer's handler
+
+static void on_crash(int number, siginfo_t *info, void *context)
+{
+    (void)context;
+    (void)env_log_flush();
+    (void)sigaction(number, &before_crash[number], NULL);
+    // A fault repeats by itself when the handler returns. A signal that was sent does not.
+    if (info->si_code <= 0)
+        (void)raise(number);
+}
+
+void env_log_flush_at_crash(void)
+{
+    static const int numbers[] = {SIGABRT, SIGSEGV, SIGBUS, SIGILL, SIGFPE};
+    static char room[64 * 1024]; // the handler's stack, since the loop's may have overflowed
+    stack_t stack;
+    if (sigaltstack(NULL, &stack) == 0 && (stack.ss_flags & SS_DISABLE) != 0)
+        (void)sigaltstack(&(stack_t){.ss_sp = room, .ss_size = sizeof(room)}, NULL);
+    const struct sigaction action = {.sa_sigaction = on_crash, .sa_flags = SA_SIGINFO | SA_ONSTACK};
+    for (size_t i = 0; i < ARRAY_COUNT(numbers); i++)
+        CHECK(sigaction(numbers[i], &action, &before_crash[numbers[i]]) == 0);
+}
+
 // ---- shutdown ----
 
 static struct sigaction to_loop[ENV_SIGNAL_COUNT]; // libuv's handlers
@@ -75,7 +101,7 @@ static void *end_in_any_case(void *ctx)
     sleep(END_PATIENCE_S);
     static const char text[] =
         "Ending at once: after 15 s the program had not ended by itself. A disk may hang.\n";
-    ssize_t written = write(STDERR_FILENO, text, sizeof(text) - 1);
+    ssize_t written = env_log_flush() ? write(STDERR_FILENO, text, sizeof(text) - 1) : 0;
     (void)written;
     _exit(1);
 }

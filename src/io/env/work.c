@@ -26,7 +26,7 @@
 static const unsigned thread_count_max[ENV_POOL_COUNT] = {
     [ENV_POOL_NAMES] = 8,    [ENV_POOL_USERS] = 4,      [ENV_POOL_FILES] = 4,
     [ENV_POOL_DISKS] = 1,    [ENV_POOL_REMOVALS] = 2,   [ENV_POOL_PACKING] = 2,
-    [ENV_POOL_SECRETS] = 2,  [ENV_POOL_HANDSHAKES] = 2, [ENV_POOL_AUDIT] = 1,
+    [ENV_POOL_SECRETS] = 2,  [ENV_POOL_HANDSHAKES] = 2, [ENV_POOL_USAGE] = 1,
     [ENV_POOL_PORTS] = 1,    [ENV_POOL_ANSWERS] = 1,    [ENV_POOL_VOLUMES] = 4,
     [ENV_POOL_PLACES] = 256, [ENV_POOL_SANDBOXES] = 1,  [ENV_POOL_LISTINGS] = 4,
 };
@@ -118,6 +118,10 @@ int env_thread_new(pthread_t *ret_thread, void *(*run)(void *ctx), void *ctx)
 {
     sigset_t every, before;
     sigfillset(&every);
+    // A fault whose signal is blocked ends the process without running its handler.
+    static const int faults[] = {SIGSEGV, SIGBUS, SIGILL, SIGFPE};
+    for (size_t i = 0; i < ARRAY_COUNT(faults); i++)
+        sigdelset(&every, faults[i]);
     pthread_sigmask(SIG_SETMASK, &every, &before);
     int r = pthread_create(ret_thread, NULL, run, ctx);
     pthread_sigmask(SIG_SETMASK, &before, NULL);
