@@ -12,6 +12,17 @@
 #include "proto/checkpoint.pb-c.h"
 #include "wire/wire.h"
 
+// A command task and its generated executor have the same labels. Labels above this size are stored
+// only once, in the record of the task until that is completed.
+enum { LARGE_LABELS_SIZE = 4096 };
+
+static bool has_large_labels(const struct agent_executor *executor)
+{
+    const Mesos__V1__Labels *labels = executor->info->labels;
+    return executor->is_generated && labels != NULL &&
+           protobuf_c_message_get_packed_size(&labels->base) > LARGE_LABELS_SIZE;
+}
+
 bool agent_framework_is_durable(const struct agent_framework *framework)
 {
     return framework->agent->ops.checkpoint != NULL && framework->info->has_checkpoint &&
@@ -71,7 +82,11 @@ void agent_checkpoint_executor(const struct agent_executor *executor)
         return;
     Meseta__Checkpoint__Executor message = MESETA__CHECKPOINT__EXECUTOR__INIT;
     message.framework_id = (char *)framework->id;
-    message.info = executor->info;
+    Mesos__V1__ExecutorInfo info = *executor->info;
+    wire_unpin(&info.base);
+    if (has_large_labels(executor))
+        info.labels = NULL;
+    message.info = &info;
     message.is_generated = executor->is_generated;
     message.container_id = (char *)executor->container_id;
     message.directory = executor->directory;
@@ -89,7 +104,13 @@ void agent_checkpoint_task(const struct agent_task *task)
     Meseta__Checkpoint__Task message = MESETA__CHECKPOINT__TASK__INIT;
     message.framework_id = (char *)framework->id;
     message.executor_id = (char *)task->executor->id;
+    Mesos__V1__TaskInfo info = *task->info;
     message.info = task->info;
+    if (task->stage == TASK_COMPLETED && has_large_labels(task->executor)) {
+        wire_unpin(&info.base);
+        info.labels = NULL;
+        message.info = &info;
+    }
     message.has_group = task->group != 0;
     message.group = task->group;
     if (task->stage == TASK_COMPLETED && task->status_count > 0)

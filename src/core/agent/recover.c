@@ -102,6 +102,10 @@ static int load_task(struct loading *l, const ProtobufCMessage *message, struct 
     if (r < 0)
         return r;
     struct agent_task *task = agent_task_new(executor, m->info, resources);
+    if (executor->is_generated && executor->info->labels == NULL && m->info->labels != NULL) {
+        wire_unpin(&executor->info->base);
+        executor->info->labels = WIRE_COPY(executor->arena, Mesos__V1__Labels, m->info->labels);
+    }
     task->group = m->group;
     if (l->agent->group_count < m->group)
         l->agent->group_count = m->group;

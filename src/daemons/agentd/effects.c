@@ -22,12 +22,16 @@
 #include "store/store.h"
 #include "wire/wire.h"
 
+// A write is overdue by the time that it takes beyond what a disk of this speed would need.
+#define SLOWEST_BYTES_PER_S (1 << 20)
 #define SLOW_NS (2 * NS_PER_S) // a longer write is logged
-// After this long the disk counts as broken, and the agent stops answering pings.
+// A write that is this much overdue shows a broken disk, and the agent stops answering pings.
 #define HANG_NS (60 * NS_PER_S)
 
-// The most bytes that may wait behind a slow write.
-#define HELD_SIZE_MAX ((size_t)64 << 20)
+// The most bytes that may wait behind an overdue write, and behind any write. The first is more
+// than the tasks that an agent can report.
+#define HELD_SIZE_MAX ((uint64_t)512 << 20)
+#define HELD_SIZE_HARD_MAX (4 * HELD_SIZE_MAX)
 
 struct agent_effects {
     struct agent_daemon *daemon;
@@ -140,11 +144,19 @@ static void write_next(struct agent_effects *e)
     store_flush(store);
 }
 
+static bool is_overdue(const struct agent_effects *e, int64_t now, int64_t by_ns)
+{
+    int64_t needed_ns = (int64_t)(e->writing_size / SLOWEST_BYTES_PER_S) * NS_PER_S;
+    return e->writing != e->written && now - e->since > needed_ns + by_ns;
+}
+
 static void check_size(const struct agent_effects *e, struct instant now)
 {
-    size_t size = e->waiting_size + e->asked_size + e->writing_size;
-    if (size > HELD_SIZE_MAX && e->writing != e->written && now.mono - e->since > SLOW_NS)
+    uint64_t size = (uint64_t)e->waiting_size + e->asked_size + e->writing_size;
+    if (size > HELD_SIZE_MAX && is_overdue(e, now.mono, SLOW_NS))
         leave_executors("the disk does not answer, and too much waits for it");
+    if (size > HELD_SIZE_HARD_MAX)
+        leave_executors("the disk is too slow, and too much waits for it");
 }
 
 static void on_turn_ends(struct env_hook *hook, struct instant now)
@@ -187,12 +199,12 @@ bool agent_effects_are_done(const struct agent_daemon *d)
 bool agent_effects_hang(struct agent_daemon *d)
 {
     struct agent_effects *e = d->effects;
-    if (e->writing == e->written || env_now(d->env).mono - e->since < HANG_NS)
+    if (!is_overdue(e, env_now(d->env).mono, HANG_NS))
         return false;
     if (!e->hangs) {
         log_error("The disk hangs: the checkpoints could not be written for %d s. The master is "
                   "not answered any more, so that it counts this agent as lost",
-                  (int)(HANG_NS / NS_PER_S));
+                  (int)((env_now(d->env).mono - e->since) / NS_PER_S));
     }
     return e->hangs = true;
 }
