@@ -19,6 +19,7 @@ enum {
     RELAY_COUNT_MAX = 200,       // requests at a time
     QUEUE_SIZE = 256 * 1024,     // bytes queued for the client before the peer is paused
     ERROR_SIZE_MAX = 64 * 1024,  // bytes kept of a response other than 200
+    WHOLE_SIZE_MAX = 16 << 20,   // bytes of a response that is rewritten
     PASSED_HEADER_COUNT_MAX = 4, // headers passed to the client
     ASKING_HEADER_COUNT_MAX = 5, // headers passed to the peer
 };
@@ -34,9 +35,9 @@ struct relay {
     struct http_request *request; // until it is answered
     struct http_stream *stream;   // afterwards, while the response is streamed
     struct timer timer;           // fires after IDLE_NS without progress
-    int status;                   // this and the rest: a buffered response, not 200
+    int status;                   // this and the rest: a buffered response
     struct buf body;
-    bool is_cut; // the body was longer than ERROR_SIZE_MAX
+    bool is_cut; // the body was too long to keep
     char *type;
     char *encoding;  // Content-Encoding
     char *challenge; // WWW-Authenticate
@@ -152,7 +153,7 @@ static void on_peer_answers(void *ctx, struct http_call *call, int status)
 {
     struct relay *p = CHECK_CAST(relay, RELAY_MAGIC, ctx);
     note_progress(p);
-    if (status == 200) {
+    if (status == 200 && p->order.rewrite == NULL) {
         open_stream(p, call);
         return;
     }
@@ -168,7 +169,7 @@ static void on_peer_sends(void *ctx, struct http_call *call, const void *data, s
     struct relay *p = CHECK_CAST(relay, RELAY_MAGIC, ctx);
     note_progress(p);
     if (p->stream == NULL) {
-        size_t free_size = ERROR_SIZE_MAX - p->body.size;
+        size_t free_size = (p->status == 200 ? WHOLE_SIZE_MAX : ERROR_SIZE_MAX) - p->body.size;
         p->is_cut |= size > free_size;
         buf_append(&p->body, data, size < free_size ? size : free_size);
         return;
@@ -189,7 +190,7 @@ static bool may_log_in(const struct relay *p)
            strstr(p->challenge, p->order.own_realm) != NULL;
 }
 
-// Passes on a buffered response, whose status is not 200.
+// Passes on a buffered response.
 static void respond_held(struct relay *p)
 {
     struct http_header headers[2];
@@ -198,7 +199,12 @@ static void respond_held(struct relay *p)
         headers[count++] = (struct http_header){"WWW-Authenticate", p->challenge};
     if (p->encoding != NULL)
         headers[count++] = (struct http_header){"Content-Encoding", p->encoding};
-    if (p->status < 400)
+    if (p->status == 200 && p->is_cut)
+        http_respond_text(p->request, 502, "%s: its answer is too large to apply the ACLs to\n",
+                          p->order.name);
+    else if (p->status == 200)
+        p->order.rewrite(p->order.ctx, p->request, &p->body);
+    else if (p->status < 400)
         http_respond_text(p->request, 502, "%s: it answered with status %d\n", p->order.name,
                           p->status);
     else if (p->status == 401 && p->order.own_realm != NULL)
@@ -249,7 +255,7 @@ static void ask(struct relay *p)
     size_t count = 0, body_size;
     for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
         const char *value = http_get_header(r, names[i]);
-        if (value != NULL)
+        if (value != NULL && p->order.rewrite == NULL)
             headers[count++] = (struct http_header){names[i], value};
     }
     if (p->order.authorization != NULL && (p->order.own_realm == NULL || p->has_logged_in))

@@ -33,6 +33,9 @@ struct relay_order {
     // If set, `authorization` is the daemon's own login, and is sent only when the peer asks for
     // this realm. A 401 from the peer then reaches the client as 403.
     const char *own_realm;
+    // If set, a 200 response is collected, up to 16 MiB, and this responds in its place.
+    void (*rewrite)(void *ctx, struct http_request *r, const struct buf *body);
+    void *ctx;
 };
 
 // Responds now or later; with 503 if too many requests are being forwarded.

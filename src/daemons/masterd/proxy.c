@@ -2,7 +2,7 @@
 //
 // GET /agent/AGENT_ID/...: an agent's sandboxes and other views, for clients that reach only the
 // master. The request is forwarded with its query unchanged (api/relay.h). Only the paths in the
-// table are forwarded.
+// table are forwarded. The master's ACLs apply: what they hide is left out of the agent's lists.
 //
 // POST /agent/AGENT_ID/api/v1 forwards only KILL_CONTAINER. The dashboard needs it: the master has
 // no call that kills a task, and the agent refuses calls from the master's page. The router has
@@ -14,23 +14,26 @@
 #include "api/relay.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "masterd/owners.h"
 #include "masterd/sight.h"
 #include "proto/agent.pb-c.h"
+#include "wire/json_tree.h"
 
 // The actions are those of the agent's own rows.
 static const struct target {
     const char *path;
     enum action action;
+    bool lists_executors;
 } targets[] = {
-    {"files/browse", ACTION_ACCESS_SANDBOX},
-    {"files/read", ACTION_ACCESS_SANDBOX},
-    {"files/download", ACTION_ACCESS_SANDBOX},
-    {"files/debug", ACTION_GET_ENDPOINT_WITH_PATH},
-    {"state", ACTION_VIEW_FRAMEWORK},
-    {"containers", ACTION_GET_ENDPOINT_WITH_PATH},
-    {"monitor/statistics", ACTION_GET_ENDPOINT_WITH_PATH},
-    {"task-command", ACTION_VIEW_TASK},
-    {"images", ACTION_GET_ENDPOINT_WITH_PATH},
+    {"files/browse", ACTION_ACCESS_SANDBOX, false},
+    {"files/read", ACTION_ACCESS_SANDBOX, false},
+    {"files/download", ACTION_ACCESS_SANDBOX, false},
+    {"files/debug", ACTION_GET_ENDPOINT_WITH_PATH, true},
+    {"state", ACTION_VIEW_FRAMEWORK, false},
+    {"containers", ACTION_GET_ENDPOINT_WITH_PATH, true},
+    {"monitor/statistics", ACTION_GET_ENDPOINT_WITH_PATH, true},
+    {"task-command", ACTION_VIEW_TASK, false},
+    {"images", ACTION_GET_ENDPOINT_WITH_PATH, false},
 };
 
 static const char call_path[] = "/api/v1";
@@ -80,18 +83,26 @@ static bool locate(struct master_server *server, struct http_request *r, const c
     return false;
 }
 
-// The user as whom the executor of this sandbox runs; NULL: it is not known.
-static const char *sandbox_user(const struct master_server *server, struct http_request *r)
+// ---- who may ask ----
+
+// A sandbox whose user the master does not know is open only to those who may read every user's.
+static bool may_read_sandbox(const struct master_server *server, struct http_request *r,
+                             const char *agent_id)
 {
+    const struct principal *who = api_principal(r);
     const char *path = http_query(r, "path"), *framework_id, *executor_id;
     if (path == NULL || !api_files_owner(http_arena(r), path, &framework_id, &executor_id))
-        return NULL;
-    const struct framework *f = master_any_framework(server->core, framework_id);
-    if (f == NULL)
-        return NULL;
-    const struct task *t = map_get(&f->tasks, executor_id);
-    AUTO_FREE char *user = t != NULL ? master_task_user(t) : NULL;
-    return user != NULL ? arena_strdup(http_arena(r), user) : f->info->user;
+        return api_pass_on(r, ACTION_ACCESS_SANDBOX, (const char *[]){NULL}, 1);
+    AUTO_OWNERS struct owners owners = {
+        .master = server->core, .who = who, .agent_id = agent_id, .arena = http_arena(r)};
+    const struct owner *owner = owners_find(&owners, framework_id, executor_id);
+    if (owner != NULL)
+        return api_pass_on(r, ACTION_ACCESS_SANDBOX, owner->users, owner->user_count);
+    if (acls_allow_all(api_router_acls(server->router), who->name, ACTION_ACCESS_SANDBOX))
+        return api_pass_on(r, ACTION_ACCESS_SANDBOX, (const char *[]){NULL}, 1);
+    api_audit(r, path, "the master does not know the user of that sandbox");
+    api_forbid(r, ACTION_ACCESS_SANDBOX);
+    return false;
 }
 
 // The user as whom the task runs. NULL if the task is unknown, or its framework is hidden.
@@ -112,13 +123,13 @@ static const char *task_user(const struct master_server *server, struct http_req
 }
 
 static bool may_look(const struct master_server *server, struct http_request *r,
-                     const struct target *target)
+                     const struct target *target, const char *agent_id)
 {
     const char *object = NULL;
     if (target->action == ACTION_GET_ENDPOINT_WITH_PATH)
         object = arena_printf(http_arena(r), "/%s", target->path);
     else if (target->action == ACTION_ACCESS_SANDBOX)
-        object = sandbox_user(server, r);
+        return may_read_sandbox(server, r, agent_id);
     else if (target->action == ACTION_VIEW_TASK)
         object = task_user(server, r);
     else
@@ -145,6 +156,79 @@ static bool may_kill(struct http_request *r)
     http_respond_text(r, 403, "Of an agent's calls only KILL_CONTAINER goes through the master\n");
     return false;
 }
+
+// ---- what the client may see ----
+
+struct filter {
+    const struct master_server *server;
+    const char *agent_id;
+};
+
+// `item` is an element of a list of containers, or a path in files/debug.
+static bool is_seen(struct owners *owners, const struct json_tree *item)
+{
+    const char *framework_id = json_tree_text(item, "framework_id");
+    const char *executor_id = json_tree_text(item, "executor_id");
+    if (item->key != NULL &&
+        !api_files_owner(owners->arena, item->key, &framework_id, &executor_id))
+        return true;
+    const struct principal *who = owners->who;
+    const struct owner *owner = owners_find(owners, framework_id, executor_id);
+    static const enum action views[] = {ACTION_VIEW_FRAMEWORK, ACTION_VIEW_TASK,
+                                        ACTION_VIEW_EXECUTOR, ACTION_VIEW_CONTAINER};
+    bool sees = owner == NULL || !owner->is_hidden;
+    for (size_t i = 0; owner == NULL && i < ARRAY_COUNT(views); i++)
+        sees &= acls_allow_all(who->acls, who->name, views[i]);
+    for (size_t i = 0; owner != NULL && item->key == NULL && i < owner->user_count; i++)
+        sees &= principal_sees(who, ACTION_VIEW_CONTAINER, owner->users[i]);
+    return sees;
+}
+
+static void respond_filtered(void *ctx, struct http_request *r, const struct buf *body)
+{
+    const struct filter *filter = ctx;
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct json_tree *all;
+    struct error err;
+    if (json_tree_read(arena, body->size > 0 ? body->data : "", body->size, &all, &err) < 0) {
+        http_respond_text(r, 502, "Agent %s: its answer cannot be read: %s\n", filter->agent_id,
+                          err.text);
+        return;
+    }
+    AUTO_OWNERS struct owners owners = {.master = filter->server->core,
+                                        .who = api_principal(r),
+                                        .agent_id = filter->agent_id,
+                                        .arena = arena};
+    AUTO_BUF struct buf text = BUF_INIT;
+    struct json_writer w;
+    bool is_object = all->type == JSON_TREE_OBJECT;
+    json_begin(&w, &text);
+    (is_object ? json_object_open : json_array_open)(&w);
+    JSON_TREE_FOREACH (all, item) {
+        if (!is_seen(&owners, item))
+            continue;
+        if (is_object)
+            json_key(&w, item->key);
+        json_tree_put(&w, item);
+    }
+    (is_object ? json_object_close : json_array_close)(&w);
+    api_respond_json(r, &text);
+}
+
+// The master adds the padding itself, after it has filtered the JSON.
+static const char *without_jsonp(struct arena *arena, const char *query)
+{
+    AUTO_BUF struct buf kept = BUF_INIT;
+    for (const char *at = query; *at != '\0';) {
+        size_t size = strcspn(++at, "&");
+        if (!text_starts_with(at, "jsonp="))
+            buf_printf(&kept, "%c%.*s", kept.size == 0 ? '?' : '&', (int)size, at);
+        at += size;
+    }
+    return arena_strdup(arena, kept.data);
+}
+
+// ---- forwarding ----
 
 // Forward a login only if agents must log in to this master. Otherwise anybody could add an agent
 // and collect passwords. A login that the master did not ask for is meant for the agent.
@@ -176,14 +260,17 @@ static void forward(void *ctx, struct http_request *r)
         http_respond_text(r, 404, "There is nothing at '%s'\n", path);
         return;
     }
-    if (is_call ? !may_kill(r) : !may_look(server, r, target))
-        return;
     id = arena_strndup(http_arena(r), id, (size_t)(slash - id));
+    if (is_call ? !may_kill(r) : !may_look(server, r, target, id))
+        return;
     const char *host;
     uint16_t port;
     if (!locate(server, r, id, &host, &port))
         return;
+    bool is_filtered = !is_call && target->lists_executors && api_principal(r)->acls != NULL;
     const char *query = strchr(http_raw_target(r), '?');
+    if (is_filtered && query != NULL)
+        query = without_jsonp(http_arena(r), query);
     struct relay_order order = {
         .host = host,
         .port = port,
@@ -192,6 +279,10 @@ static void forward(void *ctx, struct http_request *r)
                                query != NULL ? query : ""),
         .authorization = authorization_for_agent(server, r),
     };
+    if (is_filtered) {
+        order.rewrite = respond_filtered;
+        order.ctx = arena_dup(http_arena(r), &(struct filter){server, id}, sizeof(struct filter));
+    }
     relay_request(&server->relays, r, &order);
 }
 
