@@ -5,7 +5,8 @@
   - a master with a framework that has 200,000 tasks on 200 agents, and another one that has ended with 100,000: all that can be
     asked for, the scheduler's and the operators' calls, a new master to which all agents return, the end of it all;
   - a master with 9,000 agents whose machines are in a maintenance schedule;
-  - an agent with 10,000 tasks of one executor, which only says that they run.
+  - an agent with 10,000 tasks of one executor, which only says that they run;
+  - an agent with the posix launcher and 400 containers, whose statistics are asked for (target: 20 ms).
 
 /health is asked for all the time. A turn is the CPU time of the daemon's loop between such a question and its answer, so that what
 else this machine does hardly counts. It prints a table, and writes the same as JSON with --json FILE.
@@ -365,16 +366,21 @@ def be_executor():
         calls.getresponse().read()
 
 
+def start_agent(world, master, amounts):
+    port = programs.free_port()
+    command = [world.bin / "mesos-agent", "--ip=127.0.0.1", "--hostname=127.0.0.1", f"--port={port}",
+               f"--master=127.0.0.1:{master.port}", f"--work_dir={world.path}/agent", f"--runtime_dir={world.path}/run",
+               f"--launcher_dir={world.bin}", "--launcher=posix", "--isolation=posix/cpu,posix/mem", f"--resources={amounts}"]
+    with open(world.path / "agent.log", "wb") as log:
+        agent = world.start(*command, stdout=log, stderr=log)
+    return agent, port
+
+
 def measure_agent(options, rows):
     count = options.at_once
     with programs.World(options.build) as world:
         master = programs.Master(world).start()
-        port = programs.free_port()
-        command = [world.bin / "mesos-agent", "--ip=127.0.0.1", "--hostname=127.0.0.1", f"--port={port}",
-                   f"--master=127.0.0.1:{master.port}", f"--work_dir={world.path}/agent", f"--runtime_dir={world.path}/run",
-                   f"--launcher_dir={world.bin}", "--launcher=posix", "--isolation=posix/cpu,posix/mem", f"--resources={room(count)}"]
-        with open(world.path / "agent.log", "wb") as log:
-            agent = world.start(*command, stdout=log, stderr=log)
+        agent, port = start_agent(world, master, room(count))
         f = Framework(master.port)
         executor = {"executor_id": {"value": "all"}, "framework_id": {"value": f.id}, "type": "CUSTOM",
                     "resources": resources({"cpus": 0.1, "mem": 32}),
@@ -398,9 +404,27 @@ def measure_agent(options, rows):
             p.measure("TEARDOWN", f.call, "TEARDOWN", rest=2)
 
 
+def measure_statistics(options, rows):
+    """Each container has three processes: supervisor, executor and task."""
+    count = options.containers
+    with programs.World(options.build) as world:
+        master = programs.Master(world).start()
+        agent, port = start_agent(world, master, room(count))
+        f = Framework(master.port)
+        f.launch(f.take_offers(1)[0], [f"task-{i}" for i in range(count)], command={"value": "exec sleep 1000"})
+        f.wait(lambda: f.counts["TASK_RUNNING"] >= count, 300, f"{count:,} tasks to run")
+        show_head(f"agent: statistics of {count:,} containers")
+        with Prober(port, agent.pid, rows) as p:
+            for path in "/containers", "/monitor/statistics", "/metrics":
+                p.measure(path, ask, port, path)
+            p.measure("GET_CONTAINERS", ask, port, "/api/v1", {"type": "GET_CONTAINERS"})
+        f.call("TEARDOWN")
+        programs.wait_until(lambda: programs.metrics(port)["slave/frameworks_active"] == 0, 120, "the tasks to end", 0.2)
+
+
 # ---- all ----
 
-PARTS = {"tasks": measure_tasks, "maintenance": measure_maintenance, "agent": measure_agent}
+PARTS = {"tasks": measure_tasks, "maintenance": measure_maintenance, "agent": measure_agent, "statistics": measure_statistics}
 
 
 def main():
@@ -416,12 +440,13 @@ def main():
     parser.add_argument("--agents", type=int, default=200, help="that have those tasks")
     parser.add_argument("--at_once", type=int, default=10000, help="tasks in one call, and on the real agent")
     parser.add_argument("--machines", type=int, default=9000, help="in a maintenance schedule")
+    parser.add_argument("--containers", type=int, default=400, help="whose statistics are asked for")
     parser.add_argument("--quick", action="store_true", help="a tenth of all that")
     parser.add_argument("--json", help="writes the figures to this file")
     options = parser.parse_args()
     if options.quick:
         options.tasks, options.completed, options.at_once, options.machines = 20000, 10000, 1000, 900
-        options.agents = 20
+        options.agents, options.containers = 20, 40
     programs.require(options.build, "bin/mesos-master", "bin/mesos-agent", "bin/mesos-swarm")
     programs.require_room()
     failures, parts = programs.Failures(), {}

@@ -87,7 +87,7 @@ class Folder:
     """A method for each kind of request. It gets the node's O_PATH descriptor. The kernel may cache neither names nor attributes."""
 
     REQUESTS = {1: "lookup", 3: "getattr", 4: "setattr", 5: "readlink", 6: "symlink", 8: "mknod", 9: "mkdir", 10: "unlink",
-                11: "rmdir", 12: "rename", 14: "open", 15: "read", 16: "write", 17: "statfs", 18: "release", 20: "agree",
+                11: "rmdir", 12: "rename", 13: "link", 14: "open", 15: "read", 16: "write", 17: "statfs", 18: "release", 20: "agree",
                 25: "agree", 26: "init", 27: "opendir", 28: "readdir", 29: "releasedir", 30: "agree"}
     UNANSWERED = 2, 36, 42  # FORGET, INTERRUPT, BATCH_FORGET
 
@@ -157,6 +157,10 @@ class Folder:
 
     def rename(self, node, data):
         os.rename(*names(data[8:])[:2], src_dir_fd=node, dst_dir_fd=self.nodes[struct.unpack_from("<Q", data)[0]])
+
+    def link(self, node, data):
+        os.link("/proc/self/fd/%d" % self.nodes[struct.unpack_from("<Q", data)[0]], names(data[8:])[0], dst_dir_fd=node)
+        return self.lookup(node, data[8:])
 
     def open(self, node, data):
         flags = struct.unpack_from("<I", data)[0] & (os.O_ACCMODE | os.O_APPEND)

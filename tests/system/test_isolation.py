@@ -84,7 +84,7 @@ def test_disk_quotas_in_uml(tmp_path):
     done = run_in_uml("sh", "-c", "mkdir /dev/shm/x; mount -t xfs -o prjquota /dev/ubdb /dev/shm/x; "
                       "export TMPDIR=/dev/shm/x; exec %s '*(xfs)'" % program, disk=str(disk))
     assert done.returncode == 0, done.stdout + done.stderr
-    assert len(re.findall(r"^\[ +OK \] .*\(xfs\)", done.stdout + done.stderr, re.M)) == 2, done.stdout + done.stderr
+    assert len(re.findall(r"^\[ +OK \] .*\(xfs\)", done.stdout + done.stderr, re.M)) == 3, done.stdout + done.stderr
 
 
 @pytest.mark.root

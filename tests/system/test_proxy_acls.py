@@ -83,5 +83,6 @@ def test_an_agent_s_own_list_of_sandboxes(cluster, master):
     scheduler = cluster.scheduler(master, user="nobody")
     for name, user in ("hidden", "root"), ("shown", "nobody"):
         scheduler.run({"value": "true", "user": user}, task_id=name)
+    wait_for(lambda: agent.state()["frameworks"] == [], what="the executors to end")
     text = agent.get("/files/debug").text
     assert "shown" in text and "hidden" not in text

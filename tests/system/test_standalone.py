@@ -119,7 +119,7 @@ def test_over_an_agent_restart(cluster, master, isolation):
     assert call(agent, "KILL_CONTAINER", container_id=container_id("stays")).status == 200
     assert wait()["exit_status"] == 9
     harness.wait_for(lambda: shown(agent, show_standalone=True, show_nested=True) == {}, 10, "the end")
-    assert os.listdir(os.path.join(agent.flags["runtime_dir"], "containers")) == []
+    harness.wait_for(lambda: os.listdir(os.path.join(agent.flags["runtime_dir"], "containers")) == [], 10, "the run files to go")
 
 
 @pytest.mark.root

@@ -11,6 +11,48 @@
 #include "base/mem.h"
 #include "wire/wire.h"
 
+// ---- waiting for a measurement ----
+
+struct measured_request {
+    struct usage_wait wait;
+    struct http_request *request;
+    http_handler_fn *answer;
+    void *ctx;
+};
+
+static void on_measured(struct usage_wait *wait)
+{
+    const struct measured_request *m = CONTAINER_OF(wait, struct measured_request, wait);
+    m->answer(m->ctx, m->request);
+}
+
+static void on_client_left(void *ctx, struct http_request *r)
+{
+    struct measured_request *m = ctx;
+    (void)r;
+    list_remove(&m->wait.link);
+}
+
+static void measure(struct agent_daemon *d, struct http_request *r, bool wants_all,
+                    http_handler_fn *answer, void *ctx)
+{
+    struct measured_request *m = arena_alloc(http_arena(r), sizeof(*m));
+    *m = (struct measured_request){.wait = {.wants_all = wants_all, .on_measured = on_measured},
+                                   .request = r,
+                                   .answer = answer,
+                                   .ctx = ctx};
+    http_on_abort(r, on_client_left, m);
+    containerizer_measure(d->containerizer, &m->wait);
+}
+
+void agent_containers_measure(void *ctx, struct http_request *r, http_handler_fn *answer,
+                              void *answer_ctx)
+{
+    measure(ctx, r, true, answer, answer_ctx);
+}
+
+// ---- statistics ----
+
 static void put_message(struct json_writer *w, const char *key, const ProtobufCMessage *message)
 {
     json_key(w, key);
@@ -36,7 +78,7 @@ static Mesos__V1__ResourceStatistics *usage_of(struct agent_daemon *d,
     return r == 0 ? statistics : NULL;
 }
 
-static void handle_statistics(void *ctx, struct http_request *r)
+static void answer_statistics(void *ctx, struct http_request *r)
 {
     struct agent_daemon *d = ctx;
     struct buf text AUTO_BUF = BUF_INIT;
@@ -60,6 +102,11 @@ static void handle_statistics(void *ctx, struct http_request *r)
     api_respond_json(r, &text);
 }
 
+static void handle_statistics(void *ctx, struct http_request *r)
+{
+    measure(ctx, r, true, answer_statistics, ctx);
+}
+
 Mesos__V1__ContainerStatus *agent_container_status(const struct agent_daemon *d, const char *id,
                                                    pid_t pid, struct arena *arena)
 {
@@ -81,7 +128,7 @@ static bool is_wanted(const char *only, const char *id)
     return only == NULL || strcmp(only, id) == 0;
 }
 
-static void handle_containers(void *ctx, struct http_request *r)
+static void answer_containers(void *ctx, struct http_request *r)
 {
     struct agent_daemon *d = ctx;
     const char *container_id = http_query(r, "container_id");
@@ -119,6 +166,12 @@ static void handle_containers(void *ctx, struct http_request *r)
     }
     json_array_close(&w);
     api_respond_json(r, &text);
+}
+
+static void handle_containers(void *ctx, struct http_request *r)
+{
+    bool is_one = http_query(r, "container_id") != NULL || http_query(r, "executor_id") != NULL;
+    measure(ctx, r, !is_one, answer_containers, ctx);
 }
 
 // ---- /task-command ----

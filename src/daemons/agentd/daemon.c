@@ -512,6 +512,7 @@ static int add_routes(struct agent_daemon *d, struct error *err)
         .flag_values = d->flags,
         .put_metrics = agent_metrics_put,
         .put_prometheus = agent_metrics_put_prometheus,
+        .before_prometheus = agent_containers_measure,
         .put_files = agent_sandbox_put_all,
         .sandbox_user = agent_sandbox_user,
         .ctx = d,

@@ -66,6 +66,7 @@ struct agent_daemon {
     struct map volume_removals; // path -> struct volume_removal (volumes.c)
     struct map volume_makings;  // path -> struct volume_making, for the current message
     struct list held;           // messages of the master (held.c)
+    struct map held_marks;      // what those messages concern
     struct timer held_timer;    // limits how long they wait
     bool is_stopping;
     bool is_leaving; // exits without unregistering; checkpointed executors go on
@@ -199,7 +200,7 @@ void agent_sandbox_discard(struct agent_daemon *daemon, const char *trash);
 void agent_sandbox_sweep(struct agent_daemon *daemon);
 void agent_sandbox_attach(struct agent_daemon *daemon, const char *agent_id);
 // Rows of /files/debug: api_common_options.put_files.
-void agent_sandbox_put_all(void *ctx, struct json_writer *w);
+void agent_sandbox_put_all(void *ctx, const struct principal *who, struct json_writer *w);
 
 // ---- tokens.c ----
 // Reads or creates the signing key.
@@ -236,7 +237,7 @@ void agent_volumes_drop(struct agent_daemon *daemon);
 
 // ---- held.c ----
 // Passes a message of the master to the core. If the core is not ready for it, the message is
-// queued, and so are all later ones.
+// queued, and so are later ones that depend on it.
 void agent_held_receive(struct agent_daemon *daemon, const Meseta__Link__ToAgent *message);
 // Call when the core may have become ready.
 void agent_held_go_on(struct agent_daemon *daemon);
@@ -277,7 +278,7 @@ void agent_effects_keep(void *ctx, const char *key, const ProtobufCMessage *mess
 // Whether some checkpoint is not durable yet.
 bool agent_effects_is_writing(void *ctx);
 bool agent_effects_are_done(const struct agent_daemon *daemon);
-// Whether a write has been stuck for a minute. Logs that once.
+// Whether a write is a minute overdue. Logs that once.
 bool agent_effects_hang(struct agent_daemon *daemon);
 
 // ---- readiness.c ----
@@ -340,6 +341,10 @@ void agent_drivers_reconnect(struct agent_daemon *daemon);
 // ---- state.c, containers.c ----
 void agent_state_add_routes(struct agent_daemon *daemon);
 void agent_containers_add_routes(struct agent_daemon *daemon);
+// Measures the containers' usage, and then calls `answer`, unless the client has left. There,
+// containerizer_usage is quick.
+void agent_containers_measure(void *ctx, struct http_request *r, http_handler_fn *answer,
+                              void *answer_ctx);
 // A container's status: its id, pid and addresses.
 Mesos__V1__ContainerStatus *agent_container_status(const struct agent_daemon *daemon,
                                                    const char *container_id, pid_t pid,

@@ -241,8 +241,11 @@ void agent_sandbox_keep(struct agent_daemon *d, const char *sandbox)
 // ---- /files ----
 
 // Lists the sandbox under each of its three paths.
-static void put_sandbox(struct json_writer *w, const struct agent_executor *executor)
+static void put_sandbox(struct json_writer *w, const struct principal *who,
+                        const struct agent_executor *executor)
 {
+    if (!agent_sees_executor(who, executor))
+        return;
     const char *id = strrchr(executor->directory, '/');
     AUTO_FREE char *latest =
         mem_printf("%.*s/latest", (int)(id - executor->directory), executor->directory);
@@ -253,24 +256,25 @@ static void put_sandbox(struct json_writer *w, const struct agent_executor *exec
     json_key_string(w, short_path, executor->directory);
 }
 
-static void put_sandboxes_of(struct json_writer *w, const struct agent_framework *framework)
+static void put_sandboxes_of(struct json_writer *w, const struct principal *who,
+                             const struct agent_framework *framework)
 {
     LIST_FOREACH (&framework->completed_executors, struct agent_executor, link, executor) {
-        put_sandbox(w, executor);
+        put_sandbox(w, who, executor);
     }
     MAP_FOREACH (&framework->executors, entry) {
-        put_sandbox(w, entry->value);
+        put_sandbox(w, who, entry->value);
     }
 }
 
-void agent_sandbox_put_all(void *ctx, struct json_writer *w)
+void agent_sandbox_put_all(void *ctx, const struct principal *who, struct json_writer *w)
 {
     const struct agent_daemon *d = ctx;
     LIST_FOREACH (&d->agent->completed_frameworks, struct agent_framework, link, framework) {
-        put_sandboxes_of(w, framework);
+        put_sandboxes_of(w, who, framework);
     }
     MAP_FOREACH (&d->agent->frameworks, entry) {
-        put_sandboxes_of(w, entry->value);
+        put_sandboxes_of(w, who, entry->value);
     }
 }
 

@@ -241,8 +241,10 @@ static void add_container(struct api_v1_request *q, Mesos__V1__Agent__Response__
     APPEND(q, body, containers, one);
 }
 
-static void get_containers(struct api_v1_request *q)
+static void answer_containers(void *ctx, struct http_request *r)
 {
+    struct api_v1_request *q = ctx;
+    (void)r;
     struct agent_daemon *d = q->ctx;
     const Mesos__V1__Agent__Call__GetContainers *call = (const void *)q->body;
     bool nested = call != NULL && call->has_show_nested && call->show_nested;
@@ -262,6 +264,12 @@ static void get_containers(struct api_v1_request *q)
             add_container(q, body, ids[i], executor);
     }
     api_v1_respond(q, &body->base);
+}
+
+static void get_containers(struct api_v1_request *q)
+{
+    agent_containers_measure(q->ctx, q->http, answer_containers,
+                             arena_dup(http_arena(q->http), q, sizeof(*q)));
 }
 
 static void get_operations(struct api_v1_request *q)

@@ -148,10 +148,13 @@ struct api_common_options {
     void (*put_metrics)(void *ctx, struct api_metric_sink *sink); // all metrics of the daemon
     // Appends further metrics in Prometheus' text format. May be NULL.
     void (*put_prometheus)(void *ctx, struct buf *out);
-    // Responds to requests for metrics. If NULL, the two callbacks above make the response at once.
+    // Gathers what put_prometheus needs, and then calls `answer`. May be NULL.
+    void (*before_prometheus)(void *ctx, struct http_request *r, http_handler_fn *answer,
+                              void *answer_ctx);
+    // Responds to requests for metrics. If NULL, the callbacks above make the response.
     void (*answer_metrics)(void *ctx, struct http_request *r, enum metrics_form form);
     // More rows of /files/debug, {"path": "real path"}. NULL: none.
-    void (*put_files)(void *ctx, struct json_writer *w);
+    void (*put_files)(void *ctx, const struct principal *who, struct json_writer *w);
     // Returns the user of the sandbox that holds the path, in the arena, for the ACLs. NULL:
     // unknown. May be NULL itself.
     const char *(*sandbox_user)(void *ctx, struct arena *arena, const char *path);
@@ -177,7 +180,8 @@ bool api_files_owner(struct arena *arena, const char *path, const char **ret_fra
                      const char **ret_executor_id);
 // Attaches a path, with everything beneath it, to the virtual tree of /files/*. Symbolic links work
 // as long as they stay beneath it (".../runs/latest"). Fails if the real path does not exist or is
-// unreadable. Attaching a virtual path again replaces it.
+// unreadable. Attaching a virtual path again replaces it. It blocks for up to three seconds, so
+// call it before the loop runs.
 int api_files_attach(struct api_common *common, const char *virtual_path, const char *real_path,
                      struct error *err);
 // The same for a directory of units, such as sandboxes. A path that starts in a unit may not leave

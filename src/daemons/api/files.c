@@ -66,29 +66,75 @@ static void attached_free(struct attached *a)
     }
 }
 
-int api_files_attach(struct api_common *common, const char *virtual_path, const char *real_path,
+// Finds the canonical path. It touches the disk.
+static int find_real(const char *path, char canonical[PATH_MAX], bool *ret_is_directory,
                      struct error *err)
 {
-    return api_files_attach_units(common, virtual_path, real_path, 0, err);
+    struct stat st;
+    if (realpath(path, canonical) == NULL)
+        return error_errno(err, -errno, "Failed to get realpath of '%s'", path);
+    if (access(canonical, R_OK) < 0 || stat(canonical, &st) < 0)
+        return error_errno(err, -errno, "Failed to access '%s'", path);
+    *ret_is_directory = S_ISDIR(st.st_mode);
+    return 0;
+}
+
+static void attach(struct api_common *common, const char *virtual_path, const char *canonical,
+                   bool is_directory, unsigned depth)
+{
+    AUTO_FREE char *key = normalize(virtual_path);
+    struct attached *a = mem_alloc(sizeof(*a));
+    *a = (struct attached){.virtual_path = mem_strdup(virtual_path),
+                           .real_path = mem_strdup(canonical),
+                           .is_directory = is_directory,
+                           .unit_depth = depth};
+    attached_free(map_put(&common->files, key, a));
 }
 
 int api_files_attach_units(struct api_common *common, const char *virtual_path,
                            const char *real_path, unsigned depth, struct error *err)
 {
     char canonical[PATH_MAX];
-    struct stat st;
-    if (realpath(real_path, canonical) == NULL)
-        return error_errno(err, -errno, "Failed to get realpath of '%s'", real_path);
-    if (access(canonical, R_OK) < 0 || stat(canonical, &st) < 0)
-        return error_errno(err, -errno, "Failed to access '%s'", real_path);
-    AUTO_FREE char *key = normalize(virtual_path);
-    struct attached *a = mem_alloc(sizeof(*a));
-    *a = (struct attached){.virtual_path = mem_strdup(virtual_path),
-                           .real_path = mem_strdup(canonical),
-                           .is_directory = S_ISDIR(st.st_mode),
-                           .unit_depth = depth};
-    attached_free(map_put(&common->files, key, a));
-    return 0;
+    bool is_directory = false;
+    int r = find_real(real_path, canonical, &is_directory, err);
+    if (r == 0)
+        attach(common, virtual_path, canonical, is_directory, depth);
+    return r;
+}
+
+struct attaching {
+    struct env_work work;
+    char canonical[PATH_MAX];
+    bool is_directory;
+    int result;
+    struct error err;
+    char path[];
+};
+
+static void find_real_on_thread(struct env_work *work)
+{
+    struct attaching *a = CONTAINER_OF(work, struct attaching, work);
+    a->result = find_real(a->path, a->canonical, &a->is_directory, &a->err);
+}
+
+static void attaching_free(struct env_work *work)
+{
+    mem_free(CONTAINER_OF(work, struct attaching, work));
+}
+
+int api_files_attach(struct api_common *common, const char *virtual_path, const char *real_path,
+                     struct error *err)
+{
+    struct attaching *a = mem_zalloc(sizeof(*a) + strlen(real_path) + 1);
+    a->work = (struct env_work){.run = find_real_on_thread, .drop = attaching_free};
+    strcpy(a->path, real_path);
+    if (!env_work_wait(common->options.env, ENV_POOL_PLACES, &a->work, 3 * NS_PER_S))
+        return error_set(err, -ETIMEDOUT, "The disk of '%s' does not answer", real_path);
+    int r = a->result < 0 ? error_set(err, a->result, "%s", a->err.text) : 0;
+    if (r == 0)
+        attach(common, virtual_path, a->canonical, a->is_directory, 0);
+    mem_free(a);
+    return r;
 }
 
 void api_files_detach(struct api_common *common, const char *virtual_path)
@@ -748,7 +794,7 @@ void api_files_debug(void *ctx, struct http_request *r)
         json_key_string(&w, a->virtual_path, a->real_path);
     }
     if (common->options.put_files != NULL)
-        common->options.put_files(common->options.ctx, &w);
+        common->options.put_files(common->options.ctx, api_principal(r), &w);
     json_object_close(&w);
     api_respond_json(r, &out);
 }

@@ -156,8 +156,9 @@ static void answer_snapshot(struct api_common *common, struct http_request *r)
     api_respond_json(r, &out);
 }
 
-static void answer_prometheus(struct api_common *common, struct http_request *r)
+static void answer_prometheus(void *ctx, struct http_request *r)
 {
+    struct api_common *common = api_common_cast(ctx);
     struct api_metric_sink *sink = collect(common);
     size_t count;
     const struct api_metric *list = api_metric_sink_list(sink, &count);
@@ -208,6 +209,8 @@ void api_metrics_prometheus(void *ctx, struct http_request *r)
         return;
     }
     struct api_common *common = api_common_cast(ctx);
-    if (!api_answer_metrics(common, r, METRICS_PROMETHEUS))
+    if (common->options.before_prometheus != NULL)
+        common->options.before_prometheus(common->options.ctx, r, answer_prometheus, common);
+    else if (!api_answer_metrics(common, r, METRICS_PROMETHEUS))
         answer_prometheus(common, r);
 }

@@ -25,24 +25,73 @@ static bool has_parent_step(const char *path)
     return false;
 }
 
-// Serves a file from --webui_dir. It gets no content security policy, since Mesos' own page
-// evaluates text and loads scripts from agents.
-static void respond_file(struct http_request *r, const char *directory, const char *path)
+// A thread opens a file of --webui_dir, since its disk may hang.
+struct opening {
+    struct env_work work;
+    struct http_request *request;
+    const char *path; // the request's
+    char *name;
+    int fd; // -1: it is not a regular file
+    uint64_t size;
+};
+
+static void open_on_thread(struct env_work *work)
 {
-    AUTO_FREE char *name = mem_printf("%s%s", directory, path);
-    AUTO_CLOSE int fd = has_parent_step(path) ? -1 : open(name, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-    static const struct http_header headers[] = {HEADERS};
+    struct opening *o = CONTAINER_OF(work, struct opening, work);
+    AUTO_CLOSE int fd = open(o->name, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     struct stat stat;
-    if (fd < 0 || fstat(fd, &stat) < 0 || !S_ISREG(stat.st_mode)) {
-        // Libraries and documents are not in web/, so fall back to the built-in ones.
-        if (text_starts_with(path, "/assets/vendor/") || text_starts_with(path, "/assets/docs/"))
-            asset_respond(r, path);
-        else
-            http_respond_text(r, 404, "Not Found");
+    if (fd < 0 || fstat(fd, &stat) < 0 || !S_ISREG(stat.st_mode))
+        return;
+    o->fd = TAKE_FD(fd);
+    o->size = (uint64_t)stat.st_size;
+}
+
+static void opening_free(struct env_work *work)
+{
+    struct opening *o = CONTAINER_OF(work, struct opening, work);
+    fd_close_at(&o->fd);
+    mem_free(o->name);
+    mem_free(o);
+}
+
+// The file gets no content security policy, since Mesos' own page evaluates text and loads scripts
+// from agents.
+static void on_opened(struct env_work *work)
+{
+    static const struct http_header headers[] = {HEADERS};
+    struct opening *o = CONTAINER_OF(work, struct opening, work);
+    if (o->fd >= 0)
+        http_respond_file(o->request, 200, asset_type(o->path), TAKE_FD(o->fd), 0, o->size, headers,
+                          ARRAY_COUNT(headers));
+    // Libraries and documents are not in web/, so fall back to the built-in ones.
+    else if (text_starts_with(o->path, "/assets/vendor/") ||
+             text_starts_with(o->path, "/assets/docs/"))
+        asset_respond(o->request, o->path);
+    else
+        http_respond_text(o->request, 404, "Not Found");
+    opening_free(work);
+}
+
+static void on_client_left(void *ctx, struct http_request *r)
+{
+    (void)r;
+    env_work_forget(ctx);
+}
+
+static void respond_file(struct master_server *server, struct http_request *r, const char *path)
+{
+    if (has_parent_step(path)) {
+        http_respond_text(r, 404, "Not Found");
         return;
     }
-    http_respond_file(r, 200, asset_type(path), TAKE_FD(fd), 0, (uint64_t)stat.st_size, headers,
-                      ARRAY_COUNT(headers));
+    struct opening *o = mem_alloc(sizeof(*o));
+    *o = (struct opening){.work = {.run = open_on_thread, .done = on_opened, .drop = opening_free},
+                          .request = r,
+                          .path = path,
+                          .name = mem_printf("%s%s", server->webui_dir, path),
+                          .fd = -1};
+    http_on_abort(r, on_client_left, &o->work);
+    env_work_start(server->env, ENV_POOL_FILES, &o->work);
 }
 
 static void respond(struct master_server *server, struct http_request *r, const char *path)
@@ -50,7 +99,7 @@ static void respond(struct master_server *server, struct http_request *r, const 
     if (!api_require_method(r, "GET,HEAD"))
         return;
     if (server->webui_dir != NULL)
-        respond_file(r, server->webui_dir, path);
+        respond_file(server, r, path);
     else
         asset_respond(r, path);
 }

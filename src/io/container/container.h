@@ -113,6 +113,8 @@ struct container {
     struct volume_change *volume_change;  // container_volumes.c; NULL: none is under way
     const char *directory;                // working directory
     struct disk_watch *disk;              // isolators/disk_du.c
+    struct map xfs_places;                // isolators/disk_xfs.c
+    char *seccomp_profile;                // isolators/linux_seccomp.c: its text, until it starts
     struct list volume_wait, volume_uses; // isolators/docker_volume.c
     const gid_t *extra_gids;              // volume_gids.h
     size_t extra_gid_count;
@@ -222,7 +224,8 @@ struct containerizer {
     struct images *images;        // NULL: this agent has never had images
     struct docker_engine *docker; // NULL: without containers of type DOCKER
     struct networks *networks;
-    struct ports_watch *ports; // isolators/network_ports.c
+    struct container_measuring *measuring; // container_usage.c
+    struct ports_watch *ports;             // isolators/network_ports.c
     struct map containers;
     struct list queue;
     struct timer queue_timer;
@@ -242,8 +245,9 @@ struct containerizer {
     struct volume_gids *volume_gids;           // volume_gids.h
     struct capability_set effective, bounding; // isolators/linux_capabilities.c
     uint64_t destroy_errors;
-    bool leaves;     // containerizer_leave was called
-    bool disk_hangs; // a write to a sandbox timed out while the agent was exiting
+    uint64_t forget_count; // run files whose removal was started
+    bool leaves;           // containerizer_leave was called
+    bool disk_hangs;       // a write to a sandbox timed out while the agent was exiting
 };
 
 // ---- machine.c ----
@@ -276,6 +280,9 @@ bool container_keeps_images(struct container *container);
 void container_put_image(const struct container *container, const struct image *image,
                          struct buf *order);
 void container_release_images(struct container *container);
+
+// ---- container_usage.c ----
+void containerizer_end_measuring(struct containerizer *c); // its waiters are not called
 
 // ---- container_volumes.c ----
 // Gives its persistent volumes to its user. False: it is waiting for that, or has failed.
@@ -350,6 +357,8 @@ int container_write_head(const struct container *container, int fd, struct error
 pid_t container_inner_pid(const struct container *container);
 // Reads the last lines of the run file after the supervisor has ended.
 void container_read_end(struct container *container);
+// Gives the removals of run files a second, for containerizer_free.
+void containerizer_await_forgetting(struct containerizer *c);
 // Whether the container keeps running after containerizer_free.
 bool container_is_left(const struct container *container);
 

@@ -551,11 +551,47 @@ void containerizer_recover(struct containerizer *c, struct container_spec *const
         docker_engine_recover(c->docker);
 }
 
+static void *remove_run_file(const char *path, uint64_t how, struct error *err)
+{
+    (void)how;
+    (void)err;
+    if (unlink(path) < 0 && errno != ENOENT)
+        log_warning("Failed to remove '%s': %s", path, strerror(errno));
+    return NULL;
+}
+
+// This runs on the thread that makes sandboxes, so it is done before a new container takes the id.
+static const struct lookup_kind removing = {
+    .pool = ENV_POOL_SANDBOXES,
+    .find = remove_run_file,
+    .what = "The run file",
+    .complaint = "cannot be removed yet: a disk does not answer",
+};
+
 void containerizer_forget(struct containerizer *c, const char *container_id)
 {
     AUTO_FREE char *path = run_path(c, container_id);
-    if (unlink(path) < 0 && errno != ENOENT)
-        log_warning("Failed to remove '%s': %s", path, strerror(errno));
+    lookup_begin(c->lookups, &removing, path, ++c->forget_count, NULL);
+}
+
+static void do_nothing(struct env_work *work)
+{
+    (void)work;
+}
+
+static void work_free(struct env_work *work)
+{
+    mem_free(work);
+}
+
+void containerizer_await_forgetting(struct containerizer *c)
+{
+    if (c->forget_count == 0)
+        return;
+    struct env_work *last = mem_alloc(sizeof(*last));
+    *last = (struct env_work){.run = do_nothing, .drop = work_free};
+    if (env_work_wait(c->env, ENV_POOL_SANDBOXES, last, NS_PER_S))
+        mem_free(last);
 }
 
 void containerizer_leave(struct containerizer *c)

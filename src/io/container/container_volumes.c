@@ -20,6 +20,7 @@
 #include "base/mem.h"
 #include "container/disk_marks.h"
 #include "container/isolators/isolator.h"
+#include "container/places.h"
 #include "container/volume_gids.h"
 #include "wire/wire.h"
 
@@ -130,6 +131,12 @@ bool container_has_volumes(struct container *container)
     struct error err;
     if (container->volumes_given >= spec->volume_count)
         return true;
+    // A shared volume's group is noted in the work directory, whose disk must have answered.
+    const Mesos__V1__Resource *resource = spec->volumes[container->volumes_given].resource;
+    if (container->owner->volume_gids != NULL && resource != NULL && resource->shared != NULL &&
+        !places_have_sandbox(container))
+        return false;
+    container->has_sandbox = false; // the volume's disk may take long, so it is asked again
     container->lookup.on_found = on_given;
     if (begin_giving(container, &spec->volumes[container->volumes_given],
                      user != NULL ? user->uid : geteuid(), user != NULL ? user->gid : getegid(),

@@ -253,7 +253,7 @@ int containerizer_new(struct env *env, const struct containerizer_options *optio
     c->epoll_fd = c->files_fd = -1;
     c->queue_timer.run = run_queue;
     list_init(&c->queue);
-    c->lookups = lookups_new(env);
+    c->lookups = lookups_new(env, c->options.launcher_dir, c->options.runtime_dir);
     int code = prepare(c, err);
     if (code < 0) {
         containerizer_free(c);
@@ -313,8 +313,10 @@ struct containerizer *containerizer_free(struct containerizer *c)
 {
     if (c == NULL)
         return NULL;
+    containerizer_end_measuring(c);
     docker_engine_hurry(c->docker);
     destroy_all_now(c);
+    containerizer_await_forgetting(c);
     map_free(&c->containers);
     for (const struct isolator *const *at = c->isolation.isolators; *at != NULL; at++)
         if ((*at)->stop != NULL)
@@ -448,50 +450,6 @@ bool containerizer_find_networks(const struct containerizer *c, const char *cont
     *ret_networks = network != NULL ? network->status->network_infos : NULL;
     *ret_count = network != NULL ? network->status->n_network_infos : 0;
     return container != NULL;
-}
-
-// An infinite limit is reported as the size of the machine, as in Mesos.
-static void put_limits(const struct containerizer *c, const struct container_limits *limits,
-                       Mesos__V1__ResourceStatistics *statistics)
-{
-    if (limits->cpus > 0) {
-        statistics->has_cpus_soft_limit = true;
-        statistics->cpus_soft_limit = (double)limits->cpus / 1000;
-    }
-    if (limits->cpus_max != 0 || (c->options.cgroups_enable_cfs && limits->cpus > 0)) {
-        statistics->has_cpus_limit = true;
-        statistics->cpus_limit = limits->cpus_max == 0 ? statistics->cpus_soft_limit
-                                 : limits->cpus_max == INT64_MAX
-                                     ? (double)sysconf(_SC_NPROCESSORS_ONLN)
-                                     : (double)limits->cpus_max / 1000;
-    }
-    if (limits->mem_bytes > 0) {
-        statistics->has_mem_soft_limit_bytes = true;
-        statistics->mem_soft_limit_bytes = limits->mem_bytes;
-    }
-    if (limits->mem_max_bytes != 0 || limits->mem_bytes > 0) {
-        statistics->has_mem_limit_bytes = true;
-        statistics->mem_limit_bytes = limits->mem_max_bytes == 0            ? limits->mem_bytes
-                                      : limits->mem_max_bytes == UINT64_MAX ? machine_memory_bytes()
-                                                                            : limits->mem_max_bytes;
-    }
-}
-
-int containerizer_usage(struct containerizer *c, const char *container_id, struct arena *arena,
-                        Mesos__V1__ResourceStatistics **ret_statistics, struct error *err)
-{
-    struct container *container = find(c, container_id, err);
-    if (container == NULL)
-        return -ENOENT;
-    Mesos__V1__ResourceStatistics *statistics =
-        WIRE_NEW(arena, Mesos__V1__ResourceStatistics, mesos__v1__resource_statistics);
-    statistics->timestamp = (double)env_now(c->env).wall / 1e9;
-    put_limits(c, &container->spec->limits, statistics);
-    int code = ISOLATE(container, usage, arena, statistics, err);
-    if (code < 0)
-        return code;
-    *ret_statistics = statistics;
-    return 0;
 }
 
 void containerizer_status(struct containerizer *c, const char *container_id, struct arena *arena,

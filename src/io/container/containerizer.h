@@ -214,7 +214,16 @@ int containerizer_update_volumes(struct containerizer *c, const char *container_
 // SIGKILLs every process of the container, then on_terminated. Harmless for unknown ids.
 void containerizer_destroy(struct containerizer *c, const char *container_id);
 
-// Fills a ResourceStatistics (in the arena) from the cgroups, or from /proc for posix isolation.
+// A wait for a measurement. The caller owns it; list_remove of `link` cancels it.
+struct usage_wait {
+    struct list link;
+    bool wants_all; // false: the caller reads only a few containers
+    void (*on_measured)(struct usage_wait *wait);
+};
+// Measures the usage of the containers without blocking the loop.
+void containerizer_measure(struct containerizer *c, struct usage_wait *wait);
+// A container's statistics, valid until the end of the caller's callback. Call it in on_measured:
+// elsewhere it reads the cgroups at once, and has the last measurement's numbers from /proc.
 int containerizer_usage(struct containerizer *c, const char *container_id, struct arena *arena,
                         Mesos__V1__ResourceStatistics **ret_statistics, struct error *err);
 

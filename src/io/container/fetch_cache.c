@@ -53,9 +53,11 @@ void fetch_cache_empty(const char *directory)
     closedir(stream);
 }
 
-void fetch_cache_init(struct fetch_cache *cache, const char *directory, uint64_t size_max)
+void fetch_cache_init(struct fetch_cache *cache, struct lookups *lookups, const char *directory,
+                      uint64_t size_max)
 {
-    *cache = (struct fetch_cache){.directory = mem_strdup(directory), .size_max = size_max};
+    *cache = (struct fetch_cache){
+        .directory = mem_strdup(directory), .size_max = size_max, .lookups = lookups};
     list_init(&cache->by_use);
 }
 
@@ -200,9 +202,24 @@ int fetch_cache_settle(struct fetch_cache *cache, struct fetch_entry *entry)
     return 0;
 }
 
+static void *remove_file(const char *path, uint64_t how, struct error *err)
+{
+    (void)how;
+    (void)err;
+    if (unlink(path) < 0 && errno != ENOENT)
+        log_warning("Failed to remove the cache file '%s': %s", path, strerror(errno));
+    return NULL;
+}
+
+static const struct lookup_kind removing = {
+    .pool = ENV_POOL_PLACES,
+    .find = remove_file,
+    .what = "The cache file",
+    .complaint = "cannot be removed yet: its disk does not answer",
+};
+
 void fetch_cache_drop(struct fetch_cache *cache, struct fetch_entry *entry)
 {
-    if (unlink(entry->path) < 0 && errno != ENOENT)
-        log_warning("Failed to remove the cache file '%s': %s", entry->path, strerror(errno));
+    lookup_begin(cache->lookups, &removing, entry->path, 0, NULL);
     entry_free(cache, entry);
 }

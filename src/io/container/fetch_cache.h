@@ -12,9 +12,11 @@
 #include "base/error.h"
 #include "base/list.h"
 #include "base/map.h"
+#include "container/lookup.h"
 #include "container/user.h"
 
 struct fetch_cache {
+    struct lookups *lookups; // their threads remove files
     char *directory;
     uint64_t size_max, size_used;
     struct map entries; // key to entry
@@ -33,7 +35,8 @@ struct fetch_entry {
 
 // Removes the cache files of an earlier run. Safe on any thread, before the first entry is added.
 void fetch_cache_empty(const char *directory);
-void fetch_cache_init(struct fetch_cache *cache, const char *directory, uint64_t size_max);
+void fetch_cache_init(struct fetch_cache *cache, struct lookups *lookups, const char *directory,
+                      uint64_t size_max);
 void fetch_cache_free(struct fetch_cache *cache);
 
 // Returns the entry and marks it as recently used, or returns NULL. An entry whose file is gone or

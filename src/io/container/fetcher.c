@@ -115,7 +115,8 @@ struct fetcher *fetcher_new(struct env *env, const struct containerizer_options 
     const char *const details[] = {former != NULL ? former : "", NULL};
     lookup_begin_with(lookups, &cache_lookup, options->fetcher_cache_dir, details, CACHE_EMPTY,
                       &fetcher->emptying);
-    fetch_cache_init(&fetcher->cache, options->fetcher_cache_dir, options->fetcher_cache_size);
+    fetch_cache_init(&fetcher->cache, lookups, options->fetcher_cache_dir,
+                     options->fetcher_cache_size);
     fetcher->program = mem_printf("%s/mesos-fetcher", options->launcher_dir);
     fetcher->options = options;
     list_init(&fetcher->fetches);
@@ -419,11 +420,14 @@ static void on_timer(struct timer *timer, struct instant now)
     struct fetch *fetch = CONTAINER_OF(timer, struct fetch, timer);
     CHECK(fetch->magic == FETCH_MAGIC);
     (void)now;
+    fetch->is_waiting = false;
     if (waits_for_cache(fetch))
         return;
     fetch->is_waiting = must_wait(fetch);
-    if (fetch->is_waiting)
+    if (fetch->is_waiting) {
+        fetch->has_cache = false; // the disk may hang by the time that the wait is over
         return;
+    }
     claim(fetch);
     struct error err = {0};
     if (spawn(fetch, &err) < 0)

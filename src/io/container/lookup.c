@@ -2,8 +2,12 @@
 
 #include "container/lookup.h"
 
+#include <fcntl.h>
 #include <inttypes.h>
+#include <stdatomic.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
 
 #include "base/buf.h"
 #include "base/log.h"
@@ -14,6 +18,7 @@
 
 struct lookups {
     struct env *env;
+    const char *launcher_dir, *runtime_dir;
     struct map queries; // kind, how, name -> struct query
     struct map turns;   // name -> its newest struct query, for is_one_by_one
 };
@@ -31,11 +36,27 @@ struct query {
     struct timer patience;
     struct query *behind; // the next query for this name, for is_one_by_one
     bool is_started;
+    bool is_unconditional;            // it runs even without waiters
+    char *launcher_dir, *runtime_dir; // for tries_own_directories
+    const char *_Atomic trying;       // the one of these that the thread waits for, or NULL
 };
+
+// Both calls reach the server of a network file system. The second also waits for a frozen disk.
+static void try_own_directories(struct query *query)
+{
+    struct statvfs disk;
+    query->trying = query->launcher_dir;
+    (void)statvfs(query->launcher_dir, &disk);
+    query->trying = query->runtime_dir;
+    (void)utimensat(AT_FDCWD, query->runtime_dir, NULL, 0);
+    query->trying = NULL;
+}
 
 static void look(struct env_work *work)
 {
     struct query *query = CONTAINER_OF(work, struct query, work);
+    if (query->kind->tries_own_directories)
+        try_own_directories(query);
     query->found = query->kind->find(query->name, query->how, &query->err);
 }
 
@@ -46,6 +67,8 @@ static void drop(struct env_work *work)
         query->kind->free(query->found);
     mem_free(query->key);
     mem_free(query->name);
+    mem_free(query->launcher_dir);
+    mem_free(query->runtime_dir);
     mem_free(query);
 }
 
@@ -63,7 +86,7 @@ static void start_next(struct query *last)
     struct query *next = last->behind;
     if (next == NULL) {
         map_remove(&last->all->turns, last->name);
-    } else if (!list_is_empty(&next->waiters)) {
+    } else if (next->is_unconditional || !list_is_empty(&next->waiters)) {
         start(next);
     } else {
         map_remove(&next->all->queries, next->key);
@@ -91,13 +114,19 @@ static void takes_long(struct timer *timer, struct instant now)
 {
     (void)now;
     const struct query *query = CONTAINER_OF(timer, struct query, patience);
-    log_warning("%s '%s' %s", query->kind->what, query->name, query->kind->complaint);
+    const char *directory = query->trying;
+    if (directory != NULL)
+        log_warning("The directory '%s' does not answer. New containers wait", directory);
+    else
+        log_warning("%s '%s' %s", query->kind->what, query->name, query->kind->complaint);
 }
 
-struct lookups *lookups_new(struct env *env)
+struct lookups *lookups_new(struct env *env, const char *launcher_dir, const char *runtime_dir)
 {
     struct lookups *all = mem_zalloc(sizeof(*all));
     all->env = env;
+    all->launcher_dir = launcher_dir;
+    all->runtime_dir = runtime_dir;
     return all;
 }
 
@@ -151,6 +180,10 @@ void lookup_begin_with(struct lookups *all, const struct lookup_kind *kind, cons
         query->key = buf_take(&key);
         query->name = buf_take(&texts);
         query->how = how;
+        if (kind->tries_own_directories) {
+            query->launcher_dir = mem_strdup(all->launcher_dir);
+            query->runtime_dir = mem_strdup(all->runtime_dir);
+        }
         query->patience.run = takes_long;
         list_init(&query->waiters);
         map_put(&all->queries, query->key, query);
@@ -160,7 +193,10 @@ void lookup_begin_with(struct lookups *all, const struct lookup_kind *kind, cons
         else
             start(query);
     }
-    list_append(&query->waiters, &lookup->link);
+    if (lookup != NULL)
+        list_append(&query->waiters, &lookup->link);
+    else
+        query->is_unconditional = true;
 }
 
 void lookup_cancel(struct lookup *lookup)

@@ -16,12 +16,16 @@ struct lookup_kind {
     // Lookups of the same name run one at a time, in order. So if they change something, the last
     // one wins.
     bool is_one_by_one;
+    // The thread first waits until the agent's own directories answer (lookups_new). The loop may
+    // then use them too.
+    bool tries_own_directories;
     const char *what; // a slow lookup is logged as: what 'name' complaint
     const char *complaint;
 };
 
 struct lookups;
-struct lookups *lookups_new(struct env *env);
+// The agent starts programs from `launcher_dir`, and writes to `runtime_dir`. Both must outlive it.
+struct lookups *lookups_new(struct env *env, const char *launcher_dir, const char *runtime_dir);
 void lookups_free(struct lookups *all); // accepts NULL; no lookup may be waiting
 
 // A wait for an answer. The caller owns the struct.
@@ -30,6 +34,7 @@ struct lookup {
     // Runs once, from the loop. `found` is valid only during the call, and NULL on an error.
     void (*on_found)(struct lookup *lookup, const void *found, const struct error *err);
 };
+// `lookup` is NULL for work whose result nobody needs.
 void lookup_begin(struct lookups *all, const struct lookup_kind *kind, const char *name,
                   uint64_t how, struct lookup *lookup);
 // The same, with further texts for `find`. `details` ends with NULL.

@@ -24,6 +24,7 @@ container_lib = static_library('meseta-container', files(
     'container_launch.c',
     'container_nested.c',
     'container_recover.c',
+    'container_usage.c',
     'container_volumes.c',
     'containerizer.c',
     'disk_marks.c',

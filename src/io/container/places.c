@@ -45,14 +45,15 @@ static int check_shared(const char *path, struct error *err)
                      path);
 }
 
-static void *make_sandbox(const char *path, uint64_t has_latest, struct error *err)
+// The lowest bit of `how` asks for the link "latest".
+static void *make_sandbox(const char *path, uint64_t how, struct error *err)
 {
     AUTO_FREE char *latest = mem_printf("%.*s/latest", (int)(strrchr(path, '/') - path), path);
     if (path_make_directories(path, 0755, err) < 0) {
         error_wrap(err, err->code, "Failed to create the sandbox");
         return NULL;
     }
-    if (has_latest != 0 && ((unlink(latest) < 0 && errno != ENOENT) || symlink(path, latest) < 0)) {
+    if ((how & 1) != 0 && ((unlink(latest) < 0 && errno != ENOENT) || symlink(path, latest) < 0)) {
         error_errno(err, -errno, "Failed to make the link '%s'", latest);
         return NULL;
     }
@@ -63,6 +64,7 @@ static const struct lookup_kind sandbox_lookup = {
     .pool = ENV_POOL_SANDBOXES,
     .find = make_sandbox,
     .free = mem_free,
+    .tries_own_directories = true,
     .what = "The sandbox",
     .complaint = "cannot be made yet: the disk of the work directory does not answer",
 };
@@ -166,7 +168,10 @@ bool places_have_sandbox(struct container *container)
     if (container->has_sandbox || root->spec->sandbox == NULL)
         return true; // if the path is unknown, the step that needs it fails
     container->lookup.on_found = on_sandbox;
-    lookup_begin(container->owner->lookups, &sandbox_lookup, root->spec->sandbox,
-                 root == container && container->spec->has_latest, &container->lookup);
+    // The count keeps it from sharing a lookup that is ahead of the removal of an old run file.
+    uint64_t how = container->owner->forget_count << 1 |
+                   (root == container && container->spec->has_latest ? 1 : 0);
+    lookup_begin(container->owner->lookups, &sandbox_lookup, root->spec->sandbox, how,
+                 &container->lookup);
     return false;
 }

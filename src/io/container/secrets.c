@@ -122,8 +122,10 @@ static void look_up(struct container *container, const struct container_secret *
     AUTO_BUF struct buf question = BUF_INIT;
     wire_json_encode(&secret->from->base, &question);
     buf_putc(&question, '\n');
+    // The loop waits for an exec, so a shell makes the one whose disk may hang.
+    const char *resolver = container->owner->options.secret_resolver;
     const struct program_order order = {
-        .arguments = (const char *[]){container->owner->options.secret_resolver, NULL},
+        .arguments = (const char *[]){"/bin/sh", "-c", "exec \"$0\"", resolver, NULL},
         .input = question.data,
         .input_size = question.size,
         .timeout_ns = TIMEOUT_NS,

@@ -37,6 +37,7 @@ struct process {
     uint64_t start_ticks; // since boot
     bool named;           // its environment names the container
     bool member;
+    struct session_usage *counted_in; // for session_measure_all
 };
 
 struct known_session {
@@ -54,6 +55,7 @@ struct session {
     size_t known_count;
     struct process *processes; // the last scan
     size_t process_count;
+    struct session_usage usage; // the last measurement
 };
 
 struct session *session_free(struct session *session)
@@ -336,6 +338,8 @@ int session_take_down(struct session *session, struct error *err)
     return 1;
 }
 
+// ---- usage ----
+
 static void add_usage(const struct process *process, bool cpu, bool memory,
                       Mesos__V1__ResourceStatistics *statistics)
 {
@@ -360,17 +364,80 @@ void session_add_usage(pid_t pid, bool cpu, bool memory, Mesos__V1__ResourceStat
         add_usage(&process, cpu, memory, statistics);
 }
 
-int session_usage(struct session *session, bool cpu, bool memory,
-                  Mesos__V1__ResourceStatistics *statistics, struct error *err)
+struct session_usage session_ask_usage(const struct session *session)
 {
-    int code = scan(session, err);
-    if (code < 0)
-        return code;
-    mark_members(session);
-    for (size_t i = 0; i < session->process_count; i++) {
-        const struct process *process = &session->processes[i];
-        if (process->member)
-            add_usage(process, cpu, memory, statistics);
+    return (struct session_usage){.leader = session->leader,
+                                  .leader_gone = session->leader_gone,
+                                  .start_ticks = session->start_ticks};
+}
+
+static int compare_pids(const void *a, const void *b)
+{
+    return ((const struct process *)a)->pid - ((const struct process *)b)->pid;
+}
+
+static int compare_leaders(const void *a, const void *b)
+{
+    return (*(struct session_usage *const *)a)->leader -
+           (*(struct session_usage *const *)b)->leader;
+}
+
+// Finds the session by the process's own session id, or else by its parent's result. `leaders` is
+// sorted.
+static struct session_usage *find_usage(const struct session *all, const struct process *process,
+                                        struct session_usage **leaders, size_t count)
+{
+    const struct session_usage *key = &(struct session_usage){.leader = process->sid};
+    struct session_usage **own = bsearch(&key, leaders, count, sizeof(*leaders), compare_leaders);
+    if (own != NULL && process->sid > 0 && process->start_ticks >= (*own)->start_ticks &&
+        !(process->pid == process->sid && (*own)->leader_gone))
+        return *own;
+    const struct process *parent =
+        bsearch(&(struct process){.pid = process->parent}, all->processes, all->process_count,
+                sizeof(*parent), compare_pids);
+    return parent != NULL ? parent->counted_in : NULL;
+}
+
+void session_measure_all(struct session_usage *usages, size_t count)
+{
+    struct session all = {0};
+    AUTO_FREE struct session_usage **leaders = mem_calloc(count + 1, sizeof(*leaders));
+    for (size_t i = 0; i < count; i++)
+        leaders[i] = &usages[i];
+    qsort(leaders, count, sizeof(*leaders), compare_leaders);
+    // The scan is sorted by pid. A parent can come after its child once the pids have wrapped.
+    for (bool is_found = scan(&all, NULL) == 0; is_found;) {
+        is_found = false;
+        for (size_t i = 0; i < all.process_count; i++) {
+            struct process *process = &all.processes[i];
+            struct session_usage *usage =
+                process->counted_in == NULL ? find_usage(&all, process, leaders, count) : NULL;
+            if (usage == NULL)
+                continue;
+            is_found = true;
+            process->counted_in = usage;
+            usage->process_count++;
+            usage->user_ticks += process->user_ticks;
+            usage->system_ticks += process->system_ticks;
+            usage->rss_pages += process->rss_pages;
+        }
     }
-    return 0;
+    mem_free(all.processes);
+}
+
+void session_keep_usage(struct session *session, const struct session_usage *usage)
+{
+    if (usage->leader == session->leader) // another container may have taken the id meanwhile
+        session->usage = *usage;
+}
+
+void session_add_kept_usage(const struct session *session, bool cpu, bool memory,
+                            Mesos__V1__ResourceStatistics *statistics)
+{
+    const struct session_usage *usage = &session->usage;
+    const struct process sum = {.user_ticks = usage->user_ticks,
+                                .system_ticks = usage->system_ticks,
+                                .rss_pages = usage->rss_pages};
+    if (usage->process_count > 0)
+        add_usage(&sum, cpu, memory, statistics);
 }

@@ -31,6 +31,19 @@ int session_take_down(struct session *session, struct error *err);
 // Adds a process's CPU time if `cpu`, and its resident memory if `memory`.
 void session_add_usage(pid_t pid, bool cpu, bool memory, Mesos__V1__ResourceStatistics *statistics);
 
-// The same for all members.
-int session_usage(struct session *session, bool cpu, bool memory,
-                  Mesos__V1__ResourceStatistics *statistics, struct error *err);
+// The usage of all members of a session.
+struct session_usage {
+    pid_t leader;
+    bool leader_gone;
+    uint64_t start_ticks;
+    // The result.
+    size_t process_count;
+    uint64_t user_ticks, system_ticks, rss_pages;
+};
+struct session_usage session_ask_usage(const struct session *session);
+// Fills in the results with one walk of /proc. It blocks, and is safe on any thread.
+void session_measure_all(struct session_usage *usages, size_t count);
+void session_keep_usage(struct session *session, const struct session_usage *usage);
+// Like session_add_usage, for the result that was kept last.
+void session_add_kept_usage(const struct session *session, bool cpu, bool memory,
+                            Mesos__V1__ResourceStatistics *statistics);

@@ -139,8 +139,19 @@ void volume_gids_stop(struct containerizer *c)
     c->volume_gids = NULL;
 }
 
-// Returns an unused group, or 0. Groups of deleted volumes come last, because finding them touches
-// the disks.
+// A volume's disk may hang, so the agent's records decide. A sandbox is on the disk of the work
+// directory, which has just answered.
+static bool is_deleted(const struct volume_gids *gids, const char *path)
+{
+    const struct containerizer *c = gids->owner;
+    const char *rest =
+        text_starts_with(path, c->options.work_dir) ? path + strlen(c->options.work_dir) : "";
+    if (text_starts_with(rest, "/slaves/") || text_starts_with(rest, "/containers/"))
+        return access(path, F_OK) < 0 && errno == ENOENT;
+    return c->callbacks.has_volume != NULL && !is_volume(gids, path);
+}
+
+// Returns an unused group, or 0. Groups of deleted volumes come last, because finding them is slow.
 static gid_t find_free(struct volume_gids *gids)
 {
     char name[16];
@@ -148,8 +159,7 @@ static gid_t find_free(struct volume_gids *gids)
         for (gid_t gid = gids->first; gid <= gids->last; gid++) {
             snprintf(name, sizeof(name), "%u", gid);
             const char *owner = map_get(&gids->paths, name);
-            if (owner == NULL ||
-                (looks && access(owner, F_OK) < 0 && errno == ENOENT && !is_volume(gids, owner)))
+            if (owner == NULL || (looks && is_deleted(gids, owner)))
                 return gid;
         }
     }

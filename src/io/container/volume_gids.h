@@ -11,7 +11,8 @@
 int volume_gids_start(struct containerizer *c, struct error *err);
 void volume_gids_stop(struct containerizer *c);
 // Finds the group of the directory at `path`, and adds it to the container's groups. Gives 0 if the
-// container needs none, as with root.
+// container needs none, as with root. It uses the work directory, so call it right after a thread
+// has.
 int volume_gids_join(struct container *container, const char *path, gid_t *ret_gid,
                      struct error *err);
 // Gives the open directory `fd` to that group. Safe on any thread.

@@ -3,6 +3,7 @@
 // The TLS settings and files in use. OpenSSL counts references to the SSL_CTX, so a reload can
 // replace it while connections still use the old one.
 
+#include <dirent.h>
 #include <errno.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
@@ -119,6 +120,23 @@ static int load_certificate(const struct tls_settings *s, SSL_CTX *context, stru
     return 0;
 }
 
+// OpenSSL reads a directory during handshakes, whenever it lacks an authority. A daemon reads it
+// ahead, so that peers with known authorities do not depend on its disk.
+static void load_directory(SSL_CTX *context, const char *directory)
+{
+    DIR *stream = opendir(directory);
+    for (const struct dirent *entry; stream != NULL && (entry = readdir(stream)) != NULL;) {
+        const char *name = entry->d_name; // `openssl rehash` makes names like 1a2b3c4d.0
+        if (strspn(name, "0123456789abcdef") == 8 && name[8] == '.' && name[9] != '\0' &&
+            name[9 + strspn(name + 9, "0123456789")] == '\0') {
+            AUTO_FREE char *path = mem_printf("%s/%s", directory, name);
+            (void)SSL_CTX_load_verify_file(context, path);
+        }
+    }
+    if (stream != NULL)
+        closedir(stream);
+}
+
 static int load_authorities(const struct tls_settings *s, SSL_CTX *context, struct error *err)
 {
     const char *file = s->ca_file, *directory = s->ca_dir;
@@ -194,6 +212,8 @@ static int make_context(const struct tls_settings *s, bool is_server, SSL_CTX **
         r = load_certificate(s, context, err);
     if (r == 0)
         r = load_authorities(s, context, err);
+    if (r == 0 && is_server && s->ca_dir != NULL)
+        load_directory(context, s->ca_dir);
     ERR_clear_error();
     if (r < 0)
         SSL_CTX_free(context);

@@ -371,8 +371,22 @@ static void test_limits_after_restart(void **state)
     world_end(w);
 }
 
+struct measuring {
+    struct usage_wait wait;
+    struct world *world;
+};
+
+static void on_measured(struct usage_wait *wait)
+{
+    env_stop(CONTAINER_OF(wait, struct measuring, wait)->world->env, 0);
+}
+
 static Mesos__V1__ResourceStatistics *usage(struct world *w, const char *id)
 {
+    struct measuring measuring = {.wait.on_measured = on_measured, .world = w};
+    containerizer_measure(w->c, &measuring.wait);
+    while (!list_is_empty(&measuring.wait.link))
+        env_run(w->env);
     Mesos__V1__ResourceStatistics *statistics;
     struct error err = {0};
     if (containerizer_usage(w->c, id, w->arena, &statistics, &err) < 0)

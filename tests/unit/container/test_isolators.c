@@ -7,6 +7,7 @@
 #include "harness.h"
 
 #include <linux/magic.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/vfs.h>
@@ -101,6 +102,31 @@ static void test_xfs_kill(void **state)
     world_end(w);
 }
 
+// The loop does not open a running container's directory, for its usage or for a new limit. So
+// both work while the directory is away, and a thread sets the limit later.
+static void test_xfs_on_threads(void **state)
+{
+    if (!is_xfs())
+        skip();
+    struct world *w = world_begin_with(*state, enforce);
+    const struct order order = {
+        .id = "a",
+        .shell = "for i in $(seq 300); do head -c 6M /dev/zero > a && exit; sleep 0.1; done; false",
+        .resources = "cpus:1;mem:64;disk:4"};
+    assert_int_equal(world_launch(w, &order), 0);
+    world_wait_launched(w, 1);
+    const char *away = arena_printf(w->arena, "%s.away", world_sandbox(w, "a"));
+    assert_int_equal(rename(world_sandbox(w, "a"), away), 0);
+    Mesos__V1__ResourceStatistics *statistics;
+    assert_int_equal(containerizer_usage(w->c, "a", w->arena, &statistics, NULL), 0);
+    assert_true(statistics->has_disk_used_bytes);
+    assert_int_equal(world_update(w, "a", "cpus:1;mem:64;disk:8", &(struct hard_limits){0}), 0);
+    assert_int_equal(rename(away, world_sandbox(w, "a")), 0);
+    world_wait_all(w);
+    assert_int_equal(world_outcome(w, "a")->status, 0);
+    world_end(w);
+}
+
 int main(int argc, char **argv)
 {
     if (argc > 1)
@@ -109,6 +135,8 @@ int main(int argc, char **argv)
         {"test_devices (linux)", test_devices, NULL, world_abandon,
          (void *)(uintptr_t)&all_cgroups},
         {"test_xfs_quota (xfs)", test_xfs_quota, NULL, world_abandon, (void *)(uintptr_t)&xfs},
+        {"test_xfs_on_threads (xfs)", test_xfs_on_threads, NULL, world_abandon,
+         (void *)(uintptr_t)&xfs},
         {"test_xfs_kill (xfs)", test_xfs_kill, NULL, world_abandon, (void *)(uintptr_t)&xfs},
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -56,6 +56,8 @@ static void end(struct world *w)
     assert_int_equal(world_count_processes(w), 0);
     const char *left = arena_printf(w->arena, "%s/containers/pod", w->options.runtime_dir);
     containerizer_forget(w->c, "pod"); // as the agent does
+    for (int i = 0; i < 2000 && access(left, F_OK) == 0; i++)
+        usleep(10 * 1000); // a thread removes it
     assert_int_not_equal(access(left, F_OK), 0);
     world_end(w);
 }

@@ -246,6 +246,8 @@ static void test_orders(void **state)
 
 struct cache_world {
     char directory[64];
+    struct env *env;
+    struct lookups *lookups;
     struct fetch_cache cache;
 };
 
@@ -253,12 +255,16 @@ static void cache_begin(struct cache_world *w, uint64_t size_max)
 {
     snprintf(w->directory, sizeof(w->directory), "/tmp/meseta-cache-XXXXXX");
     assert_non_null(mkdtemp(w->directory));
-    fetch_cache_init(&w->cache, w->directory, size_max);
+    assert_int_equal(env_new(&w->env, NULL), 0);
+    w->lookups = lookups_new(w->env, "/", "/");
+    fetch_cache_init(&w->cache, w->lookups, w->directory, size_max);
 }
 
 static void cache_end(struct cache_world *w)
 {
     fetch_cache_free(&w->cache);
+    lookups_free(w->lookups);
+    env_free(w->env);
     assert_int_equal(path_remove_tree(w->directory, NULL), 0);
 }
 
@@ -402,7 +408,7 @@ static void test_changes_of_a_place(void **state)
     (void)state;
     assert_int_equal(pipe(change.gate), 0);
     assert_int_equal(env_new(&change.env, &err), 0);
-    struct lookups *all = lookups_new(change.env);
+    struct lookups *all = lookups_new(change.env, "/", "/");
     for (size_t i = 0; i < ARRAY_COUNT(waiting); i++) {
         list_init(&waiting[i].link);
         waiting[i].on_found = on_changed;

@@ -166,6 +166,8 @@ static void test_recover_orphan(void **state)
         world_sleep(w, 50 * NS_PER_MS);
     assert_int_equal(world_count_processes(w), 0);
     const char *path = arena_printf(w->arena, "%s/containers/o", w->directory);
+    for (int i = 0; i < 2000 && access(path, F_OK) == 0; i++)
+        usleep(10 * 1000); // a thread removes it
     assert_int_equal(access(path, F_OK), -1);
     world_end(w);
 }

@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "check/command.h"
+#include "container/process.h"
 #include "env/program.h"
 
 #define PATIENCE_NS (60 * NS_PER_S)
@@ -102,9 +103,14 @@ int docker_call_start(struct env *env, const struct docker_place *place, const c
     int r = docker_call_prepare(place, words, arena, &spawn, err);
     if (r != 0)
         return r;
+    // The loop waits for an exec, so a shell makes the one whose disk may hang.
+    size_t count = variables_count(spawn.arguments);
+    const char **all = arena_calloc(arena, count + 4, sizeof(*all));
+    memcpy(all, (const char *[]){"/bin/sh", "-c", "exec \"$0\" \"$@\"", spawn.file},
+           4 * sizeof(*all));
+    memcpy(all + 4, spawn.arguments + 1, (count - 1) * sizeof(*all));
     const struct program_order order = {
-        .file = spawn.file,
-        .arguments = (const char *const *)spawn.arguments,
+        .arguments = all,
         .environment = spawn.environment,
         .timeout_ns = timeout_ns,
     };

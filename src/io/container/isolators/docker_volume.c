@@ -54,6 +54,36 @@ struct volume_use {
 
 static void work_next(struct driver_volume *volume);
 
+// ---- records, on a thread ----
+
+enum { RECORD_PREPARE, RECORD_REMOVE };
+
+// If the folder cannot be made, write_record reports that later.
+static void *change_record(const char *path, uint64_t how, struct error *err)
+{
+    AUTO_FREE char *folder = mem_strndup(path, (size_t)(strrchr(path, '/') - path));
+    (void)err;
+    if (how == RECORD_PREPARE)
+        (void)path_make_directories(folder, 0700, NULL);
+    else if (unlink(path) == 0)
+        (void)rmdir(folder);
+    return mem_zalloc(1);
+}
+
+static const struct lookup_kind record_lookup = {
+    .pool = ENV_POOL_PLACES,
+    .find = change_record,
+    .free = mem_free,
+    .is_one_by_one = true,
+    .what = "The record",
+    .complaint = "does not answer. Containers with volumes of Docker's drivers wait",
+};
+
+static void remove_record(const struct driver_volume *volume, const char *record)
+{
+    lookup_begin(volume->owner->lookups, &record_lookup, record, RECORD_REMOVE, NULL);
+}
+
 // ---- dvdcli ----
 
 static struct driver_volume *get(struct containerizer *c, const char *driver, const char *name)
@@ -116,9 +146,7 @@ static void on_unmounted(void *ctx, struct program_result *result)
         log_error("dvdcli failed to unmount the volume '%s' of '%s': %s", volume->name,
                   volume->driver, text_trim(result->errors));
     } else if (volume->record != NULL) {
-        (void)unlink(volume->record);
-        *strrchr(volume->record, '/') = '\0';
-        (void)rmdir(volume->record);
+        remove_record(volume, volume->record);
     }
     mem_free(volume->record);
     volume->record = NULL;
@@ -162,7 +190,7 @@ static void drop(struct volume_use *use)
         volume->record = TAKE_PTR(use->record);
         unmount(volume);
     } else if (use->record != NULL) {
-        (void)unlink(use->record);
+        remove_record(volume, use->record);
     }
     mem_free(use->record);
     mem_free(use);
@@ -199,7 +227,7 @@ static void forget_use(struct container *container, const struct driver_volume *
             continue;
         list_remove(&use->link);
         use->volume->users--;
-        (void)unlink(use->record);
+        remove_record(volume, use->record);
         mem_free(use->record);
         mem_free(use);
         break;
@@ -289,16 +317,36 @@ static void begin_mount(struct container *container, struct container_mount *mou
     }
 }
 
+// The number of the first mount that still lacks its volume, or mount_count.
+static size_t find_unmounted(const struct container *container)
+{
+    size_t i = 0;
+    while (i < container->mount_count && container->mounts[i].source != NULL)
+        i++;
+    return i;
+}
+
+// The disk of the records has just answered, so the loop may write there.
+static void on_prepared(struct lookup *lookup, const void *found, const struct error *err)
+{
+    struct container *container = CONTAINER_OF(lookup, struct container, lookup);
+    size_t i = find_unmounted(container);
+    (void)found;
+    (void)err;
+    begin_mount(container, &container->mounts[i], i);
+}
+
 static int arrange(struct container *container, struct error *err)
 {
+    struct containerizer *c = container->owner;
+    size_t i = find_unmounted(container);
     (void)err;
-    for (size_t i = 0; i < container->mount_count; i++) {
-        if (container->mounts[i].source == NULL) {
-            begin_mount(container, &container->mounts[i], i);
-            return 1;
-        }
-    }
-    return 0;
+    if (i == container->mount_count)
+        return 0;
+    AUTO_FREE char *record = mem_printf("%s/%s/%zu", c->driver_volumes->folder, container->id, i);
+    container->lookup.on_found = on_prepared;
+    lookup_begin(c->lookups, &record_lookup, record, RECORD_PREPARE, &container->lookup);
+    return 1;
 }
 
 // ---- the isolator ----

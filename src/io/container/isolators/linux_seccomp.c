@@ -4,11 +4,11 @@
 // --seccomp_config_dir. LinuxInfo.seccomp names the file; the default is --seccomp_profile_name.
 // `unconfined` containers have none.
 //
-// A compiled filter is cached until its file changes.
+// A thread reads the file for each container. A compiled filter is cached until the text changes.
 
 #include <errno.h>
 #include <inttypes.h>
-#include <sys/stat.h>
+#include <string.h>
 
 #include "base/fd.h"
 #include "base/mem.h"
@@ -19,8 +19,7 @@
 enum { PROFILE_SIZE_MAX = 4 << 20, KEPT_MAX = 64 };
 
 struct seccomp_filter {
-    struct timespec changed;
-    off_t file_size;
+    char *text;
     struct buf data;
 };
 
@@ -28,10 +27,56 @@ struct seccomp_filters {
     struct map known; // "CAPABILITIES NAME" -> struct seccomp_filter
 };
 
+// ---- reading ----
+
+static void *read_profile(const char *path, uint64_t how, struct error *err)
+{
+    (void)how;
+    AUTO_FREE char *text = NULL;
+    size_t size;
+    int code = file_read(path, PROFILE_SIZE_MAX, &text, &size, err);
+    if (code == -ENOENT)
+        error_errno(err, code, "Failed to find the seccomp profile '%s'", strrchr(path, '/') + 1);
+    else if (code == 0 && strlen(text) != size)
+        code = error_set(err, -EINVAL, "The seccomp profile '%s' is not text", path);
+    return code < 0 ? NULL : TAKE_PTR(text);
+}
+
+static const struct lookup_kind profile_lookup = {
+    .pool = ENV_POOL_PLACES,
+    .find = read_profile,
+    .free = mem_free,
+    .what = "The seccomp profile",
+    .complaint = "does not answer: its file system hangs. Containers that have it wait",
+};
+
+static int find_path(const struct containerizer *c, const char *name, char **ret_path,
+                     struct error *err)
+{
+    if (!container_is_inner_path(name))
+        return error_set(err, -EINVAL, "'%s' is no name of a seccomp profile", name);
+    *ret_path = mem_printf("%s/%s", c->options.seccomp_config_dir, name);
+    return 0;
+}
+
+static void on_profile(struct lookup *lookup, const void *text, const struct error *err)
+{
+    struct container *container = CONTAINER_OF(lookup, struct container, lookup);
+    if (text == NULL) {
+        container_fail(container, "%s", err->text);
+        return;
+    }
+    container->seccomp_profile = mem_strdup(text);
+    container_enqueue(container);
+}
+
+// ---- compiling ----
+
 static void forget_all(struct seccomp_filters *filters)
 {
     MAP_FOREACH (&filters->known, entry) {
         struct seccomp_filter *filter = entry->value;
+        mem_free(filter->text);
         buf_free(&filter->data);
         mem_free(filter);
     }
@@ -39,52 +84,32 @@ static void forget_all(struct seccomp_filters *filters)
     filters->known = MAP_INIT;
 }
 
-static int compile(const char *path, const struct stat *file, uint64_t capabilities,
-                   struct seccomp_filter **ret_filter, struct error *err)
+static int compile(struct containerizer *c, const char *name, const char *text,
+                   uint64_t capabilities, const struct seccomp_filter **ret_filter,
+                   struct error *err)
 {
-    AUTO_FREE char *text = NULL;
-    size_t size;
-    int code = file_read(path, PROFILE_SIZE_MAX, &text, &size, err);
-    if (code < 0)
-        return code;
-    struct seccomp_filter *filter = mem_zalloc(sizeof(*filter));
-    *filter = (struct seccomp_filter){
-        .changed = file->st_mtim, .file_size = file->st_size, .data = BUF_INIT};
-    code = seccomp_compile(text, size, capabilities, &filter->data, err);
-    if (code < 0) {
-        buf_free(&filter->data);
-        mem_free(filter);
-        return error_wrap(err, code, "The seccomp profile '%s' cannot be used", path);
-    }
-    *ret_filter = filter;
-    return 0;
-}
-
-static int find(struct containerizer *c, const char *name, uint64_t capabilities,
-                const struct seccomp_filter **ret_filter, struct error *err)
-{
-    if (!container_is_inner_path(name))
-        return error_set(err, -EINVAL, "'%s' is no name of a seccomp profile", name);
-    AUTO_FREE char *path = mem_printf("%s/%s", c->options.seccomp_config_dir, name);
     AUTO_FREE char *key = mem_printf("%" PRIx64 " %s", capabilities, name);
-    struct stat file;
-    if (stat(path, &file) < 0)
-        return error_errno(err, -errno, "Failed to find the seccomp profile '%s'", name);
     struct seccomp_filters *filters = c->seccomp;
     struct seccomp_filter *filter = map_get(&filters->known, key);
-    if (filter == NULL || filter->file_size != file.st_size ||
-        filter->changed.tv_sec != file.st_mtim.tv_sec ||
-        filter->changed.tv_nsec != file.st_mtim.tv_nsec) {
+    if (filter == NULL || strcmp(filter->text, text) != 0) {
         if (filter != NULL || filters->known.count == KEPT_MAX)
             forget_all(filters);
-        int code = compile(path, &file, capabilities, &filter, err);
-        if (code < 0)
-            return code;
+        struct buf data = BUF_INIT;
+        int code = seccomp_compile(text, strlen(text), capabilities, &data, err);
+        if (code < 0) {
+            buf_free(&data);
+            return error_wrap(err, code, "The seccomp profile '%s/%s' cannot be used",
+                              c->options.seccomp_config_dir, name);
+        }
+        filter = mem_alloc(sizeof(*filter));
+        *filter = (struct seccomp_filter){.text = mem_strdup(text), .data = data};
         map_put(&filters->known, key, filter);
     }
     *ret_filter = filter;
     return 0;
 }
+
+// ---- the isolator ----
 
 static int start(struct containerizer *c, struct error *err)
 {
@@ -94,10 +119,14 @@ static int start(struct containerizer *c, struct error *err)
         return error_set(err, -EINVAL,
                          "The 'linux/seccomp' isolator requires --seccomp_config_dir");
     }
+    const char *name = c->options.seccomp_profile_name;
+    AUTO_FREE char *path = NULL;
+    int code = name != NULL ? find_path(c, name, &path, err) : 0;
+    if (path == NULL)
+        return code;
+    AUTO_FREE char *text = read_profile(path, 0, err);
     const struct seccomp_filter *filter;
-    return c->options.seccomp_profile_name == NULL
-               ? 0
-               : find(c, c->options.seccomp_profile_name, UINT64_MAX, &filter, err);
+    return text != NULL ? compile(c, name, text, UINT64_MAX, &filter, err) : -EINVAL;
 }
 
 static void stop(struct containerizer *c)
@@ -149,6 +178,25 @@ static int check(struct container *container, struct error *err)
     return 0;
 }
 
+static int arrange(struct container *container, struct error *err)
+{
+    const char *name = NULL;
+    AUTO_FREE char *path = NULL;
+    int code = find_name(container, &name, err);
+    if (code == 0 && name != NULL && container->seccomp_profile == NULL)
+        code = find_path(container->owner, name, &path, err);
+    if (path == NULL)
+        return code;
+    container->lookup.on_found = on_profile;
+    lookup_begin(container->owner->lookups, &profile_lookup, path, 0, &container->lookup);
+    return 1;
+}
+
+static void forget(struct container *container)
+{
+    mem_free(TAKE_PTR(container->seccomp_profile));
+}
+
 static int enter(struct container *container, struct buf *order, struct error *err)
 {
     const char *name = NULL;
@@ -156,7 +204,9 @@ static int enter(struct container *container, struct buf *order, struct error *e
     int code = find_name(container, &name, err);
     if (code != 0 || name == NULL)
         return code;
-    code = find(container->owner, name, container_capabilities(container), &filter, err);
+    code = compile(container->owner, name, container->seccomp_profile,
+                   container_capabilities(container), &filter, err);
+    forget(container);
     if (code == 0)
         order_put_data(order, ORDER_SECCOMP, filter->data.data, filter->data.size);
     return code;
@@ -168,5 +218,7 @@ const struct isolator isolator_linux_seccomp = {
     .start = start,
     .stop = stop,
     .check = check,
+    .arrange = arrange,
     .enter = enter,
+    .forget = forget,
 };

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // posix/cpu and posix/mem limit nothing; they read the usage of the container's processes from
-// /proc. If both are on, one walk serves both.
+// /proc. Without cgroups the numbers come from the walk of container_usage.c.
 
 #include "container/isolators/isolator.h"
 
@@ -16,13 +16,12 @@ static void add_process(void *ctx, pid_t pid)
     session_add_usage(pid, usage->cpu, usage->memory, usage->statistics);
 }
 
-static int walk(const struct container *container, struct usage *usage, struct error *err)
+static void add_all(const struct container *container, struct usage *usage)
 {
     if (container->cgroup != NULL)
         cgroup_visit_processes(container->cgroup, add_process, usage);
     else if (container->session != NULL)
-        return session_usage(container->session, usage->cpu, usage->memory, usage->statistics, err);
-    return 0;
+        session_add_kept_usage(container->session, usage->cpu, usage->memory, usage->statistics);
 }
 
 static int cpu_usage(struct container *container, struct arena *arena,
@@ -30,7 +29,9 @@ static int cpu_usage(struct container *container, struct arena *arena,
 {
     (void)arena;
     struct usage usage = {true, containerizer_isolates(container->owner, "posix/mem"), statistics};
-    return walk(container, &usage, err);
+    (void)err;
+    add_all(container, &usage);
+    return 0;
 }
 
 static int mem_usage(struct container *container, struct arena *arena,
@@ -38,7 +39,10 @@ static int mem_usage(struct container *container, struct arena *arena,
 {
     (void)arena;
     struct usage usage = {false, true, statistics};
-    return containerizer_isolates(container->owner, "posix/cpu") ? 0 : walk(container, &usage, err);
+    (void)err;
+    if (!containerizer_isolates(container->owner, "posix/cpu"))
+        add_all(container, &usage);
+    return 0;
 }
 
 const struct isolator isolator_posix_cpu = {.name = "posix/cpu", .usage = cpu_usage};
