@@ -7,6 +7,7 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "base/text.h"
 #include "wire/field.h"
 #include "wire/json_tree.h"
 
@@ -63,8 +64,9 @@ static size_t simplify(const char *name, char out[NAME_SIZE])
     size_t size = 0;
     for (; *name != '\0' && size < NAME_SIZE - 1; name++)
         if (strchr("_- ", *name) == NULL)
-            out[size++] = (char)tolower((unsigned char)*name);
+            out[size++] = *name;
     out[size] = '\0';
+    text_lower(out);
     return size;
 }
 

@@ -10,7 +10,6 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/text_file.h"
-#include "net/http_client.h"
 
 enum { ADDRESS_FILE_SIZE_MAX = 4096 };
 
@@ -107,12 +106,4 @@ int address_parse_location(const char *location, struct address *ret_address, st
     host += 2;
     AUTO_FREE char *authority = mem_strndup(host, strcspn(host, "/?#"));
     return address_parse(authority, ADDRESS_PORT_MASTER, ret_address, err);
-}
-
-struct http_client *address_new_client(struct env *env, const struct address *address)
-{
-    struct http_client *client = http_client_new(env, address->host, address->port);
-    if (address->is_plain)
-        http_client_speak_plainly(client);
-    return client;
 }

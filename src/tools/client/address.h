@@ -9,9 +9,7 @@
 #include <stdint.h>
 
 #include "base/error.h"
-
-struct env;
-struct http_client;
+#include "net/http_client.h"
 
 enum { ADDRESS_HOST_SIZE = 256, ADDRESS_PORT_MASTER = 5050, ADDRESS_PORT_AGENT = 5051 };
 
@@ -37,4 +35,11 @@ int address_parse_master(const char *text, struct address *ret_address, struct e
 // Parses a Location header: "//host:port/path", with an optional http: or https: in front.
 int address_parse_location(const char *location, struct address *ret_address, struct error *err);
 
-struct http_client *address_new_client(struct env *env, const struct address *address);
+// Inline, so that programs which only parse addresses do not link the HTTP client.
+static inline struct http_client *address_new_client(struct env *env, const struct address *address)
+{
+    struct http_client *client = http_client_new(env, address->host, address->port);
+    if (address->is_plain)
+        http_client_speak_plainly(client);
+    return client;
+}
