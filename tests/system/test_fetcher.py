@@ -488,5 +488,5 @@ def test_local_files_are_cached_too(box, tmp_path):
 def test_a_new_agent_empties_the_cache(box, server):
     box.fetch({"value": server.put("/a.txt", b"a"), "cache": True})
     (box.path / "cache" / "somebody's own").write_text("stays")
-    box.run(("two", {"value": "true"}))
-    assert box.cache_files() == ["somebody's own"]
+    box.run(("two", [{"value": server.put("/b.txt", b"b"), "cache": True}]))  # this waits until a thread has emptied it
+    assert sorted(file.read_text() for file in (box.path / "cache").rglob("*") if file.is_file()) == ["b", "stays"]

@@ -480,7 +480,7 @@ def test_full_disk(cluster, master):
 
 
 @pytest.mark.parametrize("own, text", [((), "--runtime_dir"), (("work_dir",), "--runtime_dir"),
-                                       (("runtime_dir",), "agent.db")])
+                                       (("runtime_dir",), "run with --runtime_dir=")])
 def test_a_second_agent_is_refused(cluster, agent, scheduler, own, text):
     """The first one's tasks go on."""
     task_id, _ = start(scheduler, "while [ ! -e stop ]; do sleep 0.1; done; exit 0")
