@@ -66,7 +66,6 @@ static void attached_free(struct attached *a)
     }
 }
 
-// Finds the canonical path. It touches the disk.
 static int find_real(const char *path, char canonical[PATH_MAX], bool *ret_is_directory,
                      struct error *err)
 {

@@ -357,8 +357,6 @@ int container_write_head(const struct container *container, int fd, struct error
 pid_t container_inner_pid(const struct container *container);
 // Reads the last lines of the run file after the supervisor has ended.
 void container_read_end(struct container *container);
-// Gives the removals of run files a second, for containerizer_free.
-void containerizer_await_forgetting(struct containerizer *c);
 // Whether the container keeps running after containerizer_free.
 bool container_is_left(const struct container *container);
 

@@ -574,26 +574,6 @@ void containerizer_forget(struct containerizer *c, const char *container_id)
     lookup_begin(c->lookups, &removing, path, ++c->forget_count, NULL);
 }
 
-static void do_nothing(struct env_work *work)
-{
-    (void)work;
-}
-
-static void work_free(struct env_work *work)
-{
-    mem_free(work);
-}
-
-void containerizer_await_forgetting(struct containerizer *c)
-{
-    if (c->forget_count == 0)
-        return;
-    struct env_work *last = mem_alloc(sizeof(*last));
-    *last = (struct env_work){.run = do_nothing, .drop = work_free};
-    if (env_work_wait(c->env, ENV_POOL_SANDBOXES, last, NS_PER_S))
-        mem_free(last);
-}
-
 void containerizer_leave(struct containerizer *c)
 {
     c->leaves = true;

@@ -316,7 +316,6 @@ struct containerizer *containerizer_free(struct containerizer *c)
     containerizer_end_measuring(c);
     docker_engine_hurry(c->docker);
     destroy_all_now(c);
-    containerizer_await_forgetting(c);
     map_free(&c->containers);
     for (const struct isolator *const *at = c->isolation.isolators; *at != NULL; at++)
         if ((*at)->stop != NULL)

@@ -134,13 +134,18 @@ void lookups_free(struct lookups *all)
 {
     if (all == NULL)
         return;
+    bool is_answering = true;
     MAP_FOREACH (&all->queries, entry) {
         struct query *query = entry->value;
         env_timer_cancel(all->env, &query->patience);
-        if (query->is_started)
-            env_work_forget(&query->work);
-        else
+        if (!query->is_started)
             drop(&query->work);
+        else if (!query->is_unconditional || !is_answering)
+            env_work_forget(&query->work);
+        else if (env_work_await(all->env, &query->work, NS_PER_S))
+            drop(&query->work);
+        else
+            is_answering = false;
     }
     map_free(&all->queries);
     map_free(&all->turns);

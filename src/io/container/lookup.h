@@ -34,7 +34,8 @@ struct lookup {
     // Runs once, from the loop. `found` is valid only during the call, and NULL on an error.
     void (*on_found)(struct lookup *lookup, const void *found, const struct error *err);
 };
-// `lookup` is NULL for work whose result nobody needs.
+// `lookup` is NULL for work whose result nobody needs. lookups_free waits for such work, until one
+// takes more than a second.
 void lookup_begin(struct lookups *all, const struct lookup_kind *kind, const char *name,
                   uint64_t how, struct lookup *lookup);
 // The same, with further texts for `find`. `details` ends with NULL.
