@@ -408,6 +408,7 @@ def test_corrupt_record(cluster, agent, scheduler, kind):
     wait_for(lambda: agent.metrics()["slave/tasks_running"] == 1, what="the task to run")
     agent.kill()
     scheduler.acknowledges = True
+    scheduler.events.clear()
     change_database(agent, "UPDATE entries SET value = x'ffff' WHERE key LIKE '%s/%%'" % kind)
     agent.start()
     assert agent.process.wait(10) == 1
@@ -416,7 +417,7 @@ def test_corrupt_record(cluster, agent, scheduler, kind):
     come_back(cluster, agent)
     assert agent.metrics()["slave/recovery_errors"] >= 1
     # An executor whose update was not acknowledged before the crash sends it again, and its task goes on.
-    if kind == "update" and scheduler.wait_update(task_id, TERMINAL | {"TASK_RUNNING"})["state"] == "TASK_RUNNING":
+    if kind in ("stream", "update") and scheduler.wait_update(task_id, TERMINAL | {"TASK_RUNNING"})["state"] == "TASK_RUNNING":
         scheduler.kill(task_id)
     assert scheduler.wait_end(task_id)["state"] in {"TASK_LOST", "TASK_KILLED"}
     wait_for(lambda: agent.state()["frameworks"] == [], what="the executor to end")
