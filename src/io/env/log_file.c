@@ -13,6 +13,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <pthread.h>
 #include <pwd.h>
 #include <signal.h>
 #include <stdatomic.h>
@@ -297,10 +298,12 @@ static void write_line(int severity, const char *line, size_t size)
         write_to_files(NULL, (unsigned)severity, line, size);
 }
 
-// Counts this thread's lines from that place in the current second, including this one.
+// Counts the lines from that place in the current second, including this one. The table is shared:
+// with this much thread-local memory, a JVM could not load libmesos.
 static unsigned count_line(const char *file, int line)
 {
-    static _Thread_local struct {
+    static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+    static struct {
         const char *file; // a string literal
         int line;
         time_t second;
@@ -309,13 +312,16 @@ static unsigned count_line(const char *file, int line)
     struct timespec ts;
     clock_gettime(CLOCK_MONOTONIC_COARSE, &ts);
     size_t i = ((uintptr_t)file + (unsigned)line) % PLACES_COUNTED;
+    pthread_mutex_lock(&lock);
     if (places[i].file != file || places[i].line != line || places[i].second != ts.tv_sec) {
         places[i].file = file;
         places[i].line = line;
         places[i].second = ts.tv_sec;
         places[i].count = 0;
     }
-    return ++places[i].count;
+    unsigned count = ++places[i].count;
+    pthread_mutex_unlock(&lock);
+    return count;
 }
 
 static void sink(void *ctx, enum log_level level, const char *file, int line, const char *text,
