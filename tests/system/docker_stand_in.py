@@ -150,9 +150,9 @@ class Engine:
         os.unlink(self.path(words[-1]))
 
     def ps(self, *words):
-        label = words[words.index("--filter") + 1].removeprefix("label=") if "--filter" in words else None
+        kind, _, value = (words[words.index("--filter") + 1] if "--filter" in words else "name=").partition("=")
         for name in os.listdir(self.folder + "/containers"):
-            if label is None or label in self.labels(name):
+            if value in (name if kind == "name" else self.labels(name)):
                 print(name)
 
     def labels(self, name):

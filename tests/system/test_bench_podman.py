@@ -2,9 +2,11 @@
 """The benchmark of images starts its podman container also where podman's runtime is runc."""
 
 import os
+import pathlib
 import shutil
 import subprocess
 import sys
+import tempfile
 
 import pytest
 
@@ -18,10 +20,15 @@ assert not bench_images.leftovers.find_cgroups(bench_images.CGROUP)
 """
 
 
+@pytest.fixture
+def folder():
+    with tempfile.TemporaryDirectory(dir="/tmp") as path:  # podman takes a --runroot of at most 50 characters
+        yield pathlib.Path(path)
+
+
 @pytest.mark.skipif(os.geteuid() != 0 or not shutil.which("podman") or not shutil.which("runc") or not leftovers.has_cgroups(),
                     reason="it needs root, podman, runc and control groups")
-def test_podman_with_runc(tmp_path_factory):
-    folder = tmp_path_factory.mktemp("b")  # podman limits the length of its paths
+def test_podman_with_runc(folder):
     (folder / "bin").mkdir()
     (folder / "bin/podman").write_text('#!/bin/sh\nexec %s --runtime=runc --storage-driver=vfs --tmpdir=%s/tmp "$@"\n' % (shutil.which("podman"), folder))
     (folder / "bin/podman").chmod(0o755)

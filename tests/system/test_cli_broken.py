@@ -95,8 +95,8 @@ def test_input_that_breaks_off(cluster, proxy, cli):
     process.stdin.write(b"first\n")
     process.stdin.flush()
     assert process.stdout.readline() == b"first\n"
-    for sock in proxy.pairs[-1]:  # the connection for the output came before
-        sock.shutdown(socket.SHUT_RDWR)
+    # The connection for the output came before. The proxy closes the other side by itself.
+    proxy.pairs[-1][0].shutdown(socket.SHUT_RDWR)
     assert process.wait(20 * harness.PATIENCE) == NOT_RUN
     assert b"The connection for the container's input broke" in process.stderr.read()
 
