@@ -167,6 +167,18 @@ def test_agents_come_and_go(cluster, master, agent, scheduler, engine):
     assert keeper.wait_end(kept, 60)["state"] == "TASK_KILLED"
 
 
+@pytest.mark.parametrize("engine", [docker_engine.Podman], indirect=True, ids=["podman"])
+def test_a_container_whose_stop_was_broken_off(agent, scheduler, engine):
+    task_id = start(scheduler, "trap '' TERM; sleep 1000", docker("busybox"))
+    name = name_of(scheduler.wait_update(task_id, "TASK_RUNNING", 60))
+    pid = int(engine("inspect", "--format={{.State.Pid}}", name))
+    scheduler.kill(task_id, 1000)
+    wait_for(lambda: "stopping" in engine("inspect", "--format={{.State.Status}}", name), 30, "the stop to begin")
+    os.kill(next(pid for pid, command in harness.leftovers.find_descendants().items()
+                 if "mesos-docker-executor" in command and "mesos-containerizer" not in command), signal.SIGKILL)
+    wait_for(lambda: not harness.is_running(pid) and name not in engine.names("-a"), 30, "the container to go")
+
+
 @docker_alone
 def test_a_killed_executor_takes_its_container_along(agent, scheduler, engine):
     task_id = start(scheduler, "sleep 1000", docker("busybox"))

@@ -103,22 +103,54 @@ static void on_removed(void *ctx, const struct docker_answer *answer)
         end_try(removal, answer->is_done);
 }
 
+static int start_rm(struct removal *removal, struct error *err)
+{
+    const struct docker_engine *engine = removal->engine;
+    AUTO_FREE char *name = mem_printf(DOCKER_NAME_PREFIX "%s", removal->id);
+    // Without this, Podman would send SIGTERM and wait.
+    const char *const at_once = docker_is_podman(&engine->place) ? "--time=0" : NULL;
+    const char *const words[] = {"rm", "-f", "-v", name, at_once, NULL};
+    return docker_call_start(engine->owner->env, &engine->place, words, PATIENCE_NS, on_removed,
+                             removal, &removal->call, err);
+}
+
+static void on_killed(void *ctx, const struct docker_answer *answer)
+{
+    struct removal *removal = ctx;
+    (void)answer; // it fails for a container that has ended
+    struct error err;
+    if (start_rm(removal, &err) != 0) {
+        mem_free(removal->why);
+        removal->why = mem_strdup(err.text);
+        end_try(removal, false);
+    }
+}
+
+// After an interrupted `stop`, `rm -f` of Podman 4.3 forgets a container and leaves it running. So
+// the container is killed first, unless the agent is exiting and has only one call left.
+static int start_removal(struct removal *removal, struct error *err)
+{
+    const struct docker_engine *engine = removal->engine;
+    if (!docker_is_podman(&engine->place) || !removal->is_urgent || engine->is_ending)
+        return start_rm(removal, err);
+    AUTO_FREE char *name = mem_printf(DOCKER_NAME_PREFIX "%s", removal->id);
+    const char *const words[] = {"kill", name, NULL};
+    return docker_call_start(engine->owner->env, &engine->place, words, PATIENCE_NS, on_killed,
+                             removal, &removal->call, err);
+}
+
 static void start_next(struct docker_engine *engine)
 {
     while ((engine->call_count < CALLS_MAX || engine->is_ending) &&
            !list_is_empty(&engine->queue)) {
         struct removal *removal = LIST_ENTRY(engine->queue.next, struct removal, link);
         list_remove(&removal->link);
-        AUTO_FREE char *name = mem_printf(DOCKER_NAME_PREFIX "%s", removal->id);
-        // Without this, Podman would send SIGTERM and wait.
-        const char *const at_once = docker_is_podman(&engine->place) ? "--time=0" : NULL;
-        const char *const words[] = {"rm", "-f", "-v", name, at_once, NULL};
         struct error err;
-        if (docker_call_start(engine->owner->env, &engine->place, words, PATIENCE_NS, on_removed,
-                              removal, &removal->call, &err) == 0) {
+        if (start_removal(removal, &err) == 0) {
             engine->call_count++;
         } else {
-            log_error("Failed to remove the Docker container %s: %s", name, err.text);
+            log_error("Failed to remove the Docker container " DOCKER_NAME_PREFIX "%s: %s",
+                      removal->id, err.text);
             env_timer_set(engine->owner->env, &removal->timer, RETRY_NS);
         }
     }
