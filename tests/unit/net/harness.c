@@ -182,7 +182,7 @@ void harness_puts(struct harness *h, int fd, const char *text)
 
 void harness_receive(struct harness *h, int fd, struct buf *out, const char *until)
 {
-    int64_t end = now_ms() + 5000;
+    int64_t end = now_ms() + 60000; // 32 MB under sanitizers on a busy machine must fit
     for (;;) {
         if (until != NULL && out->data != NULL && strstr(out->data, until) != NULL)
             return;
