@@ -123,23 +123,10 @@ static const char *name_of(const char *file)
     return slash != NULL ? slash + 1 : file;
 }
 
-// Writes "accept.c:248] ". The text is cached for repeated lines from the same place.
+// Writes "accept.c:248] ".
 static char *put_place(char *at, const char *file, int line)
 {
-    static _Thread_local struct {
-        const char *file; // a string literal
-        int line;
-        int size;
-        char text[LOG_NAME_SIZE + 16];
-    } last;
-    if (file != last.file || line != last.line) {
-        last.file = file;
-        last.line = line;
-        last.size =
-            snprintf(last.text, sizeof(last.text), "%.*s:%d] ", LOG_NAME_SIZE, name_of(file), line);
-    }
-    memcpy(at, last.text, (size_t)last.size);
-    return at + last.size;
+    return at + snprintf(at, LOG_NAME_SIZE + 16, "%.*s:%d] ", LOG_NAME_SIZE, name_of(file), line);
 }
 
 // Appends a JSON string. Bytes that are not UTF-8 become U+FFFD.
