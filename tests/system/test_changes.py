@@ -404,16 +404,20 @@ def new_image(w):
 def no_images(w):
     w.start()
     w.applies_to_new_tasks("true", image_providers=None, isolation="cgroups/cpu,cgroups/mem,filesystem/linux")
+    assert "--image_providers is not set" in run_in(w, w.image)["message"]
 
 
 @row("`--image_provisioner_backend`")
 def backend(w):
+    imaged.skip_on_overlayfs(w.cluster.directory)
     w.start()
-    w.applies_to_new_tasks("true", image_provisioner_backend="copy")
+    is_copied = "[ ! -e /of-the-image ] || case $(cat /proc/self/mounts) in *' / overlay '*) false;; esac"
+    assert run_in(w, w.image, is_copied)["state"] == "TASK_FAILED"
+    w.applies_to_new_tasks(is_copied, image_provisioner_backend="copy")
 
 
-def run_in_docker(w):
-    task = make_task("true", container=DOCKER)
+def run_in(w, container, command="true"):
+    task = make_task(command, container=container)
     w.scheduler.launch(w.take_offer(), [task], 0)
     return w.scheduler.wait_end(pods.id_of(task), 30)
 
@@ -428,7 +432,7 @@ def start_with_docker(w, container=DOCKER):
 def no_docker(w):
     start_with_docker(w)
     w.applies_to_new_tasks("true", containerizers="mesos")
-    assert "type DOCKER needs" in run_in_docker(w)["message"]
+    assert "type DOCKER needs" in run_in(w, DOCKER)["message"]
 
 
 @row("`--docker`, `--docker_socket`")
@@ -436,7 +440,7 @@ def other_engine(w):
     start_with_docker(w)
     other = w.cluster.path("other-engine")
     w.applies_to_new_tasks("true", docker=docker_stand_in.make(other), docker_socket=other + "/socket")
-    assert run_in_docker(w)["state"] == "TASK_FINISHED" and docker_stand_in.read_calls(other, "run")
+    assert run_in(w, DOCKER)["state"] == "TASK_FINISHED" and docker_stand_in.read_calls(other, "run")
 
 
 @row("the Docker engine restarts, with `live-restore`")

@@ -543,7 +543,9 @@ def test_a_new_agent_on_the_same_machine(cluster, master, agent, scheduler):
         assert amount(entry["reserved_resources_full"][ROLE], "disk", ROLE, "v") == 10
         with open(file, encoding="ascii") as content:
             assert content.read() == "kept\n"
-        agent.kill()
+        # The master lists the agent before the agent has stored its id.
+        wait_for(lambda: agent.state().get("id") in ids, what="the agent to learn its id")
+        agent.stop()
     assert len(ids) == 1 and former not in ids and not os.path.exists(wish)
     assert leftovers.find_processes_in(slaves) == {}
 
