@@ -5,6 +5,7 @@ BUILD := build
 SECONDS := 60
 SEEDS := 1000
 FIRST := 1
+PREFIX := /usr/local
 VENV := .venv
 CLIENTS := $(VENV)/.clients
 NODE := tests/system/node/node_modules/.ready
@@ -24,7 +25,7 @@ define fetch
 @{ $(2); } || { echo "Without $(1), tests can't run. The reason is above; pip, npm and mvn use their usual settings." >&2; exit 1; }
 endef
 
-.PHONY: all configured prepared programs deb demo test test-all soak test-package lint bench bench-quick sim fuzz asan clean compatibility
+.PHONY: all configured prepared programs installed install deb dist demo test test-all soak test-package lint bench bench-quick sim fuzz asan clean compatibility
 all: configured
 	ninja -C $(BUILD)
 
@@ -40,6 +41,17 @@ prepared:
 # What runs, without tests and benchmarks.
 programs: configured
 	ninja -C $(BUILD) programs src/tools/libmesos/libmesos.so.1.0.0
+
+# All that users need, below $(DESTDIR)$(PREFIX): docs/install.md.
+installed: configured
+	ninja -C $(BUILD) installed
+
+install: installed
+	packaging/install-prefix "$(BUILD)" "$(DESTDIR)$(PREFIX)" "$(PREFIX)"
+
+# Static programs for any Linux in build-dist: an archive and an RPM each for x86_64 and aarch64, or for ARCHITECTURES.
+dist:
+	packaging/build-dist $(ARCHITECTURES)
 
 # build-deb/meseta_VERSION_ARCHITECTURE.deb, of a release build.
 deb:
@@ -104,7 +116,7 @@ sim:
 	MARATHON_SEED=$(FIRST) MARATHON_SEEDS=$(SEEDS) build-sim/tests/unit/marathon/test_marathon_users
 
 clean:
-	rm -rf $(BUILD) build-asan build-gcc build-fuzz build-release build-sim build-deb build-released
+	rm -rf $(BUILD) build-asan build-gcc build-fuzz build-release build-sim build-deb build-dist build-released
 
 $(BUILD)/build.ninja:
 	@command -v meson >/dev/null || { echo "meson is missing. './dev all' installs all that the build needs." >&2; exit 1; }
