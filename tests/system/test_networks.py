@@ -246,8 +246,11 @@ def test_a_container_that_stands_alone(cluster, agent):
         agent.restart()
         assert wait_for(find, what="the container") == [address]
         assert pods.call(agent, "KILL_CONTAINER", container_id=identity, signal=9).status == 200
+        # A container leaves its networks before it ends, and only one that has ended can be removed. 404: it is over already.
+        assert pods.call(agent, "WAIT_CONTAINER", container_id=identity).status in (200, 404)
         wait_left(cluster, agent)
-        assert pods.call(agent, "REMOVE_CONTAINER", container_id=identity).status == 200
+        answer = pods.call(agent, "REMOVE_CONTAINER", container_id=identity)
+        assert answer.status == 200, answer.text
 
 
 def test_in_an_image(cluster, master):
