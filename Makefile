@@ -2,6 +2,7 @@
 # A short front for Meson and Ninja. `./dev TARGET` installs what a target needs and then comes here.
 
 BUILD := build
+WERROR ?= false
 SECONDS := 60
 SEEDS := 1000
 FIRST := 1
@@ -121,7 +122,7 @@ clean:
 $(BUILD)/build.ninja:
 	@command -v meson >/dev/null || { echo "meson is missing. './dev all' installs all that the build needs." >&2; exit 1; }
 	@# -g1 is enough for backtraces, and builds a sixth faster.
-	@meson setup $(BUILD) -Ddebug=false -Dc_args=-g1 || { echo "If a package is missing: './dev all' installs all that the build needs." >&2; exit 1; }
+	@meson setup $(BUILD) -Ddebug=false -Dc_args=-g1 -Dwerror=$(WERROR) || { echo "If a package is missing: './dev all' installs all that the build needs." >&2; exit 1; }
 
 # pymesos and a few others come from PyPI; all else that Python needs is Debian's.
 $(VENV)/.ready: tests/requirements.txt
