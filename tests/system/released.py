@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The programs of the first release, built from this repository, for the tests of upgrades.
+"""The programs of a release, built from this repository, for the tests of upgrades. MESETA_RELEASE is a number from RELEASES,
+by default 1.
 
 They lie in build-released/ and are kept between runs. Installation is where a cluster's programs are
 installed: the daemons of a test run from there, and upgrade() puts the present ones in the place of the old.
@@ -16,8 +17,10 @@ import pytest
 import harness
 from harness import ROOT
 
-COMMIT = "28090ffaf70b482fa00f6303d5ab2191d6471713"
-FOLDER = os.path.join(ROOT, "build-released")
+RELEASES = {"1": "28090ffaf70b482fa00f6303d5ab2191d6471713", "2": "85b80a32bbd95c0977a97675e53a5cbf185c3eda"}
+RELEASE = os.environ.get("MESETA_RELEASE", "1")
+COMMIT = RELEASES[RELEASE]
+FOLDER = os.path.join(ROOT, "build-released", RELEASE)
 SOURCE = os.path.join(FOLDER, "source")
 BUILD = os.path.join(FOLDER, "build")
 BIN = os.path.join(BUILD, "bin")
@@ -45,7 +48,7 @@ def unpack():
     archive = git("archive", "--format=tar", COMMIT)
     if archive.returncode != 0:
         raise AssertionError(
-            "The tests of upgrades build the programs of the first release, commit %s, which is not in this checkout (%s). "
+            "The tests of upgrades build the programs of a release, commit %s, which is not in this checkout (%s). "
             "Get it with `git fetch --unshallow`, or `git fetch --depth=1 origin %s`." % (
                 COMMIT, archive.stderr.decode("utf-8", "replace").strip(), COMMIT))
     shutil.rmtree(SOURCE + ".new", ignore_errors=True)
