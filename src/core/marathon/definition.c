@@ -70,14 +70,11 @@ static struct json_tree *merge(struct problems *p, const struct json_tree *forme
         if (!json_tree_has(given, "unreachableStrategy"))
             json_tree_remove(merged, "unreachableStrategy");
     }
-    struct json_tree *container = json_tree_find(merged, "container");
     bool is_host = definition_mode(merged) == NETWORK_HOST;
     if (!is_host && !is_filled(given, "portDefinitions")) {
         json_tree_remove(merged, "portDefinitions");
         json_tree_remove(merged, "requirePorts");
     }
-    if (is_host && container != NULL && !json_tree_has(given, "container"))
-        json_tree_remove(container, "portMappings");
     // `ports` replaces the former port definitions.
     if (is_filled(given, "ports") && !json_tree_has(given, "portDefinitions"))
         json_tree_remove(merged, "portDefinitions");
@@ -100,11 +97,8 @@ static void fit_host_ports(struct problems *p, struct json_tree *app, const stru
 {
     const struct json_tree *ports = json_tree_get(app, "ports");
     const struct json_tree *definitions = json_tree_get(app, "portDefinitions");
-    if (is_filled(json_tree_get(app, "container"), "portMappings")) {
-        struct place container = {.parent = at, .name = "container"};
-        problem_add_member(p, &container, "portMappings",
-                           "needs a network of mode container or container/bridge in 'networks'");
-    }
+    if (json_tree_has(json_tree_get(app, "container"), "portMappings"))
+        json_tree_remove(json_tree_find(app, "container"), "portMappings"); // as Marathon does
     if (ports->type == JSON_TREE_NULL) {
         if (definitions->type == JSON_TREE_NULL)
             default_port(p, app, "portDefinitions", "port");
@@ -132,12 +126,12 @@ static void fit_host_ports(struct problems *p, struct json_tree *app, const stru
     json_tree_set(app, "portDefinitions", made);
 }
 
-static void fit_mappings(struct problems *p, struct json_tree *app, enum network_mode mode,
-                         const struct place *at)
+// Exports of Marathon up to 1.4 repeat the service ports in `ports` and `portDefinitions`. Only
+// their number counts.
+static void fit_mappings(struct problems *p, struct json_tree *app, enum network_mode mode)
 {
-    const struct json_tree *ports = json_tree_get(app, "ports");
-    if (is_filled(app, "portDefinitions"))
-        problem_add_member(p, at, "portDefinitions", "is for apps in the host's network only");
+    const struct json_tree *ports =
+        json_tree_get(app, is_filled(app, "portDefinitions") ? "portDefinitions" : "ports");
     json_tree_remove(app, "portDefinitions");
     json_tree_remove(app, "requirePorts");
     struct json_tree *container = doc_default(app, "container", doc_object(p->arena));
@@ -187,7 +181,7 @@ static void fit(struct problems *p, const struct definition_rules *rules, struct
     if (mode == NETWORK_HOST)
         fit_host_ports(p, app, at);
     else
-        fit_mappings(p, app, mode, at);
+        fit_mappings(p, app, mode);
     fit_checks(p, app);
     if (definition_is_single(app) && !json_tree_has(app, "upgradeStrategy")) {
         struct json_tree *strategy = doc_object(p->arena);
@@ -226,6 +220,20 @@ static void check_gpus(struct problems *p, const struct definition_rules *rules,
         problem_add_member(p, at, "gpus", "needs --enable_features=gpu_resources");
     if (strcmp(type, "DOCKER") == 0)
         problem_add_member(p, at, "gpus", "are not for containers of type DOCKER");
+}
+
+void definition_check_linux(struct problems *p, const struct json_tree *holder,
+                            const struct place *at)
+{
+    const struct json_tree *info = json_tree_get(holder, "linuxInfo");
+    const struct json_tree *seccomp = json_tree_get(info, "seccomp");
+    const struct json_tree *ipc = json_tree_get(info, "ipcInfo");
+    struct place place = {.parent = at, .name = "linuxInfo"};
+    if (json_tree_is_true(seccomp, "unconfined") &&
+        json_tree_text(seccomp, "profileName")[0] != '\0')
+        problem_add_member(p, &place, "seccomp", "cannot be 'unconfined' and have a 'profileName'");
+    if (doc_is(ipc, "mode", "SHARE_PARENT") && json_tree_has(ipc, "shmSize"))
+        problem_add_member(p, &place, "ipcInfo", "can have a 'shmSize' only in the mode PRIVATE");
 }
 
 static void check_container(struct problems *p, const struct json_tree *app, const struct place *at)
@@ -440,15 +448,14 @@ void definition_check_number(struct problems *p, const struct json_tree *app,
 const char *definition_id(struct problems *p, const struct json_tree *given,
                           const struct definition_order *order, const struct place *at)
 {
-    const char *id = order->id;
     const struct json_tree *text = json_tree_get(given, "id");
     struct error err;
+    if (order->id != NULL)
+        return order->id;
     if (text->type == JSON_TREE_NULL) {
-        if (id == NULL) {
-            p->is_of_type = true;
-            problem_add_member(p, at, "id", "error.path.missing");
-        }
-        return id;
+        p->is_of_type = true;
+        problem_add_member(p, at, "id", "error.path.missing");
+        return NULL;
     }
     struct place place = {.parent = at, .name = "id"};
     const char *own = NULL;
@@ -458,10 +465,8 @@ const char *definition_id(struct problems *p, const struct json_tree *given,
         problem_add(p, &place, "%s", err.text);
     else if (strcmp(own, "/") == 0)
         problem_add(p, &place, "must not be empty");
-    else if (id != NULL && strcmp(own, id) != 0)
-        problem_add(p, &place, "is '%s', but the path says '%s'", own, id);
     if (own == NULL)
-        return id;
+        return NULL;
     const char *last = strrchr(own, '/') + 1;
     if (strcmp(last, "restart") == 0 || strcmp(last, "tasks") == 0 || strcmp(last, "versions") == 0)
         problem_add(p, &place, "must not end with '%s', which is a part of the API's paths", last);
@@ -492,6 +497,9 @@ struct json_tree *definition_read(struct problems *p, const struct definition_ru
     check_command(p, app, at);
     check_gpus(p, rules, app, at);
     check_container(p, app, at);
+    if (json_tree_has(given, "container")) // a stored app can still be scaled
+        definition_check_linux(p, json_tree_get(app, "container"),
+                               &(struct place){.parent = at, .name = "container"});
     secret_check_environment(p, app, json_tree_get(app, "env"),
                              &(struct place){.parent = at, .name = "env"});
     check_limits(p, app, at);

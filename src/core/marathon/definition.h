@@ -28,7 +28,7 @@ struct json_tree *definition_read(struct problems *p, const struct definition_ru
                                   struct json_tree *given, const struct definition_order *order,
                                   const struct place *at);
 
-// Returns the id from `given`, or else from `order`. Returns NULL if neither has a valid one.
+// Returns the id from `order`, or else from `given`. Returns NULL if neither has a valid one.
 const char *definition_id(struct problems *p, const struct json_tree *given,
                           const struct definition_order *order, const struct place *at);
 
@@ -38,6 +38,9 @@ void definition_check_networks(struct problems *p, const struct json_tree *netwo
 // Checks a port's `networkNames`. A port with a host port must belong to exactly one network.
 void definition_check_port(struct problems *p, const struct json_tree *networks,
                            const struct json_tree *mapping, const struct place *at);
+// Checks the `linuxInfo` of a container or a pod.
+void definition_check_linux(struct problems *p, const struct json_tree *holder,
+                            const struct place *at);
 // Checks `role`, and sets the default if it is absent.
 void definition_check_role(struct problems *p, const struct definition_rules *rules,
                            struct json_tree *app, const struct place *at);
@@ -59,6 +62,6 @@ enum network_mode definition_mode(const struct json_tree *app); // of a normaliz
 struct json_tree *definition_ports(struct json_tree *app, const char **ret_member);
 
 // ---- old_forms.c ----
-// Replaces `uris`, `ipAddress`, and `network` and `portMappings` in container.docker by the current
-// fields. `ports` stays, because its meaning depends on the network.
+// Replaces `uris`, `outputFile`, `ipAddress`, and `network` and `portMappings` in container.docker
+// by the current fields. `ports` stays, because its meaning depends on the network.
 void old_forms_replace(struct problems *p, struct json_tree *app, const struct place *at);

@@ -14,7 +14,7 @@
 static const char *const container_types[] = {"DOCKER", "MESOS", NULL};
 static const char *const protocols[] = {"tcp", "udp", "udp,tcp", "tcp,udp", NULL};
 static const char *const network_modes[] = {"container", "container/bridge", "host", NULL};
-static const char *const readiness_protocols[] = {"HTTP", NULL};
+static const char *const readiness_protocols[] = {"HTTP", "HTTPS", NULL};
 static const char *const ip_protocols[] = {"IPv4", "IPv6", NULL};
 static const char *const ipc_modes[] = {"PRIVATE", "SHARE_PARENT", NULL};
 const char *const kill_selections[] = {"YOUNGEST_FIRST", "OLDEST_FIRST", NULL};

@@ -619,11 +619,12 @@ Mesos__V1__Environment *task_pod_environment(const struct marathon *m, const str
 // ---- change.c ----
 struct change {
     const char *id;
-    struct json_tree *definition;   // normalized; NULL: remove the app
-    int64_t configured_at;          // tasks with this configuration stay; 0: none do
-    const struct json_tree *stored; // for a deployment's rollback: the app as it was; or NULL
-    bool is_restart;                // restart even if nothing changed
-    bool is_scaling;                // the request is about the number of instances alone
+    struct json_tree *definition;         // normalized; NULL: remove the app
+    int64_t configured_at;                // tasks with this configuration stay; 0: none do
+    const struct json_tree *stored;       // for a deployment's rollback: the app as it was; or NULL
+    const struct json_tree *dependencies; // as the request has them; or NULL
+    bool is_restart;                      // restart even if nothing changed
+    bool is_scaling;                      // the request is about the number of instances alone
     // These are set by plan.c.
     enum plan_type type;
     bool sets_definition, sets_number;

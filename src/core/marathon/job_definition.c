@@ -316,8 +316,10 @@ static void check_schedules(struct marathon *m, struct problems *p, struct json_
     JSON_TREE_FOREACH (schedules, schedule) {
         const char *zone = json_tree_text(schedule, "timezone"),
                    *text = json_tree_text(schedule, "cron");
-        if (strcmp(zone, "UTC") != 0 && map_get(&m->zones, zone) == NULL)
-            problem_add_member(p, &item, "timezone", "no time zone is called '%s'", zone);
+        const struct zone *found;
+        if (!zone_find(&m->zones, zone, &found))
+            problem_add_member(p, &item, "timezone",
+                               "no time zone is called '%s'; names are like Europe/London", zone);
         if (text_starts_with(text, "R") && strstr(text, "//") != NULL) { // an empty start means now
             char time[TIME_TEXT_SIZE];
             int digits = (int)(strstr(text, "//") - text);
@@ -344,6 +346,16 @@ static void check_volumes(struct problems *p, const struct json_tree *job)
     }
 }
 
+static void check_parameters(struct problems *p, const struct json_tree *job)
+{
+    struct place run = {.name = "run"}, docker = {.parent = &run, .name = "docker"};
+    const struct json_tree *from = json_tree_get(json_tree_get(job, "run"), "docker");
+    JSON_TREE_FOREACH (json_tree_get(from, "parameters"), one)
+        if (doc_is(one, "key", "name"))
+            problem_add_member(p, &docker, "parameters",
+                               "cannot have 'name': Mesos names containers itself");
+}
+
 struct json_tree *job_definition_read(struct marathon *m, struct problems *p,
                                       const struct json_tree *given, const char *id)
 {
@@ -365,6 +377,7 @@ struct json_tree *job_definition_read(struct marathon *m, struct problems *p,
                     JOB_ID_SIZE_MAX);
     check_schedules(m, p, job);
     check_volumes(p, job);
+    check_parameters(p, job);
     job_app_read(m, p, job, "/job", NULL);
     return p->details == NULL ? job : NULL;
 }
@@ -383,10 +396,8 @@ void schedule_read(const struct marathon *m, const struct json_tree *definition,
                                   : cron_read(text, &s.cron, NULL)) == 0;
     s.is_enabled = json_tree_is_true(from, "enabled");
     s.is_alone = doc_is(from, "concurrencyPolicy", "FORBID");
-    const char *zone = json_tree_text(from, "timezone");
-    s.zone = map_get(&m->zones, zone);
     // With an unknown time zone the job does not run, rather than run at the wrong time.
-    s.is_there = s.is_there && (s.zone != NULL || strcmp(zone, "UTC") == 0);
+    s.is_there = s.is_there && zone_find(&m->zones, json_tree_text(from, "timezone"), &s.zone);
     s.deadline_ms = json_tree_integer(from, "startingDeadlineSeconds") * 1000;
     *ret_schedule = s;
 }

@@ -137,8 +137,9 @@ struct marathon_request {
     const char *query;  // not decoded, without the question mark; NULL: none
     const void *body;
     size_t size;
-    const char *client; // its address, for events
-    bool wants_text;    // the client prefers plain text, which /v2/tasks can give
+    const char *client;  // its address, for events
+    bool wants_text;     // the client prefers plain text, which /v2/tasks can give
+    bool is_from_python; // by its User-Agent
 };
 
 struct marathon_answer {

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "marathon/definition.h"
+#include "marathon/volume.h"
 
 // Removes the member. Returns it, unless it was null or an empty array or object.
 static struct json_tree *take(struct json_tree *object, const char *key)
@@ -35,15 +36,14 @@ static bool is_packed(const char *uri)
     return false;
 }
 
+// Exports of Marathon up to 1.4 have each URI in both `uris` and `fetch`.
 static void replace_uris(struct problems *p, struct json_tree *app, const struct place *at)
 {
     struct json_tree *uris = take(app, "uris");
     if (uris == NULL)
         return;
-    if (is_there(app, "fetch")) {
-        problem_add_member(p, at, "uris", "cannot be given together with 'fetch'");
-        return;
-    }
+    const struct json_tree *twin = json_tree_get(app, "fetch")->first;
+    bool has_fetch = is_there(app, "fetch");
     struct place place = {.parent = at, .name = "uris"}, item = {.parent = &place};
     if (!problem_expect(p, &place, uris, JSON_TREE_ARRAY))
         return;
@@ -52,11 +52,27 @@ static void replace_uris(struct problems *p, struct json_tree *app, const struct
         struct json_tree *one = doc_add_object(p->arena, fetch);
         if (!problem_expect(p, &item, uri, JSON_TREE_TEXT))
             return;
+        if (has_fetch && (twin == NULL || !doc_is(twin, "uri", uri->text))) {
+            problem_add(p, &place, "differs from 'fetch': give one of them");
+            return;
+        }
+        twin = twin != NULL ? twin->next : NULL;
         doc_set_text(p->arena, one, "uri", uri->text);
         json_tree_set(one, "extract", json_tree_new_bool(p->arena, is_packed(uri->text)));
         item.index++;
     }
-    json_tree_set(app, "fetch", fetch);
+    if (!has_fetch)
+        json_tree_set(app, "fetch", fetch);
+}
+
+// Marathon 1.2 and 1.3 say `outputFile` for `destPath`.
+static void replace_output_files(struct json_tree *app)
+{
+    JSON_TREE_FOREACH (json_tree_get(app, "fetch"), one) {
+        struct json_tree *file = one->type == JSON_TREE_OBJECT ? take(one, "outputFile") : NULL;
+        if (file != NULL)
+            doc_default(one, "destPath", file);
+    }
 }
 
 static void set_network(struct problems *p, struct json_tree *app, const char *mode,
@@ -64,7 +80,8 @@ static void set_network(struct problems *p, struct json_tree *app, const char *m
 {
     struct json_tree *networks = doc_list(p->arena), *network = doc_add_object(p->arena, networks);
     doc_set_text(p->arena, network, "mode", mode);
-    if (from != NULL && json_tree_text(from, "networkName")[0] != '\0')
+    if (from != NULL && json_tree_text(from, "networkName")[0] != '\0' &&
+        strcmp(mode, "container") == 0)
         doc_set_text(p->arena, network, "name", json_tree_text(from, "networkName"));
     if (from != NULL && json_tree_has(from, "labels")) {
         const struct json_tree *labels = json_tree_get(from, "labels");
@@ -123,6 +140,12 @@ static void take_discovery(struct problems *p, struct json_tree *container,
 void old_forms_replace(struct problems *p, struct json_tree *app, const struct place *at)
 {
     replace_uris(p, app, at);
+    replace_output_files(app);
+    // Marathon 1.4.0 shows the times of an unreachable strategy for apps with persistent volumes,
+    // too. Later releases turn them into "disabled".
+    if (json_tree_has(app, "residency") && json_tree_has(app, "version") &&
+        volumes_have(app, "persistent"))
+        doc_set_text(p->arena, app, "unreachableStrategy", "disabled");
     struct json_tree *address = take(app, "ipAddress");
     struct place place = {.parent = at, .name = "ipAddress"};
     if (address != NULL && !problem_expect(p, &place, address, JSON_TREE_OBJECT))
@@ -139,6 +162,9 @@ void old_forms_replace(struct problems *p, struct json_tree *app, const struct p
     if (address == NULL)
         return;
     if (!is_there(app, "networks"))
-        set_network(p, app, "container", address);
+        set_network(p, app,
+                    doc_is(address, "networkName", "mesos-bridge") ? "container/bridge"
+                                                                   : "container",
+                    address);
     take_discovery(p, container, address);
 }

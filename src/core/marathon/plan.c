@@ -110,6 +110,30 @@ static int find_depth(struct graph *g, const char *id, unsigned level)
     return deepest + 1;
 }
 
+// ---- relative dependencies ----
+
+static bool will_exist(const struct graph *g, const char *id)
+{
+    return definition_of(g, id) != NULL || map_has(&g->marathon->groups, id) ||
+           (g->set->groups != NULL && map_has(g->set->groups, id));
+}
+
+// A relative id starts at the app's group. If nothing is there, it is tried as Marathon's releases
+// read it: from the app itself ("../db", up to 1.4), and from the root ("shop/db").
+static void find_dependencies(const struct graph *g, const struct change *change)
+{
+    const char *const bases[] = {change->id, "/"};
+    const struct json_tree *given = change->dependencies->first;
+    for (struct json_tree *one = json_tree_get(change->definition, "dependencies")->first;
+         one != NULL && given != NULL; one = one->next, given = given->next) {
+        const char *id;
+        for (size_t i = 0; i < ARRAY_COUNT(bases) && !will_exist(g, one->text); i++)
+            if (id_resolve(g->set->arena, bases[i], given->text, &id, NULL) == 0 &&
+                will_exist(g, id) && !id_is_in(change->id, id))
+                one->text = id;
+    }
+}
+
 // ---- ids that collide ----
 
 static int check_group(const struct graph *g, const char *id, struct error *err)
@@ -164,6 +188,9 @@ int plan_order(const struct marathon *m, struct change_set *set, struct error *e
     struct graph g = {.marathon = m, .set = set};
     for (size_t i = 0; i < set->count; i++)
         map_put(&g.changes, set->changes[i].id, &set->changes[i]);
+    for (size_t i = 0; i < set->count; i++)
+        if (set->changes[i].dependencies != NULL)
+            find_dependencies(&g, &set->changes[i]);
     int r = check_places(&g, set, err);
     for (size_t i = 0; i < set->count && r == 0; i++) {
         int depth = find_depth(&g, set->changes[i].id, 0);

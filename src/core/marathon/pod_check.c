@@ -147,6 +147,7 @@ static void check_containers(struct problems *p, const struct definition_rules *
         pod_health_verify(p, one, &item);
         check_resources(p, rules, one, &item);
         check_limits(p, pod, one, &item);
+        definition_check_linux(p, one, &item);
         JSON_TREE_FOREACH (json_tree_get(one, "volumeMounts"), volume) {
             if (doc_find_named(volumes, json_tree_text(volume, "name"))->type == JSON_TREE_NULL)
                 problem_add_member(p, &mount, "name", "is none of the pod's volumes");
@@ -208,6 +209,7 @@ void pod_check(struct problems *p, const struct definition_rules *rules,
     check_endpoints(p, pod, at);
     check_containers(p, rules, pod, at);
     check_volumes(p, pod, at);
+    definition_check_linux(p, pod, at);
     struct place scheduling = {.parent = at, .name = "scheduling"};
     const struct json_tree *placement =
         json_tree_get(json_tree_get(pod, "scheduling"), "placement");

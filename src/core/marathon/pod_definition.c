@@ -167,7 +167,6 @@ static const struct field volume_fields[] = {
 static const struct field scaling_fields[] = {
     ROW("kind", FIELD_TEXT, .fallback = "fixed", .words = scalings),
     WHOLE("instances", "1", INSTANCES_MAX),
-    LATER("maxInstances"),
     {0},
 };
 

@@ -24,6 +24,7 @@ void instance_probe(struct marathon *m, struct instance *i)
     bool is_mapped = port > 0 || i->address_count == 0;
     struct marathon_probe probe = {
         .id = i->id,
+        .protocol = doc_is(spec->readiness, "protocol", "HTTPS") ? MARATHON_HTTPS : MARATHON_HTTP,
         .host = is_mapped ? i->host : i->addresses[0],
         .agent_ip = i->agent_ip,
         .port = (uint16_t)(is_mapped ? port : spec->ports[spec->readiness_port].container_port),

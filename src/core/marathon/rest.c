@@ -300,6 +300,10 @@ bool rest_read_app(struct rest_call *c, struct rest_update *update, struct chang
         .former = app != NULL && update->is_partial ? app->definition : NULL,
     };
     bool is_scaling = order.former != NULL && is_number_only(update->given);
+    const struct json_tree *container = json_tree_get(update->given, "container");
+    bool has_mappings =
+        json_tree_get(container, "portMappings")->count > 0 ||
+        json_tree_get(json_tree_get(container, "docker"), "portMappings")->count > 0;
     struct definition_rules rules = m->rules;
     if (order.former != NULL && !json_tree_has(update->given, "role"))
         rules.enforcing = NULL; // an existing app keeps its role
@@ -308,6 +312,10 @@ bool rest_read_app(struct rest_call *c, struct rest_update *update, struct chang
     if (rest_refuse(c, &problems))
         return false;
     ret_change->id = json_tree_text(ret_change->definition, "id");
+    ret_change->dependencies = json_tree_get(update->given, "dependencies");
+    if (definition_mode(ret_change->definition) == NETWORK_HOST && has_mappings)
+        rest_warn(c, "%s: 'portMappings' are dropped, because the app is in the host's network",
+                  ret_change->id);
     if (is_scaling)
         *ret_change = scale_to(app, ret_change->definition, c->arena);
     return true;
@@ -329,8 +337,10 @@ bool rest_change(struct rest_call *c, struct change *changes, size_t count,
         return false;
     for (size_t i = 0; i < count; i++) {
         const struct app *app = app_find(c->marathon, changes[i].id);
-        if (app != NULL && changes[i].definition != NULL)
-            event_api_post(c->marathon, c->request, app);
+        if (app == NULL || changes[i].definition == NULL)
+            continue;
+        event_api_post(c->marathon, c->request, app);
+        warn_of_app(c, app);
     }
     event_group_change(c->marathon);
     return true;
@@ -426,6 +436,7 @@ void marathon_request(struct marathon *m, const struct marathon_request *request
             continue;
         if (routes[i].verbs == NULL || split(&c, &routes[i]))
             routes[i].handler(&c);
+        warnings_add_to_answer(&c);
         return;
     }
     rest_refuse_path(&c);

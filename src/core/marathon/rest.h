@@ -11,10 +11,11 @@ struct rest_call {
     const struct marathon_request *request;
     struct marathon_answer *answer;
     struct arena *arena;
-    const char *id;   // of the app, group or deployment in the path; "/" for none
-    const char *verb; // the next part of the path: "tasks", "versions", ...; or NULL
-    const char *item; // the part after the verb: a task, a version; or NULL
-    bool is_group;    // the path ended with /*: all apps in the group `id`
+    const char *id;             // of the app, group or deployment in the path; "/" for none
+    const char *verb;           // the next part of the path: "tasks", "versions", ...; or NULL
+    const char *item;           // the part after the verb: a task, a version; or NULL
+    bool is_group;              // the path ended with /*: all apps in the group `id`
+    struct json_tree *warnings; // texts for the answer; NULL: none
 };
 bool rest_is(const struct rest_call *c, const char *method);
 bool rest_is_get(const struct rest_call *c); // or HEAD
@@ -61,3 +62,10 @@ void rest_subscribers(struct rest_call *c);
 void rest_jobs(struct rest_call *c);
 void rest_job_queue(struct rest_call *c);
 void rest_chronos(struct rest_call *c);
+
+// ---- warnings.c ----
+// These note warnings. A successful answer gets them as its member "warnings".
+void rest_warn(struct rest_call *c, const char *format, ...) __attribute__((format(printf, 2, 3)));
+void warn_of_app(struct rest_call *c, const struct app *app);
+void warn_of_group(struct rest_call *c, const char *id);
+void warnings_add_to_answer(struct rest_call *c);

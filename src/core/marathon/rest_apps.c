@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/text.h"
 #include "marathon/id.h"
 #include "marathon/internal.h"
 #include "marathon/rest.h"
@@ -59,6 +60,9 @@ static void look(struct rest_call *c)
     JSON_KEY(&w, "app");
     show_app(app, rest_embedded(c) | SHOW_TASKS | SHOW_FAILURE, &w);
     json_object_close(&w);
+    warn_of_app(c, app);
+    for (const char *at = app->id; at[1] != '\0'; at = id_parent(c->arena, at))
+        warn_of_group(c, at);
 }
 
 static void look_at_versions(struct rest_call *c)
@@ -113,7 +117,6 @@ static void update_one(struct rest_call *c)
     }
     struct rest_update update = {
         .id = c->id,
-        .base = id_parent(c->arena, c->id),
         .is_partial = is_patch || rest_is_set(c, "partialUpdate", true),
         .place = &root,
     };
@@ -121,6 +124,11 @@ static void update_one(struct rest_call *c)
     if (update.given == NULL || !rest_read_app(c, &update, &change) ||
         !rest_change(c, &change, 1, NULL))
         return;
+    const char *text = json_tree_text(update.given, "id"), *own;
+    if (text[0] != '\0' &&
+        (id_resolve(c->arena, "/", text, &own, NULL) < 0 || !text_ends_with(c->id, own)))
+        rest_warn(c, "%s: the path's id counts, and the id '%.300s' in the body does not", c->id,
+                  text);
     if (is_new) {
         c->answer->status = 201;
         c->answer->location = mem_printf("/v2/apps%s", c->id);

@@ -264,9 +264,11 @@ static bool add_group(struct wish *wish, const char *id, const struct json_tree 
     JSON_TREE_FOREACH (dependencies, one) {
         const char *resolved;
         struct error err;
+        // Both "db" and "../db" name the group's neighbour. Marathon documents the second.
         if (one->type != JSON_TREE_TEXT)
             problem_add_type(&problems, &item, "jsstring");
-        else if (id_resolve(arena, id_parent(arena, id), one->text, &resolved, &err) < 0)
+        else if (id_resolve(arena, strstr(one->text, "..") != NULL ? id : id_parent(arena, id),
+                            one->text, &resolved, &err) < 0)
             problem_add(&problems, &item, "%s", err.text);
         else
             json_string(&w, resolved);
@@ -535,6 +537,8 @@ static void change_group(struct rest_call *c, bool is_new)
     else if (read_wish(&wish, given, id) &&
              rest_change(c, wish.changes, wish.count, &wish.dependencies)) {
         keep_groups(&wish);
+        MAP_FOREACH (&wish.groups, entry)
+            warn_of_group(c, entry->key);
         if (is_new) {
             c->answer->status = 201;
             c->answer->location = mem_printf("/v2/groups%s", id);

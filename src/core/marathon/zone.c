@@ -3,8 +3,12 @@
 #include "marathon/zone.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 #include <time.h>
+
+#include "base/mem.h"
+#include "base/text.h"
 
 enum {
     HEADER_SIZE = 44,
@@ -198,6 +202,60 @@ int zone_read(const void *bytes, size_t size, struct zone *ret_zone, struct erro
     *ret_zone = zone;
     return 0;
 }
+
+// ---- names ----
+
+// Java's abbreviations, which Chronos takes. Those are left out that most people mean otherwise
+// than Java: its BST is Bangladesh's time, and its AST is Alaska's.
+static const char *const abbreviations[][2] = {
+    {"ACT", "Australia/Darwin"},
+    {"AET", "Australia/Sydney"},
+    {"AGT", "America/Argentina/Buenos_Aires"},
+    {"BET", "America/Sao_Paulo"},
+    {"CAT", "Africa/Harare"},
+    {"CNT", "America/St_Johns"},
+    {"CST", "America/Chicago"},
+    {"CTT", "Asia/Shanghai"},
+    {"EAT", "Africa/Addis_Ababa"},
+    {"EST", "Etc/GMT+5"},
+    {"HST", "Etc/GMT+10"},
+    {"IET", "America/Indiana/Indianapolis"},
+    {"IST", "Asia/Kolkata"},
+    {"JST", "Asia/Tokyo"},
+    {"MIT", "Pacific/Apia"},
+    {"MST", "Etc/GMT+7"},
+    {"NET", "Asia/Yerevan"},
+    {"PLT", "Asia/Karachi"},
+    {"PNT", "America/Phoenix"},
+    {"PRT", "America/Puerto_Rico"},
+    {"PST", "America/Los_Angeles"},
+    {"VST", "Asia/Ho_Chi_Minh"},
+};
+
+bool zone_find(const struct map *zones, const char *name, const struct zone **ret_zone)
+{
+    char fixed[32];
+    int32_t offset;
+    *ret_zone = map_get(zones, name);
+    if (*ret_zone != NULL || text_is_equal_nocase(name, "UTC"))
+        return true;
+    for (size_t i = 0; i < ARRAY_COUNT(abbreviations); i++)
+        if (text_is_equal_nocase(name, abbreviations[i][0]))
+            name = abbreviations[i][1];
+    const char *at =
+        name + (strncasecmp(name, "GMT", 3) == 0 || strncasecmp(name, "UTC", 3) == 0 ? 3 : 0);
+    if ((*at == '+' || *at == '-') && take_time(&at, &offset) && *at == '\0' &&
+        offset % 3600 == 0) {
+        snprintf(fixed, sizeof(fixed), "Etc/GMT%+d", -offset / 3600); // these count westwards
+        name = fixed;
+    }
+    MAP_FOREACH (zones, entry)
+        if (text_is_equal_nocase(entry->key, name))
+            *ret_zone = entry->value;
+    return *ret_zone != NULL;
+}
+
+// ---- times ----
 
 int32_t zone_offset(const struct zone *zone, int64_t time)
 {

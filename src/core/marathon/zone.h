@@ -10,6 +10,7 @@
 #include <stdint.h>
 
 #include "base/error.h"
+#include "base/map.h"
 
 // The day on which the clock changes each year, as in a POSIX TZ string.
 struct zone_change {
@@ -31,6 +32,11 @@ struct zone {
 
 // The zone points into `bytes`. Returns -EBADMSG for an invalid file.
 int zone_read(const void *bytes, size_t size, struct zone *ret_zone, struct error *err);
+
+// Finds a zone among `zones` (name -> struct zone) by a name as people write it: in any letter
+// case, as Java abbreviates it ("PST"), or as whole hours from UTC ("GMT+2", "-08:00"). Returns
+// whether the name is known. UTC gives NULL.
+bool zone_find(const struct map *zones, const char *name, const struct zone **ret_zone);
 
 // In these functions a NULL zone means UTC.
 int32_t zone_offset(const struct zone *zone, int64_t time); // seconds ahead of UTC at `time`

@@ -195,12 +195,14 @@ void http_serve(void *ctx, struct http_request *r)
     http_peer(r, peer);
     if (strrchr(peer, ':') != NULL)
         *strrchr(peer, ':') = '\0';
+    const char *agent = http_get_header(r, "User-Agent");
     struct marathon_request request = {
         .method = http_method(r),
         .path = own_path(r),
         .query = query != NULL ? query + 1 : NULL,
         .client = peer,
         .wants_text = wants_text(r),
+        .is_from_python = agent != NULL && text_starts_with(agent, "python-requests/"),
     };
     request.body = http_body(r, &request.size);
     struct held_answer *held = mem_zalloc(sizeof(*held));
