@@ -16,6 +16,7 @@ from cli import Cli
 from harness import make_task, wait_for
 from marathon_service import Marathon
 from test_docker import docker, own_id, start
+from test_marathon_forms import keeps_data
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="engines need root")
 
@@ -254,6 +255,13 @@ def test_an_app_of_marathon(cluster, master, agent, engine):
     assert harness.get("127.0.0.1:%d" % task["ports"][0], "/index.html").text == "hello\n"
     assert task["ipAddresses"][0]["ipAddress"].startswith("172."), task
     marathon.change("DELETE", "/v2/apps/web")
+    wait_for(lambda: not engine.names(), 30, "the container to end")
+
+
+@docker_alone
+def test_an_apps_persistent_volume_at_a_second_path(cluster, master, agent, engine):
+    marathon = Marathon(cluster, master, mesos_role="eng").start()
+    keeps_data(cluster, marathon, agent, {"type": "DOCKER", "docker": {"image": "busybox"}}, "/var/lib/mysql")
     wait_for(lambda: not engine.names(), 30, "the container to end")
 
 

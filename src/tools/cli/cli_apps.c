@@ -243,6 +243,7 @@ int cli_app_put_waiting(struct cli *cli, const char *id, struct error *err)
             if (json_tree_number(why, "declined") > 0)
                 cli_fieldf(cli, "Why", "%s, at %.0f agents", json_tree_text(why, "reason"),
                            json_tree_number(why, "declined"));
+        cli_app_put_size(cli, json_tree_get(item, json_tree_has(item, "app") ? "app" : "pod"));
     }
     return 0;
 }
@@ -286,6 +287,9 @@ static int run_app_info(struct cli *cli, struct error *err)
     if (failure->type == JSON_TREE_OBJECT)
         cli_fieldf(cli, "Last failure", "%s: %s", json_tree_text(failure, "state"),
                    cli_clean(cli->arena, json_tree_text(failure, "message")));
+    JSON_TREE_FOREACH (json_tree_get(json, "warnings"), one)
+        if (one->text != NULL)
+            cli_field(cli, "Warning", cli_clean(cli->arena, one->text));
     r = cli_app_put_change(cli, app, err);
     if (r == 0)
         r = cli_app_put_waiting(cli, id, err);
@@ -321,6 +325,10 @@ int cli_app_change(struct cli *cli, const char *method, const char *target, cons
     if (r != 0)
         return r;
     const char *deployment = json_tree_text(json, "deploymentId");
+    struct json_tree *sent;
+    cli_app_warn(cli, json);
+    if (body != NULL && json_tree_read(cli->arena, body, strlen(body), &sent, NULL) == 0)
+        cli_app_warn_of_size(cli, sent);
     if (cli_has_flag(cli, "wait"))
         r = cli_app_wait(cli, deployment, err);
     if (r == 0 && cli_has_flag(cli, "wait") && strcmp(method, "DELETE") != 0)
@@ -351,6 +359,13 @@ static int run_app_deploy(struct cli *cli, struct error *err)
     int r = cli_app_read_file(cli, DEFINITION_SIZE_MAX, &text, &json, err);
     if (r != 0)
         return r;
+    // The API wraps what it shows: {"app": {...}} and {"apps": [...]}.
+    struct json_tree *inner = json_tree_find(json, json_tree_has(json, "app") ? "app" : "apps");
+    if (inner != NULL && json->count == 1U + json_tree_has(json, "warnings")) {
+        json = inner;
+        mem_free(text);
+        text = mem_strdup(cli_json_text(cli, json));
+    }
     const char *id = json_tree_text(json, "id");
     bool is_group = json_tree_get(json, "apps")->type == JSON_TREE_ARRAY ||
                     json_tree_get(json, "pods")->type == JSON_TREE_ARRAY ||
@@ -390,6 +405,14 @@ static int run_app_scale(struct cli *cli, struct error *err)
     if (pod != NULL) {
         cli_pod_set_instances(cli, pod, instances);
         return cli_pod_put(cli, pod, "Scaled", err);
+    }
+    struct json_tree *shown;
+    if (instances > 0 && cli_flag_value(cli, "service") == NULL &&
+        cli_app_ask(cli, "GET", path_of(cli, cli->words[0], ""), NULL, &shown, err) == 0 &&
+        json_tree_has(json_tree_get(shown, "app"), "instances")) {
+        struct json_tree *app = json_tree_find(shown, "app");
+        json_tree_remove(app, "instances"); // it may be 0 so far
+        cli_app_warn_of_size(cli, app);
     }
     const char *body =
         arena_printf(cli->arena, "{\"instances\":%llu}", (unsigned long long)instances);

@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "cli/cli_curl.h"
 #include "cli/cli_packages.h"
+#include "cli/cli_parts.h"
 
 enum { ASK_MS = 5000 }; // for each download
 
@@ -29,17 +30,6 @@ static void walk(struct cli *cli, const struct json_tree *group, const char *id,
 }
 
 // ---- agents ----
-
-static double total_of(const agent_message *agent, const char *name)
-{
-    double sum = 0;
-    for (size_t i = 0; i < agent->n_total_resources; i++) {
-        const Mesos__V1__Resource *one = agent->total_resources[i];
-        if (one->scalar != NULL && strcmp(one->name, name) == 0)
-            sum += one->scalar->value;
-    }
-    return sum;
-}
 
 static double disk_of(const struct json_tree *app)
 {
@@ -67,8 +57,9 @@ static void look_at_size(struct cli *cli, const struct json_tree *app, void *ctx
     int64_t count = json_tree_has(app, "instances") ? json_tree_integer(app, "instances") : 1;
     struct map hosts = MAP_INIT;
     for (agent_message **at = ctx; *at != NULL; at++)
-        if ((*at)->active && total_of(*at, "cpus") + slack >= cpus &&
-            total_of(*at, "mem") + slack >= mem && total_of(*at, "disk") + slack >= disk)
+        if ((*at)->active && cli_agent_total(*at, "cpus") + slack >= cpus &&
+            cli_agent_total(*at, "mem") + slack >= mem &&
+            cli_agent_total(*at, "disk") + slack >= disk)
             map_put(&hosts, (*at)->agent_info->hostname, *at);
     if (count > 0 && hosts.count == 0)
         fprintf(stderr,

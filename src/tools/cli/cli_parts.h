@@ -58,6 +58,18 @@ void cli_pod_set_instances(struct cli *cli, struct json_tree *pod, uint64_t inst
 int cli_pod_wait(struct cli *cli, const char *id, struct error *err);
 int cli_pod_delete(struct cli *cli, const struct json_tree *pod, struct error *err);
 
+// ---- warnings (cli_app_warnings.c) ----
+
+// Prints the warnings in an answer of the service, to standard error.
+void cli_app_warn(struct cli *cli, const struct json_tree *answer);
+// Warns of each app or pod that is larger than any agent. `json` is one of them, a list or a group.
+void cli_app_warn_of_size(struct cli *cli, const struct json_tree *json);
+// The same for one app or pod, as a field.
+void cli_app_put_size(struct cli *cli, const struct json_tree *app);
+// How much an agent has of a scalar resource, in all roles together.
+double cli_agent_total(const Mesos__V1__Master__Response__GetAgents__Agent *agent,
+                       const char *name);
+
 // ---- deployments (cli_app_wait.c) ----
 
 int cli_app_wait(struct cli *cli, const char *deployment, struct error *err); // until it ends

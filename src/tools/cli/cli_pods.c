@@ -154,8 +154,11 @@ int cli_pod_put(struct cli *cli, const struct json_tree *pod, const char *done, 
     const char *query = cli_has_flag(cli, "force") ? "?force=true" : "";
     int r = cli_app_ask(cli, "PUT", cli_app_path(cli, "/v2/pods", json_tree_text(pod, "id"), query),
                         cli_json_text(cli, pod), &kept, err);
-    if (r == 0)
-        r = wait_done(cli, json_tree_text(kept, "id"), err);
+    if (r != 0)
+        return r;
+    cli_app_warn(cli, kept);
+    cli_app_warn_of_size(cli, kept);
+    r = wait_done(cli, json_tree_text(kept, "id"), err);
     if (r == 0)
         cli_say(cli, "%s", done);
     return r;
