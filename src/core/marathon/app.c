@@ -68,6 +68,8 @@ void app_free(struct app *app)
     }
     if (app->failure != NULL)
         marathon_keep(m, "failure", app->id);
+    if (app->earlier_failures != NULL)
+        marathon_keep(m, "earlier", app->id);
     list_remove(&app->waiting);
     list_remove(&app->touched);
     timer_cancel(&m->timers, &app->timer);
@@ -80,6 +82,7 @@ void app_free(struct app *app)
     arena_free(app->arena);
     mem_free(app->versions);
     mem_free(app->failure);
+    mem_free(app->earlier_failures);
     mem_free(app->id);
     mem_free(app);
 }
@@ -186,6 +189,7 @@ void app_note_failure(struct app *app, const struct task_failure *failure)
     DOC_KEY_TIME(&w, "version", failure->version);
     JSON_KEY_STRING(&w, "slaveId", failure->agent_id);
     json_object_close(&w);
+    app_keep_failure(app);
     mem_free(app->failure);
     app->failure = buf_take(&text);
     marathon_keep(app->marathon, "failure", app->id);

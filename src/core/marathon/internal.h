@@ -168,6 +168,7 @@ struct app {
     struct former *former;       // NULL: all instances may have the current definition
     struct autoscale *autoscale; // NULL: no autoscaling
     char *failure;               // the last task failure, as JSON; NULL: none
+    char *earlier_failures;      // see failures.c; NULL: none
     // Back-off.
     int64_t delay_ns;      // before the next launch; 0: none
     int64_t delayed_until; // monotonic
@@ -377,6 +378,7 @@ struct task_failure {
     int64_t version;
 };
 void app_note_failure(struct app *app, const struct task_failure *failure); // `lastTaskFailure`
+void app_keep_failure(struct app *app); // adds the last failure to the earlier ones
 struct app_tally {
     size_t staged, running, healthy, unhealthy;
 };
@@ -721,7 +723,7 @@ char *subscribers_store(const struct marathon *m); // the caller frees it; NULL:
 void subscribers_read(struct marathon *m, const struct json_tree *json);
 
 // ---- show.c ----
-enum { SHOW_TASKS = 1, SHOW_FAILURE = 2, SHOW_READINESS = 4, SHOW_STATS = 8 };
+enum { SHOW_TASKS = 1, SHOW_FAILURE = 2, SHOW_READINESS = 4, SHOW_STATS = 8, SHOW_EARLIER = 16 };
 void show_definition(const struct app *app, struct json_writer *w); // of an app or a pod
 // Shows the definition of an app or pod, from the form that app_store writes.
 void show_stored(const struct json_tree *stored, struct arena *arena, struct json_writer *w);

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 marathon_sources = files(
   'app.c', 'autoscale.c', 'change.c', 'check.c', 'constraint.c', 'daemon.c', 'definition.c', 'definition_fields.c', 'deployment.c', 'deployment_store.c',
-  'doc.c', 'environment.c', 'events.c', 'group.c',
+  'doc.c', 'environment.c', 'events.c', 'failures.c', 'group.c',
   'health.c', 'history.c', 'id.c', 'inherit.c', 'instance.c', 'marathon.c', 'offers.c', 'old_forms.c', 'plan.c', 'pod_check.c',
   'pod_definition.c', 'pod_launch.c', 'pod_spec.c', 'pod_tasks.c', 'problems.c', 'readiness.c', 'refusal.c', 'reservation.c', 'rest.c', 'rest_apps.c',
   'rest_groups.c', 'rest_more.c', 'rest_pods.c', 'rest_tasks.c', 'revive.c', 'roles.c', 'rollout.c', 'room.c', 'secret.c', 'selector.c', 'settle.c', 'shape.c',

@@ -204,6 +204,7 @@ unsigned rest_embedded(const struct rest_call *c)
         {"readiness", SHOW_READINESS},
         {"lastTaskFailure", SHOW_FAILURE},
         {"failures", SHOW_FAILURE},
+        {"earlierTaskFailures", SHOW_EARLIER},
         {"taskStats", SHOW_STATS},
     };
     unsigned what = 0;

@@ -216,6 +216,8 @@ void show_app(const struct app *app, unsigned what, struct json_writer *w)
     }
     if ((what & SHOW_FAILURE) && app->failure != NULL)
         DOC_KEY_RAW(w, "lastTaskFailure", app->failure);
+    if ((what & SHOW_EARLIER) && app->earlier_failures != NULL)
+        DOC_KEY_RAW(w, "earlierTaskFailures", app->earlier_failures);
     if (what & SHOW_STATS) {
         DOC_OPEN_OBJECT(w, "taskStats");
         put_stats(app, "startedAfterLastScaling", is_after_scaling, w);

@@ -16,6 +16,7 @@
 //   past/MILLISECONDS         what a change replaced: {"apps", "groups"}
 //   subscribers               a list of URLs that events are sent to
 //   failure/ID                the last failure of an app, as the API shows it
+//   earlier/ID                the failures before that one
 //   job/ID, run/ID/RUN        jobs and their runs: job_store.c
 //
 // A reader ignores members that it does not know. Missing members have a default.
@@ -155,6 +156,8 @@ static char *value_of(const struct marathon *m, const char *key)
     const struct app *app = map_get(&m->apps, rest);
     if (app == NULL)
         return NULL;
+    if (text_starts_with(key, "earlier/"))
+        return mem_strdup(app->earlier_failures);
     return text_starts_with(key, "app/") ? app_store_whole(app)
            : app->failure != NULL        ? mem_strdup(app->failure)
                                          : NULL;
@@ -283,10 +286,10 @@ static void read_group(struct marathon *m, const char *id, const struct json_tre
 }
 
 // The order of loading: an app comes before the objects that refer to it.
-static const char *const kinds[] = {"format",    "framework",    "app/",       "version/",
-                                    "failure/",  "group/",       "job/",       "run/",
-                                    "instance/", "reservation/", "reserver",   "deployment/",
-                                    "past/",     "subscribers",  "inheritance"};
+static const char *const kinds[] = {"format",    "framework",    "app/",        "version/",
+                                    "failure/",  "group/",       "job/",        "run/",
+                                    "instance/", "reservation/", "reserver",    "deployment/",
+                                    "past/",     "subscribers",  "inheritance", "earlier/"};
 
 static int read_json(struct marathon *m, const struct marathon_item *item,
                      const struct json_tree *json, struct error *err)
@@ -306,6 +309,10 @@ static int read_json(struct marathon *m, const struct marathon_item *item,
         struct app *app = map_get(&m->apps, rest);
         if (app != NULL && app->failure == NULL)
             app->failure = mem_strndup(item->value, item->size);
+    } else if (text_starts_with(key, "earlier/")) {
+        struct app *app = map_get(&m->apps, rest);
+        if (app != NULL && app->earlier_failures == NULL)
+            app->earlier_failures = mem_strndup(item->value, item->size);
     } else if (text_starts_with(key, "group/")) {
         read_group(m, rest, json);
     } else if (text_starts_with(key, "reservation/")) {

@@ -48,6 +48,31 @@ static void test_task_too_large(void **state)
     world_close(&w);
 }
 
+static void test_earlier_failures(void **state)
+{
+    (void)state;
+    struct world w;
+    world_open(&w, 1);
+    assert_int_equal(world_ask(&w, "PUT", "/v2/apps/a", "{" SMALL ",\"backoffSeconds\":0}"), 201);
+    const char *ids[12];
+    for (size_t i = 0; i < ARRAY_COUNT(ids); i++) {
+        world_turn(&w, 2);
+        ids[i] = arena_strdup(w.arena, w.tasks[w.task_count - 1].id);
+        world_end_task(&w, &w.tasks[w.task_count - 1], MESOS__V1__TASK_STATE__TASK_FAILED);
+    }
+    world_turn(&w, 1);
+    world_crash(&w);
+    world_get(&w, "/v2/apps/a");
+    assert_null(strstr(w.answer.body.data, "earlierTaskFailures"));
+    const struct json_tree *app = app_of(&w, "/v2/apps/a?embed=app.earlierTaskFailures");
+    size_t at = ARRAY_COUNT(ids) - 1;
+    assert_string_equal(json_tree_text(json_tree_get(app, "lastTaskFailure"), "taskId"), ids[at]);
+    JSON_TREE_FOREACH (json_tree_get(app, "earlierTaskFailures"), one)
+        assert_string_equal(json_tree_text(one, "taskId"), ids[--at]);
+    assert_int_equal(at, 2);
+    world_close(&w);
+}
+
 static void test_many_large_tasks(void **state)
 {
     (void)state;
@@ -164,6 +189,7 @@ int main(void)
         cmocka_unit_test(test_task_too_large),     cmocka_unit_test(test_many_large_tasks),
         cmocka_unit_test(test_rescind_in_a_round), cmocka_unit_test(test_kill_on_a_lost_agent),
         cmocka_unit_test(test_late_agent),         cmocka_unit_test(test_clock_goes_back),
+        cmocka_unit_test(test_earlier_failures),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
