@@ -127,6 +127,7 @@ PATHS = {
         **TLS,
         "ssl_cert_file": Path("good.crt"),  # the keystore takes the place of these two
         "ssl_key_file": Path("good.key"),
+        "http_users": Path("file", PASSWORDS, is_read=True),
         "log_dir": Path(is_read=True),
         "mesos_authentication_secret_file": Path("file", "s"),
         "ssl_keystore_path": Path("both.pem", is_read=True),
@@ -176,7 +177,9 @@ class World:
         self.agent = self.start_agent(flags["agent"])
         self.scheduler = cluster.scheduler(self.master, **operations.FRAMEWORK)
         self.marathon = Marathon(cluster, self.master, mesos_authentication_principal="p", https_port=harness.find_port(),
-                                 **flags["marathon"]).start()
+                                 **flags["marathon"])
+        self.marathon.login = "p:s"
+        self.marathon.start()
         self.daemons = {"master": self.master, "agent": self.agent, "marathon": self.marathon}
 
     def fill_disks(self, program, certificates):

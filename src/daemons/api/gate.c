@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "api/router.h"
+#include "auth/credentials.h"
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -408,6 +409,29 @@ const char *api_router_secret(const struct api_router *router, const char *princ
 const struct acls *api_router_acls(const struct api_router *router)
 {
     return router->acls;
+}
+
+void api_router_set_check(struct api_router *router, api_check_fn *check, void *ctx)
+{
+    router->check = check;
+    router->check_ctx = ctx;
+}
+
+const struct api_route *api_route_of(const struct http_request *r)
+{
+    return entry_of(r)->route;
+}
+
+void api_sign_out(struct http_request *r, const char *realm)
+{
+    struct credential given;
+    struct http_header header = {"WWW-Authenticate",
+                                 arena_printf(http_arena(r), "Basic realm=\"%s\"", realm)};
+    if (credential_from_header(http_arena(r), http_get_header(r, "Authorization"), &given) &&
+        strcmp(given.principal, LOGIN_SIGNED_OUT) == 0)
+        http_respond_text(r, 200, "Signed out");
+    else
+        http_respond(r, 401, NULL, NULL, 0, &header, 1);
 }
 
 void api_router_set_judge(struct api_router *router, api_judge_fn *judge, void *ctx)

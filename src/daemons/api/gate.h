@@ -104,6 +104,15 @@ void api_audit(struct http_request *r, const char *object, const char *refused);
 bool api_router_is_audited(const struct api_router *router);
 void api_audit_decision(const struct api_router *router, const struct acls_decision *decision);
 
+// A further check of each request, after the login. It responds when it returns false.
+typedef bool api_check_fn(void *ctx, struct http_request *r);
+void api_router_set_check(struct api_router *router, api_check_fn *check, void *ctx);
+const struct api_route *api_route_of(const struct http_request *r);
+
+// Lets a browser forget its login for the realm, which it does only for another login. So the page
+// logs in here as LOGIN_SIGNED_OUT, which all other endpoints refuse. Any other login gets a 401.
+void api_sign_out(struct http_request *r, const char *realm);
+
 // A callback that decides instead of the ACLs. `object` is also NULL before the objects are checked
 // one by one.
 typedef bool api_judge_fn(void *ctx, const struct principal *who, enum action action,

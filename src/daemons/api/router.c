@@ -336,6 +336,8 @@ void api_router_dispatch(void *ctx, struct http_request *r)
             http_add_answer_header(r, "Vary", "Origin");
         }
     }
+    if (router->check != NULL && !router->check(router->check_ctx, r))
+        return;
     if (api_pass(r, entry->route->action))
         entry->route->handler(entry->ctx, r);
 }

@@ -37,6 +37,8 @@ struct api_router {
     struct principal nobody;
     api_judge_fn *judge; // NULL: the ACLs
     void *judge_ctx;
+    api_check_fn *check; // NULL: none
+    void *check_ctx;
     // The files to reload.
     char *acls_path;        // NULL: there is none
     char *credentials_path; // NULL: there is none

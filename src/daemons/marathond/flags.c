@@ -38,6 +38,14 @@ static const struct flag rows[] = {
     ROW(http_credentials, FLAG_TEXT, NULL, FLAG_NOT_EMPTY | FLAG_SECRET,
         "user:password, which each request has to bring (HTTP Basic). Also "
         "MESOSPHERE_HTTP_CREDENTIALS."),
+    ROW(http_users, FLAG_TEXT, NULL, FLAG_NOT_EMPTY | FLAG_OWN_FILE,
+        "Not in Marathon. A file with several users, instead of --http_credentials: a name and a "
+        "password in each line. A password may be hashed, as by `openssl passwd -6`. SIGHUP "
+        "reloads "
+        "the file."),
+    ROW(http_writers, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
+        "Not in Marathon. The users of --http_users who may change something, separated by commas. "
+        "The others may only read. Not given: all may."),
     ROW(hostname, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
         "The host name to tell others. Not given: --http_address, or the machine's name where that "
         "is 0.0.0.0 or there is a certificate."),
@@ -232,6 +240,13 @@ static int check(struct marathon_flags *f, struct error *err)
         return error_set(err, -EINVAL, "Give one of --work_dir and --zk: state is in one place");
     if (f->http_credentials != NULL && strchr(f->http_credentials, ':') == NULL)
         return error_set(err, -EINVAL, "Flag 'http_credentials' must be user:password");
+    if (f->http_credentials != NULL && f->http_users != NULL)
+        return error_set(
+            err, -EINVAL,
+            "Give one of --http_credentials and --http_users: add that user to the file");
+    if (f->http_writers != NULL && f->http_users == NULL)
+        return error_set(err, -EINVAL,
+                         "--http_writers names users of --http_users, which is missing");
     if (f->disable_http && f->ssl_keystore_path == NULL)
         return error_set(err, -EINVAL,
                          "--disable_http leaves HTTPS, which needs --ssl_keystore_path");

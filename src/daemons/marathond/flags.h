@@ -26,6 +26,8 @@ struct marathon_flags {
     char *ssl_keystore_password;
     bool serves_tls;        // at http_port, by --ssl_cert_file
     char *http_credentials; // "user:password"; NULL: no login is required
+    char *http_users;       // a file of logins, instead of that
+    char *http_writers;     // names; NULL: all users may change something
     char *hostname;
     char *framework_name;
     char *take_over_framework; // NULL: only one whose state was kept in the same place

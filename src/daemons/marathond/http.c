@@ -558,6 +558,10 @@ const struct api_route marathon_routes[] = {
      "Not in Marathon. A shell in a task's container, for the page: /shell?task=ID answers with "
      "what "
      "it shows, and what is POSTed to /shell/SHELL_ID is typed into it."},
+    {"/page", ACTION_ANY_PRINCIPAL, "GET", page_serve,
+     "Not in Marathon. For the page: /page/status, /page/master, /page/usage, /page/largest."},
+    {"/page/sign-out", ACTION_ANYBODY, "GET", page_sign_out,
+     "Not in Marathon. Lets a browser forget its login."},
     {"/ui", ACTION_ANY_PRINCIPAL, "GET,HEAD", old_front, "Leads to the page."},
     {"/config", ACTION_ANY_PRINCIPAL, "GET,HEAD", config, "The value of each flag."},
     {"/help", ACTION_ANY_PRINCIPAL, "GET,HEAD", help, "This list."},

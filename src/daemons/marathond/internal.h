@@ -136,8 +136,18 @@ void sandbox_look(void *ctx, struct http_request *r); // GET /agent/AGENT/files/
 // secret.
 const char *sandbox_login(const struct marathon_server *server, struct arena *arena);
 
+// Relays a GET of `target` to the master. `target` lives as long as the request.
+void sandbox_ask_master(struct marathon_server *server, struct http_request *r, const char *target);
 // The path at the master for the task that the request names with ?task=.
 const char *sandbox_task_target(const struct marathon_server *server, struct http_request *r);
+
+// ---- page.c ----
+void page_serve(void *ctx, struct http_request *r); // GET /page/...
+void page_sign_out(void *ctx, struct http_request *r);
+
+// ---- users.c ----
+bool users_may_write(const struct marathon_server *server, const struct http_request *r);
+bool users_check(void *ctx, struct http_request *r); // an api_check_fn
 
 // ---- shell.c ----
 void shell_serve(void *ctx, struct http_request *r); // POST /shell

@@ -3,7 +3,7 @@
 // GET /agent/AGENT_ID/files/browse, /read and /download show sandboxes to the page. A browser on
 // this service's page may not call the agents or the master, and has no password for them. So the
 // service asks the master with its own principal, but only for sandboxes of its own tasks. Anybody
-// with access to this API could read those through an app anyway.
+// who may change apps could read those through an app anyway; users.c limits the others.
 //
 // GET /agent?task=ID returns what the master knows about a task, above all its agent.
 
@@ -76,11 +76,28 @@ const char *sandbox_task_target(const struct marathon_server *server, struct htt
     return arena_strdup(http_arena(r), target.data);
 }
 
+void sandbox_ask_master(struct marathon_server *server, struct http_request *r, const char *target)
+{
+    struct address master;
+    if (server->scheduler == NULL || !scheduler_master(server->scheduler, &master)) {
+        http_respond_error(server, r, 503, "This service is not connected to a master");
+        return;
+    }
+    struct relay_order order = {
+        .host = arena_strdup(http_arena(r), master.host),
+        .port = master.port,
+        .name = "The master",
+        .target = target,
+        .authorization = sandbox_login(server, http_arena(r)),
+        .own_realm = REALM,
+    };
+    relay_request(&server->relays, r, &order);
+}
+
 void sandbox_look(void *ctx, struct http_request *r)
 {
     struct marathon_server *server = ctx;
     struct arena *arena = http_arena(r);
-    struct address master;
     const char *view = find_view(r);
     bool is_task = text_ends_with(http_path(r), "/agent") && http_query(r, "task") != NULL &&
                    marathon_framework_id(server->core)[0] != '\0';
@@ -90,17 +107,8 @@ void sandbox_look(void *ctx, struct http_request *r)
         http_respond_error(server, r, 404, "There is nothing here");
     } else if (!is_task && !is_ours(server, arena, http_query(r, "path"))) {
         http_respond_error(server, r, 403, "Only sandboxes of this service's tasks are shown");
-    } else if (server->scheduler == NULL || !scheduler_master(server->scheduler, &master)) {
-        http_respond_error(server, r, 503, "This service is not connected to a master");
     } else {
-        struct relay_order order = {
-            .host = arena_strdup(arena, master.host),
-            .port = master.port,
-            .name = "The master",
-            .target = is_task ? sandbox_task_target(server, r) : make_target(r, view),
-            .authorization = sandbox_login(server, arena),
-            .own_realm = REALM,
-        };
-        relay_request(&server->relays, r, &order);
+        sandbox_ask_master(server, r,
+                           is_task ? sandbox_task_target(server, r) : make_target(r, view));
     }
 }

@@ -431,7 +431,7 @@ static int listen_at(struct marathon_server *server, const char *address, int64_
 static int listen_for_requests(struct marathon_server *server, struct error *err)
 {
     const struct marathon_flags *flags = server->flags;
-    struct api_gate_options gate = {.env = server->env, .credentials_flag = "http_credentials"};
+    struct api_gate_options gate = {.env = server->env, .credentials_flag = "http_users"};
     const char *https_address =
         flags->https_address != NULL ? flags->https_address : flags->http_address;
     bool has_https = flags->ssl_keystore_path != NULL;
@@ -441,8 +441,11 @@ static int listen_for_requests(struct marathon_server *server, struct error *err
     if (flags->http_credentials != NULL) {
         server->credentials = make_credentials(flags->http_credentials);
         gate.credentials_text = server->credentials;
-        gate.is_closed[API_REALM_READONLY] = gate.is_closed[API_REALM_READWRITE] = true;
     }
+    bool has_login = flags->http_credentials != NULL || flags->http_users != NULL;
+    gate.is_closed[API_REALM_READONLY] = gate.is_closed[API_REALM_READWRITE] = has_login;
+    gate.credentials = flags->http_users;
+    api_router_set_check(server->router, users_check, server);
     int r = api_router_allow_origins(server->router, flags->allowed_origins, err);
     if (r == 0)
         r = api_router_set_gate(server->router, &gate, err);
@@ -454,7 +457,7 @@ static int listen_for_requests(struct marathon_server *server, struct error *err
     if (r == 0 && flags->daemon.tls.enabled && !flags->serves_tls && !has_https)
         log_warning("Requests are taken without TLS: that needs a certificate, by "
                     "--ssl_keystore_path");
-    if (r == 0 && flags->http_credentials == NULL)
+    if (r == 0 && !has_login)
         api_warn_open(flags->http_address, marathon_server_port(server));
     return r;
 }

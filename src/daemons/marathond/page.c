@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// GET /page/...: what the web page needs beside Marathon's API. These endpoints may change with the
+// page. Most are questions to the master, which the service asks with its own principal.
+
+#include <string.h>
+
+#include "base/text.h"
+#include "marathond/internal.h"
+
+static void respond_status(struct marathon_server *server, struct http_request *r)
+{
+    struct address master;
+    AUTO_BUF struct buf body = BUF_INIT;
+    struct json_writer w;
+    json_begin(&w, &body);
+    json_object_open(&w);
+    if (api_principal(r)->name != NULL)
+        json_key_string(&w, "principal", api_principal(r)->name);
+    json_key_bool(&w, "mayChange", users_may_write(server, r));
+    json_key_bool(&w, "hasMaster",
+                  server->scheduler != NULL && scheduler_master(server->scheduler, &master));
+    json_object_close(&w);
+    api_respond_json(r, &body);
+}
+
+static void pass_on(struct buf *target, struct http_request *r, const char *name)
+{
+    if (http_query(r, name) == NULL)
+        return;
+    buf_printf(target, "&%s=", name);
+    text_percent_encode(target, http_query(r, name));
+}
+
+// Returns false for an unknown path.
+static bool make_target(const struct marathon_server *server, struct http_request *r,
+                        struct buf *target)
+{
+    static const char *const resources[] = {"cpus", "mem", "disk", "gpus"};
+    const char *path = http_path(r);
+    if (text_ends_with(path, "/page/master"))
+        buf_puts(target, "/health");
+    if (text_ends_with(path, "/page/usage")) {
+        buf_puts(target, "/dashboard/usage?measure=true&framework=");
+        text_percent_encode(target, marathon_framework_id(server->core));
+        pass_on(target, r, "prefix");
+        pass_on(target, r, "until");
+    }
+    for (size_t i = 0; text_ends_with(path, "/page/largest") && i < ARRAY_COUNT(resources); i++)
+        if (text_is_equal(http_query(r, "resource"), resources[i]))
+            buf_printf(target, "/dashboard/agents?limit=1&sort=total_%s", resources[i]);
+    return target->size > 0;
+}
+
+void page_serve(void *ctx, struct http_request *r)
+{
+    struct marathon_server *server = ctx;
+    AUTO_BUF struct buf target = BUF_INIT;
+    if (!server->leads)
+        forward_request(server, r);
+    else if (text_ends_with(http_path(r), "/page/status"))
+        respond_status(server, r);
+    else if (make_target(server, r, &target))
+        sandbox_ask_master(server, r, arena_strdup(http_arena(r), target.data));
+    else
+        http_respond_error(server, r, 404, "There is nothing here");
+}
+
+void page_sign_out(void *ctx, struct http_request *r)
+{
+    (void)ctx;
+    api_sign_out(r, "marathon-readonly");
+}
