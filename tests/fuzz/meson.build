@@ -7,6 +7,7 @@ fuzz_targets = {
   'cli_toml': [toml_dep],
   'cni': [network_dep],
   'cron': [marathon_dep],
+  'dns': [marathon_dep],
   'docker_inspect': [docker_dep],
   'hostfile': [mpirun_dep],
   'http_answer': [net_dep],

@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "marathon/internal.h"
+#include "marathon/names.h"
 #include "marathon/pod.h"
 #include "marathon/reservation.h"
 
@@ -40,6 +41,7 @@ struct app *app_new(struct marathon *m, const char *id)
 {
     struct app *app = make(m, id);
     CHECK(map_put(&m->apps, id, app) == NULL);
+    names_add(app);
     return app;
 }
 
@@ -58,6 +60,7 @@ void app_free(struct app *app)
     reservation_wipe_all(app);
     if (!app->is_hidden) {
         map_remove(&m->apps, app->id);
+        names_remove(app);
         marathon_note_role(m, app->spec.role);
         marathon_keep(m, "app", app->id);
     }

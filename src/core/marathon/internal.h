@@ -300,6 +300,7 @@ struct marathon {
     char *framework_id;              // "" while there is none
     char *region;                    // the master's; NULL: it has none
     struct inheritance *inheritance; // NULL: no framework was taken over
+    struct names *names;             // NULL: DNS is off
     bool holds_launches;
     bool is_subscribed;
     bool is_suppressed;

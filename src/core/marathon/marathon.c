@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "marathon/inherit.h"
 #include "marathon/internal.h"
+#include "marathon/names.h"
 #include "marathon/reservation.h"
 
 void marathon_options_init(struct marathon_options *options)
@@ -98,6 +99,7 @@ struct marathon *marathon_free(struct marathon *m)
     map_free(&m->reservations);
     history_free(m);
     inherit_free(m);
+    names_free(m);
     map_free(&m->apps);
     map_free(&m->groups);
     map_free(&m->enforcing);

@@ -46,6 +46,15 @@ static const struct flag rows[] = {
     ROW(http_writers, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
         "Not in Marathon. The users of --http_users who may change something, separated by commas. "
         "The others may only read. Not given: all may."),
+    ROW(dns_port, FLAG_INT, "0", 0,
+        "Not in Marathon. The port, UDP and TCP, for DNS queries about apps and pods, such as "
+        "web.marathon.mesos. 0: none are answered."),
+    ROW(dns_address, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
+        "Not in Marathon. The address to listen on for DNS. Not given: that of --http_address."),
+    ROW(dns_domain, FLAG_TEXT, "mesos", FLAG_NOT_EMPTY,
+        "Not in Marathon. The domain of those names. Queries about other names are refused."),
+    ROW(dns_ttl, FLAG_INT, "5", 0,
+        "Not in Marathon. Seconds for which a DNS answer may be cached."),
     ROW(hostname, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
         "The host name to tell others. Not given: --http_address, or the machine's name where that "
         "is 0.0.0.0 or there is a certificate."),
@@ -214,6 +223,8 @@ static int check(struct marathon_flags *f, struct error *err)
     } numbers[] = {
         {"http_port", f->http_port, 0, 65535},
         {"https_port", f->https_port, 0, 65535},
+        {"dns_port", f->dns_port, 0, 65535},
+        {"dns_ttl", f->dns_ttl, 0, 86400},
         {"local_port_min", f->local_port_min, 1, 65535},
         {"local_port_max", f->local_port_max, f->local_port_min, 65535},
         {"failover_timeout", f->failover_timeout, 0, ms_max},

@@ -28,6 +28,10 @@ struct marathon_flags {
     char *http_credentials; // "user:password"; NULL: no login is required
     char *http_users;       // a file of logins, instead of that
     char *http_writers;     // names; NULL: all users may change something
+    int64_t dns_port;       // 0: off
+    char *dns_address;      // NULL: http_address
+    char *dns_domain;
+    int64_t dns_ttl; // seconds
     char *hostname;
     char *framework_name;
     char *take_over_framework; // NULL: only one whose state was kept in the same place

@@ -97,6 +97,18 @@ static const char *find_leader_host(const struct marathon_server *server)
     return is_elsewhere && is_own ? leader->hostname : leader->ip;
 }
 
+struct http_client *forward_connect(const struct marathon_server *server)
+{
+    if (server->leader == NULL || server->leader->address == NULL ||
+        server->leader->address->ip == NULL)
+        return NULL;
+    struct http_client *client = http_client_new(server->env, find_leader_host(server),
+                                                 (uint16_t)server->leader->address->port);
+    if (strcmp(server_scheme(server), "http") == 0) // assume that the leader's port is like ours
+        http_client_speak_plainly(client);
+    return client;
+}
+
 void forward_request(struct marathon_server *server, struct http_request *r)
 {
     static const char *const passed[] = {"Accept", "Authorization", "Content-Type", "User-Agent"};
@@ -112,9 +124,9 @@ void forward_request(struct marathon_server *server, struct http_request *r)
         http_refuse_more(server, r);
         return;
     }
-    if (server->leader == NULL || server->leader->address == NULL ||
-        server->leader->address->ip == NULL || http_get_header(r, VIA) != NULL ||
-        count >= FORWARD_COUNT_MAX) {
+    bool may_forward = http_get_header(r, VIA) == NULL && count < FORWARD_COUNT_MAX;
+    struct http_client *client = may_forward ? forward_connect(server) : NULL;
+    if (client == NULL) {
         http_respond_error(server, r, 502,
                            count >= FORWARD_COUNT_MAX ? "Too many requests are under way"
                                                       : "No service leads");
@@ -136,10 +148,7 @@ void forward_request(struct marathon_server *server, struct http_request *r)
     list_init(&f->end.link);
     buf_init(&f->body, ANSWER_SIZE_MAX);
     list_append(&server->forwards, &f->link);
-    f->client = http_client_new(server->env, find_leader_host(server),
-                                (uint16_t)server->leader->address->port);
-    if (strcmp(server_scheme(server), "http") == 0) // assume that the leader's port is like ours
-        http_client_speak_plainly(f->client);
+    f->client = client;
     http_client_send(f->client, &options, &callbacks, f);
 }
 

@@ -18,6 +18,7 @@ static void on_event(void *ctx, const Mesos__V1__Scheduler__Event *event)
         server->is_lost = false;
         log_info("Subscribed as framework %s", event->subscribed->framework_id->value);
         predecessor_ask(server);
+        name_server_note_master(server, event->subscribed->master_info);
     }
     marathon_take_event(server->core, event, env_now(server->env));
     server_touch(server);

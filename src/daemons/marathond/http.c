@@ -562,6 +562,8 @@ const struct api_route marathon_routes[] = {
      "Not in Marathon. For the page: /page/status, /page/master, /page/usage, /page/largest."},
     {"/page/sign-out", ACTION_ANYBODY, "GET", page_sign_out,
      "Not in Marathon. Lets a browser forget its login."},
+    {"/dns-query", ACTION_ANYBODY, "POST", name_server_serve,
+     "Not in Marathon. For standby services, with the key from ZooKeeper: a DNS query."},
     {"/ui", ACTION_ANY_PRINCIPAL, "GET,HEAD", old_front, "Leads to the page."},
     {"/config", ACTION_ANY_PRINCIPAL, "GET,HEAD", config, "The value of each flag."},
     {"/help", ACTION_ANY_PRINCIPAL, "GET,HEAD", help, "This list."},

@@ -35,28 +35,29 @@ struct marathon_server {
     struct election *election;
     const Mesos__V1__MasterInfo *leader; // NULL: none is known
     struct env_hook turn;
-    struct timer timer;       // the core's next deadline
-    struct timer late;        // looks for writes that take too long
-    struct list effects;      // struct effect: collected since the core's last write
-    struct list batches;      // struct batch: writes in flight, in order
-    struct pieces pieces;     // splits large writes for ZooKeeper
-    struct list streams;      // struct event_listener
-    struct timer beat;        // keeps the streams alive
-    struct timer abdicate;    // ends the program, as DELETE /v2/leader asks
-    struct timer logging;     // ends a temporary level set by POST /logging
-    enum log_level log_level; // the level to restore then
-    struct list forwards;     // struct forward: requests proxied to the leader
-    struct asker *prober;     // probes tasks; NULL until first used
-    struct asker *patient;    // probes the tasks whose last probe timed out
-    struct map silent;        // the ids of those probes
-    struct asker *caller;     // POSTs events to subscribers; NULL until first used
-    struct map subscribers;   // URL -> struct subscriber, with its queue
-    struct list shells;       // struct shell: the open ones
-    struct relays relays;     // sandbox requests that are relayed to the master
-    struct look *look;        // the query about guarantees, while it is in flight
-    struct search *search;    // for the framework of a lost state; NULL: it is over
-    bool is_blind;            // that query fails, which has been logged
-    struct map refused_roles; // roles that the current master refuses to this framework
+    struct timer timer;        // the core's next deadline
+    struct timer late;         // looks for writes that take too long
+    struct list effects;       // struct effect: collected since the core's last write
+    struct list batches;       // struct batch: writes in flight, in order
+    struct pieces pieces;      // splits large writes for ZooKeeper
+    struct list streams;       // struct event_listener
+    struct timer beat;         // keeps the streams alive
+    struct timer abdicate;     // ends the program, as DELETE /v2/leader asks
+    struct timer logging;      // ends a temporary level set by POST /logging
+    enum log_level log_level;  // the level to restore then
+    struct list forwards;      // struct forward: requests proxied to the leader
+    struct asker *prober;      // probes tasks; NULL until first used
+    struct asker *patient;     // probes the tasks whose last probe timed out
+    struct map silent;         // the ids of those probes
+    struct asker *caller;      // POSTs events to subscribers; NULL until first used
+    struct map subscribers;    // URL -> struct subscriber, with its queue
+    struct list shells;        // struct shell: the open ones
+    struct relays relays;      // sandbox requests that are relayed to the master
+    struct look *look;         // the query about guarantees, while it is in flight
+    struct search *search;     // for the framework of a lost state; NULL: it is over
+    struct name_server *names; // NULL: DNS is off
+    bool is_blind;             // that query fails, which has been logged
+    struct map refused_roles;  // roles that the current master refuses to this framework
     bool leads, recovered;
     bool is_lost;           // the master is unreachable, which has been logged
     bool is_displaced;      // another service has our framework id
@@ -156,6 +157,15 @@ void shell_serve(void *ctx, struct http_request *r); // POST /shell
 // Proxies a request to the leader. Answers 502 if there is none.
 void forward_request(struct marathon_server *server, struct http_request *r);
 void forward_free_all(struct marathon_server *server);
+struct http_client *forward_connect(const struct marathon_server *server); // NULL: no leader
+
+// ---- name_server.c: all of these also work while DNS is off ----
+int name_server_begin(struct marathon_server *server, struct error *err);
+void name_server_serve(void *ctx, struct http_request *r);      // POST /dns-query
+void name_server_forget_leader(struct marathon_server *server); // call when the leader changes
+char *name_server_key(const struct marathon_server *server);    // for its znode; NULL: DNS is off
+void name_server_note_master(struct marathon_server *server, const Mesos__V1__MasterInfo *master);
+void name_server_free(struct marathon_server *server);
 
 // ---- zones.c ----
 void zones_load(struct marathon *core);

@@ -287,6 +287,7 @@ static void on_leader(void *ctx, const Mesos__V1__MasterInfo *leader, bool is_se
 {
     struct marathon_server *server = ctx;
     server->leader = leader;
+    name_server_forget_leader(server);
     if (server->failed)
         return;
     if (server->leads && !is_self) {
@@ -344,6 +345,7 @@ static int join_election(struct marathon_server *server, struct error *err)
     info.pid = pid;
     info.ip = number.s_addr;
     info.port = port;
+    info.version = name_server_key(server); // a service has no other use for this field
     info.hostname = server->hostname;
     address.hostname = server->hostname;
     address.ip = server->ip;
@@ -515,6 +517,8 @@ int marathon_server_new(struct env *env, const struct marathon_flags *flags,
     if (r == 0)
         r = listen_for_requests(server, err);
     if (r == 0)
+        r = name_server_begin(server, err);
+    if (r == 0)
         r = join_election(server, err);
     if (r < 0)
         marathon_server_free(server);
@@ -544,6 +548,7 @@ struct marathon_server *marathon_server_free(struct marathon_server *server)
     LIST_FOREACH (&server->effects, struct effect, link, effect)
         free_effect(effect);
     forward_free_all(server);
+    name_server_free(server);
     look_free(server);
     predecessor_free(server);
     probe_free(server);
