@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-protoc_c = find_program('protoc-c')
+# Not the program protoc-c, which is deprecated and says so for each file.
+protoc_c = [find_program('protoc'), '--plugin=protoc-gen-c=' + find_program('protoc-gen-c').full_path()]
 subdir('google/protobuf')
 proto_sources = []
 foreach name : ['mesos', 'allocator', 'quota', 'maintenance', 'scheduler', 'executor', 'master', 'agent',
