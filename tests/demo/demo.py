@@ -23,6 +23,18 @@ import urllib.request
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BIN = os.path.join(ROOT, "build", "bin")
 
+NEXT = """
+What to do next:
+    ./dev demo --marathon      keep a cluster running, with a web service and the dashboard
+    make programs              build all programs into build/bin; the README's first commands then work with
+    export PATH="$PWD/build/bin:$PATH"
+    ./dev test                 run the short tests
+    docs/tutorial.md           install the package, and write a framework in Python"""
+TRY = """Try these in another terminal:
+    export PATH="$PWD/build/bin:$PATH" MESOS_MASTER=%s
+    mesos app list
+    mesos task list --all"""
+
 
 def say(text):
     print("\n== " + text, flush=True)
@@ -136,6 +148,8 @@ def main():
     parser.add_argument("--port", type=int, default=5050)
     options = parser.parse_args()
 
+    for number in signal.SIGTERM, signal.SIGHUP:
+        signal.signal(number, signal.default_int_handler)
     place = tempfile.mkdtemp(prefix="meseta-demo-")
     os.chmod(place, 0o755)
     work_dir = os.path.join(place, "work")
@@ -157,13 +171,16 @@ def main():
             if not wrong and (options.keep or service):
                 say("The cluster goes on until Ctrl-C; the dashboard is on http://%s/" % address)
                 if service:
-                    print("The page of its services is on http://%s/" % service, flush=True)
+                    print("The page of its services is on http://%s/" % service)
+                print((TRY if service else TRY.replace("    mesos app list\n", "")) % address, flush=True)
                 try:
                     cluster.wait()
                 except KeyboardInterrupt:
                     pass
     except subprocess.TimeoutExpired as error:
         wrong = ["%s took too long" % error.cmd[0]]
+    except KeyboardInterrupt:
+        wrong = None
     finally:
         cluster.send_signal(signal.SIGTERM)
         try:
@@ -171,6 +188,9 @@ def main():
         except subprocess.TimeoutExpired:
             cluster.kill()
             status = cluster.wait()
+    if wrong is None:
+        shutil.rmtree(place, ignore_errors=True)
+        return 130
     if status != 0:
         wrong.append("mesos-local ended with %d" % status)
     if wrong:
@@ -179,6 +199,8 @@ def main():
                 print("-- %s\n%s" % (path, file.read()[-4000:]))
     shutil.rmtree(place, ignore_errors=True)
     say("All of it worked." if not wrong else "Not all of it worked: " + "; ".join(wrong) + ".")
+    if not wrong:
+        print(NEXT)
     return 1 if wrong else 0
 
 
