@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Decides which flags go to the master and which to the agents. It reads their --help, so no list
-// of their flags is kept here.
+// Decides which flags go to the master, the agents and mesos-marathon. It reads their --help, so no
+// list of their flags is kept here.
 
 #include "local_flags.h"
 
@@ -107,7 +107,10 @@ void local_options_free(struct local_options *o)
 void local_options_put_help(struct buf *out)
 {
     flags_put_help(&table, 1, "mesos-local", out);
-    buf_puts(out, "\nEvery other flag goes to the master and to the agents, whoever has it.\n");
+    buf_puts(
+        out,
+        "\nEvery other flag goes to the master and to the agents, whoever has it.\n"
+        "With --marathon, mesos-marathon gets those that only it has, such as --mesos_role.\n");
 }
 
 static int read_help(const char *directory, const char *program, char **ret_help, struct error *err)
@@ -126,6 +129,8 @@ static int read_help(const char *directory, const char *program, char **ret_help
     return 0;
 }
 
+// Only the lines that begin with a flag count, since the others may mention another program's
+// flags.
 static bool has_flag(const char *help, const char *word)
 {
     static const char *const prefixes[] = {"--", "--[no-]"};
@@ -137,7 +142,9 @@ static bool has_flag(const char *help, const char *word)
             AUTO_FREE char *needle = mem_printf("%s%s", prefixes[i], name);
             for (const char *at = help; (at = strstr(at, needle)) != NULL; at++) {
                 unsigned char behind = (unsigned char)at[strlen(needle)];
-                if (!isalnum(behind) && behind != '_')
+                const char *line = memrchr(help, '\n', (size_t)(at - help));
+                if (!isalnum(behind) && behind != '_' && line != NULL &&
+                    text_starts_with(line, "\n  --"))
                     return true;
             }
         }
@@ -150,24 +157,32 @@ int local_flags_sort(const struct local_options *o, const char *directory,
 {
     AUTO_FREE char *master_help = NULL;
     AUTO_FREE char *agent_help = NULL;
+    AUTO_FREE char *marathon_help = NULL;
     int r = read_help(directory, "mesos-master", &master_help, err);
     if (r == 0)
         r = read_help(directory, "mesos-agent", &agent_help, err);
+    if (r == 0 && o->marathon)
+        r = read_help(directory, "mesos-marathon", &marathon_help, err);
     if (r < 0)
         return r;
-    struct local_flags flags = {
-        .master = mem_calloc(o->passed_count + 1, sizeof(char *)),
-        .agent = mem_calloc(o->passed_count + 1, sizeof(char *)),
-    };
+    struct local_flags flags;
+    size_t counts[LOCAL_KIND_COUNT] = {0};
+    for (size_t kind = 0; kind < LOCAL_KIND_COUNT; kind++)
+        flags.of[kind] = mem_calloc(o->passed_count + 1, sizeof(char *));
     for (size_t i = 0; r == 0 && i < o->passed_count; i++) {
-        bool is_masters = has_flag(master_help, o->passed[i]);
-        bool is_agents = has_flag(agent_help, o->passed[i]);
+        char *word = o->passed[i];
+        bool is_masters = has_flag(master_help, word), is_agents = has_flag(agent_help, word);
         if (is_masters)
-            flags.master[flags.master_count++] = o->passed[i];
+            flags.of[LOCAL_MASTER][counts[LOCAL_MASTER]++] = word;
         if (is_agents)
-            flags.agent[flags.agent_count++] = o->passed[i];
-        if (!is_masters && !is_agents)
-            r = error_set(err, -EINVAL, "Neither master nor agent has the flag '%s'", o->passed[i]);
+            flags.of[LOCAL_AGENT][counts[LOCAL_AGENT]++] = word;
+        if (is_masters || is_agents)
+            continue;
+        if (marathon_help != NULL && has_flag(marathon_help, word))
+            flags.of[LOCAL_MARATHON][counts[LOCAL_MARATHON]++] = word;
+        else
+            r = error_set(err, -EINVAL, "Neither master nor agent%s has the flag '%s'",
+                          o->marathon ? " nor mesos-marathon" : "", word);
     }
     if (r < 0) {
         local_flags_free(&flags);
@@ -179,6 +194,6 @@ int local_flags_sort(const struct local_options *o, const char *directory,
 
 void local_flags_free(struct local_flags *flags)
 {
-    mem_free(flags->master);
-    mem_free(flags->agent);
+    for (size_t kind = 0; kind < LOCAL_KIND_COUNT; kind++)
+        mem_free(flags->of[kind]);
 }

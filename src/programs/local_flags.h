@@ -27,13 +27,13 @@ int local_options_parse(struct local_options *options, int argc, char **argv, st
 void local_options_free(struct local_options *options);
 void local_options_put_help(struct buf *out);
 
-// The passed flags for each program; a flag that both know goes to both. The strings belong to the
+enum local_kind { LOCAL_MASTER, LOCAL_AGENT, LOCAL_MARATHON, LOCAL_KIND_COUNT };
+
+// The passed flags for each program, as lists that end with NULL. A flag that master and agent know
+// goes to both, and mesos-marathon gets those that only it knows. The strings belong to the
 // options.
 struct local_flags {
-    char **master;
-    size_t master_count;
-    char **agent;
-    size_t agent_count;
+    char **of[LOCAL_KIND_COUNT];
 };
 
 // Asks the programs in `directory` which flags they have. -EINVAL for a flag that none has.

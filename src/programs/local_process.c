@@ -32,7 +32,7 @@ char *local_program_directory(void)
 
 // Checks that *port is free, or picks a free one for 0. Otherwise another cluster on that port
 // would be taken for ours. The port could still be taken before the program binds it.
-static int find_port(const char *ip, uint16_t *port, struct error *err)
+static int find_port(const char *ip, const char *flag, uint16_t *port, struct error *err)
 {
     AUTO_CLOSE int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(*port)};
@@ -43,7 +43,8 @@ static int find_port(const char *ip, uint16_t *port, struct error *err)
     if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof(yes)) < 0 ||
         bind(fd, (struct sockaddr *)&address, size) < 0 ||
         getsockname(fd, (struct sockaddr *)&address, &size) < 0) {
-        return error_errno(err, -errno, "Cannot listen on %s:%u", ip, *port);
+        return error_errno(err, -errno, "Cannot listen on %s:%u (%s chooses another port)", ip,
+                           *port, flag);
     }
     *port = ntohs(address.sin_port);
     return 0;
@@ -52,8 +53,8 @@ static int find_port(const char *ip, uint16_t *port, struct error *err)
 // Whether the user gave the agents this flag. Passing it a second time would be an error.
 static bool is_passed(const struct local_process_order *order, const char *flag)
 {
-    for (size_t i = 0; i < order->flags->agent_count; i++)
-        if (text_starts_with(order->flags->agent[i], flag))
+    for (char *const *passed = order->flags->of[LOCAL_AGENT]; *passed != NULL; passed++)
+        if (text_starts_with(*passed, flag))
             return true;
     return false;
 }
@@ -62,9 +63,9 @@ static char **make_arguments(const struct local_process *p, const struct local_p
                              struct arena *arena)
 {
     bool is_agent = o->kind == LOCAL_AGENT;
-    char *const *passed = is_agent ? o->flags->agent : o->flags->master;
-    size_t passed_count = is_agent ? o->flags->agent_count : o->flags->master_count;
-    char **arguments = arena_calloc(arena, passed_count + ARGUMENTS_MAX_OWN, sizeof(*arguments));
+    char *const *passed = o->flags->of[o->kind];
+    char **arguments =
+        arena_calloc(arena, o->options->passed_count + ARGUMENTS_MAX_OWN, sizeof(*arguments));
     size_t n = 0;
     arguments[n++] =
         arena_printf(arena, "%s/mesos-%s", o->directory, is_agent ? "agent" : "master");
@@ -85,7 +86,7 @@ static char **make_arguments(const struct local_process *p, const struct local_p
                 arena_printf(arena, "--cgroups_root=mesos-local-%d-%zu", (int)getpid(), o->index);
         }
     }
-    for (size_t i = 0; i < passed_count; i++) {
+    for (size_t i = 0; passed[i] != NULL; i++) {
         // Each agent gets its own subdirectory of the user's --runtime_dir.
         bool is_shared = is_agent && text_starts_with(passed[i], "--runtime_dir=");
         arguments[n++] = is_shared ? arena_printf(arena, "%s/%s", passed[i], p->name) : passed[i];
@@ -96,7 +97,8 @@ static char **make_arguments(const struct local_process *p, const struct local_p
 static char **make_marathon_arguments(const struct local_process *p,
                                       const struct local_process_order *o, struct arena *arena)
 {
-    char **arguments = arena_calloc(arena, ARGUMENTS_MAX_OWN, sizeof(*arguments));
+    char **arguments =
+        arena_calloc(arena, o->options->passed_count + ARGUMENTS_MAX_OWN, sizeof(*arguments));
     size_t n = 0;
     arguments[n++] = arena_printf(arena, "%s/mesos-marathon", o->directory);
     arguments[n++] = arena_printf(arena, "--master=%s:%u", o->options->ip, o->master_port);
@@ -104,6 +106,8 @@ static char **make_marathon_arguments(const struct local_process *p,
     arguments[n++] = arena_printf(arena, "--http_address=%s", o->options->ip);
     arguments[n++] = arena_printf(arena, "--http_port=%u", p->port);
     arguments[n++] = arena_printf(arena, "--hostname=%s", o->options->ip);
+    for (char *const *passed = o->flags->of[LOCAL_MARATHON]; *passed != NULL; passed++)
+        arguments[n++] = *passed;
     return arguments;
 }
 
@@ -135,7 +139,8 @@ int local_process_start(struct local_process *p, const struct local_process_orde
     int64_t port = o->kind == LOCAL_MARATHON ? o->options->marathon_port : o->options->port;
     p->port = port == 0 ? 0 : (uint16_t)(port + (int64_t)o->index);
     p->end_signal = o->kind == LOCAL_AGENT ? SIGUSR1 : SIGTERM;
-    int r = find_port(o->options->ip, &p->port, err);
+    int r = find_port(o->options->ip, o->kind == LOCAL_MARATHON ? "--marathon_port" : "--port",
+                      &p->port, err);
     AUTO_FREE char *directory = mem_printf("%s/%s", o->work_dir, p->name);
     if (r == 0)
         r = path_make_directories(directory, 0755, err);

@@ -27,7 +27,7 @@ struct local_process_order {
     const struct local_flags *flags;
     const char *directory; // holds the programs
     const char *work_dir;
-    enum { LOCAL_MASTER, LOCAL_AGENT, LOCAL_MARATHON } kind;
+    enum local_kind kind;
     size_t index;         // an agent's number, from 1
     uint16_t master_port; // for agents and the service
 };

@@ -2,7 +2,8 @@
 //
 // mesos-local runs a master and its agents with one command, for development; --marathon adds
 // mesos-marathon. It starts the programs next to it, each with its own log, and waits until the
-// agents have registered. They get a signal when it dies, and it adopts their orphans.
+// agents have registered. The agents start last, so whoever has run a task finds everything ready.
+// The programs get a signal when it dies, and it adopts their orphans.
 
 #include <ctype.h>
 #include <errno.h>
@@ -30,6 +31,7 @@
 
 #define POLL_INTERVAL_NS (50 * NS_PER_MS)
 #define START_TIMEOUT_NS (60 * NS_PER_S)
+#define SUBSCRIBE_POLLS_MAX 100        // a master that wants a login may never admit the service
 #define END_TIMEOUT_NS (10 * NS_PER_S) // before SIGKILL
 #define END_POLL_INTERVAL_NS (20 * NS_PER_MS)
 
@@ -41,17 +43,24 @@ enum local_phase {
     LOCAL_ENDS, // until no child is left
 };
 
+// What LOCAL_STARTS waits for, in this order. The first three are only for --marathon.
+enum local_step { STEP_MASTER, STEP_MARATHON, STEP_SUBSCRIBED, STEP_AGENTS };
+
 struct local {
     uint32_t magic;
     enum local_phase phase;
+    enum local_step step;
+    unsigned subscribe_polls;
     struct env *env;
     const struct local_options *options;
+    struct local_flags flags;
+    char *directory;                 // holds the programs
     struct local_process *processes; // the master, the agents, and the service if it is wanted
     size_t process_count;
     char *work_dir;
     bool has_own_work_dir;        // made by us, so removed by us
     struct http_client *http;     // to the master
-    struct http_client *marathon; // NULL until the agents are ready, or without --marathon
+    struct http_client *marathon; // NULL until it has been started
     struct buf snapshot;          // the response being read
     int snapshot_status;
     struct timer poll_timer;
@@ -128,13 +137,16 @@ static void on_signal(void *ctx, int signal)
     begin_end(l, EXIT_SUCCESS);
 }
 
-// If one program exits by itself, stop all the others: half a cluster is of no use.
+// An agent exits with 0 when an operator marks it gone or takes its machine down, and the cluster
+// goes on. If a program fails, stop all the others, so that nobody overlooks it.
 static void on_child_signal(void *ctx, int signal)
 {
     (void)signal;
     struct local *l = CHECK_CAST(local, LOCAL_MAGIC, ctx);
     for (struct local_process *process; (process = reap_next(l)) != NULL;) {
-        if (l->phase != LOCAL_ENDS) {
+        if (l->phase == LOCAL_SERVES && process != l->processes && process->status == 0) {
+            printf("The %s has shut down; the rest goes on\n", process->name);
+        } else if (l->phase != LOCAL_ENDS) {
             local_process_print_end(process, stderr);
             begin_end(l, EXIT_FAILURE);
         }
@@ -180,42 +192,78 @@ static unsigned active_agents(const struct buf *snapshot)
     return at != NULL ? (unsigned)strtod(at + strlen(key), NULL) : 0;
 }
 
+static int start_one(struct local *l, enum local_kind kind, size_t at, struct error *err)
+{
+    struct local_process_order order = {
+        .options = l->options,
+        .flags = &l->flags,
+        .directory = l->directory,
+        .work_dir = l->work_dir,
+        .kind = kind,
+        .index = kind == LOCAL_AGENT ? at : 0,
+        .master_port = l->processes[0].port,
+    };
+    return local_process_start(&l->processes[at], &order, err);
+}
+
+// Starts the programs that the step waits for.
+static int begin_step(struct local *l, enum local_step step, struct error *err)
+{
+    int r = 0;
+    l->step = step;
+    if (step == STEP_MARATHON && (r = start_one(l, LOCAL_MARATHON, l->process_count - 1, err)) == 0)
+        l->marathon =
+            http_client_new(l->env, l->options->ip, l->processes[l->process_count - 1].port);
+    for (size_t i = 1; step == STEP_AGENTS && r == 0 && i <= (size_t)l->options->num_slaves; i++)
+        r = start_one(l, LOCAL_AGENT, i, err);
+    return r;
+}
+
+// Whether the response ends the step. `mesos app` finds the service by its framework's URL.
+static bool is_step_done(struct local *l)
+{
+    if (l->step == STEP_SUBSCRIBED) {
+        return ++l->subscribe_polls > SUBSCRIBE_POLLS_MAX ||
+               (l->snapshot.data != NULL &&
+                strstr(l->snapshot.data, "\"webui_url\":\"http") != NULL);
+    }
+    return l->step != STEP_AGENTS ||
+           active_agents(&l->snapshot) >= (unsigned)l->options->num_slaves;
+}
+
 static void on_end(void *ctx, struct http_call *call, const struct error *err)
 {
     (void)call;
     struct local *l = CHECK_CAST(local, LOCAL_MAGIC, ctx);
+    struct error why;
     if (l->phase != LOCAL_STARTS)
         return;
-    bool is_ready = err == NULL && l->snapshot_status == 200;
-    if (is_ready && l->marathon == NULL) {
-        is_ready = active_agents(&l->snapshot) >= (unsigned)l->options->num_slaves;
-        if (is_ready && l->options->marathon) {
-            l->marathon =
-                http_client_new(l->env, l->options->ip, l->processes[l->process_count - 1].port);
-            is_ready = false;
-        }
-    }
-    if (is_ready) {
+    if (err != NULL || l->snapshot_status != 200 || !is_step_done(l)) {
+        env_timer_set(l->env, &l->poll_timer, POLL_INTERVAL_NS);
+    } else if (l->step == STEP_AGENTS) {
         l->phase = LOCAL_SERVES;
         env_timer_cancel(l->env, &l->deadline_timer);
         print_addresses(l);
-        return;
+    } else if (begin_step(l, l->step + 1, &why) == 0) {
+        env_timer_set(l->env, &l->poll_timer, 0);
+    } else {
+        fprintf(stderr, "%s\n", why.text);
+        begin_end(l, EXIT_FAILURE);
     }
-    env_timer_set(l->env, &l->poll_timer, POLL_INTERVAL_NS);
 }
 
-// Polls the master until all agents are active, and then the service.
 static void ask(struct local *l)
 {
     static const struct http_call_callbacks callbacks = {
         .on_head = on_head, .on_data = on_data, .on_end = on_end};
-    struct http_call_options options = {
-        .method = "GET",
-        .target = l->marathon != NULL ? "/v2/deployments" : "/metrics/snapshot",
-    };
+    static const char *const targets[] = {[STEP_MASTER] = "/metrics/snapshot",
+                                          [STEP_MARATHON] = "/v2/deployments",
+                                          [STEP_SUBSCRIBED] = "/frameworks",
+                                          [STEP_AGENTS] = "/metrics/snapshot"};
+    struct http_call_options options = {.method = "GET", .target = targets[l->step]};
     buf_clear(&l->snapshot);
     l->snapshot_status = 0;
-    http_client_send(l->marathon != NULL ? l->marathon : l->http, &options, &callbacks, l);
+    http_client_send(l->step == STEP_MARATHON ? l->marathon : l->http, &options, &callbacks, l);
 }
 
 static void run_poll(struct timer *timer, struct instant now)
@@ -242,40 +290,21 @@ static int make_work_dir(struct local *l, struct error *err)
     return chmod(l->work_dir, 0755) < 0 ? -errno : 0; // other users' tasks run below it
 }
 
-static int start_all(struct local *l, struct error *err)
+static int start(struct local *l, struct error *err)
 {
-    AUTO_FREE char *directory = local_program_directory();
-    struct local_flags flags;
-    int r = local_flags_sort(l->options, directory, &flags, err);
-    if (r < 0)
-        return r;
-    l->process_count = 0;
-    size_t agent_count = (size_t)l->options->num_slaves;
-    for (size_t i = 0; r == 0 && i <= agent_count + l->options->marathon; i++) {
-        struct local_process_order order = {
-            .options = l->options,
-            .flags = &flags,
-            .directory = directory,
-            .work_dir = l->work_dir,
-            .kind = i == 0             ? LOCAL_MASTER
-                    : i <= agent_count ? LOCAL_AGENT
-                                       : LOCAL_MARATHON,
-            .index = i <= agent_count ? i : 0,
-            .master_port = i > 0 ? l->processes[0].port : 0,
-        };
-        r = local_process_start(&l->processes[i], &order, err);
-        if (r == 0)
-            l->process_count++;
-    }
-    local_flags_free(&flags);
-    return r;
+    l->directory = local_program_directory();
+    int r = local_flags_sort(l->options, l->directory, &l->flags, err);
+    if (r == 0)
+        r = start_one(l, LOCAL_MASTER, 0, err);
+    return r < 0 ? r : begin_step(l, l->options->marathon ? STEP_MASTER : STEP_AGENTS, err);
 }
 
 static void local_init(struct local *l)
 {
     l->poll_timer.run = run_poll;
     l->deadline_timer.run = run_deadline;
-    l->processes = mem_calloc((size_t)l->options->num_slaves + 2, sizeof(*l->processes));
+    l->process_count = 1 + (size_t)l->options->num_slaves + l->options->marathon;
+    l->processes = mem_calloc(l->process_count, sizeof(*l->processes));
     buf_init(&l->snapshot, SNAPSHOT_SIZE_MAX);
     env_on_signal(l->env, SIGINT, on_signal, l);
     env_on_signal(l->env, SIGTERM, on_signal, l);
@@ -293,6 +322,8 @@ static void local_finish(struct local *l)
     struct error err = {0};
     if (l->has_own_work_dir && path_remove_tree(l->work_dir, &err) < 0)
         fprintf(stderr, "Cannot remove %s: %s\n", l->work_dir, err.text);
+    local_flags_free(&l->flags);
+    mem_free(l->directory);
     mem_free(l->work_dir);
     mem_free(l->processes);
     env_free(l->env);
@@ -331,7 +362,7 @@ static int local_run(const struct local_options *options)
     local_init(&l);
     r = make_work_dir(&l, &err);
     if (r == 0)
-        r = start_all(&l, &err);
+        r = start(&l, &err);
     if (r < 0) {
         fprintf(stderr, "%s\n", err.text);
         begin_end(&l, EXIT_FAILURE);

@@ -126,6 +126,27 @@ def test_ends_when_a_program_does(cluster):
         leftovers.remove_cgroup(path)
 
 
+def test_goes_on_without_an_agent_that_is_gone(cluster):
+    process, master, _ = start(cluster, "--num_slaves=2")
+    gone = get(master, "/state").json()["slaves"][0]["id"]
+    assert post(master, "/api/v1", {"type": "MARK_AGENT_GONE", "mark_agent_gone": {"agent_id": {"value": gone}}}).status == 200
+    assert re.fullmatch(r"The agent-\d has shut down; the rest goes on\n", process.stdout.readline())
+    subprocess.run([EXECUTE, "--master=" + master, "--name=a", "--command=true"], timeout=60, stdout=subprocess.DEVNULL, check=True)
+    process.send_signal(signal.SIGTERM)
+    assert process.wait(15) == 0
+
+
+def test_passes_flags_to_marathon(cluster):
+    """Packages that keep data need a role."""
+    process, _, (_, service) = start(cluster, "--marathon", "--marathon_port=0", "--mesos_role=services")
+    volume = {"containerPath": "data", "mode": "RW", "persistent": {"size": 1}}
+    app = {"id": "/a", "cmd": "sleep 1000", "cpus": 0.1, "mem": 16, "container": {"type": "MESOS", "volumes": [volume]}}
+    assert post(service, "/v2/apps", app).status == 201
+    wait_for(lambda: get(service, "/v2/apps/a").json()["app"]["tasksRunning"] == 1, 20)
+    process.send_signal(signal.SIGTERM)
+    assert process.wait(15) == 0
+
+
 def test_passes_flags_on(cluster):
     process, master, agents = start(cluster, "--cluster=mine", "--attributes=rack:r1", "--resources=cpus:3;mem:512")
     assert get(master, "/flags").json()["flags"]["cluster"] == "mine"
