@@ -16,14 +16,14 @@ pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
 
 PAGE = os.path.join(ROOT, "docs", "tutorial.md")
 TRANSLATION = os.path.join(ROOT, "docs", "tutorial.pt.md")
-DEBIAN_PACKAGES = ["curl", "python3-venv", "python3-http-parser", "zookeeperd"]
+DEBIAN_PACKAGES = ["curl", "python3-venv", "python3-http-parser"]
 PYTHON_PACKAGES = ["pymesos==0.3.15", "addict", "kazoo", "six"]
 SECONDS_UNTIL_SHOWN = 30
 
 
 @pytest.fixture(scope="module")
 def package():
-    return new_debian.build_package()
+    return os.environ.get("MESETA_DEB") or new_debian.build_package()
 
 
 @pytest.fixture(scope="module")
@@ -89,11 +89,6 @@ def run_step(debian, commands, shown):
         time.sleep(0.2)
 
 
-def speaks_to_zookeeper(debian):
-    usage = debian.check("mesos-master --help")
-    return "No effect yet" not in re.search(r"^  --zk=VALUE\n(.*?)(?=^  --)", usage, re.M | re.S).group(1)
-
-
 def test_the_tutorial_without_zookeeper(debian):
     steps = read_steps(PAGE, "single")
     assert len(steps) > 10
@@ -102,18 +97,27 @@ def test_the_tutorial_without_zookeeper(debian):
 
 
 def test_the_tutorial_with_zookeeper(debian):
-    steps = read_steps(PAGE, "zookeeper")
-    run_step(debian, *steps.pop(0))  # the package is installed: now its master can be asked
-    if not speaks_to_zookeeper(debian):
-        # The page owes its reader a word about that.
-        with open(PAGE, encoding="utf-8") as page, open(TRANSLATION, encoding="utf-8") as translation:
-            assert "does not speak to ZooKeeper yet" in page.read()
-            assert "ainda não fala com o ZooKeeper" in translation.read()
-        status, output = debian.run("mesos-master --work_dir=/tmp/w --quorum=1 --zk=zk://localhost:2181/mesos")
-        assert status == 1 and "zk" in output, output
-        return
-    for commands, shown in steps:
+    for commands, shown in read_steps(PAGE, "zookeeper"):
         run_step(debian, commands, shown)
+
+
+def test_the_steps_of_guides_for_apache_mesos(debian):
+    """They install one package, and then expect ZooKeeper's files and its service."""
+    debian.check("""
+apt-get install -y ./meseta_*.deb curl
+echo zk://127.0.0.1:2181/mesos > /etc/mesos/zk
+echo 1 > /etc/zookeeper/conf/myid
+echo server.1=127.0.0.1:2888:3888 >> /etc/zookeeper/conf/zoo.cfg
+echo 1 > /etc/mesos-master/quorum
+echo 127.0.0.1 | tee /etc/mesos-master/ip /etc/mesos-master/hostname /etc/mesos-slave/ip /etc/mesos-slave/hostname
+echo 5055 > /etc/mesos-master/port
+service zookeeper start
+service mesos-master start
+service mesos-slave start""")
+    run_step(debian, "curl -s http://127.0.0.1:5055/metrics/snapshot | grep -o 'slaves_active.:1'", 'slaves_active":1')
+    debian.check('mesos-execute --master="$(cat /etc/mesos/zk)" --name=echo-test --command="echo Hello"', timeout=60)
+    # The master is not at the default port, so only /etc/mesos/zk leads to it.
+    assert debian.check("mesos task logs echo-test").splitlines()[-1] == "Hello"
 
 
 def test_the_translation_has_the_same_commands():
@@ -123,7 +127,7 @@ def test_the_translation_has_the_same_commands():
 # ---- the services ----
 
 def install(debian):
-    debian.check("apt-get install -y ./meseta_*.deb curl")
+    debian.check("apt-get install -y --no-install-recommends ./meseta_*.deb curl")
     debian.check(": >/etc/mesos/zk; echo 127.0.0.1:5050 >/etc/mesos-slave/master;"
                  "echo 127.0.0.1 | tee /etc/mesos-master/ip >/etc/mesos-slave/ip")
 
@@ -225,7 +229,7 @@ def test_a_service_that_was_off_stays_off(debian):
     debian.check("mkdir -p /usr/lib/systemd/system /etc/systemd/system/multi-user.target.wants;"
                  "cd /usr/lib/systemd/system; touch mesos-master.service mesos-slave.service;"
                  "ln -s $PWD/mesos-slave.service /etc/systemd/system/multi-user.target.wants/")
-    output = debian.check("apt-get install -y ./meseta_*.deb")
+    output = debian.check("apt-get install -y --no-install-recommends ./meseta_*.deb")
     assert "mesos-master was off at boot, and stays so" in output
     assert debian.check("ls /etc/systemd/system/multi-user.target.wants | grep mesos").split() == ["mesos-slave.service"]
     assert debian.run("ls /etc/rc2.d/S??mesos-master")[0] != 0

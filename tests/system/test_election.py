@@ -128,7 +128,7 @@ def test_there_is_no_leader_without_zookeeper(cluster):
     master = cluster.start_master(zk="zk://127.0.0.1:%d/mesos" % find_port(), quorum=1, registry="replicated_log")
     for path in ("/state", "/redirect", "/api/v1/scheduler"):
         answer = master.get(path)
-        assert (answer.status, answer.text) == (503, "No leader elected"), path
+        assert answer.status == 503 and answer.text.startswith("No leader elected: no connection to ZooKeeper"), path
     assert master.get("/health").status == 200
     assert master.stop() == 0
 

@@ -297,7 +297,10 @@ static bool respond_redirect(struct master_server *server, struct http_request *
 {
     const Mesos__V1__MasterInfo *info = server->leader;
     if (info == NULL) {
-        http_respond_text(r, 503, "No leader elected");
+        AUTO_BUF struct buf text = BUF_INIT;
+        buf_puts(&text, "No leader elected: ");
+        election_put_obstacle(server->election, &text);
+        http_respond_text(r, 503, text.data);
         return false;
     }
     char address[256];

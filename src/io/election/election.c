@@ -138,7 +138,9 @@ bool election_put_znode(const struct election *e, struct buf *out)
 
 void election_put_obstacle(const struct election *e, struct buf *out)
 {
-    if (e->zk != NULL && !zk_is_connected(e->zk))
+    if (e->zk == NULL)
+        buf_puts(out, "the master is starting");
+    else if (!zk_is_connected(e->zk))
         zk_put_obstacle(e->zk, out);
     else
         buf_printf(out, "no master below '%s' in ZooKeeper", e->url.path);
