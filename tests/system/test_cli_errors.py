@@ -82,7 +82,7 @@ def test_which_master_counts(cluster, master):
     assert "Agents:" in cli(["state", "--master", "%s, %s" % (other, master.address)])
     cli.fails(["state", "--master", other + ",127.0.0.1:1"], UNREACHABLE, "127.0.0.1:1")
     cli("config --unset master.address")
-    assert "localhost:5050" in cli("config")
+    assert "localhost:5050" in cli("config") or "Master from:  /etc/" in cli("config")  # where the package is installed
 
 
 @pytest.mark.rest

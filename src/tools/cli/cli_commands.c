@@ -13,7 +13,7 @@ const struct cli_flag cli_global_flags[] = {
     {'m', "master", "MASTER",
      "The master's address: HOST[:PORT], a comma-separated list of these, or "
      "zk://HOST:PORT,.../PATH. Default: $MESOS_MASTER, then the configuration file, then "
-     "localhost:5050.",
+     "localhost:5050 if a master listens there, then the daemons' files such as /etc/mesos/zk.",
      NULL, CLI_TEXT},
     {'o', "output", "FORMAT", "The output format: table, or json for scripts.", "table json",
      CLI_CHOICE},

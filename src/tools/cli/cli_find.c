@@ -3,6 +3,7 @@
 // Resolves the ids, prefixes and names that users type.
 
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/check.h"
@@ -166,6 +167,17 @@ struct task_search {
     struct map seen; // "framework task" of candidates of the best rank -> Mesos__V1__Task
 };
 
+// Whether the best candidates have all ended, and have the very id or name that was typed.
+static bool is_rerun(const struct cli_match *match)
+{
+    return match->rank == RANK_ID || match->rank == RANK_NAME;
+}
+
+static double last_change(const Mesos__V1__Task *task)
+{
+    return task->n_statuses > 0 ? task->statuses[task->n_statuses - 1]->timestamp : 0;
+}
+
 static void consider(void *ctx, enum cli_task_list list, const Mesos__V1__Task *task)
 {
     struct task_search *search = ctx;
@@ -180,6 +192,10 @@ static void consider(void *ctx, enum cli_task_list list, const Mesos__V1__Task *
     if (rank > search->match.rank)
         map_clear(&search->seen);
     const char *id = arena_printf(arena, "%s (framework %s)", task->task_id->value, framework_id);
+    if (rank == search->match.rank && is_rerun(&search->match) &&
+        last_change(task) > last_change(search->match.value)) {
+        search->match.value = WIRE_COPY(arena, Mesos__V1__Task, task);
+    }
     // A task id that was used twice counts once, and the later run wins.
     if (map_has(&search->seen, id)) {
         if (search->match.count == 1)
@@ -198,8 +214,14 @@ int cli_find_task(struct cli *cli, Mesos__V1__Task **ret_task, struct error *err
     int r = cli_find_framework_id(cli, &search.framework_id, err);
     if (r == 0)
         r = cli_master_walk_tasks(cli, consider, &search, err);
-    if (r == 0)
+    if (r == 0 && search.match.count > 1 && is_rerun(&search.match)) {
+        const Mesos__V1__Task *task = search.match.value;
+        fprintf(stderr, "mesos: '%s' is the latest of %zu ended tasks, of framework %s\n",
+                cli_clean(cli->arena, task->task_id->value), search.match.count,
+                cli_clean(cli->arena, task->framework_id->value));
+    } else if (r == 0) {
         r = cli_match_end(&search.match, err);
+    }
     map_free(&search.seen);
     if (r == 0)
         *ret_task = search.match.value;

@@ -18,6 +18,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/cli_commands.h"
+#include "cli/cli_installed.h"
 #include "cli/package.h"
 
 #define MASTER_DEFAULT "localhost:5050"
@@ -319,7 +320,9 @@ static void choose_master(struct cli *cli)
     } else if (cli->config.master != NULL) {
         cli->master = cli->config.master;
         cli->master_source = cli->config.path;
-    } else {
+    } else if (!cli_installed_master(cli->arena, "/etc", &cli->master, &cli->master_source) ||
+               cli_default_port_is_open()) {
+        // A master that runs here, such as that of mesos-local, wins over the package's settings.
         cli->master = MASTER_DEFAULT;
         cli->master_source = "the default";
     }
