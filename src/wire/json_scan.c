@@ -40,8 +40,11 @@ int json_scan_fail(struct json_scan *s, const char *what)
             line_start = p + 1;
         }
     }
-    return error_set(&s->error, -EBADMSG, "%s at line %zu, column %zu", what, line,
-                     (size_t)(s->at - line_start) + 1);
+    bool is_comment =
+        s->end - s->at > 1 && strstr(what, "expected") != NULL &&
+        (s->at[0] == '#' || (s->at[0] == '/' && (s->at[1] == '/' || s->at[1] == '*')));
+    return error_set(&s->error, -EBADMSG, "%s at line %zu, column %zu%s", what, line,
+                     (size_t)(s->at - line_start) + 1, is_comment ? ": JSON has no comments" : "");
 }
 
 char json_scan_peek(struct json_scan *s)

@@ -10,6 +10,7 @@
 #include "base/base64.h"
 #include "base/check.h"
 #include "base/mem.h"
+#include "base/settings.h"
 #include "base/text.h"
 #include "base/uuid.h"
 
@@ -95,6 +96,18 @@ static void check_uuid(const char *text)
     }
 }
 
+// Callers size their arrays by the number of separators.
+static void check_settings(const char *text)
+{
+    AUTO_FREE char *copy = mem_strdup(text);
+    size_t room = 1;
+    for (const char *at = text; *at != '\0'; at++)
+        room += *at == ';' || *at == '\n';
+    for (char *rest = copy, *item; (item = settings_next(&rest, ";")) != NULL;)
+        CHECK(room-- > 0 && strstr(text, item) != NULL);
+    CHECK(!settings_is_json(text) || settings_skip(text)[0] != '\0');
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     AUTO_FREE char *text = mem_strndup((const char *)data, size);
@@ -102,5 +115,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     check_numbers(text);
     check_percent((const char *)data, strlen(text));
     check_uuid(text);
+    check_settings(text);
     return 0;
 }

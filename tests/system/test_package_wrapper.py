@@ -219,6 +219,14 @@ def test_files_as_windows_saves_them(etc, encoding):
                                       "--master=zk://h:2181/mesos", "--port=5051"]
 
 
+def test_comments_in_files(etc):
+    etc.write("etc/mesos-slave/work_dir", "# the large disk\n/srv/mesos\n  #/var/lib/mesos\n")
+    etc.write("etc/mesos-slave/hostname", "#1\n")
+    etc.write("etc/mesos-slave/attributes/a", "1 # first\n")
+    etc.write("etc/mesos-slave/attributes/b", "# second\n#fff\n2\n")
+    assert etc.arguments("slave") == ["--attributes=a:1;b:2", "--hostname=#1", "--work_dir=/srv/mesos"]
+
+
 def test_the_other_name_of_the_agent_s_folder(etc):
     etc.write("etc/mesos-slave/work_dir", "/var/lib/mesos\n")
     etc.write("etc/mesos-slave/port", "5051\n")

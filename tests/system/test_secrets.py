@@ -198,6 +198,11 @@ def test_secrets_from_files(cluster):
         file.write("not for them")
     for question in reference("db/password"), reference("db", "password"):
         assert ask("secrets-from-files", question, MESOS_SECRETS=root) == "hunter2"
+    for saved, secret in [("pé\r\n".encode(encoding), "pé") for encoding in ("utf-8", "utf-8-sig", "utf-16")] + [
+            (b" a\r\nb \n\n", " a\r\nb \n"), (b"a\r", "a\r")]:
+        with open(os.path.join(root, "saved"), "wb") as file:
+            file.write(saved)
+        assert ask("secrets-from-files", reference("saved"), MESOS_SECRETS=root) == secret
     for name in "../outside", "none", "db", "/etc/passwd":
         assert "no such file" in ask("secrets-from-files", reference(name), MESOS_SECRETS=root)
 

@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "model/attributes.h"
 #include "model/operation.h"
 #include "proto/checkpoint.pb-c.h"
 #include "wire/wire.h"
@@ -176,6 +177,36 @@ static int check_equal(const struct agent *agent, const Mesos__V1__AgentInfo *be
                      changes.size > 0 ? changes.data : "the log shows both");
 }
 
+// Mesos and earlier releases keep the indentation and the comments of --attributes in names and
+// values. Returns a copy of what they stored, as the same flag is read here.
+static Mesos__V1__AgentInfo *reread_attributes(const Mesos__V1__AgentInfo *stored,
+                                               const Mesos__V1__AgentInfo *now, struct arena *arena)
+{
+    Mesos__V1__AgentInfo *info = WIRE_COPY(arena, Mesos__V1__AgentInfo, stored);
+    size_t count = 0;
+    for (size_t i = 0; i < info->n_attributes; i++) {
+        Mesos__V1__Attribute *old = info->attributes[i], **parsed;
+        size_t parsed_count = 0;
+        old->name = text_trim(arena_strdup(arena, old->name));
+        if (old->name[0] == '#' || text_starts_with(old->name, "//"))
+            continue;
+        const Mesos__V1__Attribute *new = find_attribute(now, old->name);
+        if (old->text != NULL && new != NULL && !wire_is_equal(&old->base, &new->base)) {
+            const char *value = old->text->value;
+            const char *pair =
+                arena_printf(arena, "%s:%.*s", old->name, (int)strcspn(value, "#"), value);
+            if (attributes_parse(pair, arena, &parsed, &parsed_count, NULL) == 0 &&
+                parsed_count == 1 && wire_is_equal(&parsed[0]->base, &new->base) &&
+                strpbrk(value, "#\t\r") != NULL) {
+                old = parsed[0];
+            }
+        }
+        info->attributes[count++] = old;
+    }
+    info->n_attributes = count;
+    return info;
+}
+
 int agent_check_compatible(const struct agent *agent, const Mesos__V1__AgentInfo *before,
                            const Mesos__V1__AgentInfo *first, bool is_additive, struct error *err)
 {
@@ -184,8 +215,8 @@ int agent_check_compatible(const struct agent *agent, const Mesos__V1__AgentInfo
     now->id = before->id;
     if (text_is_equal_nocase(now->hostname, before->hostname))
         now->hostname = before->hostname;
-    if (first == NULL)
-        first = before;
+    before = reread_attributes(before, now, arena);
+    first = first != NULL ? reread_attributes(first, now, arena) : before;
     if (text_is_equal_nocase(now->hostname, first->hostname)) {
         Mesos__V1__AgentInfo *copy = WIRE_COPY(arena, Mesos__V1__AgentInfo, first);
         copy->hostname = now->hostname;

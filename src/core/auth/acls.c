@@ -192,6 +192,7 @@ static int read_kind(struct acls *acls, enum action action, const ProtobufCMessa
 // `text` is known to be valid JSON.
 static const char *find_unknown_key(struct arena *arena, const char *text, size_t size)
 {
+    enum { ENTITY_DEPTH = 4 }; // {"kind": [{"principals": {
     struct json_reader *reader = json_reader_new(arena, text, size);
     size_t depth = 0;
     for (enum json_token token; (token = json_next(reader)) > JSON_END;) {
@@ -199,10 +200,13 @@ static const char *find_unknown_key(struct arena *arena, const char *text, size_
             depth++;
         else if (token == JSON_OBJECT_CLOSE || token == JSON_ARRAY_CLOSE)
             depth--;
-        if (token != JSON_KEY || depth != 1)
+        // Other keys of a rule are harmless, since both of its parts are required.
+        if (token != JSON_KEY || (depth != 1 && depth != ENTITY_DEPTH))
             continue;
         const char *key = json_text(reader, &size);
-        if (protobuf_c_message_descriptor_get_field_by_name(&meseta__acls__descriptor, key) == NULL)
+        const ProtobufCMessageDescriptor *owner =
+            depth == 1 ? &meseta__acls__descriptor : &meseta__acls__entity__descriptor;
+        if (protobuf_c_message_descriptor_get_field_by_name(owner, key) == NULL)
             return key;
     }
     return NULL;

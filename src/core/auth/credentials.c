@@ -9,6 +9,7 @@
 #include "base/base64.h"
 #include "base/map.h"
 #include "base/mem.h"
+#include "base/settings.h"
 #include "base/text.h"
 #include "proto/mesos.pb-c.h"
 #include "wire/wire.h"
@@ -86,7 +87,7 @@ static int parse_lines(struct arena *arena, const char *text, struct credential 
     while (at != NULL) {
         char *line = text_trim(strsep(&at, "\n")), *principal, *secret;
         number++;
-        if (line[0] == '\0')
+        if (settings_skip(line)[0] == '\0')
             continue;
         if (!split_line(line, &principal, &secret))
             return error_set(err, -EINVAL, "line %zu is not 'principal secret'", number);
@@ -114,8 +115,7 @@ int credentials_parse(struct arena *arena, const char *text, struct credential *
                       size_t *ret_count, struct error *err)
 {
     size_t count = 0;
-    int r = (text[strspn(text, " \t\n")] == '{' ? parse_json : parse_lines)(arena, text, ret_list,
-                                                                            &count, err);
+    int r = (settings_is_json(text) ? parse_json : parse_lines)(arena, text, ret_list, &count, err);
     if (r == 0 && count == 0)
         r = error_set(err, -EINVAL, "there is no credential in it");
     if (r == 0)
@@ -128,7 +128,7 @@ int credential_parse(struct arena *arena, const char *text, struct credential *r
                      struct error *err)
 {
     int r;
-    if (text[strspn(text, " \t\n")] == '{') {
+    if (settings_is_json(text)) {
         ProtobufCMessage *message;
         r = wire_json_decode(&mesos__v1__credential__descriptor, arena, text, strlen(text),
                              &message, err);

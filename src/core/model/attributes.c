@@ -7,6 +7,8 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/settings.h"
+#include "base/text.h"
 #include "model/value.h"
 #include "wire/wire.h"
 
@@ -19,13 +21,13 @@ static int parse_pair(char *pair, struct arena *arena, Mesos__V1__Attribute **re
     *colon = '\0';
     Mesos__V1__Value *value;
     struct error why;
-    int r = value_parse(colon + 1, arena, &value, &why);
+    int r = value_parse(text_trim(colon + 1), arena, &value, &why);
     if (r < 0) {
         return error_set(err, r, "Failed to parse attribute %s text %s error %s", pair, colon + 1,
                          why.text);
     }
     Mesos__V1__Attribute *attribute = WIRE_NEW(arena, Mesos__V1__Attribute, mesos__v1__attribute);
-    attribute->name = pair;
+    attribute->name = text_trim(pair);
     attribute->type = value->type;
     attribute->scalar = value->scalar;
     attribute->ranges = value->ranges;
@@ -43,9 +45,8 @@ int attributes_parse(const char *text, struct arena *arena, Mesos__V1__Attribute
         capacity += *s == ';' || *s == '\n';
     Mesos__V1__Attribute **attributes = arena_calloc(arena, capacity, sizeof(attributes[0]));
     size_t count = 0;
-    char *rest = NULL;
-    for (char *pair = strtok_r(arena_strdup(arena, text), ";\n", &rest); pair != NULL;
-         pair = strtok_r(NULL, ";\n", &rest)) {
+    for (char *rest = arena_strdup(arena, text), *pair;
+         (pair = settings_next(&rest, ";")) != NULL;) {
         int r = parse_pair(pair, arena, &attributes[count], err);
         if (r < 0)
             return r;

@@ -11,8 +11,9 @@
 #include "base/error.h"
 #include "proto/mesos.pb-c.h"
 
-// Parses "rack:2;u:unit1;level:10;ports:[1-2];set:{a,b}"; newlines also separate pairs. The
-// messages are in the arena. Returns -EINVAL with a text that names the bad pair.
+// Parses "rack:2;u:unit1;level:10;ports:[1-2];set:{a,b}"; base/settings.h has the rules
+// for lines and comments. The messages are in the arena. Returns -EINVAL with a text that names the
+// bad pair.
 int attributes_parse(const char *text, struct arena *arena, Mesos__V1__Attribute ***ret_attributes,
                      size_t *ret_count, struct error *err);
 

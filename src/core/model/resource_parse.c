@@ -7,6 +7,7 @@
 
 #include "base/buf.h"
 #include "base/mem.h"
+#include "base/settings.h"
 #include "base/text.h"
 #include "model/resource_entry.h"
 #include "wire/wire.h"
@@ -92,7 +93,7 @@ static int parse_token(const char *token, const char *default_role, struct arena
         return r;
     Mesos__V1__Value *value;
     struct error why;
-    r = value_parse(text, arena, &value, &why);
+    r = value_parse(text_trim(text), arena, &value, &why);
     if (r < 0) {
         return error_set(err, r, "Failed to parse resource %s value %s error %s", name, text,
                          why.text);
@@ -108,12 +109,11 @@ static int parse_text(const char *text, const char *default_role, struct arena *
 {
     size_t capacity = 1;
     for (const char *s = text; *s != '\0'; s++)
-        capacity += *s == ';';
+        capacity += *s == ';' || *s == '\n';
     Mesos__V1__Resource **messages = arena_calloc(arena, capacity, sizeof(messages[0]));
     size_t count = 0;
-    char *rest = NULL;
-    for (char *token = strtok_r(arena_strdup(arena, text), ";", &rest); token != NULL;
-         token = strtok_r(NULL, ";", &rest)) {
+    for (char *rest = arena_strdup(arena, text), *token;
+         (token = settings_next(&rest, ";")) != NULL;) {
         int r = parse_token(token, default_role, arena, &messages[count], err);
         if (r < 0)
             return r;
@@ -187,11 +187,10 @@ int resources_parse(const char *text, const char *default_role, struct resources
                     struct error *err)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    const char *start = text + strspn(text, " \t\r\n");
     Mesos__V1__Resource **messages = NULL;
     size_t count = 0;
-    int r = *start == '[' ? parse_json(start, default_role, arena, &messages, &count, err)
-                          : parse_text(text, default_role, arena, &messages, &count, err);
+    int r = settings_is_json(text) ? parse_json(text, default_role, arena, &messages, &count, err)
+                                   : parse_text(text, default_role, arena, &messages, &count, err);
     if (r < 0)
         return r;
     AUTO_RESOURCES struct resources *parsed = resources_new();

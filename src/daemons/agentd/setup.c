@@ -14,6 +14,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/settings.h"
 #include "base/text.h"
 #include "container/order.h"
 #include "model/attributes.h"
@@ -24,15 +25,10 @@
 // Whether the text names this resource, even with an amount of zero ("cpus:0").
 static bool text_names(const char *text, const char *name)
 {
-    size_t size = strlen(name);
-    for (const char *at = text; *at != '\0';) {
-        at += strspn(at, "; \t\r\n");
-        if (strncmp(at, name, size) == 0 && at[size + strspn(at + size, " \t")] != '\0' &&
-            strchr(":( \t", at[size]) != NULL) {
+    AUTO_FREE char *copy = mem_strdup(text);
+    for (char *rest = copy, *item; (item = settings_next(&rest, ";")) != NULL;)
+        if (text_starts_with(item, name) && strchr(":( \t", item[strlen(name)]) != NULL)
             return true;
-        }
-        at += strcspn(at, ";\n");
-    }
     return false;
 }
 

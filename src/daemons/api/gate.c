@@ -13,6 +13,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/settings.h"
 #include "base/text.h"
 #include "base/text_file.h"
 #include "model/operation.h"
@@ -262,7 +263,7 @@ static int read_acls(const char *flag, struct acls **ret_acls, struct error *err
     AUTO_FREE char *text = NULL;
     const char *path = text_starts_with(flag, "file://") ? flag + strlen("file://") : flag;
     int r = 0;
-    if (flag[strspn(flag, " \t\r\n")] != '{')
+    if (!settings_is_json(flag))
         r = text_file_read(path, FILE_SIZE_MAX, &text, err);
     const char *json = text != NULL ? text : flag;
     if (r == 0)
@@ -274,7 +275,9 @@ static void warn_of_unknown_key(const struct acls *acls)
 {
     const char *unknown = acls_unknown_key(acls);
     if (unknown != NULL)
-        log_warning("--acls: there is no kind of rules called '%s', so it has no effect", unknown);
+        log_warning(
+            "--acls: '%s' is neither a kind of rules nor a part of a rule, so it has no effect",
+            unknown);
 }
 
 // The files that a thread reloads.
@@ -374,7 +377,7 @@ int api_router_set_gate(struct api_router *router, const struct api_gate_options
                       &router->login, err);
     if (r < 0)
         return r;
-    if (options->acls != NULL && options->acls[strspn(options->acls, " \t\r\n")] != '{')
+    if (options->acls != NULL && !settings_is_json(options->acls))
         router->acls_path = mem_strdup(options->acls);
     router->credentials_path = mem_strdup(options->credentials);
     router->reload.run = reload;

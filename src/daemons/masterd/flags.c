@@ -66,7 +66,8 @@ static const struct flag rows[] = {
         "agents came back."),
     ROW(allocator_recovery_timeout, FLAG_DURATION, "10mins", 0, "But no longer than this."),
     ROW(whitelist, FLAG_TEXT, NULL, FLAG_OWN_FILE,
-        "A file with a host name a line; only agents on these hosts are offered. It is read again "
+        "A file with host names, separated by line ends, commas or blanks; # starts a comment. "
+        "Only agents on these hosts are offered. It is read again "
         "every five seconds. A path, or file:// and a path. Not given: all agents are offered."),
     ROW(require_agent_domain, FLAG_BOOL, "false", 0,
         "Whether agents without a domain are refused."),

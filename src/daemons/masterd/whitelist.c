@@ -9,6 +9,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/settings.h"
 #include "base/text.h"
 #include "base/text_file.h"
 
@@ -41,13 +42,8 @@ static void apply(struct whitelist *w)
     AUTO_FREE char *copy = mem_strdup(w->last);
     const char **hosts = mem_calloc(strlen(copy) + 1, sizeof(*hosts));
     size_t count = 0;
-    char *rest;
-    for (char *line = strtok_r(copy, "\n", &rest); line != NULL;
-         line = strtok_r(NULL, "\n", &rest)) {
-        line = text_trim(line);
-        if (line[0] != '\0')
-            hosts[count++] = line;
-    }
+    for (char *rest = copy, *host; (host = settings_next(&rest, ",; \t")) != NULL;)
+        hosts[count++] = host;
     log_info("Updated agent whitelist: %zu hosts", count);
     if (count == 0)
         log_warning("Whitelist is empty, no offers will be made!");

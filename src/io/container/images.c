@@ -13,6 +13,7 @@
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/settings.h"
 #include "base/text.h"
 #include "env/program.h"
 #include "model/contact.h"
@@ -387,7 +388,7 @@ static int start_pull(struct pull *pull, struct error *err)
     const char *config = o->docker_config;
     const char *file =
         config != NULL && text_starts_with(config, "file://") ? config + strlen("file://") : config;
-    bool is_file = file != NULL && file[0] == '/';
+    bool is_file = file != NULL && file[0] == '/' && !settings_is_json(file);
     int r = config != NULL && !is_file
                 ? program_open_memory(config, strlen(config), &config_fd, err)
                 : 0;

@@ -8,6 +8,8 @@
 
 #include "auth/acls.h"
 #include "base/mem.h"
+#include "base/settings.h"
+#include "base/text.h"
 #include "base/text_file.h"
 #include "cli/cli_commands.h"
 #include "wire/json.h"
@@ -28,6 +30,34 @@ static void put_json(bool is_allowed, const struct acls_reason *reason)
     puts(out.data);
 }
 
+// Unlike a daemon, which only warns, this refuses rules that have no effect.
+static int read_acls(struct cli *cli, const char *path, struct acls **ret_acls, struct error *err)
+{
+    AUTO_FREE char *text = NULL;
+    if (text_starts_with(path, "file://"))
+        path += strlen("file://");
+    int r = text_file_read(path, FILE_SIZE_MAX, &text, err);
+    // A file in /etc/mesos-master holds the flag's value, which may name the file of the rules.
+    if (r == 0 && !settings_is_json(text) &&
+        (text[0] == '/' || text_starts_with(text, "file://"))) {
+        path = arena_strdup(cli->arena, text[0] == '/' ? text : text + strlen("file://"));
+        mem_free(TAKE_PTR(text));
+        r = text_file_read(path, FILE_SIZE_MAX, &text, err);
+    }
+    if (r < 0)
+        return cli_wrap(err, CLI_ERROR_USAGE, "--acls");
+    if (acls_parse(text, strlen(text), ret_acls, err) < 0)
+        return cli_wrap(err, CLI_ERROR_USAGE, "%s", path);
+    if (acls_unknown_key(*ret_acls) == NULL)
+        return 0;
+    error_set(
+        err, CLI_ERROR_USAGE,
+        "%s: '%s' is neither a kind of rules nor a part of a rule. Masters and agents ignore it",
+        path, acls_unknown_key(*ret_acls));
+    *ret_acls = acls_free(*ret_acls);
+    return CLI_ERROR_USAGE;
+}
+
 static int run_auth_can_i(struct cli *cli, struct error *err)
 {
     const char *principal = strcmp(cli->words[0], "-") != 0 ? cli->words[0] : NULL;
@@ -36,14 +66,10 @@ static int run_auth_can_i(struct cli *cli, struct error *err)
         return error_set(err, CLI_ERROR_USAGE, "There is no kind of rules called '%s'",
                          cli->words[1]);
     const char *path = cli_flag_value(cli, "acls");
-    if (path == NULL)
-        path = "/etc/mesos-master/acls";
-    AUTO_FREE char *text = NULL;
-    struct acls *acls;
-    if (text_file_read(path, FILE_SIZE_MAX, &text, err) < 0)
-        return cli_wrap(err, CLI_ERROR_USAGE, "--acls");
-    if (acls_parse(text, strlen(text), &acls, err) < 0)
-        return cli_wrap(err, CLI_ERROR_USAGE, "%s", path);
+    struct acls *acls = NULL;
+    int r = read_acls(cli, path != NULL ? path : "/etc/mesos-master/acls", &acls, err);
+    if (r != 0)
+        return r;
     struct acls_reason reason;
     const char *object = cli->word_count > 2 ? cli->words[2] : NULL;
     bool is_allowed = acls_allow(acls, principal, action, object, &reason);
@@ -66,7 +92,8 @@ const struct cli_command cli_auth_commands[] = {
      .help = "PRINCIPAL is the principal to check. Give a dash for a client that has not logged "
              "in. KIND is a kind of rule, such as run_tasks. OBJECT is the target of the action: a "
              "user, a role, a principal or a path. The command reads the rules from a local file "
-             "and does not contact a master. It exits with status 6 if the action is denied.",
+             "and does not contact a master. It exits with status 6 if the action is denied, "
+             "and with status 2 if the file has a misspelt kind of rules.",
      .words = {ONE("PRINCIPAL", CLI_TEXT), ONE("KIND", CLI_TEXT), OPTIONAL("OBJECT", CLI_TEXT)},
      .flags = {{0, "acls", "FILE",
                 "Read the rules from this file. Default: /etc/mesos-master/acls.", NULL, CLI_FILE}},

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "base/settings.h"
 #include "base/text.h"
 #include "base/text_file.h"
 #include "cli/execute.h"
@@ -137,9 +138,8 @@ static int load(const char **flag, const char *name, struct arena *arena, struct
 {
     const char *text =
         text_starts_with(*flag, "\xef\xbb\xbf") ? *flag + 3 : *flag; // byte order mark
-    char first = text[strspn(text, " \t\r\n")];
     AUTO_FREE char *data = NULL;
-    if (first == '{' || first == '[' || first == '\0')
+    if (settings_is_json(text) || text[strspn(text, " \t\r\n")] == '\0')
         return 0;
     int r = text_file_read(*flag, TASK_FILE_SIZE_MAX, &data, err);
     if (r < 0)
@@ -238,7 +238,7 @@ static int read_volumes(const char *flag, struct arena *arena, Mesos__V1__Contai
     int r = load(&flag, "volumes", arena, err);
     if (r < 0)
         return r;
-    if (flag[strspn(flag, " \t\r\n")] != '[')
+    if (settings_skip(flag)[0] != '[')
         return error_set(err, -EINVAL, "Failed to load --volumes: it is not a JSON list");
     const char *text = arena_printf(arena, "{\"type\":\"MESOS\",\"volumes\":%s}", flag);
     ProtobufCMessage *message;

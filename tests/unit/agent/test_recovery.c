@@ -390,19 +390,19 @@ static void test_policies(void **state)
 #define TEXT(name, value)                                                                          \
     "{\"name\":\"" name "\",\"type\":\"TEXT\",\"text\":{\"value\":\"" value "\"}}"
 #define ATTRIBUTES(list) ",\"attributes\":[" list "]"
-#define BOTH ATTRIBUTES(TEXT("q", "1") "," TEXT("r", "1"))
+#define BOTH ATTRIBUTES(TEXT("q", "v") "," TEXT("r", "1"))
     static const struct {
         const char *resources, *attributes;
         bool is_additive;
         const char *refusal; // or NULL
     } cases[] = {
-        {CPUS("4") MEM, ATTRIBUTES(TEXT("q", "1")), false, NULL},
-        {CPUS("5") MEM, ATTRIBUTES(TEXT("q", "1")), false,
+        {CPUS("4") MEM, ATTRIBUTES(TEXT("q", "v")), false, NULL},
+        {CPUS("5") MEM, ATTRIBUTES(TEXT("q", "v")), false,
          "Incompatible agent info detected: resources more by cpus:1"},
-        {CPUS("3") MEM, ATTRIBUTES(TEXT("q", "1")), false,
+        {CPUS("3") MEM, ATTRIBUTES(TEXT("q", "v")), false,
          "Incompatible agent info detected: resources less by cpus:1"},
         {CPUS("4") MEM, BOTH, false, "Incompatible agent info detected: a new attribute 'r'"},
-        {CPUS("3") MEM, ATTRIBUTES(TEXT("q", "1")), true, "Resources decreased by cpus:1"},
+        {CPUS("3") MEM, ATTRIBUTES(TEXT("q", "v")), true, "Resources decreased by cpus:1"},
         {CPUS("6") MEM, BOTH, true, NULL},
         {CPUS("6") MEM, "", true, "Couldn't find attribute 'q'"},
         {CPUS("6") MEM, ATTRIBUTES(TEXT("q", "2")), true, "Value of attribute 'q' changed"},
@@ -411,9 +411,10 @@ static void test_policies(void **state)
         {CPUS("5") MEM, BOTH, false, "resources less by cpus:1"},
         {CPUS("5") MEM, BOTH, true, NULL},
         {CPUS("3") MEM, BOTH, true, "Resources decreased by cpus:1"},
-        {CPUS("4") MEM, ATTRIBUTES(TEXT("q", "1")), false, NULL},
+        {CPUS("4") MEM, ATTRIBUTES(TEXT("q", "v")), false, NULL},
     };
-    f->attributes = ATTRIBUTES(TEXT("q", "1"));
+    // As an earlier release stored it, from a flag with indentation and comments.
+    f->attributes = ATTRIBUTES(TEXT("#p", "0") "," TEXT("  q", "v#first"));
     restart(f);
     agent_recovery_start(f->agent, f->now);
     run(f, "t");

@@ -10,6 +10,7 @@
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/settings.h"
 #include "base/text.h"
 #include "container/docker/engine_internal.h"
 
@@ -208,7 +209,7 @@ static int make_home(struct docker_engine *engine, struct error *err)
     AUTO_FREE char *file = mem_printf("%s/config.json", folder);
     int r = path_make_private_directory(folder, err);
     const char *path = text_starts_with(config, "file://") ? config + strlen("file://") : config;
-    if (r == 0 && path[0] != '/')
+    if (r == 0 && (path[0] != '/' || settings_is_json(path)))
         return file_replace(file, config, strlen(config), 0600, err);
     (void)unlink(file);
     if (r == 0 && symlink(path, file) < 0)

@@ -12,6 +12,7 @@
 
 #include "base/fd.h"
 #include "base/mem.h"
+#include "base/text_file.h"
 #include "container/isolators/isolator.h"
 #include "container/order_write.h"
 #include "container/seccomp_profile.h"
@@ -33,12 +34,9 @@ static void *read_profile(const char *path, uint64_t how, struct error *err)
 {
     (void)how;
     AUTO_FREE char *text = NULL;
-    size_t size;
-    int code = file_read(path, PROFILE_SIZE_MAX, &text, &size, err);
+    int code = text_file_read_whole(path, PROFILE_SIZE_MAX, &text, err);
     if (code == -ENOENT)
         error_errno(err, code, "Failed to find the seccomp profile '%s'", strrchr(path, '/') + 1);
-    else if (code == 0 && strlen(text) != size)
-        code = error_set(err, -EINVAL, "The seccomp profile '%s' is not text", path);
     return code < 0 ? NULL : TAKE_PTR(text);
 }
 

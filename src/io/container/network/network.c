@@ -18,6 +18,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/text_file.h"
 #include "container/network/cni_config.h"
 #include "container/network/cni_result.h"
 #include "container/network/cni_run.h"
@@ -55,15 +56,14 @@ struct config_search {
 static void look_into(struct config_search *search, const char *path)
 {
     AUTO_FREE char *text = NULL;
-    size_t size;
     struct error err = {0};
     struct stat there;
     struct cni_network *network;
     if (stat(path, &there) == 0 && !S_ISREG(there.st_mode))
         return;
-    int r = file_read(path, CNI_CONFIG_SIZE_MAX, &text, &size, &err);
+    int r = text_file_read_whole(path, CNI_CONFIG_SIZE_MAX, &text, &err);
     if (r == 0)
-        r = cni_config_read(text, size, search->arena, &network, &err);
+        r = cni_config_read(text, strlen(text), search->arena, &network, &err);
     if (r != 0) {
         log_warning("The network configuration '%s' is left out: %s", path, err.text);
         if (search->problem.size == 0)
