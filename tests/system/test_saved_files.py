@@ -41,8 +41,8 @@ def test_a_whitelist_with_comments_and_commas(cluster):
 
 def test_a_comment_is_no_login(cluster):
     path = save(cluster, "logins", "# operators\nops secret\n#former secret\n// none of them\n")
-    master = cluster.start_master(credentials=path, authenticate_http_readonly=True, login=("ops", "secret"))
-    logins = ("ops", "secret"), ("#", "operators"), ("#former", "secret")
+    master = cluster.start_master(credentials=path, authenticate_http_readonly=True, login="ops:secret")
+    logins = "ops:secret", "#:operators", "#former:secret"
     assert [master.get("/state", login=login).status for login in logins] == [200, 401, 401]
 
 

@@ -88,7 +88,7 @@ static void test_parse_errors(void **state)
         {"cpus:1:2", "Bad value for resources, missing or extra ':' in cpus:1:2"},
         {"cpus(a:1", "Bad value for resources, mismatched parentheses in cpus(a:1"},
         {"cpus)a(:1", "Bad value for resources, mismatched parentheses in cpus)a(:1"},
-        {"cpus: ", "Failed to parse resource cpus value   error Expecting non-empty string"},
+        {"cpus: ", "Bad value for resources, missing or extra ':' in cpus:"},
         {"cpus:abc",
          "Bad type for resource cpus value abc type TEXT: expected a number, [ranges] or "
          "a {set}"},
@@ -117,7 +117,7 @@ static void test_parse_errors(void **state)
         {"set:x{a}", "Failed to parse resource set value x{a} error Unexpected '{' found"},
         {"set:{a,a}", "Invalid set resource: duplicated elements"},
         {":1", "Bad value for resources, missing or extra ':' in :1"},
-        {" :1", "Empty resource name"},
+        {"(a):1", "Empty resource name"},
         {"cpus(-a):1", "Role component '-a' is invalid because it starts with a dash"},
         {"cpus:1;cpus:[1-2]",
          "Resources with the same name ('cpus') but different types are not allowed"},
