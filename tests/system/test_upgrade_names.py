@@ -114,7 +114,7 @@ def test_commands():
 
 def without_ids(names):
     """Nor folders of tests."""
-    return {re.sub(r"[0-9a-f]{8}-[0-9a-f-]{27}(-S?\d+)?|meseta-test-\w+", "ID", name) for name in names}
+    return {re.sub(r"[0-9a-f]{8}-[0-9a-f-]{27}(-S?\d+)?|meseta-test-\w+|task-[0-9a-f]{8}", "ID", name) for name in names}
 
 
 def ask(daemon, method, path, body=None):
