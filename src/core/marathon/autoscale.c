@@ -187,10 +187,15 @@ static void take_amount(struct autoscale *a, double amount, bool has_waiting)
         a->low_most = a->wanted;
     }
     a->low_most = a->wanted > a->low_most ? a->wanted : a->low_most;
-    if (now - a->low_since < doc_duration_ns(rules, "idleSeconds"))
-        return;
-    a->low_since = 0;
-    autoscale_set_number(app, a->low_most);
+    // An instance that still waits for room has no work to hand over, so it goes at once.
+    size_t waiting = app_census(app).waiting, spare = app->spec.instances - a->wanted;
+    uint32_t kept = a->wanted + (uint32_t)(spare > waiting ? spare - waiting : 0);
+    if (now - a->low_since >= doc_duration_ns(rules, "idleSeconds")) {
+        a->low_since = 0;
+        kept = a->low_most < kept ? a->low_most : kept;
+    }
+    if (kept < app->spec.instances)
+        autoscale_set_number(app, kept);
 }
 
 bool autoscale_take_answer(struct marathon *m, const char *id, int status, const char *body)

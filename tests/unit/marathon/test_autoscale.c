@@ -193,6 +193,28 @@ static void test_no_room(void **state)
     world_close(&w);
 }
 
+// The load is over before there is room. Instances that run have their idle time; the others never
+// start.
+static void test_waiting_instances_go(void **state)
+{
+    (void)state;
+    struct world w;
+    open_shop(&w);
+    expect(&w, "{\"jobs\":{\"waiting\":8,\"active\":0}}", 7, 2);
+    world_use(&w, 0, "mem:4000", false);
+    world_use(&w, 1, "mem:4000", false);
+    w.probe_body = "{\"jobs\":{\"waiting\":99,\"active\":0}}";
+    world_pass(&w, 12);
+    size_t running = world_count(&w, "/shop/work"), launched = w.task_count;
+    assert_in_range(running, 2, 5);
+    expect(&w, "{\"jobs\":{\"waiting\":0,\"active\":0}}", 7, running);
+    world_use(&w, 0, "mem:4000", true);
+    expect(&w, w.probe_body, 30, running);
+    expect(&w, w.probe_body, 40, 1);
+    assert_int_equal(w.task_count, launched);
+    world_close(&w);
+}
+
 static void test_refuses(void **state)
 {
     (void)state;
@@ -215,7 +237,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_grows_and_shrinks), cmocka_unit_test(test_does_not_know),
         cmocka_unit_test(test_changes),           cmocka_unit_test(test_no_room),
-        cmocka_unit_test(test_refuses),           cmocka_unit_test(test_port_that_goes),
+        cmocka_unit_test(test_refuses),           cmocka_unit_test(test_waiting_instances_go),
+        cmocka_unit_test(test_port_that_goes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
