@@ -155,14 +155,25 @@ def launch_tasks(world, count):
     return accept(world, [{"name": "t", "task_id": {"value": str(i)}, "agent_id": {"value": "a"}} for i in range(count)])
 
 
+def launch_one(world, task):
+    """The task has no agent, which is said after its limits."""
+    if not world.cluster.agents:
+        world.cluster.start_agent(world.master)
+    scheduler = world.cluster.scheduler(world.master)
+    scheduler.launch(scheduler.wait_offer(), [task])
+    text = scheduler.wait_end(task["task_id"]["value"])["message"]
+    scheduler.teardown()
+    return None if "invalid agent" in text else text
+
+
 def launch_with_resources(world, count):
     resources = [{"name": "r%d" % i, "type": "SCALAR", "scalar": {"value": 1}} for i in range(count)]
-    return accept(world, [{"name": "t", "task_id": {"value": "t"}, "agent_id": {"value": "a"}, "resources": resources}])
+    return launch_one(world, {"name": "t", "task_id": {"value": "t"}, "agent_id": {"value": "a"}, "resources": resources})
 
 
 def launch_large_task(world, size):
-    return accept(world, [make_task("true", agent_id={"value": "a"}, data="eHh4" * 1000,
-                                    labels={"labels": [{"key": "k", "value": "v" * size}]})])
+    return launch_one(world, make_task("true", agent_id={"value": "a"}, data="eHh4" * 1000,
+                                       labels={"labels": [{"key": "k", "value": "v" * size}]}))
 
 
 # ---- operators ----
@@ -336,10 +347,10 @@ BOUNDS = [
     Bound("`FrameworkInfo`, with its labels", 4 * MB, "bytes", "`ERROR`", "its name, labels or roles are too large",
           subscribe_with_label, slack=1000),
     Bound("Frameworks", 100000, "", "`ERROR`", "as many as --max_frameworks allows", subscribe_many, "max_frameworks", 3),
-    Bound("Tasks in one `ACCEPT`", 10000, "", "400", "An ACCEPT may launch 10000 tasks, not 10001", launch_tasks),
-    Bound("Resources of a task, or of an executor", 1000, "", "400", "has 1001 resources, more than 1000",
+    Bound("Tasks in one `ACCEPT`", 10000, "", "400; the offers are declined", "An ACCEPT may launch 10000 tasks, not 10001", launch_tasks),
+    Bound("Resources of a task, or of an executor", 1000, "", "`TASK_ERROR`", "has 1001 resources, more than 1000",
           launch_with_resources),
-    Bound("`TaskInfo`, with its labels and environment, without `data`", 4 * MB, "bytes", "400",
+    Bound("`TaskInfo`, with its labels and environment, without `data`", 4 * MB, "bytes", "`TASK_ERROR`",
           "bytes beside its data, more than 4194304", launch_large_task, slack=1000),
     Bound("Weights in one call", 1500, "", "400", "too much for one call", set_weights),
     Bound("Quotas in one call", 1500, "", "400", "too much for one call", set_quotas),
@@ -437,11 +448,9 @@ def test_many_tasks_of_a_large_framework(cluster):
     scheduler = cluster.scheduler(master, labels={"labels": [{"key": "k", "value": "v" * 3 * MB}]})
     scheduler.subscribe()
     offer = scheduler.wait_offer()
-    tasks = [make_task("true", agent_id=offer["agent_id"], resources=[harness.scalar("cpus", 0.01)]) for _ in range(100)]
-    answer = scheduler.post({"type": "ACCEPT", "framework_id": {"value": scheduler.framework_id}, "accept": {
-        "offer_ids": [offer["id"]], "operations": [{"type": "LAUNCH", "launch": {"task_infos": tasks}}]}})
-    assert answer.status == 400 and "which go with each of these 100 tasks" in answer.text
-    scheduler.launch(offer, tasks[:2])
+    tasks = [make_task("true", resources=[harness.scalar("cpus", 0.01 if i < 2 else 99)]) for i in range(100)]
+    scheduler.launch(offer, tasks)
+    assert "more than available" in scheduler.wait_end(tasks[-1]["task_id"]["value"])["message"]  # refused tasks don't count
     for task in tasks[:2]:
         assert scheduler.wait_end(task["task_id"]["value"])["state"] == "TASK_FINISHED"
 

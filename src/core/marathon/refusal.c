@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Measures launches before they are sent. The master refuses a whole ACCEPT if one of its tasks is
-// too large, which would stop the other apps' tasks in it. So such a launch is not sent. It fails
-// here instead, with TASK_ERROR, and its app backs off as after any failure.
+// Measures launches before they are sent. The master refuses a whole ACCEPT if it is too large,
+// which would stop the other apps' tasks in it. A task that the master would refuse is not sent. It
+// fails here instead, with TASK_ERROR, and its app backs off as after any failure.
 
 #include "base/log.h"
 #include "base/mem.h"

@@ -5,11 +5,16 @@
 //
 // LAUNCH is here, LAUNCH_GROUP in launch_group.c, and operations on resources in operate.c. A task
 // may use a reservation or volume that the same ACCEPT has just created.
+//
+// A bad task or operation fails alone. There are two exceptions, as in Mesos: a task group fails as
+// a whole, and so does a LAUNCH with a malformed resource.
 
 #include <string.h>
 
 #include "master/internal.h"
 #include "model/check_kind.h"
+
+enum { INFOS_SIZE_MAX = 256 << 20 }; // bytes of FrameworkInfos that one ACCEPT sends to its agent
 
 static size_t operation_tasks(const Mesos__V1__Offer__Operation *operation,
                               Mesos__V1__TaskInfo ***ret_tasks)
@@ -54,16 +59,22 @@ static void refuse_tasks(struct framework *f, const Mesos__V1__Offer__Operation 
         master_refuse_task(f, tasks[i], state, reason, text);
 }
 
+static void discard_offers(struct framework *f, const Mesos__V1__Scheduler__Call__Accept *call,
+                           int64_t refuse_ns)
+{
+    for (size_t i = 0; i < call->n_offer_ids; i++) {
+        struct offer *o = master_offer(f->master, call->offer_ids[i]->value);
+        // A framework must not end another framework's offer.
+        if (o != NULL && o->framework == f)
+            master_offer_discard(o, refuse_ns);
+    }
+}
+
 static void reject(struct framework *f, Mesos__V1__Scheduler__Call__Accept *call, const char *why)
 {
     struct master *m = f->master;
     log_warning("ACCEPT call of framework %s used invalid offers: %s", f->id, why);
-    for (size_t i = 0; i < call->n_offer_ids; i++) {
-        struct offer *o = master_offer(m, call->offer_ids[i]->value);
-        // A framework must not end another framework's offer.
-        if (o != NULL && o->framework == f)
-            master_offer_discard(o, -1);
-    }
+    discard_offers(f, call, -1);
     bool aware = FRAMEWORK_HAS(f->capabilities, PARTITION_AWARE);
     for (size_t i = 0; i < call->n_operations; i++) {
         const Mesos__V1__Offer__Operation *operation = call->operations[i];
@@ -153,6 +164,19 @@ void master_take_consumed(struct accepting *c, const struct resources *consumed)
     resources_subtract(c->remaining, consumed);
 }
 
+// Too many bytes would overflow the link's queue and disconnect the agent.
+const char *master_check_link_room(const struct accepting *c)
+{
+    size_t size;
+    wire_pinned_bytes(&c->framework->info->base, &size);
+    if ((c->launch_count + 1) * size <= INFOS_SIZE_MAX)
+        return NULL;
+    return arena_printf(c->framework->master->scratch,
+                        "The FrameworkInfo has %zu bytes, which go with each task. One ACCEPT may "
+                        "launch %zu such tasks: launch fewer at a time, or make it smaller",
+                        size, c->launch_count);
+}
+
 static int validate_launch(struct accepting *c, Mesos__V1__TaskInfo *info, struct resources *wanted,
                            struct resources **ret_executor, const char **ret_text)
 {
@@ -177,7 +201,8 @@ static void launch_task(struct accepting *c, Mesos__V1__TaskInfo *info, struct r
         master_refuse_task(f, info, STATE(ERROR), REASON(TASK_UNAUTHORIZED), why);
         return;
     }
-    if (validate_launch(c, info, wanted, &executor, &why) < 0) {
+    why = master_check_link_room(c);
+    if (why != NULL || validate_launch(c, info, wanted, &executor, &why) < 0) {
         master_refuse_task(f, info, STATE(ERROR), REASON(TASK_INVALID), why);
         return;
     }
@@ -192,6 +217,7 @@ static void launch_task(struct accepting *c, Mesos__V1__TaskInfo *info, struct r
         master_task_add(a, f, task, task_details_take(task, m->scratch), TAKE_PTR(wanted));
     master_orders_task_launched(t);
     f->operation_counts[OPERATION(LAUNCH)]++;
+    c->launch_count++;
     // The task is forwarded as received, unless the master filled in more than its resources.
     if (info->executor != NULL || info->health_check != NULL)
         wire_unpin(&info->base);
@@ -253,8 +279,35 @@ static bool read_wanted(struct accepting *c, Mesos__V1__TaskInfo **tasks, size_t
     return true;
 }
 
+// Refuses the tasks that are beyond a limit, and removes them from the operation.
+static void drop_large_tasks(struct framework *f, Mesos__V1__Offer__Operation__Launch *launch)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < launch->n_task_infos; i++) {
+        Mesos__V1__TaskInfo *task = launch->task_infos[i];
+        struct error err;
+        if (validate_task_bounds(task, NULL, &err) < 0)
+            master_refuse_task(f, task, STATE(ERROR), REASON(TASK_INVALID), err.text);
+        else
+            launch->task_infos[kept++] = task;
+    }
+    launch->n_task_infos = kept;
+}
+
+static int check_group_bounds(const Mesos__V1__Offer__Operation__LaunchGroup *group,
+                              struct error *err)
+{
+    for (size_t i = 0; i < group->task_group->n_tasks; i++) {
+        const Mesos__V1__TaskInfo *task = group->task_group->tasks[i];
+        if (validate_task_bounds(task, group->executor, err) < 0)
+            return error_wrap(err, -EINVAL, "Task '%.255s' is invalid", task->task_id->value);
+    }
+    return 0;
+}
+
 static void launch_tasks(struct accepting *c, const Mesos__V1__Offer__Operation *operation)
 {
+    drop_large_tasks(c->framework, operation->launch);
     Mesos__V1__TaskInfo **tasks = NULL;
     size_t count = operation_tasks(operation, &tasks);
     struct resources **wanted =
@@ -294,7 +347,8 @@ static void run_operation(struct accepting *c, Mesos__V1__Offer__Operation *oper
     }
     struct error err;
     int reason = is_group ? REASON(TASK_GROUP_INVALID) : REASON(TASK_INVALID);
-    if (check_resources(operation, &err) < 0) {
+    if ((is_group && check_group_bounds(operation->launch_group, &err) < 0) ||
+        check_resources(operation, &err) < 0) {
         refuse_tasks(f, operation, STATE(ERROR), reason, err.text);
         return;
     }
@@ -325,21 +379,30 @@ static void give_back(struct accepting *c, const struct resources *offered, int6
                           m->now);
 }
 
-void master_call_accept(struct framework *f, Mesos__V1__Scheduler__Call__Accept *call)
+int master_call_accept(struct framework *f, Mesos__V1__Scheduler__Call__Accept *call,
+                       struct error *err)
 {
     struct master *m = f->master;
+    size_t task_count = 0;
     for (size_t i = 0; i < call->n_operations; i++) {
         Mesos__V1__TaskInfo **tasks;
+        size_t count = operation_tasks(call->operations[i], &tasks);
+        task_count += count;
         if (call->operations[i]->has_type && call->operations[i]->type == OPERATION(LAUNCH))
-            master_count(m, operation_tasks(call->operations[i], &tasks) > 0
-                                ? COUNT_MESSAGES_LAUNCH_TASKS
-                                : COUNT_MESSAGES_DECLINE_OFFERS);
+            master_count(m,
+                         count > 0 ? COUNT_MESSAGES_LAUNCH_TASKS : COUNT_MESSAGES_DECLINE_OFFERS);
     }
-    struct error err;
+    // Even an update for each of these tasks would hold up the master.
+    if (task_count > VALIDATE_TASKS_PER_CALL_MAX) {
+        discard_offers(f, call, master_filters_refuse_ns(call->filters));
+        return REFUSE(400, err, "An ACCEPT may launch %d tasks, not %zu. Its offers are declined",
+                      VALIDATE_TASKS_PER_CALL_MAX, task_count);
+    }
+    struct error why;
     struct offer **offers;
-    if (master_validate_offers(f, call->offer_ids, call->n_offer_ids, &offers, &err) < 0) {
-        reject(f, call, err.text);
-        return;
+    if (master_validate_offers(f, call->offer_ids, call->n_offer_ids, &offers, &why) < 0) {
+        reject(f, call, why.text);
+        return 202;
     }
     struct accepting c = {
         .framework = f,
@@ -362,4 +425,5 @@ void master_call_accept(struct framework *f, Mesos__V1__Scheduler__Call__Accept 
     resources_free(c.remaining);
     resources_free(c.resized);
     resources_free(c.shared);
+    return 202;
 }

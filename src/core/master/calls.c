@@ -8,8 +8,6 @@
 #include "allocator/constraints.h"
 #include "master/internal.h"
 
-enum { LAUNCH_SIZE_MAX = 256 << 20 }; // bytes of FrameworkInfos in one ACCEPT
-
 static void call_decline(struct framework *f, const Mesos__V1__Scheduler__Call__Decline *call)
 {
     struct master *m = f->master;
@@ -168,27 +166,6 @@ static int call_update_framework(struct framework *f,
     return 200;
 }
 
-// Each task carries a copy of the FrameworkInfo to the agent. Too many bytes would overflow the
-// link's queue and disconnect the agent.
-static int check_launch_size(const struct framework *f,
-                             const Mesos__V1__Scheduler__Call__Accept *accept, struct error *err)
-{
-    size_t count = 0, size;
-    for (size_t i = 0; i < accept->n_operations; i++) {
-        const Mesos__V1__Offer__Operation *operation = accept->operations[i];
-        count += operation->launch != NULL ? operation->launch->n_task_infos : 0;
-        count += operation->launch_group != NULL;
-    }
-    wire_pinned_bytes(&f->info->base, &size);
-    if (count * size <= LAUNCH_SIZE_MAX)
-        return 0;
-    return error_set(
-        err, -E2BIG,
-        "The FrameworkInfo has %zu bytes, which go with each of these %zu tasks: launch "
-        "fewer at a time, or make it smaller",
-        size, count);
-}
-
 static int dispatch(struct framework *f, Mesos__V1__Scheduler__Call *call, void *waiter,
                     struct error *err)
 {
@@ -196,10 +173,7 @@ static int dispatch(struct framework *f, Mesos__V1__Scheduler__Call *call, void 
     case CALL(TEARDOWN):
         return call_teardown(f, waiter, err);
     case CALL(ACCEPT):
-        if (check_launch_size(f, call->accept, err) < 0)
-            return 400;
-        master_call_accept(f, call->accept);
-        return 202;
+        return master_call_accept(f, call->accept, err);
     case CALL(DECLINE):
         call_decline(f, call->decline);
         return 202;

@@ -461,7 +461,9 @@ Mesos__V1__URL *master_agent_url(struct arena *arena, const struct agent *a);
 int64_t master_filters_refuse_ns(const Mesos__V1__Filters *filters);
 
 // ---- accept.c ----
-void master_call_accept(struct framework *f, Mesos__V1__Scheduler__Call__Accept *call);
+// Returns the HTTP status. The offers are used up in every case.
+int master_call_accept(struct framework *f, Mesos__V1__Scheduler__Call__Accept *call,
+                       struct error *err);
 // The state of an ACCEPT while its operations run. All resources are allocated to `role`.
 struct accepting {
     struct framework *framework;
@@ -471,7 +473,10 @@ struct accepting {
     struct resources *resized; // resized volumes; later operations cannot use them
     bool has_converted;        // an operation has changed resources
     struct resources *shared;  // shared volumes; any number of tasks may use them
+    size_t launch_count;       // messages to the agent, each with the FrameworkInfo
 };
+// Returns why the agent's link cannot take one more launch from this ACCEPT, or NULL.
+const char *master_check_link_room(const struct accepting *c);
 // Subtracts from the remaining resources. Any number of tasks may use a shared volume. Each holds
 // its own copy, so more copies are allocated than were offered if necessary.
 void master_take_consumed(struct accepting *c, const struct resources *consumed);

@@ -71,12 +71,14 @@ void master_launch_group(struct accepting *c, Mesos__V1__Offer__Operation__Launc
         refuse_group(f, group, REASON(TASK_GROUP_UNAUTHORIZED), why);
         return;
     }
-    if (check_copies(m, group->n_tasks, executor, &why) < 0 ||
+    why = master_check_link_room(c);
+    if (why != NULL || check_copies(m, group->n_tasks, executor, &why) < 0 ||
         master_validate_group(f, a, group, executor, available, &amounts, &own, &why) < 0) {
         refuse_group(f, group, REASON(TASK_GROUP_INVALID), why);
         return;
     }
     f->operation_counts[OPERATION(LAUNCH_GROUP)]++;
+    c->launch_count++;
     uint64_t instance = own != NULL ? master_make_instance(m) : 0;
     if (own != NULL) {
         master_take_consumed(c, own);

@@ -27,4 +27,10 @@
 // An executor that will read its contact file says so with this header of its SUBSCRIBE.
 #define CONTACT_HEADER "Mesos-Executor-Contact"
 
+// Tells a running task where its framework is now. A framework puts that into a label of this name,
+// and gives the task a variable of this name. The agent then keeps the label's current value in a
+// file in the executor's folder, and names that file in a second variable.
+#define CONTACT_FRAMEWORK "MESOS_FRAMEWORK_CONTACT"
+#define CONTACT_FRAMEWORK_FILE_VARIABLE "MESOS_FRAMEWORK_CONTACT_FILE"
+
 enum { CONTACT_SIZE_MAX = 64 * 1024 };

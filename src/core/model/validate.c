@@ -250,92 +250,32 @@ static int validate_subscribe(const Mesos__V1__Scheduler__Call *call, struct err
     return 0;
 }
 
-static int validate_resource_count(size_t count, const char *what, const char *id,
-                                   struct error *err)
+static int validate_resource_count(size_t count, const char *what, struct error *err)
 {
     return count <= VALIDATE_RESOURCES_MAX
                ? 0
-               : error_set(err, -EINVAL, "%s '%s' has %zu resources, more than %d", what, id, count,
+               : error_set(err, -EINVAL, "%s has %zu resources, more than %d", what, count,
                            VALIDATE_RESOURCES_MAX);
 }
 
-static int validate_resource_counts(Mesos__V1__TaskInfo *const *tasks, size_t count,
-                                    struct error *err)
+int validate_task_bounds(const Mesos__V1__TaskInfo *task, const Mesos__V1__ExecutorInfo *executor,
+                         struct error *err)
 {
-    int r = 0;
-    for (size_t i = 0; i < count && r == 0; i++) {
-        const Mesos__V1__ExecutorInfo *executor = tasks[i]->executor;
-        r = validate_resource_count(tasks[i]->n_resources, "Task", tasks[i]->task_id->value, err);
-        if (r == 0 && executor != NULL)
-            r = validate_resource_count(executor->n_resources, "Executor",
-                                        executor->executor_id->value, err);
-    }
-    return r;
-}
-
-// Checks the resource counts of a launch, and adds its tasks to *count.
-static int validate_launch(const Mesos__V1__Offer__Operation *operation, size_t *count,
-                           struct error *err)
-{
-    const Mesos__V1__Offer__Operation__Launch *launch = operation->launch;
-    const Mesos__V1__Offer__Operation__LaunchGroup *group = operation->launch_group;
-    int r = 0;
-    if (launch != NULL) {
-        *count += launch->n_task_infos;
-        r = validate_resource_counts(launch->task_infos, launch->n_task_infos, err);
-    }
-    if (r == 0 && group != NULL) {
-        *count += group->task_group->n_tasks;
-        r = validate_resource_counts(group->task_group->tasks, group->task_group->n_tasks, err);
-    }
-    if (r == 0 && group != NULL)
-        r = validate_resource_count(group->executor->n_resources, "Executor",
-                                    group->executor->executor_id->value, err);
-    return r;
-}
-
-static int validate_accept(const Mesos__V1__Scheduler__Call__Accept *accept, struct error *err)
-{
-    int r = expect(accept, "accept", err);
-    if (r < 0)
+    const Mesos__V1__ExecutorInfo *own = task->executor;
+    int r = validate_resource_count(task->n_resources, "Task", err);
+    if (r == 0 && own != NULL)
+        r = validate_resource_count(own->n_resources, "Executor", err);
+    if (r == 0 && executor != NULL)
+        r = validate_resource_count(executor->n_resources, "Executor", err);
+    const void *unused;
+    if (r < 0 || wire_pack(&task->base, &unused) <= VALIDATE_TASK_SIZE_MAX) // the fast way
         return r;
-    size_t count = 0;
-    for (size_t i = 0; i < accept->n_operations && r == 0; i++)
-        r = validate_launch(accept->operations[i], &count, err);
-    if (r < 0)
-        return r;
-    return count <= VALIDATE_TASKS_PER_CALL_MAX
-               ? 0
-               : error_set(err, -EINVAL, "An ACCEPT may launch %d tasks, not %zu: use several",
-                           VALIDATE_TASKS_PER_CALL_MAX, count);
-}
-
-static int validate_task_size(const Mesos__V1__TaskInfo *task, struct error *err)
-{
-    size_t data_size = task->data.len;
-    if (task->executor != NULL)
-        data_size += task->executor->data.len;
-    size_t size = protobuf_c_message_get_packed_size(&task->base) - data_size;
+    size_t size = protobuf_c_message_get_packed_size(&task->base) - task->data.len -
+                  (own != NULL ? own->data.len : 0);
     return size <= VALIDATE_TASK_SIZE_MAX
                ? 0
-               : error_set(err, -EINVAL, "Task '%s' has %zu bytes beside its data, more than %d",
-                           task->task_id->value, size, VALIDATE_TASK_SIZE_MAX);
-}
-
-int validate_task_sizes(const Mesos__V1__Scheduler__Call *call, struct error *err)
-{
-    int r = 0;
-    size_t count = call->accept != NULL ? call->accept->n_operations : 0;
-    for (size_t i = 0; i < count; i++) {
-        const Mesos__V1__Offer__Operation *operation = call->accept->operations[i];
-        const Mesos__V1__Offer__Operation__Launch *launch = operation->launch;
-        const Mesos__V1__Offer__Operation__LaunchGroup *group = operation->launch_group;
-        for (size_t k = 0; launch != NULL && k < launch->n_task_infos && r == 0; k++)
-            r = validate_task_size(launch->task_infos[k], err);
-        for (size_t k = 0; group != NULL && k < group->task_group->n_tasks && r == 0; k++)
-            r = validate_task_size(group->task_group->tasks[k], err);
-    }
-    return r;
+               : error_set(err, -EINVAL, "Task has %zu bytes beside its data, more than %d", size,
+                           VALIDATE_TASK_SIZE_MAX);
 }
 
 int validate_scheduler_call(const Mesos__V1__Scheduler__Call *call, struct error *err)
@@ -348,7 +288,7 @@ int validate_scheduler_call(const Mesos__V1__Scheduler__Call *call, struct error
         return error_set(err, -EINVAL, "Expecting 'framework_id' to be present");
     switch (call->type) {
     case SCHEDULER_CALL(ACCEPT):
-        return validate_accept(call->accept, err);
+        return expect(call->accept, "accept", err);
     case SCHEDULER_CALL(DECLINE):
         return expect(call->decline, "decline", err);
     case SCHEDULER_CALL(ACCEPT_INVERSE_OFFERS):

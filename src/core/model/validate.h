@@ -71,8 +71,10 @@ bool validate_shares_cgroups(const Mesos__V1__ContainerInfo *container); // NULL
 
 // Checks that a scheduler call has the body that its type needs, with consistent ids.
 int validate_scheduler_call(const Mesos__V1__Scheduler__Call *call, struct error *err);
-// Checks the size of each task. Only a call larger than VALIDATE_TASK_SIZE_MAX needs this.
-int validate_task_sizes(const Mesos__V1__Scheduler__Call *call, struct error *err);
+// Checks a task's size and its numbers of resources. Call it before anything parses these.
+// `executor` is that of the task's group, or NULL.
+int validate_task_bounds(const Mesos__V1__TaskInfo *task, const Mesos__V1__ExecutorInfo *executor,
+                         struct error *err);
 // Checks a status from an executor's UPDATE or SUBSCRIBE. Unlike Mesos, it also rejects the states
 // that only the master may report: UNREACHABLE, GONE_BY_OPERATOR and UNKNOWN.
 int validate_executor_status(const char *framework_id, const char *executor_id,

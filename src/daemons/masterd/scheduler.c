@@ -160,10 +160,7 @@ bool master_scheduler_check(struct master_server *server, struct http_request *r
                             Mesos__V1__Scheduler__Call *call)
 {
     struct error err;
-    size_t size;
-    http_body(r, &size);
-    if (validate_scheduler_call(call, &err) < 0 ||
-        (size > VALIDATE_TASK_SIZE_MAX && validate_task_sizes(call, &err) < 0)) {
+    if (validate_scheduler_call(call, &err) < 0) {
         http_respond_text(r, 400, "Failed to validate scheduler::Call: %s", err.text);
         return false;
     }

@@ -242,6 +242,8 @@ static void take_accept(struct world *w, const Mesos__V1__Scheduler__Call__Accep
     for (size_t i = 0; i < accept->n_operations; i++) {
         const Mesos__V1__Offer__Operation__Launch *operation = accept->operations[i]->launch;
         const Mesos__V1__Offer__Operation__LaunchGroup *group = accept->operations[i]->launch_group;
+        for (size_t t = 0; group != NULL && t < group->task_group->n_tasks; t++)
+            assert_int_equal(validate_task_bounds(group->task_group->tasks[t], NULL, NULL), 0);
         if (group != NULL && is_valid)
             launch_group(w, agent, group);
         for (size_t t = 0; group != NULL && !is_valid && t < group->task_group->n_tasks; t++)
@@ -250,6 +252,7 @@ static void take_accept(struct world *w, const Mesos__V1__Scheduler__Call__Accep
             operate(w, agent, accept->operations[i]);
         for (size_t t = 0; operation != NULL && t < operation->n_task_infos; t++) {
             const Mesos__V1__TaskInfo *info = operation->task_infos[t];
+            assert_int_equal(validate_task_bounds(info, NULL, NULL), 0);
             if (is_valid)
                 launch(w, agent, info);
             else
@@ -289,7 +292,6 @@ static void take_call(struct world *w, const Mesos__V1__Scheduler__Call *call)
 {
     switch (call->type) {
     case CALL(ACCEPT):
-        assert_int_equal(validate_task_sizes(call, NULL), 0);
         assert_true(protobuf_c_message_get_packed_size(&call->base) <= 64 * 1024 * 1024);
         take_accept(w, call->accept);
         break;
