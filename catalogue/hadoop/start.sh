@@ -1,27 +1,14 @@
 # One of Hadoop's servers, as PART says. The service says where the others are: those with data keep
 # their places and ports.
 set -eu
-command -v curl >/dev/null || { echo "This agent has no curl, by which the servers find each other" >&2; exit 1; }
-[ -n "${JAVA_HOME:-}" ] || command -v java >/dev/null || { echo "This agent has no Java" >&2; exit 1; }
-[ -z "$FOLDER" ] || [ -d "$FOLDER" ] || { echo "This agent has no folder $FOLDER (option folder)" >&2; exit 1; }
+needs curl
+[ -n "${JAVA_HOME:-}" ] || needs java
+[ -z "${JAVA_HOME:-}" ] || [ -x "$JAVA_HOME/bin/java" ] || lacks "java in $JAVA_HOME (JAVA_HOME)"
+[ -z "$FOLDER" ] || [ -d "$FOLDER" ] || lacks "folder $FOLDER (option folder)"
+[ -z "$FOLDER" ] || [ -d "$FOLDER/share/hadoop" ] || [ -n "$(find "$FOLDER/" -maxdepth 1 -name 'hadoop*.jar')" ] || lacks "Hadoop in $FOLDER (option folder)"
 home=${FOLDER:-$(echo "$PWD"/hadoop-*)}
 bind=${BIND:-$HOST}
 mkdir -p conf data
-
-# "host:port" of an app of this group, by the place of the port.
-find_address() {
-    app=$(echo "${MARATHON_APP_ID#/}" | sed "s|[^/]*\$|$1|" | tr / _)
-    curl -fsS --max-time 10 -H 'Accept: text/plain' "$SERVICE/v2/tasks" |
-        awk -F '\t' -v app="$app" -v place="$2" '$1 == app && ++line == place && $3 != "" { print $3 }'
-}
-
-await_address() {
-    until found=$(find_address "$1" "$2") && [ -n "$found" ]; do
-        echo "Waiting for $1" >&2
-        sleep 2
-    done
-    echo "$found"
-}
 
 put() {
     value=$(printf %s "$2" | sed 's/&/\&amp;/g; s/</\&lt;/g')
@@ -158,10 +145,7 @@ datanode) main=org.apache.hadoop.hdfs.server.datanode.DataNode ;;
 resourcemanager) main=org.apache.hadoop.yarn.server.resourcemanager.ResourceManager ;;
 nodes)
     main=org.apache.hadoop.yarn.server.nodemanager.NodeManager
-    if [ $((mem - APPS_MEM)) -lt 256 ]; then
-        echo "node_mem has to be 512 more than apps_mem" >&2
-        exit 1
-    fi
+    [ $((mem - APPS_MEM)) -ge 256 ] || fail "node_mem has to be 512 more than apps_mem"
     ;;
 esac
 
@@ -176,7 +160,7 @@ has_containers() {
 
 # Whether somebody waits for its room, and it has YIELD_SECONDS only.
 is_hurried() {
-    curl -fsS --max-time 3 "$SERVICE/v2/apps$MARATHON_APP_ID/tasks" | grep -Fq "\"id\":\"$MESOS_TASK_ID\",\"endsBy\":"
+    ask_service "/v2/apps$MARATHON_APP_ID/tasks" | grep -Fq "\"id\":\"$MESOS_TASK_ID\",\"endsBy\":"
 }
 
 # It gets no more containers, and ends when the applications are over that it has a part in. In a hurry it waits for its

@@ -2,32 +2,15 @@
 # of it, and signs its own certificates: so none has to be handed out, and all trust one another.
 set -eu
 umask 077
-for tool in curl openssl; do
-    command -v $tool >/dev/null || { echo "This agent has no $tool" >&2; exit 1; }
-done
+needs curl openssl
 secret=${SECRET:-${KEY:-}}
 unset SECRET KEY
-[ ${#secret} -ge 32 ] || { echo "The key of this Kubernetes has to have 32 letters at least" >&2; exit 1; }
+[ ${#secret} -ge 32 ] || fail "The key of this Kubernetes has to have 32 letters at least"
 ip=${MESOS_AGENT_ENDPOINT%:*}
 bind=${BIND:-$ip}
 name=$(echo "$HOST" | tr '[:upper:]' '[:lower:]')
 first_service=${SERVICE_CIDR%.*}.1
 mkdir -p keys
-
-# "host:port" of an app of this group, by the place of the port.
-find_address() {
-    app=$(echo "${MARATHON_APP_ID#/}" | sed "s|[^/]*\$|$1|" | tr / _)
-    curl -fsS --max-time 10 -H 'Accept: text/plain' "$SERVICE/v2/tasks" |
-        awk -F '\t' -v app="$app" -v place="$2" '$1 == app && ++line == place && $3 != "" { print $3 }'
-}
-
-await_address() {
-    until found=$(find_address "$1" "$2") && [ -n "$found" ]; do
-        echo "Waiting for $1" >&2
-        sleep 2
-    done
-    echo "$found"
-}
 
 find_program() {
     for place in "$BINARIES" "$PWD" "$PWD"/etcd-*; do
@@ -36,7 +19,7 @@ find_program() {
             return
         fi
     done
-    command -v "$1" || { echo "There is no $1 in '$BINARIES', nor on this agent's PATH" >&2; exit 1; }
+    command -v "$1" || lacks "$1 in '$BINARIES' (option binaries), nor on its PATH"
 }
 
 # A key that is the same wherever it is made.

@@ -26,7 +26,7 @@ done
 for plugins in "$PLUGINS" /opt/cni/bin /usr/lib/cni; do
     [ -z "$plugins" ] || [ ! -x "$plugins/bridge" ] || break
 done
-[ -x "$plugins/bridge" ] || { echo "This agent has no CNI plugins in /opt/cni/bin or /usr/lib/cni" >&2; exit 1; }
+[ -x "$plugins/bridge" ] || { echo "The agent $HOST has no CNI plugins in /opt/cni/bin or /usr/lib/cni" | tee mesos-failure.txt >&2; exit 1; }
 mkdir -p /run/containerd/cni
 cat >/run/containerd/config.toml <<END_OF_FILE
 version = 2

@@ -1,9 +1,7 @@
 # A node. This part has its certificates, knows where the apiserver is, and hears when the task is to end;
 # inside.sh, in namespaces of its own, runs what makes the node.
-[ "$(id -u)" -eq 0 ] || { echo "A node has to run as root" >&2; exit 1; }
-for tool in containerd ctr runc ip iptables unshare; do
-    command -v $tool >/dev/null || { echo "This agent has no $tool, which a node needs" >&2; exit 1; }
-done
+[ "$(id -u)" -eq 0 ] || fail "A node has to run as root"
+needs containerd ctr runc ip iptables unshare
 KUBELET=$(find_program kubelet)
 PROXY=$(find_program kube-proxy)
 KUBECTL=$(find_program kubectl)

@@ -2,6 +2,9 @@
 # its arguments. So spark.home can say more than a folder: which libmesos.so, and how to start a driver at all. Spark 3.5
 # gives it `--driver-cores 1.0` and then takes whole numbers only; the value means nothing there.
 set -eu
+[ -e "$MESOS_NATIVE_JAVA_LIBRARY" ] || lacks "$MESOS_NATIVE_JAVA_LIBRARY (option library)"
+MASTER=${MASTER:-${MARATHON_MESOS_MASTER:-}}
+[ -n "$MASTER" ] || fail "This mesos-marathon does not say where the master is: set the option master"
 defaults=spark.mesos.dispatcher.driverDefault
 submit='submit() { for word; do shift; [ "$before" != --driver-cores ] || word=1; set -- "$@" "$word"; before=$word; done; exec "$@"; }'
 if [ -n "$FOLDER" ]; then

@@ -1,17 +1,16 @@
 # A server of the ensemble. The service says where the others are. A server's number is made of its
 # host's name, so that all agree on it without having talked.
 set -eu
-for program in java curl; do
-    command -v $program >/dev/null || { echo "This agent has no $program" >&2; exit 1; }
-done
-[ -z "$FOLDER" ] || [ -d "$FOLDER" ] || { echo "This agent has no folder $FOLDER (option folder)" >&2; exit 1; }
+needs java curl
+[ -z "$FOLDER" ] || [ -d "$FOLDER" ] || lacks "folder $FOLDER (option folder)"
+[ -z "$FOLDER" ] || [ -n "$(find "$FOLDER/" -maxdepth 1 -name 'zookeeper*.jar')" ] || lacks "ZooKeeper in $FOLDER (option folder)"
 mkdir -p data
 config=data/ensemble
 
 # "HOST CLIENT PEER ELECTION" of each server that runs.
 find_servers() {
     app=$(echo "${MARATHON_APP_ID#/}" | tr / _)
-    curl -fsS --max-time 10 -H 'Accept: text/plain' "$SERVICE/v2/tasks" | awk -F '\t' -v app="$app" '
+    ask_service /v2/tasks | awk -F '\t' -v app="$app" '
         $1 == app {
             line++
             for (i = 3; i <= NF; i++)
@@ -33,7 +32,6 @@ find_ensemble() {
 }
 
 if [ "$SERVERS" -gt 1 ]; then
-    command -v curl >/dev/null || { echo "This agent has no curl, by which the servers find each other" >&2; exit 1; }
     found=$(find_ensemble)
     until [ -n "$found" ] || [ -s $config ]; do
         echo "Waiting until all $SERVERS servers run" >&2

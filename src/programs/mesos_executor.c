@@ -6,11 +6,13 @@
 // must cost next to nothing: no threads, no name lookups, few libraries.
 
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -29,6 +31,9 @@
 
 #define KILL_GRACE_PERIOD_NS (3 * NS_PER_S)
 #define SWEEP_INTERVAL_NS (20 * NS_PER_MS)
+#define CAUSE_FILE "mesos-failure.txt"
+
+enum { CAUSE_SIZE_MAX = 500 };
 
 struct command_executor {
     struct one_task one;
@@ -43,6 +48,23 @@ struct command_executor {
 
 // ---- the last update ----
 
+// Appends the first line of the file in which a task may say why it failed.
+static void put_cause(struct buf *message)
+{
+    char text[CAUSE_SIZE_MAX];
+    struct stat file;
+    const char *sandbox = getenv("MESOS_SANDBOX");
+    AUTO_FREE char *path = mem_printf("%s/" CAUSE_FILE, sandbox != NULL ? sandbox : ".");
+    AUTO_CLOSE int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+    // The executor may have more rights than the task, so the file must be no link to another.
+    if (fd < 0 || fstat(fd, &file) < 0 || !S_ISREG(file.st_mode) || file.st_nlink != 1)
+        return;
+    ssize_t size = read(fd, text, sizeof(text));
+    for (ssize_t i = 0; i < size && text[i] != '\n'; i++)
+        buf_printf(message, "%s%c", i == 0 ? ": " : "",
+                   text[i] >= ' ' && text[i] <= '~' ? text[i] : '?');
+}
+
 static void report_end(struct command_executor *e)
 {
     AUTO_BUF struct buf message = BUF_INIT;
@@ -54,8 +76,10 @@ static void report_end(struct command_executor *e)
     else
         buf_printf(&message, "terminated with signal %s%s", strsignal(WTERMSIG(e->status)),
                    WCOREDUMP(e->status) ? " (core dumped)" : "");
-    log_info("%s (pid: %d)", message.data, (int)e->pid);
     bool is_done = WIFEXITED(e->status) && WEXITSTATUS(e->status) == 0;
+    if (!is_done && !e->one.is_killed)
+        put_cause(&message);
+    log_info("%s (pid: %d)", message.data, (int)e->pid);
     Mesos__V1__TaskState state = e->one.is_out_of_time ? MESOS__V1__TASK_STATE__TASK_FAILED
                                  : e->one.is_killed    ? MESOS__V1__TASK_STATE__TASK_KILLED
                                  : is_done             ? MESOS__V1__TASK_STATE__TASK_FINISHED

@@ -168,7 +168,7 @@ def check_scripts():
         output = run(["bash" if path == ".ci/run" else "sh", "-n", path])
         if output is not None:
             found.append(output)
-    for path in sorted(glob.glob("catalogue/*/*.sh", root_dir=ROOT)):
+    for path in sorted(glob.glob("catalogue/**/*.sh", root_dir=ROOT, recursive=True)):
         output = run(["sh", "-n", path])
         if output is not None:
             found.append(output)

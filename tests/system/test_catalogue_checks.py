@@ -30,9 +30,19 @@ def run(script, folder, **variables):
 def test_an_agent_that_lacks_something(tmp_path, package, name):
     script = find_app(package, name)["cmd"]
     (tmp_path / "curl").symlink_to(shutil.which("true"))
-    assert "this agent has no java" in run(script, tmp_path, PATH=str(tmp_path), FOLDER="").stderr.lower()
+
+    def find_cause(**variables):
+        done = run(script, tmp_path, HOST="here", **{"PATH": str(tmp_path), "FOLDER": "", **variables})
+        assert done.returncode == 1 and done.stderr == (tmp_path / "mesos-failure.txt").read_text()
+        return done.stderr
+
+    assert "The agent here has no java" in find_cause()
     (tmp_path / "java").symlink_to(shutil.which("true"))
-    assert "/nowhere (option folder)" in run(script, tmp_path, PATH=str(tmp_path), FOLDER="/nowhere").stderr
+    (tmp_path / "find").symlink_to(shutil.which("find"))
+    assert "/nowhere (option folder)" in find_cause(FOLDER="/nowhere")
+    assert "%s (option folder)" % tmp_path in find_cause(FOLDER=str(tmp_path))
+    if package != "zookeeper":
+        assert "/nowhere (JAVA_HOME)" in find_cause(JAVA_HOME="/nowhere")
 
 
 class Hadoop(http.server.BaseHTTPRequestHandler):

@@ -185,7 +185,7 @@ def make_keys(directory, **variables):
     os.mkdir(directory)
     known = {"PATH": os.environ["PATH"], "MESOS_AGENT_ENDPOINT": "127.0.0.1:5051", "HOST": "Host", "SERVICE_CIDR": "10.96.0.0/16", "BINARIES": ""}
     with open(os.path.join(harness.ROOT, "catalogue/kubernetes/common.sh"), encoding="utf-8") as file:
-        script = file.read() + "make_authority cluster; sign cluster server /CN=server; make_common_key accounts"
+        script = ". '%s/catalogue/service.sh'\n" % harness.ROOT + file.read() + "make_authority cluster; sign cluster server /CN=server; make_common_key accounts"
     return subprocess.run(["sh", "-c", script], cwd=directory, env={**known, **variables}, stdout=subprocess.PIPE, stderr=subprocess.PIPE, check=False)
 
 

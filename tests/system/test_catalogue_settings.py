@@ -13,7 +13,7 @@ TASKS = "hadoop_namenode\t10000\tfirst:31001\nhadoop_namenode\t10001\tfirst:3100
 
 
 class Service(http.server.BaseHTTPRequestHandler):
-    """Says where the NameNode is, as mesos-marathon does."""
+    """Says where the NameNode is, as a mesos-marathon does that gives no tokens."""
 
     def do_GET(self):
         assert self.path == "/v2/tasks"
@@ -27,6 +27,7 @@ class Service(http.server.BaseHTTPRequestHandler):
 
 def read_settings(folder, part):
     os.makedirs(folder / "java/bin")
+    os.makedirs(folder / "share/hadoop")
     (folder / "java/bin/java").write_text("#!/bin/sh\n")
     (folder / "java/bin/java").chmod(0o755)
     server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Service)
@@ -35,7 +36,7 @@ def read_settings(folder, part):
     variables = {"PART": part, "HOST": "here", "FOLDER": str(folder), "BIND": "", "SERVICE": "http://127.0.0.1:%d" % server.server_port, "REPLICATION": "2",
                  "SETTINGS": "", "JAVA_OPTIONS": "", "JAVA_HOME": str(folder / "java"), "MARATHON_APP_ID": "/hadoop/" + part, "MARATHON_APP_RESOURCE_MEM": "400.0"}
     try:
-        subprocess.run(["sh", os.path.join(ROOT, "catalogue/hadoop/start.sh")], cwd=folder, env={"PATH": os.environ["PATH"], **ports, **variables},
+        subprocess.run(["sh", "-c", '. "$0/service.sh"; . "$0/hadoop/start.sh"', os.path.join(ROOT, "catalogue")], cwd=folder, env={"PATH": os.environ["PATH"], **ports, **variables},
                        stdin=subprocess.DEVNULL, check=True, timeout=60 * PATIENCE)
     finally:
         server.shutdown()

@@ -18,6 +18,7 @@ from marathon_service import Marathon
 
 pytestmark = pytest.mark.skipif(not zookeeper.is_installed(), reason="needs Debian's packages zookeeper and default-jre-headless")
 
+LOGIN = "admin:secret"
 FOLDER = "--set=folder=/usr/share/java"
 JARS = [jar for pattern in ("zookeeper.jar", "zookeeper-jute.jar", "netty-*.jar", "slf4j-api.jar", "slf4j-log4j12.jar", "log4j-1.2.jar")
         for jar in glob.glob("/usr/share/java/" + pattern)]
@@ -29,7 +30,7 @@ def marathon(cluster, master):
     for n in range(1, 4):  # each a machine of its own, by its name
         first = 31000 + 100 * n
         cluster.start_agent(master, ip="127.0.0.%d" % n, hostname="127.0.0.%d" % n, resources="cpus:2;mem:1024;disk:1024;ports:[%d-%d]" % (first, first + 99))
-    one = Marathon(cluster, master, mesos_role="eng", mesos_authentication_principal="marathon").start()
+    one = Marathon(cluster, master, mesos_role="eng", mesos_authentication_principal="marathon", http_credentials=LOGIN).start()
     yield one
     print(one.read_log())  # pytest shows it beside a failure
 
@@ -64,7 +65,7 @@ def ask(server, word):
 
 
 def test_an_ensemble_of_three(cluster, master, marathon):
-    mesos = cli.Cli(cluster, master)
+    mesos = cli.Cli(cluster, master, MARATHON_HTTP_CREDENTIALS=LOGIN)
     servers = install(mesos, FOLDER)
     assert sorted(mode(server) for server in servers) == ["follower", "follower", "leader"]
     client(servers[0], "create", "/kept", "words")
@@ -84,7 +85,7 @@ def test_an_ensemble_of_three(cluster, master, marathon):
 @pytest.mark.soak
 def test_a_server_that_moves(cluster, master, marathon):
     """An agent is gone for good: its server starts elsewhere, and the others learn of it."""
-    mesos = cli.Cli(cluster, master)
+    mesos = cli.Cli(cluster, master, MARATHON_HTTP_CREDENTIALS=LOGIN)
     servers = install(mesos, FOLDER)
     client(servers[0], "create", "/kept", "words")
     lost = next(task for task in marathon.tasks("zookeeper/server") if task["host"] == "127.0.0.3")
@@ -113,7 +114,7 @@ def make_archive(mirror):
 
 def test_one_server_from_an_archive(cluster, master, marathon):
     """Its data outlive the installation, until they are to go, too."""
-    mesos = cli.Cli(cluster, master)
+    mesos = cli.Cli(cluster, master, MARATHON_HTTP_CREDENTIALS=LOGIN)
     make_archive(cluster.path("mirror"))
     mirror = "--set=mirror=file://" + cluster.path("mirror")
     server, = install(mesos, mirror, "--set=servers=1")

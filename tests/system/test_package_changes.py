@@ -134,10 +134,12 @@ def test_what_is_missing_is_said_first(shop):
 
 SPARK_CLASS = """#!%s
 import os, signal, socket, sys
-server = socket.create_server(("127.0.0.1", int(os.environ["PORT0"])))
 if "--name" in sys.argv:
     with open(os.path.join(os.environ["FOLDER"], "name"), "w") as file:
         file.write(sys.argv[sys.argv.index("--name") + 1])
+    with open(os.path.join(os.environ["FOLDER"], "master"), "w") as file:
+        file.write(sys.argv[sys.argv.index("--master") + 1])
+server = socket.create_server(("127.0.0.1", int(os.environ["PORT0"])))
 signal.pause()
 """ % sys.executable
 
@@ -161,6 +163,8 @@ def test_spark_on_agents_of_one_machine(cluster, master):
     mesos, folder = install_spark(cluster, master, "--set=shuffle_port=%d" % port)
     app = service.get("/v2/apps/spark/shuffle")["app"]
     assert app["instances"] == 1 and "lastTaskFailure" not in app
+    with open(folder + "/master", encoding="utf-8") as file:
+        assert file.read().endswith(":%s" % master.flags["port"])  # the service has said so
 
     # The dispatcher's framework and a driver's outlast their schedulers. Another installation's has the same name.
     with open(folder + "/name", encoding="utf-8") as file:

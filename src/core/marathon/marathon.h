@@ -19,6 +19,7 @@
 #include "base/timer.h"
 #include "proto/scheduler.pb-c.h"
 
+struct arena;
 struct marathon;
 
 struct marathon_item {
@@ -54,6 +55,8 @@ struct marathon_effects {
     // Asks the master about guarantees and free resources. The shell must call marathon_take_room.
     // If this is NULL, no app makes room for other roles.
     void (*look)(void *ctx);
+    // Adds to the environment of a task that is being launched. May be NULL.
+    void (*add_variables)(void *ctx, Mesos__V1__Environment *environment, struct arena *arena);
     // Returns whether anybody listens to events. If not, most events are not built.
     bool (*is_heard)(void *ctx);
     // Publishes one line of JSON to /v2/events and to the subscribed URLs.
@@ -114,7 +117,6 @@ void marathon_take_over(struct marathon *m, const char *framework_id, struct ins
 void marathon_hold_launches(struct marathon *m, bool is_held);
 
 // Returns the roles that the framework needs, sorted, in the arena.
-struct arena;
 size_t marathon_roles(const struct marathon *m, struct arena *arena, char ***ret_roles);
 
 // ---- subscribers to events ----

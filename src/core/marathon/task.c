@@ -334,6 +334,8 @@ Mesos__V1__TaskInfo *task_make(const struct marathon *m, const struct instance *
     task->agent_id = (Mesos__V1__AgentID *)(uintptr_t)agent_id;
     task->command = make_command(definition, arena);
     task->command->environment = task_environment(m, i, task->task_id->value, arena);
+    if (m->effects.add_variables != NULL)
+        m->effects.add_variables(m->ctx, task->command->environment, arena);
     task->container = make_container(i, task->task_id->value, arena);
     task->health_check = app_health_make(i, arena);
     task->check = task_check_make(i, arena);

@@ -5,6 +5,7 @@
 //
 //   contact      the contact file; only the executor's user can read it
 //   note         how the executor has connected (survivors.c); only the agent can read it
+//   framework    where its framework is, if the executor asks for that
 //   agent.sock   a hard link to the token socket, if the folder is mounted in the container
 //
 // The launch of an ordinary task makes no folder. Nothing here is synced, since a power loss ends
@@ -28,9 +29,10 @@
 #include "wire/wire.h"
 
 #define NOTE_FILE "note"
-#define NEW_FILE "new" // any of the three, until it is renamed
+#define FRAMEWORK_FILE "framework"
+#define NEW_FILE "new" // any of the others, until it is renamed
 
-enum { FOLDER_MODE = 0711, NOTE_SIZE_MAX = 1 << 20 };
+enum { FOLDER_MODE = 0711, NOTE_SIZE_MAX = 1 << 20, FRAMEWORK_SIZE_MAX = 4096 };
 
 // An executor that may have a folder.
 struct agent_contact {
@@ -80,13 +82,14 @@ static int open_folder(struct agent_daemon *d, const char *container_id, int *re
 
 // Readers see either the old or the new content.
 static int put_file(int folder, const char *name, const struct buf *content, uid_t owner,
-                    struct error *err)
+                    mode_t mode, struct error *err)
 {
     unlinkat(folder, NEW_FILE, 0);
     AUTO_CLOSE int fd = openat(folder, NEW_FILE, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0400);
     errno = fd < 0 ? errno : ENOSPC; // for a short write
     if (fd < 0 || write(fd, content->data, content->size) != (ssize_t)content->size ||
-        fchown(fd, owner, (gid_t)-1) < 0 || renameat(folder, NEW_FILE, folder, name) < 0)
+        fchown(fd, owner, (gid_t)-1) < 0 || fchmod(fd, mode) < 0 ||
+        renameat(folder, NEW_FILE, folder, name) < 0)
         return error_errno(err, -errno, "Failed to write the file '%s' in --runtime_dir", name);
     return 0;
 }
@@ -106,6 +109,49 @@ static const char *find_socket(const struct agent_daemon *d, bool is_mounted)
     if (d->token_socket == NULL || !d->flags->daemon.tls.enabled)
         return NULL;
     return is_mounted ? CONTACT_FOLDER_INSIDE "/" CONTACT_SOCKET : d->token_socket;
+}
+
+// ---- where the framework is ----
+
+static bool follows_framework(const struct agent_executor *e)
+{
+    const Mesos__V1__CommandInfo *command = e->info->command;
+    const Mesos__V1__Environment *environment = command != NULL ? command->environment : NULL;
+    for (size_t i = 0; environment != NULL && i < environment->n_variables; i++)
+        if (strcmp(environment->variables[i]->name, CONTACT_FRAMEWORK) == 0)
+            return true;
+    return false;
+}
+
+// A failure leaves the task with what it knew before, so it is only logged.
+static void put_framework(struct agent_daemon *d, const struct agent_executor *e)
+{
+    const Mesos__V1__Labels *labels = e->framework->info->labels;
+    for (size_t i = 0; labels != NULL && i < labels->n_labels; i++) {
+        const Mesos__V1__Label *label = labels->labels[i];
+        if (strcmp(label->key, CONTACT_FRAMEWORK) != 0 || label->value == NULL)
+            continue;
+        AUTO_BUF struct buf file = BUF_INIT;
+        AUTO_CLOSE int fd = -1;
+        struct error err;
+        buf_printf(&file, "%.*s\n", FRAMEWORK_SIZE_MAX, label->value);
+        if (open_folder(d, e->container_id, &fd, &err) < 0 ||
+            put_file(fd, FRAMEWORK_FILE, &file, geteuid(), 0444, &err) < 0)
+            log_error("Executor '%s' cannot be told where its framework is: %s", e->id, err.text);
+        return;
+    }
+}
+
+void agent_contacts_follow(struct agent_daemon *d, const Mesos__V1__FrameworkID *id)
+{
+    struct agent_framework *f = id != NULL ? map_get(&d->agent->frameworks, id->value) : NULL;
+    if (f == NULL)
+        return;
+    MAP_FOREACH (&f->executors, entry) {
+        const struct agent_executor *e = entry->value;
+        if (map_has(&d->contacts, e->container_id) && follows_framework(e))
+            put_framework(d, e);
+    }
 }
 
 // ---- at an executor's start ----
@@ -155,6 +201,11 @@ int agent_contacts_add(struct agent_daemon *d, struct container_spec *spec, stru
     set_variable(spec, CONTACT_SOCKET_VARIABLE, find_socket(d, has_root));
     if (has_root && spec->info == NULL) // the core does not know of the default image
         set_variable(spec, "MESOS_DOMAIN_SOCKET", NULL);
+    if (follows_framework(e) && (!has_root || has_folder)) {
+        put_framework(d, e);
+        set_variable(spec, CONTACT_FRAMEWORK_FILE_VARIABLE,
+                     arena_printf(spec->arena, "%s/" FRAMEWORK_FILE, seen));
+    }
     if (!has_root || !has_folder)
         return 0;
     if (spec->is_docker)
@@ -193,7 +244,7 @@ int agent_contacts_renew(struct agent_daemon *d, const struct agent_executor *e,
                  d->is_address_known ? strchr(d->agent->pid, '@') + 1 : NULL);
     put_variable(&file, TLS_EXECUTOR_PREFIX "SSL_ENABLED",
                  d->flags->daemon.tls.enabled ? "true" : NULL);
-    return put_file(fd, CONTACT_FILE, &file, sandbox.st_uid, err);
+    return put_file(fd, CONTACT_FILE, &file, sandbox.st_uid, 0400, err);
 }
 
 void agent_contacts_keep(struct agent_daemon *d, const struct agent_executor *e, const char *token,
@@ -219,7 +270,7 @@ int agent_contacts_write_note(struct agent_daemon *d, const char *container_id,
 {
     AUTO_CLOSE int fd = -1;
     int r = open_folder(d, container_id, &fd, err);
-    return r < 0 ? r : put_file(fd, NOTE_FILE, note, geteuid(), err);
+    return r < 0 ? r : put_file(fd, NOTE_FILE, note, geteuid(), 0400, err);
 }
 
 char **agent_contacts_read_note(const struct agent_daemon *d, const char *container_id,

@@ -136,6 +136,8 @@ int agent_contacts_write_note(struct agent_daemon *daemon, const char *container
                               const struct buf *note, struct error *err);
 char **agent_contacts_read_note(const struct agent_daemon *daemon, const char *container_id,
                                 struct arena *arena);
+// Call when a framework's info may have changed. `id` may be NULL.
+void agent_contacts_follow(struct agent_daemon *daemon, const Mesos__V1__FrameworkID *id);
 void agent_contacts_forget(struct agent_daemon *daemon, const char *container_id); // it has ended
 void agent_contacts_sweep(struct agent_daemon *daemon); // removes the files of unknown containers
 void agent_contacts_free(struct agent_daemon *daemon);

@@ -156,6 +156,8 @@ static void receive(struct agent_daemon *d, const Meseta__Link__ToAgent *message
     agent_receive(d->agent, message, env_now(d->env));
     if (message->apply_operation != NULL && message->apply_operation->info->create != NULL)
         agent_volumes_forget(d);
+    if (message->update_framework != NULL)
+        agent_contacts_follow(d, message->update_framework->framework_info->id);
 }
 
 // False: the message must keep waiting.

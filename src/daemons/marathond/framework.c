@@ -4,11 +4,13 @@
 // something.
 
 #include <pwd.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/mem.h"
 #include "marathond/internal.h"
+#include "model/contact.h"
 #include "wire/wire.h"
 
 static void on_event(void *ctx, const Mesos__V1__Scheduler__Event *event)
@@ -17,6 +19,10 @@ static void on_event(void *ctx, const Mesos__V1__Scheduler__Event *event)
     if (event->type == MESOS__V1__SCHEDULER__EVENT__TYPE__SUBSCRIBED) {
         server->is_lost = false;
         log_info("Subscribed as framework %s", event->subscribed->framework_id->value);
+        const Mesos__V1__MasterInfo *master = event->subscribed->master_info;
+        if (master != NULL && master->hostname != NULL)
+            snprintf(server->master_name, sizeof(server->master_name), "%s:%u", master->hostname,
+                     (unsigned)master->port);
         predecessor_ask(server);
         name_server_note_master(server, event->subscribed->master_info);
     }
@@ -143,6 +149,14 @@ static void on_call_refused(void *ctx, Mesos__V1__Scheduler__Call__Type type, in
         scheduler_reconnect(server->scheduler);
 }
 
+static void add_label(Mesos__V1__Labels *labels, const char *key, char *value, struct arena *arena)
+{
+    Mesos__V1__Label *label = WIRE_NEW(arena, Mesos__V1__Label, mesos__v1__label);
+    label->key = arena_strdup(arena, key);
+    label->value = value;
+    labels->labels[labels->n_labels++] = label;
+}
+
 static Mesos__V1__FrameworkInfo *make_framework(const struct marathon_server *server,
                                                 const char *id, char **roles, size_t role_count,
                                                 struct arena *arena)
@@ -174,7 +188,10 @@ static Mesos__V1__FrameworkInfo *make_framework(const struct marathon_server *se
                           ? arena_strdup(arena, flags->webui_url)
                           : arena_printf(arena, "%s://%s:%u", server_scheme(server),
                                          server->hostname, (unsigned)marathon_server_port(server));
-    info->labels = predecessor_labels(server, arena);
+    info->labels = WIRE_NEW(arena, Mesos__V1__Labels, mesos__v1__labels);
+    info->labels->labels = arena_calloc(arena, 2, sizeof(*info->labels->labels));
+    add_label(info->labels, STATE_LABEL, predecessor_name_state(server, arena), arena);
+    add_label(info->labels, CONTACT_FRAMEWORK, packages_contact(server, arena), arena);
     info->roles = roles;
     info->n_roles = role_count;
     info->capabilities =
@@ -215,6 +232,12 @@ static void subscribe_with_roles(struct marathon_server *server, bool is_subscri
     call.update_framework = &update;
     if (is_subscribed)
         server_call(server, &call);
+}
+
+void framework_update(void *ctx)
+{
+    subscribe_with_roles(ctx, true);
+    server_touch(ctx);
 }
 
 void framework_set_roles(void *ctx, char **roles, size_t count)

@@ -132,15 +132,13 @@ void http_put_off_answer(struct marathon_server *server, struct held_answer *hel
 
 // ---- requests for the core ----
 
-// Returns the path without the prefix "/marathon", which the router accepts as well.
-static const char *own_path(const struct http_request *r)
+const char *http_own_path(const struct http_request *r)
 {
     const char *path = http_path(r);
     return text_starts_with(path, "/marathon/") ? path + strlen("/marathon") : path;
 }
 
-// Returns false if the request has been answered, or forwarded to the leader.
-static bool is_ready(struct marathon_server *server, struct http_request *r)
+bool http_is_ready(struct marathon_server *server, struct http_request *r)
 {
     if (!server->leads)
         forward_request(server, r);
@@ -179,7 +177,7 @@ void http_serve(void *ctx, struct http_request *r)
         respond(server, r, 200, JSON_TYPE, &nothing);
         return;
     }
-    if (!is_ready(server, r))
+    if (!http_is_ready(server, r))
         return;
     // Clients that do not read their responses must not use up all memory.
     if (is_looking && transport_queued_by_all() > server->flags->max_answers_size) {
@@ -198,7 +196,7 @@ void http_serve(void *ctx, struct http_request *r)
     const char *agent = http_get_header(r, "User-Agent");
     struct marathon_request request = {
         .method = http_method(r),
-        .path = own_path(r),
+        .path = http_own_path(r),
         .query = query != NULL ? query + 1 : NULL,
         .client = peer,
         .wants_text = wants_text(r),
@@ -293,6 +291,7 @@ static void info(void *ctx, struct http_request *r)
     JSON_KEY_BOOL(&w, "elected", server->leads);
     put_text(&w, "leader", server_leader(server, leader, sizeof(leader)) ? leader : NULL);
     put_text(&w, "frameworkId", id[0] != '\0' ? id : NULL);
+    JSON_KEY_BOOL(&w, "tellsPackages", true); // so `mesos package` fixes no addresses
     JSON_KEY(&w, "marathon_config");
     put_config(flags, server->hostname, &w);
     DOC_OPEN_OBJECT(&w, "zookeeper_config");
@@ -365,7 +364,7 @@ static void front(void *ctx, struct http_request *r)
 static void asset(void *ctx, struct http_request *r)
 {
     (void)ctx;
-    asset_respond(r, own_path(r));
+    asset_respond(r, http_own_path(r));
 }
 
 // Redirects from /ui, where Marathon had its page.
@@ -564,6 +563,9 @@ const struct api_route marathon_routes[] = {
      "Not in Marathon. Lets a browser forget its login."},
     {"/dns-query", ACTION_ANYBODY, "POST", name_server_serve,
      "Not in Marathon. For standby services, with the key from ZooKeeper: a DNS query."},
+    {"/package", ACTION_ANYBODY, "GET", packages_serve,
+     "Not in Marathon. For a package's tasks, with their token: /package/v2/tasks and "
+     "/package/v2/apps/ID/tasks, of their own group."},
     {"/ui", ACTION_ANY_PRINCIPAL, "GET,HEAD", old_front, "Leads to the page."},
     {"/config", ACTION_ANY_PRINCIPAL, "GET,HEAD", config, "The value of each flag."},
     {"/help", ACTION_ANY_PRINCIPAL, "GET,HEAD", help, "This list."},

@@ -66,7 +66,9 @@ struct marathon_server {
     struct instant started; // for metrics
     char hostname[HOST_SIZE];
     char ip[64];
-    char *credentials; // --http_credentials, in the format of a credentials file
+    char master_name[HOST_SIZE + 8]; // "host:port" of the master that we last subscribed at
+    struct buf package_key;          // signs the tokens of packages
+    char *credentials;               // --http_credentials, in the format of a credentials file
 };
 
 // Call after every input to the core. It schedules a step for the end of the turn.
@@ -83,6 +85,7 @@ void server_call(void *ctx, const Mesos__V1__Scheduler__Call *call);
 // ---- framework.c ----
 int framework_connect(struct marathon_server *server, struct error *err); // makes the scheduler
 void framework_set_roles(void *ctx, char **roles, size_t count); // for struct marathon_effects
+void framework_update(void *ctx);                                // sends the FrameworkInfo again
 
 // ---- http.c ----
 extern const struct api_route marathon_routes[];
@@ -91,6 +94,10 @@ struct held_answer {
     struct http_request *request;
     struct marathon_answer answer;
 };
+// Returns false if the request has been answered, or forwarded to the leader.
+bool http_is_ready(struct marathon_server *server, struct http_request *r);
+// Returns the path without the prefix "/marathon", which the router accepts as well.
+const char *http_own_path(const struct http_request *r);
 void http_serve(void *ctx, struct http_request *r); // passes the request to the core
 void http_send_answer(struct marathon_server *server, struct held_answer *held); // and frees it
 void http_drop_answer(struct held_answer *held); // 503: the service is ending
@@ -117,13 +124,24 @@ void look_ask(void *ctx); // for struct marathon_effects
 void look_free(struct marathon_server *server);
 
 // ---- predecessor.c ----
-// Returns the framework's labels, by which a successor recognizes it.
-Mesos__V1__Labels *predecessor_labels(const struct marathon_server *server, struct arena *arena);
+// A successor recognizes the framework by this label, which says where its state is kept.
+#define STATE_LABEL "marathon_state"
+char *predecessor_name_state(const struct marathon_server *server, struct arena *arena);
 void predecessor_begin(struct marathon_server *server); // call if the state has no instances
 void predecessor_ask(struct marathon_server *server);   // call after each subscription
 // Call when the master has removed the framework. Returns false if there is none to take over.
 bool predecessor_take_over(struct marathon_server *server);
 void predecessor_free(struct marathon_server *server);
+
+// ---- packages.c ----
+// Reads the key of the tokens from the stored items. Returns false if it has made one instead,
+// which the caller must store.
+bool packages_find_key(struct marathon_server *server, const struct marathon_item *items,
+                       size_t count, struct marathon_item *ret_new);
+char *packages_contact(const struct marathon_server *server, struct arena *arena);
+// For struct marathon_effects.
+void packages_add_variables(void *ctx, Mesos__V1__Environment *environment, struct arena *arena);
+void packages_serve(void *ctx, struct http_request *r); // GET /package/...
 
 // ---- callbacks.c ----
 void callbacks_serve(void *ctx, struct http_request *r);      // /v2/eventSubscriptions

@@ -18,7 +18,6 @@
 #include "proto/master.pb-c.h"
 #include "wire/wire.h"
 
-#define STATE_LABEL "marathon_state"
 #define SEARCH_NS (600 * NS_PER_S)
 #define PAUSE_MAX_NS (10 * NS_PER_S)
 #define PATIENCE_NS (10 * NS_PER_S) // the timeout of one request
@@ -39,7 +38,7 @@ struct search {
 
 // ---- the label ----
 
-static char *name_state(const struct marathon_server *server, struct arena *arena)
+char *predecessor_name_state(const struct marathon_server *server, struct arena *arena)
 {
     const struct marathon_flags *flags = server->flags;
     if (flags->zk == NULL)
@@ -51,16 +50,6 @@ static char *name_state(const struct marathon_server *server, struct arena *aren
     return is_local ? arena_printf(arena, "%s:%s", server->hostname, url) : url;
 }
 
-Mesos__V1__Labels *predecessor_labels(const struct marathon_server *server, struct arena *arena)
-{
-    Mesos__V1__Labels *labels = WIRE_NEW(arena, Mesos__V1__Labels, mesos__v1__labels);
-    labels->labels = arena_calloc(arena, 1, sizeof(*labels->labels));
-    labels->labels[labels->n_labels++] = WIRE_NEW(arena, Mesos__V1__Label, mesos__v1__label);
-    labels->labels[0]->key = arena_strdup(arena, STATE_LABEL);
-    labels->labels[0]->value = name_state(server, arena);
-    return labels;
-}
-
 static bool is_predecessor(const struct marathon_server *server,
                            const Mesos__V1__FrameworkInfo *info, struct arena *arena)
 {
@@ -68,7 +57,8 @@ static bool is_predecessor(const struct marathon_server *server,
         return strcmp(info->id->value, server->flags->take_over_framework) == 0;
     for (size_t i = 0; info->labels != NULL && i < info->labels->n_labels; i++)
         if (strcmp(info->labels->labels[i]->key, STATE_LABEL) == 0)
-            return text_is_equal(info->labels->labels[i]->value, name_state(server, arena));
+            return text_is_equal(info->labels->labels[i]->value,
+                                 predecessor_name_state(server, arena));
     return false;
 }
 

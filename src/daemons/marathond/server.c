@@ -41,6 +41,7 @@ struct batch {
     struct marathon_server *server;
     struct list effects;
     int64_t since; // monotonic
+    bool is_late;
 };
 
 static void free_effect(struct effect *e)
@@ -158,6 +159,11 @@ static void on_late(struct timer *timer, struct instant now)
             env_timer_set(server->env, timer, batch->since + WRITE_PATIENCE_NS - now.mono);
             return;
         }
+        if (!batch->is_late && server->batches.next == &batch->link)
+            log_warning("A write of the state to %s has taken more than 5 s. Changes get 503 until "
+                        "it is done",
+                        server->flags->zk != NULL ? "ZooKeeper" : "--work_dir");
+        batch->is_late = true;
         LIST_FOREACH (&batch->effects, struct effect, link, e) {
             if (e->kind != EFFECT_ANSWER)
                 continue;
@@ -265,6 +271,9 @@ static void on_loaded(void *ctx, int result, const struct store_item *items, siz
         result = pieces_read(&server->pieces, arena, items, count, &whole, &count, &own);
         if (result == 0)
             result = marathon_recover(server->core, whole, count, env_now(server->env), &own);
+        struct marathon_item key;
+        if (result == 0 && !packages_find_key(server, whole, count, &key))
+            on_apply(server, &key, 1);
         if (result == 0)
             result = framework_connect(server, &own);
         err = &own;
@@ -470,6 +479,7 @@ static struct marathon *make_core(struct marathon_server *server)
                                                     .call = server_call,
                                                     .publish = on_publish,
                                                     .set_roles = framework_set_roles,
+                                                    .add_variables = packages_add_variables,
                                                     .is_heard = is_heard,
                                                     .probe = probe_send,
                                                     .look = look_ask};
@@ -513,6 +523,7 @@ int marathon_server_new(struct env *env, const struct marathon_flags *flags,
     find_names(server);
     server->core = make_core(server);
     zones_load(server->core);
+    tls_on_reloaded(framework_update, server); // a label names the certificate
     int r = open_store(server, err);
     if (r == 0)
         r = listen_for_requests(server, err);
@@ -532,6 +543,7 @@ struct marathon_server *marathon_server_free(struct marathon_server *server)
     if (server == NULL)
         return NULL;
     CHECK(server->magic == MARATHON_SERVER_MAGIC);
+    tls_on_reloaded(NULL, NULL);
     election_free(server->election);
     scheduler_free(server->scheduler);
     env_timer_cancel(server->env, &server->timer);
@@ -562,6 +574,7 @@ struct marathon_server *marathon_server_free(struct marathon_server *server)
     map_free(&server->refused_roles);
     pieces_free(&server->pieces);
     mem_free(server->credentials);
+    buf_free(&server->package_key);
     server->magic = 0;
     mem_free(server);
     return NULL;

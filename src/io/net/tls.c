@@ -24,6 +24,8 @@ static struct {
     const struct tls_settings *settings; // NULL: connections are plain
     SSL_CTX *context;
     bool is_server;
+    void (*on_reloaded)(void *ctx);
+    void *ctx;
 } active;
 
 bool tls_is_on(void)
@@ -274,10 +276,18 @@ static void on_reloaded(struct env_work *work)
         active.context = reload->context;
         reload->context = old;
         log_info("Read the files of TLS anew: new connections use them");
+        if (active.on_reloaded != NULL)
+            active.on_reloaded(active.ctx);
     } else if (reload->context == NULL) {
         log_error("The files of TLS stay as they were read before: %s", reload->err.text);
     }
     drop_reload(work);
+}
+
+void tls_on_reloaded(void (*run)(void *ctx), void *ctx)
+{
+    active.on_reloaded = run;
+    active.ctx = ctx;
 }
 
 void tls_reload(struct env *env)

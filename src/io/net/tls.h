@@ -66,6 +66,12 @@ int tls_load_keystore(const struct tls_settings *s, struct ssl_ctx_st *context, 
 int tls_start(const struct tls_settings *settings, bool is_server, struct error *err);
 // Reloads the files on a thread, for new connections. On an error it logs, and keeps the old ones.
 void tls_reload(struct env *env);
+// Calls `run` on the loop after each successful reload. NULL ends that.
+void tls_on_reloaded(void (*run)(void *ctx), void *ctx);
+// Appends "sha256//BASE64", the hash of our certificate's public key as curl's --pinnedpubkey takes
+// it. Appends nothing without a certificate.
+struct buf;
+void tls_put_pin(struct buf *out);
 void tls_stop(void); // call it when no connection is left
 
 // For client programs: reads the environment and starts TLS, once. Thread-safe. `is_wanted`: a URL

@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Reads a certificate and its key from one file, with an optional password. The format is PEM, or
-// PKCS#12 as browsers and Java programs write it.
+// PKCS#12 as browsers and Java programs write it. Also names the key, for clients that pin it.
 
 #include <errno.h>
 #include <openssl/err.h>
 #include <openssl/pkcs12.h>
+#include <openssl/sha.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "base/base64.h"
 #include "base/mem.h"
 #include "net/tls_context.h"
 
@@ -85,4 +87,17 @@ int tls_load_keystore(const struct tls_settings *s, SSL_CTX *context, struct err
         r = load_pem(s, context, err);
     fclose(file);
     return r;
+}
+
+void tls_put_pin(struct buf *out)
+{
+    SSL_CTX *context = tls_active_context();
+    X509 *certificate = context != NULL ? SSL_CTX_get0_certificate(context) : NULL;
+    unsigned char *key = NULL, hash[SHA256_DIGEST_LENGTH];
+    int size = certificate != NULL ? i2d_X509_PUBKEY(X509_get_X509_PUBKEY(certificate), &key) : 0;
+    if (size > 0 && SHA256(key, (size_t)size, hash) != NULL) {
+        buf_puts(out, "sha256//");
+        base64_encode(hash, sizeof(hash), out);
+    }
+    OPENSSL_free(key);
 }

@@ -101,21 +101,32 @@ static const char *find_master(struct cli *cli)
                                   : NULL;
 }
 
-// Fills in the options "service" and "master", if the package uses them and they were not set.
+// Returns true if the package uses an option that was not set. An option with a default of the
+// package's own stays as it is, if the service tells its tasks where things are.
+static bool lacks_place(struct cli *cli, const struct package *package,
+                        const struct json_tree *given, const char *name)
+{
+    struct json_tree *info;
+    if (!package_uses(cli->arena, package, name) || json_tree_has(given, name))
+        return false;
+    return !json_tree_has(package_option(package, name), "default") ||
+           (cli_app_ask(cli, "GET", "/v2/info", NULL, &info, NULL) == 0 &&
+            !json_tree_is_true(info, "tellsPackages"));
+}
+
+// Fills in the options "service" and "master", where a package lacks them.
 static void add_places(struct cli *cli, const struct package *package, struct json_tree *given)
 {
     const struct address *service;
     const char *master;
-    if (package_uses(cli->arena, package, "service") && json_tree_find(given, "service") == NULL &&
-        cli_app_service(cli, &service, NULL) == 0) {
+    if (lacks_place(cli, package, given, "service") && cli_app_service(cli, &service, NULL) == 0) {
         bool is_ipv6 = strchr(service->host, ':') != NULL;
         const char *url =
             arena_printf(cli->arena, is_ipv6 ? "%s://[%s]:%u" : "%s://%s:%u",
                          service->is_tls ? "https" : "http", service->host, service->port);
         json_tree_set(given, "service", cli_text_tree(cli, url));
     }
-    if (package_uses(cli->arena, package, "master") && json_tree_find(given, "master") == NULL &&
-        (master = find_master(cli)) != NULL)
+    if (lacks_place(cli, package, given, "master") && (master = find_master(cli)) != NULL)
         json_tree_set(given, "master", cli_text_tree(cli, master));
 }
 

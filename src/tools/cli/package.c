@@ -402,17 +402,20 @@ static int find_value(const struct filling *f, const char *name, const struct js
     return 0;
 }
 
-// Resolves the name between "${" and "}". The text of a "file:" is not expanded further.
+// Resolves the name between "${" and "}". The text of a file is not expanded further.
 static int find_part(const struct filling *f, const char *name, const struct json_tree **ret_value)
 {
     const char *text;
-    if (!text_starts_with(name, "file:"))
+    bool is_common = text_starts_with(name, "common:");
+    if (!is_common && !text_starts_with(name, "file:"))
         return find_value(f, name, ret_value);
-    name += strlen("file:");
+    name = strchr(name, ':') + 1;
     if (f->package->folder == NULL || name[0] == '\0' || name[0] == '/' ||
         strstr(name, "..") != NULL)
         return error_set(f->err, -EINVAL, "%s/%s: '%s' is no file of the package", f->package->name,
                          f->file, name);
+    if (is_common)
+        name = arena_printf(f->arena, "../%s", name);
     if (read_file(f->arena, f->package->name, f->package->folder, name, &text, f->err) < 0)
         return -EINVAL;
     *ret_value = json_tree_new(f->arena, JSON_TREE_TEXT, text);
