@@ -83,6 +83,7 @@ def test_a_full_disk(cluster, master, agent):
         refused = marathon.ask("POST", "/v2/apps", {"id": "/more", **SLEEP})
         assert refused.status == 503 and "Nothing was changed" in refused.text
         assert "disk is full" in marathon.read_log() and len(run(marathon, "web")) == 1
+        assert "has taken more than 5 s" in marathon.read_log()  # also what a slow disk causes
         os.remove(place + "/filler")
         wait_for(lambda: run(marathon, "late"), 30, "the app that waited for the disk")
         marathon.change("POST", "/v2/apps", {"id": "/more", **SLEEP}, 201)

@@ -13,6 +13,8 @@ enum {
     // Together these two stay below the master's limit for a request, 64 MiB.
     ROUND_SIZE_MAX = 16 * 1024 * 1024, // a round ends with the launch that reaches it
     POD_SIZE_MAX = 32 * 1024 * 1024,
+    // A container counts as at least this, so a round stays below the master's number of tasks too.
+    CONTAINER_SIZE_MIN = 4096,
 };
 
 static bool fits(struct marathon *m, const struct instance *i, const char *what, size_t size,
@@ -49,7 +51,8 @@ bool refusal_check_pod(struct marathon *m, const struct instance *i,
             return false;
     if (!fits(m, i, "pod", size, POD_SIZE_MAX))
         return false;
-    m->round_size += size;
+    size_t least = group->n_tasks * CONTAINER_SIZE_MIN;
+    m->round_size += size > least ? size : least;
     return true;
 }
 

@@ -92,6 +92,26 @@ static void test_rollback_spares_others(void **state)
     }
 }
 
+// An app cannot lose its volumes, so a rollback that touched `b` would be refused for ever.
+static void test_timeout_beside_a_new_volume(void **state)
+{
+    (void)state;
+    struct world w;
+    world_open_as(&w, 3, "eng", "cpus:4;mem:4096;disk:1000;ports:[31000-31099]");
+    put_group(&w, "'cmd':'1'", "'cmd':'1'", "'cmd':'1'");
+    put_group(&w, "'cmd':'2','disk':9999,'upgradeStrategy':{'timeoutSeconds':60}", "'cmd':'1'",
+              "'cmd':'1'");
+    ask(&w, 200, "DELETE", "/v2/apps/g/b", " ");
+    ask(&w, 201, "PUT", "/v2/apps/g/b",
+        "{'cmd':'2'," SMALL ",'container':{'type':'MESOS','volumes':[{'containerPath':'data',"
+        "'mode':'RW','persistent':{'size':10}}]}}");
+    world_pass(&w, 60);
+    assert_int_equal(count_deployments(&w), 0);
+    assert_string_equal(json_tree_text(app_of(&w, "/g/a"), "cmd"), "1");
+    assert_int_equal(count(&w, "/g/b", "2"), 1);
+    world_close(&w);
+}
+
 static void test_force_takes_one_app(void **state)
 {
     (void)state;
@@ -349,6 +369,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_rollback_spares_others),
+        cmocka_unit_test(test_timeout_beside_a_new_volume),
         cmocka_unit_test(test_force_takes_one_app),
         cmocka_unit_test(test_order_outlasts_force),
         cmocka_unit_test(test_rollback_of_groups),

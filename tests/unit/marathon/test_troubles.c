@@ -86,6 +86,43 @@ static void test_many_large_tasks(void **state)
     world_close(&w);
 }
 
+// One agent has room for more containers than one ACCEPT may have.
+static void test_many_containers(void **state)
+{
+    (void)state;
+    struct world w;
+    AUTO_BUF struct buf pod = BUF_INIT;
+    world_open_as(&w, 1, "*", "cpus:1000;mem:1000000;disk:100000");
+    w.holds_tasks = true;
+    buf_puts(&pod,
+             "{\"id\":\"p\",\"scaling\":{\"kind\":\"fixed\",\"instances\":505},\"containers\":[");
+    for (int i = 0; i < 20; i++)
+        buf_printf(&pod,
+                   "%s{\"name\":\"c%d\",\"resources\":{\"cpus\":0.01,\"mem\":1},"
+                   "\"exec\":{\"command\":{\"shell\":\"x\"}}}",
+                   i > 0 ? "," : "", i);
+    buf_puts(&pod, "]}");
+    assert_int_equal(world_ask(&w, "POST", "/v2/pods", pod.data), 201);
+    for (int i = 0; i < 100 && w.task_count < 10100; i++)
+        world_turn(&w, 1);
+    assert_int_equal(w.task_count, 10100);
+    world_close(&w);
+}
+
+static void test_no_service_port(void **state)
+{
+    (void)state;
+    struct world w;
+    world_open(&w, 0);
+    w.options.port_max = w.options.port_min;
+    world_crash(&w);
+    assert_int_equal(world_ask(&w, "PUT", "/v2/apps/a", "{" SMALL "}"), 201);
+    assert_int_equal(world_ask(&w, "PUT", "/v2/apps/b", "{" SMALL "}"), 422);
+    assert_non_null(strstr(json_tree_text(w.json, "message"), "\"portDefinitions\": []"));
+    assert_int_equal(world_ask(&w, "PUT", "/v2/apps/b", "{" SMALL ",\"portDefinitions\":[]}"), 201);
+    world_close(&w);
+}
+
 // So many apps wait that one round of offers takes several steps.
 static void test_rescind_in_a_round(void **state)
 {
@@ -166,6 +203,32 @@ static void test_late_agent(void **state)
     world_close(&w);
 }
 
+// A change that begins meanwhile ends with the next question, not after ten minutes.
+static void test_change_with_a_late_agent(void **state)
+{
+    (void)state;
+    struct world w;
+    world_open(&w, 1);
+    assert_int_equal(world_ask(&w, "PUT", "/v2/apps/a",
+                               "{" SMALL ",\"healthChecks\":[{\"protocol\":\"COMMAND\","
+                               "\"command\":{\"value\":\"x\"}}]}"),
+                     201);
+    world_turn(&w, 5);
+    world_set_health(&w, world_task(&w, "/a", 0), true);
+    world_turn(&w, 5);
+    w.loses_calls = w.tells_health = true;
+    world_crash(&w);
+    world_pass(&w, 60);
+    w.loses_calls = false;
+    world_add_agent(&w);
+    assert_int_equal(world_ask(&w, "PUT", "/v2/apps/a", "{\"instances\":2}"), 200);
+    world_pass(&w, 10);
+    world_set_health(&w, world_task(&w, "/a", 1), true);
+    world_pass(&w, 31);
+    assert_int_equal(world_get(&w, "/v2/deployments")->count, 0);
+    world_close(&w);
+}
+
 static void test_clock_goes_back(void **state)
 {
     (void)state;
@@ -189,7 +252,8 @@ int main(void)
         cmocka_unit_test(test_task_too_large),     cmocka_unit_test(test_many_large_tasks),
         cmocka_unit_test(test_rescind_in_a_round), cmocka_unit_test(test_kill_on_a_lost_agent),
         cmocka_unit_test(test_late_agent),         cmocka_unit_test(test_clock_goes_back),
-        cmocka_unit_test(test_earlier_failures),
+        cmocka_unit_test(test_earlier_failures),   cmocka_unit_test(test_many_containers),
+        cmocka_unit_test(test_no_service_port),    cmocka_unit_test(test_change_with_a_late_agent),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

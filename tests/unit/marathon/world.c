@@ -238,6 +238,7 @@ static void take_accept(struct world *w, const Mesos__V1__Scheduler__Call__Accep
 {
     unsigned agent = (unsigned)(accept->offer_ids[0]->value[0] - '0');
     bool is_valid = w->agents[agent].is_offered;
+    size_t before = w->task_count;
     w->agents[agent].is_offered = false;
     for (size_t i = 0; i < accept->n_operations; i++) {
         const Mesos__V1__Offer__Operation__Launch *operation = accept->operations[i]->launch;
@@ -259,6 +260,7 @@ static void take_accept(struct world *w, const Mesos__V1__Scheduler__Call__Accep
                 send_status(w, NULL, info->task_id->value, TASK(DROPPED), NULL);
         }
     }
+    assert_true(w->task_count - before <= VALIDATE_TASKS_PER_CALL_MAX);
 }
 
 static struct world_task *find(struct world *w, const char *id)
