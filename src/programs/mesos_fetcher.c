@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdbool.h>
@@ -30,7 +31,9 @@
 
 struct item {
     const char *uri;
+    char *shown;            // the URI without its secrets
     const char *output;     // path in the sandbox
+    char *plain;            // the file's name without the URL's query; NULL: `output` has none
     const char *cache_file; // NULL: not cached
     int64_t options;        // enum order_uri_option
 };
@@ -109,7 +112,7 @@ static int choose_target(void *ctx, int64_t size, int *ret_fd, struct error *err
         say('W', "Failed to create the cache file '%s': %s", item->cache_file, strerror(errno));
     }
     if (item->cache_file != NULL) {
-        say('W', "Fetching '%s' past the cache: %s", item->uri,
+        say('W', "Fetching '%s' past the cache: %s", item->shown,
             size < 0 ? "the size of it is unknown" : "there is no room for it");
         tell(FETCH_NOT_CACHED, target->index, 0);
         item->cache_file = NULL;
@@ -149,7 +152,7 @@ static int transfer(const struct job *job, struct item *item, size_t index, stru
     if (code == URI_LOCAL) {
         code = copy_local(path, &target, err);
     } else if (code == URI_NOT_LOCAL && uri_is_net(uri)) {
-        say('I', "Downloading resource from '%s'", uri);
+        say('I', "Downloading resource from '%s'", item->shown);
         code = fetch_download(uri, job->stall_timeout_s, choose_target, &target, err);
     } else if (code == URI_NOT_LOCAL) {
         code = error_set(err, -EPROTONOSUPPORT,
@@ -164,6 +167,12 @@ static int transfer(const struct job *job, struct item *item, size_t index, stru
     return code;
 }
 
+// The name that tells the item's kind, and that messages may show.
+static const char *name_of(const struct item *item)
+{
+    return item->plain != NULL ? item->plain : item->output;
+}
+
 // Unpacks the item into the sandbox. `from_fd` must be at its start.
 static int unpack(const struct job *job, const struct item *item, enum fetch_kind kind, int from_fd,
                   struct error *err)
@@ -171,34 +180,37 @@ static int unpack(const struct job *job, const struct item *item, enum fetch_kin
     if (kind == FETCH_ARCHIVE) {
         int code = fetch_extract(from_fd, err);
         return code < 0 ? error_wrap(err, code, "Failed to extract archive '%s' to '%s'",
-                                     item->output, job->sandbox)
+                                     name_of(item), job->sandbox)
                         : 0;
     }
-    const char *slash = strrchr(item->output, '/');
-    AUTO_FREE char *name = mem_strdup(slash == NULL ? item->output : slash + 1);
+    const char *slash = strrchr(name_of(item), '/');
+    AUTO_FREE char *name = mem_strdup(slash == NULL ? name_of(item) : slash + 1);
     name[strlen(name) - strlen(".gz")] = '\0';
     if (name[0] == '\0')
-        return error_set(err, -EINVAL, "Failed to extract '%s': it has no name", item->output);
+        return error_set(err, -EINVAL, "Failed to extract '%s': it has no name", name_of(item));
     int to;
     int code = fetch_create(job->sandbox_fd, name, &to, err);
-    if (code == 0)
-        code = end_file(to, fetch_gunzip(from_fd, to, err), err);
-    return code < 0 ? error_wrap(err, code, "Failed to extract '%s'", item->output) : 0;
+    if (code == 0 && (code = end_file(to, fetch_gunzip(from_fd, to, err), err)) < 0)
+        unlinkat(job->sandbox_fd, name, 0);
+    return code < 0 ? error_wrap(err, code, "Failed to extract '%s'", name_of(item)) : 0;
 }
 
 // The item is now in the cache or the sandbox. Copies it, unpacks it or makes it executable.
+//
+// Mesos takes a file whose name has a query for a plain one, and tasks may rely on that. So such a
+// file is always in the sandbox, and the task starts even if the file cannot be unpacked.
 static int finish(const struct job *job, const struct item *item, struct error *err)
 {
     bool cached = (item->options & ORDER_URI_CACHED) != 0;
     bool executable = (item->options & ORDER_URI_EXECUTABLE) != 0;
-    enum fetch_kind kind = fetch_kind_of(item->output);
-    bool extract = !executable && (item->options & ORDER_URI_EXTRACT) != 0;
+    enum fetch_kind kind = fetch_kind_of(name_of(item));
+    bool extract = !executable && (item->options & ORDER_URI_EXTRACT) != 0 && kind != FETCH_PLAIN;
     AUTO_CLOSE int source = -1;
     uint64_t size;
     int code = 0;
     if (cached && (code = fetch_make_parents(job->sandbox_fd, item->output, err)) == 0)
         code = fetch_open_source(item->cache_file, &source, &size, err);
-    if (code == 0 && cached && !(extract && kind != FETCH_PLAIN)) {
+    if (code == 0 && cached && (!extract || item->plain != NULL)) {
         int to;
         code = fetch_create(job->sandbox_fd, item->output, &to, err);
         if (code == 0) {
@@ -206,15 +218,20 @@ static int finish(const struct job *job, const struct item *item, struct error *
             (void)fchmod(to, 0644);
             code = end_file(to, code, err);
         }
+        (void)lseek(source, 0, SEEK_SET);
     }
     if (code == 0 && executable)
         return fetch_make_executable(job->sandbox_fd, item->output, err);
-    if (code == 0 && extract && kind != FETCH_PLAIN) {
+    if (code == 0 && extract) {
         if (source < 0)
             source = openat(job->sandbox_fd, item->output, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
         if (source < 0)
             return error_errno(err, -errno, "Failed to open '%s'", item->output);
         code = unpack(job, item, kind, source, err);
+        if (code < 0 && item->plain != NULL) {
+            say('W', "%s. The task gets the file as it is", err->text);
+            return 0;
+        }
     }
     return code;
 }
@@ -237,7 +254,7 @@ static int fetch(struct job *job, size_t index, struct error *err)
     struct item *item = &job->items[index];
     share_cache_file(job, index);
     bool cached = (item->options & ORDER_URI_CACHED) != 0;
-    say('I', "Fetching URI '%s'%s", item->uri, cached ? " from cache" : "");
+    say('I', "Fetching URI '%s'%s", item->shown, cached ? " from cache" : "");
     if (!cached) {
         int code = transfer(job, item, index, err);
         if (code < 0)
@@ -330,11 +347,15 @@ static int prepare(struct job *job, struct error *err)
         return error_errno(err, -errno, "Failed to change to the sandbox '%s'", job->sandbox);
     for (size_t i = 0; i < job->item_count; i++) {
         struct item *item = &job->items[i];
-        if (item->output == NULL) {
-            int code = uri_basename(item->uri, &item->output, err);
-            if (code < 0)
-                return code;
-        }
+        item->shown = uri_hide_secrets(item->uri);
+        if (item->output != NULL)
+            continue;
+        int code = uri_basename(item->uri, &item->output, err);
+        if (code < 0)
+            return code;
+        item->plain = uri_plain_name(item->uri);
+        if (item->plain != NULL && strlen(item->output) > NAME_MAX)
+            item->output = item->plain;
     }
     int code = become_user(job, err);
     // Die with the agent. This must come after the change of user, which clears the setting.
@@ -343,21 +364,44 @@ static int prepare(struct job *job, struct error *err)
     return code;
 }
 
+// Tells the sandbox's log and the agent why the fetch ends. Returns the exit status.
+static int give_up(const struct error *err)
+{
+    struct fetch_failure packet = {.head.word = FETCH_FAILED};
+    say('E', "%s", err->text);
+    snprintf(packet.text, sizeof(packet.text), "%s", err->text);
+    (void)send(ORDER_REPLY_FD, &packet, sizeof(packet), MSG_NOSIGNAL);
+    return EXIT_FAILURE;
+}
+
+// Puts the URI before the reason. A file name in the reason loses its query.
+static void name_item(const struct item *item, struct error *err)
+{
+    AUTO_FREE char *quoted = mem_printf("'%s'", item->output);
+    const struct error why = *err;
+    const char *at = strstr(why.text, quoted);
+    if (at != NULL) {
+        error_set(err, why.code, "%.*s'%s'%s", (int)(at - why.text), why.text, name_of(item),
+                  at + strlen(quoted));
+    }
+    error_wrap(err, why.code, "Failed to fetch '%.400s'", item->shown);
+}
+
 // Fetches the items in order. Returns the exit status.
 static int run(struct job *job)
 {
     struct error err = {0};
-    if (prepare(job, &err) < 0) {
-        say('E', "%s", err.text);
-        return EXIT_FAILURE;
-    }
+    if (prepare(job, &err) < 0)
+        return give_up(&err);
     curl_global_init(CURL_GLOBAL_DEFAULT);
     for (size_t i = 0; i < job->item_count; i++) {
+        const struct item *item = &job->items[i];
         if (fetch(job, i, &err) < 0) {
-            say('E', "Failed to fetch '%s': %s", job->items[i].uri, err.text);
-            return EXIT_FAILURE;
+            name_item(item, &err);
+            return give_up(&err);
         }
-        say('I', "Fetched '%s' to '%s/%s'", job->items[i].uri, job->sandbox, job->items[i].output);
+        say('I', "Fetched '%s' to '%s/%s%s'", item->shown, job->sandbox, name_of(item),
+            name_of(item) != item->output ? "?***" : "");
     }
     say('I', "Successfully fetched all URIs into '%s'", job->sandbox);
     return EXIT_SUCCESS;
@@ -381,6 +425,10 @@ int main(void)
         fail_malformed();
     int status = run(&job);
     curl_global_cleanup();
+    for (size_t i = 0; i < job.item_count; i++) {
+        mem_free(job.items[i].shown);
+        mem_free(job.items[i].plain);
+    }
     mem_free(job.items);
     mem_free(job.groups);
     return status;

@@ -131,8 +131,9 @@ class Box:
         outcome = self.run(("one", list(uris)), **more)["one"]
         assert outcome["reason"] == LAUNCH_FAILED
         assert "status" not in outcome
-        assert outcome["message"] == ("Failed to launch container: Failed to fetch all URIs for container 'one': "
-                                      "exited with status 1")
+        reason = self.read("one", "stderr").splitlines()[-1].partition(" fetcher] ")[2]
+        assert reason.startswith("Failed to fetch '")
+        assert outcome["message"] == "Failed to launch container: Failed to fetch all URIs for container 'one': " + reason
         assert self.metrics["failed"] == 1
         return self.read("one", "stderr")
 
@@ -187,6 +188,33 @@ def test_http_redirect_and_unknown_length(box, server):
 def test_a_query_is_part_of_the_name(box, server):
     sandbox = box.fetch({"value": server.put("/a.tgz", b"no archive") + "?v=1"})
     assert (sandbox / "a.tgz?v=1").read_bytes() == b"no archive"
+
+
+@pytest.mark.parametrize("cache", [False, True])
+def test_a_signed_link_is_extracted(box, server, cache):
+    """The file keeps the name that Mesos gives it, unless no file can have that name."""
+    tar = make_tar("w:gz", one=b"1")
+    links = [server.put("/a.tar.gz", tar) + "?sig=s3cret", server.put("/b.zip", make_zip(two=b"2")) + "?sig=with/slash",
+             server.put("/three.gz", gzip.compress(b"3")) + "?sig=s3cret", server.put("/d.tar", make_tar(four=b"4")) + "?sig=" + "x" * 600]
+    kept = {"value": server.put("/e.tar", make_tar(five=b"5")) + "?sig=s3cret", "extract": False}
+    sandbox = box.fetch(*({"value": link, "cache": cache} for link in links), kept)
+    assert [(sandbox / name).read_text() for name in ("one", "two", "three", "four")] == ["1", "2", "3", "4"]
+    assert (sandbox / "a.tar.gz?sig=s3cret").read_bytes() == tar
+    assert (sandbox / "slash").exists() and (sandbox / "d.tar").exists() and not (sandbox / "five").exists()
+    assert "s3cret" not in box.read("one", "stderr")
+
+
+@pytest.mark.parametrize("login", ["me:s3cret", "s3cret", "me:a/s3cret"])
+def test_a_failure_names_the_url_without_secrets(box, server, login):
+    host = server.url[len("http://"):]
+    text = box.fail({"value": server.put("/good", b"")}, {"value": "http://%s@%s/missing.tgz?sig=s3cret" % (login, host)})
+    assert "Failed to fetch 'http://***@%s/missing.tgz?***': Error downloading resource" % host in text
+    assert "s3cret" not in text
+
+
+def test_a_file_that_cannot_be_made_is_named_without_its_query(box, server):
+    text = box.fail({"value": server.put("/a", b""), "output_file": "b?sig=s3cret/x"}, {"value": server.put("/b", b"") + "?sig=s3cret"})
+    assert "s3cret" not in text.splitlines()[-1] and "'b'" in text.splitlines()[-1]
 
 
 def test_a_redirect_may_not_lead_to_a_local_file(box, server):

@@ -144,7 +144,7 @@ int fetch_cache_add(struct fetch_cache *cache, const char *user_name, const stru
     AUTO_FREE char *directory = NULL;
     AUTO_FREE char *key = make_key(user_name, uri);
     if (map_has(&cache->entries, key))
-        return error_set(err, -EBUSY, "The cache file of '%s' is still in use", uri);
+        return error_set(err, -EBUSY, "Its cache file is still in use");
     int code = uri_basename(uri, &name, err);
     if (code == 0)
         code = make_directory(cache, user_name, user, &directory, err);

@@ -60,6 +60,7 @@ struct fetch {
     bool has_cache;       // that check has passed
     bool is_waiting;      // for another fetch's download
     struct program *program;
+    struct buf failure; // the reason that the program gave
     int socket;
     uv_poll_t *poll;
     struct timer timer; // starts the fetch, or retries it
@@ -184,6 +185,7 @@ static void fetch_free(struct fetch *fetch)
     close_socket(fetch);
     list_remove(&fetch->link);
     mem_free(fetch->items);
+    buf_free(&fetch->failure);
     fetch->magic = 0;
     mem_free(fetch);
 }
@@ -233,11 +235,17 @@ static void answer(struct fetch *fetch, const struct fetch_packet *packet)
 
 static void drain_socket(struct fetch *fetch)
 {
-    struct fetch_packet packet;
+    struct fetch_failure packet;
     ssize_t n;
-    while ((n = recv(fetch->socket, &packet, sizeof(packet), MSG_DONTWAIT)) > 0)
-        if (n == (ssize_t)sizeof(packet))
-            answer(fetch, &packet);
+    while ((n = recv(fetch->socket, &packet, sizeof(packet), MSG_DONTWAIT)) > 0) {
+        if (n == (ssize_t)sizeof(packet.head)) {
+            answer(fetch, &packet.head);
+        } else if (n == (ssize_t)sizeof(packet) && packet.head.word == FETCH_FAILED) {
+            packet.text[sizeof(packet.text) - 1] = '\0';
+            buf_clear(&fetch->failure);
+            text_put_visible(&fetch->failure, packet.text); // it may quote a server or an archive
+        }
+    }
     if (n == 0 || (errno != EAGAIN && errno != EINTR))
         close_socket(fetch);
 }
@@ -259,7 +267,8 @@ static void on_fetcher_end(void *ctx, struct program_result *result)
     AUTO_FREE char *how =
         WIFEXITED(status) ? mem_printf("exited with status %d", WEXITSTATUS(status))
                           : mem_printf("terminated with signal %s", strsignal(WTERMSIG(status)));
-    finish(fetch, result->end == PROGRAM_SUCCEEDED ? NULL : how);
+    const char *why = fetch->failure.size > 0 ? fetch->failure.data : how;
+    finish(fetch, result->end == PROGRAM_SUCCEEDED ? NULL : why);
 }
 
 // ---- starting mesos-fetcher ----
@@ -384,7 +393,8 @@ static void claim(struct fetch *fetch)
         if (entry == NULL) {
             int code = fetch_cache_add(cache, fetch->user_name, fetch->user, uri, &entry, &err);
             if (code < 0) {
-                log_warning("Fetching '%s' past the cache: %s", uri, err.text);
+                AUTO_FREE char *shown = uri_hide_secrets(uri);
+                log_warning("Fetching '%s' past the cache: %s", shown, err.text);
                 continue;
             }
             item->is_owner = true;

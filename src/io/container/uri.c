@@ -9,25 +9,59 @@
 #include "base/mem.h"
 #include "base/text.h"
 
+char *uri_hide_secrets(const char *uri)
+{
+    const char *host = strstr(uri, "://");
+    if (host == NULL)
+        return mem_strdup(uri);
+    host += strlen("://");
+    size_t size = strcspn(host, "/?#");
+    const char *login_end = memrchr(host, '@', size), *colon = memchr(host, ':', size);
+    // What is no port after a colon is a password with an unescaped "/", "?" or "#".
+    if (login_end == NULL && colon != NULL && host[0] != '[' &&
+        colon + 1 + strspn(colon + 1, "0123456789") != host + size)
+        login_end = strrchr(host, '@');
+    const char *rest = login_end != NULL ? login_end : host;
+    size = strcspn(rest, "?#");
+    return mem_printf("%.*s%s%.*s%s", (int)(host - uri), uri, login_end != NULL ? "***" : "",
+                      (int)size + (rest[size] != '\0'), rest, rest[size] != '\0' ? "***" : "");
+}
+
+static int refuse(const char *uri, const char *why, struct error *err)
+{
+    AUTO_FREE char *shown = uri_hide_secrets(uri);
+    return error_set(err, -EINVAL, "%s: %s", why, shown);
+}
+
 int uri_basename(const char *uri, const char **ret_name, struct error *err)
 {
     if (strpbrk(uri, "\\'") != NULL)
-        return error_set(err, -EINVAL, "Illegal characters in URI");
+        return refuse(uri, "Illegal characters in URI", err);
     const char *path = strstr(uri, "://");
     if (path != NULL && path > uri + 1) {
         path += 3;
         const char *slash = strchr(path, '/');
         if (slash == NULL || slash[1] == '\0')
-            return error_set(err, -EINVAL, "Malformed URI (missing path): %s", uri);
+            return refuse(uri, "Malformed URI (missing path)", err);
     } else {
         path = uri;
     }
     const char *slash = strrchr(path, '/');
     const char *name = slash == NULL ? path : slash + 1;
     if (name[0] == '\0' || strcmp(name, ".") == 0 || strcmp(name, "..") == 0)
-        return error_set(err, -EINVAL, "Malformed URI (no file name): %s", uri);
+        return refuse(uri, "Malformed URI (no file name)", err);
     *ret_name = name;
     return 0;
+}
+
+char *uri_plain_name(const char *uri)
+{
+    size_t size = strcspn(uri, "?#");
+    AUTO_FREE char *plain = mem_strndup(uri, size);
+    const char *name;
+    bool has_name = uri[size] != '\0' && uri_is_net(uri + strspn(uri, " \t\r\n")) &&
+                    uri_basename(plain, &name, NULL) == 0;
+    return has_name ? mem_strdup(name) : NULL;
 }
 
 bool uri_stays_inside(const char *path)

@@ -12,6 +12,12 @@
 // Finds the name of the file that a URI makes in the sandbox; it points into `uri`. -EINVAL for
 // illegal characters, and for a URI without a path.
 int uri_basename(const char *uri, const char **ret_name, struct error *err);
+// The file name of a URL without its query and fragment: "a.tgz" for "http://h/a.tgz?sig=1". NULL
+// if it has neither, or no name before them. The caller frees it.
+char *uri_plain_name(const char *uri);
+// The URI for messages. A URL's login, query and fragment may be secrets, and become "***". The
+// caller frees it.
+char *uri_hide_secrets(const char *uri);
 bool uri_stays_inside(const char *path); // it is relative, and has no ".." part
 // Checks a URI's output_file: it must be relative, without "..". Fails with -EINVAL.
 int uri_check_output(const char *path, struct error *err);
