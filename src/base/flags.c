@@ -98,6 +98,35 @@ static int resolve_value(const struct flag *flag, const char *name, bool negated
     return 0;
 }
 
+static int parse_bool(const char *text, bool *ret_value, struct error *err)
+{
+    if (strcmp(text, "true") == 0 || strcmp(text, "1") == 0)
+        *ret_value = true;
+    else if (strcmp(text, "false") == 0 || strcmp(text, "0") == 0)
+        *ret_value = false;
+    else
+        return error_set(err, -EINVAL, "Expecting a boolean (e.g., true or false)");
+    return 0;
+}
+
+static const struct flag help_rows[] = {
+    {.name = "help", .type = FLAG_BOOL, .help = "Prints this help message."},
+    {.name = "version", .type = FLAG_BOOL, .help = "Shows the version and exits."},
+};
+
+// Takes --help or --version, which are booleans like any other: Mesos logs "--help=false" among its
+// flags. Returns 1 if it is true.
+static int take_special(const struct flag *flag, bool negated, const char *value, struct error *err)
+{
+    AUTO_FREE char *text = NULL;
+    bool is_on = false;
+    int r = resolve_value(flag, flag->name, negated, value, &text, err);
+    if (r == 0 && (r = parse_bool(text, &is_on, err)) < 0)
+        return error_wrap(err, r, "Failed to load flag '%s'", flag->name);
+    return r < 0 ? r : is_on;
+}
+
+// Returns a value of enum flags_result, or an error.
 static int take_argument(struct parse *parse, const char *argument, struct error *err)
 {
     const char *equals = strchr(argument, '=');
@@ -108,7 +137,14 @@ static int take_argument(struct parse *parse, const char *argument, struct error
     bool negated;
     size_t index;
 
-    flag = normalize(argument, size, name, &negated) ? find_row(parse, name, &index) : NULL;
+    bool has_name = normalize(argument, size, name, &negated);
+    for (size_t i = 0; has_name && i < ARRAY_COUNT(help_rows); i++) {
+        if (strcmp(name, help_rows[i].name) != 0)
+            continue;
+        int r = take_special(&help_rows[i], negated, equals != NULL ? equals + 1 : NULL, err);
+        return r <= 0 ? r : i == 0 ? FLAGS_HELP : FLAGS_VERSION;
+    }
+    flag = has_name ? find_row(parse, name, &index) : NULL;
     if (flag == NULL)
         return error_set(err, -EINVAL, "Failed to load unknown flag '%.*s'",
                          (int)(size < 100 ? size : 100), argument);
@@ -121,10 +157,8 @@ static int take_argument(struct parse *parse, const char *argument, struct error
                          err);
 }
 
-static int take_arguments(struct parse *parse, int argc, char *const argv[], int *ret_special,
-                          struct error *err)
+static int take_arguments(struct parse *parse, int argc, char *const argv[], struct error *err)
 {
-    *ret_special = FLAGS_DONE;
     for (int i = 1; i < argc; i++) {
         AUTO_FREE char *copy = mem_strdup(argv[i]);
         const char *argument = text_trim(copy);
@@ -134,16 +168,8 @@ static int take_arguments(struct parse *parse, int argc, char *const argv[], int
             break;
         if (!text_starts_with(argument, "--"))
             continue;
-        if (strcmp(argument, "--help") == 0) {
-            *ret_special = FLAGS_HELP;
-            return 0;
-        }
-        if (strcmp(argument, "--version") == 0) {
-            *ret_special = FLAGS_VERSION;
-            return 0;
-        }
         result = take_argument(parse, argument + 2, err);
-        if (result < 0)
+        if (result != FLAGS_DONE)
             return result;
     }
     return 0;
@@ -183,17 +209,6 @@ static int take_environment(struct parse *parse, char *const environment[], cons
 static void *value_at(const struct flag *flag, const void *values)
 {
     return (char *)(uintptr_t)values + flag->offset;
-}
-
-static int parse_bool(const char *text, bool *ret_value, struct error *err)
-{
-    if (strcmp(text, "true") == 0 || strcmp(text, "1") == 0)
-        *ret_value = true;
-    else if (strcmp(text, "false") == 0 || strcmp(text, "0") == 0)
-        *ret_value = false;
-    else
-        return error_set(err, -EINVAL, "Expecting a boolean (e.g., true or false)");
-    return 0;
 }
 
 static int load(const struct flag *flag, const char *text, void *values, struct error *err)
@@ -264,15 +279,15 @@ int flags_parse(const struct flag_table *tables, size_t table_count, void *value
                 bool **ret_given, struct error *err)
 {
     __attribute__((cleanup(parse_free))) struct parse parse = {tables, table_count, NULL, 0};
-    int result, special;
+    int result;
 
     for (size_t t = 0; t < table_count; t++)
         parse.row_count += tables[t].count;
     parse.given = mem_calloc(parse.row_count, sizeof(*parse.given));
 
-    result = take_arguments(&parse, argc, argv, &special, err);
-    if (result < 0 || special != FLAGS_DONE)
-        return result < 0 ? result : special;
+    result = take_arguments(&parse, argc, argv, err);
+    if (result != FLAGS_DONE)
+        return result;
     result = take_environment(&parse, environment, environment_prefix, err);
     if (result < 0)
         return result;
@@ -446,11 +461,6 @@ int flags_check_missing(const struct flag_table *table, size_t values_size, cons
 }
 
 // ---- help ----
-
-static const struct flag help_rows[] = {
-    {.name = "help", .type = FLAG_BOOL, .help = "Prints this help message."},
-    {.name = "version", .type = FLAG_BOOL, .help = "Shows the version and exits."},
-};
 
 static int compare_names(const void *a, const void *b)
 {

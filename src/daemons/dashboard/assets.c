@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/fd.h"
 #include "base/mem.h"
@@ -31,8 +32,10 @@ struct opening {
     struct http_request *request;
     const char *path; // the request's
     char *name;
-    int fd; // -1: it is not a regular file
+    size_t folder_size; // of --webui_dir, at the start of `name`
+    int fd;             // -1: it is not a regular file
     uint64_t size;
+    bool lacks_folder; // as when the flag names the page of a Mesos that is not installed
 };
 
 static void open_on_thread(struct env_work *work)
@@ -40,6 +43,8 @@ static void open_on_thread(struct env_work *work)
     struct opening *o = CONTAINER_OF(work, struct opening, work);
     AUTO_CLOSE int fd = open(o->name, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     struct stat stat;
+    AUTO_FREE char *folder = mem_strndup(o->name, o->folder_size);
+    o->lacks_folder = fd < 0 && access(folder, F_OK) < 0 && errno == ENOENT;
     if (fd < 0 || fstat(fd, &stat) < 0 || !S_ISREG(stat.st_mode))
         return;
     o->fd = TAKE_FD(fd);
@@ -64,7 +69,7 @@ static void on_opened(struct env_work *work)
         http_respond_file(o->request, 200, asset_type(o->path), TAKE_FD(o->fd), 0, o->size, headers,
                           ARRAY_COUNT(headers));
     // Libraries and documents are not in web/, so fall back to the built-in ones.
-    else if (text_starts_with(o->path, "/assets/vendor/") ||
+    else if (o->lacks_folder || text_starts_with(o->path, "/assets/vendor/") ||
              text_starts_with(o->path, "/assets/docs/"))
         asset_respond(o->request, o->path);
     else
@@ -89,6 +94,7 @@ static void respond_file(struct master_server *server, struct http_request *r, c
                           .request = r,
                           .path = path,
                           .name = mem_printf("%s%s", server->webui_dir, path),
+                          .folder_size = strlen(server->webui_dir),
                           .fd = -1};
     http_on_abort(r, on_client_left, &o->work);
     env_work_start(server->env, ENV_POOL_FILES, &o->work);

@@ -165,7 +165,8 @@ static const struct flag rows[] = {
         "Whether frameworks need a principal and its secret, also those of the other kind."),
     ALIAS(authenticate_agents, "authenticate_slaves", FLAG_BOOL, "false",
           "Whether agents need them (--credential of mesos-agent)."),
-    ROW(webui_dir, FLAG_TEXT, NULL, 0, "The dashboard's files. Not given: those built in."),
+    ROW(webui_dir, FLAG_TEXT, NULL, 0,
+        "The dashboard's files. Not given, or a folder that does not exist: those built in."),
 };
 
 // Flags of Mesos that are not implemented here.
