@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """mesos-marathon by HTTPS, and its login to a master that speaks TLS."""
 
+import http.client
 import json
 import os
 import ssl
@@ -83,6 +84,7 @@ def test_what_does_not_fit(cluster):
         return done.stderr
 
     assert "--ssl_keystore_path" in say("--disable_http")
+    assert "needs TLS with a certificate" in say("--http_tls=required")
     assert "--ssl_keystore_path" in say("--ssl_keystore_password=x")
     with open(cluster.path("java.jks"), "wb") as file:
         file.write(b"\xfe\xed\xfe\xed" + bytes(100))
@@ -108,3 +110,30 @@ def test_login_to_a_master_with_tls(cluster, certificates, speak_tls, is_named):
     marathon.change("POST", "/v2/apps", {**WEB, "portDefinitions": []}, 201)
     assert ask_by_tls(certificates, "127.0.0.1:%d" % https, "/v2/apps/web").json()["app"]["tasksRunning"] == 1
     speak_tls()  # for the cluster's end
+
+
+def test_the_variables_leave_its_port_to_load_balancers(cluster, certificates):
+    """TLS works in every case. Plain requests are refused where somebody asked for that, or where certificates let clients in."""
+    context = ssl.create_default_context(cafile=certificates.ca)
+    context.load_cert_chain(certificates.path("good.crt"), certificates.path("good.key"))
+
+    def ping(marathon, tls):
+        connection = (http.client.HTTPSConnection(marathon.address, timeout=30, context=context) if tls
+                      else http.client.HTTPConnection(marathon.address, timeout=30))
+        try:
+            connection.request("GET", "/ping")
+            answer = connection.getresponse()
+            return answer.status, answer.headers.get("X-Marathon-Leader", "").partition(":")[0]
+        except OSError:
+            return None
+        finally:
+            connection.close()
+
+    served, refused, strict = (200, "http"), (426, ""), {"REQUIRE_CERT": "true"}
+    for n, (variables, flags, plain) in enumerate([({}, {}, served), ({}, {"http_tls": "required"}, refused),
+                                                   ({}, {"ssl_enabled": "true"}, refused), (strict, {}, refused),
+                                                   (strict, {"http_tls": "optional"}, served)]):
+        marathon = Marathon(cluster, None, "m%d" % n, master_flag="127.0.0.1:1", **flags)
+        marathon.launch(certificates.settings(VERIFY_IPADD="true", **variables))
+        wait_for(lambda marathon=marathon: ping(marathon, True) == (200, "https"), what="an answer by TLS")
+        assert ping(marathon, False) == plain, (variables, flags)

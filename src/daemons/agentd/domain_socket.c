@@ -169,7 +169,11 @@ int agent_sockets_open(struct agent_daemon *d, struct error *err)
 {
     int r = d->flags->http_executor_domain_sockets ? open_domain_socket(d, err) : 0;
     if (r == 0 && open_token_socket(d, err) < 0 && d->flags->daemon.tls.enabled)
-        log_warning("Executors have to speak TLS, for lack of a socket: %s", err->text);
+        log_warning("Executors have to speak TLS, for lack of a socket: %s%s", err->text,
+                    d->flags->daemon.tls.require_client_cert
+                        ? ". Tasks fail unless --executor_environment_variables names a "
+                          "certificate, or --runtime_dir is changed"
+                        : "");
     return r;
 }
 

@@ -89,9 +89,9 @@ void events_subscribe(void *ctx, struct http_request *r)
             http_respond_error(server, r, 502, "No service leads");
             return;
         }
-        struct http_header header = {"Location",
-                                     arena_printf(http_arena(r), "%s://%s%s", server_scheme(server),
-                                                  address, http_raw_target(r))};
+        struct http_header header = {"Location", arena_printf(http_arena(r), "%s://%s%s",
+                                                              server_scheme_for(server, r), address,
+                                                              http_raw_target(r))};
         http_respond(r, 302, NULL, NULL, 0, &header, 1);
         return;
     }

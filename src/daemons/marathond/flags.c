@@ -27,6 +27,10 @@ static const struct flag rows[] = {
     ROW(http_port, FLAG_INT, "8080", 0, "The port to listen on."),
     ROW(disable_http, FLAG_BOOL, "false", 0,
         "Whether requests are taken by HTTPS alone. It needs --ssl_keystore_path."),
+    ROW(http_tls, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
+        "Not in Marathon. With TLS turned on, a certificate and no keystore, --http_port speaks "
+        "TLS. optional: it takes plain requests too. required: it refuses them. Not given: "
+        "required with --ssl_enabled or where clients need certificates, else optional."),
     ROW(https_address, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
         "The address to listen on for HTTPS. Not given: that of --http_address."),
     ROW(https_port, FLAG_INT, "8443", 0, "The port for HTTPS, with --ssl_keystore_path."),
@@ -335,8 +339,10 @@ static void read_variables(struct marathon_flags *f, char *const environment[])
 }
 
 // TLS to the master follows LIBPROCESS_SSL_... and the master's address. With a keystore, HTTPS has
-// its own port. Without one, the only port uses TLS if there is a certificate, as in the other
-// daemons.
+// its own port. Without one, the only port speaks TLS if there is a certificate.
+//
+// In Marathon the variables are only about the masters, and load balancers send plain requests. So
+// the variables alone do not close the port to those, unless certificates are what lets clients in.
 static int read_tls(struct marathon_flags *f, bool *given, char *const environment[],
                     struct error *err)
 {
@@ -348,6 +354,7 @@ static int read_tls(struct marathon_flags *f, bool *given, char *const environme
         if (tls_flag_rows[i].offset == offsetof(struct tls_settings, verify_server_cert))
             is_verify = &given[i];
     }
+    bool is_by_flag = *is_enabled;
     if (text_starts_with(f->master, "https://") && !*is_enabled && !tls_is_turned_on(environment)) {
         *is_enabled = tls->enabled = true;
         tls->verify_server_cert = tls->verify_server_cert || !*is_verify;
@@ -358,6 +365,16 @@ static int read_tls(struct marathon_flags *f, bool *given, char *const environme
     bool has_certificate = tls->cert_file != NULL && tls->key_file != NULL;
     f->serves_tls = tls->enabled && has_certificate && f->ssl_keystore_path == NULL;
     tls->asks_only = !has_certificate;
+    bool is_required = text_is_equal(f->http_tls, "required");
+    if (f->http_tls != NULL && !is_required && strcmp(f->http_tls, "optional") != 0)
+        return error_set(err, -EINVAL, "Flag 'http_tls' must be 'optional' or 'required'");
+    if (is_required && (!f->serves_tls || tls->support_downgrade)) {
+        return error_set(err, -EINVAL,
+                         "--http_tls=required needs TLS with a certificate and its key, and "
+                         "neither --ssl_keystore_path nor --ssl_support_downgrade");
+    }
+    is_required |= f->http_tls == NULL && (is_by_flag || tls->require_client_cert);
+    tls->serves_plain_too = f->serves_tls && !is_required;
     if (f->ssl_keystore_path == NULL)
         return 0;
     tls->serves_only = !tls->enabled;

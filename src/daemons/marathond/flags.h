@@ -24,6 +24,7 @@ struct marathon_flags {
     int64_t https_port;
     char *ssl_keystore_path; // NULL: no HTTPS beside HTTP
     char *ssl_keystore_password;
+    char *http_tls;         // "optional", "required" or NULL
     bool serves_tls;        // at http_port, by --ssl_cert_file
     char *http_credentials; // "user:password"; NULL: no login is required
     char *http_users;       // a file of logins, instead of that

@@ -67,9 +67,9 @@ static size_t put_headers(struct marathon_server *server, struct http_request *r
     headers[count++] = (struct http_header){"X-XSS-Protection", "1; mode=block"};
     count += put_origin(server, r, headers + count);
     if (server_leader(server, address, sizeof(address)))
-        headers[count++] =
-            (struct http_header){"X-Marathon-Leader", arena_printf(http_arena(r), "%s://%s",
-                                                                   server_scheme(server), address)};
+        headers[count++] = (struct http_header){
+            "X-Marathon-Leader",
+            arena_printf(http_arena(r), "%s://%s", server_scheme_for(server, r), address)};
     return count;
 }
 

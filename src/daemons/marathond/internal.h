@@ -77,6 +77,8 @@ void server_give_up(struct marathon_server *server);
 bool server_can_write(const struct marathon_server *server); // false: a write has hung for too long
 // Returns "http" or "https", for the advertised port.
 const char *server_scheme(const struct marathon_server *server);
+// The same for links in a response. A port that speaks both answers in the request's scheme.
+const char *server_scheme_for(const struct marathon_server *server, const struct http_request *r);
 // Formats the leader's "host:port", which may be our own. Returns false if there is no leader.
 bool server_leader(const struct marathon_server *server, char *ret_address, size_t size);
 // Sends a call to the master, once the core's writes so far are durable.

@@ -19,6 +19,7 @@
 #include "base/mem.h"
 #include "marathond/asker.h"
 #include "marathond/internal.h"
+#include "net/http_origin.h"
 #include "store/store_threaded.h"
 #include "store/store_zookeeper.h"
 #include "wire/wire.h"
@@ -328,6 +329,12 @@ const char *server_scheme(const struct marathon_server *server)
     return server->http == NULL || server->flags->serves_tls ? "https" : "http";
 }
 
+const char *server_scheme_for(const struct marathon_server *server, const struct http_request *r)
+{
+    bool is_plain = server->flags->daemon.tls.serves_plain_too && http_origin_tls(r) == NULL;
+    return is_plain ? "http" : server_scheme(server);
+}
+
 bool server_leader(const struct marathon_server *server, char *ret_address, size_t size)
 {
     if (!server->leads && (server->leader == NULL || server->leader->hostname == NULL))
@@ -468,6 +475,12 @@ static int listen_for_requests(struct marathon_server *server, struct error *err
     if (r == 0 && flags->daemon.tls.enabled && !flags->serves_tls && !has_https)
         log_warning("Requests are taken without TLS: that needs a certificate, by "
                     "--ssl_keystore_path");
+    if (r == 0 && flags->serves_tls && !flags->daemon.tls.support_downgrade &&
+        flags->http_tls == NULL)
+        log_warning("The port speaks TLS, and %s",
+                    flags->daemon.tls.serves_plain_too
+                        ? "takes plain requests too. --http_tls=required refuses those"
+                        : "refuses plain requests. --http_tls=optional takes those too");
     if (r == 0 && !has_login)
         api_warn_open(flags->http_address, marathon_server_port(server));
     return r;

@@ -46,6 +46,7 @@ struct tls_settings {
     char *keystore;
     char *keystore_password; // NULL: it has none
     bool serves_only;        // outgoing connections are plain
+    bool serves_plain_too;   // incoming ones may be plain, even without support_downgrade
     bool asks_only;          // incoming ones are plain, so no certificate is needed
 };
 

@@ -15,6 +15,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "net/tls_context.h"
 #include "net/tls_session.h"
 #include "net/transport_internal.h"
 
@@ -287,7 +288,7 @@ static void become_plain(struct transport *t)
     t->tls->in = BUF_INIT;
     transport_tls_stop(t);
     transport_tls_free(t);
-    if (tls_takes_plain())
+    if (tls_takes_plain() || tls_active_settings()->serves_plain_too)
         transport_deliver(t, early.data, early.size);
     else if (t->callbacks->on_refused_plain != NULL)
         t->callbacks->on_refused_plain(t->ctx);
