@@ -28,7 +28,7 @@ static const struct flag rows[] = {
     FLAG_ROW(struct options, timeout, "timeout", NULL, FLAG_DURATION, "5secs", 0,
              "How long to wait for a leading master."),
     FLAG_ROW(struct options, verbose, "verbose", NULL, FLAG_BOOL, "false", 0,
-             "Print what stands in the way meanwhile."),
+             "Print each step, not only what stands in the way."),
 };
 static const struct flag_table table = {rows, sizeof(rows) / sizeof(rows[0])};
 
@@ -97,8 +97,9 @@ int main(int argc, char **argv)
     }
     AUTO_FREE char *master = mem_strdup(shown);
     flags_hide_password(shown);
+    env_log_print_warnings();
     if (options.verbose)
-        env_log_print_warnings();
+        log_set_level(LOG_LEVEL_INFO);
     char host[256];
     uint16_t port;
     r = election_is_url(master) ? election_find(master, options.timeout, host, &port, &err)

@@ -11,7 +11,7 @@ import time
 
 import pytest
 
-from harness import BUILD, PATIENCE, ROOT, make_task, scalar, wait_for
+from harness import BUILD, PATIENCE, ROOT, find_port, make_task, scalar, wait_for, wait_for_text
 
 EXAMPLES = os.path.join(ROOT, "src", "tools", "libmesos", "examples")
 
@@ -268,3 +268,10 @@ def test_an_executor_that_ends_while_its_agent_is_away(cluster, master, agent, i
     agent.restart()
     cluster.wait_registered(agent)
     assert scheduler.wait_end("t")["state"] == "TASK_FINISHED"
+
+
+def test_it_says_when_no_zookeeper_is_there(cluster, framework):
+    port = find_port()
+    with open(cluster.path("errors"), "wb") as file:
+        cluster.popen([framework, "zk://127.0.0.1:%d/mesos" % port, "true", "1"], stderr=file)
+    wait_for_text(file.name, "libmesos: The election has no connection to ZooKeeper at 127.0.0.1:%d: Connection refused" % port)

@@ -30,7 +30,8 @@
 #define ZK_MAGIC 0x7a6b7a6bu
 #define RETRY_NS (1 * NS_PER_S)
 #define PAUSE_MIN_NS (10 * NS_PER_MS)
-// The first warning about a missing connection comes after this time; then the interval doubles.
+// The first warning about a missing connection comes when each server has failed once, or after
+// this time. Then the interval doubles.
 #define COMPLAINT_NS (3 * NS_PER_S)
 
 struct zk {
@@ -55,17 +56,23 @@ struct zk {
     struct timer patience; // expires the session while we are disconnected
     struct timer complaint;
     int64_t complaint_ns;
+    size_t failures; // library calls that logged an error since the last connection
     struct env_hook hook;
 };
 
 static char last_trouble[256];
+static _Thread_local bool has_new_trouble;
 
 // Lines look like "2026-01-01 00:00:00,000:1:ZOO_ERROR@function@123: text".
 static void note_trouble(const char *message)
 {
     const char *at = strstr(message, "ZOO_");
     const char *text = at != NULL ? strstr(at, ": ") : NULL;
-    snprintf(last_trouble, sizeof(last_trouble), "%s", text != NULL ? text + 2 : message);
+    text = text != NULL ? text + 2 : message;
+    if (strstr(text, strerror(ECONNREFUSED)) != NULL)
+        text = "Connection refused (is ZooKeeper running there?)";
+    snprintf(last_trouble, sizeof(last_trouble), "%s", text);
+    has_new_trouble = true;
     last_trouble[strcspn(last_trouble, "\n")] = '\0';
 }
 
@@ -76,6 +83,18 @@ const char *zk_last_trouble(void)
 
 static void open_session(struct zk *zk);
 static void update(struct zk *zk);
+
+// Call it after a library call that may connect, with has_new_trouble cleared before.
+static void count_failure(struct zk *zk)
+{
+    if (!has_new_trouble || zk->is_connected)
+        return;
+    size_t servers = 1;
+    for (const char *at = zk_servers_addresses(zk->servers); at != NULL && *at != '\0'; at++)
+        servers += *at == ',';
+    if (++zk->failures == servers)
+        env_timer_set(zk->env, &zk->complaint, 0);
+}
 
 // ---- the poll ----
 
@@ -104,9 +123,13 @@ static void process(struct zk *zk, int events)
     struct env *env = zk->env;
     env_step(env, ENV_STEP_RESULT, "ZooKeeper");
     stop_poll(zk);
+    bool was_connected = zk->is_connected;
+    has_new_trouble = false;
     zk->is_inside = true;
     zookeeper_process(zk->handle, events);
     zk->is_inside = false;
+    if (!was_connected)
+        count_failure(zk);
     update(zk);
     env_step(env, ENV_STEP_OTHER, "");
 }
@@ -221,6 +244,7 @@ static void on_session_event(zhandle_t *handle, int type, int state, const char 
         return;
     if (state == ZOO_CONNECTED_STATE) {
         zk->is_connected = true;
+        zk->failures = 0;
         env_timer_cancel(zk->env, &zk->patience);
         env_timer_cancel(zk->env, &zk->complaint);
         zk_servers_look(zk->servers, false);
@@ -259,9 +283,11 @@ static void update(struct zk *zk)
         }
         int fd = -1, interest = 0;
         struct timeval wait = {0};
+        has_new_trouble = false;
         zk->is_inside = true;
         int rc = zookeeper_interest(zk->handle, &fd, &interest, &wait);
         zk->is_inside = false;
+        count_failure(zk);
         int64_t pause = wait.tv_sec * NS_PER_S + wait.tv_usec * NS_PER_US;
         start_poll(zk, rc == ZOK ? fd : -1, interest);
         env_timer_set(zk->env, &zk->timer, pause > PAUSE_MIN_NS ? pause : PAUSE_MIN_NS);

@@ -10,6 +10,7 @@
 
 #include "base/check.h"
 #include "base/flags.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/timer.h"
@@ -41,7 +42,9 @@ static int find_elected(struct cli *cli, struct error *err)
     if (zk_url_parse(cli->master, &url, err) < 0)
         return cli_wrap(err, CLI_ERROR_USAGE, "The master from %s", cli->master_source);
     zk_url_free(&url);
+    env_log_print_warnings(); // says why it waits
     int r = election_find(cli->master, ELECTION_WAIT_NS, cli->leader.host, &cli->leader.port, &why);
+    log_set_sink(NULL, NULL);
     if (r == -ETIMEDOUT) {
         return error_set(err, CLI_ERROR_UNREACHABLE,
                          "No leading master was found at %s within %d seconds: %s",

@@ -21,12 +21,15 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "check/check.h"
+#include "cli/execute_offers.h"
 #include "client/calls.h"
 #include "model/resources.h"
 #include "model/task_state.h"
 
 #define EXIT_TIMEOUT_NS (5 * NS_PER_S) // for the response to the last call
 #define ASK_MIN_NS (5 * NS_PER_S)      // first delay before reconciling; most agents return sooner
+#define NO_OFFER_NS (3 * NS_PER_S)     // then it says that it has no offer
+#define NO_FIT_NS NS_PER_S // after the first offer that does not fit; those of other agents follow
 #define ASK_MAX_NS (60 * NS_PER_S)
 #define UNKNOWN_MAX_NS (600 * NS_PER_S) // a task that stays TASK_UNKNOWN this long has failed
 
@@ -59,6 +62,8 @@ struct execute {
     struct timer exit_timer;
     struct timer ask_timer; // set while a task's state is in doubt
     int64_t ask_delay_ns;
+    struct execute_offers offers; // those that did not fit
+    struct timer wait_timer;      // says why no task is launched yet
 };
 
 // Sends TEARDOWN, so that the master doesn't keep the framework. The program ends when all calls
@@ -206,14 +211,46 @@ static void launch(struct execute *e, const Mesos__V1__Offer *offer,
     scheduler_call(e->scheduler, MESOS__V1__SCHEDULER__CALL__TYPE__SUPPRESS);
 }
 
+static void run_wait(struct timer *timer, struct instant now)
+{
+    (void)now;
+    struct execute *e = CONTAINER_OF(timer, struct execute, wait_timer);
+    AUTO_BUF struct buf lack = BUF_INIT;
+    if (e->agent_id != NULL || e->is_ending)
+        return;
+    if (e->offers.largest == NULL) {
+        log_warning("No offer has come yet: no agent has free resources for the role '%s', or "
+                    "other frameworks hold them. Waiting",
+                    e->role);
+        return;
+    }
+    execute_offers_put_lack(&e->offers, &lack);
+    log_warning("No offer fits yet: the %s asks for %s. Waiting for a larger one",
+                e->is_group ? "task group" : "task", lack.data);
+}
+
+static void note_too_small(struct execute *e, const Mesos__V1__Offer *offer, struct arena *arena)
+{
+    if (e->offers.wanted == NULL) {
+        for (size_t i = 0; i < e->tasks->n_tasks; i++)
+            execute_offers_want(&e->offers, e->tasks->tasks[i]->resources,
+                                e->tasks->tasks[i]->n_resources);
+        const Mesos__V1__ExecutorInfo *executor = make_executor(e, arena);
+        execute_offers_want(&e->offers, executor->resources,
+                            e->is_group ? executor->n_resources : 0);
+        env_timer_set(e->env, &e->wait_timer, NO_FIT_NS);
+    }
+    execute_offers_note(&e->offers, offer);
+}
+
 static void on_offers(struct execute *e, const Mesos__V1__Scheduler__Event__Offers *offers)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     for (size_t i = 0; i < offers->n_offers; i++) {
         const Mesos__V1__Offer *offer = offers->offers[i];
         Mesos__V1__Offer__Operation *operation = NULL;
-        if (e->agent_id == NULL && !e->is_ending)
-            operation = fit(e, offer, arena);
+        if (e->agent_id == NULL && !e->is_ending && (operation = fit(e, offer, arena)) == NULL)
+            note_too_small(e, offer, arena);
         if (operation != NULL)
             launch(e, offer, operation);
         else
@@ -379,6 +416,8 @@ static void on_event(void *ctx, const Mesos__V1__Scheduler__Event *event)
             for (size_t i = 0; i < e->tasks->n_tasks; i++)
                 e->views[i].is_doubtful = true;
             ask_soon(e);
+        } else {
+            env_timer_set(e->env, &e->wait_timer, NO_OFFER_NS);
         }
         break;
     case MESOS__V1__SCHEDULER__EVENT__TYPE__OFFERS:
@@ -462,6 +501,7 @@ static int execute_run(const struct execute_options *options, const Mesos__V1__T
     e.kill_timer.run = run_kill;
     e.exit_timer.run = run_exit;
     e.ask_timer.run = run_ask;
+    e.wait_timer.run = run_wait;
     bool is_json = names_type(options, "json", CONTENT_JSON_NAME);
     struct scheduler_options scheduler_options = {
         .master = options->master,
@@ -490,8 +530,10 @@ static int execute_run(const struct execute_options *options, const Mesos__V1__T
         env_timer_cancel(e.env, &e.kill_timer);
         env_timer_cancel(e.env, &e.exit_timer);
         env_timer_cancel(e.env, &e.ask_timer);
+        env_timer_cancel(e.env, &e.wait_timer);
         env_free(e.env);
     }
+    execute_offers_free(&e.offers);
     mem_free(e.agent_id);
     mem_free(e.views);
     return status;

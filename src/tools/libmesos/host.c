@@ -3,6 +3,8 @@
 #include "host.h"
 
 #include <errno.h>
+#include <pthread.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/check.h"
@@ -13,6 +15,7 @@
 static struct {
     void (*sink)(void *ctx, int level, const char *text);
     void *ctx;
+    bool is_set;
 } user_log;
 
 static void pass_line(void *ctx, enum log_level level, const char *file, int line, const char *text,
@@ -29,7 +32,30 @@ void mesos_log(void (*sink)(void *ctx, int level, const char *text), void *ctx)
 {
     user_log.sink = sink;
     user_log.ctx = ctx;
+    user_log.is_set = true;
     log_set_sink(sink != NULL ? pass_line : NULL, NULL);
+}
+
+static void print_line(void *ctx, enum log_level level, const char *file, int line,
+                       const char *text, size_t size)
+{
+    (void)ctx;
+    (void)file;
+    (void)line;
+    if (level >= LOG_LEVEL_WARNING)
+        fprintf(stderr, "libmesos: %.*s\n", (int)size, text);
+}
+
+static void set_default_sink(void)
+{
+    if (!user_log.is_set)
+        log_set_sink(print_line, NULL);
+}
+
+void host_print_warnings(void)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    pthread_once(&once, set_default_sink);
 }
 
 static void on_async(uv_async_t *async)

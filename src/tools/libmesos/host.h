@@ -25,6 +25,9 @@ int host_open(struct host *host, void (*woken)(void *ctx), void *ctx, struct err
 void host_close(struct host *host);
 void host_wake(struct host *host); // from any thread, and from a signal's handler
 
+// Prints the library's warnings to standard error from now on, unless mesos_log was called.
+void host_print_warnings(void);
+
 // Copies an error to the caller's struct, which may be NULL. Returns `r`.
 int host_fail(struct mesos_error *to, int r, const struct error *err);
 

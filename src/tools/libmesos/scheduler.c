@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "client/calls.h"
 #include "libmesos/host.h"
@@ -28,6 +29,7 @@ struct mesos_scheduler {
     void *ctx;
     bool explicit_acknowledgements;
     bool is_stopping;
+    bool has_warned; // of a lost connection, since the last event
     int status;
     struct env_hook stop; // checks whether all calls are answered
 };
@@ -46,6 +48,7 @@ static void on_offers(struct mesos_scheduler *s, const Mesos__V1__Scheduler__Eve
 static void on_event(void *ctx, const Mesos__V1__Scheduler__Event *event)
 {
     struct mesos_scheduler *s = CHECK_CAST(mesos_scheduler, MAGIC, ctx);
+    s->has_warned = false;
     if (s->callbacks.event != NULL)
         s->callbacks.event(s->ctx, s, host_message(event));
     if (event->subscribed != NULL && s->callbacks.subscribed != NULL)
@@ -88,6 +91,9 @@ static void on_disconnected(void *ctx, const struct error *why)
     struct mesos_scheduler *s = CHECK_CAST(mesos_scheduler, MAGIC, ctx);
     if (s->callbacks.disconnected != NULL)
         s->callbacks.disconnected(s->ctx, s, why->text);
+    else if (!s->has_warned && !s->is_stopping)
+        log_warning("Not connected to the master, still trying: %s", why->text);
+    s->has_warned = true;
     look_whether_done(s);
 }
 
@@ -191,6 +197,7 @@ static int begin(struct mesos_scheduler *s, const struct mesos_scheduler_options
     };
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     Mesos__V1__FrameworkInfo *info = NULL;
+    host_print_warnings();
     int r = make_framework(o, arena, &info, err);
     if (r == 0)
         r = host_open(&s->host, on_woken, s, err);

@@ -3,7 +3,6 @@
 #include "libmesos/jvm/loop.h"
 
 #include <pthread.h>
-#include <stdio.h>
 
 #include "base/check.h"
 #include "base/log.h"
@@ -44,17 +43,6 @@ static void *run(void *ctx)
     return NULL;
 }
 
-// Prints the library's warnings to standard error, which frameworks include in their logs.
-static void print_line(void *ctx, enum log_level level, const char *file, int line,
-                       const char *text, size_t size)
-{
-    (void)ctx;
-    (void)level;
-    (void)file;
-    (void)line;
-    fprintf(stderr, "libmesos: %.*s\n", (int)size, text);
-}
-
 static int start(struct error *err)
 {
     int r = host_open(&loop.host, on_woken, NULL, err);
@@ -69,7 +57,7 @@ static int start(struct error *err)
     pthread_detach(thread);
     loop.is_running = true;
     log_set_level(LOG_LEVEL_WARNING);
-    log_set_sink(print_line, NULL);
+    host_print_warnings();
     return 0;
 }
 

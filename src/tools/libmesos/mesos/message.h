@@ -50,8 +50,8 @@ MESOS_API char *mesos_json(const struct mesos_message *message);
 MESOS_API void *mesos_protobuf(const struct mesos_message *message, size_t *ret_size);
 
 // Sets a callback for the library's log lines, such as lost connections. Levels go from 0 (debug)
-// to 3 (error). By default nothing is logged. It applies to the whole process. Don't call it from a
-// callback.
+// to 3 (error). By default a scheduler's warnings go to standard error; NULL turns the log off. It
+// applies to the whole process. Don't call it from a callback.
 MESOS_API void mesos_log(void (*sink)(void *ctx, int level, const char *text), void *ctx);
 
 #ifdef __cplusplus
