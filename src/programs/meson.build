@@ -101,6 +101,7 @@ containerizer_row = {
 programs += {'mesos-containerizer': containerizer_row + {'install_dir': helper_dir}}
 programs += {
   'mesos-fetcher': {'sources': files('mesos_fetcher.c'), 'dependencies': [fetch_dep], 'install_dir': helper_dir},
+  'mesos-logrotate-logger': {'sources': files('mesos_logrotate_logger.c'), 'dependencies': [base_dep], 'install_dir': helper_dir},
 }
 programs += {
   'mesos-image': {'sources': files('mesos_image.c'), 'dependencies': [image_dep], 'install_dir': helper_dir},

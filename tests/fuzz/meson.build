@@ -27,6 +27,7 @@ fuzz_targets = {
   'recordio_feed': [wire_dep],
   'room': [marathon_dep],
   'seccomp': [container_dep],
+  'task_texts': [container_dep],
   'text_parsers': [base_dep],
   'wire_decode': [wire_dep],
   'wire_json_decode': [wire_dep],

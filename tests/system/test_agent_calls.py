@@ -35,7 +35,6 @@ def agent(cluster):
     ("REMOVE_RESOURCE_PROVIDER_CONFIG", INFO, 500, "Missing required flag --resource_provider_config_dir"),
     ("MARK_RESOURCE_PROVIDER_GONE", {"resource_provider_id": {"value": "x"}}, 500,
      "Attempted to remove an unknown resource provider"),
-    ("PRUNE_IMAGES", None, 501, "This agent has no images (--image_providers)"),
     ("LIST_FILES", {"path": "/nowhere"}, 404, "There is no '/nowhere'"),
     ("READ_FILE", {"path": "/nowhere", "offset": 0}, 404, "There is no '/nowhere'"),
     ("SET_LOGGING_LEVEL", {"level": 1}, 400,
@@ -49,6 +48,7 @@ def test_refused(agent, kind, content, status, text):
 def test_nothing_of_that(agent):
     assert call(agent, "GET_RESOURCE_PROVIDERS") == {}
     assert agent.state()["resource_providers"] == []
+    assert agent.post("/api/v1", {"type": "PRUNE_IMAGES"}).status == 200
 
 
 def test_files(agent):

@@ -152,14 +152,13 @@ def test_a_container_in_a_task(agent, scheduler):
     container_id = {"value": uuid.uuid4().hex, "parent": parent}
     command = {"value": "test $(ulimit -n) = 77 && exit 5"}
     container = {"type": "MESOS", "rlimit_info": {"rlimits": [{"type": "RLMT_NOFILE", "soft": 77, "hard": 77}]}}
-    for status in (200, 202):
-        assert call(agent, "LAUNCH_NESTED_CONTAINER", container_id=container_id, command=command,
-                    container=container).status == status
+    assert call(agent, "LAUNCH_NESTED_CONTAINER", container_id=container_id, command=command, container=container).status == 200
     answer = call(agent, "WAIT_CONTAINER", container_id=container_id)
     assert json.loads(answer.text) == {"type": "WAIT_CONTAINER", "wait_container": {"exit_status": 5 << 8}}
-    assert call(agent, "LAUNCH_CONTAINER", container_id=container_id, command=command).status == 202
     assert call(agent, "REMOVE_CONTAINER", container_id=container_id).status == 200
     assert call(agent, "LAUNCH_CONTAINER", container_id=container_id, command={"value": "sleep 1000"}).status == 200
+    for kind in "LAUNCH_NESTED_CONTAINER", "LAUNCH_CONTAINER":
+        assert call(agent, kind, container_id=container_id, command=command).status == 202
     assert call(agent, "REMOVE_NESTED_CONTAINER", container_id=container_id).status == 500
     assert call(agent, "KILL_NESTED_CONTAINER", container_id=container_id).status == 200
     end = call(agent, "WAIT_NESTED_CONTAINER", container_id=container_id).json()["wait_nested_container"]

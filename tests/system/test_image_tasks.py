@@ -166,6 +166,17 @@ def test_prune_leaves_what_is_used(cluster, agent, scheduler):
     assert (end["state"], text) == ("TASK_FINISHED", "entry cmd\n")
 
 
+def test_prune_leaves_what_the_flag_excludes(cluster, master, agent, scheduler):
+    for name in ("cmd", "entry"):
+        assert run(cluster, agent, scheduler, "true", image(name))[0]["state"] == "TASK_FINISHED"
+    wait_for(lambda: os.listdir(agent.flags["work_dir"] + "/provisioner") == [], what="the containers to go")
+    agent.stop()
+    agent.flags["image_gc_config"] = '{"image_disk_headroom": 0, "excluded_images": [{"type": "DOCKER", "docker": {"name": "cmd"}}]}'
+    cluster.wait_registered(agent.restart(), master)
+    assert agent.post("/api/v1", {"type": "PRUNE_IMAGES"}).status == 200
+    assert os.listdir(cluster.path("store") + "/images") == ["cmd"]
+
+
 def test_by_hand(cluster, master, agent):
     ended = subprocess.run([os.path.join(harness.BIN, "mesos-execute"), "--master=" + master.address, "--name=hand", "--docker_image=entry"],
                            capture_output=True, text=True, timeout=60, check=False)

@@ -227,6 +227,10 @@ static void on_terminated(void *ctx, const char *container_id,
 {
     struct agent_daemon *d = daemon_cast(ctx);
     bool is_nested = strchr(container_id, '.') != NULL;
+    // The containerizer removes the run file of a standalone container, before its id is reused.
+    const struct container_termination *end;
+    bool is_executor =
+        !is_nested && containerizer_nested_end(d->containerizer, container_id, &end) < 0;
     if (!agent_readiness_terminated(d, container_id, t)) {
         agent_v1_container_terminated(d, container_id, t);
         if (!is_nested) {
@@ -238,7 +242,7 @@ static void on_terminated(void *ctx, const char *container_id,
                 agent_readiness_doubt(d);
         }
     }
-    if (!is_nested) // its run file goes once its end is durable
+    if (is_executor) // its run file goes once its end is durable
         buf_puts(&agent_effects_add(d, run_forget, NULL)->bytes, container_id);
     agent_daemon_touch(d);
 }
@@ -412,7 +416,8 @@ static int start_containerizer(struct agent_daemon *d, struct error *err)
         .find_resources = find_resources,
         .has_volume = agent_disks_know_volume,
     };
-    return containerizer_new(d->env, &options, &callbacks, d, &d->containerizer, err);
+    int r = agent_modules_read(d, LOGGER_MODULE, logger_take_parameter, &options.logger, err);
+    return r < 0 ? r : containerizer_new(d->env, &options, &callbacks, d, &d->containerizer, err);
 }
 
 static int set_gate(struct agent_daemon *d, struct error *err)

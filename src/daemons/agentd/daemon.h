@@ -82,6 +82,15 @@ struct agent_daemon {
     struct agent_leftovers *leftovers; // while they are handed to the core
 };
 
+// ---- modules.c ----
+#define AGENT_ESTIMATOR "org_apache_mesos_FixedResourceEstimator"
+#define AGENT_CONTROLLER "org_apache_mesos_LoadQoSController"
+typedef int agent_parameter_fn(void *ctx, const char *key, const char *value, struct error *err);
+// Calls `take` for each parameter that --modules gives that module. The texts live as long as the
+// daemon. Fails if the flag names a module that is not built in.
+int agent_modules_read(struct agent_daemon *d, const char *name, agent_parameter_fn *take,
+                       void *ctx, struct error *err);
+
 // ---- oversubscribe.c ----
 int agent_oversubscribe_new(struct agent_daemon *daemon, struct error *err);
 void agent_oversubscribe_free(struct agent_daemon *daemon);

@@ -202,10 +202,16 @@ static const struct flag rows[] = {
         "The shortest time between two corrections; a second at least."),
     ROW(oversubscribed_resources_interval, FLAG_DURATION, "15secs", 0,
         "How often the estimator is asked. The master is told when its answer changed."),
+    CONTAINER(container_logger, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
+              "What limits the stdout and stderr of containers: "
+              "org_apache_mesos_LogrotateContainerLogger, with its parameters in --modules "
+              "(docs/operating.md). Not given: they grow without limit."),
     ROW(modules, FLAG_TEXT, NULL, 0,
-        "Parameters of the two above, as JSON in Mesos' form: {\"libraries\":[{\"modules\":[{"
+        "Parameters of --resource_estimator, --qos_controller and --container_logger, as JSON in "
+        "Mesos' form: {\"libraries\":[{\"modules\":[{"
         "\"name\":..,\"parameters\":[{\"key\":\"resources\",\"value\":\"cpus:2\"}]}]}]}; the keys "
-        "are resources, load_threshold_5min and load_threshold_15min. No other module can be "
+        "of the first two are resources, load_threshold_5min and load_threshold_15min. No other "
+        "module can be "
         "loaded."),
     NAMED(daemon.credentials, "http_credentials", FLAG_TEXT, NULL, FLAG_OWN_FILE | FLAG_NOT_EMPTY,
           "A file with the principals that may log in here and their secrets, in the forms that "
@@ -347,14 +353,13 @@ static const struct flag missing_rows[] = {
     PENDING_TEXT(2, "disk_profile_adaptor", NULL),
     IDLE(6, "appc_simple_discovery_uri_prefix", FLAG_TEXT, "http://", NO_APPC),
     IDLE(7, "appc_store_dir", FLAG_TEXT, "/tmp/mesos/store/appc", NO_APPC),
-    PENDING_TEXT(13, "hadoop_home", NULL),
+    PENDING_NAME(13, "hadoop_home", NULL, ""),
     IDLE(16, "authentication_backoff_factor", FLAG_DURATION, "1secs", FIRST_REQUEST),
     IDLE(17, "authentication_timeout_min", FLAG_DURATION, "5secs", FIRST_REQUEST),
     IDLE(18, "authentication_timeout_max", FLAG_DURATION, "1mins", FIRST_REQUEST),
     IDLE(19, "executor_reregistration_retry_interval", FLAG_DURATION, NULL,
          "executors connect by themselves"),
     PENDING_BOOL(21, "gc_non_executor_container_sandboxes", "false"),
-    PENDING_TEXT(22, "container_logger", NULL),
     IDLE(26, "cgroups_cpu_enable_pids_and_tids_count", FLAG_BOOL, "false",
          "processes and threads are always counted"),
     PENDING(30, "agent_subsystems", "slave_subsystems", FLAG_TEXT, NULL),

@@ -69,14 +69,19 @@ static void on_pruned(void *ctx, const char *text, const struct error *err)
     wait_on(ctx);
 }
 
+// Keeps `excluded`, and the images that --image_gc_config excludes.
 static int prune(const struct agent_daemon *d, Mesos__V1__Image *const *excluded, size_t count,
                  images_answer_fn *on_done, void *ctx)
 {
-    AUTO_FREE const char **kept = mem_calloc(count + 1, sizeof(*kept));
-    size_t kept_count = 0;
-    for (size_t i = 0; i < count; i++)
-        if (excluded[i]->docker != NULL)
-            kept[kept_count++] = excluded[i]->docker->name;
+    const Meseta__ImageGcConfig *config = d->images->config;
+    size_t all = count + (config != NULL ? config->n_excluded_images : 0), kept_count = 0;
+    AUTO_FREE const char **kept = mem_calloc(all + 1, sizeof(*kept));
+    for (size_t i = 0; i < all; i++) {
+        const Mesos__V1__Image *image =
+            i < count ? excluded[i] : config->excluded_images[i - count];
+        if (image->docker != NULL)
+            kept[kept_count++] = image->docker->name;
+    }
     return containerizer_prune_images(d->containerizer, kept, kept_count, on_done, ctx);
 }
 
@@ -97,7 +102,7 @@ static void on_disk(struct agent_daemon *d, const struct agent_disk *disk)
     }
     log_info("Removing unused images: the disk of '%s' is %.0f%% full",
              d->flags->container.docker_store_dir, 100 * used);
-    prune(d, config->excluded_images, config->n_excluded_images, on_pruned, images);
+    prune(d, NULL, 0, on_pruned, images);
 }
 
 static void on_due(struct timer *timer, struct instant now)
@@ -194,7 +199,7 @@ void agent_v1_prune_images(struct api_v1_request *q)
     const Mesos__V1__Agent__Call__PruneImages *body = (const void *)q->body;
     if (prune(q->ctx, body != NULL ? body->excluded_images : NULL,
               body != NULL ? body->n_excluded_images : 0, respond, q->http) < 0)
-        http_respond_text(q->http, 501, NO_IMAGES);
+        api_v1_respond_ok(q); // this agent has no image store
 }
 
 void agent_images_add_routes(struct agent_daemon *daemon)

@@ -11,11 +11,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "proto/module.pb-c.h"
 #include "wire/wire.h"
-
-#define ESTIMATOR "org_apache_mesos_FixedResourceEstimator"
-#define CONTROLLER "org_apache_mesos_LoadQoSController"
 
 struct agent_oversubscription {
     struct agent_daemon *daemon;
@@ -33,7 +29,7 @@ static int read_resources(struct agent_oversubscription *o, const char *text, st
     AUTO_RESOURCES struct resources *fixed = NULL;
     int r = resources_parse(text, "*", &fixed, err);
     if (r < 0)
-        return error_wrap(err, r, "Flag 'modules': 'resources' of " ESTIMATOR);
+        return error_wrap(err, r, "'resources' of " AGENT_ESTIMATOR);
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     Mesos__V1__Resource **messages;
     size_t count = resources_to_proto(fixed, arena, RESOURCES_NEW_FORM, false, &messages);
@@ -46,66 +42,41 @@ static int read_resources(struct agent_oversubscription *o, const char *text, st
     return resources_from_proto(messages, count, &o->estimate, err);
 }
 
-static int read_parameter(struct agent_oversubscription *o, const char *module,
-                          const Mesos__V1__Parameter *parameter, struct error *err)
+static int take_estimate(void *ctx, const char *key, const char *value, struct error *err)
 {
-    const char *key = parameter->key;
-    bool is_estimator = strcmp(module, ESTIMATOR) == 0;
-    if (is_estimator && strcmp(key, "resources") == 0)
-        return read_resources(o, parameter->value, err);
-    bool is_5 = strcmp(key, "load_threshold_5min") == 0;
-    if (is_estimator || (!is_5 && strcmp(key, "load_threshold_15min") != 0))
-        return error_set(err, -EINVAL, "Flag 'modules': %s has no parameter '%s'", module, key);
-    double threshold;
-    int r = text_parse_double(parameter->value, &threshold, err);
-    if (r < 0)
-        return error_wrap(err, r, "Flag 'modules': '%s'", key);
-    *(is_5 ? &o->threshold_5 : &o->threshold_15) = threshold;
-    *(is_5 ? &o->has_threshold_5 : &o->has_threshold_15) = true;
-    return 0;
+    if (strcmp(key, "resources") != 0)
+        return error_set(err, -EINVAL, AGENT_ESTIMATOR " has no parameter '%s'", key);
+    return read_resources(ctx, value, err);
 }
 
-static int read_modules(struct agent_oversubscription *o, const char *text, struct error *err)
+static int take_threshold(void *ctx, const char *key, const char *value, struct error *err)
 {
-    AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    ProtobufCMessage *message;
-    int r =
-        wire_json_decode(&mesos__v1__modules__descriptor, arena, text, strlen(text), &message, err);
+    struct agent_oversubscription *o = ctx;
+    bool is_5 = strcmp(key, "load_threshold_5min") == 0;
+    if (!is_5 && strcmp(key, "load_threshold_15min") != 0)
+        return error_set(err, -EINVAL, AGENT_CONTROLLER " has no parameter '%s'", key);
+    int r = text_parse_double(value, is_5 ? &o->threshold_5 : &o->threshold_15, err);
     if (r < 0)
-        return error_wrap(err, r, "Flag 'modules'");
-    const Mesos__V1__Modules *modules = (Mesos__V1__Modules *)(void *)message;
-    for (size_t i = 0; i < modules->n_libraries; i++) {
-        const Mesos__V1__Modules__Library *library = modules->libraries[i];
-        for (size_t k = 0; k < library->n_modules; k++) {
-            const Mesos__V1__Modules__Library__Module *module = library->modules[k];
-            const char *name = module->name != NULL ? module->name : "";
-            if (strcmp(name, ESTIMATOR) != 0 && strcmp(name, CONTROLLER) != 0) {
-                return error_set(
-                    err, -ENOTSUP,
-                    "Flag 'modules': '%s' is not built in, and no module can be loaded", name);
-            }
-            for (size_t n = 0; n < module->n_parameters && r == 0; n++)
-                r = read_parameter(o, name, module->parameters[n], err);
-        }
-    }
-    return r;
+        return error_wrap(err, r, "'%s'", key);
+    *(is_5 ? &o->has_threshold_5 : &o->has_threshold_15) = true;
+    return 0;
 }
 
 static int check(const struct agent_flags *f, const struct agent_oversubscription *o,
                  struct error *err)
 {
-    if (f->resource_estimator != NULL && strcmp(f->resource_estimator, ESTIMATOR) != 0) {
-        return error_set(err, -ENOTSUP, "Flag 'resource_estimator': '%s' is not " ESTIMATOR,
+    if (f->resource_estimator != NULL && strcmp(f->resource_estimator, AGENT_ESTIMATOR) != 0) {
+        return error_set(err, -ENOTSUP, "Flag 'resource_estimator': '%s' is not " AGENT_ESTIMATOR,
                          f->resource_estimator);
     }
-    if (f->qos_controller != NULL && strcmp(f->qos_controller, CONTROLLER) != 0) {
-        return error_set(err, -ENOTSUP, "Flag 'qos_controller': '%s' is not " CONTROLLER,
+    if (f->qos_controller != NULL && strcmp(f->qos_controller, AGENT_CONTROLLER) != 0) {
+        return error_set(err, -ENOTSUP, "Flag 'qos_controller': '%s' is not " AGENT_CONTROLLER,
                          f->qos_controller);
     }
     if (f->resource_estimator != NULL && o->estimate == NULL)
-        return error_set(err, -EINVAL, "Flag 'modules' lacks 'resources' of " ESTIMATOR);
+        return error_set(err, -EINVAL, "Flag 'modules' lacks 'resources' of " AGENT_ESTIMATOR);
     if (f->qos_controller != NULL && !o->has_threshold_5 && !o->has_threshold_15)
-        return error_set(err, -EINVAL, "Flag 'modules' lacks a threshold of " CONTROLLER);
+        return error_set(err, -EINVAL, "Flag 'modules' lacks a threshold of " AGENT_CONTROLLER);
     if (f->oversubscribed_resources_interval <= 0 || f->qos_correction_interval_min < 0) {
         return error_set(err, -EINVAL,
                          "Flags 'oversubscribed_resources_interval' and "
@@ -154,7 +125,9 @@ int agent_oversubscribe_new(struct agent_daemon *d, struct error *err)
     o->daemon = d;
     o->estimating.run = estimate;
     o->correcting.run = correct;
-    int r = f->modules != NULL ? read_modules(o, f->modules, err) : 0;
+    int r = agent_modules_read(d, AGENT_ESTIMATOR, take_estimate, o, err);
+    if (r == 0)
+        r = agent_modules_read(d, AGENT_CONTROLLER, take_threshold, o, err);
     if (r == 0)
         r = check(f, o, err);
     if (r == 0 && f->resource_estimator != NULL)

@@ -2,7 +2,8 @@
 //
 // LAUNCH, WAIT, KILL and REMOVE of nested and standalone containers, under both the older names
 // (..._NESTED_CONTAINER) and the newer ones. A launch is answered when the container runs or has
-// failed to start. A wait is answered when it has ended.
+// failed to start. A wait is answered when it has ended, and so is the removal of one that is
+// ending.
 
 #include <errno.h>
 #include <signal.h>
@@ -21,7 +22,7 @@
 // Requests that wait for one container.
 struct agent_v1_waiters {
     struct list launches; // struct waiter
-    struct list waits;
+    struct list waits, removals;
 };
 
 struct waiter {
@@ -33,6 +34,10 @@ struct waiter {
 
 // ---- waiting ----
 
+enum wait_kind { WAITS_FOR_LAUNCH, WAITS_FOR_END, WAITS_TO_REMOVE };
+
+static void remove_now(struct api_v1_request *q, const char *container_id);
+
 static void waiter_free(struct waiter *waiter)
 {
     list_remove(&waiter->link);
@@ -43,7 +48,8 @@ static void waiter_free(struct waiter *waiter)
 static void drop_if_empty(struct agent_daemon *d, const char *container_id)
 {
     struct agent_v1_waiters *waiters = map_get(&d->v1_waiters, container_id);
-    if (waiters != NULL && list_is_empty(&waiters->launches) && list_is_empty(&waiters->waits)) {
+    if (waiters != NULL && list_is_empty(&waiters->launches) && list_is_empty(&waiters->waits) &&
+        list_is_empty(&waiters->removals)) {
         map_remove(&d->v1_waiters, container_id);
         mem_free(waiters);
     }
@@ -62,7 +68,8 @@ static void on_abort(void *ctx, struct http_request *r)
     drop_if_empty(d, container_id);
 }
 
-static struct waiter *wait_for(struct api_v1_request *q, const char *container_id, bool is_launch)
+static struct waiter *wait_for(struct api_v1_request *q, const char *container_id,
+                               enum wait_kind kind)
 {
     struct agent_daemon *d = q->ctx;
     struct agent_v1_waiters *waiters = map_get(&d->v1_waiters, container_id);
@@ -70,12 +77,14 @@ static struct waiter *wait_for(struct api_v1_request *q, const char *container_i
         waiters = mem_zalloc(sizeof(*waiters));
         list_init(&waiters->launches);
         list_init(&waiters->waits);
+        list_init(&waiters->removals);
         map_put(&d->v1_waiters, container_id, waiters);
     }
     struct waiter *waiter = mem_zalloc(sizeof(*waiter));
     waiter->q = q;
     waiter->container_id = mem_strdup(container_id);
-    list_append(is_launch ? &waiters->launches : &waiters->waits, &waiter->link);
+    struct list *lists[] = {&waiters->launches, &waiters->waits, &waiters->removals};
+    list_append(lists[kind], &waiter->link);
     http_on_abort(q->http, on_abort, waiter);
     return waiter;
 }
@@ -106,8 +115,11 @@ void agent_v1_container_launched(struct agent_daemon *d, const char *container_i
 }
 
 // Serves WAIT_CONTAINER and WAIT_NESTED_CONTAINER, whose responses have fields of the same names.
-static void respond_end(struct api_v1_request *q, const struct container_termination *termination)
+// A standalone container's end is kept only until somebody has heard of it.
+static void respond_end(struct api_v1_request *q, const char *container_id,
+                        const struct container_termination *termination)
 {
+    struct agent_daemon *d = q->ctx;
     struct arena *arena = http_arena(q->http);
     ProtobufCMessage *body = api_v1_make_body(q);
     if (termination->has_status) {
@@ -130,6 +142,7 @@ static void respond_end(struct api_v1_request *q, const struct container_termina
             termination->limited, arena, RESOURCES_NEW_FORM, false, &limitation->resources);
         *(Mesos__V1__TaskResourceLimitation **)api_v1_member(body, "limitation") = limitation;
     }
+    containerizer_drop_end(d->containerizer, container_id);
     api_v1_respond(q, body);
 }
 
@@ -145,7 +158,9 @@ void agent_v1_container_terminated(struct agent_daemon *d, const char *container
                                                        : "Container destroyed while launching");
     }
     while (waiters != NULL && (q = take(&waiters->waits, &is_session)) != NULL)
-        respond_end(q, termination);
+        respond_end(q, container_id, termination);
+    while (waiters != NULL && (q = take(&waiters->removals, &is_session)) != NULL)
+        remove_now(q, container_id);
     drop_if_empty(d, container_id);
 }
 
@@ -155,7 +170,8 @@ void agent_v1_containers_free(struct agent_daemon *d)
         struct agent_v1_waiters *waiters = entry->value;
         bool is_session;
         while (take(&waiters->launches, &is_session) != NULL ||
-               take(&waiters->waits, &is_session) != NULL) {
+               take(&waiters->waits, &is_session) != NULL ||
+               take(&waiters->removals, &is_session) != NULL) {
         }
         mem_free(waiters);
     }
@@ -347,6 +363,25 @@ static int describe(const struct api_v1_request *q, struct container_spec *spec,
     return read_limits(q, &spec->limits, err);
 }
 
+// The default executor repeats a launch whose response was lost. Its task must not run twice, even
+// if it has ended meanwhile.
+static bool is_task_of_pod(const struct api_v1_request *q)
+{
+    const struct agent_daemon *d = q->ctx;
+    const Mesos__V1__ContainerID *parent = id_of(q)->parent;
+    if (parent == NULL || parent->parent != NULL || strcmp(q->name, "LAUNCH_CONTAINER") != 0)
+        return false;
+    const struct agent_executor *e = map_get(&d->agent->containers, parent->value);
+    return e != NULL && e->info->type == MESOS__V1__EXECUTOR_INFO__TYPE__DEFAULT;
+}
+
+static void warn_of_limits(const struct agent_daemon *d, const struct container_spec *spec)
+{
+    if (spec->is_standalone && spec->limits.mem_bytes == 0 && spec->limits.mem_max_bytes == 0 &&
+        containerizer_isolates(d->containerizer, "cgroups/mem"))
+        log_warning("Container %s asks for no memory, so it is limited to 32MB", spec->id);
+}
+
 static void launch(struct api_v1_request *q)
 {
     bool is_session = strcmp(q->name, "LAUNCH_NESTED_CONTAINER_SESSION") == 0;
@@ -356,19 +391,21 @@ static void launch(struct api_v1_request *q)
     const char *container_id = agent_container_id_text(id_of(q), http_arena(q->http));
     struct error err;
     const struct container_termination *end;
-    if (containerizer_nested_end(d->containerizer, container_id, &end) >= 0) {
-        // The container runs, or has ended and was not removed. A client that lost the response to
-        // its first call can go on to WAIT.
+    int r = containerizer_nested_end(d->containerizer, container_id, &end);
+    if (r > 0 || (r == 0 && is_task_of_pod(q))) {
+        // A client that lost the response to its first call can go on to WAIT.
         http_respond_status(q->http, 202);
         return;
     }
     struct container_spec *spec = container_spec_new(container_id);
     spec->is_session = is_session;
-    int r = describe(q, spec, &err);
-    if (r == 0)
+    r = describe(q, spec, &err);
+    if (r == 0) {
+        warn_of_limits(d, spec);
         r = containerizer_launch(d->containerizer, spec, &err);
-    else
+    } else {
         container_spec_free(spec);
+    }
     if (r < 0) {
         log_warning("Failed to launch container %s: %s", container_id, err.text);
         // -EEXIST: an interrupted launch of that id is still being cleaned up, so the client should
@@ -377,7 +414,7 @@ static void launch(struct api_v1_request *q)
         return;
     }
     log_info("Launching container %s", container_id);
-    wait_for(q, container_id, true)->is_session = is_session;
+    wait_for(q, container_id, WAITS_FOR_LAUNCH)->is_session = is_session;
 }
 
 static int check_launch_session(const struct api_v1_request *q, struct error *err)
@@ -403,9 +440,9 @@ static void wait_container(struct api_v1_request *q)
     if (r < 0)
         not_found(q, container_id);
     else if (r == 0)
-        respond_end(q, end);
+        respond_end(q, container_id, end);
     else
-        wait_for(q, container_id, false);
+        wait_for(q, container_id, WAITS_FOR_END);
 }
 
 static void kill_container(struct api_v1_request *q)
@@ -435,6 +472,17 @@ static void on_sandbox_moved(void *ctx, bool was_there, const struct error *err)
         api_v1_respond_ok(q);
 }
 
+static void remove_now(struct api_v1_request *q, const char *container_id)
+{
+    struct agent_daemon *d = q->ctx;
+    AUTO_FREE char *sandbox = NULL;
+    struct error err;
+    if (containerizer_remove(d->containerizer, container_id, &sandbox, &err) < 0)
+        http_respond_text(q->http, 500, "%s", err.text);
+    else
+        agent_sandbox_remove_container(d, sandbox, container_id, on_sandbox_moved, q);
+}
+
 static void remove_container(struct api_v1_request *q)
 {
     if (!agent_v1_pass(q, id_of(q), ACTION_REMOVE_NESTED_CONTAINER,
@@ -442,12 +490,10 @@ static void remove_container(struct api_v1_request *q)
         return;
     struct agent_daemon *d = q->ctx;
     const char *container_id = agent_container_id_text(id_of(q), http_arena(q->http));
-    AUTO_FREE char *sandbox = NULL;
-    struct error err;
-    if (containerizer_remove(d->containerizer, container_id, &sandbox, &err) < 0)
-        http_respond_text(q->http, 500, "%s", err.text);
+    if (containerizer_is_ending(d->containerizer, container_id))
+        wait_for(q, container_id, WAITS_TO_REMOVE);
     else
-        agent_sandbox_remove_container(d, sandbox, container_id, on_sandbox_moved, q);
+        remove_now(q, container_id);
 }
 
 const struct api_v1_row agent_v1_container_rows[] = {

@@ -158,6 +158,7 @@ struct container {
     bool is_supervised;                    // has a supervisor and a file, see container_recover.c
     bool is_swept;                         // its supervisor reported that no process is left
     bool is_orphan;                        // left by an earlier agent; its end is not reported
+    bool is_killed;                        // it was sent SIGKILL
     bool is_overdue;                       // the destroy timeout was reported
     struct container_limits docker_limits; // the limits that the Docker engine was given
     struct docker_change *docker_change;   // until it has taken them; else NULL
@@ -227,11 +228,12 @@ struct containerizer {
     struct container_measuring *measuring; // container_usage.c
     struct ports_watch *ports;             // isolators/network_ports.c
     struct map containers;
+    struct map ended; // standalone containers: id -> struct container_end
     struct list queue;
     struct timer queue_timer;
     int epoll_fd;
     uv_poll_t *poll;                              // on epoll_fd; freed by its close callback
-    struct arena *arena;                          // holds default_info; or NULL
+    struct arena *arena;                          // holds default_info and the path of logrotate
     const Mesos__V1__ContainerInfo *default_info; // --default_container_info, or NULL
     // The state of single isolators, from their `start` to their `stop`.
     struct disk_watches *disks;                // isolators/disk_du.c
@@ -320,10 +322,10 @@ int container_take_target(struct container *container, const char **target, stru
 // of `start_fd`.
 int container_make_way(int start_fd, const char *path, bool whole, int *ret_fd,
                        const char **ret_name, struct error *err);
-// Records how a nested container ended, for containerizer_nested_end.
+// Records how a nested or standalone container ended, for containerizer_nested_end.
 void container_note_end(struct container *container);
-// Drops those records when the outermost container is gone.
-void container_forget_ended(struct container *container, bool with_files);
+// Drops such records, for example when the outermost container is gone.
+void containerizer_forget_ended(struct containerizer *c, struct map *ended, bool with_files);
 // Finds the outermost container of an id, or returns NULL.
 struct container *container_find_root(const struct containerizer *c, const char *id);
 char *container_parent_id(const char *id); // NULL: not nested; the caller frees it

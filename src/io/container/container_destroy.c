@@ -147,7 +147,7 @@ static void container_finish(struct container *container)
     struct container *parent = container->parent;
     if (parent != NULL && parent->state == CONTAINER_DESTROYING)
         env_timer_set(owner->env, &parent->step_timer, 0);
-    container_forget_ended(container, true);
+    containerizer_forget_ended(owner, &container->ended, true);
     if (container->is_supervised && !container->spec->outlives_agent)
         containerizer_forget(owner, container->id); // nobody will ask
     if (!container->is_orphan)
@@ -223,7 +223,7 @@ struct container *container_free(struct container *container)
         list_remove(&child->sibling);
         child->parent = NULL;
     }
-    container_forget_ended(container, false);
+    containerizer_forget_ended(container->owner, &container->ended, false);
     container_unwatch(container, &container->reply);
     container_unwatch(container, &container->oom);
     container_unwatch(container, &container->supervisor);

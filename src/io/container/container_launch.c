@@ -83,7 +83,8 @@ static int make_sandbox(struct container *container, struct error *err)
         return error_errno(err, -errno, "Failed to change the owner of the sandbox '%s'",
                            container->spec->sandbox);
     }
-    return 0;
+    code = logger_start(container, fd, 0, &container->out_fd, err);
+    return code < 0 ? code : logger_start(container, fd, 1, &container->err_fd, err);
 }
 
 static int check_user(struct container *container, struct error *err)
@@ -404,6 +405,9 @@ int container_reopen_output(const struct container *container)
     if (container->spec->sandbox == NULL || open_sandbox(container, &fd, NULL) < 0)
         return -1;
     int out = open_own_file(fd, "stdout", 0);
+    struct error err;
+    if (out >= 0 && logger_start(container, fd, 0, &out, &err) < 0)
+        log_warning("The output of container %s is not rotated: %s", container->id, err.text);
     return out < 0 ? -1 : out;
 }
 

@@ -28,10 +28,10 @@
 
 enum {
     ID_SIZE_MAX = 250, // the id is a file name
-    ENDED_MAX = 10000, // per outermost container; the oldest is dropped
+    ENDED_MAX = 10000, // per outermost container, and of standalone ones; the oldest is dropped
 };
 
-// How a nested container ended.
+// How a nested or standalone container ended.
 struct container_end {
     struct container_termination termination; // owns its `limited`
     char message[];
@@ -292,17 +292,24 @@ static void forget_end(struct container *root, const char *id)
     }
 }
 
+void containerizer_drop_end(struct containerizer *c, const char *container_id)
+{
+    end_free(map_remove(&c->ended, container_id));
+}
+
 void container_note_end(struct container *container)
 {
     const struct container_termination *termination = &container->end;
     struct containerizer *c = container->owner;
     struct container *root = container_find_root(c, container->id);
-    if (!container_is_nested(container) || container->is_orphan)
+    bool is_nested = container_is_nested(container);
+    if ((!is_nested && !container->spec->is_standalone) || container->is_orphan)
         return;
     if (root == NULL || container->spec->is_session)
-        containerizer_forget(c, container->id); // nobody will ask
-    if (root == NULL)
+        containerizer_forget(c, container->id); // no later agent will ask
+    if (root == NULL && is_nested)
         return;
+    struct map *ended = is_nested ? &root->ended : &c->ended;
     size_t size = termination->message != NULL ? strlen(termination->message) + 1 : 0;
     struct container_end *end = mem_zalloc(sizeof(*end) + size);
     end->termination = *termination;
@@ -310,23 +317,24 @@ void container_note_end(struct container *container)
         end->termination.message = memcpy(end->message, termination->message, size);
     if (termination->limited != NULL)
         end->termination.limited = resources_copy(termination->limited);
-    end_free(map_put(&root->ended, container->id, end));
-    if (root->ended.count > ENDED_MAX) {
+    end_free(map_put(ended, container->id, end));
+    if (ended->count > ENDED_MAX) {
         size_t first = 0;
-        AUTO_FREE char *oldest = mem_strdup(map_next(&root->ended, &first)->key);
+        AUTO_FREE char *oldest = mem_strdup(map_next(ended, &first)->key);
         forget_end(root, oldest);
+        containerizer_drop_end(c, oldest);
     }
 }
 
-void container_forget_ended(struct container *container, bool with_files)
+void containerizer_forget_ended(struct containerizer *c, struct map *ended, bool with_files)
 {
-    MAP_FOREACH (&container->ended, entry) {
+    MAP_FOREACH (ended, entry) {
         end_free(entry->value);
         if (with_files)
-            containerizer_forget(container->owner, entry->key);
+            containerizer_forget(c, entry->key);
     }
-    map_free(&container->ended);
-    container->ended = MAP_INIT;
+    map_free(ended);
+    *ended = MAP_INIT;
 }
 
 int containerizer_nested_end(const struct containerizer *c, const char *container_id,
@@ -336,7 +344,8 @@ int containerizer_nested_end(const struct containerizer *c, const char *containe
     if (container != NULL && !container->is_orphan)
         return 1;
     const struct container *root = container_find_root(c, container_id);
-    const struct container_end *end = root == NULL ? NULL : map_get(&root->ended, container_id);
+    const struct container_end *end =
+        map_get(root == NULL ? &c->ended : &root->ended, container_id);
     if (end == NULL)
         return -ENOENT;
     *ret_termination = &end->termination;
@@ -364,7 +373,15 @@ int containerizer_kill(struct containerizer *c, const char *container_id, int si
     log_info("Sending %s to container %s", strsignal(signal), container_id);
     if (kill(pid, signal) < 0 && errno != ESRCH)
         return error_errno(err, -errno, "Unable to send signal to container");
+    container->is_killed |= signal == SIGKILL;
     return 0;
+}
+
+bool containerizer_is_ending(const struct containerizer *c, const char *container_id)
+{
+    const struct container *container = map_get(&c->containers, container_id);
+    return container != NULL && !container->is_orphan &&
+           (container->is_killed || container->state == CONTAINER_DESTROYING);
 }
 
 int containerizer_remove(struct containerizer *c, const char *container_id, char **ret_sandbox,
@@ -377,6 +394,7 @@ int containerizer_remove(struct containerizer *c, const char *container_id, char
                          is_nested ? "Nested container" : "Container");
     }
     if (!is_nested) {
+        containerizer_drop_end(c, container_id);
         *ret_sandbox = containerizer_standalone_sandbox(c, container_id);
         return 0;
     }

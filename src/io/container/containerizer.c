@@ -194,7 +194,6 @@ static int read_default_info(struct containerizer *c, struct error *err)
     ProtobufCMessage *message;
     if (text == NULL)
         return 0;
-    c->arena = arena_new(0, 0);
     int code = wire_json_decode(&mesos__v1__container_info__descriptor, c->arena, text,
                                 strlen(text), &message, err);
     if (code < 0)
@@ -213,7 +212,8 @@ static int prepare(struct containerizer *c, struct error *err)
     int code = isolation_parse(c->options.isolation, &c->isolation, err);
     if (code < 0)
         return code;
-    if ((code = read_default_info(c, err)) < 0 || (code = volume_gids_start(c, err)) < 0)
+    if ((code = read_default_info(c, err)) < 0 || (code = volume_gids_start(c, err)) < 0 ||
+        (code = logger_prepare(c, err)) < 0)
         return code;
     c->containers_dir = mem_printf("%s/containers", c->options.runtime_dir);
     c->helper_path = mem_printf("%s/mesos-containerizer", c->options.launcher_dir);
@@ -250,6 +250,7 @@ int containerizer_new(struct env *env, const struct containerizer_options *optio
     c->callbacks = *callbacks;
     c->ctx = ctx;
     c->options = *options;
+    c->arena = arena_new(0, 0);
     c->epoll_fd = c->files_fd = -1;
     c->queue_timer.run = run_queue;
     list_init(&c->queue);
@@ -317,6 +318,7 @@ struct containerizer *containerizer_free(struct containerizer *c)
     docker_engine_hurry(c->docker);
     destroy_all_now(c);
     map_free(&c->containers);
+    containerizer_forget_ended(c, &c->ended, false);
     for (const struct isolator *const *at = c->isolation.isolators; *at != NULL; at++)
         if ((*at)->stop != NULL)
             (*at)->stop(c);
@@ -394,6 +396,7 @@ int containerizer_launch(struct containerizer *c, struct container_spec *spec, s
         container_free(container);
         return code;
     }
+    containerizer_drop_end(c, spec->id);
     spec->outlives_agent |= spec->is_standalone;
     if (container_is_nested(container) || spec->is_standalone)
         container_complete_environment(container);

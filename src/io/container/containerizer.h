@@ -12,6 +12,7 @@
 #include <sys/types.h>
 
 #include "base/error.h"
+#include "container/logger.h"
 #include "env/env.h"
 #include "model/container.h"
 #include "proto/mesos.pb-c.h"
@@ -93,6 +94,8 @@ struct containerizer_options {
     const char *host_path_volume_force_creation;
     // The ContainerInfo for outermost containers that have none: JSON, or NULL.
     const char *default_container_info;
+    const char *container_logger; // LOGGER_MODULE; NULL: containers write their files themselves
+    struct logger_options logger;
     // containerizer_recover will be called. If false, containers of earlier agents are destroyed.
     bool recovers;
 };
@@ -146,9 +149,13 @@ int containerizer_launch(struct containerizer *c, struct container_spec *spec, s
 // Starts a container that was launched with `is_held`. Does nothing for any other id.
 void containerizer_begin(struct containerizer *c, const char *container_id);
 // Finds how a nested container ended. That is kept until it is removed or the outermost one ends.
+// It also finds a standalone container's end, until containerizer_drop_end, a removal or a launch.
 // 0: found; the result points into the containerizer. 1: it is alive. -ENOENT: unknown.
 int containerizer_nested_end(const struct containerizer *c, const char *container_id,
                              const struct container_termination **ret_termination);
+void containerizer_drop_end(struct containerizer *c, const char *container_id);
+// Whether the container has been sent SIGKILL or is being destroyed, so that it is about to end.
+bool containerizer_is_ending(const struct containerizer *c, const char *container_id);
 // Sends a signal to a container's first process. -ENOENT: no such container.
 int containerizer_kill(struct containerizer *c, const char *container_id, int signal,
                        struct error *err);

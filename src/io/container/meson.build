@@ -67,6 +67,7 @@ container_lib = static_library('meseta-container', files(
     'isolators/posix_usage.c',
     'isolators/volume_image.c',
     'isolators/volume_secret.c',
+    'logger.c',
     'lookup.c',
     'machine.c',
     'network/networks.c',

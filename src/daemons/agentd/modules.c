@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// --modules. No module can be loaded, but three that come with Mesos are built in, and the flag has
+// their parameters.
+
+#include <errno.h>
+#include <string.h>
+
+#include "agentd/daemon.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "base/text_file.h"
+#include "container/logger.h"
+#include "proto/module.pb-c.h"
+#include "wire/wire.h"
+
+enum { FILE_SIZE_MAX = 1 << 20 };
+
+static bool is_built_in(const char *name)
+{
+    return text_is_equal(name, AGENT_ESTIMATOR) || text_is_equal(name, AGENT_CONTROLLER) ||
+           text_is_equal(name, LOGGER_MODULE);
+}
+
+static int walk(const Mesos__V1__Modules *modules, const char *name, agent_parameter_fn *take,
+                void *ctx, struct error *err)
+{
+    int r = 0;
+    for (size_t i = 0; i < modules->n_libraries; i++) {
+        const Mesos__V1__Modules__Library *library = modules->libraries[i];
+        for (size_t k = 0; k < library->n_modules && r == 0; k++) {
+            const Mesos__V1__Modules__Library__Module *module = library->modules[k];
+            if (!is_built_in(module->name)) {
+                return error_set(err, -ENOTSUP, "'%s' is not built in, and no module can be loaded",
+                                 module->name != NULL ? module->name : "");
+            }
+            size_t count = strcmp(module->name, name) == 0 ? module->n_parameters : 0;
+            for (size_t n = 0; n < count && r == 0; n++)
+                r = take(ctx, module->parameters[n]->key, module->parameters[n]->value, err);
+        }
+    }
+    return r;
+}
+
+int agent_modules_read(struct agent_daemon *d, const char *name, agent_parameter_fn *take,
+                       void *ctx, struct error *err)
+{
+    const char *text = d->flags->modules;
+    AUTO_FREE char *content = NULL;
+    ProtobufCMessage *message;
+    if (text == NULL)
+        return 0;
+    int r = text[0] == '/' ? text_file_read(text, FILE_SIZE_MAX, &content, err) : 0;
+    text = content != NULL ? content : text;
+    if (r == 0) {
+        r = wire_json_decode(&mesos__v1__modules__descriptor, d->arena, text, strlen(text),
+                             &message, err);
+    }
+    if (r == 0)
+        r = walk((const void *)message, name, take, ctx, err);
+    return r < 0 ? error_wrap(err, r, "Flag 'modules'") : 0;
+}
