@@ -7,7 +7,7 @@ import os
 import pytest
 
 import registry
-from cli import Cli
+from cli import FAILED, USAGE, Cli
 from harness import wait_for
 from imaged import make_base, start_agent
 from marathon_service import Marathon
@@ -115,3 +115,11 @@ def test_mesos_app_deploys_what_the_api_shows(cluster, master):
     for path in ("/v2/apps/a", "/v2/apps"):
         Cli(cluster)("app deploy - --service=" + marathon.address, input=marathon.ask("GET", path).body)
     assert len(marathon.get("/v2/apps/a/versions")["versions"]) == 1
+
+
+def test_mistakes_in_a_file_are_named(cluster, master):
+    service = "--service=" + Marathon(cluster, master).start().address
+    for text, status, message in (('{"id": "a", "cmd": "true", "cpus": "0.5"}', FAILED, "/cpus: must be a number without quotes"),
+                                  ('\n\n{"id": "a", "cpus": NaN}', USAGE, "at line 3, column 21"),
+                                  ("\r\n", USAGE, "it is empty")):
+        Cli(cluster).fails(["app", "deploy", write(cluster, "app.json", text), service], status, message)

@@ -43,6 +43,24 @@ static int find_service(struct cli *cli, struct address *ret_service, struct err
                      "it is by --service");
 }
 
+// Marathon's API has codes for wrong types.
+static const char *explain(const char *error)
+{
+    static const char *const texts[][2] = {
+        {"error.path.missing", "is missing"},
+        {"error.expected.jsstring", "must be a text in quotes"},
+        {"error.expected.jsnumber", "must be a number without quotes"},
+        {"error.expected.int", "must be a whole number"},
+        {"error.expected.jsboolean", "must be true or false, without quotes"},
+        {"error.expected.jsarray", "must be a list in [ ]"},
+        {"error.expected.jsobject", "must be an object in { }"},
+    };
+    for (size_t i = 0; i < ARRAY_COUNT(texts); i++)
+        if (text_is_equal(error, texts[i][0]))
+            return texts[i][1];
+    return error != NULL ? error : "";
+}
+
 // Turns an error response, {"message", "details": [{"path", "errors"}]}, into a sentence.
 static void put_trouble(struct cli *cli, const struct cli_answer *answer, struct buf *out)
 {
@@ -65,8 +83,7 @@ static void put_trouble(struct cli *cli, const struct cli_answer *answer, struct
         buf_printf(out, ": %s", details->text);
     JSON_TREE_FOREACH (details, one)
         JSON_TREE_FOREACH (json_tree_get(one, "errors"), error)
-            buf_printf(out, "; %s: %s", json_tree_text(one, "path"),
-                       error->text != NULL ? error->text : "");
+            buf_printf(out, "; %s: %s", json_tree_text(one, "path"), explain(error->text));
 }
 
 static struct address service; // cached until a request to it fails
@@ -343,9 +360,11 @@ int cli_app_read_file(struct cli *cli, size_t size_max, char **ret_text,
 {
     const char *file = strcmp(cli->words[0], "-") == 0 ? "/dev/stdin" : cli->words[0];
     AUTO_FREE char *text = NULL;
-    int r = text_file_read(file, size_max, &text, err);
+    int r = text_file_read_whole(file, size_max, &text, err); // errors name lines
     if (r < 0)
         return cli_wrap(err, CLI_ERROR_USAGE, "Cannot read %s", cli->words[0]);
+    if (text[strspn(text, " \t\n")] == '\0')
+        return error_set(err, CLI_ERROR_USAGE, "%s: it is empty", cli->words[0]);
     if (json_tree_read(cli->arena, text, strlen(text), ret_json, err) < 0)
         return cli_wrap(err, CLI_ERROR_USAGE, "%s", cli->words[0]);
     *ret_text = TAKE_PTR(text);
