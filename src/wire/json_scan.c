@@ -28,6 +28,22 @@ void json_scan_init(struct json_scan *s, const char *text, size_t size)
     }
 }
 
+// Names the common mistakes of files that people write.
+static const char *find_hint(const struct json_scan *s)
+{
+    const char *before = s->at;
+    if (s->at == s->end)
+        return "";
+    while (before > s->start && memchr(" \t\r\n", before[-1], 4) != NULL)
+        before--;
+    char c = s->at[0], next = s->end - s->at > 1 ? s->at[1] : ' ';
+    if (c == '#' || (c == '/' && (next == '/' || next == '*')))
+        return ": JSON has no comments";
+    if ((c == '}' || c == ']') && before > s->start && before[-1] == ',')
+        return ": JSON has no comma after the last item";
+    return c == '`' ? ": remove Markdown's ```" : "";
+}
+
 int json_scan_fail(struct json_scan *s, const char *what)
 {
     if (s->error.code != 0)
@@ -40,11 +56,9 @@ int json_scan_fail(struct json_scan *s, const char *what)
             line_start = p + 1;
         }
     }
-    bool is_comment =
-        s->end - s->at > 1 && strstr(what, "expected") != NULL &&
-        (s->at[0] == '#' || (s->at[0] == '/' && (s->at[1] == '/' || s->at[1] == '*')));
     return error_set(&s->error, -EBADMSG, "%s at line %zu, column %zu%s", what, line,
-                     (size_t)(s->at - line_start) + 1, is_comment ? ": JSON has no comments" : "");
+                     (size_t)(s->at - line_start) + 1,
+                     strstr(what, "expected") != NULL ? find_hint(s) : "");
 }
 
 char json_scan_peek(struct json_scan *s)

@@ -121,5 +121,7 @@ def test_mistakes_in_a_file_are_named(cluster, master):
     service = "--service=" + Marathon(cluster, master).start().address
     for text, status, message in (('{"id": "a", "cmd": "true", "cpus": "0.5"}', FAILED, "/cpus: must be a number without quotes"),
                                   ('\n\n{"id": "a", "cpus": NaN}', USAGE, "at line 3, column 21"),
+                                  ('{"id": "a",\n}', USAGE, "no comma after the last item"),
+                                  ("```json\n{}\n```", USAGE, "Markdown"),
                                   ("\r\n", USAGE, "it is empty")):
         Cli(cluster).fails(["app", "deploy", write(cluster, "app.json", text), service], status, message)
