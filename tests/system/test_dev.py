@@ -114,3 +114,21 @@ def test_ctrl_c_leaves_nothing(machine):
     process.communicate(timeout=60)
     assert process.returncode != 0 and not os.listdir(machine.place / "tmp")
     assert (machine.place / "calls").read_text() == "apt-get -q update\n"
+
+
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGHUP])
+def test_an_interrupted_test_run_waits_for_ninja(tmp_path, number):
+    """Ninja needs a moment to stop its compilers, which have process groups of their own."""
+    (tmp_path / "tests").mkdir()
+    shutil.copy(os.path.join(ROOT, "tests", "run"), tmp_path / "tests")
+    for name, script in {"meson": 'echo "$1" >>calls',
+                         "ninja": "trap 'sleep 0.3; echo stopped >>calls; exit 2' INT; echo $$ >pid; "
+                                  "for i in $(seq 300); do sleep 0.1; done"}.items():
+        (tmp_path / name).write_text("#!/bin/sh\n%s\n" % script)
+        (tmp_path / name).chmod(0o755)
+    process = subprocess.Popen([tmp_path / "tests" / "run", "asan"], env={"PATH": "%s:/usr/bin:/bin" % tmp_path},
+                               stdout=subprocess.DEVNULL, preexec_fn=lambda: signal.signal(signal.SIGHUP, signal.SIG_DFL))
+    wait_for((tmp_path / "pid").exists, 60)
+    process.send_signal(number)
+    assert process.wait(120) == 130
+    assert (tmp_path / "calls").read_text().split() == ["setup", "stopped"]
