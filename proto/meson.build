@@ -4,9 +4,10 @@ protoc_c = [find_program('protoc'), '--plugin=protoc-gen-c=' + find_program('pro
 subdir('google/protobuf')
 proto_sources = []
 foreach name : ['mesos', 'allocator', 'quota', 'maintenance', 'scheduler', 'executor', 'master', 'agent',
-                'resource_provider', 'module', 'link', 'checkpoint', 'registry', 'firewall', 'acls', 'libprocess', 'image', 'seccomp', 'docker', 'network']
+                'resource_provider', 'module', 'link', 'checkpoint', 'registry', 'firewall', 'acls', 'libprocess', 'image', 'seccomp', 'docker', 'network',
+                'marathon']
   proto_sources += custom_target(name + '-proto',
-    input: name + '.proto',
+    input: name + '.proto', depend_files: name == 'marathon' ? ['shape.proto'] : [],
     output: [name + '.pb-c.c', name + '.pb-c.h'],
     command: [protoc_c, '-I' + meson.current_source_dir(), '-I/usr/include',
               '--c_out=' + meson.current_build_dir(), name + '.proto'])
@@ -14,7 +15,10 @@ endforeach
 proto_inc = [include_directories('.'), include_directories('..')]
 proto_lib = static_library('proto', proto_sources, duration_sources, dependencies: protobuf_c_dep,
   include_directories: proto_inc, c_args: ['-w'])
-proto_headers = []
+# The rules of definitions. They call functions of src/core/marathon, so they are compiled there.
+marathon_shapes = custom_target('marathon-shapes', input: ['shapes.py', 'marathon.proto'],
+  output: ['marathon.shape.c', 'marathon.shape.h'], command: [find_program('python3'), '@INPUT@', '@OUTPUT@'])
+proto_headers = [marathon_shapes[1]]
 foreach t : proto_sources
   proto_headers += t[1]
 endforeach

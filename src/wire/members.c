@@ -83,10 +83,10 @@ static bool is_within(const char *a, const char *b, int edits)
 }
 
 // Short names must be closer, since "id" is no mistake for "ip".
-static bool is_alike(const char *given, size_t size, const char *field)
+bool members_is_alike(const char *key, const char *field)
 {
-    char known[NAME_SIZE];
-    size_t known_size = simplify(field, known);
+    char given[NAME_SIZE], known[NAME_SIZE];
+    size_t size = simplify(key, given), known_size = simplify(field, known);
     int edits = known_size >= 8 ? 2 : known_size >= 4 ? 1 : 0;
     return (size >= 5 && strstr(known, given) != NULL) || is_within(given, known, edits);
 }
@@ -105,13 +105,11 @@ static bool would_fit(const struct check *c, const struct object *o,
 static const char *guess(const struct check *c, const struct object *o,
                          const struct json_tree *member)
 {
-    char given[NAME_SIZE];
-    size_t size = simplify(member->key, given);
     const ProtobufCFieldDescriptor *fitting = NULL;
     for (unsigned i = 0; i < o->type->n_fields; i++) {
         const ProtobufCFieldDescriptor *f = &o->type->fields[i];
         const struct json_tree *value = o->values[i];
-        if (value == NULL && is_alike(given, size, f->name))
+        if (value == NULL && members_is_alike(member->key, f->name))
             return arena_printf(c->arena, "did you mean '%s'?", f->name);
         if (value == NULL && would_fit(c, o, f, member))
             fitting = f;

@@ -21,3 +21,6 @@
 int members_check(const ProtobufCMessageDescriptor *descriptor, const char *const *strict,
                   struct arena *arena, const char *text, size_t size, const char **ret_ignored,
                   struct error *err);
+
+// Whether the key of an unknown member is spelt almost like that field, or is a part of its name.
+bool members_is_alike(const char *key, const char *field);

@@ -9,6 +9,7 @@
 #include "wire/field.h"
 #include "wire/plan.h"
 #include "wire/raw.h"
+#include "wire/shape.h"
 #include "wire/wire.h"
 
 // ---- pinned messages ----
@@ -44,6 +45,8 @@ size_t wire_filter_fields(const void *data, size_t size, uint64_t left_out, void
 
 // ---- copies ----
 
+void *shape_empty_list[1];
+
 static ProtobufCMessage *copy_message(struct arena *arena, const ProtobufCMessage *m,
                                       unsigned depth);
 
@@ -67,7 +70,7 @@ static void copy_repeated(struct arena *arena, ProtobufCMessage *copy, struct fi
     size_t count = *field_count(copy, f->field);
     void **slot = field_at(copy, f->field);
     if (count == 0) {
-        *slot = NULL;
+        *slot = *slot == shape_empty_list ? shape_empty_list : NULL;
         return;
     }
     char *values = arena_dup(arena, *slot, count * f->value_size);

@@ -15,25 +15,30 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static const struct definition_rules rules = {.role = "*", .default_network = "net"};
 
+static struct json_tree *show(struct arena *arena, const Marathon__App *app)
+{
+    return doc_parse(arena, doc_print_message(arena, &shape_app, app));
+}
+
 static void check_definition(struct arena *arena, struct json_tree *given)
 {
     struct place root = {0};
     struct problems problems = {.arena = arena};
     struct definition_order order = {.base = "/g"};
     struct spec spec;
-    struct json_tree *app = definition_read(&problems, &rules, given, &order, &root);
+    const Marathon__App *app = definition_read(&problems, &rules, given, &order, &root);
     CHECK((app == NULL) == (problems.details != NULL));
     if (app == NULL)
         return;
     spec_read(arena, app, &spec);
     spec_free(&spec);
-    struct json_tree *again =
-        definition_read(&problems, &rules, json_tree_copy(arena, app), &order, &root);
-    CHECK(again != NULL && json_tree_is_equal(app, again));
+    const Marathon__App *again =
+        definition_read(&problems, &rules, show(arena, app), &order, &root);
+    CHECK(again != NULL && shape_find_difference(&shape_app, app, again, false) == NULL);
     // As a change of itself it changes nothing.
     order.former = app;
-    again = definition_read(&problems, &rules, json_tree_copy(arena, app), &order, &root);
-    CHECK(again != NULL && json_tree_is_equal(app, again));
+    again = definition_read(&problems, &rules, show(arena, app), &order, &root);
+    CHECK(again != NULL && shape_find_difference(&shape_app, app, again, false) == NULL);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -42,10 +47,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     AUTO_FREE char *text = mem_strndup((const char *)data, size);
     struct json_tree *json;
     bool matches;
-    if (json_tree_read(arena, text, strlen(text), &json, NULL) == 0)
+    if (json_tree_read(arena, text, strlen(text), &json, NULL) == 0) {
+        // Any JSON loads as a stored definition, and can be shown.
+        const Marathon__App *stored = definition_load(arena, json);
+        if (stored != NULL)
+            app_show_members(arena, stored);
         check_definition(arena, json);
-    json = json_tree_new(arena, JSON_TREE_OBJECT, NULL);
-    json_tree_set(json, "a", json_tree_new(arena, JSON_TREE_TEXT, "b"));
-    selector_matches(text, json, &matches, NULL);
+    }
+    Marathon__TextEntry label = {.key = TEXT("a"), .value = TEXT("b")}, *labels[] = {&label};
+    selector_matches(text, labels, 1, &matches, NULL);
     return 0;
 }

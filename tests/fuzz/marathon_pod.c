@@ -20,16 +20,18 @@ static void check_pod(struct arena *arena, const struct json_tree *given)
     struct problems problems = {.arena = arena};
     const struct definition_order order = {.base = "/g"};
     struct spec spec;
-    struct json_tree *pod = pod_read(&problems, &rules, given, &order, &root);
+    const Marathon__App *pod = pod_read(&problems, &rules, given, &order, &root);
     CHECK((pod == NULL) == (problems.details != NULL));
     if (pod == NULL)
         return;
     spec_read(arena, pod, &spec);
     CHECK(spec.is_pod && spec.cpus > 0 && spec.mem > 0);
     spec_free(&spec);
-    const struct json_tree *again =
-        pod_read(&problems, &rules, pod_show(arena, pod), &order, &root);
-    CHECK(again != NULL && json_tree_is_equal(pod, again));
+    const Marathon__App *again =
+        pod_read(&problems, &rules,
+                 doc_parse(arena, doc_print_message(arena, &shape_pod, pod_show(arena, pod))),
+                 &order, &root);
+    CHECK(again != NULL && shape_find_difference(&shape_app, pod, again, false) == NULL);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

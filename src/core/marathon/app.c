@@ -86,21 +86,24 @@ void app_free(struct app *app)
     mem_free(app->versions);
     mem_free(app->failure);
     mem_free(app->earlier_failures);
+    mem_free(app->unknown);
     mem_free(app->id);
     mem_free(app);
 }
 
-char *app_show_members(struct arena *arena, const struct json_tree *definition)
+char *app_show_members(struct arena *arena, const Marathon__App *definition)
 {
-    AUTO_FREE char *text =
-        doc_print(definition_is_pod(definition) ? pod_show(arena, definition) : definition);
+    AUTO_ARENA struct arena *scratch = arena_new(0, 0);
+    const char *text = definition_is_pod(definition)
+                           ? doc_print_message(scratch, &shape_pod, pod_show(scratch, definition))
+                           : doc_print_message(scratch, &shape_app, definition);
     return arena_strndup(arena, text + 1, strlen(text) - 2); // without the braces
 }
 
-void app_define(struct app *app, const struct json_tree *definition)
+void app_define(struct app *app, const Marathon__App *definition)
 {
     struct arena *arena = arena_new(1024, 0);
-    struct json_tree *copy = json_tree_copy(arena, definition);
+    Marathon__App *copy = definition_copy(arena, definition);
     marathon_note_role(app->marathon, app->spec.role); // the former role
     spec_free(&app->spec);
     arena_free(app->arena);
@@ -164,6 +167,12 @@ const struct app_version *app_version_find(const struct app *app, int64_t versio
     return NULL;
 }
 
+Marathon__App *app_parse(const char *text, struct arena *arena)
+{
+    const struct json_tree *stored = text != NULL ? doc_parse(arena, text) : NULL;
+    return stored != NULL ? definition_load(arena, json_tree_get(stored, "definition")) : NULL;
+}
+
 struct json_tree *app_read_version(const struct app *app, int64_t version, struct arena *arena)
 {
     const struct app_version *found = app_version_find(app, version);
@@ -173,8 +182,8 @@ struct json_tree *app_read_version(const struct app *app, int64_t version, struc
 void app_set_instances(struct app *app, size_t count)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    struct json_tree *definition = json_tree_copy(arena, app->definition);
-    json_tree_set(definition, "instances", json_tree_new_integer(arena, (int64_t)count));
+    Marathon__App *definition = definition_copy(arena, app->definition);
+    definition->instances = (int64_t)count;
     app_define(app, definition);
 }
 

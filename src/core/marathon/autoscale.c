@@ -25,21 +25,14 @@ struct autoscale {
     char *claimant;     // a role whose guarantee comes first (yield.c); NULL: none does
 };
 
-static const struct json_tree *rules_of(const struct json_tree *definition)
+void autoscale_keep_number(const struct app *app, struct change *change)
 {
-    return json_tree_get(definition, "autoscale");
-}
-
-void autoscale_keep_number(const struct app *app, struct change *change, struct arena *arena)
-{
-    const struct json_tree *rules = rules_of(change->definition);
-    if (app->autoscale == NULL || rules->count == 0 ||
+    const Marathon__Autoscale *rules = change->definition->autoscale;
+    if (app->autoscale == NULL || rules == NULL ||
         plan_is_scaling_only(app->definition, change->definition))
         return;
-    int64_t least = json_tree_integer(rules, "minInstances"),
-            most = json_tree_integer(rules, "maxInstances"), count = app->spec.instances;
-    count = count < least ? least : count > most ? most : count;
-    json_tree_set(change->definition, "instances", json_tree_new_integer(arena, count));
+    int64_t least = rules->min_instances, most = rules->max_instances, count = app->spec.instances;
+    change->definition->instances = count < least ? least : count > most ? most : count;
 }
 
 // ---- requests ----
@@ -69,7 +62,7 @@ static void note_failure(struct autoscale *a, const char *format, const char *te
 static void ask_later(struct autoscale *a)
 {
     struct marathon *m = a->app->marathon;
-    int64_t interval = doc_duration_ns(rules_of(a->app->definition), "intervalSeconds");
+    int64_t interval = time_from_s(a->app->definition->autoscale->interval_seconds);
     timer_set(&m->timers, &a->timer, time_add(m->now.mono, interval));
 }
 
@@ -77,12 +70,12 @@ static void on_timer(struct timer *timer, struct instant now)
 {
     struct autoscale *a = CONTAINER_OF(timer, struct autoscale, timer);
     struct marathon *m = a->app->marathon;
-    const struct json_tree *rules = rules_of(a->app->definition);
-    size_t port = (size_t)json_tree_integer(rules, "portIndex");
+    const Marathon__Autoscale *rules = a->app->definition->autoscale;
+    size_t port = (size_t)rules->port_index;
     m->now = now;
-    const struct instance *i = find_task(m, json_tree_text(rules, "app"), port);
+    const struct instance *i = find_task(m, rules->app, port);
     if (i == NULL) {
-        note_failure(a, "No task of '%s' with that port runs", json_tree_text(rules, "app"));
+        note_failure(a, "No task of '%s' with that port runs", rules->app);
         ask_later(a);
         return;
     }
@@ -92,7 +85,7 @@ static void on_timer(struct timer *timer, struct instant now)
         .host = is_mapped ? i->host : i->addresses[0],
         .agent_ip = i->agent_ip,
         .port = (uint16_t)(is_mapped ? i->ports[port] : i->app->spec.ports[port].container_port),
-        .path = json_tree_text(rules, "path"),
+        .path = rules->path,
         .timeout_ns = TIMEOUT_NS,
     };
     m->effects.probe(m->ctx, &probe);
@@ -118,14 +111,14 @@ static bool find_value(const struct json_tree *json, const char *path, double *r
 }
 
 // Adds up the numbers at `paths`.
-static bool add_up(struct autoscale *a, const struct json_tree *json, const struct json_tree *paths,
-                   double *ret_sum)
+static bool add_up(struct autoscale *a, const struct json_tree *json, char *const *paths,
+                   size_t count, double *ret_sum)
 {
     *ret_sum = 0;
-    JSON_TREE_FOREACH (paths, path) {
+    for (size_t i = 0; i < count; i++) {
         double value;
-        if (!find_value(json, path->text, &value)) {
-            note_failure(a, "The answer has no number '%s'", path->text);
+        if (!find_value(json, paths[i], &value)) {
+            note_failure(a, "The answer has no number '%s'", paths[i]);
             return false;
         }
         *ret_sum += value;
@@ -137,18 +130,17 @@ static bool read_answer(struct autoscale *a, const char *body, double *ret_amoun
                         double *ret_waiting)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    const struct json_tree *rules = rules_of(a->app->definition);
-    const struct json_tree *values = json_tree_get(rules, "values");
+    const Marathon__Autoscale *rules = a->app->definition->autoscale;
     struct json_tree *json;
     bool is_json = json_tree_read(arena, body, strlen(body), &json, NULL) == 0;
-    if (!is_json || (values->count == 0 && json->type != JSON_TREE_NUMBER)) {
-        note_failure(a, "The answer is no %s", values->count > 0 ? "JSON" : "number");
+    if (!is_json || (rules->n_values == 0 && json->type != JSON_TREE_NUMBER)) {
+        note_failure(a, "The answer is no %s", rules->n_values > 0 ? "JSON" : "number");
         return false;
     }
-    if (!add_up(a, json, values, ret_amount) ||
-        !add_up(a, json, json_tree_get(rules, "waiting"), ret_waiting))
+    if (!add_up(a, json, rules->values, rules->n_values, ret_amount) ||
+        !add_up(a, json, rules->waiting, rules->n_waiting, ret_waiting))
         return false;
-    return values->count > 0 || find_value(json, "", ret_amount);
+    return rules->n_values > 0 || find_value(json, "", ret_amount);
 }
 
 void autoscale_set_number(struct app *app, uint32_t count)
@@ -163,10 +155,9 @@ void autoscale_set_number(struct app *app, uint32_t count)
 static void take_amount(struct autoscale *a, double amount, bool has_waiting)
 {
     struct app *app = a->app;
-    const struct json_tree *rules = rules_of(app->definition);
-    double least = json_tree_number(rules, "minInstances"),
-           most = json_tree_number(rules, "maxInstances");
-    double count = ceil(amount / json_tree_number(rules, "perInstance"));
+    const Marathon__Autoscale *rules = app->definition->autoscale;
+    double least = (double)rules->min_instances, most = (double)rules->max_instances;
+    double count = ceil(amount / rules->per_instance);
     int64_t now = app->marathon->now.mono;
     double there = app->spec.instances;
     if (has_waiting && count <= there)
@@ -190,7 +181,7 @@ static void take_amount(struct autoscale *a, double amount, bool has_waiting)
     // An instance that still waits for room has no work to hand over, so it goes at once.
     size_t waiting = app_census(app).waiting, spare = app->spec.instances - a->wanted;
     uint32_t kept = a->wanted + (uint32_t)(spare > waiting ? spare - waiting : 0);
-    if (now - a->low_since >= doc_duration_ns(rules, "idleSeconds")) {
+    if (now - a->low_since >= time_from_s(rules->idle_seconds)) {
         a->low_since = 0;
         kept = a->low_most < kept ? a->low_most : kept;
     }
@@ -231,19 +222,19 @@ void autoscale_wait_for(struct app *app, const char *role)
 
 size_t autoscale_least(const struct app *app)
 {
-    return (size_t)json_tree_integer(rules_of(app->definition), "minInstances");
+    return (size_t)app->definition->autoscale->min_instances;
 }
 
 int64_t autoscale_yield_ms(const struct app *app)
 {
-    return json_tree_integer(rules_of(app->definition), "yieldSeconds") * 1000;
+    return app->definition->autoscale->yield_seconds * 1000;
 }
 
 // ---- life cycle ----
 
 void autoscale_follow(struct app *app)
 {
-    if (rules_of(app->definition)->count == 0) {
+    if (app->definition->autoscale == NULL) {
         autoscale_end(app);
         return;
     }

@@ -250,9 +250,10 @@ static struct change undo(const struct marathon *m, const struct changed_app *ch
     const struct app *app = app_find(m, changed->id);
     struct json_tree *stored = changed->before != NULL ? doc_parse(arena, changed->before) : NULL;
     struct change change = {.id = arena_strdup(arena, changed->id)};
-    if (stored == NULL)
+    change.definition =
+        stored != NULL ? definition_load(arena, json_tree_get(stored, "definition")) : NULL;
+    if (change.definition == NULL)
         return change; // the app was new, so it is removed
-    change.definition = json_tree_find(stored, "definition");
     if (changed->sets_definition || app == NULL) {
         change.stored = stored;
         change.configured_at = json_tree_integer(stored, "configured");
@@ -260,8 +261,8 @@ static struct change undo(const struct marathon *m, const struct changed_app *ch
             plan_set_number(change.definition, app->spec.instances, arena);
         return change;
     }
-    int64_t count = json_tree_integer(change.definition, "instances");
-    change.definition = json_tree_copy(arena, app->definition);
+    int64_t count = change.definition->instances;
+    change.definition = definition_copy(arena, app->definition);
     change.is_scaling = true;
     plan_set_number(change.definition, count, arena);
     return change;

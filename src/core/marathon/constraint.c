@@ -41,20 +41,15 @@ static int read_value(struct constraint *c, struct error *err)
     return 0;
 }
 
-int constraint_read(const struct json_tree *given, struct constraint *ret_constraint,
+int constraint_read(const Marathon__Constraint *given, struct constraint *ret_constraint,
                     struct error *err)
 {
     struct constraint c = {0};
     size_t op = 0;
-    const struct json_tree *at = given->first;
-    JSON_TREE_FOREACH (given, one)
-        if (one->type != JSON_TREE_TEXT)
-            return error_set(err, -EINVAL, "must be a list of texts");
-    if (given->count < 2 || given->count > 3)
+    if (given->n_words < 2 || given->n_words > 3)
         return error_set(err, -EINVAL, "must have a field, an operator and perhaps a value");
-    c.field = strcmp(at->text, "hostname") == 0 ? "@hostname" : at->text;
-    at = at->next;
-    while (op < ARRAY_COUNT(names) && !text_is_equal_nocase(names[op], at->text))
+    c.field = strcmp(given->words[0], "hostname") == 0 ? "@hostname" : given->words[0];
+    while (op < ARRAY_COUNT(names) && !text_is_equal_nocase(names[op], given->words[1]))
         op++;
     if (c.field[0] == '\0' || op == ARRAY_COUNT(names)) {
         return error_set(err, -EINVAL,
@@ -62,11 +57,19 @@ int constraint_read(const struct json_tree *given, struct constraint *ret_constr
                          "UNLIKE, IS, and the field must not be empty");
     }
     c.op = (enum constraint_operator)op;
-    c.value = at->next != NULL && at->next->text[0] != '\0' ? at->next->text : NULL;
+    c.value = given->n_words > 2 && given->words[2][0] != '\0' ? given->words[2] : NULL;
     int r = read_value(&c, err);
     if (r == 0)
         *ret_constraint = c;
     return r;
+}
+
+void constraint_check(struct problems *p, void *slot, const struct place *at)
+{
+    struct constraint c;
+    struct error err;
+    if (constraint_read(*(Marathon__Constraint **)slot, &c, &err) < 0)
+        problem_add(p, at, "%s", err.text);
 }
 
 void constraint_compile(struct constraint *c)

@@ -9,7 +9,7 @@
 
 #include "base/error.h"
 #include "base/map.h"
-#include "wire/json_tree.h"
+#include "proto/marathon.shape.h"
 
 enum constraint_operator {
     CONSTRAINT_UNIQUE,
@@ -29,8 +29,8 @@ struct constraint {
     struct pattern *pattern; // of LIKE and UNLIKE, once constraint_compile has run
 };
 
-// Parses one constraint, an array of strings. The result points into `given`.
-int constraint_read(const struct json_tree *given, struct constraint *ret_constraint,
+// Parses one constraint. The result points into `given`.
+int constraint_read(const Marathon__Constraint *given, struct constraint *ret_constraint,
                     struct error *err);
 void constraint_compile(struct constraint *c); // after constraint_read has accepted it
 void constraint_free(struct constraint *c);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Reads an app's definition in five steps: replace old forms, fill in the fields of the former
-// definition, make ports and networks agree, check each field by the table, and check the rules
+// Reads an app's definition in six steps: replace old forms, read the message, fill in the fields
+// of the former definition, make ports and networks agree, set the defaults, and check the rules
 // that span several fields.
 
 #include "marathon/definition.h"
@@ -9,438 +9,217 @@
 #include <string.h>
 
 #include "marathon/check.h"
-#include "marathon/definition_fields.h"
 #include "marathon/id.h"
-#include "marathon/rollout.h"
-#include "marathon/secret.h"
+#include "marathon/pod.h"
 #include "marathon/volume.h"
 
-static bool is_filled(const struct json_tree *object, const char *key)
+bool definition_is_pod(const Marathon__App *definition)
 {
-    return json_tree_get(object, key)->count > 0;
+    return definition->n_containers > 0;
 }
 
-bool definition_is_pod(const struct json_tree *definition)
+char *definition_find_text(Marathon__TextEntry *const *entries, size_t count, const char *key)
 {
-    return json_tree_get(definition, "containers")->count > 0;
+    for (size_t i = 0; i < count; i++)
+        if (strcmp(entries[i]->key, key) == 0)
+            return entries[i]->value;
+    return NULL;
 }
 
-bool definition_is_single(const struct json_tree *app)
+bool definition_is_single(const Marathon__App *app)
 {
-    return doc_is(json_tree_get(app, "labels"), "MARATHON_SINGLE_INSTANCE_APP", "true");
+    return text_is_equal(
+        definition_find_text(app->labels, app->n_labels, "MARATHON_SINGLE_INSTANCE_APP"), "true");
 }
 
-enum network_mode definition_mode(const struct json_tree *app)
+bool definition_is_docker(const Marathon__App *app)
 {
-    const struct json_tree *first = json_tree_get(app, "networks")->first;
-    const char *mode = first != NULL ? json_tree_text(first, "mode") : "host";
+    return text_is_equal(WIRE_GET(app->container, type), "DOCKER");
+}
+
+enum network_mode definition_mode(const Marathon__App *app)
+{
+    const char *mode = app->n_networks > 0 ? app->networks[0]->mode : "host";
     return strcmp(mode, "host") == 0               ? NETWORK_HOST
            : strcmp(mode, "container/bridge") == 0 ? NETWORK_BRIDGE
                                                    : NETWORK_CONTAINER;
 }
 
-struct json_tree *definition_ports(struct json_tree *app, const char **ret_member)
+size_t definition_port_count(const Marathon__App *app)
 {
-    bool is_host = definition_mode(app) == NETWORK_HOST;
-    struct json_tree *from = is_host ? app : json_tree_find(app, "container");
-    *ret_member = is_host ? "port" : "servicePort";
-    return from == NULL ? NULL : json_tree_find(from, is_host ? "portDefinitions" : "portMappings");
+    return definition_mode(app) == NETWORK_HOST ? app->n_port_definitions
+                                                : WIRE_GET(app->container, n_port_mappings);
+}
+
+int32_t *definition_service_port(const Marathon__App *app, size_t index)
+{
+    return definition_mode(app) == NETWORK_HOST
+               ? &app->port_definitions[index]->port
+               : &app->container->port_mappings[index]->service_port;
+}
+
+const char *definition_port_name(const Marathon__App *app, size_t index)
+{
+    return definition_mode(app) == NETWORK_HOST ? app->port_definitions[index]->name
+                                                : app->container->port_mappings[index]->name;
+}
+
+Marathon__App *definition_copy(struct arena *arena, const Marathon__App *definition)
+{
+    return WIRE_COPY(arena, Marathon__App, definition);
 }
 
 // ---- changes of a former definition ----
 
 // Each given field replaces the former one entirely. Former fields that conflict are dropped.
-static struct json_tree *merge(struct problems *p, const struct json_tree *former,
-                               const struct json_tree *given)
+static void merge(struct arena *arena, Marathon__App *app, const Marathon__App *from)
 {
-    struct json_tree *merged = json_tree_copy(p->arena, former);
-    if (is_filled(given, "args") && !json_tree_has(given, "cmd"))
-        json_tree_remove(merged, "cmd");
-    if (json_tree_has(given, "cmd") && !is_filled(given, "args"))
-        json_tree_remove(merged, "args");
-    if (json_tree_has(given, "cpus") || json_tree_has(given, "mem"))
-        json_tree_remove(merged, "resourceLimits"); // they are set together with the resources
-    JSON_TREE_FOREACH (given, one)
-        if (one->type != JSON_TREE_NULL)
-            json_tree_set(merged, one->key, json_tree_copy(p->arena, one));
-    // The first persistent volume brings other defaults.
-    if (volumes_have(merged, "persistent") && !volumes_have(former, "persistent")) {
-        if (!json_tree_has(given, "upgradeStrategy"))
-            json_tree_remove(merged, "upgradeStrategy");
-        if (!json_tree_has(given, "unreachableStrategy"))
-            json_tree_remove(merged, "unreachableStrategy");
+    Marathon__App *former = definition_copy(arena, from);
+    if (app->n_args > 0)
+        former->cmd = NULL;
+    if (app->cmd != NULL)
+        WIRE_CLEAR(former, args);
+    if (app->has_cpus || app->has_mem)
+        former->resource_limits = NULL; // they are set together with the resources
+    if (volumes_have_persistent(app) && !volumes_have_persistent(former)) {
+        former->upgrade_strategy = NULL; // the first persistent volume brings other defaults
+        former->unreachable_strategy = NULL;
     }
-    bool is_host = definition_mode(merged) == NETWORK_HOST;
-    if (!is_host && !is_filled(given, "portDefinitions")) {
-        json_tree_remove(merged, "portDefinitions");
-        json_tree_remove(merged, "requirePorts");
-    }
-    // `ports` replaces the former port definitions.
-    if (is_filled(given, "ports") && !json_tree_has(given, "portDefinitions"))
-        json_tree_remove(merged, "portDefinitions");
-    return merged;
+    bool is_host = definition_mode(app->networks != NULL ? app : former) == NETWORK_HOST;
+    if (!is_host || app->n_ports > 0)
+        WIRE_CLEAR(former, port_definitions);
+    shape_inherit(&shape_app, app, former);
 }
 
 // ---- ports ----
 
-static void default_port(struct problems *p, struct json_tree *in, const char *list,
-                         const char *member)
+static void fit_host_ports(struct problems *p, Marathon__App *app, const struct place *at)
 {
-    struct json_tree *ports = doc_list(p->arena);
-    struct json_tree *port = doc_add_object(p->arena, ports);
-    json_tree_set(port, member, json_tree_new_integer(p->arena, 0));
-    doc_set_text(p->arena, port, "name", "default");
-    json_tree_set(in, list, ports);
-}
-
-static void fit_host_ports(struct problems *p, struct json_tree *app, const struct place *at)
-{
-    const struct json_tree *ports = json_tree_get(app, "ports");
-    const struct json_tree *definitions = json_tree_get(app, "portDefinitions");
-    if (json_tree_has(json_tree_get(app, "container"), "portMappings"))
-        json_tree_remove(json_tree_find(app, "container"), "portMappings"); // as Marathon does
-    if (ports->type == JSON_TREE_NULL) {
-        if (definitions->type == JSON_TREE_NULL)
-            default_port(p, app, "portDefinitions", "port");
-        return;
-    }
-    struct place place = {.parent = at, .name = "ports"}, item = {.parent = &place};
-    if (!problem_expect(p, &place, ports, JSON_TREE_ARRAY))
-        return;
-    for (const struct json_tree *one = ports->first; one != NULL; one = one->next, item.index++)
-        if (!problem_expect(p, &item, one, JSON_TREE_NUMBER))
-            return;
-    if (definitions->count > 0) {
-        const struct json_tree *other = definitions->first;
-        bool is_same = definitions->count == ports->count;
-        for (const struct json_tree *one = ports->first; is_same && one != NULL;
-             one = one->next, other = other->next)
-            is_same = strcmp(one->text, json_tree_text(other, "port")) == 0;
-        if (!is_same && ports->count > 0)
+    if (app->container != NULL)
+        WIRE_CLEAR(app->container, port_mappings); // as Marathon does
+    if (app->n_port_definitions > 0) {
+        bool is_same = app->n_port_definitions == app->n_ports;
+        WIRE_FOREACH (app, ports, port)
+            is_same = is_same && app->port_definitions[port_index]->port == port;
+        if (!is_same && app->n_ports > 0)
             problem_add_member(p, at, "ports", "differs from 'portDefinitions': give one of them");
         return;
     }
-    struct json_tree *made = doc_list(p->arena);
-    JSON_TREE_FOREACH (ports, one)
-        json_tree_set(doc_add_object(p->arena, made), "port", json_tree_copy(p->arena, one));
-    json_tree_set(app, "portDefinitions", made);
+    bool is_default = app->ports == NULL && app->port_definitions == NULL;
+    WIRE_RESERVE(p->arena, app, port_definitions, app->n_ports + 1);
+    for (size_t i = 0; i < app->n_ports + is_default; i++) {
+        Marathon__PortDefinition *one =
+            WIRE_NEW(p->arena, Marathon__PortDefinition, marathon__port_definition);
+        one->port = is_default ? 0 : app->ports[i];
+        one->name = is_default ? TEXT("default") : NULL;
+        WIRE_PUSH(app, port_definitions, one);
+    }
 }
 
 // Exports of Marathon up to 1.4 repeat the service ports in `ports` and `portDefinitions`. Only
 // their number counts.
-static void fit_mappings(struct problems *p, struct json_tree *app, enum network_mode mode)
+static void fit_mappings(struct arena *arena, Marathon__App *app)
 {
-    const struct json_tree *ports =
-        json_tree_get(app, is_filled(app, "portDefinitions") ? "portDefinitions" : "ports");
-    json_tree_remove(app, "portDefinitions");
-    json_tree_remove(app, "requirePorts");
-    struct json_tree *container = doc_default(app, "container", doc_object(p->arena));
-    if (container->type != JSON_TREE_OBJECT)
-        return; // the table of fields reports it
-    if (!json_tree_has(container, "portMappings"))
-        default_port(p, container, "portMappings", "containerPort");
-    struct json_tree *mappings = json_tree_find(container, "portMappings");
-    if (mappings->type != JSON_TREE_ARRAY)
-        return;
-    while (ports->type == JSON_TREE_ARRAY && mappings->count < ports->count)
-        doc_add_object(p->arena, mappings);
-    JSON_TREE_FOREACH (mappings, mapping)
-        if (mode == NETWORK_BRIDGE && mapping->type == JSON_TREE_OBJECT &&
-            !json_tree_has(mapping, "hostPort"))
-            json_tree_set(mapping, "hostPort", json_tree_new_integer(p->arena, 0));
+    size_t count = app->n_port_definitions > 0 ? app->n_port_definitions : app->n_ports;
+    WIRE_CLEAR(app, port_definitions);
+    app->require_ports = false;
+    if (app->container == NULL)
+        app->container = WIRE_NEW(arena, Marathon__Container, marathon__container);
+    Marathon__Container *container = app->container;
+    bool is_default = container->port_mappings == NULL;
+    WIRE_RESERVE(arena, container, port_mappings, count + 1);
+    while (container->n_port_mappings < count || container->n_port_mappings < is_default)
+        WIRE_PUSH(container, port_mappings,
+                  WIRE_NEW(arena, Marathon__PortMapping, marathon__port_mapping));
+    if (is_default)
+        container->port_mappings[0]->name = TEXT("default");
+    WIRE_FOREACH (container, port_mappings, mapping)
+        mapping->has_host_port = mapping->has_host_port || definition_mode(app) == NETWORK_BRIDGE;
 }
 
-static void fit_checks(struct problems *p, struct json_tree *app)
+// ---- defaults that depend on other fields ----
+
+void definition_fit_networks(struct arena *arena, const struct definition_rules *rules,
+                             Marathon__App *app)
 {
-    struct json_tree *checks = json_tree_find(app, "healthChecks");
-    if (checks == NULL)
-        return;
-    JSON_TREE_FOREACH (checks, check)
-        if (check->type == JSON_TREE_OBJECT && !json_tree_has(check, "port") &&
-            !json_tree_has(check, "portIndex") && !app_health_is_command(check))
-            json_tree_set(check, "portIndex", json_tree_new_integer(p->arena, 0));
+    if (app->n_networks == 0) {
+        WIRE_RESERVE(arena, app, networks, 1);
+        WIRE_PUSH(app, networks, WIRE_NEW(arena, Marathon__Network, marathon__network));
+        app->networks[0]->mode = TEXT("host");
+    }
+    WIRE_FOREACH (app, networks, one)
+        if (strcmp(one->mode, "container") == 0 && doc_filled(one->name) == NULL &&
+            rules->default_network != NULL)
+            one->name = TEXT(rules->default_network);
 }
 
-static void fit(struct problems *p, const struct definition_rules *rules, struct json_tree *app,
+static void fit_checks(struct arena *arena, Marathon__App *app)
+{
+    WIRE_FOREACH (app, health_checks, check)
+        if (!check->has_port && !app_health_is_command(check))
+            check->has_port_index = true;
+    WIRE_FOREACH (app, readiness_checks, check) {
+        WIRE_RESERVE(arena, check, http_status_codes_for_ready, 1);
+        if (check->n_http_status_codes_for_ready == 0)
+            WIRE_PUSH(check, http_status_codes_for_ready, 200);
+    }
+}
+
+static void fit(struct problems *p, const struct definition_rules *rules, Marathon__App *app,
                 const struct place *at)
 {
-    struct json_tree *container = json_tree_find(app, "container");
-    if (container != NULL && container->type == JSON_TREE_OBJECT &&
-        !json_tree_has(container, "type") && json_tree_has(container, "docker"))
-        doc_set_text(p->arena, container, "type", "DOCKER");
-    if (!is_filled(app, "networks")) {
-        struct json_tree *networks = doc_list(p->arena);
-        doc_set_text(p->arena, doc_add_object(p->arena, networks), "mode", "host");
-        json_tree_set(app, "networks", networks);
-    }
-    JSON_TREE_FOREACH (json_tree_find(app, "networks"), network)
-        if (network->type == JSON_TREE_OBJECT && rules->default_network != NULL &&
-            (doc_is(network, "mode", "") || doc_is(network, "mode", "container")))
-            doc_default(network, "name", doc_text(p->arena, rules->default_network));
-    enum network_mode mode = definition_mode(app);
-    if (mode == NETWORK_HOST)
+    Marathon__Container *container = app->container;
+    if (WIRE_GET(container, docker) != NULL &&
+        container->type == marathon__container__type__default_value)
+        container->type = TEXT("DOCKER");
+    definition_fit_networks(p->arena, rules, app);
+    if (definition_mode(app) == NETWORK_HOST)
         fit_host_ports(p, app, at);
     else
-        fit_mappings(p, app, mode);
-    fit_checks(p, app);
-    if (definition_is_single(app) && !json_tree_has(app, "upgradeStrategy")) {
-        struct json_tree *strategy = doc_object(p->arena);
-        json_tree_set(strategy, "maximumOverCapacity", json_tree_new_double(p->arena, 0));
-        json_tree_set(strategy, "minimumHealthCapacity", json_tree_new_double(p->arena, 0));
-        json_tree_set(app, "upgradeStrategy", strategy);
-    }
-    if (volumes_have(app, "persistent") || volumes_have(app, "external"))
-        volumes_set_defaults(p, app, "upgradeStrategy", volumes_have(app, "persistent"));
-}
-
-// ---- rules that span several fields ----
-
-static void check_command(struct problems *p, const struct json_tree *app, const struct place *at)
-{
-    const struct json_tree *container = json_tree_get(app, "container");
-    bool has_image = json_tree_text(json_tree_get(container, "docker"), "image")[0] != '\0';
-    bool has_cmd = json_tree_text(app, "cmd")[0] != '\0';
-    if (has_cmd && is_filled(app, "args"))
-        problem_add(p, at, "AppDefinition must not contain both 'cmd' and 'args'");
-    if (!has_cmd && !is_filled(app, "args") && !has_image)
-        problem_add(p, at,
-                    "AppDefinition must either contain one of 'cmd' or 'args', and/or a "
-                    "'container' with an image");
-    if (doc_is(container, "type", "DOCKER") && !has_image)
-        problem_add_member(p, at, "container", "a container of type DOCKER needs 'docker'");
-}
-
-static void check_gpus(struct problems *p, const struct definition_rules *rules,
-                       const struct json_tree *app, const struct place *at)
-{
-    const char *type = json_tree_text(json_tree_get(app, "container"), "type");
-    if (json_tree_number(app, "gpus") == 0)
-        return;
-    if (!rules->has_gpus)
-        problem_add_member(p, at, "gpus", "needs --enable_features=gpu_resources");
-    if (strcmp(type, "DOCKER") == 0)
-        problem_add_member(p, at, "gpus", "are not for containers of type DOCKER");
-}
-
-void definition_check_linux(struct problems *p, const struct json_tree *holder,
-                            const struct place *at)
-{
-    const struct json_tree *info = json_tree_get(holder, "linuxInfo");
-    const struct json_tree *seccomp = json_tree_get(info, "seccomp");
-    const struct json_tree *ipc = json_tree_get(info, "ipcInfo");
-    struct place place = {.parent = at, .name = "linuxInfo"};
-    if (json_tree_is_true(seccomp, "unconfined") &&
-        json_tree_text(seccomp, "profileName")[0] != '\0')
-        problem_add_member(p, &place, "seccomp", "cannot be 'unconfined' and have a 'profileName'");
-    if (doc_is(ipc, "mode", "SHARE_PARENT") && json_tree_has(ipc, "shmSize"))
-        problem_add_member(p, &place, "ipcInfo", "can have a 'shmSize' only in the mode PRIVATE");
-}
-
-static void check_container(struct problems *p, const struct json_tree *app, const struct place *at)
-{
-    const struct json_tree *container = json_tree_get(app, "container");
-    const struct json_tree *docker = json_tree_get(container, "docker");
-    const struct json_tree *login = json_tree_get(docker, "pullConfig");
-    struct place place = {.parent = at, .name = "container"};
-    struct place in_docker = {.parent = &place, .name = "docker"};
-    struct place config = {.parent = &in_docker, .name = "pullConfig"};
-    bool is_docker = doc_is(container, "type", "DOCKER");
-    if (!is_docker && (json_tree_is_true(docker, "privileged") || is_filled(docker, "parameters")))
-        problem_add_member(p, &place, "docker",
-                           "'privileged' and 'parameters' are for containers of type DOCKER");
-    if (is_docker && json_tree_has(docker, "pullConfig"))
-        problem_add(
-            p, &config,
-            "is for containers of type MESOS; Docker logs in by the agent's --docker_config");
-    secret_check(p, app, login, &config);
-    if (is_docker && json_tree_has(container, "linuxInfo"))
-        problem_add_member(p, &place, "linuxInfo",
-                           "is for containers of type MESOS; Docker takes 'parameters'");
-}
-
-static void check_limits(struct problems *p, const struct json_tree *app, const struct place *at)
-{
-    struct place place = {.parent = at, .name = "resourceLimits"};
-    JSON_TREE_FOREACH (json_tree_get(app, "resourceLimits"), limit)
-        if (limit->type == JSON_TREE_NUMBER &&
-            json_tree_number(json_tree_get(app, "resourceLimits"), limit->key) <
-                json_tree_number(app, limit->key))
-            problem_add_member(p, &place, limit->key, "must not be less than '%s' itself, %s",
-                               limit->key, json_tree_text(app, limit->key));
-}
-
-void definition_check_port(struct problems *p, const struct json_tree *networks,
-                           const struct json_tree *mapping, const struct place *at)
-{
-    const struct json_tree *names = json_tree_get(mapping, "networkNames");
-    struct place list = {.parent = at, .name = "networkNames"}, item = {.parent = &list};
-    JSON_TREE_FOREACH (names, name) {
-        if (doc_find_named(networks, name->text)->type == JSON_TREE_NULL)
-            problem_add(p, &item, "'networks' does not have '%s'", name->text);
-        item.index++;
-    }
-    if (json_tree_has(mapping, "hostPort") &&
-        (names->count > 1 || (names->count == 0 && networks->count > 1)))
-        problem_add(p, &list, "must have one name where there is a hostPort and several networks");
-}
-
-void definition_check_networks(struct problems *p, const struct json_tree *networks,
-                               const struct place *at)
-{
-    enum { NETWORK_COUNT_MAX = 100 };
-    struct place place = {.parent = at, .name = "networks"}, item = {.parent = &place};
-    if (networks->count > NETWORK_COUNT_MAX) {
-        problem_add(p, &place, "must not have more than %d networks", NETWORK_COUNT_MAX);
-        return;
-    }
-    JSON_TREE_FOREACH (networks, network) {
-        const char *name = json_tree_text(network, "name");
-        bool is_container = doc_is(network, "mode", "container");
-        if (!is_container && networks->count > 1)
-            problem_add_member(p, &item, "mode", "must be container when there are several");
-        if (is_container && !json_tree_has(network, "name"))
-            problem_add_member(p, &item, "name",
-                               "a container network needs a name, or --default_network_name");
-        if (!is_container && json_tree_has(network, "name"))
-            problem_add_member(p, &item, "name", "is for networks of mode container only");
-        for (const struct json_tree *other = networks->first; other != network; other = other->next)
-            if (json_tree_has(network, "name") && doc_is(other, "name", name))
-                problem_add_member(p, &item, "name", "'%s' is there twice", name);
-        item.index++;
-    }
-}
-
-static void check_networks(struct problems *p, const struct json_tree *app, const struct place *at)
-{
-    const struct json_tree *networks = json_tree_get(app, "networks");
-    const struct json_tree *container = json_tree_get(app, "container");
-    struct place in = {.parent = at, .name = "container"};
-    struct place mappings = {.parent = &in, .name = "portMappings"}, port = {.parent = &mappings};
-    definition_check_networks(p, networks, at);
-    if (networks->count > 1 && doc_is(container, "type", "DOCKER"))
-        problem_add_member(p, at, "networks", "a container of type DOCKER can have one only");
-    JSON_TREE_FOREACH (json_tree_get(container, "portMappings"), mapping) {
-        definition_check_port(p, networks, mapping, &port);
-        port.index++;
-    }
-}
-
-static void check_port_list(struct problems *p, const struct json_tree *ports, bool is_host,
-                            const struct place *at)
-{
-    struct place item = {.parent = at};
-    for (const struct json_tree *one = ports->first; one != NULL; one = one->next, item.index++) {
-        const char *name = json_tree_text(one, "name");
-        double number = json_tree_number(one, "port");
-        for (const struct json_tree *other = ports->first; other != one; other = other->next) {
-            if (name[0] != '\0' && doc_is(other, "name", name))
-                problem_add(p, &item, "Port names must be unique.");
-            if (is_host && number != 0 && json_tree_number(other, "port") == number)
-                problem_add(p, &item, "Ports must be unique.");
+        fit_mappings(p->arena, app);
+    WIRE_CLEAR(app, ports);
+    fit_checks(p->arena, app);
+    if (app->upgrade_strategy == NULL) {
+        app->upgrade_strategy = WIRE_NEW(p->arena, Marathon__Upgrade, marathon__upgrade);
+        if (definition_is_single(app)) {
+            WIRE_SET(app->upgrade_strategy, maximum_over_capacity, 0);
+            WIRE_SET(app->upgrade_strategy, minimum_health_capacity, 0);
         }
     }
+    volumes_fit(p->arena, app);
 }
 
-static void check_ports(struct problems *p, struct json_tree *app, const struct place *at)
+// An app without ports has an empty list of them, because an absent list means the default port.
+static void complete(struct arena *arena, Marathon__App *app)
 {
-    enum { PORT_COUNT_MAX = 1000 };
-    const char *member;
-    struct json_tree *ports = definition_ports(app, &member);
-    bool is_host = definition_mode(app) == NETWORK_HOST;
-    size_t count = ports != NULL ? ports->count : 0;
-    struct place container = {.parent = at, .name = "container"};
-    struct place place = {.parent = is_host ? at : &container,
-                          .name = is_host ? "portDefinitions" : "portMappings"};
-    if (count > PORT_COUNT_MAX)
-        problem_add(p, &place, "must not have more than %d ports", PORT_COUNT_MAX);
-    else if (ports != NULL)
-        check_port_list(p, ports, is_host, &place);
-    app_health_verify(p, app, count, at);
-}
-
-static void check_readiness(struct problems *p, struct json_tree *app, const struct place *at)
-{
-    const char *member;
-    const struct json_tree *ports = definition_ports(app, &member);
-    const struct json_tree *list = json_tree_get(app, "readinessChecks");
-    struct place checks = {.parent = at, .name = "readinessChecks"}, item = {.parent = &checks};
-    if (list->count > 1)
-        problem_add(p, &checks, "there may be one only");
-    JSON_TREE_FOREACH (list, check) {
-        const char *name = json_tree_text(check, "portName");
-        if (ports == NULL || doc_find_named(ports, name)->type == JSON_TREE_NULL)
-            problem_add_member(p, &item, "portName", "no port is called '%s'", name);
-        if (json_tree_number(check, "timeoutSeconds") >= json_tree_number(check, "intervalSeconds"))
-            problem_add_member(p, &item, "timeoutSeconds", "must be less than intervalSeconds");
-        item.index++;
-    }
-}
-
-// An app may have the service's role, or the name of its top-level group.
-void definition_check_role(struct problems *p, const struct definition_rules *rules,
-                           struct json_tree *app, const struct place *at)
-{
-    const char *id = json_tree_text(app, "id"), *role = json_tree_text(app, "role");
-    size_t size = strcspn(id + 1, "/");
-    const char *group = id[size + 1] == '/' ? arena_strndup(p->arena, id + 1, size) : rules->role;
-    bool is_enforced = group != rules->role && rules->enforcing != NULL &&
-                       map_has(rules->enforcing, arena_printf(p->arena, "/%s", group));
-    if (role[0] == '\0')
-        doc_set_text(p->arena, app, "role", is_enforced ? group : rules->role);
-    else if (is_enforced && strcmp(role, group) != 0)
-        problem_add_member(p, at, "role", "must be '%s': the top group has enforceRole", group);
-    else if (strcmp(role, rules->role) != 0 && strcmp(role, group) != 0)
-        problem_add_member(p, at, "role", "must be '%s', as --mesos_role says%s%s%s", rules->role,
-                           group != rules->role ? ", or '" : "", group != rules->role ? group : "",
-                           group != rules->role ? "', as its top group is called" : "");
-}
-
-void definition_check_accepted(struct problems *p, const struct json_tree *accepted,
-                               const char *role, const struct place *at)
-{
-    struct place list = {.parent = at, .name = "acceptedResourceRoles"}, item = {.parent = &list};
-    JSON_TREE_FOREACH (accepted, one) {
-        if (strcmp(one->text, "*") != 0 && strcmp(one->text, role) != 0)
-            problem_add(p, &item, "must be '*' or the role, '%s'", role);
-        item.index++;
-    }
-}
-
-static void check_dependencies(struct problems *p, struct json_tree *app, const char *base,
-                               const struct place *at)
-{
-    struct place list = {.parent = at, .name = "dependencies"}, item = {.parent = &list};
-    JSON_TREE_FOREACH (json_tree_get(app, "dependencies"), one) {
-        struct error err;
-        if (id_resolve(p->arena, base, one->text, &one->text, &err) < 0)
-            problem_add(p, &item, "%s", err.text);
-        item.index++;
-    }
-}
-
-static void check_single(struct problems *p, const struct json_tree *app, const struct place *at)
-{
-    const struct json_tree *strategy = json_tree_get(app, "upgradeStrategy");
-    if (!definition_is_single(app))
+    shape_complete(arena, &shape_app, app);
+    if (definition_port_count(app) > 0)
         return;
-    if (json_tree_number(app, "instances") > 1)
-        problem_add_member(p, at, "instances", "must be at most 1 for a single instance app");
-    if (json_tree_number(strategy, "maximumOverCapacity") != 0 ||
-        json_tree_number(strategy, "minimumHealthCapacity") != 0)
-        problem_add_member(p, at, "upgradeStrategy",
-                           "must have both values 0 for a single "
-                           "instance app");
+    if (definition_mode(app) == NETWORK_HOST)
+        app->port_definitions = (void *)shape_empty_list;
+    else if (app->container != NULL)
+        app->container->port_mappings = (void *)shape_empty_list;
 }
 
-void definition_check_number(struct problems *p, const struct json_tree *app,
-                             const struct place *at)
+// ---- the stored form ----
+
+void definition_store(struct json_writer *w, const Marathon__App *definition)
 {
-    if (json_tree_number(app, "instances") > INSTANCES_MAX)
-        problem_add_member(p, at, "instances", "must be at most %d", INSTANCES_MAX);
-    if (json_tree_has(app, "containers")) // a pod
-        return;
-    check_single(p, app, at);
-    volumes_check(p, app, at);
+    if (definition_is_pod(definition))
+        pod_store(w, definition);
+    else
+        shape_put(w, &shape_app, definition, SHAPE_STORED);
+}
+
+// A field that an earlier release did not have gets its default. So the same request is no change.
+Marathon__App *definition_load(struct arena *arena, const struct json_tree *stored)
+{
+    Marathon__App *app = shape_load(arena, &shape_app, stored);
+    if (app != NULL && definition_is_pod(app))
+        return pod_complete(arena, app);
+    if (app != NULL)
+        complete(arena, app);
+    return app;
 }
 
 // ---- reading ----
@@ -453,8 +232,7 @@ const char *definition_id(struct problems *p, const struct json_tree *given,
     if (order->id != NULL)
         return order->id;
     if (text->type == JSON_TREE_NULL) {
-        p->is_of_type = true;
-        problem_add_member(p, at, "id", "error.path.missing");
+        problem_add_missing(p, PLACE(at, "id"));
         return NULL;
     }
     struct place place = {.parent = at, .name = "id"};
@@ -473,46 +251,33 @@ const char *definition_id(struct problems *p, const struct json_tree *given,
     return own;
 }
 
-struct json_tree *definition_read(struct problems *p, const struct definition_rules *rules,
-                                  struct json_tree *given, const struct definition_order *order,
-                                  const struct place *at)
+bool definition_normalize(struct problems *p, const struct definition_rules *rules,
+                          Marathon__App *app, const struct place *at)
+{
+    fit(p, rules, app, at);
+    if (p->details != NULL)
+        return false;
+    complete(p->arena, app);
+    definition_check(p, rules, app, at);
+    return p->details == NULL;
+}
+
+Marathon__App *definition_read(struct problems *p, const struct definition_rules *rules,
+                               struct json_tree *given, const struct definition_order *order,
+                               const struct place *at)
 {
     if (!problem_expect(p, at, given, JSON_TREE_OBJECT))
         return NULL;
     const char *id = definition_id(p, given, order, at);
     old_forms_replace(p, given, at);
-    struct json_tree *whole = order->former != NULL ? merge(p, order->former, given) : given;
-    if (id != NULL)
-        doc_set_text(p->arena, whole, "id", id);
-    struct place networks = {.parent = at, .name = "networks"};
-    if (json_tree_has(whole, "networks") &&
-        !problem_expect(p, &networks, json_tree_get(whole, "networks"), JSON_TREE_ARRAY))
-        return NULL;
-    fit(p, rules, whole, at);
-    struct json_tree *app = shape_object(p, whole, definition_fields, at);
+    Marathon__App *app = shape_read(p, &shape_app, doc_with_text(p->arena, given, "id", id), at);
     if (p->details != NULL)
         return NULL; // further checks would repeat these problems
-    if (definition_mode(app) == NETWORK_HOST && !json_tree_has(app, "portDefinitions"))
-        json_tree_set(app, "portDefinitions", doc_list(p->arena));
-    check_command(p, app, at);
-    check_gpus(p, rules, app, at);
-    check_container(p, app, at);
-    if (json_tree_has(given, "container")) // a stored app can still be scaled
-        definition_check_linux(p, json_tree_get(app, "container"),
-                               &(struct place){.parent = at, .name = "container"});
-    secret_check_environment(p, app, json_tree_get(app, "env"),
-                             &(struct place){.parent = at, .name = "env"});
-    check_limits(p, app, at);
-    check_networks(p, app, at);
-    check_ports(p, app, at);
-    check_readiness(p, app, at);
-    task_check_verify(p, app, at);
-    definition_check_role(p, rules, app, at);
-    definition_check_accepted(p, json_tree_get(app, "acceptedResourceRoles"),
-                              json_tree_text(app, "role"), at);
-    volumes_check(p, app, at);
-    check_dependencies(p, app, id_parent(p->arena, json_tree_text(app, "id")), at);
-    check_single(p, app, at);
-    rollout_check(p, app, at);
+    // Only a given one is checked, so that a stored app can always be scaled.
+    const Marathon__LinuxInfo *info = WIRE_GET(app->container, linux_info);
+    if (order->former != NULL)
+        merge(p->arena, app, order->former);
+    definition_normalize(p, rules, app, at);
+    definition_check_linux(p, info, PLACE(at, "container"));
     return p->details == NULL ? app : NULL;
 }

@@ -86,15 +86,16 @@ static void read_step(struct step *step, const struct json_tree *list)
 
 // Works out what an earlier release's entry sets, from the app's last action. Such a release kept
 // the former definition of a change in steps only in the entry.
-static void convert(struct marathon *m, struct changed_app *changed, const struct json_tree *before,
+static void convert(struct marathon *m, struct changed_app *changed,
                     const struct plan_action *action)
 {
     struct app *app = app_find(m, changed->id);
-    const struct json_tree *definition = json_tree_get(before, "definition");
-    int64_t count = json_tree_integer(definition, "instances");
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    const Marathon__App *definition = app_parse(changed->before, arena);
     changed->deployment->is_old = changed->sets_definition = changed->sets_number = true;
-    if (app == NULL || changed->before == NULL)
+    if (app == NULL || definition == NULL)
         return;
+    int64_t count = definition->instances;
     changed->sets_definition =
         action->type != PLAN_SCALE || !plan_is_scaling_only(definition, app->definition);
     changed->sets_number = !changed->sets_definition || count != app->spec.instances;
@@ -135,7 +136,7 @@ void deployment_read(struct marathon *m, const char *id, const struct json_tree 
             .before = doc_print(json_tree_get(one, "before")),
         };
         if (!changed_is_held(changed))
-            convert(m, changed, json_tree_get(one, "before"), action);
+            convert(m, changed, action);
         map_put(&entries, changed->id, changed);
     }
     for (size_t i = 0; i < d->step_count; i++)

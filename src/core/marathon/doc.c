@@ -42,6 +42,22 @@ char *doc_print(const struct json_tree *tree)
     return buf_take(&text);
 }
 
+char *doc_print_message(struct arena *arena, const struct shape *shape, const void *message)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    struct json_writer w;
+    json_begin(&w, &text);
+    shape_put(&w, shape, message, SHAPE_SHOWN);
+    return arena_strdup(arena, text.data);
+}
+
+char *doc_format(struct arena *arena, double value)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    text_put_double(&text, value);
+    return arena_strdup(arena, text.data);
+}
+
 // ---- reading ----
 
 struct json_tree *doc_parse(struct arena *arena, const char *text)
@@ -55,15 +71,9 @@ bool doc_is(const struct json_tree *object, const char *key, const char *text)
     return strcmp(json_tree_text(object, key), text) == 0;
 }
 
-int64_t doc_duration_ns(const struct json_tree *object, const char *key)
+char *doc_filled(const char *text)
 {
-    return time_from_s(json_tree_integer(object, key));
-}
-
-char *doc_optional(const struct json_tree *object, const char *key)
-{
-    const char *text = json_tree_text(object, key);
-    return text[0] != '\0' ? TEXT(text) : NULL;
+    return text != NULL && text[0] != '\0' ? TEXT(text) : NULL;
 }
 
 char **doc_copy_texts(const struct json_tree *list, size_t *ret_count)
@@ -80,14 +90,6 @@ void doc_free_texts(char **texts, size_t count)
     for (size_t i = 0; i < count; i++)
         mem_free(texts[i]);
     mem_free(texts);
-}
-
-const struct json_tree *doc_find_named(const struct json_tree *list, const char *name)
-{
-    JSON_TREE_FOREACH (list, one)
-        if (doc_is(one, "name", name))
-            return one;
-    return json_tree_get(list, "");
 }
 
 // ---- building ----
@@ -112,15 +114,21 @@ void doc_set_text(struct arena *arena, struct json_tree *object, const char *key
     json_tree_set(object, key, doc_text(arena, text));
 }
 
+// Of two members with one key, readers take the first.
+const struct json_tree *doc_with_text(struct arena *arena, const struct json_tree *object,
+                                      const char *key, const char *text)
+{
+    if (text == NULL || object->type != JSON_TREE_OBJECT)
+        return object;
+    struct json_tree *view = doc_object(arena);
+    doc_set_text(arena, view, key, text);
+    view->first->next = object->first;
+    view->count += object->count;
+    return view;
+}
+
 struct json_tree *doc_add_object(struct arena *arena, struct json_tree *list)
 {
     json_tree_add(list, doc_object(arena));
     return list->last;
-}
-
-struct json_tree *doc_default(struct json_tree *object, const char *key, struct json_tree *value)
-{
-    if (!json_tree_has(object, key))
-        json_tree_set(object, key, value);
-    return json_tree_find(object, key);
 }

@@ -13,7 +13,7 @@ struct variables {
     struct arena *arena;
     const char *prefix;
     struct map found;   // name -> value
-    struct map secrets; // name -> {"secret": ...}, a variable of a definition; not in `found`
+    struct map secrets; // name -> the name of its secret; not in `found`
 };
 
 static void set(struct variables *v, const char *name, const char *value)
@@ -23,14 +23,14 @@ static void set(struct variables *v, const char *name, const char *value)
 }
 
 // Sets the variables of a definition.
-static void set_given(struct variables *v, const struct json_tree *given)
+static void set_given(struct variables *v, Marathon__VariableEntry *const *given, size_t count)
 {
-    JSON_TREE_FOREACH (given, one) {
-        if (one->type == JSON_TREE_TEXT) {
-            set(v, one->key, one->text);
+    for (size_t i = 0; i < count; i++) {
+        if (given[i]->value->text != NULL) {
+            set(v, given[i]->key, given[i]->value->text);
         } else {
-            map_remove(&v->found, one->key);
-            map_put(&v->secrets, one->key, one);
+            map_remove(&v->found, given[i]->key);
+            map_put(&v->secrets, given[i]->key, given[i]->value->secret);
         }
     }
 }
@@ -71,13 +71,15 @@ static void set_ports(struct variables *v, const struct instance *i)
         set(v, arena_printf(arena, "%sPORTS", v->prefix), all.data);
 }
 
-static void set_labels(struct variables *v, const struct json_tree *labels, struct buf *names)
+static void set_labels(struct variables *v, Marathon__TextEntry *const *labels, size_t count,
+                       struct buf *names)
 {
-    JSON_TREE_FOREACH (labels, label) {
-        if (strlen(label->key) >= LABEL_NAME_MAX || strlen(label->text) >= LABEL_VALUE_MAX)
+    for (size_t i = 0; i < count; i++) {
+        const Marathon__TextEntry *label = labels[i];
+        if (strlen(label->key) >= LABEL_NAME_MAX || strlen(label->value) >= LABEL_VALUE_MAX)
             continue;
         const char *name = to_capitals(v->arena, label->key, true);
-        set(v, arena_printf(v->arena, "MARATHON_APP_LABEL_%s", name), label->text);
+        set(v, arena_printf(v->arena, "MARATHON_APP_LABEL_%s", name), label->value);
         buf_printf(names, "%s%s", names->size > 0 ? " " : "", name);
     }
     set(v, "MARATHON_APP_LABELS", names->size > 0 ? names->data : "");
@@ -85,56 +87,61 @@ static void set_labels(struct variables *v, const struct json_tree *labels, stru
 
 static void set_own(struct variables *v, const struct instance *i, const char *task_id)
 {
-    const struct json_tree *definition = i->app->definition;
-    const struct json_tree *container = json_tree_get(definition, "container");
-    const char *image = json_tree_text(json_tree_get(container, "docker"), "image");
+    const Marathon__App *app = i->app->definition;
+    const Marathon__Docker *docker = WIRE_GET(app->container, docker);
     AUTO_BUF struct buf labels = BUF_INIT;
     char time[TIME_TEXT_SIZE];
     set(v, "MESOS_TASK_ID", task_id);
     set(v, "MARATHON_APP_ID", i->app->id);
     set(v, "MARATHON_APP_VERSION", marathon_time(i->version, time));
-    if (image[0] != '\0')
-        set(v, "MARATHON_APP_DOCKER_IMAGE", image);
-    set(v, "MARATHON_APP_RESOURCE_CPUS", json_tree_text(definition, "cpus"));
-    set(v, "MARATHON_APP_RESOURCE_MEM", json_tree_text(definition, "mem"));
-    set(v, "MARATHON_APP_RESOURCE_DISK", json_tree_text(definition, "disk"));
-    set(v, "MARATHON_APP_RESOURCE_GPUS", json_tree_text(definition, "gpus"));
+    if (doc_filled(WIRE_GET(docker, image)) != NULL)
+        set(v, "MARATHON_APP_DOCKER_IMAGE", docker->image);
+    set(v, "MARATHON_APP_RESOURCE_CPUS", doc_format(v->arena, app->cpus));
+    set(v, "MARATHON_APP_RESOURCE_MEM", doc_format(v->arena, app->mem));
+    set(v, "MARATHON_APP_RESOURCE_DISK", doc_format(v->arena, app->disk));
+    set(v, "MARATHON_APP_RESOURCE_GPUS", arena_printf(v->arena, "%lld", (long long)app->gpus));
     set(v, "MARATHON_APP_ENFORCE_GROUP_ROLE",
         group_enforces_role(i->marathon, i->app->id) ? "TRUE" : "FALSE");
-    set_labels(v, json_tree_get(definition, "labels"), &labels);
+    set_labels(v, app->labels, app->n_labels, &labels);
 }
 
 // Sets the variables that Chronos gives to a job's task.
 static void set_run(struct variables *v, const struct run *run)
 {
-    const struct json_tree *given = json_tree_get(run->job->definition, "run");
+    const Marathon__Run *given = run->job->definition->run;
+    const char *owner = run->job->definition->owner;
     set(v, "CHRONOS_JOB_NAME", run->job->id);
-    set(v, "CHRONOS_JOB_OWNER", json_tree_text(run->job->definition, "owner"));
+    set(v, "CHRONOS_JOB_OWNER", owner != NULL ? owner : "");
     set(v, "CHRONOS_JOB_RUN_TIME", arena_printf(v->arena, "%lld", (long long)run->created_at));
     set(v, "CHRONOS_JOB_RUN_ATTEMPT", arena_printf(v->arena, "%lld", (long long)run->failures));
-    set(v, "CHRONOS_RESOURCE_CPU", json_tree_text(given, "cpus"));
-    set(v, "CHRONOS_RESOURCE_MEM", json_tree_text(given, "mem"));
-    set(v, "CHRONOS_RESOURCE_DISK", json_tree_text(given, "disk"));
+    set(v, "CHRONOS_RESOURCE_CPU", doc_format(v->arena, given->cpus));
+    set(v, "CHRONOS_RESOURCE_MEM", doc_format(v->arena, given->mem));
+    set(v, "CHRONOS_RESOURCE_DISK", doc_format(v->arena, given->disk));
+}
+
+static Mesos__V1__Environment__Variable *add_variable(Mesos__V1__Environment *to, const char *name,
+                                                      struct arena *arena)
+{
+    Mesos__V1__Environment__Variable *variable =
+        WIRE_NEW(arena, Mesos__V1__Environment__Variable, mesos__v1__environment__variable);
+    variable->name = arena_strdup(arena, name);
+    return WIRE_PUSH(to, variables, variable);
 }
 
 // `definition` has the secrets.
-static Mesos__V1__Environment *make(struct variables *v, const struct json_tree *definition)
+static Mesos__V1__Environment *make(struct variables *v, const Marathon__App *definition)
 {
     struct arena *arena = v->arena;
     Mesos__V1__Environment *environment =
         WIRE_NEW(arena, Mesos__V1__Environment, mesos__v1__environment);
-    environment->variables =
-        arena_calloc(arena, v->found.count + v->secrets.count, sizeof(*environment->variables));
-    MAP_FOREACH (&v->secrets, entry)
-        environment->variables[environment->n_variables++] =
-            secret_make_variable(definition, entry->value, arena);
-    MAP_FOREACH (&v->found, entry) {
-        Mesos__V1__Environment__Variable *variable =
-            WIRE_NEW(arena, Mesos__V1__Environment__Variable, mesos__v1__environment__variable);
-        variable->name = arena_strdup(arena, entry->key);
-        variable->value = entry->value;
-        environment->variables[environment->n_variables++] = variable;
+    WIRE_RESERVE(arena, environment, variables, v->found.count + v->secrets.count);
+    MAP_FOREACH (&v->secrets, entry) {
+        Mesos__V1__Environment__Variable *variable = add_variable(environment, entry->key, arena);
+        WIRE_SET(variable, type, MESOS__V1__ENVIRONMENT__VARIABLE__TYPE__SECRET);
+        variable->secret = secret_make(definition, entry->value, arena);
     }
+    MAP_FOREACH (&v->found, entry)
+        add_variable(environment, entry->key, arena)->value = entry->value;
     map_free(&v->found);
     map_free(&v->secrets);
     return environment;
@@ -152,7 +159,7 @@ Mesos__V1__Environment *task_environment(const struct marathon *m, const struct 
     set_own(&v, i, task_id);
     if (i->app->run != NULL)
         set_run(&v, i->app->run);
-    set_given(&v, json_tree_get(i->app->definition, "env"));
+    set_given(&v, i->app->definition->env, i->app->definition->n_env);
     return make(&v, i->app->definition);
 }
 
@@ -178,31 +185,33 @@ static void set_endpoints(struct variables *v, const struct instance *i)
 }
 
 Mesos__V1__Environment *task_pod_environment(const struct marathon *m, const struct instance *i,
-                                             const struct json_tree *container, const char *task_id,
-                                             const char *executor_id, struct arena *arena)
+                                             const Marathon__PodContainer *container,
+                                             const char *task_id, const char *executor_id,
+                                             struct arena *arena)
 {
-    const struct json_tree *resources = json_tree_get(container, "resources");
+    const Marathon__Resources *resources = container->resources;
     AUTO_BUF struct buf labels = BUF_INIT;
     char time[TIME_TEXT_SIZE];
     struct variables v = {
         .arena = arena,
         .prefix = m->options.env_prefix != NULL ? m->options.env_prefix : "",
     };
-    set_given(&v, json_tree_get(i->app->definition, "env"));
-    set_given(&v, json_tree_get(container, "environment"));
+    set_given(&v, i->app->definition->env, i->app->definition->n_env);
+    set_given(&v, container->environment, container->n_environment);
     // In a pod, unlike in an app, the generated variables override the user's.
     set(&v, "HOST", i->host);
     set(&v, "MESOS_TASK_ID", task_id);
     set(&v, "MESOS_EXECUTOR_ID", executor_id);
     set(&v, "MARATHON_APP_ID", i->app->id);
     set(&v, "MARATHON_APP_VERSION", marathon_time(i->version, time));
-    set(&v, "MARATHON_CONTAINER_ID", json_tree_text(container, "name"));
-    set(&v, "MARATHON_CONTAINER_RESOURCE_CPUS", json_tree_text(resources, "cpus"));
-    set(&v, "MARATHON_CONTAINER_RESOURCE_MEM", json_tree_text(resources, "mem"));
-    set(&v, "MARATHON_CONTAINER_RESOURCE_DISK", json_tree_text(resources, "disk"));
-    set(&v, "MARATHON_CONTAINER_RESOURCE_GPUS", json_tree_text(resources, "gpus"));
-    set_labels(&v, json_tree_get(i->app->definition, "labels"), &labels);
-    set_labels(&v, json_tree_get(container, "labels"), &labels);
+    set(&v, "MARATHON_CONTAINER_ID", container->name);
+    set(&v, "MARATHON_CONTAINER_RESOURCE_CPUS", doc_format(arena, resources->cpus));
+    set(&v, "MARATHON_CONTAINER_RESOURCE_MEM", doc_format(arena, resources->mem));
+    set(&v, "MARATHON_CONTAINER_RESOURCE_DISK", doc_format(arena, resources->disk));
+    set(&v, "MARATHON_CONTAINER_RESOURCE_GPUS",
+        arena_printf(arena, "%lld", (long long)resources->gpus));
+    set_labels(&v, i->app->definition->labels, i->app->definition->n_labels, &labels);
+    set_labels(&v, container->labels, container->n_labels, &labels);
     set_endpoints(&v, i);
     return make(&v, i->app->definition);
 }

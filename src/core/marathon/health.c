@@ -41,56 +41,45 @@ struct health_plan {
 
 // ---- plans: the checks of a definition ----
 
-static int32_t container_port_of(const struct json_tree *definition, size_t index)
+static void read_check(struct health_plan *plan, const Marathon__App *app,
+                       const Marathon__HealthCheck *from, struct health_check *check)
 {
-    const struct json_tree *mappings =
-        json_tree_get(json_tree_get(definition, "container"), "portMappings");
-    JSON_TREE_FOREACH (mappings, one)
-        if (index-- == 0)
-            return (int32_t)json_tree_integer(one, "containerPort");
-    return 0;
-}
-
-static void read_check(struct health_plan *plan, const struct json_tree *definition,
-                       const struct json_tree *from, struct health_check *check)
-{
-    const char *protocol = json_tree_text(from, "protocol"), *path = json_tree_text(from, "path");
-    AUTO_FREE char *shown = doc_print(from);
+    size_t index = (size_t)from->port_index;
+    bool is_mapping = index < WIRE_GET(app->container, n_port_mappings);
     *check = (struct health_check){
         .is_ours = app_health_kind(from) == NULL,
-        .protocol = strcmp(protocol, "TCP") == 0     ? MARATHON_TCP
-                    : strcmp(protocol, "HTTPS") == 0 ? MARATHON_HTTPS
-                                                     : MARATHON_HTTP,
-        .path = arena_strdup(plan->arena, path[0] != '\0' ? path : "/"),
-        .port = (int32_t)json_tree_integer(from, "port"),
-        .index = (size_t)json_tree_integer(from, "portIndex"),
-        .is_ipv6 = doc_is(from, "ipProtocol", "IPv6"),
-        .delay_ns = doc_duration_ns(from, "delaySeconds"),
-        .interval_ns = doc_duration_ns(from, "intervalSeconds"),
-        .timeout_ns = doc_duration_ns(from, "timeoutSeconds"),
-        .grace_ms = doc_duration_ns(from, "gracePeriodSeconds") / NS_PER_MS,
-        .failures_max = json_tree_integer(from, "maxConsecutiveFailures"),
-        .shown = arena_strdup(plan->arena, shown),
+        .protocol = strcmp(from->protocol, "TCP") == 0     ? MARATHON_TCP
+                    : strcmp(from->protocol, "HTTPS") == 0 ? MARATHON_HTTPS
+                                                           : MARATHON_HTTP,
+        .path = arena_strdup(plan->arena, doc_filled(from->path) != NULL ? from->path : "/"),
+        .port = from->port,
+        .index = index,
+        .container_port = is_mapping ? app->container->port_mappings[index]->container_port : 0,
+        .is_ipv6 = strcmp(from->ip_protocol, "IPv6") == 0,
+        .delay_ns = time_from_s(from->delay_seconds),
+        .interval_ns = time_from_s(from->interval_seconds),
+        .timeout_ns = time_from_s(from->timeout_seconds),
+        .grace_ms = from->grace_period_seconds * 1000,
+        .failures_max = from->max_consecutive_failures,
+        .shown = doc_print_message(plan->arena, &shape_health_check, from),
     };
-    check->container_port = container_port_of(definition, check->index);
 }
 
-struct health_plan *health_plan_new(const struct json_tree *definition, int64_t version)
+struct health_plan *health_plan_new(const Marathon__App *definition, int64_t version)
 {
-    const struct json_tree *list = json_tree_get(definition, "healthChecks");
     bool has_containers_check = false; // the checks of a pod's containers count as one
-    JSON_TREE_FOREACH (json_tree_get(definition, "containers"), one)
-        has_containers_check =
-            has_containers_check || json_tree_get(one, "healthCheck")->type == JSON_TREE_OBJECT;
-    if (list->count == 0 && !has_containers_check)
+    WIRE_FOREACH (definition, containers, one)
+        has_containers_check = has_containers_check || one->health_check != NULL;
+    if (definition->n_health_checks == 0 && !has_containers_check)
         return NULL;
     struct health_plan *plan = mem_zalloc(sizeof(*plan));
     plan->users = 1;
     plan->version = version;
     plan->arena = arena_new(512, 0); // each app has one
-    plan->checks = arena_calloc(plan->arena, list->count + 1, sizeof(*plan->checks));
+    plan->checks =
+        arena_calloc(plan->arena, definition->n_health_checks + 1, sizeof(*plan->checks));
     plan->count = has_containers_check;
-    JSON_TREE_FOREACH (list, one)
+    WIRE_FOREACH (definition, health_checks, one)
         read_check(plan, definition, one, &plan->checks[plan->count++]);
     return plan;
 }
@@ -141,9 +130,9 @@ static struct health_plan *find_plan(const struct instance *i)
     if (app->old_health == NULL || app->old_health->version != version) {
         AUTO_ARENA struct arena *arena = arena_new(0, 0);
         app->old_health = health_plan_drop(app->old_health);
-        const struct json_tree *stored = app_read_version(app, version, arena);
-        if (stored != NULL)
-            app->old_health = health_plan_new(json_tree_get(stored, "definition"), version);
+        const Marathon__App *definition = app_parse(kept->text, arena);
+        if (definition != NULL)
+            app->old_health = health_plan_new(definition, version);
     }
     return app->old_health;
 }

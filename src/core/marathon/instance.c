@@ -265,7 +265,7 @@ static void send_kill(struct marathon *m, const struct instance *i)
     kill.task_id = &task_id;
     kill.agent_id = &agent_id;
     // Mesos' executors count the grace period from the first kill.
-    int64_t grace_ms = json_tree_integer(i->app->definition, "taskKillGracePeriodSeconds") * 1000;
+    int64_t grace_ms = i->app->definition->task_kill_grace_period_seconds * 1000;
     if (i->due_at != 0 && i->due_at - i->killed_at < grace_ms)
         kill.kill_policy = task_kill_policy((i->due_at - i->killed_at) * NS_PER_MS, arena);
     call.kill = &kill;

@@ -129,7 +129,7 @@ struct former {
     size_t part; // the current step of a change in steps
     // The rest is parsed when an instance first needs it.
     struct arena *arena;
-    struct json_tree *definition;
+    Marathon__App *definition;
     char *shown;
     struct spec spec;
     struct health_plan *health;
@@ -141,7 +141,7 @@ struct app {
     char *id;
     struct marathon *marathon;
     struct arena *arena; // of the definition and the spec
-    struct json_tree *definition;
+    Marathon__App *definition;
     char *shown; // the definition's members as JSON, in the arena
     struct spec spec;
     struct health_plan *health, *old_health; // the latter caches a former version's checks
@@ -169,6 +169,7 @@ struct app {
     struct autoscale *autoscale; // NULL: no autoscaling
     char *failure;               // the last task failure, as JSON; NULL: none
     char *earlier_failures;      // see failures.c; NULL: none
+    char *unknown; // the unknown fields of its last request, as a JSON list; NULL: none
     // Back-off.
     int64_t delay_ns;      // before the next launch; 0: none
     int64_t delayed_until; // monotonic
@@ -360,9 +361,9 @@ struct app *app_new(struct marathon *m, const char *id);
 struct app *app_new_of_run(struct marathon *m, const char *id, struct run *run); // a hidden app
 void app_free(struct app *app);
 // Formats app->shown. It is cached because clients often list all apps.
-char *app_show_members(struct arena *arena, const struct json_tree *definition);
+char *app_show_members(struct arena *arena, const Marathon__App *definition);
 // Replaces the app's definition by a copy of a normalized one.
-void app_define(struct app *app, const struct json_tree *definition);
+void app_define(struct app *app, const Marathon__App *definition);
 // Adds the current definition to the app's versions. `is_scaling`: only the number has changed.
 void app_keep_version(struct app *app, bool is_scaling);
 bool app_is_delayed(const struct app *app);
@@ -371,6 +372,8 @@ void app_delay(struct app *app); // backs off, after a task has ended unasked
 const struct app_version *app_version_find(const struct app *app, int64_t version);
 // Returns the newest version that is not later than `version`, or NULL.
 const struct app_version *app_version_at(const struct app *app, int64_t version);
+// Reads the definition from what app_store wrote. Returns NULL if `text` is NULL or has none.
+Marathon__App *app_parse(const char *text, struct arena *arena);
 // Parses that version as app_store wrote it. Returns NULL if it is not kept.
 struct json_tree *app_read_version(const struct app *app, int64_t version, struct arena *arena);
 void app_set_instances(struct app *app, size_t count); // in place: no new version, no deployment
@@ -470,7 +473,7 @@ void show_readiness(const struct app *app, struct json_writer *w); // a list
 
 // ---- health.c ----
 // Reads a definition's checks. Its tasks share the plan. Returns NULL if there are no checks.
-struct health_plan *health_plan_new(const struct json_tree *definition, int64_t version);
+struct health_plan *health_plan_new(const Marathon__App *definition, int64_t version);
 struct health_plan *health_plan_drop(struct health_plan *plan); // NULL is fine; returns NULL
 void health_begin(struct instance *i);   // for a new task, with the app's current definition
 void health_recover(struct instance *i); // for a stored instance that has checks
@@ -515,7 +518,7 @@ bool daemon_is_complete(const struct app *app);
 // ---- autoscale.c ----
 void autoscale_follow(struct app *app); // call when the definition has changed
 void autoscale_end(struct app *app);
-void autoscale_keep_number(const struct app *app, struct change *change, struct arena *arena);
+void autoscale_keep_number(const struct app *app, struct change *change);
 // Takes a probe's result. Returns false if `id` is not an autoscaling request's.
 bool autoscale_take_answer(struct marathon *m, const char *id, int status, const char *body);
 void autoscale_set_number(struct app *app, uint32_t count);
@@ -585,22 +588,23 @@ void show_unused(const struct app *app, struct json_writer *w); // key and value
 Mesos__V1__TaskInfo *task_make(const struct marathon *m, const struct instance *i,
                                const Mesos__V1__AgentID *agent_id, struct arena *arena);
 // The functions below build parts of a task. Pods use them, too.
-Mesos__V1__Labels *task_labels(const struct json_tree *from, size_t room, struct arena *arena);
-// Converts {"shell": "..."} or {"argv": ["...", ...]}.
-Mesos__V1__CommandInfo *task_command(const struct json_tree *from, struct arena *arena);
-Mesos__V1__CommandInfo__URI **task_uris(const struct json_tree *fetch, size_t *ret_count,
-                                        struct arena *arena);
-// `config` is the {"secret": ...} of a registry login, or a JSON null. `definition` has the
-// secrets.
-Mesos__V1__Image *task_image(const struct json_tree *definition, const char *name,
-                             const struct json_tree *config, bool is_pulled, struct arena *arena);
+Mesos__V1__Labels *task_labels(Marathon__TextEntry *const *from, size_t count, size_t room,
+                               struct arena *arena);
+// `from` may be NULL.
+Mesos__V1__CommandInfo *task_command(const Marathon__Command *from, struct arena *arena);
+void task_add_uris(Mesos__V1__CommandInfo *command, Marathon__Artifact *const *from, size_t count,
+                   struct arena *arena);
+// `config` names a registry login among the app's secrets, or is NULL.
+Mesos__V1__Image *task_image(const Marathon__App *app, const char *name,
+                             const Marathon__SecretReference *config, bool is_pulled,
+                             struct arena *arena);
 // `labels` must have room for it. The texts are not copied.
 void task_add_label(Mesos__V1__Labels *labels, const char *key, const char *value,
                     struct arena *arena);
-void task_add_limits(Mesos__V1__TaskInfo *task, const struct json_tree *limits,
+void task_add_limits(Mesos__V1__TaskInfo *task, const Marathon__Limits *limits,
                      struct arena *arena);
 // Converts `linuxInfo`. Returns NULL if that is absent.
-Mesos__V1__LinuxInfo *task_linux_info(const struct json_tree *given, struct arena *arena);
+Mesos__V1__LinuxInfo *task_linux_info(const Marathon__LinuxInfo *given, struct arena *arena);
 Mesos__V1__KillPolicy *task_kill_policy(int64_t grace_ns, struct arena *arena);
 // Describes `count` of the instance's ports, from `first` on.
 Mesos__V1__DiscoveryInfo *task_discovery(const struct instance *i, size_t first, size_t count,
@@ -608,26 +612,29 @@ Mesos__V1__DiscoveryInfo *task_discovery(const struct instance *i, size_t first,
 // Returns a port as seen inside the container: the container port if the container has its own
 // network, otherwise the host port.
 int32_t task_inner_port(const struct instance *i, size_t at);
-void task_add_network(const struct instance *i, const struct json_tree *network,
-                      Mesos__V1__ContainerInfo *container, struct arena *arena);
+void task_add_networks(const struct instance *i, Mesos__V1__ContainerInfo *container,
+                       struct arena *arena);
 
 // ---- environment.c ----
 Mesos__V1__Environment *task_environment(const struct marathon *m, const struct instance *i,
                                          const char *task_id, struct arena *arena);
 // The same for a container of a pod.
 Mesos__V1__Environment *task_pod_environment(const struct marathon *m, const struct instance *i,
-                                             const struct json_tree *container, const char *task_id,
-                                             const char *executor_id, struct arena *arena);
+                                             const Marathon__PodContainer *container,
+                                             const char *task_id, const char *executor_id,
+                                             struct arena *arena);
 
 // ---- change.c ----
 struct change {
     const char *id;
-    struct json_tree *definition;         // normalized; NULL: remove the app
+    Marathon__App *definition;            // normalized; NULL: remove the app
     int64_t configured_at;                // tasks with this configuration stay; 0: none do
     const struct json_tree *stored;       // for a deployment's rollback: the app as it was; or NULL
     const struct json_tree *dependencies; // as the request has them; or NULL
-    bool is_restart;                      // restart even if nothing changed
-    bool is_scaling;                      // the request is about the number of instances alone
+    const struct json_tree *unknown;      // the request's unknown fields, as in struct problems
+    bool is_written; // by a user; otherwise the definition came from the service
+    bool is_restart; // restart even if nothing changed
+    bool is_scaling; // the request is about the number of instances alone
     // These are set by plan.c.
     enum plan_type type;
     bool sets_definition, sets_number;
@@ -677,13 +684,13 @@ int plan_ports(const struct marathon *m, struct change_set *set, struct error *e
 // change sets nothing else.
 void plan_daemons(const struct marathon *m, struct change_set *set);
 // Whether nothing but `instances` differs.
-bool plan_is_scaling_only(const struct json_tree *a, const struct json_tree *b);
+bool plan_is_scaling_only(const Marathon__App *a, const Marathon__App *b);
 // Returns -EINVAL if all apps together would have too many instances.
 int plan_count(const struct marathon *m, const struct change_set *set, struct error *err);
 // Decides what each change really changes, and what that requires of its app.
 void plan_changes(const struct marathon *m, struct change_set *set);
 // Sets `instances`, unless the definition does not allow that number.
-void plan_set_number(struct json_tree *definition, int64_t count, struct arena *arena);
+void plan_set_number(Marathon__App *definition, int64_t count, struct arena *arena);
 // Returns -EINVAL if one of the changes needs a restart.
 int plan_keep_tasks(const struct marathon *m, const struct change_set *set, struct error *err);
 const char *plan_name(enum plan_type type);
@@ -749,5 +756,5 @@ void answer_invalid(struct marathon_answer *answer, const char *text); // 422, f
 // ---- selector.c ----
 // Matches labels against a selector: "a", "a==b", "a!=b", "a in (b, c)" or "a notin (b, c)", joined
 // by commas. Returns -EINVAL for bad syntax.
-int selector_matches(const char *selector, const struct json_tree *labels, bool *ret_matches,
-                     struct error *err);
+int selector_matches(const char *selector, Marathon__TextEntry *const *labels, size_t count,
+                     bool *ret_matches, struct error *err);

@@ -104,8 +104,7 @@ int marathon_add_zone(struct marathon *m, const char *name, const void *bytes, s
 
 bool job_is_alone(const struct job *job)
 {
-    return job->schedule.is_there ? job->schedule.is_alone
-                                  : !json_tree_is_true(job->definition, "concurrent");
+    return job->schedule.is_there ? job->schedule.is_alone : !job->definition->concurrent;
 }
 
 int64_t job_next(const struct job *job, int64_t after_ms)
@@ -184,11 +183,11 @@ static void on_due(struct timer *timer, struct instant instant)
 
 // ---- definitions ----
 
-static bool is_same_schedule(const struct json_tree *former, const struct json_tree *definition)
+static bool is_same_schedule(const Marathon__Job *former, const Marathon__Job *definition)
 {
-    const struct json_tree *a = job_schedule(former), *b = job_schedule(definition);
-    return a != NULL && b != NULL && doc_is(a, "cron", json_tree_text(b, "cron")) &&
-           doc_is(a, "timezone", json_tree_text(b, "timezone"));
+    const Marathon__Schedule *a = job_schedule(former), *b = job_schedule(definition);
+    return a != NULL && b != NULL && strcmp(a->cron, b->cron) == 0 &&
+           strcmp(a->timezone, b->timezone) == 0;
 }
 
 // A repetition whose start has passed begins at once.
@@ -201,21 +200,21 @@ static void begin_schedule(struct job *job)
     set_due(job, has_begun ? now : job_next(job, now));
 }
 
-struct job *job_define(struct marathon *m, const struct json_tree *definition)
+struct job *job_define(struct marathon *m, const Marathon__Job *definition)
 {
-    const char *id = json_tree_text(definition, "id");
+    const char *id = definition->id;
     struct job *job = map_get(&m->jobs, id);
     bool is_new = job == NULL;
     if (is_new)
         job = job_new(m, id);
     struct arena *arena = arena_new(1024, 0), *former = job->arena;
-    struct json_tree *copy = json_tree_copy(arena, definition);
+    Marathon__Job *copy = WIRE_COPY(arena, Marathon__Job, definition);
     bool is_same = !is_new && is_same_schedule(job->definition, copy);
     bool was_enabled = job->schedule.is_enabled;
     job->definition = copy;
     job->arena = arena;
     arena_free(former);
-    job->parent_count = json_tree_get(copy, "dependencies")->count;
+    job->parent_count = copy->n_dependencies;
     schedule_read(m, copy, &job->schedule);
     if (!is_same)
         begin_schedule(job);
@@ -233,10 +232,8 @@ struct job *job_define(struct marathon *m, const struct json_tree *definition)
 
 bool job_follows(const struct job *job, const char *id)
 {
-    if (job->parent_count == 0)
-        return false; // the common case
-    JSON_TREE_FOREACH (json_tree_get(job->definition, "dependencies"), one)
-        if (doc_is(one, "id", id))
+    WIRE_FOREACH (job->definition, dependencies, one)
+        if (strcmp(one->id, id) == 0)
             return true;
     return false;
 }
@@ -244,8 +241,7 @@ bool job_follows(const struct job *job, const char *id)
 static void start_if_ready(struct job *job)
 {
     if (job->is_removed || job->parent_count == 0 || job->done.count < job->parent_count ||
-        json_tree_is_true(job->definition, "disabled") ||
-        (job->active_count > 0 && job_is_alone(job)))
+        job->definition->disabled || (job->active_count > 0 && job_is_alone(job)))
         return;
     map_clear(&job->done);
     marathon_keep(job->marathon, "job", job->id);
@@ -284,8 +280,7 @@ void job_note_end(struct job *job, const struct run *run)
         job->failures_in_row++;
         job->last_failure = marathon_now_ms(job->marathon);
         marathon_keep(job->marathon, "job", job->id);
-        if (!job->is_removed && !run->is_stopping &&
-            json_tree_is_true(job->definition, "softError"))
+        if (!job->is_removed && !run->is_stopping && job->definition->soft_error)
             tell_followers(job);
     }
     start_if_ready(job);

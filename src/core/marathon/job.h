@@ -30,7 +30,7 @@ struct job {
     char *id;
     struct marathon *marathon;
     struct arena *arena; // of the definition
-    struct json_tree *definition;
+    Marathon__Job *definition;
     struct schedule schedule;
     int64_t due;       // ms since 1970; INT64_MAX: never
     int64_t due_since; // ms: when `due` was computed
@@ -73,7 +73,7 @@ struct run {
 // ---- job.c ----
 struct job *job_find(const struct marathon *m, const char *id); // NULL for a removed job, too
 // Creates the job, or replaces its definition. `definition` is normalized.
-struct job *job_define(struct marathon *m, const struct json_tree *definition);
+struct job *job_define(struct marathon *m, const Marathon__Job *definition);
 void job_remove(struct job *job); // and stops its runs
 void job_free(struct job *job);
 bool job_follows(const struct job *job, const char *id);
@@ -94,27 +94,28 @@ void run_free(struct run *run);
 struct run *run_find(const struct job *job, const char *id); // finds ended runs, too
 enum run_state run_state(const struct run *run);
 const struct instance *run_instance(const struct run *run); // NULL: none now
-struct run *run_restore(struct job *job, const char *id, struct json_tree *app_definition,
+struct run *run_restore(struct job *job, const char *id, const Marathon__App *app_definition,
                         int64_t version);
 void run_set_timer(struct run *run);
 
 // ---- job_definition.c ----
-// Normalizes a job's definition and fills in the defaults. Returns NULL if there are problems. `id`
-// is from the request's path, or NULL if the definition has it.
-struct json_tree *job_definition_read(struct marathon *m, struct problems *p,
-                                      const struct json_tree *given, const char *id);
+// Reads a job's fields. Returns NULL if there are problems. `id` is from the
+// request's path, or NULL if the definition has it.
+Marathon__Job *job_definition_read(struct problems *p, const struct json_tree *given,
+                                   const char *id);
+// Fills in the defaults, and checks the rules that span several fields. Returns false if there are
+// problems.
+bool job_definition_normalize(struct marathon *m, struct problems *p, Marathon__Job *job);
 // Builds the definition of a run's app.
-struct json_tree *job_app_read(struct marathon *m, struct problems *p,
-                               const struct json_tree *definition, const char *app_id,
-                               const char *arguments);
-void schedule_read(const struct marathon *m, const struct json_tree *definition,
+Marathon__App *job_app_read(struct marathon *m, struct problems *p, const Marathon__Job *definition,
+                            const char *app_id, const char *arguments);
+void schedule_read(const struct marathon *m, const Marathon__Job *definition,
                    struct schedule *ret_schedule);
-const struct json_tree *job_schedule(const struct json_tree *definition); // NULL: none
+const Marathon__Schedule *job_schedule(const Marathon__Job *definition); // NULL: none
 
 // ---- job_chronos.c ----
 // Converts a job in Chronos' format to the normalized form. Returns NULL if there are problems.
-struct json_tree *chronos_read(struct marathon *m, struct problems *p,
-                               const struct json_tree *given);
+Marathon__Job *chronos_read(struct marathon *m, struct problems *p, const struct json_tree *given);
 void chronos_show(const struct job *job, struct json_writer *w);
 void chronos_show_parents(const struct job *job, struct json_writer *w); // key and value
 bool chronos_is_disabled(const struct job *job);                         // or has no runs left
@@ -127,4 +128,4 @@ void show_run(const struct run *run, struct json_writer *w);
 
 // ---- rest_jobs.c ----
 // Checks the job's dependencies: each must exist, and none may depend on this job.
-bool job_check_parents(struct marathon *m, const struct json_tree *definition, struct problems *p);
+bool job_check_parents(struct marathon *m, const Marathon__Job *definition, struct problems *p);

@@ -2,6 +2,7 @@
 //
 // Converts jobs from and to Chronos' format.
 
+#include <math.h>
 #include <string.h>
 
 #include "base/mem.h"
@@ -14,182 +15,150 @@ enum {
     RETRIES_ENDLESS = 1000000000,
 };
 
-static void copy(struct problems *p, struct json_tree *to, const char *name,
-                 const struct json_tree *from, const char *from_name)
-{
-    const struct json_tree *value = json_tree_get(from, from_name);
-    bool is_empty =
-        value->type == JSON_TREE_NULL || (value->type == JSON_TREE_TEXT && value->text[0] == '\0');
-    if (!is_empty)
-        json_tree_set(to, name, json_tree_copy(p->arena, value));
-}
-
-static void copy_if_true(struct problems *p, struct json_tree *to, const struct json_tree *from,
-                         const char *name)
-{
-    if (json_tree_is_true(from, name))
-        json_tree_set(to, name, json_tree_new_bool(p->arena, true));
-}
-
-// Accepts a string, too: "0.5".
-static double number_of(struct problems *p, const struct json_tree *given, const char *name,
-                        double fallback)
-{
-    const struct json_tree *value = json_tree_get(given, name);
-    double number = 0;
-    if (value->type == JSON_TREE_NULL)
-        return fallback;
-    if ((value->type != JSON_TREE_NUMBER && value->type != JSON_TREE_TEXT) ||
-        text_parse_double(value->text, &number, NULL) < 0)
-        problem_add_member(p, NULL, name, "is no number");
-    return number != 0 ? number : fallback;
-}
-
 // ---- the command ----
 
-static void read_command(struct problems *p, const struct json_tree *given, struct json_tree *run,
-                         struct json_tree *artifacts)
+static Marathon__Artifact *add_artifact(struct arena *arena, Marathon__Run *run, char *uri)
 {
-    const char *command = json_tree_text(given, "command");
-    const struct json_tree *shell = json_tree_get(given, "shell");
-    if (shell->type == JSON_TREE_BOOL && !json_tree_is_true(given, "shell")) {
-        struct json_tree *args = doc_list(p->arena);
-        if (command[0] != '\0')
-            json_tree_add(args, doc_text(p->arena, command));
-        JSON_TREE_FOREACH (json_tree_get(given, "arguments"), one)
-            json_tree_add(args, json_tree_copy(p->arena, one));
-        json_tree_set(run, "args", args);
-        return;
-    }
-    // A command that is a URL is fetched and then run.
-    if ((text_starts_with(command, "http") || text_starts_with(command, "ftp")) &&
-        strstr(command, "://") != NULL && strpbrk(command, " ;|&") == NULL) {
-        struct json_tree *artifact = doc_add_object(p->arena, artifacts);
-        doc_set_text(p->arena, artifact, "uri", command);
-        json_tree_set(artifact, "executable", json_tree_new_bool(p->arena, true));
-        json_tree_set(artifact, "extract", json_tree_new_bool(p->arena, false));
-        command = arena_printf(p->arena, "\".%s\"", strrchr(command, '/'));
-    }
-    if (command[0] != '\0')
-        doc_set_text(p->arena, run, "cmd", command);
+    WIRE_PUSH(run, artifacts, WIRE_NEW(arena, Marathon__Artifact, marathon__artifact))->uri = uri;
+    return run->artifacts[run->n_artifacts - 1];
 }
 
-static bool is_fetched(const struct json_tree *artifacts, const char *uri)
+static void read_artifacts(struct arena *arena, const Marathon__ChronosJob *given,
+                           Marathon__Run *run)
 {
-    JSON_TREE_FOREACH (artifacts, one)
-        if (doc_is(one, "uri", uri))
-            return true;
-    return false;
-}
-
-static struct json_tree *read_artifacts(struct problems *p, const struct json_tree *given)
-{
-    struct json_tree *artifacts = doc_list(p->arena);
-    JSON_TREE_FOREACH (json_tree_get(given, "fetch"), one) {
-        struct json_tree *artifact = doc_add_object(p->arena, artifacts);
-        copy(p, artifact, "uri", one, "uri");
-        copy(p, artifact, "extract", one, "extract");
-        copy(p, artifact, "executable", one, "executable");
-        copy(p, artifact, "cache", one, "cache");
-        copy(p, artifact, "destPath", one, "output_file");
+    struct map seen = MAP_INIT;
+    WIRE_RESERVE(arena, run, artifacts, given->n_fetch + given->n_uris + 1); // and the command
+    WIRE_FOREACH (given, fetch, one) {
+        Marathon__Artifact *artifact = add_artifact(arena, run, one->uri);
+        WIRE_SET(artifact, extract, one->extract);
+        WIRE_SET(artifact, executable, one->executable);
+        WIRE_SET(artifact, cache, one->cache);
+        artifact->dest_path = one->output_file;
+        if (one->uri != NULL)
+            map_put(&seen, one->uri, run);
     }
     // A job that was read from the API has each URI in both `fetch` and `uris`.
-    JSON_TREE_FOREACH (json_tree_get(given, "uris"), uri) {
-        if (uri->type != JSON_TREE_TEXT || is_fetched(artifacts, uri->text))
-            continue;
-        doc_set_text(p->arena, doc_add_object(p->arena, artifacts), "uri", uri->text);
-    }
-    return artifacts;
+    WIRE_FOREACH (given, uris, uri)
+        if (map_put(&seen, uri, run) == NULL)
+            add_artifact(arena, run, uri);
+    map_free(&seen);
 }
 
-static struct json_tree *read_placement(struct problems *p, const struct json_tree *given)
+static void read_command(struct arena *arena, const Marathon__ChronosJob *given, Marathon__Run *run)
 {
-    struct json_tree *placement = doc_object(p->arena), *list = doc_list(p->arena);
-    struct place place = {.name = "constraints"};
-    JSON_TREE_FOREACH (json_tree_get(given, "constraints"), one) {
-        struct json_tree *constraint = doc_object(p->arena);
-        const char *words[3];
-        size_t count = 0;
-        JSON_TREE_FOREACH (one, word)
-            if (count < ARRAY_COUNT(words) && word->type == JSON_TREE_TEXT)
-                words[count++] = word->text;
-        if (one->count != ARRAY_COUNT(words) || count != ARRAY_COUNT(words)) {
-            problem_add(p, &place, "must be lists like [\"rack\", \"EQUALS\", \"rack-1\"]");
+    char *command = given->command;
+    if (!given->shell) {
+        WIRE_RESERVE(arena, run, args, given->n_arguments + 1);
+        if (command != NULL)
+            WIRE_PUSH(run, args, command);
+        WIRE_FOREACH (given, arguments, one)
+            WIRE_PUSH(run, args, one);
+        return;
+    }
+    run->cmd = command;
+    // A command that is a URL is fetched and then run.
+    if (command != NULL &&
+        (text_starts_with(command, "http") || text_starts_with(command, "ftp")) &&
+        strstr(command, "://") != NULL && strpbrk(command, " ;|&") == NULL) {
+        Marathon__Artifact *artifact = add_artifact(arena, run, command);
+        WIRE_SET(artifact, executable, true);
+        WIRE_SET(artifact, extract, false);
+        run->cmd = arena_printf(arena, "\".%s\"", strrchr(command, '/'));
+    }
+}
+
+static void read_lists(struct problems *p, const Marathon__ChronosJob *given, Marathon__Run *run)
+{
+    WIRE_RESERVE(p->arena, run, env, given->n_environment_variables);
+    WIRE_FOREACH (given, environment_variables, one) {
+        Marathon__VariableEntry *entry = WIRE_PUSH(
+            run, env, WIRE_NEW(p->arena, Marathon__VariableEntry, marathon__variable_entry));
+        entry->key = one->name;
+        entry->value = WIRE_NEW(p->arena, Marathon__Variable, marathon__variable);
+        entry->value->text = one->value;
+    }
+    run->placement = WIRE_NEW(p->arena, Marathon__JobPlacement, marathon__job_placement);
+    WIRE_RESERVE(p->arena, run->placement, constraints, given->n_constraints);
+    WIRE_FOREACH (given, constraints, one) {
+        if (one->n_words != 3) {
+            problem_add_member(p, NULL, "constraints",
+                               "must be lists like [\"rack\", \"EQUALS\", \"rack-1\"]");
             continue;
         }
-        bool is_equals = strcmp(words[1], "EQUALS") == 0;
-        doc_set_text(p->arena, constraint, "attribute", words[0]);
-        doc_set_text(p->arena, constraint, "operator", is_equals ? "IS" : words[1]);
-        doc_set_text(p->arena, constraint, "value", words[2]);
-        json_tree_add(list, constraint);
+        Marathon__JobConstraint *made =
+            WIRE_PUSH(run->placement, constraints,
+                      WIRE_NEW(p->arena, Marathon__JobConstraint, marathon__job_constraint));
+        made->attribute = one->words[0];
+        made->op = text_is_equal_nocase(one->words[1], "EQUALS") ? TEXT("IS") : one->words[1];
+        made->value = one->words[2];
     }
-    json_tree_set(placement, "constraints", list);
-    return placement;
 }
 
 // ---- containers ----
 
-static struct json_tree *read_networks(struct problems *p, const struct json_tree *container,
-                                       const struct place *at)
+static Marathon__Network *add_network(struct arena *arena, Marathon__Run *run, const char *mode,
+                                      char *name)
 {
-    struct json_tree *list = doc_list(p->arena), *network = doc_object(p->arena);
-    const char *mode = json_tree_text(container, "network");
-    const struct json_tree *infos = json_tree_get(container, "networkInfos");
-    JSON_TREE_FOREACH (infos, info) {
-        struct json_tree *one = doc_add_object(p->arena, list), *labels = doc_object(p->arena);
-        if (json_tree_get(info, "portMappings")->count > 0)
-            problem_add_member(p, at, "networkInfos", "jobs have no ports");
-        JSON_TREE_FOREACH (json_tree_get(info, "labels"), label)
-            doc_set_text(p->arena, labels, json_tree_text(label, "key"),
-                         json_tree_text(label, "value"));
-        doc_set_text(p->arena, one, "mode", "container");
-        doc_set_text(p->arena, one, "name", json_tree_text(info, "name"));
-        json_tree_set(one, "labels", labels);
-    }
-    if (infos->count > 0 || mode[0] == '\0' || text_is_equal_nocase(mode, "HOST"))
-        return list;
-    bool is_bridge = text_is_equal_nocase(mode, "BRIDGE");
-    if (!is_bridge && !text_is_equal_nocase(mode, "USER"))
-        problem_add_member(p, at, "network", "must be HOST, BRIDGE or USER");
-    doc_set_text(p->arena, network, "mode", is_bridge ? "container/bridge" : "container");
-    if (!is_bridge)
-        copy(p, network, "name", container, "networkName");
-    json_tree_add(list, network);
-    return list;
+    Marathon__Network *network = WIRE_NEW(arena, Marathon__Network, marathon__network);
+    network->mode = TEXT(mode);
+    network->name = name;
+    return WIRE_PUSH(run, networks, network);
 }
 
-static void read_container(struct problems *p, const struct json_tree *given, struct json_tree *run)
+static void read_networks(struct problems *p, const Marathon__ChronosContainer *from,
+                          Marathon__Run *run)
 {
-    const struct json_tree *container = json_tree_get(given, "container");
-    struct place place = {.name = "container"};
-    struct json_tree *volumes = doc_list(p->arena), *image = doc_object(p->arena);
-    if (container->type == JSON_TREE_NULL)
-        return;
-    JSON_TREE_FOREACH (json_tree_get(container, "volumes"), one) {
-        struct json_tree *volume = doc_add_object(p->arena, volumes);
-        if (json_tree_has(one, "external"))
-            problem_add_member(p, &place, "volumes", "external volumes are not supported");
-        copy(p, volume, "containerPath", one, "containerPath");
-        copy(p, volume, "hostPath", one, "hostPath");
-        doc_set_text(p->arena, volume, "mode",
-                     text_is_equal_nocase(json_tree_text(one, "mode"), "RO") ? "RO" : "RW");
+    WIRE_RESERVE(p->arena, run, networks, from->n_network_infos + 1);
+    WIRE_FOREACH (from, network_infos, info) {
+        Marathon__Network *network = add_network(p->arena, run, "container", info->name);
+        if (info->n_port_mappings > 0)
+            problem_add_member(p, NULL, "container/networkInfos", "jobs have no ports");
+        WIRE_RESERVE(p->arena, network, labels, info->n_labels);
+        WIRE_FOREACH (info, labels, label) {
+            Marathon__TextEntry *entry = WIRE_PUSH(
+                network, labels, WIRE_NEW(p->arena, Marathon__TextEntry, marathon__text_entry));
+            entry->key = label->key;
+            entry->value = label->value;
+        }
     }
-    json_tree_set(run, "volumes", volumes);
-    json_tree_set(run, "networks", read_networks(p, container, &place));
-    if (text_is_equal_nocase(json_tree_text(container, "type"), "MESOS")) {
-        struct json_tree *ucr = doc_object(p->arena);
-        copy(p, image, "id", container, "image");
-        copy(p, image, "forcePull", container, "forcePullImage");
-        json_tree_set(ucr, "image", image);
-        json_tree_set(run, "ucr", ucr);
-        if (json_tree_get(container, "parameters")->count > 0)
-            problem_add_member(p, &place, "parameters", "are for containers of type DOCKER");
+    if (from->n_network_infos > 0 || text_is_equal_nocase(from->network, "HOST"))
+        return;
+    if (text_is_equal_nocase(from->network, "BRIDGE"))
+        add_network(p->arena, run, "container/bridge", NULL);
+    else if (text_is_equal_nocase(from->network, "USER"))
+        add_network(p->arena, run, "container", from->network_name);
+    else
+        problem_add_member(p, NULL, "container/network", "must be HOST, BRIDGE or USER");
+}
+
+static void read_container(struct problems *p, const Marathon__ChronosContainer *from,
+                           Marathon__Run *run)
+{
+    WIRE_RESERVE(p->arena, run, volumes, from->n_volumes);
+    WIRE_FOREACH (from, volumes, one) {
+        Marathon__Volume *volume =
+            WIRE_PUSH(run, volumes, WIRE_NEW(p->arena, Marathon__Volume, marathon__volume));
+        if (one->external != NULL)
+            problem_add_member(p, NULL, "container/volumes", "external volumes are not supported");
+        volume->container_path = one->container_path;
+        volume->host_path = one->host_path;
+        volume->mode = TEXT(text_is_equal_nocase(one->mode, "RO") ? "RO" : "RW");
+    }
+    read_networks(p, from, run);
+    if (text_is_equal_nocase(from->type, "MESOS")) {
+        run->ucr = WIRE_NEW(p->arena, Marathon__Ucr, marathon__ucr);
+        run->ucr->image = WIRE_NEW(p->arena, Marathon__JobImage, marathon__job_image);
+        run->ucr->image->id = from->image;
+        WIRE_SET(run->ucr->image, force_pull, from->force_pull_image);
+        if (from->n_parameters > 0)
+            problem_add_member(p, NULL, "container/parameters",
+                               "are for containers of type DOCKER");
         return;
     }
-    copy(p, image, "image", container, "image");
-    copy(p, image, "forcePullImage", container, "forcePullImage");
-    copy(p, image, "parameters", container, "parameters");
-    json_tree_set(run, "docker", image);
+    run->docker = WIRE_NEW(p->arena, Marathon__JobDocker, marathon__job_docker);
+    run->docker->image = from->image;
+    WIRE_SET(run->docker, force_pull_image, from->force_pull_image);
+    WIRE_SHARE(run->docker, parameters, from, parameters);
 }
 
 // ---- schedules ----
@@ -205,12 +174,11 @@ static const char *drop_offset(struct problems *p, const char *text)
     return arena_printf(p->arena, "%.*s%s", (int)(time + size - text), text, end);
 }
 
-static int64_t read_epsilon(struct problems *p, const struct json_tree *given)
+static int64_t read_epsilon(struct problems *p, const char *epsilon)
 {
-    const char *epsilon = json_tree_text(given, "epsilon");
     struct repetition r;
     struct error err;
-    if (epsilon[0] == '\0')
+    if (epsilon == NULL)
         return LATE_SECONDS;
     if (repetition_read(arena_printf(p->arena, "R//%s", epsilon), &r, &err) < 0) {
         problem_add_member(p, NULL, "epsilon", "'%s' is no period like PT15M", epsilon);
@@ -219,158 +187,144 @@ static int64_t read_epsilon(struct problems *p, const struct json_tree *given)
     return (r.months * INT64_C(30) + r.days) * 86400 + r.seconds;
 }
 
-static void read_schedule(struct marathon *m, struct problems *p, const struct json_tree *given,
-                          struct json_tree *job)
+static void read_schedule(struct marathon *m, struct problems *p, const Marathon__ChronosJob *given,
+                          Marathon__Job *job)
 {
-    struct json_tree *list = doc_list(p->arena), *schedule = doc_add_object(p->arena, list);
-    const char *text = json_tree_text(given, "schedule");
-    const char *zone = json_tree_text(given, "scheduleTimeZone");
-    bool is_alone = !json_tree_is_true(given, "concurrent");
+    Marathon__Schedule *schedule = WIRE_NEW(p->arena, Marathon__Schedule, marathon__schedule);
     char time[TIME_TEXT_SIZE];
-    if (text[0] == '\0') // run once, now
-        text = arena_printf(p->arena, "R1/%s/PT24H", marathon_time(marathon_now_ms(m), time));
-    doc_set_text(p->arena, schedule, "id", "default");
-    doc_set_text(p->arena, schedule, "cron", zone[0] != '\0' ? drop_offset(p, text) : text);
-    doc_set_text(p->arena, schedule, "timezone", zone[0] != '\0' ? zone : "UTC");
-    doc_set_text(p->arena, schedule, "concurrencyPolicy", is_alone ? "FORBID" : "ALLOW");
-    json_tree_set(schedule, "enabled",
-                  json_tree_new_bool(p->arena, !json_tree_is_true(given, "disabled")));
-    json_tree_set(schedule, "startingDeadlineSeconds",
-                  json_tree_new_integer(p->arena, read_epsilon(p, given)));
-    json_tree_set(job, "schedules", list);
+    schedule->id = TEXT("default");
+    schedule->cron = given->schedule;
+    if (schedule->cron == NULL) // run once, now
+        schedule->cron =
+            arena_printf(p->arena, "R1/%s/PT24H", marathon_time(marathon_now_ms(m), time));
+    if (given->schedule_time_zone != NULL) {
+        schedule->cron = TEXT(drop_offset(p, schedule->cron));
+        schedule->timezone = given->schedule_time_zone;
+    }
+    schedule->concurrency_policy = TEXT(given->concurrent ? "ALLOW" : "FORBID");
+    WIRE_SET(schedule, enabled, !given->disabled);
+    WIRE_SET(schedule, starting_deadline_seconds, read_epsilon(p, given->epsilon));
+    WIRE_RESERVE(p->arena, job, schedules, 1);
+    WIRE_PUSH(job, schedules, schedule);
 }
 
-static void read_parents(struct problems *p, const struct json_tree *given, struct json_tree *job)
+static void read_parents(struct arena *arena, const Marathon__ChronosJob *given, Marathon__Job *job)
 {
-    struct json_tree *list = doc_list(p->arena);
-    JSON_TREE_FOREACH (json_tree_get(given, "parents"), one)
-        json_tree_set(doc_add_object(p->arena, list), "id", json_tree_copy(p->arena, one));
-    json_tree_set(job, "dependencies", list);
-    copy_if_true(p, job, given, "disabled");
-    copy_if_true(p, job, given, "concurrent");
+    WIRE_RESERVE(arena, job, dependencies, given->n_parents);
+    WIRE_FOREACH (given, parents, one)
+        WIRE_PUSH(job, dependencies, WIRE_NEW(arena, Marathon__Dependency, marathon__dependency))
+            ->id = one;
+    job->has_disabled = job->disabled = given->disabled;
+    job->has_concurrent = job->concurrent = given->concurrent;
 }
 
 // ---- reading a job ----
 
-static void refuse_unsupported(struct problems *p, const struct json_tree *given)
+static Marathon__Run *read_run(struct problems *p, const Marathon__ChronosJob *given)
 {
-    static const char *const names[] = {"executor", "executorFlags", "taskInfoData"};
-    for (size_t i = 0; i < ARRAY_COUNT(names); i++)
-        if (json_tree_text(given, names[i])[0] != '\0')
-            problem_add_member(p, NULL, names[i], "is not supported");
-    if (json_tree_is_true(given, "dataProcessingJobType"))
-        problem_add_member(p, NULL, "dataProcessingJobType", "is not supported");
+    Marathon__Run *run = WIRE_NEW(p->arena, Marathon__Run, marathon__run);
+    read_artifacts(p->arena, given, run);
+    read_command(p->arena, given, run);
+    read_lists(p, given, run);
+    WIRE_SET(run, cpus, given->cpus != 0 ? given->cpus : 0.1);
+    WIRE_SET(run, mem, given->mem != 0 ? given->mem : 128);
+    WIRE_SET(run, disk, given->disk != 0 ? given->disk : 256);
+    WIRE_SET(run, max_launch_delay, LATE_SECONDS);
+    run->user = given->run_as_user;
+    if (given->max_completion_time > 0)
+        WIRE_SET(run, max_completion_time, (int64_t)fmin(given->max_completion_time, 1e15));
+    if (given->retries > 0) {
+        run->restart = WIRE_NEW(p->arena, Marathon__Restart, marathon__restart);
+        run->restart->policy = TEXT("ON_FAILURE");
+        WIRE_SET(run->restart, retries, given->retries);
+        WIRE_SET(run->restart, delay_seconds, RETRY_SECONDS);
+    }
+    if (given->container != NULL)
+        read_container(p, given->container, run);
+    return run;
 }
 
-struct json_tree *chronos_read(struct marathon *m, struct problems *p,
-                               const struct json_tree *given)
+Marathon__Job *chronos_read(struct marathon *m, struct problems *p, const struct json_tree *given)
 {
-    struct json_tree *job = doc_object(p->arena), *run = doc_object(p->arena),
-                     *restart = doc_object(p->arena);
-    if (!problem_expect(p, NULL, given, JSON_TREE_OBJECT))
+    const Marathon__ChronosJob *from = shape_read_loosely(p, &shape_chronos_job, given);
+    if (p->details != NULL)
         return NULL;
-    struct json_tree *artifacts = read_artifacts(p, given), *env = doc_object(p->arena);
-    double retries = number_of(p, given, "retries", json_tree_has(given, "retries") ? 0 : 2);
-    double most = number_of(p, given, "maxCompletionTime", 0);
-    refuse_unsupported(p, given);
-    copy(p, job, "id", given, "name");
-    copy(p, job, "description", given, "description");
-    copy(p, job, "owner", given, "owner");
-    copy(p, job, "ownerName", given, "ownerName");
-    copy_if_true(p, job, given, "softError");
-    copy_if_true(p, job, given, "highPriority");
-    if (json_tree_get(given, "parents")->count > 0)
-        read_parents(p, given, job);
+    Marathon__Job *job = WIRE_NEW(p->arena, Marathon__Job, marathon__job);
+    job->id = from->name;
+    job->description = from->description;
+    job->owner = from->owner;
+    job->owner_name = from->owner_name;
+    job->has_soft_error = job->soft_error = from->soft_error;
+    job->has_high_priority = job->high_priority = from->high_priority;
+    if (from->n_parents > 0)
+        read_parents(p->arena, from, job);
     else
-        read_schedule(m, p, given, job);
-    read_command(p, given, run, artifacts);
-    json_tree_set(run, "cpus", json_tree_new_double(p->arena, number_of(p, given, "cpus", 0.1)));
-    json_tree_set(run, "mem", json_tree_new_double(p->arena, number_of(p, given, "mem", 128)));
-    json_tree_set(run, "disk", json_tree_new_double(p->arena, number_of(p, given, "disk", 256)));
-    JSON_TREE_FOREACH (json_tree_get(given, "environmentVariables"), one)
-        doc_set_text(p->arena, env, json_tree_text(one, "name"), json_tree_text(one, "value"));
-    json_tree_set(run, "env", env);
-    json_tree_set(run, "artifacts", artifacts);
-    json_tree_set(run, "placement", read_placement(p, given));
-    json_tree_set(run, "maxLaunchDelay", json_tree_new_integer(p->arena, LATE_SECONDS));
-    copy(p, run, "user", given, "runAsUser");
-    if (most > 0)
-        json_tree_set(run, "maxCompletionTime", json_tree_new_integer(p->arena, (int64_t)most));
-    doc_set_text(p->arena, restart, "policy", retries > 0 ? "ON_FAILURE" : "NEVER");
-    if (retries > 0) {
-        json_tree_set(restart, "retries", json_tree_new_double(p->arena, retries));
-        json_tree_set(restart, "delaySeconds", json_tree_new_integer(p->arena, RETRY_SECONDS));
-    }
-    json_tree_set(run, "restart", restart);
-    read_container(p, given, run);
-    json_tree_set(job, "run", run);
-    return p->details == NULL ? job_definition_read(m, p, job, NULL) : NULL;
+        read_schedule(m, p, from, job);
+    job->run = read_run(p, from);
+    if (p->details != NULL)
+        return NULL;
+    // Reading its JSON checks the limits of the single values.
+    job = job_definition_read(p, doc_parse(p->arena, doc_print_message(p->arena, &shape_job, job)),
+                              NULL);
+    return job != NULL && job_definition_normalize(m, p, job) ? job : NULL;
 }
 
 // ---- showing ----
 
-static void put_command(const struct json_tree *run, struct json_writer *w)
+static void put_command(const Marathon__Run *run, struct json_writer *w)
 {
-    const struct json_tree *args = json_tree_get(run, "args");
-    const char *cmd = json_tree_text(run, "cmd");
-    bool is_program = cmd[0] == '\0' && args->count > 0;
-    JSON_KEY_STRING(w, "command", is_program ? args->first->text : cmd);
+    bool is_program = doc_filled(run->cmd) == NULL && run->n_args > 0;
+    JSON_KEY_STRING(w, "command", is_program ? run->args[0] : run->cmd);
     JSON_KEY_BOOL(w, "shell", !is_program);
-    DOC_OPEN_ARRAY(w, "arguments");
-    for (const struct json_tree *one = is_program ? args->first->next : NULL; one != NULL;
-         one = one->next)
-        json_string(w, one->text);
-    json_array_close(w);
+    doc_put_texts(w, "arguments", is_program ? run->args + 1 : NULL,
+                  is_program ? run->n_args - 1 : 0);
 }
 
-static void put_files(const struct json_tree *run, struct json_writer *w)
+static void put_files(const Marathon__Run *run, struct json_writer *w)
 {
-    const struct json_tree *artifacts = json_tree_get(run, "artifacts");
     DOC_OPEN_ARRAY(w, "fetch");
-    JSON_TREE_FOREACH (artifacts, one) {
+    WIRE_FOREACH (run, artifacts, one) {
         json_object_open(w);
-        JSON_KEY_STRING(w, "uri", json_tree_text(one, "uri"));
-        JSON_KEY_BOOL(w, "executable", json_tree_is_true(one, "executable"));
-        JSON_KEY_BOOL(w, "cache", json_tree_is_true(one, "cache"));
-        JSON_KEY_BOOL(w, "extract", json_tree_is_true(one, "extract"));
-        DOC_KEY_OPTIONAL(w, "output_file", doc_optional(one, "destPath"));
+        JSON_KEY_STRING(w, "uri", one->uri);
+        JSON_KEY_BOOL(w, "executable", one->executable);
+        JSON_KEY_BOOL(w, "cache", one->cache);
+        JSON_KEY_BOOL(w, "extract", one->extract);
+        DOC_KEY_OPTIONAL(w, "output_file", doc_filled(one->dest_path));
         json_object_close(w);
     }
     json_array_close(w);
     DOC_OPEN_ARRAY(w, "uris");
-    JSON_TREE_FOREACH (artifacts, artifact)
-        json_string(w, json_tree_text(artifact, "uri"));
+    WIRE_FOREACH (run, artifacts, one)
+        json_string(w, one->uri);
     json_array_close(w);
 }
 
-static void put_container(const struct json_tree *run, struct json_writer *w)
+static void put_container(const Marathon__Run *run, struct json_writer *w)
 {
-    const struct json_tree *docker = json_tree_get(run, "docker");
-    const struct json_tree *image = json_tree_get(json_tree_get(run, "ucr"), "image");
-    const struct json_tree *network = json_tree_get(run, "networks")->first;
-    const char *mode = network != NULL ? json_tree_text(network, "mode") : "host";
-    bool is_docker = docker->type != JSON_TREE_NULL;
-    if (!is_docker && image->type == JSON_TREE_NULL)
+    const Marathon__JobDocker *docker = run->docker;
+    const char *mode = run->n_networks > 0 ? run->networks[0]->mode : "host";
+    if (docker == NULL && run->ucr == NULL)
         return;
     DOC_OPEN_OBJECT(w, "container");
-    JSON_KEY_STRING(w, "type", is_docker ? "DOCKER" : "MESOS");
-    JSON_KEY_STRING(w, "image",
-                    json_tree_text(is_docker ? docker : image, is_docker ? "image" : "id"));
+    JSON_KEY_STRING(w, "type", docker != NULL ? "DOCKER" : "MESOS");
+    JSON_KEY_STRING(w, "image", docker != NULL ? docker->image : run->ucr->image->id);
     JSON_KEY_STRING(w, "network",
                     strcmp(mode, "host") == 0        ? "HOST"
                     : strcmp(mode, "container") == 0 ? "USER"
                                                      : "BRIDGE");
     if (strcmp(mode, "container") == 0)
-        JSON_KEY_STRING(w, "networkName", json_tree_text(network, "name"));
+        JSON_KEY_STRING(w, "networkName", run->networks[0]->name);
     DOC_KEY_RAW(w, "networkInfos", "[]");
-    DOC_KEY_TREE(w, "volumes", json_tree_get(run, "volumes"));
-    JSON_KEY_BOOL(
-        w, "forcePullImage",
-        json_tree_is_true(is_docker ? docker : image, is_docker ? "forcePullImage" : "forcePull"));
-    if (is_docker)
-        DOC_KEY_TREE(w, "parameters", json_tree_get(docker, "parameters"));
-    else
-        DOC_KEY_RAW(w, "parameters", "[]");
+    DOC_OPEN_ARRAY(w, "volumes");
+    WIRE_FOREACH (run, volumes, one)
+        shape_put(w, &shape_volume, one, SHAPE_SHOWN);
+    json_array_close(w);
+    JSON_KEY_BOOL(w, "forcePullImage",
+                  docker != NULL ? docker->force_pull_image : run->ucr->image->force_pull);
+    DOC_OPEN_ARRAY(w, "parameters");
+    WIRE_FOREACH (docker, parameters, one)
+        shape_put(w, &shape_parameter, one, SHAPE_SHOWN);
+    json_array_close(w);
     json_object_close(w);
 }
 
@@ -400,9 +354,9 @@ static const char *text_of_rest(const struct job *job, struct buf *out)
 
 static void put_schedule(const struct job *job, struct json_writer *w)
 {
-    const struct json_tree *schedule = job_schedule(job->definition);
-    const char *text = schedule != NULL ? json_tree_text(schedule, "cron") : "";
-    const char *zone = schedule != NULL ? json_tree_text(schedule, "timezone") : "";
+    const Marathon__Schedule *schedule = job_schedule(job->definition);
+    const char *text = schedule != NULL ? schedule->cron : "";
+    const char *zone = schedule != NULL ? schedule->timezone : "";
     AUTO_BUF struct buf out = BUF_INIT;
     if (job->schedule.is_there && job->schedule.is_repetition)
         text = text_of_rest(job, &out);
@@ -416,38 +370,37 @@ static void put_time(struct json_writer *w, const char *key, int64_t ms)
     json_key_string(w, key, ms != 0 ? marathon_time(ms, time) : "");
 }
 
-static int64_t retries_of(const struct json_tree *run)
+static int64_t retries_of(const Marathon__Restart *restart)
 {
-    const struct json_tree *restart = json_tree_get(run, "restart");
-    return !doc_is(restart, "policy", "ON_FAILURE") ? 0
-           : json_tree_has(restart, "retries")      ? json_tree_integer(restart, "retries")
-                                                    : RETRIES_ENDLESS;
+    return strcmp(restart->policy, "ON_FAILURE") != 0 ? 0
+           : restart->has_retries                     ? restart->retries
+                                                      : RETRIES_ENDLESS;
 }
 
 bool chronos_is_disabled(const struct job *job)
 {
     return job->schedule.is_there ? !job->schedule.is_enabled || job->left == 0
-                                  : json_tree_is_true(job->definition, "disabled");
+                                  : job->definition->disabled;
 }
 
-static void put_lists(const struct json_tree *run, struct json_writer *w)
+static void put_lists(const Marathon__Run *run, struct json_writer *w)
 {
     DOC_OPEN_ARRAY(w, "environmentVariables");
-    JSON_TREE_FOREACH (json_tree_get(run, "env"), one) {
+    WIRE_FOREACH (run, env, one) {
         json_object_open(w);
         JSON_KEY_STRING(w, "name", one->key);
-        JSON_KEY_STRING(w, "value", one->type == JSON_TREE_TEXT ? one->text : "");
+        JSON_KEY_STRING(w, "value", one->value->text);
         json_object_close(w);
     }
     json_array_close(w);
     DOC_OPEN_ARRAY(w, "constraints");
-    JSON_TREE_FOREACH (json_tree_get(json_tree_get(run, "placement"), "constraints"), constraint) {
-        const char *op = json_tree_text(constraint, "operator");
+    WIRE_FOREACH (run->placement, constraints, constraint) {
+        const char *op = constraint->op;
         bool is_equals = strcmp(op, "IS") == 0 || strcmp(op, "EQ") == 0;
         json_array_open(w);
-        json_string(w, json_tree_text(constraint, "attribute"));
+        json_string(w, constraint->attribute);
         json_string(w, is_equals ? "EQUALS" : op);
-        json_string(w, json_tree_text(constraint, "value"));
+        json_string(w, constraint->value);
         json_array_close(w);
     }
     json_array_close(w);
@@ -456,41 +409,42 @@ static void put_lists(const struct json_tree *run, struct json_writer *w)
 void chronos_show_parents(const struct job *job, struct json_writer *w)
 {
     DOC_OPEN_ARRAY(w, "parents");
-    JSON_TREE_FOREACH (json_tree_get(job->definition, "dependencies"), one)
-        json_string(w, json_tree_text(one, "id"));
+    WIRE_FOREACH (job->definition, dependencies, one)
+        json_string(w, one->id);
     json_array_close(w);
 }
 
 void chronos_show(const struct job *job, struct json_writer *w)
 {
-    const struct json_tree *definition = job->definition, *run = json_tree_get(definition, "run");
+    const Marathon__Job *definition = job->definition;
+    const Marathon__Run *run = definition->run;
     json_object_open(w);
     JSON_KEY_STRING(w, "name", job->id);
     put_command(run, w);
     JSON_KEY_STRING(w, "executor", "");
     JSON_KEY_STRING(w, "executorFlags", "");
     JSON_KEY_STRING(w, "taskInfoData", "");
-    JSON_KEY_I64(w, "retries", retries_of(run));
-    JSON_KEY_STRING(w, "owner", json_tree_text(definition, "owner"));
-    JSON_KEY_STRING(w, "ownerName", json_tree_text(definition, "ownerName"));
-    JSON_KEY_STRING(w, "description", json_tree_text(definition, "description"));
+    JSON_KEY_I64(w, "retries", retries_of(run->restart));
+    JSON_KEY_STRING(w, "owner", definition->owner);
+    JSON_KEY_STRING(w, "ownerName", definition->owner_name);
+    JSON_KEY_STRING(w, "description", definition->description);
     JSON_KEY_U64(w, "successCount", job->successes);
     JSON_KEY_U64(w, "errorCount", job->failures);
     put_time(w, "lastSuccess", job->last_success);
     put_time(w, "lastError", job->last_failure);
-    JSON_KEY_DOUBLE(w, "cpus", json_tree_number(run, "cpus"));
-    JSON_KEY_DOUBLE(w, "disk", json_tree_number(run, "disk"));
-    JSON_KEY_DOUBLE(w, "mem", json_tree_number(run, "mem"));
+    JSON_KEY_DOUBLE(w, "cpus", run->cpus);
+    JSON_KEY_DOUBLE(w, "disk", run->disk);
+    JSON_KEY_DOUBLE(w, "mem", run->mem);
     JSON_KEY_BOOL(w, "disabled", chronos_is_disabled(job));
-    JSON_KEY_BOOL(w, "softError", json_tree_is_true(definition, "softError"));
+    JSON_KEY_BOOL(w, "softError", definition->soft_error);
     JSON_KEY_BOOL(w, "dataProcessingJobType", false);
     JSON_KEY_U64(w, "errorsSinceLastSuccess", job->failures_in_row);
     put_files(run, w);
     put_lists(run, w);
-    JSON_KEY_BOOL(w, "highPriority", json_tree_is_true(definition, "highPriority"));
-    JSON_KEY_STRING(w, "runAsUser", json_tree_text(run, "user"));
+    JSON_KEY_BOOL(w, "highPriority", definition->high_priority);
+    JSON_KEY_STRING(w, "runAsUser", run->user);
     JSON_KEY_BOOL(w, "concurrent", !job_is_alone(job));
-    JSON_KEY_I64(w, "maxCompletionTime", json_tree_integer(run, "maxCompletionTime"));
+    JSON_KEY_I64(w, "maxCompletionTime", run->max_completion_time);
     put_container(run, w);
     if (job->parent_count > 0)
         chronos_show_parents(job, w);

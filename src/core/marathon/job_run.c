@@ -100,7 +100,7 @@ static const char *app_id(const struct job *job, const char *run_id, struct aren
     return name;
 }
 
-static void give_app(struct run *run, const struct json_tree *definition, int64_t version)
+static void give_app(struct run *run, const Marathon__App *definition, int64_t version)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     struct marathon *m = run->job->marathon;
@@ -119,12 +119,11 @@ struct run *run_start(struct job *job, const char *arguments, int64_t start_by,
     const char *id = draw_id(m, arena);
     while (run_find(job, id) != NULL)
         id = draw_id(m, arena);
-    struct json_tree *definition = job_app_read(m, problems != NULL ? problems : &own,
-                                                job->definition, app_id(job, id, arena), arguments);
+    Marathon__App *definition = job_app_read(m, problems != NULL ? problems : &own, job->definition,
+                                             app_id(job, id, arena), arguments);
     if (definition == NULL)
         return NULL;
-    int64_t launch_ms =
-        json_tree_integer(json_tree_get(job->definition, "run"), "maxLaunchDelay") * 1000;
+    int64_t launch_ms = job->definition->run->max_launch_delay * 1000;
     struct run *run = run_new(job, id);
     run->created_at = marathon_now_ms(m);
     run->start_by = run->created_at + launch_ms;
@@ -134,7 +133,7 @@ struct run *run_start(struct job *job, const char *arguments, int64_t start_by,
     job->active_count++;
     give_app(run, definition, marathon_next_version(m));
     instance_add(m, run->app);
-    if (json_tree_is_true(job->definition, "highPriority")) {
+    if (job->definition->high_priority) {
         list_remove(&run->app->waiting);
         list_prepend(&m->waiting, &run->app->waiting);
     }
@@ -143,7 +142,7 @@ struct run *run_start(struct job *job, const char *arguments, int64_t start_by,
     return run;
 }
 
-struct run *run_restore(struct job *job, const char *id, struct json_tree *app_definition,
+struct run *run_restore(struct job *job, const char *id, const Marathon__App *app_definition,
                         int64_t version)
 {
     struct run *run = run_new(job, id);
@@ -223,16 +222,13 @@ static void fail(struct run *run, const char *why)
 
 static bool may_try_again(const struct run *run)
 {
-    const struct json_tree *restart =
-        json_tree_get(json_tree_get(run->job->definition, "run"), "restart");
-    int64_t seconds = json_tree_integer(restart, "activeDeadlineSeconds");
-    const struct json_tree *retries = json_tree_get(restart, "retries");
-    if (run->is_stopping || !doc_is(restart, "policy", "ON_FAILURE"))
+    const Marathon__Restart *restart = run->job->definition->run->restart;
+    int64_t seconds = restart->active_deadline_seconds;
+    if (run->is_stopping || strcmp(restart->policy, "ON_FAILURE") != 0)
         return false;
     if (seconds > 0 && marathon_now_ms(run->job->marathon) >= run->created_at + seconds * 1000)
         return false;
-    return retries->type == JSON_TREE_NULL ||
-           run->failures <= json_tree_integer(restart, "retries");
+    return !restart->has_retries || run->failures <= restart->retries;
 }
 
 static void note_task(struct run *run, const struct instance *i, const char *task_id,
@@ -356,9 +352,8 @@ void run_stop(struct run *run, const char *why)
 static int64_t find_limit(const struct run *run)
 {
     const struct instance *i = run_instance(run);
-    const struct json_tree *restart =
-        json_tree_get(json_tree_get(run->job->definition, "run"), "restart");
-    int64_t seconds = json_tree_integer(restart, "activeDeadlineSeconds");
+    const Marathon__Restart *restart = run->job->definition->run->restart;
+    int64_t seconds = restart->active_deadline_seconds;
     if (i == NULL || i->state > INSTANCE_PROVISIONED || run->is_stopping)
         return 0;
     if (run->failures == 0)

@@ -85,10 +85,7 @@ static void put_ended(const struct job *job, bool is_success, struct json_writer
 void show_schedule(const struct job *job, struct json_writer *w)
 {
     json_object_open(w);
-    JSON_TREE_FOREACH (job_schedule(job->definition), one) {
-        json_key(w, one->key);
-        json_tree_put(w, one);
-    }
+    shape_put_members(w, &shape_schedule, job_schedule(job->definition), SHAPE_SHOWN);
     // A disabled schedule shows when it would run next.
     put_time(w, "nextRunAt",
              job->schedule.is_enabled ? job->due : job_next(job, marathon_now_ms(job->marathon)));
@@ -116,17 +113,22 @@ static void put_history(const struct job *job, const char *key, bool with_runs,
 void show_job(const struct job *job, unsigned what, struct json_writer *w)
 {
     json_object_open(w);
-    JSON_TREE_FOREACH (job->definition, one) {
-        json_key(w, one->key);
-        if (strcmp(one->key, "schedules") != 0) {
-            json_tree_put(w, one);
-            continue;
-        }
-        json_array_open(w);
-        if (one->first != NULL)
-            show_schedule(job, w);
-        json_array_close(w);
-    }
+    // The schedule is shown with its next time, so the fields before and after it are written
+    // apart.
+    Marathon__Job head = MARATHON__JOB__INIT, rest = *job->definition;
+    head.id = TAKE_PTR(rest.id);
+    head.description = TAKE_PTR(rest.description);
+    WIRE_SHARE(&head, dependencies, &rest, dependencies);
+    WIRE_SHARE(&head, labels, &rest, labels);
+    WIRE_CLEAR(&rest, dependencies);
+    WIRE_CLEAR(&rest, labels);
+    WIRE_CLEAR(&rest, schedules);
+    shape_put_members(w, &shape_job, &head, SHAPE_SHOWN);
+    DOC_OPEN_ARRAY(w, "schedules");
+    if (job->definition->n_schedules > 0)
+        show_schedule(job, w);
+    json_array_close(w);
+    shape_put_members(w, &shape_job, &rest, SHAPE_SHOWN);
     if (what & SHOW_RUNS) {
         DOC_OPEN_ARRAY(w, "activeRuns");
         LIST_FOREACH ((struct list *)&job->active, struct run, in_job, run)

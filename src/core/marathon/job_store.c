@@ -18,7 +18,8 @@ static char *job_store(const struct job *job)
     AUTO_BUF struct buf text = BUF_INIT;
     struct json_writer w;
     doc_begin(&w, &text);
-    DOC_KEY_TREE(&w, "definition", job->definition);
+    JSON_KEY(&w, "definition");
+    shape_put(&w, &shape_job, job->definition, SHAPE_STORED);
     JSON_KEY_I64(&w, "due", job->due);
     JSON_KEY_I64(&w, "dueSince", job->due_since);
     JSON_KEY_I64(&w, "left", job->left);
@@ -49,7 +50,8 @@ static char *run_store(const struct run *run)
     if (run->is_stopping)
         JSON_KEY_BOOL(&w, "stopping", true);
     if (run->app != NULL) {
-        DOC_KEY_TREE(&w, "app", run->app->definition);
+        JSON_KEY(&w, "app");
+        definition_store(&w, run->app->definition);
         JSON_KEY_I64(&w, "version", run->app->version);
     } else {
         JSON_KEY_I64(&w, "completed", run->completed_at);
@@ -85,9 +87,11 @@ char *job_value_of(const struct marathon *m, const char *key)
 
 int job_read(struct marathon *m, const char *id, const struct json_tree *json, struct error *err)
 {
-    const struct json_tree *definition = json_tree_get(json, "definition");
-    if (definition->type != JSON_TREE_OBJECT || !doc_is(definition, "id", id))
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    Marathon__Job *definition = shape_load(arena, &shape_job, json_tree_get(json, "definition"));
+    if (!text_is_equal(WIRE_GET(definition, id), id))
         return error_set(err, -EBADMSG, "it has no definition");
+    shape_complete(arena, &shape_job, definition);
     struct job *job = job_define(m, definition);
     job->due = json_tree_integer(json, "due");
     job->due_since = json_tree_integer(json, "dueSince");
@@ -109,7 +113,8 @@ int run_read(struct marathon *m, const char *ids, const struct json_tree *json, 
 {
     const char *slash = strchr(ids, '/');
     struct job *job = slash != NULL ? map_get_n(&m->jobs, ids, (size_t)(slash - ids)) : NULL;
-    struct json_tree *app = json_tree_find((struct json_tree *)(uintptr_t)json, "app");
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    const Marathon__App *app = definition_load(arena, json_tree_get(json, "app"));
     if (job == NULL)
         return error_set(err, -EBADMSG, "it is of no job");
     struct run *run = run_restore(job, slash + 1, app, json_tree_integer(json, "version"));
@@ -120,7 +125,7 @@ int run_read(struct marathon *m, const char *ids, const struct json_tree *json, 
     run->completed_at = json_tree_integer(json, "completed");
     run->is_success = json_tree_is_true(json, "success");
     run->is_stopping = json_tree_is_true(json, "stopping");
-    run->message = mem_strdup(doc_optional(json, "message"));
+    run->message = mem_strdup(doc_filled(json_tree_text(json, "message")));
     run->tasks = mem_calloc(tasks->count + 1, sizeof(*run->tasks));
     JSON_TREE_FOREACH (tasks, one)
         run->tasks[run->task_count++] = (struct run_task){

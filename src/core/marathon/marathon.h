@@ -150,6 +150,7 @@ struct marathon_answer {
     bool is_text;        // the body is plain text
     char deployment[40]; // for the header Marathon-Deployment-Id; "": none
     char *location;      // the path for the header Location, from mem_alloc; NULL: none
+    char *warning;       // the value for the header Warning, from mem_alloc; NULL: none
     const char *allow;   // for the header Allow; NULL: none
 };
 // Handles a request for /v2/apps, /v2/pods, /v2/groups, /v2/tasks, /v2/queue, /v2/deployments or

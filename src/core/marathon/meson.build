@@ -1,15 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 marathon_sources = files(
-  'app.c', 'autoscale.c', 'change.c', 'check.c', 'constraint.c', 'daemon.c', 'definition.c', 'definition_fields.c', 'deployment.c', 'deployment_store.c',
   'doc.c', 'environment.c', 'events.c', 'failures.c', 'group.c',
+  'app.c', 'autoscale.c', 'change.c', 'check.c', 'constraint.c', 'daemon.c', 'definition.c', 'definition_check.c', 'deployment.c', 'deployment_store.c',
   'health.c', 'history.c', 'id.c', 'inherit.c', 'instance.c', 'marathon.c', 'offers.c', 'old_forms.c', 'plan.c', 'pod_check.c',
-  'pod_definition.c', 'pod_launch.c', 'pod_spec.c', 'pod_tasks.c', 'problems.c', 'readiness.c', 'refusal.c', 'reservation.c', 'rest.c', 'rest_apps.c',
-  'rest_groups.c', 'rest_more.c', 'rest_pods.c', 'rest_tasks.c', 'revive.c', 'roles.c', 'rollout.c', 'room.c', 'secret.c', 'selector.c', 'settle.c', 'shape.c',
+  'pod_definition.c', 'pod_launch.c', 'pod_tasks.c', 'readiness.c', 'refusal.c', 'reservation.c', 'rest.c', 'rest_apps.c',
+  'rest_groups.c', 'rest_more.c', 'rest_pods.c', 'rest_tasks.c', 'revive.c', 'roles.c', 'rollout.c', 'room.c', 'secret.c', 'selector.c', 'settle.c',
   'show.c', 'show_pods.c', 'spec.c', 'status.c', 'steps.c', 'store.c', 'subscribers.c', 'task.c', 'unused.c', 'volume.c', 'warnings.c', 'yield.c')
 # DNS
 marathon_sources += files('dns.c', 'names.c', 'names_text.c')
 # Jobs
 marathon_sources += files('cron.c', 'job.c', 'job_chronos.c', 'job_definition.c', 'job_run.c', 'job_show.c', 'job_store.c', 'repetition.c',
   'rest_chronos.c', 'rest_jobs.c', 'zone.c')
-marathon_lib = static_library('meseta-marathon', marathon_sources, include_directories: inc, dependencies: [allocator_dep, model_dep])
+marathon_lib = static_library('meseta-marathon', marathon_sources, marathon_shapes[0], include_directories: inc, dependencies: [allocator_dep, model_dep])
 marathon_dep = declare_dependency(link_with: marathon_lib, include_directories: inc, dependencies: [allocator_dep, model_dep])

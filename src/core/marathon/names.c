@@ -161,13 +161,12 @@ static struct layout *layout_read(const struct instance *i, struct arena *arena)
 {
     const struct app_version *kept =
         instance_is_outdated(i) ? app_version_at(i->app, i->version) : NULL;
-    if (kept == NULL)
+    AUTO_ARENA struct arena *scratch = kept != NULL ? arena_new(0, 0) : NULL;
+    const Marathon__App *definition = app_parse(WIRE_GET(kept, text), scratch);
+    if (definition == NULL)
         return layout_new(&i->app->spec, arena);
-    AUTO_ARENA struct arena *scratch = arena_new(0, 0);
     struct spec spec;
-    spec_read(scratch,
-              json_tree_copy(scratch, json_tree_get(doc_parse(scratch, kept->text), "definition")),
-              &spec);
+    spec_read(scratch, definition, &spec);
     struct layout *layout = layout_new(&spec, arena);
     spec_free(&spec);
     return layout;

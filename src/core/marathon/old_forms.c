@@ -7,7 +7,6 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "marathon/definition.h"
-#include "marathon/volume.h"
 
 // Removes the member. Returns it, unless it was null or an empty array or object.
 static struct json_tree *take(struct json_tree *object, const char *key)
@@ -70,8 +69,8 @@ static void replace_output_files(struct json_tree *app)
 {
     JSON_TREE_FOREACH (json_tree_get(app, "fetch"), one) {
         struct json_tree *file = one->type == JSON_TREE_OBJECT ? take(one, "outputFile") : NULL;
-        if (file != NULL)
-            doc_default(one, "destPath", file);
+        if (file != NULL && !json_tree_has(one, "destPath"))
+            json_tree_set(one, "destPath", file);
     }
 }
 
@@ -106,10 +105,10 @@ static void replace_docker(struct problems *p, struct json_tree *app, struct jso
     if (network == NULL)
         return;
     const char *name = network->type == JSON_TREE_TEXT ? network->text : "";
-    const char *mode = strcmp(name, "HOST") == 0     ? "host"
-                       : strcmp(name, "BRIDGE") == 0 ? "container/bridge"
-                       : strcmp(name, "USER") == 0   ? "container"
-                                                     : NULL;
+    const char *mode = text_is_equal_nocase(name, "HOST")     ? "host"
+                       : text_is_equal_nocase(name, "BRIDGE") ? "container/bridge"
+                       : text_is_equal_nocase(name, "USER")   ? "container"
+                                                              : NULL;
     if (mode == NULL)
         problem_add_member(p, &in_docker, "network", "is none of: HOST, BRIDGE, USER");
     else if (is_there(app, "networks"))
@@ -143,9 +142,10 @@ void old_forms_replace(struct problems *p, struct json_tree *app, const struct p
     replace_output_files(app);
     // Marathon 1.4.0 shows the times of an unreachable strategy for apps with persistent volumes,
     // too. Later releases turn them into "disabled".
-    if (json_tree_has(app, "residency") && json_tree_has(app, "version") &&
-        volumes_have(app, "persistent"))
-        doc_set_text(p->arena, app, "unreachableStrategy", "disabled");
+    bool is_export = json_tree_has(app, "residency") && json_tree_has(app, "version");
+    JSON_TREE_FOREACH (json_tree_get(json_tree_get(app, "container"), "volumes"), one)
+        if (is_export && json_tree_has(one, "persistent"))
+            doc_set_text(p->arena, app, "unreachableStrategy", "disabled");
     struct json_tree *address = take(app, "ipAddress");
     struct place place = {.parent = at, .name = "ipAddress"};
     if (address != NULL && !problem_expect(p, &place, address, JSON_TREE_OBJECT))

@@ -23,7 +23,7 @@ struct graph {
     struct map bases;   // id of a group -> the depth of its dependencies + 1, or UNDER_WAY
 };
 
-static const struct json_tree *definition_of(const struct graph *g, const char *id)
+static const Marathon__App *definition_of(const struct graph *g, const char *id)
 {
     const struct change *change = map_get(&g->changes, id);
     const struct app *app = app_find(g->marathon, id);
@@ -63,16 +63,6 @@ static int look_at(struct graph *g, const char *id, const char *asker, unsigned 
     return id_is_in(asker, id) ? 0 : find_depth_of_group(g, id, level + 1);
 }
 
-static int look_at_all(struct graph *g, const struct json_tree *dependencies, const char *asker,
-                       unsigned level)
-{
-    int deepest = 0;
-    for (const struct json_tree *one = dependencies->first; one != NULL && deepest >= 0;
-         one = one->next)
-        deepest = deeper(deepest, look_at(g, one->text, asker, level));
-    return deepest;
-}
-
 // Returns the depth of the dependencies of a group and its ancestors. They apply to all its apps.
 static int find_base(struct graph *g, const char *id, unsigned level)
 {
@@ -85,8 +75,9 @@ static int find_base(struct graph *g, const char *id, unsigned level)
     int deepest = find_base(g, id_parent(g->set->arena, id), level);
     text = text != NULL ? text : group != NULL ? group->dependencies : "[]";
     const struct json_tree *dependencies = doc_parse(g->set->arena, text);
-    if (dependencies != NULL)
-        deepest = deeper(deepest, look_at_all(g, dependencies, id, level));
+    for (const struct json_tree *one = WIRE_GET(dependencies, first); one != NULL && deepest >= 0;
+         one = one->next)
+        deepest = deeper(deepest, look_at(g, one->text, id, level));
     map_put(&g->bases, id, (void *)(intptr_t)(deepest + 1));
     return deepest;
 }
@@ -94,7 +85,7 @@ static int find_base(struct graph *g, const char *id, unsigned level)
 static int find_depth(struct graph *g, const char *id, unsigned level)
 {
     intptr_t known = (intptr_t)map_get(&g->depths, id);
-    const struct json_tree *definition = definition_of(g, id);
+    const Marathon__App *definition = definition_of(g, id);
     if (definition == NULL)
         return 0; // the app is removed; `known` would describe an empty group
     if (known == UNDER_WAY || level > DEPTH_MAX)
@@ -102,8 +93,9 @@ static int find_depth(struct graph *g, const char *id, unsigned level)
     if (known > 0)
         return (int)known;
     map_put(&g->depths, id, (void *)(intptr_t)UNDER_WAY);
-    int deepest = deeper(find_base(g, id_parent(g->set->arena, id), level),
-                         look_at_all(g, json_tree_get(definition, "dependencies"), id, level));
+    int deepest = find_base(g, id_parent(g->set->arena, id), level);
+    for (size_t i = 0; i < definition->n_dependencies && deepest >= 0; i++)
+        deepest = deeper(deepest, look_at(g, definition->dependencies[i], id, level));
     if (deepest < 0)
         return deepest;
     map_put(&g->depths, id, (void *)(intptr_t)(deepest + 1));
@@ -123,14 +115,17 @@ static bool will_exist(const struct graph *g, const char *id)
 static void find_dependencies(const struct graph *g, const struct change *change)
 {
     const char *const bases[] = {change->id, "/"};
-    const struct json_tree *given = change->dependencies->first;
-    for (struct json_tree *one = json_tree_get(change->definition, "dependencies")->first;
-         one != NULL && given != NULL; one = one->next, given = given->next) {
+    if (change->definition->n_dependencies == 0)
+        return;
+    char **ids = change->definition->dependencies, **end = ids + change->definition->n_dependencies;
+    for (const struct json_tree *given = change->dependencies->first; given != NULL && ids < end;
+         given = given->next) {
         const char *id;
-        for (size_t i = 0; i < ARRAY_COUNT(bases) && !will_exist(g, one->text); i++)
+        for (size_t i = 0; i < ARRAY_COUNT(bases) && !will_exist(g, *ids); i++)
             if (id_resolve(g->set->arena, bases[i], given->text, &id, NULL) == 0 &&
                 will_exist(g, id) && !id_is_in(change->id, id))
-                one->text = id;
+                *ids = TEXT(id);
+        ids++;
     }
 }
 
@@ -138,7 +133,7 @@ static void find_dependencies(const struct graph *g, const struct change *change
 
 static int check_group(const struct graph *g, const char *id, struct error *err)
 {
-    const struct json_tree *definition = definition_of(g, id);
+    const Marathon__App *definition = definition_of(g, id);
     if (definition == NULL)
         return 0;
     return error_set(err, -EEXIST, "Groups and %s may not have the same identifier: '%s'",
@@ -212,24 +207,19 @@ enum { PORT_COUNT = 65536 };
 
 // Assigns one app's service ports. All ports below *next are taken.
 static int assign(const struct marathon *m, struct change *change, bool *is_taken, int32_t *next,
-                  struct arena *arena, struct error *err)
+                  struct error *err)
 {
-    const char *member;
-    struct json_tree *ports = definition_ports(change->definition, &member);
+    size_t count = definition_port_count(change->definition);
     const struct app *app = map_get(&m->apps, change->id);
-    size_t index = 0;
-    if (ports == NULL)
-        return 0;
-    for (struct json_tree *one = ports->first; one != NULL; one = one->next, index++) {
-        if (json_tree_integer(one, member) != 0)
+    for (size_t index = 0; index < count; index++) {
+        if (*definition_service_port(change->definition, index) != 0)
             continue;
         int32_t port = 0;
         if (app != NULL && index < app->spec.port_count)
             port = app->spec.ports[index].service_port; // prefer its former port
         bool is_free = port >= m->options.port_min && port <= m->options.port_max;
-        for (const struct json_tree *other = ports->first; is_free && other != NULL;
-             other = other->next)
-            is_free = json_tree_integer(other, member) != port;
+        for (size_t other = 0; is_free && other < count; other++)
+            is_free = *definition_service_port(change->definition, other) != port;
         if (!is_free) {
             while (*next <= m->options.port_max && is_taken[*next])
                 ++*next;
@@ -242,7 +232,7 @@ static int assign(const struct marathon *m, struct change *change, bool *is_take
             port = *next;
         }
         is_taken[port] = true;
-        json_tree_set(one, member, json_tree_new_integer(arena, port));
+        *definition_service_port(change->definition, index) = port;
     }
     return 0;
 }
@@ -258,17 +248,13 @@ int plan_ports(const struct marathon *m, struct change_set *set, struct error *e
             is_taken[app->spec.ports[i].service_port] = true;
     }
     for (size_t i = 0; i < set->count; i++) { // ports that are asked for by number come first
-        const char *member;
-        struct json_tree *definition = set->changes[i].definition;
-        const struct json_tree *ports =
-            definition != NULL ? definition_ports(definition, &member) : NULL;
-        if (ports != NULL)
-            JSON_TREE_FOREACH (ports, one)
-                is_taken[json_tree_integer(one, member)] = true;
+        const Marathon__App *definition = set->changes[i].definition;
+        for (size_t at = 0; definition != NULL && at < definition_port_count(definition); at++)
+            is_taken[*definition_service_port(definition, at)] = true;
     }
     for (size_t i = 0; i < set->count && r == 0; i++)
         if (set->changes[i].definition != NULL)
-            r = assign(m, &set->changes[i], is_taken, &next, set->arena, err);
+            r = assign(m, &set->changes[i], is_taken, &next, err);
     return r;
 }
 
@@ -286,7 +272,7 @@ int plan_count(const struct marathon *m, const struct change_set *set, struct er
         const struct app *app = app_find(m, set->changes[i].id);
         after -= app != NULL ? app->spec.instances : 0;
         if (set->changes[i].definition != NULL)
-            after += json_tree_integer(set->changes[i].definition, "instances");
+            after += set->changes[i].definition->instances;
     }
     return after <= TOTAL_MAX || after <= before
                ? 0
@@ -302,10 +288,9 @@ void plan_daemons(const struct marathon *m, struct change_set *set)
         const struct app *app = app_find(m, change->id);
         if (app != NULL && app->spec.is_daemon && change->definition != NULL &&
             rollout_is_daemon(change->definition))
-            json_tree_set(change->definition, "instances",
-                          json_tree_new_integer(set->arena, app->spec.instances));
+            change->definition->instances = app->spec.instances;
         else if (app != NULL && change->definition != NULL)
-            autoscale_keep_number(app, change, set->arena);
+            autoscale_keep_number(app, change);
     }
 }
 
@@ -316,9 +301,10 @@ int plan_keep_tasks(const struct marathon *m, const struct change_set *set, stru
     for (size_t i = 0; i < set->count; i++) {
         const struct change *change = &set->changes[i];
         const struct app *app = app_find(m, change->id);
-        const char *member = app != NULL && change->definition != NULL
-                                 ? rollout_find_restart(app->definition, change->definition)
-                                 : NULL;
+        const char *member =
+            app != NULL && change->definition != NULL
+                ? shape_find_difference(&shape_app, app->definition, change->definition, true)
+                : NULL;
         if (member != NULL)
             return error_set(err, -EINVAL,
                              "'%s' of app '%s' cannot change without a restart: ask without "
@@ -328,15 +314,11 @@ int plan_keep_tasks(const struct marathon *m, const struct change_set *set, stru
     return 0;
 }
 
-bool plan_is_scaling_only(const struct json_tree *a, const struct json_tree *b)
+bool plan_is_scaling_only(const Marathon__App *a, const Marathon__App *b)
 {
-    if (a->count != b->count)
-        return false;
-    JSON_TREE_FOREACH (a, one)
-        if (strcmp(one->key, "instances") != 0 &&
-            !json_tree_is_equal(one, json_tree_get(b, one->key)))
-            return false;
-    return true;
+    Marathon__App scaled = *a;
+    scaled.instances = b->instances;
+    return shape_find_difference(&shape_app, &scaled, b, false) == NULL;
 }
 
 // A cancelled deployment may have left outdated instances.
@@ -348,22 +330,21 @@ static bool has_outdated(const struct app *app)
     return is_found;
 }
 
-void plan_set_number(struct json_tree *definition, int64_t count, struct arena *arena)
+void plan_set_number(Marathon__App *definition, int64_t count, struct arena *arena)
 {
     struct problems problems = {.arena = arena};
-    struct place root = {0};
-    int64_t own = json_tree_integer(definition, "instances");
-    json_tree_set(definition, "instances", json_tree_new_integer(arena, count));
-    definition_check_number(&problems, definition, &root);
+    int64_t own = definition->instances;
+    definition->instances = count;
+    definition_check_number(&problems, definition, NULL);
     if (problems.details != NULL)
-        json_tree_set(definition, "instances", json_tree_new_integer(arena, own));
+        definition->instances = own;
 }
 
 // Plans the change of an app that exists and stays.
 static void plan_update(const struct app *app, struct change *change, bool keeps_tasks)
 {
     bool is_same = plan_is_scaling_only(app->definition, change->definition);
-    change->sets_number = json_tree_integer(change->definition, "instances") != app->spec.instances;
+    change->sets_number = change->definition->instances != app->spec.instances;
     change->type = PLAN_RESTART;
     if (change->is_restart || change->stored != NULL || (!is_same && !keeps_tasks))
         return;

@@ -8,34 +8,29 @@
 
 #include "marathon/definition.h"
 #include "marathon/internal.h"
-#include "marathon/shape.h"
 
 // ---- pod_definition.c ----
 // Like definition_read, for a pod.
-struct json_tree *pod_read(struct problems *p, const struct definition_rules *rules,
-                           const struct json_tree *given, const struct definition_order *order,
-                           const struct place *at);
-field_read_fn pod_read_command; // {"shell": "..."} or {"argv": ["...", ...]}
-// Converts the stored form to the API's. pod_read accepts the result.
-struct json_tree *pod_show(struct arena *arena, const struct json_tree *definition);
-
-// ---- pod_check.c ----
-// Checks the rules that span several fields. `pod` is in the API's form.
-void pod_check(struct problems *p, const struct definition_rules *rules,
-               const struct json_tree *pod, const struct place *at);
-
-// ---- pod_spec.c ----
-// Adds the containers' resources and ports, and the pod's volumes, to the spec.
-void pod_read_spec(struct arena *arena, const struct json_tree *definition, struct spec *spec);
-// Converts a pod's persistent volume to an app's form.
-struct json_tree *pod_volume(struct arena *arena, const struct json_tree *volume);
+Marathon__App *pod_read(struct problems *p, const struct definition_rules *rules,
+                        const struct json_tree *given, const struct definition_order *order,
+                        const struct place *at);
+// Converts to the API's form, which shares its parts with `definition`. pod_read accepts its JSON.
+Marathon__Pod *pod_show(struct arena *arena, const Marathon__App *definition);
+// Returns the pod with all its defaults.
+Marathon__App *pod_complete(struct arena *arena, const Marathon__App *definition);
+void pod_store(struct json_writer *w, const Marathon__App *definition);
 // Returns a volume's path in the executor's sandbox.
 const char *pod_volume_path(struct arena *arena, const char *name);
-// The resources of a container or of the executor, as requested from the master.
+// The resources of a container, as requested from the master.
 struct pod_amounts {
     int64_t cpus, mem, disk, gpus; // thousandths
 };
-struct pod_amounts pod_amounts_of(const struct json_tree *resources);
+struct pod_amounts pod_amounts_of(const Marathon__PodContainer *container);
+
+// ---- pod_check.c ----
+// Checks the rules that span several fields. Problems have their places in the API's form.
+void pod_check(struct problems *p, const struct definition_rules *rules, Marathon__App *pod,
+               const struct place *at);
 
 // ---- pod_tasks.c: the tasks of an instance ----
 struct pod_task {

@@ -2,364 +2,171 @@
 //
 // Converts a pod between the API's form and the stored form.
 
-#include <string.h>
-
-#include "base/mem.h"
-#include "marathon/check.h"
-#include "marathon/constraint.h"
-#include "marathon/definition_fields.h"
 #include "marathon/pod.h"
-#include "marathon/secret.h"
 #include "marathon/volume.h"
+#include "model/value.h"
 
-#define LATER(name) ROW(name, FIELD_NOT_YET)
-
-enum { NAME_SIZE_MAX = 63 };
-
-// ---- fields that are neither text nor number ----
-
-// Reads the name of a container, an endpoint or a volume.
-static struct json_tree *read_name(struct problems *p, const struct json_tree *given,
-                                   const struct place *at)
+struct pod_amounts pod_amounts_of(const Marathon__PodContainer *container)
 {
-    static const char signs[] = "abcdefghijklmnopqrstuvwxyz0123456789-";
-    size_t size = given->type == JSON_TREE_TEXT ? strlen(given->text) : 0;
-    if (!problem_expect(p, at, given, JSON_TREE_TEXT))
-        return NULL;
-    if (size == 0 || size > NAME_SIZE_MAX || strspn(given->text, signs) != size ||
-        given->text[0] == '-' || given->text[size - 1] == '-') {
-        problem_add(p, at,
-                    "must be made of at most %d small letters, digits and hyphens, and neither "
-                    "begin nor end with a hyphen",
-                    NAME_SIZE_MAX);
-        return NULL;
-    }
-    return doc_text(p->arena, given->text);
-}
-
-struct json_tree *pod_read_command(struct problems *p, const struct json_tree *given,
-                                   const struct place *at)
-{
-    static const struct field fields[] = {
-        ROW("shell", FIELD_TEXT),
-        ROW("argv", FIELD_TEXTS),
-        {0},
+    return (struct pod_amounts){
+        .cpus = scalar_from_double(container->resources->cpus),
+        .mem = scalar_from_double(container->resources->mem),
+        .disk = scalar_from_double(container->resources->disk),
+        .gpus = scalar_from_double((double)container->resources->gpus),
     };
-    if (!problem_expect(p, at, given, JSON_TREE_OBJECT))
-        return NULL;
-    struct json_tree *shaped = shape_object(p, given, fields, at);
-    bool has_shell = json_tree_text(shaped, "shell")[0] != '\0';
-    if (has_shell == (json_tree_get(shaped, "argv")->count > 0))
-        problem_add(p, at, "needs one of 'shell' and 'argv', which is not empty");
-    return shaped;
 }
 
-// Converts [{"fieldName", "operator", "value"}] to an app's form of constraints.
-static struct json_tree *read_constraints(struct problems *p, const struct json_tree *given,
-                                          const struct place *at)
+const char *pod_volume_path(struct arena *arena, const char *name)
 {
-    static const struct field fields[] = {
-        ROW("fieldName", FIELD_TEXT, .is_required = true),
-        ROW("operator", FIELD_TEXT, .is_required = true),
-        ROW("value", FIELD_TEXT),
-        {0},
-    };
-    if (!problem_expect(p, at, given, JSON_TREE_ARRAY))
-        return NULL;
-    struct json_tree *list = doc_list(p->arena);
-    struct place item = {.parent = at};
-    JSON_TREE_FOREACH (given, one) {
-        struct constraint constraint;
-        struct error err;
-        struct json_tree *words = doc_list(p->arena);
-        if (one->type != JSON_TREE_OBJECT) {
-            problem_add_type(p, &item, "jsobject");
-        } else {
-            struct json_tree *shaped = shape_object(p, one, fields, &item);
-            JSON_TREE_FOREACH (shaped, word)
-                json_tree_add(words, doc_text(p->arena, word->text));
-            if (words->count >= 2 && constraint_read(words, &constraint, &err) < 0)
-                problem_add(p, &item, "%s", err.text);
-        }
-        json_tree_add(list, words);
-        item.index++;
-    }
-    return list;
+    return arena_printf(arena, "volumes/%s", name);
 }
 
-// ---- the tables ----
+// ---- the two forms ----
 
-static const char *const image_kinds[] = {"DOCKER", NULL};
-static const char *const scalings[] = {"fixed", NULL};
+// The fields that both forms have, by their names in an App and in a Pod.
+#define SHARED_FIELDS(VALUE, LIST)                                                                 \
+    VALUE(id, id);                                                                                 \
+    LIST(labels, labels);                                                                          \
+    VALUE(user, user);                                                                             \
+    LIST(env, environment);                                                                        \
+    LIST(containers, containers);                                                                  \
+    LIST(secrets, secrets);                                                                        \
+    LIST(volumes, volumes);                                                                        \
+    LIST(networks, networks);                                                                      \
+    VALUE(executor_resources, executor_resources);                                                 \
+    VALUE(role, role);                                                                             \
+    VALUE(has_legacy_shared_cgroups, has_legacy_shared_cgroups);                                   \
+    VALUE(legacy_shared_cgroups, legacy_shared_cgroups);                                           \
+    VALUE(linux_info, linux_info);                                                                 \
+    VALUE(instances, scaling->instances);                                                          \
+    VALUE(backoff_seconds, scheduling->backoff->backoff);                                          \
+    VALUE(backoff_factor, scheduling->backoff->backoff_factor);                                    \
+    VALUE(max_launch_delay_seconds, scheduling->backoff->max_launch_delay);                        \
+    VALUE(kill_selection, scheduling->kill_selection);                                             \
+    VALUE(unreachable_strategy, scheduling->unreachable_strategy)
 
-static const struct field exec_fields[] = {
-    ROW("command", FIELD_OTHER, .is_required = true, .read = pod_read_command),
-    ROW("overrideEntrypoint", FIELD_BOOL),
-    {0},
-};
+#define VALUE_TO_APP(own, other) app->own = pod->other
+#define LIST_TO_APP(own, other) WIRE_SHARE(app, own, pod, other)
+#define VALUE_TO_POD(own, other) pod->other = app->own
+#define LIST_TO_POD(own, other) WIRE_SHARE(pod, other, app, own)
 
-static const struct field resource_fields[] = {
-    ROW("cpus", FIELD_NUMBER, .fallback = "1.0", .most = 1e6),
-    ROW("mem", FIELD_NUMBER, .fallback = "128.0", .most = 1e12),
-    ROW("disk", FIELD_NUMBER, .fallback = "0.0", .most = 1e12),
-    WHOLE("gpus", "0", 1000),
-    {0},
-};
-
-static const struct field endpoint_fields[] = {
-    ROW("name", FIELD_OTHER, .is_required = true, .read = read_name),
-    ROW("containerPort", FIELD_INTEGER, .least = 1, .most = PORT_MAX),
-    WHOLE("hostPort", NULL, PORT_MAX),
-    ROW("protocol", FIELD_TEXTS),
-    ROW("labels", FIELD_MAP),
-    ROW("networkNames", FIELD_TEXTS),
-    {0},
-};
-
-static const struct field image_fields[] = {
-    ROW("kind", FIELD_TEXT, .is_required = true, .words = image_kinds),
-    ROW("id", FIELD_TEXT, .is_required = true),
-    ROW("forcePull", FIELD_BOOL),
-    ROW("pullConfig", FIELD_OBJECT, .fields = secret_reference_fields),
-    LATER("labels"),
-    {0},
-};
-
-static const struct field mount_fields[] = {
-    ROW("name", FIELD_TEXT, .is_required = true),
-    ROW("mountPath", FIELD_TEXT, .is_required = true),
-    ROW("readOnly", FIELD_BOOL),
-    {0},
-};
-
-static const struct field lifecycle_fields[] = {
-    ROW("killGracePeriodSeconds", FIELD_NUMBER, .most = SECONDS_MAX),
-    {0},
-};
-
-static const struct field container_fields[] = {
-    ROW("name", FIELD_OTHER, .is_required = true, .read = read_name),
-    ROW("exec", FIELD_OBJECT, .fields = exec_fields),
-    ROW("resources", FIELD_OBJECT, .fallback = "{}", .fields = resource_fields),
-    ROW("resourceLimits", FIELD_OTHER, .read = read_limits),
-    ROW("endpoints", FIELD_OBJECTS, .fields = endpoint_fields),
-    ROW("image", FIELD_OBJECT, .fields = image_fields),
-    ROW("environment", FIELD_MAP, .fields = secret_reference_fields),
-    ROW("user", FIELD_TEXT),
-    ROW("healthCheck", FIELD_OTHER, .read = pod_health_read),
-    ROW("volumeMounts", FIELD_OBJECTS, .fields = mount_fields),
-    ROW("artifacts", FIELD_OBJECTS, .fields = fetch_fields),
-    ROW("labels", FIELD_MAP),
-    ROW("lifecycle", FIELD_OBJECT, .fields = lifecycle_fields),
-    ROW("tty", FIELD_BOOL),
-    ROW("linuxInfo", FIELD_OBJECT, .fields = linux_fields),
-    {0},
-};
-
-static const struct field volume_fields[] = {
-    ROW("name", FIELD_OTHER, .is_required = true, .read = read_name),
-    ROW("host", FIELD_TEXT),
-    ROW("persistent", FIELD_OBJECT, .fields = persistent_fields),
-    ROW("secret", FIELD_TEXT),
-    {0},
-};
-
-static const struct field scaling_fields[] = {
-    ROW("kind", FIELD_TEXT, .fallback = "fixed", .words = scalings),
-    WHOLE("instances", "1", INSTANCES_MAX),
-    {0},
-};
-
-static const struct field backoff_fields[] = {
-    ROW("backoff", FIELD_NUMBER, .fallback = "1.0", .most = SECONDS_MAX),
-    ROW("backoffFactor", FIELD_NUMBER, .fallback = "1.15", .least = 1, .most = 1000),
-    ROW("maxLaunchDelay", FIELD_NUMBER, .fallback = "300.0", .most = SECONDS_MAX),
-    {0},
-};
-
-static const struct field upgrade_fields[] = {
-    ROW("minimumHealthCapacity", FIELD_NUMBER, .fallback = "1.0", .most = 1),
-    ROW("maximumOverCapacity", FIELD_NUMBER, .fallback = "1.0", .most = 1),
-    {0},
-};
-
-static const struct field placement_fields[] = {
-    ROW("constraints", FIELD_OTHER, .read = read_constraints),
-    ROW("acceptedResourceRoles", FIELD_TEXTS),
-    {0},
-};
-
-static const struct field scheduling_fields[] = {
-    ROW("backoff", FIELD_OBJECT, .fallback = "{}", .fields = backoff_fields),
-    ROW("upgrade", FIELD_OBJECT, .fallback = "{}", .fields = upgrade_fields),
-    ROW("placement", FIELD_OBJECT, .fallback = "{}", .fields = placement_fields),
-    WORD("killSelection", "YOUNGEST_FIRST", kill_selections),
-    ROW("unreachableStrategy", FIELD_OTHER, .fallback = "{}", .read = read_unreachable),
-    {0},
-};
-
-// The lower limits are the master's minimums for an executor.
-static const struct field executor_fields[] = {
-    ROW("cpus", FIELD_NUMBER, .fallback = "0.1", .least = 0.01, .most = 1e6),
-    ROW("mem", FIELD_NUMBER, .fallback = "32.0", .least = 32, .most = 1e12),
-    ROW("disk", FIELD_NUMBER, .fallback = "10.0", .least = 0.001, .most = 1e12),
-    {0},
-};
-
-static const struct field pod_fields[] = {
-    ROW("id", FIELD_TEXT, .is_required = true),
-    ROW("labels", FIELD_MAP, .fallback = "{}"),
-    ROW("user", FIELD_TEXT),
-    ROW("environment", FIELD_MAP, .fallback = "{}", .fields = secret_reference_fields),
-    ROW("containers", FIELD_OBJECTS, .fallback = "[]", .fields = container_fields),
-    ROW("secrets", FIELD_NAMED, .fields = secret_fields),
-    ROW("volumes", FIELD_OBJECTS, .fallback = "[]", .fields = volume_fields),
-    ROW("networks", FIELD_OBJECTS, .fallback = "[]", .fields = network_fields),
-    ROW("scaling", FIELD_OBJECT, .fallback = "{}", .fields = scaling_fields),
-    ROW("scheduling", FIELD_OBJECT, .fallback = "{}", .fields = scheduling_fields),
-    ROW("executorResources", FIELD_OBJECT, .fallback = "{}", .fields = executor_fields),
-    ROW("role", FIELD_TEXT),
-    ROW("legacySharedCgroups", FIELD_BOOL),
-    ROW("linuxInfo", FIELD_OBJECT, .fields = linux_fields),
-    {0},
-};
-
-// ---- the stored form ----
-
-// Maps the fields of a pod to their names in the stored form, which are an app's.
-static const struct {
-    const char *part; // the object in `scheduling`; "": `scheduling` itself; NULL: the pod
-    const char *name;
-    const char *kept;
-} shared[] = {
-    {NULL, "id", "id"},
-    {NULL, "labels", "labels"},
-    {NULL, "user", "user"},
-    {NULL, "environment", "env"},
-    {NULL, "containers", "containers"},
-    {NULL, "secrets", "secrets"},
-    {NULL, "volumes", "volumes"},
-    {NULL, "networks", "networks"},
-    {NULL, "executorResources", "executorResources"},
-    {NULL, "role", "role"},
-    {NULL, "legacySharedCgroups", "legacySharedCgroups"},
-    {NULL, "linuxInfo", "linuxInfo"},
-    {"backoff", "backoff", "backoffSeconds"},
-    {"backoff", "backoffFactor", "backoffFactor"},
-    {"backoff", "maxLaunchDelay", "maxLaunchDelaySeconds"},
-    {"placement", "constraints", "constraints"},
-    {"placement", "acceptedResourceRoles", "acceptedResourceRoles"},
-    {"", "upgrade", "upgradeStrategy"},
-    {"", "killSelection", "killSelection"},
-    {"", "unreachableStrategy", "unreachableStrategy"},
-};
-
-static struct json_tree *keep(struct arena *arena, const struct json_tree *pod)
+static Marathon__Constraint *keep_constraint(struct arena *arena,
+                                             const Marathon__PodConstraint *from)
 {
-    const struct json_tree *scheduling = json_tree_get(pod, "scheduling");
-    struct json_tree *kept = doc_object(arena);
-    for (size_t i = 0; i < ARRAY_COUNT(shared); i++) {
-        const struct json_tree *from = pod;
-        if (shared[i].part != NULL)
-            from =
-                shared[i].part[0] != '\0' ? json_tree_get(scheduling, shared[i].part) : scheduling;
-        const struct json_tree *value = json_tree_get(from, shared[i].name);
-        if (value->type != JSON_TREE_NULL)
-            json_tree_set(kept, shared[i].kept, json_tree_copy(arena, value));
-    }
-    json_tree_set(kept, "instances",
-                  json_tree_new_integer(
-                      arena, json_tree_integer(json_tree_get(pod, "scaling"), "instances")));
-    return kept;
+    Marathon__Constraint *constraint = WIRE_NEW(arena, Marathon__Constraint, marathon__constraint);
+    char *words[] = {from->field_name, from->op, from->value};
+    constraint->words = arena_dup(arena, words, sizeof(words));
+    constraint->n_words = from->value != NULL ? 3 : 2;
+    return constraint;
 }
 
-static struct json_tree *show_constraints(struct arena *arena, const struct json_tree *kept)
+void pod_check_constraint(struct problems *p, void *slot, const struct place *at)
 {
-    static const char *const names[] = {"fieldName", "operator", "value"};
-    struct json_tree *list = doc_list(arena);
-    JSON_TREE_FOREACH (kept, one) {
-        struct json_tree *object = doc_add_object(arena, list);
-        size_t at = 0;
-        JSON_TREE_FOREACH (one, word)
-            if (at < ARRAY_COUNT(names))
-                doc_set_text(arena, object, names[at++], word->text);
-    }
-    return list;
+    Marathon__Constraint *constraint = keep_constraint(p->arena, *(Marathon__PodConstraint **)slot);
+    constraint_check(p, &constraint, at);
 }
 
-struct json_tree *pod_show(struct arena *arena, const struct json_tree *definition)
+// Completes the pod, and converts it. Of an App's fields, only those that a pod has are set.
+static Marathon__App *keep(struct arena *arena, Marathon__Pod *pod)
 {
-    struct json_tree *pod = doc_object(arena);
-    struct json_tree *scaling = doc_object(arena);
-    struct json_tree *scheduling = doc_object(arena);
-    json_tree_set(scheduling, "backoff", doc_object(arena));
-    json_tree_set(scheduling, "placement", doc_object(arena));
-    for (size_t i = 0; i < ARRAY_COUNT(shared); i++) {
-        const struct json_tree *value = json_tree_get(definition, shared[i].kept);
-        struct json_tree *to = pod;
-        if (shared[i].part != NULL)
-            to =
-                shared[i].part[0] != '\0' ? json_tree_find(scheduling, shared[i].part) : scheduling;
-        if (strcmp(shared[i].name, "constraints") == 0)
-            json_tree_set(to, "constraints", show_constraints(arena, value));
-        else if (value->type != JSON_TREE_NULL)
-            json_tree_set(to, shared[i].name, json_tree_copy(arena, value));
-        else if (strcmp(shared[i].name, "acceptedResourceRoles") == 0)
-            json_tree_set(to, shared[i].name, doc_list(arena));
+    Marathon__App *app = WIRE_NEW(arena, Marathon__App, marathon__app);
+    shape_complete(arena, &shape_pod, pod);
+    SHARED_FIELDS(VALUE_TO_APP, LIST_TO_APP);
+    app->has_instances = app->has_backoff_factor = true;
+    app->has_backoff_seconds = app->has_max_launch_delay_seconds = true;
+    const Marathon__PodUpgrade *upgrade = pod->scheduling->upgrade;
+    app->upgrade_strategy = WIRE_NEW(arena, Marathon__Upgrade, marathon__upgrade);
+    WIRE_SET(app->upgrade_strategy, minimum_health_capacity, upgrade->minimum_health_capacity);
+    WIRE_SET(app->upgrade_strategy, maximum_over_capacity, upgrade->maximum_over_capacity);
+    const Marathon__Placement *placement = pod->scheduling->placement;
+    if (placement == NULL)
+        return app;
+    WIRE_SHARE(app, accepted_resource_roles, placement, accepted_resource_roles);
+    if (placement->n_constraints > 0)
+        WIRE_RESERVE(arena, app, constraints, placement->n_constraints);
+    WIRE_FOREACH (placement, constraints, one)
+        WIRE_PUSH(app, constraints, keep_constraint(arena, one));
+    return app;
+}
+
+static Marathon__Placement *show_placement(struct arena *arena, const Marathon__App *app)
+{
+    Marathon__Placement *placement = WIRE_NEW(arena, Marathon__Placement, marathon__placement);
+    WIRE_SHARE(placement, accepted_resource_roles, app, accepted_resource_roles);
+    if (app->n_constraints > 0)
+        WIRE_RESERVE(arena, placement, constraints, app->n_constraints);
+    WIRE_FOREACH (app, constraints, one) {
+        Marathon__PodConstraint *shown =
+            WIRE_NEW(arena, Marathon__PodConstraint, marathon__pod_constraint);
+        shown->field_name = one->n_words > 0 ? one->words[0] : NULL;
+        shown->op = one->n_words > 1 ? one->words[1] : NULL;
+        shown->value = one->n_words > 2 ? one->words[2] : NULL;
+        WIRE_PUSH(placement, constraints, shown);
     }
-    doc_set_text(arena, scaling, "kind", "fixed");
-    json_tree_set(scaling, "instances",
-                  json_tree_new_integer(arena, json_tree_integer(definition, "instances")));
-    json_tree_set(pod, "scaling", scaling);
-    json_tree_set(pod, "scheduling", scheduling);
+    return placement;
+}
+
+Marathon__Pod *pod_show(struct arena *arena, const Marathon__App *definition)
+{
+    const Marathon__App *app = definition;
+    Marathon__Pod *pod = WIRE_NEW(arena, Marathon__Pod, marathon__pod);
+    shape_complete(arena, &shape_pod, pod); // creates the nested messages
+    SHARED_FIELDS(VALUE_TO_POD, LIST_TO_POD);
+    if (app->upgrade_strategy != NULL) {
+        pod->scheduling->upgrade->minimum_health_capacity =
+            app->upgrade_strategy->minimum_health_capacity;
+        pod->scheduling->upgrade->maximum_over_capacity =
+            app->upgrade_strategy->maximum_over_capacity;
+    }
+    if (app->n_constraints + app->n_accepted_resource_roles > 0)
+        pod->scheduling->placement = show_placement(arena, app);
     return pod;
+}
+
+Marathon__App *pod_complete(struct arena *arena, const Marathon__App *definition)
+{
+    return keep(arena, pod_show(arena, definition));
+}
+
+// A pod's back-off may have fractions of a second, unlike an app's.
+void pod_store(struct json_writer *w, const Marathon__App *definition)
+{
+    Marathon__App rest = *definition;
+    rest.has_backoff_seconds = rest.has_max_launch_delay_seconds = false;
+    json_object_open(w);
+    shape_put_members(w, &shape_app, &rest, SHAPE_STORED);
+    JSON_KEY_DOUBLE(w, "backoffSeconds", definition->backoff_seconds);
+    JSON_KEY_DOUBLE(w, "maxLaunchDelaySeconds", definition->max_launch_delay_seconds);
+    json_object_close(w);
 }
 
 // ---- reading a pod ----
 
-// Persistent volumes bring the same defaults as in an app.
-static void fit_scheduling(struct problems *p, struct json_tree *given)
-{
-    bool is_persistent = false;
-    JSON_TREE_FOREACH (json_tree_get(given, "volumes"), one)
-        is_persistent = is_persistent || json_tree_has(one, "persistent");
-    if (!is_persistent)
-        return;
-    struct json_tree *scheduling = doc_default(given, "scheduling", doc_object(p->arena));
-    if (scheduling->type == JSON_TREE_OBJECT) // otherwise the table of fields reports it
-        volumes_set_defaults(p, scheduling, "upgrade", true);
-}
-
-// Defaults to the host's network, and gives an unnamed container network the default name.
-static void fit_networks(struct problems *p, const struct definition_rules *rules,
-                         struct json_tree *pod)
-{
-    struct json_tree *networks = json_tree_find(pod, "networks");
-    if (networks->count == 0)
-        doc_set_text(p->arena, doc_add_object(p->arena, networks), "mode", "host");
-    JSON_TREE_FOREACH (networks, one)
-        if (doc_is(one, "mode", "container") && json_tree_text(one, "name")[0] == '\0' &&
-            rules->default_network != NULL)
-            doc_set_text(p->arena, one, "name", rules->default_network);
-}
-
-struct json_tree *pod_read(struct problems *p, const struct definition_rules *rules,
-                           const struct json_tree *given, const struct definition_order *order,
-                           const struct place *at)
+Marathon__App *pod_read(struct problems *p, const struct definition_rules *rules,
+                        const struct json_tree *given, const struct definition_order *order,
+                        const struct place *at)
 {
     if (!problem_expect(p, at, given, JSON_TREE_OBJECT))
         return NULL;
     const char *id = definition_id(p, given, order, at);
     if (id == NULL)
         return NULL;
-    struct json_tree *whole = json_tree_copy(p->arena, given);
-    doc_set_text(p->arena, whole, "id", id);
-    fit_scheduling(p, whole);
-    struct json_tree *pod = shape_object(p, whole, pod_fields, at);
+    Marathon__Pod *pod = shape_read(p, &shape_pod, doc_with_text(p->arena, given, "id", id), at);
     if (p->details != NULL)
         return NULL; // further checks would repeat these problems
-    fit_networks(p, rules, pod);
-    definition_check_role(p, rules, pod, at);
-    pod_check(p, rules, pod, at);
-    return p->details == NULL ? keep(p->arena, pod) : NULL;
+    const Marathon__PodUpgrade *upgrade = WIRE_GET(pod->scheduling, upgrade);
+    bool has_minimum = WIRE_GET(upgrade, has_minimum_health_capacity);
+    bool has_maximum = WIRE_GET(upgrade, has_maximum_over_capacity);
+    bool has_unreachable = WIRE_GET(pod->scheduling, unreachable_strategy) != NULL;
+    Marathon__App *app = keep(p->arena, pod);
+    // Persistent volumes bring the same defaults as in an app, for what the request left out.
+    app->upgrade_strategy->has_minimum_health_capacity = has_minimum;
+    app->upgrade_strategy->has_maximum_over_capacity = has_maximum;
+    if (!has_unreachable)
+        app->unreachable_strategy = NULL;
+    volumes_fit(p->arena, app);
+    definition_fit_networks(p->arena, rules, app);
+    app = pod_complete(p->arena, app);
+    pod_check(p, rules, app, at);
+    return p->details == NULL ? app : NULL;
 }

@@ -53,38 +53,36 @@ static Mesos__V1__Resource **take(struct pool *pool, struct pod_amounts amounts,
 
 // ---- a container ----
 
-static Mesos__V1__CommandInfo *make_command(const struct json_tree *pod,
-                                            const struct json_tree *container, struct arena *arena)
+static Mesos__V1__CommandInfo *make_command(const Marathon__App *pod,
+                                            const Marathon__PodContainer *container,
+                                            struct arena *arena)
 {
-    const struct json_tree *exec = json_tree_get(container, "exec");
-    bool has_image = json_tree_has(container, "image");
-    Mesos__V1__CommandInfo *command = task_command(json_tree_get(exec, "command"), arena);
+    Mesos__V1__CommandInfo *command = task_command(WIRE_GET(container->exec, command), arena);
     // The image's entrypoint runs, with these arguments.
-    if (!command->shell && has_image && !json_tree_is_true(exec, "overrideEntrypoint"))
+    if (!command->shell && container->image != NULL &&
+        !WIRE_GET(container->exec, override_entrypoint))
         command->value = NULL;
-    command->user = doc_optional(doc_optional(container, "user") != NULL ? container : pod, "user");
-    command->uris = task_uris(json_tree_get(container, "artifacts"), &command->n_uris, arena);
+    command->user = doc_filled(doc_filled(container->user) != NULL ? container->user : pod->user);
+    task_add_uris(command, container->artifacts, container->n_artifacts, arena);
     return command;
 }
 
-static Mesos__V1__Volume *make_volume(const struct json_tree *pod, const struct json_tree *mount,
+static Mesos__V1__Volume *make_volume(const Marathon__App *pod, const Marathon__Mount *mount,
                                       struct arena *arena)
 {
-    const char *name = json_tree_text(mount, "name");
-    const struct json_tree *from = doc_find_named(json_tree_get(pod, "volumes"), name);
-    const char *host = json_tree_text(from, "host"), *secret = json_tree_text(from, "secret");
+    const Marathon__PodVolume *from = DOC_FIND_NAMED(pod, volumes, mount->name);
+    char *host = WIRE_GET(from, host), *secret = doc_filled(WIRE_GET(from, secret));
     Mesos__V1__Volume *volume = WIRE_NEW(arena, Mesos__V1__Volume, mesos__v1__volume);
-    volume->container_path = TEXT(json_tree_text(mount, "mountPath"));
-    volume->mode = json_tree_is_true(mount, "readOnly") ? MESOS__V1__VOLUME__MODE__RO
-                                                        : MESOS__V1__VOLUME__MODE__RW;
-    if (host[0] != '\0') {
-        volume->host_path = TEXT(host);
+    volume->container_path = mount->mount_path;
+    volume->mode = mount->read_only ? MESOS__V1__VOLUME__MODE__RO : MESOS__V1__VOLUME__MODE__RW;
+    if (host != NULL) {
+        volume->host_path = host;
         return volume;
     }
     Mesos__V1__Volume__Source *source = volume->source =
         WIRE_NEW(arena, Mesos__V1__Volume__Source, mesos__v1__volume__source);
     source->has_type = true;
-    if (secret[0] != '\0') {
+    if (secret != NULL) {
         source->type = MESOS__V1__VOLUME__SOURCE__TYPE__SECRET;
         source->secret = secret_make(pod, secret, arena);
         return volume;
@@ -94,48 +92,44 @@ static Mesos__V1__Volume *make_volume(const struct json_tree *pod, const struct 
                                     mesos__v1__volume__source__sandbox_path);
     source->sandbox_path->has_type = true;
     source->sandbox_path->type = MESOS__V1__VOLUME__SOURCE__SANDBOX_PATH__TYPE__PARENT;
-    source->sandbox_path->path = TEXT(pod_volume_path(arena, name));
+    source->sandbox_path->path = TEXT(pod_volume_path(arena, mount->name));
     return volume;
 }
 
-static Mesos__V1__ContainerInfo *make_container(const struct json_tree *pod,
-                                                const struct json_tree *container,
+static Mesos__V1__ContainerInfo *make_container(const Marathon__App *pod,
+                                                const Marathon__PodContainer *container,
                                                 struct arena *arena)
 {
-    const struct json_tree *mounts = json_tree_get(container, "volumeMounts");
-    const struct json_tree *image = json_tree_get(container, "image");
+    const Marathon__Image *image = container->image;
     Mesos__V1__ContainerInfo *info =
         WIRE_NEW(arena, Mesos__V1__ContainerInfo, mesos__v1__container_info);
     info->type = CONTAINER(TYPE__MESOS);
-    info->volumes = arena_calloc(arena, mounts->count + 1, sizeof(*info->volumes));
-    JSON_TREE_FOREACH (mounts, one)
-        info->volumes[info->n_volumes++] = make_volume(pod, one, arena);
-    if (image->type != JSON_TREE_NULL) {
+    WIRE_RESERVE(arena, info, volumes, container->n_volume_mounts);
+    WIRE_FOREACH (container, volume_mounts, one)
+        WIRE_PUSH(info, volumes, make_volume(pod, one, arena));
+    if (image != NULL) {
         info->mesos = WIRE_NEW(arena, Mesos__V1__ContainerInfo__MesosInfo,
                                mesos__v1__container_info__mesos_info);
         info->mesos->image =
-            task_image(pod, json_tree_text(image, "id"), json_tree_get(image, "pullConfig"),
-                       json_tree_is_true(image, "forcePull"), arena);
+            task_image(pod, image->id, image->pull_config, image->force_pull, arena);
     }
-    if (json_tree_is_true(container, "tty"))
+    if (container->tty)
         info->tty_info = WIRE_NEW(arena, Mesos__V1__TTYInfo, mesos__v1__ttyinfo);
     // Each container has its own limits, unless the pod asks for shared control groups.
-    info->linux_info = task_linux_info(json_tree_get(container, "linuxInfo"), arena);
+    info->linux_info = task_linux_info(container->linux_info, arena);
     if (info->linux_info == NULL)
         info->linux_info = WIRE_NEW(arena, Mesos__V1__LinuxInfo, mesos__v1__linux_info);
-    info->linux_info->has_share_cgroups = true;
-    info->linux_info->share_cgroups = json_tree_is_true(pod, "legacySharedCgroups");
+    WIRE_SET(info->linux_info, share_cgroups, pod->legacy_shared_cgroups);
     return info;
 }
 
 // `first` is the index of the container's first port among the pod's ports.
 static Mesos__V1__TaskInfo *make_task(struct pool *pool, const struct instance *i,
                                       const struct pod_task *task,
-                                      const struct json_tree *container, size_t first,
+                                      const Marathon__PodContainer *container, size_t first,
                                       const char *executor_id)
 {
-    const struct json_tree *pod = i->app->definition;
-    const struct json_tree *lifecycle = json_tree_get(container, "lifecycle");
+    const Marathon__App *pod = i->app->definition;
     struct arena *arena = pool->arena;
     AUTO_BUF struct buf id = BUF_INIT;
     pod_put_task_id(i, task, &id);
@@ -143,19 +137,18 @@ static Mesos__V1__TaskInfo *make_task(struct pool *pool, const struct instance *
     info->name = arena_strdup(arena, task->name);
     info->task_id = WIRE_NEW(arena, Mesos__V1__TaskID, mesos__v1__task_id);
     info->task_id->value = arena_strdup(arena, id.data);
-    info->resources =
-        take(pool, pod_amounts_of(json_tree_get(container, "resources")), &info->n_resources);
-    task_add_limits(info, json_tree_get(container, "resourceLimits"), arena);
+    info->resources = take(pool, pod_amounts_of(container), &info->n_resources);
+    task_add_limits(info, container->resource_limits, arena);
     info->command = make_command(pod, container, arena);
     info->command->environment = task_pod_environment(pool->marathon, i, container,
                                                       info->task_id->value, executor_id, arena);
     info->container = make_container(pod, container, arena);
     info->health_check = pod_health_make(i, container, arena);
-    info->labels = task_labels(json_tree_get(container, "labels"), 0, arena);
-    info->discovery = task_discovery(i, first, json_tree_get(container, "endpoints")->count, arena);
-    if (lifecycle->count > 0)
+    info->labels = task_labels(container->labels, container->n_labels, 0, arena);
+    info->discovery = task_discovery(i, first, container->n_endpoints, arena);
+    if (WIRE_GET(container->lifecycle, has_kill_grace_period_seconds))
         info->kill_policy = task_kill_policy(
-            time_from_ns(json_tree_number(lifecycle, "killGracePeriodSeconds") * (double)NS_PER_S),
+            time_from_ns(container->lifecycle->kill_grace_period_seconds * (double)NS_PER_S),
             arena);
     return info;
 }
@@ -165,8 +158,7 @@ static Mesos__V1__TaskInfo *make_task(struct pool *pool, const struct instance *
 static Mesos__V1__ExecutorInfo *make_executor(struct pool *pool, const struct instance *i,
                                               const char *id)
 {
-    const struct json_tree *pod = i->app->definition;
-    const struct json_tree *networks = json_tree_get(pod, "networks");
+    const Marathon__App *pod = i->app->definition;
     struct arena *arena = pool->arena;
     Mesos__V1__ExecutorInfo *executor =
         WIRE_NEW(arena, Mesos__V1__ExecutorInfo, mesos__v1__executor_info);
@@ -179,19 +171,14 @@ static Mesos__V1__ExecutorInfo *make_executor(struct pool *pool, const struct in
     // The executor gets the rest: its own amounts, the ports and the persistent volumes.
     executor->n_resources =
         resources_to_proto(pool->left, arena, RESOURCES_OLD_FORM, false, &executor->resources);
-    executor->labels = task_labels(json_tree_get(pod, "labels"), 0, arena);
-    const struct json_tree *linux_info = json_tree_get(pod, "linuxInfo");
-    if (i->app->spec.mode != NETWORK_HOST || linux_info->type != JSON_TREE_NULL) {
+    executor->labels = task_labels(pod->labels, pod->n_labels, 0, arena);
+    if (i->app->spec.mode != NETWORK_HOST || pod->linux_info != NULL) {
         executor->container = WIRE_NEW(arena, Mesos__V1__ContainerInfo, mesos__v1__container_info);
         executor->container->type = CONTAINER(TYPE__MESOS);
-        executor->container->linux_info = task_linux_info(linux_info, arena);
+        executor->container->linux_info = task_linux_info(pod->linux_info, arena);
     }
-    if (i->app->spec.mode != NETWORK_HOST) {
-        executor->container->network_infos =
-            arena_calloc(arena, networks->count + 1, sizeof(*executor->container->network_infos));
-        JSON_TREE_FOREACH (networks, network)
-            task_add_network(i, network, executor->container, arena);
-    }
+    if (i->app->spec.mode != NETWORK_HOST)
+        task_add_networks(i, executor->container, arena);
     return executor;
 }
 
@@ -214,12 +201,12 @@ Mesos__V1__Offer__Operation *pod_make_launch(const struct marathon *m, const str
     launch->task_group->tasks =
         arena_calloc(arena, i->task_count, sizeof(*launch->task_group->tasks));
     size_t port = 0;
-    JSON_TREE_FOREACH (json_tree_get(i->app->definition, "containers"), one) {
+    WIRE_FOREACH (i->app->definition, containers, one) {
         size_t at = launch->task_group->n_tasks++;
         Mesos__V1__TaskInfo *task = make_task(&pool, i, &i->tasks[at], one, port, executor_id);
         task->agent_id = (Mesos__V1__AgentID *)(uintptr_t)agent_id;
         launch->task_group->tasks[at] = task;
-        port += json_tree_get(one, "endpoints")->count;
+        port += one->n_endpoints;
     }
     launch->executor = make_executor(&pool, i, executor_id); // it takes what is left
     return operation;

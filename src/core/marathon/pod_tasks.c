@@ -19,13 +19,12 @@ enum { HISTORY_COUNT_MAX = 10, MESSAGE_SIZE_MAX = 1000 };
 
 void pod_start_tasks(struct instance *i)
 {
-    const struct json_tree *containers = json_tree_get(i->app->definition, "containers");
-    i->tasks = mem_calloc(containers->count, sizeof(*i->tasks));
-    JSON_TREE_FOREACH (containers, one)
+    i->tasks = mem_calloc(i->app->definition->n_containers, sizeof(*i->tasks));
+    WIRE_FOREACH (i->app->definition, containers, one)
         i->tasks[i->task_count++] = (struct pod_task){
-            .name = mem_strdup(json_tree_text(one, "name")),
+            .name = mem_strdup(one->name),
             .state = TASK(STAGING),
-            .has_check = json_tree_get(one, "healthCheck")->count > 0,
+            .has_check = one->health_check != NULL,
             .since = i->staged_at,
         };
 }

@@ -3,7 +3,6 @@
 // Readiness checks. During a deployment, a new instance counts as ready only after its check has
 // returned an expected status. The service sends these HTTP requests itself.
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/mem.h"
@@ -24,14 +23,15 @@ void instance_probe(struct marathon *m, struct instance *i)
     bool is_mapped = port > 0 || i->address_count == 0;
     struct marathon_probe probe = {
         .id = i->id,
-        .protocol = doc_is(spec->readiness, "protocol", "HTTPS") ? MARATHON_HTTPS : MARATHON_HTTP,
+        .protocol =
+            strcmp(spec->readiness->protocol, "HTTPS") == 0 ? MARATHON_HTTPS : MARATHON_HTTP,
         .host = is_mapped ? i->host : i->addresses[0],
         .agent_ip = i->agent_ip,
         .port = (uint16_t)(is_mapped ? port : spec->ports[spec->readiness_port].container_port),
-        .path = json_tree_text(spec->readiness, "path"),
-        .timeout_ns = doc_duration_ns(spec->readiness, "timeoutSeconds"),
+        .path = spec->readiness->path,
+        .timeout_ns = time_from_s(spec->readiness->timeout_seconds),
     };
-    int64_t interval = doc_duration_ns(spec->readiness, "intervalSeconds");
+    int64_t interval = time_from_s(spec->readiness->interval_seconds);
     timer_set(&m->timers, &i->timer, time_add(m->now.mono, interval));
     m->effects.probe(m->ctx, &probe);
 }
@@ -50,13 +50,13 @@ void marathon_take_probe(struct marathon *m, const char *id, int status, const c
     mem_free(i->probe_body);
     i->probe_type = i->probe_body = NULL;
     i->probe_status = status;
-    if (status != 0 && json_tree_is_true(i->app->spec.readiness, "preserveLastResponse")) {
+    if (status != 0 && i->app->spec.readiness->preserve_last_response) {
         i->probe_type = mem_strdup(type != NULL ? type : "");
         i->probe_body = mem_strndup(body, strnlen(body, BODY_SIZE_MAX));
     }
     bool is_ready = false;
-    JSON_TREE_FOREACH (json_tree_get(i->app->spec.readiness, "httpStatusCodesForReady"), one)
-        is_ready = is_ready || strtol(one->text, NULL, 10) == status;
+    WIRE_FOREACH (i->app->spec.readiness, http_status_codes_for_ready, one)
+        is_ready = is_ready || one == status;
     if (!is_ready)
         return;
     i->readiness = READINESS_SHOWN;
@@ -75,7 +75,7 @@ void show_readiness(const struct app *app, struct json_writer *w)
             AUTO_BUF struct buf id = BUF_INIT;
             instance_put_task_id(i, &id);
             json_object_open(w);
-            JSON_KEY_STRING(w, "name", json_tree_text(app->spec.readiness, "name"));
+            JSON_KEY_STRING(w, "name", app->spec.readiness->name);
             JSON_KEY_STRING(w, "taskId", id.data);
             JSON_KEY_BOOL(w, "ready", i->readiness == READINESS_SHOWN);
             if (i->probe_body != NULL) {

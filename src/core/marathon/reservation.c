@@ -170,7 +170,7 @@ static bool has_same_volumes(const struct spec *a, const struct spec *b)
 }
 
 // Names what `definition` would change of the app's reservations. Returns NULL if nothing.
-static const char *find_difference(const struct app *app, struct json_tree *definition)
+static const char *find_difference(const struct app *app, const Marathon__App *definition)
 {
     if (list_is_empty(&app->reservations))
         return NULL;
@@ -190,7 +190,7 @@ static const char *find_difference(const struct app *app, struct json_tree *defi
     return what;
 }
 
-void reservation_wipe_unfit(struct app *app, struct json_tree *definition)
+void reservation_wipe_unfit(struct app *app, const Marathon__App *definition)
 {
     if (find_difference(app, definition) != NULL)
         reservation_wipe_all(app);
@@ -201,7 +201,7 @@ int reservation_check_changes(const struct marathon *m, const struct change_set 
 {
     for (size_t i = 0; i < set->count; i++) {
         const struct app *app = app_find(m, set->changes[i].id);
-        struct json_tree *definition = set->changes[i].definition;
+        const Marathon__App *definition = set->changes[i].definition;
         const char *what =
             app != NULL && definition != NULL ? find_difference(app, definition) : NULL;
         if (what != NULL)

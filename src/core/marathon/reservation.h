@@ -52,7 +52,7 @@ void reservation_wipe_all(struct app *app);
 void reservation_free(struct reservation *r); // only forgets it; tells the master nothing
 // Call when a deleted app is created again before it is gone. Its old reservations are given up,
 // unless the new definition needs the same resources.
-void reservation_wipe_unfit(struct app *app, struct json_tree *definition);
+void reservation_wipe_unfit(struct app *app, const Marathon__App *definition);
 // Returns -EINVAL if a change would alter the resources that an app has reserved.
 int reservation_check_changes(const struct marathon *m, const struct change_set *set,
                               struct error *err);

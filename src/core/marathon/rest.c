@@ -20,6 +20,7 @@ void marathon_answer_free(struct marathon_answer *answer)
 {
     buf_free(&answer->body);
     mem_free(answer->location);
+    mem_free(answer->warning);
     *answer = (struct marathon_answer){0};
 }
 
@@ -234,13 +235,13 @@ static bool read_old_version(struct rest_call *c, const struct app *app, const c
         marathon_answer_error(c->answer, 422, "'%s' is not a valid version", time);
         return false;
     }
-    struct json_tree *stored = app != NULL ? app_read_version(app, version, c->arena) : NULL;
-    if (stored == NULL) {
+    const struct app_version *kept = app != NULL ? app_version_find(app, version) : NULL;
+    ret_change->definition = app_parse(WIRE_GET(kept, text), c->arena);
+    if (app == NULL || ret_change->definition == NULL) {
         marathon_answer_error(c->answer, 404, "App '%s' does not exist in version %s",
                               ret_change->id, time);
         return false;
     }
-    ret_change->definition = json_tree_find(stored, "definition");
     plan_set_number(ret_change->definition, app->spec.instances, c->arena);
     return true;
 }
@@ -261,14 +262,13 @@ static bool is_number_only(const struct json_tree *given)
 
 // Makes a change that sets the number of `valid`. The rest stays exactly as it is, even if today's
 // defaults would differ.
-static struct change scale_to(const struct app *app, const struct json_tree *valid,
+static struct change scale_to(const struct app *app, const Marathon__App *valid,
                               struct arena *arena)
 {
     struct change change = {.id = arena_strdup(arena, app->id),
-                            .definition = json_tree_copy(arena, app->definition),
+                            .definition = definition_copy(arena, app->definition),
                             .is_scaling = true};
-    json_tree_set(change.definition, "instances",
-                  json_tree_copy(arena, json_tree_get(valid, "instances")));
+    change.definition->instances = valid->instances;
     return change;
 }
 
@@ -310,10 +310,13 @@ bool rest_read_app(struct rest_call *c, struct rest_update *update, struct chang
         rules.enforcing = NULL; // an existing app keeps its role
     ret_change->definition =
         definition_read(&problems, &rules, update->given, &order, update->place);
+    warn_of_unknown(c, id != NULL ? id : "app", problems.unknown);
     if (rest_refuse(c, &problems))
         return false;
-    ret_change->id = json_tree_text(ret_change->definition, "id");
+    ret_change->id = ret_change->definition->id;
     ret_change->dependencies = json_tree_get(update->given, "dependencies");
+    ret_change->unknown = problems.unknown;
+    ret_change->is_written = !json_tree_has(update->given, "version");
     if (definition_mode(ret_change->definition) == NETWORK_HOST && has_mappings)
         rest_warn(c, "%s: 'portMappings' are dropped, because the app is in the host's network",
                   ret_change->id);
@@ -337,10 +340,11 @@ bool rest_change(struct rest_call *c, struct change *changes, size_t count,
     if (!marathon_change(c->marathon, &set, c->answer))
         return false;
     for (size_t i = 0; i < count; i++) {
-        const struct app *app = app_find(c->marathon, changes[i].id);
+        struct app *app = app_find(c->marathon, changes[i].id);
         if (app == NULL || changes[i].definition == NULL)
             continue;
         event_api_post(c->marathon, c->request, app);
+        warnings_keep_unknown(app, &changes[i]);
         warn_of_app(c, app);
     }
     event_group_change(c->marathon);

@@ -64,8 +64,13 @@ void rest_job_queue(struct rest_call *c);
 void rest_chronos(struct rest_call *c);
 
 // ---- warnings.c ----
-// These note warnings. A successful answer gets them as its member "warnings".
+// These note warnings. An answer gets them in its header Warning, and a successful one as its
+// member "warnings", too.
 void rest_warn(struct rest_call *c, const char *format, ...) __attribute__((format(printf, 2, 3)));
 void warn_of_app(struct rest_call *c, const struct app *app);
 void warn_of_group(struct rest_call *c, const char *id);
+// `unknown` is as in struct problems.
+void warn_of_unknown(struct rest_call *c, const char *id, const struct json_tree *unknown);
+void warn_of_kept_unknown(struct rest_call *c, const struct app *app);
+void warnings_keep_unknown(struct app *app, const struct change *change); // after the change
 void warnings_add_to_answer(struct rest_call *c);

@@ -20,14 +20,16 @@ static bool is_wanted(struct rest_call *c, const struct app *app, bool *ret_is_w
     struct error err;
     bool matches = true;
     if (selector != NULL && selector[0] != '\0' &&
-        selector_matches(selector, json_tree_get(app->definition, "labels"), &matches, &err) < 0) {
+        selector_matches(selector, app->definition->labels, app->definition->n_labels, &matches,
+                         &err) < 0) {
         marathon_answer_error(c->answer, 422, "%s", err.text);
         return false;
     }
     *ret_is_wanted =
         matches && !app->is_removed && !app->spec.is_pod &&
         (id == NULL || strcasestr(app->id, id) != NULL) &&
-        (cmd == NULL || strcasestr(json_tree_text(app->definition, "cmd"), cmd) != NULL);
+        (cmd == NULL ||
+         strcasestr(app->definition->cmd != NULL ? app->definition->cmd : "", cmd) != NULL);
     return true;
 }
 
@@ -60,6 +62,7 @@ static void look(struct rest_call *c)
     JSON_KEY(&w, "app");
     show_app(app, rest_embedded(c) | SHOW_TASKS | SHOW_FAILURE, &w);
     json_object_close(&w);
+    warn_of_kept_unknown(c, app);
     warn_of_app(c, app);
     for (const char *at = app->id; at[1] != '\0'; at = id_parent(c->arena, at))
         warn_of_group(c, at);
@@ -180,7 +183,7 @@ static void restart_or_delete(struct rest_call *c, bool is_restart)
         return;
     struct change change = {.id = arena_strdup(c->arena, app->id), .is_restart = is_restart};
     if (is_restart)
-        change.definition = json_tree_copy(c->arena, app->definition);
+        change.definition = definition_copy(c->arena, app->definition);
     struct change_set set = {
         .arena = c->arena,
         .changes = &change,

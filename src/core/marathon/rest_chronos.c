@@ -42,9 +42,8 @@ static bool is_searched(struct rest_call *c, const struct job *job)
 {
     const char *name = rest_query(c, "name"), *command = rest_query(c, "command");
     const char *any = rest_query(c, "any");
-    const struct json_tree *run = json_tree_get(job->definition, "run");
-    const struct json_tree *first = json_tree_get(run, "args")->first;
-    const char *cmd = first != NULL ? first->text : json_tree_text(run, "cmd");
+    const Marathon__Run *run = job->definition->run;
+    const char *cmd = run->n_args > 0 ? run->args[0] : run->cmd != NULL ? run->cmd : "";
     bool is_right = (name == NULL || strcasestr(job->id, name) != NULL) &&
                     (command == NULL || strcasestr(cmd, command) != NULL);
     if (any == NULL || any[0] == '\0')
@@ -104,14 +103,14 @@ static void summarize(struct rest_call *c)
     DOC_OPEN_ARRAY(&w, "jobs");
     MAP_FOREACH (&c->marathon->jobs, entry) {
         const struct job *job = entry->value;
-        const struct json_tree *schedule = job_schedule(job->definition);
+        const Marathon__Schedule *schedule = job_schedule(job->definition);
         if (job->is_removed)
             continue;
         json_object_open(&w);
         JSON_KEY_STRING(&w, "name", job->id);
         JSON_KEY_STRING(&w, "status", last_state(job));
         JSON_KEY_STRING(&w, "state", current_state(job, c->arena));
-        JSON_KEY_STRING(&w, "schedule", schedule != NULL ? json_tree_text(schedule, "cron") : "");
+        JSON_KEY_STRING(&w, "schedule", schedule != NULL ? schedule->cron : "");
         chronos_show_parents(job, &w);
         JSON_KEY_BOOL(&w, "disabled", chronos_is_disabled(job));
         json_object_close(&w);
@@ -139,10 +138,8 @@ static void draw(struct rest_call *c, bool is_dot)
                        current_state(job, c->arena));
     }
     MAP_FOREACH (&c->marathon->jobs, child)
-        JSON_TREE_FOREACH (json_tree_get(((struct job *)child->value)->definition, "dependencies"),
-                           one)
-            buf_printf(out, is_dot ? "  \"%s\" -> \"%s\";\n" : "link,%s,%s\n",
-                       json_tree_text(one, "id"), child->key);
+        WIRE_FOREACH (((struct job *)child->value)->definition, dependencies, one)
+            buf_printf(out, is_dot ? "  \"%s\" -> \"%s\";\n" : "link,%s,%s\n", one->id, child->key);
     if (is_dot)
         buf_puts(out, "}\n");
 }
@@ -161,8 +158,9 @@ static void define(struct rest_call *c, bool is_dependent)
                                : "A job with 'parents' goes to /v1/scheduler/dependency");
         return;
     }
-    struct json_tree *definition = chronos_read(c->marathon, &p, given);
-    const char *id = definition != NULL ? json_tree_text(definition, "id") : "";
+    const Marathon__Job *definition = chronos_read(c->marathon, &p, given);
+    const char *id = definition != NULL ? definition->id : "";
+    warn_of_unknown(c, definition != NULL ? id : "job", p.unknown);
     const struct job *former = map_get(&c->marathon->jobs, id);
     if (definition == NULL || !job_check_parents(c->marathon, definition, &p)) {
         refuse_problems(c, &p);
@@ -180,20 +178,19 @@ static void pass_on(struct marathon *m, const struct job *job, struct job *child
                     struct arena *arena)
 {
     struct problems p = {.arena = arena};
-    struct json_tree *definition = json_tree_copy(arena, child->definition);
-    struct json_tree *parents = doc_list(arena);
-    JSON_TREE_FOREACH (json_tree_get(child->definition, "dependencies"), one)
-        if (!doc_is(one, "id", job->id))
-            json_tree_add(parents, json_tree_copy(arena, one));
-    JSON_TREE_FOREACH (json_tree_get(job->definition, "dependencies"), parent)
-        if (!job_follows(child, json_tree_text(parent, "id")))
-            json_tree_add(parents, json_tree_copy(arena, parent));
-    json_tree_set(definition, "dependencies", parents);
-    if (parents->count == 0)
-        json_tree_set(definition, "schedules",
-                      json_tree_copy(arena, json_tree_get(job->definition, "schedules")));
-    definition = job_definition_read(m, &p, definition, child->id);
-    if (definition != NULL)
+    const Marathon__Job *parent = WIRE_COPY(arena, Marathon__Job, job->definition);
+    Marathon__Job *definition = WIRE_COPY(arena, Marathon__Job, child->definition);
+    WIRE_CLEAR(definition, dependencies);
+    WIRE_RESERVE(arena, definition, dependencies, child->parent_count + parent->n_dependencies);
+    WIRE_FOREACH (child->definition, dependencies, one)
+        if (strcmp(one->id, job->id) != 0)
+            WIRE_PUSH(definition, dependencies, one);
+    WIRE_FOREACH (parent, dependencies, one)
+        if (!job_follows(child, one->id))
+            WIRE_PUSH(definition, dependencies, one);
+    if (definition->n_dependencies == 0)
+        WIRE_SHARE(definition, schedules, parent, schedules);
+    if (job_definition_normalize(m, &p, definition))
         job_define(m, definition);
 }
 

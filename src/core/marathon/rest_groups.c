@@ -111,15 +111,14 @@ static void put_old(struct rest_call *c, const struct contents *contents, const 
 {
     json_array_open(w);
     for (const struct member *at = map_get(&contents->apps, id); at != NULL; at = at->next) {
-        const struct json_tree *stored = doc_parse(c->arena, at->value);
-        if (stored == NULL)
+        const Marathon__App *definition = app_parse(at->value, c->arena);
+        if (definition == NULL)
             continue;
-        const struct json_tree *definition = json_tree_get(stored, "definition");
         bool is_pod = definition_is_pod(definition);
         if (is_pod && wants_pods)
-            json_tree_put(w, pod_show(c->arena, definition));
+            shape_put(w, &shape_pod, pod_show(c->arena, definition), SHAPE_SHOWN);
         else if (!is_pod && !wants_pods)
-            show_stored(stored, c->arena, w);
+            show_stored(doc_parse(c->arena, at->value), c->arena, w);
     }
     json_array_close(w);
 }
@@ -408,11 +407,9 @@ static bool scale(struct wish *wish, const char *id, double factor)
         if (app->is_removed || !id_is_in(app->id, id) || app->spec.is_daemon)
             continue;
         struct change change = {.id = arena_strdup(c->arena, app->id),
-                                .definition = json_tree_copy(c->arena, app->definition),
+                                .definition = definition_copy(c->arena, app->definition),
                                 .is_scaling = true};
-        double instances = ceil((double)app->spec.instances * factor);
-        json_tree_set(change.definition, "instances",
-                      json_tree_new_integer(c->arena, (int64_t)instances));
+        change.definition->instances = (int64_t)ceil((double)app->spec.instances * factor);
         struct problems problems = {.arena = c->arena};
         struct place place = {.name = app->id + 1};
         definition_check_number(&problems, change.definition, &place);
@@ -449,11 +446,9 @@ static bool roll_back(struct wish *wish, const char *time)
     if (!find_state(c, time, &version, &state))
         return false;
     MAP_FOREACH (&state.apps, entry) {
-        struct change change = {.id = arena_strdup(c->arena, entry->key)};
-        struct json_tree *stored = doc_parse(c->arena, entry->value);
+        struct change change = {.id = arena_strdup(c->arena, entry->key),
+                                .definition = app_parse(entry->value, c->arena)};
         const struct app *app = app_find(c->marathon, change.id);
-        if (stored != NULL)
-            change.definition = json_tree_find(stored, "definition");
         if (change.definition != NULL && app != NULL)
             plan_set_number(change.definition, app->spec.instances, c->arena);
         add_change(wish, change);

@@ -58,27 +58,24 @@ static bool comes_after(const struct marathon *m, const char *id, const char *an
         return true;
     if (job == NULL || map_put(seen, id, seen) != NULL)
         return false;
-    JSON_TREE_FOREACH (json_tree_get(job->definition, "dependencies"), one)
-        if (comes_after(m, json_tree_text(one, "id"), ancestor, seen))
+    WIRE_FOREACH (job->definition, dependencies, one)
+        if (comes_after(m, one->id, ancestor, seen))
             return true;
     return false;
 }
 
-bool job_check_parents(struct marathon *m, const struct json_tree *definition, struct problems *p)
+bool job_check_parents(struct marathon *m, const Marathon__Job *definition, struct problems *p)
 {
-    struct place place = {.name = "dependencies"}, item = {.parent = &place};
-    const struct json_tree *parents = json_tree_get(definition, "dependencies");
     struct map seen = MAP_INIT;
-    JSON_TREE_FOREACH (parents, one) {
-        const char *id = json_tree_text(one, "id");
-        for (const struct json_tree *other = parents->first; other != one; other = other->next)
-            if (doc_is(other, "id", id))
-                problem_add(p, &item, "job '%s' stands there twice", id);
-        if (comes_after(m, id, json_tree_text(definition, "id"), &seen))
-            problem_add(p, &item, "job '%s' follows this one", id);
-        else if (job_find(m, id) == NULL)
-            problem_add(p, &item, "there is no job '%s'", id);
-        item.index++;
+    WIRE_FOREACH (definition, dependencies, one) {
+        const struct place *item = PLACE_ITEM(NULL, "dependencies", one_index);
+        for (size_t i = 0; i < one_index; i++)
+            if (strcmp(definition->dependencies[i]->id, one->id) == 0)
+                problem_add(p, item, "job '%s' stands there twice", one->id);
+        if (comes_after(m, one->id, definition->id, &seen))
+            problem_add(p, item, "job '%s' follows this one", one->id);
+        else if (job_find(m, one->id) == NULL)
+            problem_add(p, item, "there is no job '%s'", one->id);
     }
     map_free(&seen);
     return p->details == NULL;
@@ -94,16 +91,19 @@ static struct job *take_job(const struct jobs_call *c, const struct job *former,
     struct problems p = {.arena = c->rest->arena};
     if (given == NULL)
         return NULL;
-    if (former != NULL && !c->has_schedules && given->type == JSON_TREE_OBJECT)
-        json_tree_set(given, "schedules",
-                      json_tree_copy(p.arena, json_tree_get(former->definition, "schedules")));
-    struct json_tree *definition =
-        job_definition_read(m, &p, given, former != NULL ? former->id : NULL);
-    if (definition == NULL || !job_check_parents(m, definition, &p)) {
+    bool keeps_schedules = former != NULL && !c->has_schedules;
+    if (keeps_schedules)
+        json_tree_remove(given, "schedules");
+    Marathon__Job *definition = job_definition_read(&p, given, WIRE_GET(former, id));
+    warn_of_unknown(c->rest, definition != NULL ? definition->id : "job", p.unknown);
+    if (definition != NULL && keeps_schedules)
+        WIRE_SHARE(definition, schedules, former->definition, schedules);
+    if (definition == NULL || !job_definition_normalize(m, &p, definition) ||
+        !job_check_parents(m, definition, &p)) {
         rest_refuse(c->rest, &p);
         return NULL;
     }
-    if (former == NULL && map_has(&m->jobs, json_tree_text(definition, "id"))) {
+    if (former == NULL && map_has(&m->jobs, definition->id)) {
         marathon_answer_error(c->rest->answer, 409, "Job with this id already exists");
         return NULL;
     }
@@ -250,15 +250,16 @@ static void set_schedule(const struct jobs_call *c, struct job *job, struct json
                          const char *id, int status)
 {
     struct problems p = {.arena = c->rest->arena};
-    struct json_tree *given = json_tree_copy(p.arena, job->definition);
-    struct json_tree *list = doc_list(p.arena);
-    if (schedule != NULL) {
-        if (id != NULL && schedule->type == JSON_TREE_OBJECT)
-            doc_set_text(p.arena, schedule, "id", id);
-        json_tree_add(list, schedule);
-    }
-    json_tree_set(given, "schedules", list);
-    struct json_tree *definition = job_definition_read(c->rest->marathon, &p, given, job->id);
+    Marathon__Job *definition = WIRE_COPY(p.arena, Marathon__Job, job->definition);
+    WIRE_CLEAR(definition, schedules);
+    WIRE_RESERVE(p.arena, definition, schedules, 1);
+    if (schedule != NULL)
+        WIRE_PUSH(definition, schedules,
+                  shape_read(&p, &shape_schedule, doc_with_text(p.arena, schedule, "id", id),
+                             PLACE_ITEM(NULL, "schedules", 0)));
+    warn_of_unknown(c->rest, job->id, p.unknown);
+    if (p.details == NULL)
+        job_definition_normalize(c->rest->marathon, &p, definition);
     if (rest_refuse(c->rest, &p))
         return;
     job_define(c->rest->marathon, definition);
@@ -270,7 +271,7 @@ static void set_schedule(const struct jobs_call *c, struct job *job, struct json
 
 static void handle_schedules(const struct jobs_call *c, struct job *job)
 {
-    const struct json_tree *schedule = job_schedule(job->definition);
+    const Marathon__Schedule *schedule = job_schedule(job->definition);
     struct json_writer w;
     if (rest_is_get(c->rest)) {
         rest_open(c->rest, &w);
@@ -293,8 +294,8 @@ static void handle_schedules(const struct jobs_call *c, struct job *job)
 
 static void handle_schedule(const struct jobs_call *c, struct job *job)
 {
-    const struct json_tree *schedule = job_schedule(job->definition);
-    if (schedule == NULL || !doc_is(schedule, "id", c->parts[2]) || c->parts[3] != NULL) {
+    const Marathon__Schedule *schedule = job_schedule(job->definition);
+    if (schedule == NULL || strcmp(schedule->id, c->parts[2]) != 0 || c->parts[3] != NULL) {
         not_found(c, "Schedule");
     } else if (rest_is_get(c->rest)) {
         answer_schedule(c, job, 200);

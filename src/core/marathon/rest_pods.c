@@ -19,14 +19,15 @@ bool rest_read_pod(struct rest_call *c, struct rest_update *update, struct chang
     struct definition_order order = {.base = update->base, .id = update->id};
     // Accept a pod's status with its `spec`, so that a group's response can be sent back unchanged.
     const struct json_tree *spec = json_tree_get(update->given, "spec");
-    *ret_change = (struct change){
-        .definition =
-            pod_read(&problems, &m->rules, spec->type == JSON_TREE_OBJECT ? spec : update->given,
-                     &order, update->place),
-    };
+    const struct json_tree *given = spec->type == JSON_TREE_OBJECT ? spec : update->given;
+    *ret_change =
+        (struct change){.definition = pod_read(&problems, &m->rules, given, &order, update->place),
+                        .is_written = !json_tree_has(given, "version")};
+    ret_change->unknown = problems.unknown;
+    const char *id = ret_change->id = WIRE_GET(ret_change->definition, id);
+    warn_of_unknown(c, id != NULL ? id : "pod", problems.unknown);
     if (rest_refuse(c, &problems))
         return false;
-    const char *id = ret_change->id = json_tree_text(ret_change->definition, "id");
     const struct app *app = app_find(m, id);
     if (app != NULL && !app->spec.is_pod) {
         answer_invalid(c->answer, "Applications and Pods may not share the same id");
@@ -74,6 +75,8 @@ static void look(struct rest_call *c)
         show_app_versions(pod, &w);
     else
         rest_show_version(c, pod);
+    if (text_is_equal(c->verb, "status"))
+        warn_of_kept_unknown(c, pod);
 }
 
 // ---- changing ----

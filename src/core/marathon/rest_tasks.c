@@ -54,13 +54,11 @@ static bool scale_down(struct rest_call *c, const struct selection *selection)
         if (change == NULL) {
             change = &changes[count++];
             change->id = arena_strdup(c->arena, app->id);
-            change->definition = json_tree_copy(c->arena, app->definition);
+            change->definition = definition_copy(c->arena, app->definition);
             change->is_scaling = true;
             map_put(&apps, app->id, change);
         }
-        int64_t instances = json_tree_integer(change->definition, "instances");
-        json_tree_set(change->definition, "instances",
-                      json_tree_new_integer(c->arena, instances > 0 ? instances - 1 : 0));
+        change->definition->instances -= change->definition->instances > 0;
     }
     map_free(&apps);
     struct change_set set = {

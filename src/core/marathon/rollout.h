@@ -10,19 +10,17 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "marathon/problems.h"
+#include "marathon/definition.h"
 
 // Checks these fields, and makes `autoscale.app` an absolute id.
-void rollout_check(struct problems *p, struct json_tree *app, const struct place *at);
+void rollout_check(struct problems *p, Marathon__App *app, const struct place *at);
 
-bool rollout_is_daemon(const struct json_tree *app);
+bool rollout_is_daemon(const Marathon__App *app);
 // Returns how many instances have the new definition after `step`, counted from 0. Beyond the last
 // step, all have it.
-size_t rollout_target(const struct json_tree *app, size_t step, size_t instances);
-size_t rollout_count(const struct json_tree *app); // of steps
+size_t rollout_target(const Marathon__App *app, size_t step, size_t instances);
+size_t rollout_count(const Marathon__App *app); // of steps
 // Returns the pause after `step`. A negative value means until a user resumes the change.
-int64_t rollout_wait_ms(const struct json_tree *app, size_t step);
+int64_t rollout_wait_ms(const Marathon__App *app, size_t step);
 // Returns how long a step may take before the change is rolled back. 0 means no limit.
-int64_t rollout_limit_ms(const struct json_tree *app);
-// Returns the name of a changed field that needs a restart, or NULL.
-const char *rollout_find_restart(const struct json_tree *before, const struct json_tree *after);
+int64_t rollout_limit_ms(const Marathon__App *app);

@@ -6,22 +6,16 @@
 
 #pragma once
 
-#include "marathon/shape.h"
+#include "marathon/definition.h"
 #include "proto/mesos.pb-c.h"
 
-extern const struct field secret_fields[];           // of a value of `secrets`
-extern const struct field secret_reference_fields[]; // of {"secret": name}
-
-// `holder` is a definition with `secrets`. Returns NULL if it has no secret of that name.
-Mesos__V1__Secret *secret_make(const struct json_tree *holder, const char *name,
-                               struct arena *arena);
-// Builds an environment variable from the member `given`, which is {"secret": name}.
-Mesos__V1__Environment__Variable *secret_make_variable(const struct json_tree *holder,
-                                                       const struct json_tree *given,
-                                                       struct arena *arena);
-// Reports a problem if the object `user` refers to a secret that `holder` does not define.
-void secret_check(struct problems *p, const struct json_tree *holder, const struct json_tree *user,
+// Returns NULL if `name` is NULL, or if the definition has no such secret.
+Mesos__V1__Secret *secret_make(const Marathon__App *app, const char *name, struct arena *arena);
+// Reports a problem if the object at `at` refers to a secret that the definition lacks. `name` may
+// be NULL.
+void secret_check(struct problems *p, const Marathon__App *app, const char *name,
                   const struct place *at);
 // The same for each variable of an environment.
-void secret_check_environment(struct problems *p, const struct json_tree *holder,
-                              const struct json_tree *environment, const struct place *at);
+void secret_check_environment(struct problems *p, const Marathon__App *app,
+                              Marathon__VariableEntry *const *variables, size_t count,
+                              const struct place *at);

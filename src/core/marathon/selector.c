@@ -62,14 +62,14 @@ static bool skip(const char **at, const char *word)
     return true;
 }
 
-static int read_one(const char **at, const struct json_tree *labels, bool *ret_matches,
-                    struct error *err)
+static int read_one(const char **at, Marathon__TextEntry *const *labels, size_t count,
+                    bool *ret_matches, struct error *err)
 {
     AUTO_BUF struct buf key = BUF_INIT, word = BUF_INIT;
     int r = read_word(at, &key, err);
     if (r != 0)
         return r;
-    const char *value = json_tree_get(labels, key.data)->text;
+    const char *value = definition_find_text(labels, count, key.data);
     bool is_in = true, is_other = skip(at, "!="), is_outside = !is_other && skip(at, "notin");
     if (is_other || skip(at, "==")) {
         r = read_word(at, &word, err);
@@ -81,13 +81,13 @@ static int read_one(const char **at, const struct json_tree *labels, bool *ret_m
     return r;
 }
 
-int selector_matches(const char *selector, const struct json_tree *labels, bool *ret_matches,
-                     struct error *err)
+int selector_matches(const char *selector, Marathon__TextEntry *const *labels, size_t count,
+                     bool *ret_matches, struct error *err)
 {
     bool matches = true;
     for (const char *at = selector;; at++) {
         bool is_one = false;
-        int r = read_one(&at, labels, &is_one, err);
+        int r = read_one(&at, labels, count, &is_one, err);
         if (r != 0)
             return r;
         matches = matches && is_one;

@@ -104,7 +104,11 @@ void show_definition(const struct app *app, struct json_writer *w)
 
 void show_stored(const struct json_tree *stored, struct arena *arena, struct json_writer *w)
 {
-    const struct json_tree *definition = json_tree_get(stored, "definition");
+    const Marathon__App *definition = definition_load(arena, json_tree_get(stored, "definition"));
+    if (definition == NULL) {
+        json_null(w);
+        return;
+    }
     struct app app = {
         .shown = app_show_members(arena, definition),
         .spec.is_pod = definition_is_pod(definition),

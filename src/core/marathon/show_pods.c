@@ -39,12 +39,12 @@ static void put_health(const struct pod_task *task, struct json_writer *w)
 }
 
 static void put_endpoints(const struct instance *i, const struct pod_task *task,
-                          const struct json_tree *container, struct json_writer *w)
+                          const Marathon__PodContainer *container, struct json_writer *w)
 {
     const struct spec *spec = &i->app->spec;
     DOC_OPEN_ARRAY(w, "endpoints");
-    JSON_TREE_FOREACH (json_tree_get(container, "endpoints"), endpoint) {
-        const char *name = json_tree_text(endpoint, "name");
+    WIRE_FOREACH (container, endpoints, endpoint) {
+        const char *name = endpoint->name;
         if (pod_task_is_over(task))
             break;
         json_object_open(w);
@@ -63,8 +63,8 @@ static void put_container(const struct instance *i, const struct pod_task *task,
                           struct json_writer *w)
 {
     // The current definition may lack a container of an outdated instance.
-    const struct json_tree *container =
-        doc_find_named(json_tree_get(i->app->definition, "containers"), task->name);
+    const Marathon__PodContainer *container =
+        DOC_FIND_NAMED(i->app->definition, containers, task->name);
     AUTO_BUF struct buf id = BUF_INIT;
     pod_put_task_id(i, task, &id);
     json_object_open(w);
@@ -73,8 +73,8 @@ static void put_container(const struct instance *i, const struct pod_task *task,
     JSON_KEY_STRING(w, "containerId", id.data);
     put_health(task, w);
     put_endpoints(i, task, container, w);
-    if (!pod_task_is_over(task) && container->type == JSON_TREE_OBJECT)
-        DOC_KEY_TREE(w, "resources", json_tree_get(container, "resources"));
+    if (!pod_task_is_over(task) && container != NULL)
+        DOC_KEY_MESSAGE(w, "resources", &shape_resources, container->resources);
     if (task->message != NULL) {
         JSON_KEY_STRING(w, "message", task->message);
         DOC_OPEN_OBJECT(w, "termination");
@@ -119,25 +119,23 @@ static void put_network(const char *name, char *const *addresses, size_t count,
                         struct json_writer *w)
 {
     json_object_open(w);
-    if (name[0] != '\0')
-        JSON_KEY_STRING(w, "name", name);
+    DOC_KEY_OPTIONAL(w, "name", doc_filled(name));
     doc_put_texts(w, "addresses", addresses, count);
     json_object_close(w);
 }
 
 static void put_networks(const struct instance *i, struct json_writer *w)
 {
-    const struct json_tree *networks = json_tree_get(i->app->definition, "networks");
-    size_t at = 0;
+    const Marathon__App *pod = i->app->definition;
     DOC_OPEN_ARRAY(w, "networks");
     // Addresses come in the order of the networks. They can be matched only if each network has
     // one.
-    if (networks->count == i->address_count)
-        JSON_TREE_FOREACH (networks, one)
-            put_network(json_tree_text(one, "name"), &i->addresses[at++], 1, w);
+    if (pod->n_networks == i->address_count)
+        WIRE_FOREACH (pod, networks, one)
+            put_network(one->name, &i->addresses[one_index], 1, w);
     else if (i->address_count > 0)
-        put_network(networks->count == 1 ? json_tree_text(networks->first, "name") : "",
-                    i->addresses, i->address_count, w);
+        put_network(pod->n_networks == 1 ? pod->networks[0]->name : NULL, i->addresses,
+                    i->address_count, w);
     json_array_close(w);
 }
 
@@ -206,8 +204,8 @@ void show_pod_instance(const struct instance *i, struct json_writer *w)
     }
     json_object_close(w);
     DOC_KEY_TIME(w, "runSpecVersion", i->version);
-    DOC_KEY_TREE(w, "unreachableStrategy",
-                 json_tree_get(i->app->definition, "unreachableStrategy"));
+    DOC_KEY_MESSAGE(w, "unreachableStrategy", &shape_unreachable,
+                    i->app->definition->unreachable_strategy);
     json_object_close(w);
 }
 

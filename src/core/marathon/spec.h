@@ -16,8 +16,9 @@ struct spec_port {
     int32_t service_port;
     const char *name; // NULL: none
     const char *protocol;
-    const struct json_tree *labels;
-    const struct json_tree *networks; // the names of its networks; empty: all
+    size_t n_labels, n_network_names;
+    Marathon__TextEntry **labels;
+    char **network_names; // none: it belongs to all networks
 };
 
 // A persistent volume.
@@ -37,13 +38,14 @@ struct spec {
     bool is_daemon; // one instance per agent; `instances` follows the count
     int64_t backoff_ns, backoff_max_ns;
     double backoff_factor;
-    double minimum_health, maximum_over;   // fractions of `instances`, in an upgrade
-    int64_t inactive_ns, expunge_ns;       // of unreachable instances
-    bool keeps_unreachable;                // never replaces them
-    bool kills_oldest;                     // instead of the youngest
-    bool ends_first;                       // the old instance ends before the new one starts
-    bool requires_ports;                   // the host ports must be those in the definition
-    const struct json_tree *readiness;     // the check that new instances have to pass; NULL: none
+    double minimum_health, maximum_over; // fractions of `instances`, in an upgrade
+    int64_t inactive_ns, expunge_ns;     // of unreachable instances
+    bool keeps_unreachable;              // never replaces them
+    bool kills_oldest;                   // instead of the youngest
+    bool ends_first;                     // the old instance ends before the new one starts
+    bool requires_ports;                 // the host ports must be those in the definition
+    const Marathon__ReadinessCheck
+        *readiness;                        // the check that new instances have to pass; NULL: none
     size_t readiness_port;                 // index into `ports`
     bool takes_unreserved, takes_reserved; // resources
     enum network_mode mode;
@@ -57,7 +59,5 @@ struct spec {
 };
 
 // `definition` is normalized. The spec's parts are in the arena, or point into the definition.
-void spec_read(struct arena *arena, struct json_tree *definition, struct spec *ret_spec);
-// Reads the persistent volumes from a list in an app's form.
-void spec_read_volumes(struct arena *arena, const struct json_tree *list, struct spec *spec);
+void spec_read(struct arena *arena, const Marathon__App *definition, struct spec *ret_spec);
 void spec_free(struct spec *spec); // frees what is not in the arena

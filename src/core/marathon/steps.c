@@ -68,8 +68,7 @@ static struct former *parse_former(struct former *former)
     if (former->arena != NULL)
         return former;
     former->arena = arena_new(1024, 0);
-    struct json_tree *stored = doc_parse(former->arena, arena_strdup(former->arena, former->text));
-    former->definition = json_tree_find(stored, "definition");
+    former->definition = app_parse(arena_strdup(former->arena, former->text), former->arena);
     former->shown = app_show_members(former->arena, former->definition);
     former->health = health_plan_new(former->definition, 0);
     spec_read(former->arena, former->definition, &former->spec);
@@ -130,7 +129,7 @@ void steps_prepare(struct app *app, struct change *change, bool is_return)
     }
     if (app->is_removed || change->configured_at != 0)
         return; // there is no former definition, or the same replacement goes on
-    if (app->spec.volume_count > 0 || volumes_have(change->definition, "persistent")) {
+    if (app->spec.volume_count > 0 || volumes_have_persistent(change->definition)) {
         steps_set_former(app, NULL, 0); // reservations fit only one definition
     } else if (app->former == NULL) {
         AUTO_FREE char *text = app_store(app);

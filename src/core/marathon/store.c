@@ -5,7 +5,8 @@
 //   format                    1
 //   framework                 the framework's id
 //   app/ID                    {"definition", "version", "scaled", "configured", "removed"};
-//                             during a change in steps also "former", in the same form, and "part"
+//                             during a change in steps also "former", in the same form, and "part";
+//                             "unknown": the unknown fields of its last request
 //   version/ID/MILLISECONDS   the app as it was then; "scaling": only its number was new
 //   group/ID                  {"dependencies", "version"}
 //   instance/ID               its state and its task
@@ -42,7 +43,8 @@ char *app_store(const struct app *app)
     AUTO_BUF struct buf text = BUF_INIT;
     struct json_writer w;
     doc_begin(&w, &text);
-    DOC_KEY_TREE(&w, "definition", app->definition);
+    JSON_KEY(&w, "definition");
+    definition_store(&w, app->definition);
     JSON_KEY_I64(&w, "version", app->version);
     JSON_KEY_I64(&w, "scaled", app->scaled_at);
     JSON_KEY_I64(&w, "configured", app->configured_at);
@@ -55,10 +57,14 @@ char *app_store(const struct app *app)
 char *app_store_whole(const struct app *app)
 {
     AUTO_FREE char *text = app_store(app);
-    if (app->former == NULL)
-        return TAKE_PTR(text);
-    text[strlen(text) - 1] = '\0'; // the closing brace
-    return mem_printf("%s,\"former\":%s,\"part\":%zu}", text, app->former->text, app->former->part);
+    AUTO_BUF struct buf whole = BUF_INIT;
+    buf_append(&whole, text, strlen(text) - 1); // without the closing brace
+    if (app->former != NULL)
+        buf_printf(&whole, ",\"former\":%s,\"part\":%zu", app->former->text, app->former->part);
+    if (app->unknown != NULL)
+        buf_printf(&whole, ",\"unknown\":%s", app->unknown);
+    buf_putc(&whole, '}');
+    return buf_take(&whole);
 }
 
 static char *store_instance(const struct instance *i)
@@ -191,8 +197,9 @@ static void note_version(struct marathon *m, int64_t version)
 static int read_app(struct marathon *m, const char *id, const struct json_tree *json,
                     struct error *err)
 {
-    const struct json_tree *definition = json_tree_get(json, "definition");
-    if (definition->type != JSON_TREE_OBJECT)
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    const Marathon__App *definition = definition_load(arena, json_tree_get(json, "definition"));
+    if (definition == NULL)
         return error_set(err, -EBADMSG, "it has no definition");
     struct app *app = map_has(&m->apps, id) ? map_get(&m->apps, id) : app_new(m, id);
     app_define(app, definition);
@@ -200,6 +207,8 @@ static int read_app(struct marathon *m, const char *id, const struct json_tree *
     app->scaled_at = json_tree_integer(json, "scaled");
     app->configured_at = json_tree_integer(json, "configured");
     app->is_removed = json_tree_is_true(json, "removed");
+    mem_free(app->unknown);
+    app->unknown = doc_print(json_tree_get(json, "unknown"));
     steps_read_former(app, json);
     note_version(m, app->version);
     return 0;

@@ -6,232 +6,173 @@
 
 #include "base/text.h"
 #include "marathon/constraint.h"
-#include "marathon/definition_fields.h"
 #include "marathon/secret.h"
 #include "wire/wire.h"
 
 #define SOURCE(NAME) MESOS__V1__VOLUME__SOURCE__TYPE__##NAME
 
-enum { SIZE_MAX_MB = 1000000000, VOLUMES_MAX = 100 };
+enum { VOLUMES_MAX = 100 };
 
-// ---- the tables ----
-
-static const char *const modes[] = {"RO", "RW", NULL};
-static const char *const disk_types[] = {"root", "path", "mount", NULL};
-static const char *const providers[] = {"dvdi", NULL};
-
-const struct field persistent_fields[] = {
-    ROW("constraints", FIELD_OTHER, .read = definition_read_constraints),
-    ROW("maxSize", FIELD_INTEGER, .least = 1, .most = SIZE_MAX_MB),
-    ROW("profileName", FIELD_NOT_YET,
-        .why = "is for disks of storage plugins (CSI), which agents do not have"),
-    ROW("size", FIELD_INTEGER, .is_required = true, .least = 1, .most = SIZE_MAX_MB),
-    ROW("type", FIELD_TEXT, .fallback = "root", .words = disk_types),
-    {0},
-};
-
-static const struct field external_fields[] = {
-    ROW("name", FIELD_TEXT, .is_required = true),
-    ROW("options", FIELD_MAP, .fallback = "{}"),
-    ROW("provider", FIELD_TEXT, .is_required = true, .words = providers),
-    ROW("shared", FIELD_BOOL, .fallback = "false"),
-    ROW("size", FIELD_INTEGER, .least = 1, .most = SIZE_MAX_MB),
-    {0},
-};
-
-static const struct field volume_fields[] = {
-    ROW("containerPath", FIELD_TEXT, .is_required = true),
-    ROW("hostPath", FIELD_TEXT),
-    ROW("mode", FIELD_TEXT, .fallback = "RW", .words = modes),
-    ROW("persistent", FIELD_OBJECT, .fields = persistent_fields),
-    ROW("external", FIELD_OBJECT, .fields = external_fields),
-    {0},
-};
-
-static const struct field secret_volume_fields[] = {
-    ROW("containerPath", FIELD_TEXT, .is_required = true),
-    ROW("secret", FIELD_TEXT, .is_required = true),
-    {0},
-};
-
-struct json_tree *volumes_read(struct problems *p, const struct json_tree *given,
-                               const struct place *at)
-{
-    struct json_tree *list = doc_list(p->arena);
-    struct place item = {.parent = at};
-    if (given->type != JSON_TREE_ARRAY && given->count > 0)
-        problem_add_type(p, at, "jsarray");
-    JSON_TREE_FOREACH (given, one) {
-        const struct field *fields =
-            json_tree_has(one, "secret") ? secret_volume_fields : volume_fields;
-        if (problem_expect(p, &item, one, JSON_TREE_OBJECT))
-            json_tree_add(list, shape_object(p, one, fields, &item));
-        item.index++;
-    }
-    return list;
-}
-
-static const struct json_tree *list_of(const struct json_tree *app)
-{
-    return json_tree_get(json_tree_get(app, "container"), "volumes");
-}
-
-bool volumes_have(const struct json_tree *app, const char *kind)
+bool volumes_have_persistent(const Marathon__App *app)
 {
     bool is_found = false;
-    JSON_TREE_FOREACH (list_of(app), one)
-        is_found = is_found || json_tree_has(one, kind);
+    WIRE_FOREACH (app->container, volumes, one)
+        is_found = is_found || one->persistent != NULL;
+    WIRE_FOREACH (app, volumes, one)
+        is_found = is_found || one->persistent != NULL;
     return is_found;
 }
 
-// ---- defaults ----
+bool volumes_stay(const Marathon__App *app)
+{
+    WIRE_FOREACH (app->container, volumes, one)
+        if (one->external != NULL)
+            return true;
+    return volumes_have_persistent(app);
+}
 
 // Instances return to their volumes. So the old one must end before the new one starts, and an
 // unreachable one is not replaced.
-void volumes_set_defaults(struct problems *p, struct json_tree *holder, const char *upgrade_key,
-                          bool is_persistent)
+void volumes_fit(struct arena *arena, Marathon__App *app)
 {
-    struct json_tree *upgrade = doc_default(holder, upgrade_key, doc_object(p->arena));
-    if (upgrade->type == JSON_TREE_OBJECT) {
-        doc_default(upgrade, "minimumHealthCapacity", json_tree_new_double(p->arena, 0.5));
-        doc_default(upgrade, "maximumOverCapacity", json_tree_new_double(p->arena, 0));
+    Marathon__Upgrade *upgrade = app->upgrade_strategy;
+    WIRE_FOREACH (app->container, volumes, one)
+        if (one->secret != NULL)
+            *one = (Marathon__Volume){
+                .base = one->base, .container_path = one->container_path, .secret = one->secret};
+        else if (one->mode == NULL)
+            one->mode = TEXT("RW");
+    if (!upgrade->has_minimum_health_capacity && volumes_stay(app))
+        WIRE_SET(upgrade, minimum_health_capacity, 0.5);
+    if (!upgrade->has_maximum_over_capacity && volumes_stay(app))
+        WIRE_SET(upgrade, maximum_over_capacity, 0);
+    if (app->unreachable_strategy == NULL && volumes_have_persistent(app)) {
+        app->unreachable_strategy = WIRE_NEW(arena, Marathon__Unreachable, marathon__unreachable);
+        app->unreachable_strategy->disabled = TEXT("disabled");
     }
-    if (is_persistent)
-        doc_default(holder, "unreachableStrategy", doc_text(p->arena, "disabled"));
 }
 
 // ---- checks ----
 
-void volume_check_persistent(struct problems *p, const struct json_tree *volume,
+void volume_check_persistent(struct problems *p, const Marathon__Persistent *persistent,
                              const struct place *at)
 {
-    const struct json_tree *persistent = json_tree_get(volume, "persistent");
-    const char *path = json_tree_text(volume, "containerPath");
-    const char *type = json_tree_text(persistent, "type");
-    struct place place = {.parent = at, .name = "persistent"};
-    struct place list = {.parent = &place, .name = "constraints"}, item = {.parent = &list};
+    const struct place *place = PLACE(at, "persistent");
+    if (persistent->has_max_size && strcmp(persistent->type, "mount") != 0)
+        problem_add_member(p, place, "maxSize", "is for disks of type mount, which are used whole");
+    if (persistent->has_max_size && persistent->max_size < persistent->size)
+        problem_add_member(p, place, "maxSize", "must not be less than 'size'");
+    if (persistent->n_constraints > 0 && strcmp(persistent->type, "root") == 0)
+        problem_add_member(p, place, "constraints", "are for disks of type path and mount");
+    WIRE_FOREACH (persistent, constraints, one) {
+        struct constraint c;
+        if (constraint_read(one, &c, NULL) == 0 &&
+            (strcmp(c.field, "path") != 0 ||
+             (c.op != CONSTRAINT_LIKE && c.op != CONSTRAINT_UNLIKE && c.op != CONSTRAINT_IS)))
+            problem_add(p, PLACE_ITEM(place, "constraints", one_index),
+                        "must be [\"path\", \"LIKE\", ...], or with UNLIKE or IS");
+    }
+}
+
+static void check_persistent(struct problems *p, const Marathon__Volume *volume,
+                             const struct place *at)
+{
+    const char *path = volume->container_path;
     if (strchr(path, '/') != NULL || path[0] == '\0' || strcmp(path, ".") == 0 ||
         strcmp(path, "..") == 0)
         problem_add_member(p, at, "containerPath",
                            "of a persistent volume is a name without '/': the directory is in the "
                            "sandbox");
-    if (!doc_is(volume, "mode", "RW"))
+    if (!text_is_equal(volume->mode, "RW"))
         problem_add_member(p, at, "mode", "must be RW for a persistent volume");
-    if (json_tree_has(persistent, "maxSize") && strcmp(type, "mount") != 0)
-        problem_add_member(p, &place, "maxSize",
-                           "is for disks of type mount, which are used whole");
-    if (json_tree_has(persistent, "maxSize") &&
-        json_tree_number(persistent, "maxSize") < json_tree_number(persistent, "size"))
-        problem_add_member(p, &place, "maxSize", "must not be less than 'size'");
-    if (json_tree_has(persistent, "constraints") && strcmp(type, "root") == 0)
-        problem_add(p, &list, "are for disks of type path and mount");
-    JSON_TREE_FOREACH (json_tree_get(persistent, "constraints"), one) {
-        struct constraint c;
-        if (constraint_read(one, &c, NULL) == 0 &&
-            (strcmp(c.field, "path") != 0 ||
-             (c.op != CONSTRAINT_LIKE && c.op != CONSTRAINT_UNLIKE && c.op != CONSTRAINT_IS)))
-            problem_add(p, &item, "must be [\"path\", \"LIKE\", ...], or with UNLIKE or IS");
-        item.index++;
-    }
+    volume_check_persistent(p, volume->persistent, at);
 }
 
-static void check_external(struct problems *p, const struct json_tree *app,
-                           const struct json_tree *volume, const struct place *at)
+static char *driver_of(const Marathon__External *external)
 {
-    const struct json_tree *external = json_tree_get(volume, "external");
-    struct place place = {.parent = at, .name = "external"};
-    if (json_tree_text(json_tree_get(external, "options"), "dvdi/driver")[0] == '\0')
-        problem_add_member(p, &place, "options", "must name the driver, as \"dvdi/driver\"");
-    if (!json_tree_is_true(external, "shared") && json_tree_number(app, "instances") > 1)
-        problem_add(p, &place,
-                    "is for one instance, unless the volume is 'shared': %s are asked for",
-                    json_tree_text(app, "instances"));
+    return doc_filled(definition_find_text(external->options, external->n_options, "dvdi/driver"));
 }
 
-static void check_volume(struct problems *p, const struct json_tree *app,
-                         const struct json_tree *volume, const struct place *at)
+static void check_volume(struct problems *p, const Marathon__App *app,
+                         const Marathon__Volume *volume, const struct place *at)
 {
-    bool is_docker = doc_is(json_tree_get(app, "container"), "type", "DOCKER");
-    int count = json_tree_has(volume, "hostPath") + json_tree_has(volume, "persistent") +
-                json_tree_has(volume, "external");
-    secret_check(p, app, volume, at);
-    if (json_tree_has(volume, "secret")) {
-        if (is_docker)
-            problem_add_member(p, at, "secret",
-                               "as a file is for containers of type MESOS; variables of the "
-                               "environment can have secrets in both");
-        return;
-    }
-    if (count == 0)
+    const Marathon__External *external = volume->external;
+    int count = (volume->host_path != NULL) + (volume->persistent != NULL) + (external != NULL);
+    secret_check(p, app, volume->secret, at);
+    if (volume->secret != NULL && definition_is_docker(app))
+        problem_add_member(p, at, "secret",
+                           "as a file is for containers of type MESOS; variables of the "
+                           "environment can have secrets in both");
+    if (count == 0 && volume->secret == NULL)
         problem_add_member(p, at, "hostPath", "error.path.missing");
     if (count > 1)
         problem_add(p, at, "must have one of 'hostPath', 'persistent' and 'external'");
-    if (json_tree_has(volume, "persistent"))
-        volume_check_persistent(p, volume, at);
-    if (json_tree_has(volume, "external"))
-        check_external(p, app, volume, at);
+    if (volume->persistent != NULL)
+        check_persistent(p, volume, at);
+    if (external != NULL && driver_of(external) == NULL)
+        problem_add_member(p, at, "external/options", "must name the driver, as \"dvdi/driver\"");
+    if (external != NULL && !external->shared && app->instances > 1)
+        problem_add_member(p, at, "external",
+                           "is for one instance, unless the volume is 'shared': %lld are asked for",
+                           (long long)app->instances);
 }
 
-void volumes_check_residence(struct problems *p, const struct residence *r)
+void volumes_check_residence(struct problems *p, const Marathon__App *app, const struct place *at)
 {
-    const struct json_tree *roles = json_tree_get(r->placement, "acceptedResourceRoles");
-    bool takes_unreserved = roles->count == 0;
-    JSON_TREE_FOREACH (roles, one)
-        takes_unreserved = takes_unreserved || strcmp(one->text, "*") == 0;
-    if (strcmp(r->role, "*") == 0)
-        problem_add_member(p, r->at, "role",
+    bool is_pod = definition_is_pod(app), takes_unreserved = app->n_accepted_resource_roles == 0;
+    const struct place *scheduling = is_pod ? PLACE(at, "scheduling") : at;
+    WIRE_FOREACH (app, accepted_resource_roles, one)
+        takes_unreserved = takes_unreserved || strcmp(one, "*") == 0;
+    if (strcmp(app->role, "*") == 0)
+        problem_add_member(p, at, "role",
                            "must not be '*' with persistent volumes, which are reserved for it: "
                            "start the service with --mesos_role");
     if (!takes_unreserved)
-        problem_add_member(p, r->placement_at, "acceptedResourceRoles",
+        problem_add_member(p, is_pod ? PLACE(scheduling, "placement") : at, "acceptedResourceRoles",
                            "must have '*' with persistent volumes, for which unreserved resources "
                            "are reserved");
-    if (json_tree_get(r->scheduling, "unreachableStrategy")->type != JSON_TREE_TEXT)
-        problem_add_member(p, r->scheduling_at, "unreachableStrategy",
+    if (app->unreachable_strategy->disabled == NULL)
+        problem_add_member(p, scheduling, "unreachableStrategy",
                            "must be \"disabled\" with persistent volumes");
-    if (json_tree_number(json_tree_get(r->scheduling, r->upgrade), "maximumOverCapacity") != 0)
-        problem_add_member(p, r->scheduling_at, r->upgrade,
+    if (app->upgrade_strategy->maximum_over_capacity != 0)
+        problem_add_member(p, scheduling, is_pod ? "upgrade" : "upgradeStrategy",
                            "must have a maximumOverCapacity of 0 with persistent volumes");
 }
 
-void volumes_check(struct problems *p, const struct json_tree *app, const struct place *at)
+void volumes_check(struct problems *p, const Marathon__App *app, const struct place *at)
 {
-    const struct json_tree *list = list_of(app);
-    struct place container = {.parent = at, .name = "container"};
-    struct place volumes = {.parent = &container, .name = "volumes"}, item = {.parent = &volumes};
-    if (list->count > VOLUMES_MAX) {
-        problem_add(p, &volumes, "must not have more than %d volumes", VOLUMES_MAX);
+    if (WIRE_GET(app->container, n_volumes) > VOLUMES_MAX) {
+        problem_add_member(p, at, "container/volumes", "must not have more than %d volumes",
+                           VOLUMES_MAX);
         return;
     }
-    JSON_TREE_FOREACH (list, one) {
-        const char *path = json_tree_text(one, "containerPath");
-        check_volume(p, app, one, &item);
-        for (const struct json_tree *other = list->first; other != one; other = other->next)
-            if (doc_is(other, "containerPath", path))
-                problem_add_member(p, &item, "containerPath", "'%s' is there twice", path);
-        item.index++;
+    WIRE_FOREACH (app->container, volumes, one) {
+        const struct place *item = PLACE_ITEM(at, "container/volumes", one_index);
+        check_volume(p, app, one, item);
+        for (size_t i = 0; i < one_index; i++)
+            if (strcmp(app->container->volumes[i]->container_path, one->container_path) == 0)
+                problem_add_member(p, item, "containerPath", "'%s' is there twice",
+                                   one->container_path);
     }
-    struct residence residence = {
-        .role = json_tree_text(app, "role"),
-        .placement = app,
-        .scheduling = app,
-        .at = at,
-        .placement_at = at,
-        .scheduling_at = at,
-        .upgrade = "upgradeStrategy",
-    };
-    if (volumes_have(app, "persistent"))
-        volumes_check_residence(p, &residence);
+    if (volumes_have_persistent(app))
+        volumes_check_residence(p, app, at);
 }
 
 // ---- messages ----
 
+static void add_option(Mesos__V1__Parameters *to, char *key, char *value, struct arena *arena)
+{
+    Mesos__V1__Parameter *option = WIRE_NEW(arena, Mesos__V1__Parameter, mesos__v1__parameter);
+    option->key = key;
+    option->value = value;
+    WIRE_PUSH(to, parameter, option);
+}
+
 // The option "dvdi/driver" names the driver. All other options go to the driver, without "dvdi/".
-static Mesos__V1__Volume__Source *make_external(const struct json_tree *external,
+static Mesos__V1__Volume__Source *make_external(const Marathon__External *external,
                                                 struct arena *arena)
 {
     static const char prefix[] = "dvdi/";
-    const struct json_tree *options = json_tree_get(external, "options");
     Mesos__V1__Volume__Source *source =
         WIRE_NEW(arena, Mesos__V1__Volume__Source, mesos__v1__volume__source);
     Mesos__V1__Volume__Source__DockerVolume *volume = WIRE_NEW(
@@ -239,50 +180,46 @@ static Mesos__V1__Volume__Source *make_external(const struct json_tree *external
     source->has_type = true;
     source->type = SOURCE(DOCKER_VOLUME);
     source->docker_volume = volume;
-    volume->name = TEXT(json_tree_text(external, "name"));
-    volume->driver = TEXT(json_tree_text(options, "dvdi/driver"));
-    volume->driver_options = WIRE_NEW(arena, Mesos__V1__Parameters, mesos__v1__parameters);
-    volume->driver_options->parameter =
-        arena_calloc(arena, options->count + 1, sizeof(*volume->driver_options->parameter));
-    struct json_tree size = {.key = "size", .text = json_tree_text(external, "size")};
-    size.next = options->first;
-    for (const struct json_tree *one = size.text[0] != '\0' ? &size : options->first; one != NULL;
-         one = one->next) {
-        if (strcmp(one->key, "dvdi/driver") == 0)
-            continue;
-        Mesos__V1__Parameter *option = WIRE_NEW(arena, Mesos__V1__Parameter, mesos__v1__parameter);
-        option->key = TEXT(one->key + (text_starts_with(one->key, prefix) ? strlen(prefix) : 0));
-        option->value = TEXT(one->text);
-        volume->driver_options->parameter[volume->driver_options->n_parameter++] = option;
-    }
+    volume->name = external->name;
+    volume->driver = driver_of(external);
+    Mesos__V1__Parameters *options = volume->driver_options =
+        WIRE_NEW(arena, Mesos__V1__Parameters, mesos__v1__parameters);
+    WIRE_RESERVE(arena, options, parameter, external->n_options + 1);
+    if (external->has_size)
+        add_option(options, TEXT("size"), arena_printf(arena, "%lld", (long long)external->size),
+                   arena);
+    WIRE_FOREACH (external, options, one)
+        if (strcmp(one->key, "dvdi/driver") != 0)
+            add_option(options,
+                       one->key + (text_starts_with(one->key, prefix) ? strlen(prefix) : 0),
+                       one->value, arena);
     return source;
 }
 
-static Mesos__V1__Volume *make_volume(const struct json_tree *holder, const struct json_tree *one,
+static Mesos__V1__Volume *make_volume(const Marathon__App *app, const Marathon__Volume *one,
                                       struct arena *arena)
 {
     Mesos__V1__Volume *volume = WIRE_NEW(arena, Mesos__V1__Volume, mesos__v1__volume);
-    volume->container_path = TEXT(json_tree_text(one, "containerPath"));
+    volume->container_path = one->container_path;
     volume->mode =
-        doc_is(one, "mode", "RW") ? MESOS__V1__VOLUME__MODE__RW : MESOS__V1__VOLUME__MODE__RO;
-    if (json_tree_has(one, "secret")) {
+        text_is_equal(one->mode, "RW") ? MESOS__V1__VOLUME__MODE__RW : MESOS__V1__VOLUME__MODE__RO;
+    if (one->secret != NULL) {
         volume->source = WIRE_NEW(arena, Mesos__V1__Volume__Source, mesos__v1__volume__source);
         volume->source->has_type = true;
         volume->source->type = SOURCE(SECRET);
-        volume->source->secret = secret_make(holder, json_tree_text(one, "secret"), arena);
-    } else if (json_tree_has(one, "external")) {
-        volume->source = make_external(json_tree_get(one, "external"), arena);
+        volume->source->secret = secret_make(app, one->secret, arena);
+    } else if (one->external != NULL) {
+        volume->source = make_external(one->external, arena);
     } else {
-        volume->host_path = TEXT(json_tree_text(one, "hostPath"));
+        volume->host_path = one->host_path;
     }
     return volume;
 }
 
-void volumes_add(Mesos__V1__ContainerInfo *container, const struct json_tree *holder,
-                 const struct json_tree *list, struct arena *arena)
+void volumes_add(Mesos__V1__ContainerInfo *container, const Marathon__App *app, struct arena *arena)
 {
-    container->volumes = arena_calloc(arena, list->count + 1, sizeof(*container->volumes));
-    JSON_TREE_FOREACH (list, one)
-        if (!json_tree_has(one, "persistent"))
-            container->volumes[container->n_volumes++] = make_volume(holder, one, arena);
+    WIRE_RESERVE(arena, container, volumes, WIRE_GET(app->container, n_volumes));
+    WIRE_FOREACH (app->container, volumes, one)
+        if (one->persistent == NULL)
+            WIRE_PUSH(container, volumes, make_volume(app, one, arena));
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Finds what Marathon accepts in a definition, but cannot work as it is meant. A warning is a line
-// of text. Nothing is stored, so a warning goes away with its cause.
+// of text. Only unknown fields are stored, so every other warning goes away with its cause.
 
 #include <stdarg.h>
 #include <string.h>
@@ -10,7 +10,8 @@
 #include "base/text.h"
 #include "marathon/rest.h"
 
-enum { WARNINGS_MAX = 100 }; // in one answer
+enum { WARNINGS_MAX = 100 };     // in one answer
+enum { HEADER_SIZE_MAX = 1000 }; // proxies refuse long headers
 
 void rest_warn(struct rest_call *c, const char *format, ...)
 {
@@ -26,9 +27,24 @@ void rest_warn(struct rest_call *c, const char *format, ...)
     json_tree_add(c->warnings, doc_text(c->arena, arena_strdup(c->arena, text.data)));
 }
 
+// Returns the warnings as one quoted string of printable ASCII.
+static char *make_header(const struct json_tree *warnings)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    JSON_TREE_FOREACH (warnings, one)
+        buf_printf(&text, "%s%s", text.size > 0 ? "; " : "", one->text);
+    for (char *at = text.data; *at != '\0'; at++)
+        if (*at < ' ' || *at > '~' || *at == '"' || *at == '\\')
+            *at = '?';
+    return mem_printf("299 - \"%.*s%s\"", HEADER_SIZE_MAX, text.data,
+                      text.size > HEADER_SIZE_MAX ? "..." : "");
+}
+
 void warnings_add_to_answer(struct rest_call *c)
 {
     struct buf *body = &c->answer->body;
+    if (c->warnings != NULL)
+        c->answer->warning = make_header(c->warnings);
     // The Python client fails on an app with a member that it does not know.
     bool is_app = rest_is(c, "POST") && text_starts_with(c->request->path, "/v2/apps");
     if (c->warnings == NULL || c->answer->status >= 300 || body->size <= 2 ||
@@ -37,6 +53,34 @@ void warnings_add_to_answer(struct rest_call *c)
     AUTO_FREE char *list = doc_print(c->warnings);
     body->size--;
     buf_printf(body, ",\"warnings\":%s}", list);
+}
+
+// ---- unknown fields ----
+
+void warn_of_unknown(struct rest_call *c, const char *id, const struct json_tree *unknown)
+{
+    for (const struct json_tree *one = WIRE_GET(unknown, first); one != NULL; one = one->next)
+        if (one->text != NULL)
+            rest_warn(c, "%.300s: an unknown field is ignored: %s", id, one->text);
+}
+
+void warn_of_kept_unknown(struct rest_call *c, const struct app *app)
+{
+    if (app->unknown != NULL)
+        warn_of_unknown(c, app->id, doc_parse(c->arena, app->unknown));
+}
+
+// The list stays through a scaling, a restart, and a response that is sent back as it is.
+void warnings_keep_unknown(struct app *app, const struct change *change)
+{
+    if (change->unknown == NULL && !change->is_written && !change->sets_definition)
+        return;
+    AUTO_FREE char *text = change->unknown != NULL ? doc_print(change->unknown) : NULL;
+    if (text_is_equal(text, app->unknown))
+        return;
+    mem_free(app->unknown);
+    app->unknown = TAKE_PTR(text);
+    marathon_keep(app->marathon, "app", app->id);
 }
 
 // ---- containers ----
@@ -86,29 +130,29 @@ static void warn_of_volume(struct rest_call *c, const struct app *app, const cha
 
 // ---- dependencies ----
 
-static void warn_of_dependencies(struct rest_call *c, const char *id, const struct json_tree *list)
+static void warn_of_dependency(struct rest_call *c, const char *id, const char *other)
 {
-    JSON_TREE_FOREACH (list, one)
-        if (app_find(c->marathon, one->text) == NULL && !group_exists(c->marathon, one->text))
-            rest_warn(c, "%s: its dependency '%s' does not exist, so nothing waits for it", id,
-                      one->text);
+    if (app_find(c->marathon, other) == NULL && !group_exists(c->marathon, other))
+        rest_warn(c, "%s: its dependency '%s' does not exist, so nothing waits for it", id, other);
 }
 
 void warn_of_group(struct rest_call *c, const char *id)
 {
     const struct group *group = map_get(&c->marathon->groups, id);
     const struct json_tree *list = group != NULL ? doc_parse(c->arena, group->dependencies) : NULL;
-    if (list != NULL)
-        warn_of_dependencies(c, id, list);
+    for (const struct json_tree *one = WIRE_GET(list, first); one != NULL; one = one->next)
+        warn_of_dependency(c, id, one->text);
 }
 
 void warn_of_app(struct rest_call *c, const struct app *app)
 {
-    const struct json_tree *container = json_tree_get(app->definition, "container");
-    JSON_TREE_FOREACH (json_tree_get(json_tree_get(container, "docker"), "parameters"), one)
-        warn_of_parameter(c, app, json_tree_text(one, "key"));
-    JSON_TREE_FOREACH (json_tree_get(container, "volumes"), one)
-        warn_of_volume(c, app, json_tree_text(one, "hostPath"),
-                       json_tree_text(one, "containerPath"));
-    warn_of_dependencies(c, app->id, json_tree_get(app->definition, "dependencies"));
+    const Marathon__Container *container = app->definition->container;
+    const Marathon__Docker *docker = WIRE_GET(container, docker);
+    WIRE_FOREACH (docker, parameters, one)
+        warn_of_parameter(c, app, one->key);
+    WIRE_FOREACH (container, volumes, one)
+        if (one->host_path != NULL)
+            warn_of_volume(c, app, one->host_path, one->container_path);
+    WIRE_FOREACH (app->definition, dependencies, one)
+        warn_of_dependency(c, app->id, one);
 }

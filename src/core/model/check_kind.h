@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The kinds of checks and health checks: one table, and access to the messages that works for all
-// kinds. Validation, the executors and Marathon read the table and name no kind of network check.
+// kinds. Validation, the executors and Marathon's `healthChecks` read the table and name no kind of
+// network check.
 //
 // To add a kind, edit three files:
 //   proto/mesos.proto  a type and a member in CheckInfo, HealthCheck and CheckStatusInfo
@@ -29,7 +30,6 @@ struct check_kind {
     const char *result_text;    // precedes the result in logs
     const char *unhealthy_text; // precedes the result, unless that is a boolean
     // Names in Marathon's API.
-    const char *marathon_member;       // of an app's `check` and a pod's `healthCheck`
     const char *marathon_result;       // in `checkResult`
     const char *marathon_protocols[3]; // in `healthChecks`: plain, with TLS; ends with NULL
 };

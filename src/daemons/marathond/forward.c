@@ -21,7 +21,7 @@ struct forward {
     struct http_request *request;
     struct http_client *client;
     int status;
-    char *type, *deployment, *location, *challenge;
+    char *type, *deployment, *location, *challenge, *warning;
     struct buf body;
     struct env_hook end; // frees the client outside its callbacks
 };
@@ -36,6 +36,7 @@ static void free_forward(struct forward *f)
     mem_free(f->deployment);
     mem_free(f->location);
     mem_free(f->challenge);
+    mem_free(f->warning);
     mem_free(f);
 }
 
@@ -47,6 +48,7 @@ static void on_head(void *ctx, struct http_call *call, int status)
     f->deployment = mem_strdup(http_call_header(call, "Marathon-Deployment-Id"));
     f->location = mem_strdup(http_call_header(call, "Location"));
     f->challenge = mem_strdup(http_call_header(call, "WWW-Authenticate"));
+    f->warning = mem_strdup(http_call_header(call, "Warning"));
 }
 
 static void on_data(void *ctx, struct http_call *call, const void *data, size_t size)
@@ -63,6 +65,7 @@ static void on_end(void *ctx, struct http_call *call, const struct error *err)
     size_t count = 0;
     const struct http_header found[] = {{"Marathon-Deployment-Id", f->deployment},
                                         {"Location", f->location},
+                                        {"Warning", f->warning},
                                         {"WWW-Authenticate", f->challenge}};
     for (size_t i = 0; i < ARRAY_COUNT(found); i++)
         if (found[i].value != NULL)

@@ -105,6 +105,8 @@ void http_send_answer(struct marathon_server *server, struct held_answer *held)
         headers[count++] = (struct http_header){"Marathon-Deployment-Id", answer->deployment};
     if (answer->location != NULL)
         headers[count++] = (struct http_header){"Location", answer->location};
+    if (answer->warning != NULL)
+        headers[count++] = (struct http_header){"Warning", answer->warning};
     if (answer->allow != NULL)
         headers[count++] = (struct http_header){"Allow", answer->allow};
     CHECK(count <= HEADERS_MAX);

@@ -189,6 +189,7 @@ struct cli_request {
 struct cli_answer {
     int status;
     char *location; // the redirect's target, in the arena; may be NULL
+    char *warning;  // the header Warning, likewise
     const char *body;
     size_t size;    // `body` is followed by a NUL
     bool has_begun; // on_data was called, so a retry would repeat data

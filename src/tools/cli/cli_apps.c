@@ -128,6 +128,12 @@ int cli_app_ask(struct cli *cli, const char *method, const char *target, const c
         service = (struct address){0}; // it may have moved to another machine
         return cli_wrap(err, r, "Cannot reach the service");
     }
+    // A refusal has its warnings only in the header, as `299 - "text"`. So may a job.
+    const char *quote = answer.warning != NULL ? strchr(answer.warning, '"') : NULL;
+    if (quote != NULL && (answer.status >= 300 || text_starts_with(target, "/v1/")))
+        fprintf(
+            stderr, "Warning: %s\n",
+            cli_clean(cli->arena, arena_strndup(cli->arena, quote + 1, strcspn(quote + 1, "\""))));
     if (answer.status >= 300) {
         AUTO_BUF struct buf text = BUF_INIT;
         put_trouble(cli, &answer, &text);

@@ -192,8 +192,12 @@ int cli_http_ask(struct cli *cli, const struct cli_request *request, struct cli_
     }
     char *location = NULL;
     curl_easy_getinfo(curl, CURLINFO_REDIRECT_URL, &location);
+    struct curl_header *warning;
+    bool has_warning =
+        curl_easy_header(curl, "Warning", 0, CURLH_HEADER, -1, &warning) == CURLHE_OK;
     *ret_answer = (struct cli_answer){
         .status = cli_curl_status(curl),
+        .warning = has_warning ? arena_strdup(cli->arena, warning->value) : NULL,
         .location = arena_strdup(cli->arena, location),
         .size = taking.body.size,
         .body = arena_dup(cli->arena, taking.body.size > 0 ? taking.body.data : "",

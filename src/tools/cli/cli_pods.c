@@ -111,6 +111,9 @@ int cli_pod_info(struct cli *cli, const char *id, struct error *err)
     if (last != NULL)
         cli_fieldf(cli, "Last end", "%s: %s", json_tree_text(last, "terminatedAt"),
                    cli_clean(cli->arena, json_tree_text(last, "message")));
+    JSON_TREE_FOREACH (json_tree_get(status, "warnings"), one)
+        if (one->text != NULL)
+            cli_field(cli, "Warning", cli_clean(cli->arena, one->text));
     r = cli_app_put_waiting(cli, json_tree_text(status, "id"), err);
     if (r != 0)
         return r;

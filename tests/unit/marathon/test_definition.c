@@ -24,6 +24,15 @@ static char *text_of(struct arena *arena, const struct json_tree *json)
     return arena_strdup(arena, text.data);
 }
 
+static struct json_tree *store(struct arena *arena, const Marathon__App *app)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    struct json_writer w;
+    json_begin(&w, &text);
+    definition_store(&w, app);
+    return doc_parse(arena, arena_strdup(arena, text.data));
+}
+
 static void expect_equal(struct arena *arena, const char *about, const struct json_tree *is,
                          const struct json_tree *expected)
 {
@@ -59,11 +68,13 @@ static void check(struct arena *arena, const struct json_tree *row)
         order.id = "/web";
     }
     struct json_tree *given = json_tree_find((struct json_tree *)(uintptr_t)row, "given");
-    struct json_tree *app = definition_read(&problems, &rules, given, &order, &root);
+    const Marathon__App *read = definition_read(&problems, &rules, given, &order, &root);
     check_errors(arena, about, &problems, errors->type == JSON_TREE_NULL ? &none : errors);
-    assert_int_equal(app == NULL, errors->count > 0);
-    if (app == NULL)
+    assert_int_equal(read == NULL, errors->count > 0);
+    if (read == NULL)
         return;
+    const struct json_tree *app = store(arena, read);
+    expect_equal(arena, about, store(arena, definition_load(arena, app)), app);
     if (whole->type != JSON_TREE_NULL)
         expect_equal(arena, about, app, whole);
     JSON_TREE_FOREACH (json_tree_get(row, "has"), one)
@@ -72,11 +83,12 @@ static void check(struct arena *arena, const struct json_tree *row)
         if (json_tree_get(app, one->text)->type != JSON_TREE_NULL)
             fail_msg("%s: there is %s", about, one->text);
     // What is shown can be given back, and stays as it is.
-    struct json_tree *again = definition_read(&problems, &rules, json_tree_copy(arena, app),
-                                              &(struct definition_order){.base = "/"}, &root);
+    const Marathon__App *again = definition_read(
+        &problems, &rules, doc_parse(arena, doc_print_message(arena, &shape_app, read)),
+        &(struct definition_order){.base = "/"}, &root);
     if (again == NULL)
         fail_msg("%s: %s", about, text_of(arena, problems.details));
-    expect_equal(arena, about, again, app);
+    expect_equal(arena, about, store(arena, again), app);
 }
 
 static void test_definitions(void **state)
@@ -161,7 +173,7 @@ static void test_constraints(void **state)
         struct constraint c;
         struct tally tally = {0};
         assert_int_equal(json_tree_read(arena, rows[i].text, strlen(rows[i].text), &json, NULL), 0);
-        assert_int_equal(constraint_read(json, &c, NULL), 0);
+        assert_int_equal(constraint_read(shape_load(arena, &shape_constraint, json), &c, NULL), 0);
         constraint_compile(&c);
         for (const char *at = rows[i].there; *at != '\0'; at++)
             tally_add(&tally, arena_strndup(arena, at, 1));

@@ -61,16 +61,15 @@ static void test_defaults(void **state)
     assert_string_not_equal(json_tree_text(pod, "version"), "");
     json_tree_remove(pod, "version");
     expect(&w, pod,
-           "{'id':'/shop/two','labels':{},'environment':{},'containers':["
+           "{'id':'/shop/two','containers':["
            "{'name':'web','exec':{'command':{'shell':'x'}},"
            "'resources':{'cpus':0.1,'mem':32.0,'disk':0.0,'gpus':0}},"
            "{'name':'log','exec':{'command':{'shell':'x'}},"
            "'resources':{'cpus':0.1,'mem':32.0,'disk':0.0,'gpus':0}}],"
-           "'volumes':[],'networks':[{'mode':'host'}],"
+           "'networks':[{'mode':'host'}],"
            "'executorResources':{'cpus':0.1,'mem':32.0,'disk':10.0},'role':'*',"
            "'scaling':{'kind':'fixed','instances':1},'scheduling':{"
            "'backoff':{'backoff':1.0,'backoffFactor':1.15,'maxLaunchDelay':300.0},"
-           "'placement':{'constraints':[],'acceptedResourceRoles':[]},"
            "'upgrade':{'minimumHealthCapacity':1.0,'maximumOverCapacity':1.0},"
            "'killSelection':'YOUNGEST_FIRST',"
            "'unreachableStrategy':{'inactiveAfterSeconds':0,'expungeAfterSeconds':0}}}");

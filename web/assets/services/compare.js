@@ -41,3 +41,7 @@ export function Changes({ before, after }) {
 /** A whole definition, a value a line. */
 export const Definition = ({ of }) => html`<dl class="changes">${flatten(of).map(([path, value]) => html`<div key=${path}>
   <dt><code>${path}</code></dt><dd>${text(value)}</dd></div>`)}</dl>`;
+
+/** What the service accepted in a definition, but ignores or cannot do: misspelt fields, for example. */
+export const Warnings = ({ of }) => of?.length > 0 && html`<ul id="warnings" class="card problems" role="status">
+  ${of.map((text) => html`<li key=${text} class="problem">${text}</li>`)}</ul>`;

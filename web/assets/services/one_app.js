@@ -10,7 +10,7 @@ import { DataTable } from '../parts/table.js';
 import { Code, Empty, Facts, Failure, PageHead, Pill, Section, Skeleton, TaskState, Time } from '../parts/bits.js';
 import { pathOf, store } from './data.js';
 import { AppActions, AppState, SandboxLinks, Waiting, idOf, instanceHref, seconds, shortTask, stateOf, trailOf, useQueueItem } from './bits.js';
-import { Changes, Definition, definitionOf } from './compare.js';
+import { Changes, Definition, Warnings, definitionOf } from './compare.js';
 import { Deployment } from './steps.js';
 
 /** What an instance's ports lead to: those of a checked HTTPS port by HTTPS. */
@@ -62,7 +62,7 @@ function Versions({ app }) {
         <p><a class="button" href=${href(`/edit${app.id.split('/').map(seg).join('/')}`, { version: chosen })}>${t('Go back to that one')}</a></p>`}</div><//>`;
 }
 
-function App({ app }) {
+function App({ app, warnings }) {
   const item = useQueueItem(app.id);
   const deployment = useStore(store, ({ deployments }) => deployments.find((one) => one.affectedApps.includes(app.id)));
   const state = stateOf({ isChanging: app.deployments.length > 0, instances: app.instances, running: app.tasksRunning, unhealthy: app.tasksUnhealthy }, item);
@@ -70,6 +70,7 @@ function App({ app }) {
       <p class="under" id="state"><${AppState} state=${state} /> <span>${t('{0} of {1} run', number(app.tasksRunning), number(app.instances))}</span></p>
       <${AppActions} app=${app} />
     <//>
+    <${Warnings} of=${warnings} />
     <${Facts} of=${[
       ['CPUs', amount('cpus', app.cpus)], [t('Memory'), megabytes(app.mem)], [t('Disk'), app.disk ? megabytes(app.disk) : null],
       [t('GPUs'), app.gpus || null], [t('Image'), app.container?.docker?.image], [t('Command'), app.cmd && html`<${Code}>${app.cmd}<//>`],
@@ -89,5 +90,5 @@ export default function OneApp({ params }) {
   const { data, error, isLoading, reload } = useLive(pathOf(id), {}, { topics: [id, 'link'], keep: true });
   if (error?.status === 404) return html`<${PageHead} title=${id} trail=${trailOf(id)} /><${Empty} title=${t('There is no such app')}><a href=${href('/')}>${t('All apps')}</a><//>`;
   if (isLoading && !data) return html`<${PageHead} title=${id} trail=${trailOf(id)} /><${Skeleton} lines=${8} />`;
-  return html`${error && html`<${Failure} error=${error} retry=${reload} />`}${data && html`<${App} app=${data.app} />`}`;
+  return html`${error && html`<${Failure} error=${error} retry=${reload} />`}${data && html`<${App} app=${data.app} warnings=${data.warnings} />`}`;
 }

@@ -11,7 +11,7 @@ import { DataTable } from '../parts/table.js';
 import { Empty, Facts, Failure, PageHead, Pill, Section, Skeleton, TaskState, Time } from '../parts/bits.js';
 import { call } from './data.js';
 import { DefinitionButton, SandboxLinks, Waiting, idOf, podHref, seconds, shortTask, useQueueItem } from './bits.js';
-import { Definition } from './compare.js';
+import { Definition, Warnings } from './compare.js';
 
 const EXAMPLE = {
   id: '/pair', scaling: { kind: 'fixed', instances: 1 }, networks: [{ mode: 'host' }],
@@ -72,6 +72,7 @@ function OnePod({ id }) {
           <label class="field">${t('Instances')} <input ref=${field} type="number" min="0" step="1" required defaultValue=${count} /></label><//>
         <${AskButton} text=${t('Delete')} title=${t('Delete {0}?', id)} submit=${t('Delete this pod')} send=${() => call('DELETE', path).then(() => go('/pods'))}>
           <p>${t('All its instances end, and its definition goes.')}</p><//></div><//>
+    <${Warnings} of=${data.warnings} />
     <${Facts} of=${[[t('Changed'), html`<${Time} at=${seconds(version)} />`]]} />
     ${item && html`<${Section} id="waiting" title=${t('Waiting')} count=${item.count}><${Waiting} item=${item} /><//>`}
     <${Section} id="instances" title=${t('Instances')} count=${data.instances.length}>
