@@ -195,14 +195,18 @@ def set_large_quota(world, count):
         "force": True, "quota_configs": [{"role": "large", "limits": limits}]}}))
 
 
-def reserve_resources(world, count):
+def reserve_resources(world, count, **more):
     """More than an agent has: which is said last."""
     agent = world.cluster.agents[0] if world.cluster.agents else world.cluster.start_agent(world.master)
     resources = [{"name": "r%d" % i, "type": "SCALAR", "scalar": {"value": 1},
-                  "reservations": [{"type": "DYNAMIC", "role": "r"}]} for i in range(count)]
+                  "reservations": [{"type": "DYNAMIC", "role": "r", **more}]} for i in range(count)]
     answer = world.master.post("/api/v1", {"type": "RESERVE_RESOURCES", "reserve_resources": {
         "agent_id": {"value": agent.state()["id"]}, "resources": resources}})
     return None if answer.status == 409 else answer.text
+
+
+def reserve_with_label(world, size):
+    return reserve_resources(world, 1, labels={"labels": [{"key": "k", "value": "v" * size}]})
 
 
 def schedule_machines(world, size):
@@ -357,6 +361,8 @@ BOUNDS = [
     Bound("Resources in one quota", 100, "", "400", "names more than 100 resources", set_large_quota),
     Bound("Resources in one operation", 1000, "", "`OPERATION_ERROR`, 400", "An operation may name 1000 resources, not 1001",
           reserve_resources),
+    Bound("`RESERVE` or `CREATE`, with its labels", 4 * MB, "bytes", "`OPERATION_ERROR`, 400", "bytes with its labels, more than 4194304",
+          reserve_with_label, slack=1000),
     Bound("The maintenance schedule (about 30,000 machines)", 1536 * 1024, "bytes", "400", "bytes, more than 1572864",
           schedule_machines, slack=5000),
     Bound("Event streams of operators", 1000, "", "the oldest is closed", "the oldest is closed", watch_events,

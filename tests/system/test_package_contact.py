@@ -13,6 +13,7 @@ import pytest
 
 import cli
 import harness
+import zookeeper
 from harness import ROOT, request, wait_for
 from marathon_service import FakeService, Marathon
 from test_packages import write
@@ -124,6 +125,26 @@ def test_a_running_task_follows_the_service(cluster, master, agent, pair):
     agent.start()
     assert pair.ask() == ["pair_one"]
     assert [task["id"] for task in third.tasks("pair/one")] == tasks
+
+
+@pytest.mark.skipif(not zookeeper.is_installed(), reason="needs Debian's packages zookeeper and default-jre-headless")
+def test_a_standby_takes_over(cluster, master, pair):
+    ensemble = zookeeper.ZooKeeper()
+    services = [Marathon(cluster, master, name, work_dir=None, zk=ensemble.url("/marathon"), http_credentials=LOGIN) for name in ("first", "second")]
+    try:
+        for service in services:
+            service.start()
+        wait_for(lambda: any(one["active"] for one in master.state()["frameworks"]), what="the leader to subscribe")
+        pair.mesos(pair.install)
+        assert pair.ask() == ["pair_one"]
+        services[0].process.terminate()  # so its session ends at once
+        services[0].process.wait()
+        assert pair.ask() == ["pair_one"]
+    finally:
+        for service in services:
+            if service.process is not None:
+                service.kill()
+        ensemble.close()
 
 
 def test_https_and_a_new_certificate(cluster, master, pair, certificates):

@@ -8,6 +8,8 @@
 
 #include "master/internal.h"
 
+enum { MAKING_SIZE_MAX = 4 << 20 }; // bytes of a RESERVE or CREATE
+
 bool master_agent_can(const struct agent *a, Mesos__V1__AgentInfo__Capability__Type type)
 {
     for (size_t i = 0; i < a->capability_count; i++)
@@ -151,6 +153,12 @@ static int upgrade(Mesos__V1__Offer__Operation *operation, struct arena *arena, 
     if (count > VALIDATE_RESOURCES_MAX)
         return error_set(err, -E2BIG, "An operation may name %d resources, not %zu: use several",
                          VALIDATE_RESOURCES_MAX, count);
+    // What these two make goes into every offer and report. Larger ones that exist can be undone.
+    bool is_making = operation->type == OPERATION(RESERVE) || operation->type == OPERATION(CREATE);
+    size_t size = is_making ? protobuf_c_message_get_packed_size(&operation->base) : 0;
+    if (size > MAKING_SIZE_MAX)
+        return error_set(err, -E2BIG, "The operation has %zu bytes with its labels, more than %d",
+                         size, MAKING_SIZE_MAX);
     return operation_upgrade(operation, arena, err);
 }
 

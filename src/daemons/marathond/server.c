@@ -187,7 +187,7 @@ static void on_apply(void *ctx, const struct marathon_item *items, size_t count)
     struct marathon_server *server = ctx;
     struct batch *batch = mem_zalloc(sizeof(*batch));
     batch->server = server;
-    batch->since = env_now(server->env).mono;
+    batch->since = env_refresh_now(server->env).mono; // a long turn is no slow write
     if (!timer_is_set(&server->late))
         env_timer_set(server->env, &server->late, WRITE_PATIENCE_NS);
     list_init(&batch->effects);

@@ -201,6 +201,21 @@ static void test_bad_operation(void **state)
     }
 }
 
+static void test_large_operation(void **state)
+{
+    (void)state;
+    struct scene *c = scene_begin();
+    accept_between(
+        c, TEXT(RESERVE(ID, "{" SCALAR("cpus",
+                                       "1") ",\"reservations\":[{\"type\":"
+                                            "\"DYNAMIC\",\"role\":\"r\",\"principal\":\"p\",%s}]}"),
+                labels(c, (size_t)4 * MIB)));
+    const Mesos__V1__OperationStatus *status = scene_status(c);
+    assert_non_null(status);
+    assert_non_null(strstr(status->message, "with its labels, more than 4194304"));
+    expect_good_ones(c);
+}
+
 static void test_too_many_tasks(void **state)
 {
     (void)state;
@@ -239,6 +254,7 @@ int main(void)
         cmocka_unit_test(test_bad_task),         cmocka_unit_test(test_bad_group),
         cmocka_unit_test(test_malformed_launch), cmocka_unit_test(test_bad_operation),
         cmocka_unit_test(test_too_many_tasks),   cmocka_unit_test(test_large_framework),
+        cmocka_unit_test(test_large_operation),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
