@@ -5,10 +5,12 @@ import glob
 import gzip
 import json
 import os
+import time
 
 import pytest
 
 import pods
+from cli import Cli
 from harness import make_task, wait_for
 from test_flags import try_to_start
 
@@ -89,6 +91,22 @@ def test_a_failed_rotation_loses_nothing(cluster, master):
             return log.read()
     wait_for(lambda: read().replace(b"no way\n", b"") == NUMBERS + b"end", what="the output")
     assert b"no way" in read()
+
+
+def test_a_follower_waits_while_the_file_is_away(cluster, master):
+    """As while logrotate compresses the old one."""
+    agent = cluster.start_agent(master)
+    scheduler = cluster.scheduler(master)
+    scheduler.launch(scheduler.take_offer(), [make_task("echo old; exec sleep 1000", task_id="t")])
+    scheduler.wait_update("t", "TASK_RUNNING")
+    path = cluster.sandbox(agent, scheduler.framework_id, "t") + "/stdout"
+    follower = Cli(cluster, master).popen(cluster, "task logs -f t")
+    assert follower.stdout.readline() == b"old\n"
+    os.rename(path, path + ".1")
+    time.sleep(1)  # the fault: several polls find no file
+    with open(path, "wb") as file:
+        file.write(b"a new line\n")
+    assert follower.stdout.readline().endswith(b"line\n")
 
 
 def test_what_a_task_may_not_ask_for(agent, scheduler):

@@ -159,10 +159,14 @@ static int follow(struct cli *cli, struct log *log, struct error *err)
             was_last = has_ended(cli, log->sandbox.task);
         arena_free(cli->arena);
         cli->arena = arena;
-        bool is_lost = r == CLI_ERROR_UNREACHABLE && was_there && failures <= FAILURES_MAX;
+        bool is_rotating = r == CLI_ERROR_NOT_FOUND; // moved away, and not made anew yet
+        bool is_lost =
+            (r == CLI_ERROR_UNREACHABLE || is_rotating) && was_there && failures <= FAILURES_MAX;
         if (is_over || (r < 0 && !is_lost))
             return r;
-        if (failures == 1)
+        if (is_rotating)
+            log->at = 0;
+        else if (failures == 1)
             fprintf(stderr, "mesos: %s; still trying\n", cli_clean(cli->arena, err->text));
         nanosleep(&(struct timespec){.tv_nsec = POLL_MS * 1000000L}, NULL);
     }
