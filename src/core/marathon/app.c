@@ -110,6 +110,7 @@ void app_define(struct app *app, const Marathon__App *definition)
     app->arena = arena;
     app->definition = copy;
     app->shown = app_show_members(arena, copy);
+    app->stored = definition_store(arena, copy);
     spec_read(arena, copy, &app->spec);
     health_plan_drop(app->health);
     app->health = health_plan_new(copy, 0);

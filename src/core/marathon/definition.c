@@ -203,12 +203,16 @@ static void complete(struct arena *arena, Marathon__App *app)
 
 // ---- the stored form ----
 
-void definition_store(struct json_writer *w, const Marathon__App *definition)
+char *definition_store(struct arena *arena, const Marathon__App *definition)
 {
+    AUTO_BUF struct buf text = BUF_INIT;
+    struct json_writer w;
+    json_begin(&w, &text);
     if (definition_is_pod(definition))
-        pod_store(w, definition);
+        pod_store(&w, definition);
     else
-        shape_put(w, &shape_app, definition, SHAPE_STORED);
+        shape_put(&w, &shape_app, definition, SHAPE_STORED);
+    return arena_strdup(arena, text.data);
 }
 
 // A field that an earlier release did not have gets its default. So the same request is no change.

@@ -41,7 +41,7 @@ void definition_fit_networks(struct arena *arena, const struct definition_rules 
                              Marathon__App *app);
 
 // The stored form of an app or a pod. Loading returns NULL if `stored` is no object.
-void definition_store(struct json_writer *w, const Marathon__App *definition);
+char *definition_store(struct arena *arena, const Marathon__App *definition);
 Marathon__App *definition_load(struct arena *arena, const struct json_tree *stored);
 Marathon__App *definition_copy(struct arena *arena, const Marathon__App *definition);
 

@@ -130,7 +130,7 @@ struct former {
     // The rest is parsed when an instance first needs it.
     struct arena *arena;
     Marathon__App *definition;
-    char *shown;
+    char *shown, *stored;
     struct spec spec;
     struct health_plan *health;
 };
@@ -142,7 +142,8 @@ struct app {
     struct marathon *marathon;
     struct arena *arena; // of the definition and the spec
     Marathon__App *definition;
-    char *shown; // the definition's members as JSON, in the arena
+    char *shown;  // the definition's members as JSON, in the arena
+    char *stored; // its stored form, likewise
     struct spec spec;
     struct health_plan *health, *old_health; // the latter caches a former version's checks
     int64_t version;                         // ms since 1970; unique

@@ -50,8 +50,7 @@ static char *run_store(const struct run *run)
     if (run->is_stopping)
         JSON_KEY_BOOL(&w, "stopping", true);
     if (run->app != NULL) {
-        JSON_KEY(&w, "app");
-        definition_store(&w, run->app->definition);
+        DOC_KEY_RAW(&w, "app", run->app->stored);
         JSON_KEY_I64(&w, "version", run->app->version);
     } else {
         JSON_KEY_I64(&w, "completed", run->completed_at);

@@ -70,6 +70,7 @@ static struct former *parse_former(struct former *former)
     former->arena = arena_new(1024, 0);
     former->definition = app_parse(arena_strdup(former->arena, former->text), former->arena);
     former->shown = app_show_members(former->arena, former->definition);
+    former->stored = definition_store(former->arena, former->definition);
     former->health = health_plan_new(former->definition, 0);
     spec_read(former->arena, former->definition, &former->spec);
     return former;
@@ -89,6 +90,7 @@ void steps_swap(struct app *app)
     SWAP(app->arena, former->arena);
     SWAP(app->definition, former->definition);
     SWAP(app->shown, former->shown);
+    SWAP(app->stored, former->stored);
     SWAP(app->spec, former->spec);
     SWAP(app->health, former->health);
     SWAP(app->version, former->version);
@@ -132,8 +134,12 @@ void steps_prepare(struct app *app, struct change *change, bool is_return)
     if (app->spec.volume_count > 0 || volumes_have_persistent(change->definition)) {
         steps_set_former(app, NULL, 0); // reservations fit only one definition
     } else if (app->former == NULL) {
-        AUTO_FREE char *text = app_store(app);
-        steps_set_former(app, text, 0);
+        app->former = mem_alloc(sizeof(*app->former));
+        *app->former = (struct former){.text = app_store(app),
+                                       .version = app->version,
+                                       .configured_at = app->configured_at,
+                                       .role = mem_strdup(app->spec.role)};
+        marathon_keep(app->marathon, "app", app->id);
     } else if (!change->is_restart &&
                plan_is_scaling_only(parse_former(app->former)->definition, change->definition)) {
         change->configured_at = app->former->configured_at; // most instances still have it

@@ -43,8 +43,7 @@ char *app_store(const struct app *app)
     AUTO_BUF struct buf text = BUF_INIT;
     struct json_writer w;
     doc_begin(&w, &text);
-    JSON_KEY(&w, "definition");
-    definition_store(&w, app->definition);
+    DOC_KEY_RAW(&w, "definition", app->stored);
     JSON_KEY_I64(&w, "version", app->version);
     JSON_KEY_I64(&w, "scaled", app->scaled_at);
     JSON_KEY_I64(&w, "configured", app->configured_at);

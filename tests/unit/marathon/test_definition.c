@@ -26,11 +26,7 @@ static char *text_of(struct arena *arena, const struct json_tree *json)
 
 static struct json_tree *store(struct arena *arena, const Marathon__App *app)
 {
-    AUTO_BUF struct buf text = BUF_INIT;
-    struct json_writer w;
-    json_begin(&w, &text);
-    definition_store(&w, app);
-    return doc_parse(arena, arena_strdup(arena, text.data));
+    return doc_parse(arena, definition_store(arena, app));
 }
 
 static void expect_equal(struct arena *arena, const char *about, const struct json_tree *is,
