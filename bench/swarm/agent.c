@@ -12,6 +12,7 @@
 
 #include <math.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"
@@ -261,10 +262,37 @@ static void shut_down(struct swarm_agent *a, const char *text)
     begin_anew(a);
 }
 
+// Each task's figures follow from its id: "7" uses 7 thousandths of a CPU and 7 MB.
+static void send_usage(struct swarm_agent *a)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    Meseta__Link__ToMaster__Usage usage = MESETA__LINK__TO_MASTER__USAGE__INIT;
+    Meseta__Link__ToMaster message = MESETA__LINK__TO_MASTER__INIT;
+    usage.containers = arena_calloc(arena, a->task_count + 1, sizeof(*usage.containers));
+    LIST_FOREACH (&a->tasks, struct swarm_task, link, t) {
+        Meseta__Link__ToMaster__Usage__Container *c =
+            WIRE_NEW(arena, Meseta__Link__ToMaster__Usage__Container,
+                     meseta__link__to_master__usage__container);
+        c->framework_id = t->framework->info->id->value;
+        c->executor_id = t->id;
+        c->has_millicpus = c->has_mem_kib = true;
+        c->millicpus = (uint32_t)strtoul(t->id, NULL, 10);
+        c->mem_kib = UINT64_C(1024) * c->millicpus;
+        usage.containers[usage.n_containers++] = c;
+    }
+    message.type = MESETA__LINK__TO_MASTER__TYPE__USAGE;
+    message.usage = &usage;
+    swarm_agent_send(a, &message);
+}
+
 static void serve(struct swarm_agent *a, const Meseta__Link__ToAgent *message)
 {
     switch (message->type) {
     case MESETA__LINK__TO_AGENT__TYPE__PING:
+        if (message->ping != NULL && message->ping->wants_usage) {
+            send_usage(a);
+            break;
+        }
         a->pinged_at = env_now(a->swarm->env).mono;
         a->pings++;
         a->swarm->pings++;

@@ -312,6 +312,17 @@ bool acls_allow_all(const struct acls *acls, const char *principal, enum action 
     return acls == NULL || kinds[action].name == NULL || acls->is_permissive;
 }
 
+bool acls_allow_any(const struct acls *acls, const char *principal, enum action action)
+{
+    bool is_allowed = acls_allow(acls, principal, action, NULL, NULL);
+    for (size_t i = 0; !is_allowed && i < acls->lists[action].count; i++) {
+        const struct rule *rule = &acls->lists[action].rules[i];
+        is_allowed = matches(&rule->principals, principal, false) &&
+                     rule->principals.type != ENTITY_NONE && rule->objects.type == ENTITY_SOME;
+    }
+    return is_allowed;
+}
+
 enum action acls_find_kind(const char *kind)
 {
     for (int i = 0; i < ACTION_COUNT; i++)

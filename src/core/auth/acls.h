@@ -44,6 +44,8 @@ struct acls_decision {
 
 // Whether `principal` may perform the action on every possible object.
 bool acls_allow_all(const struct acls *acls, const char *principal, enum action action);
+// Whether it may on some object. False is certain; an earlier rule may still overrule a true.
+bool acls_allow_any(const struct acls *acls, const char *principal, enum action action);
 // Whether the action's rules can name objects. If so, the caller must check each object.
 bool acls_has_objects(enum action action);
 // The action for a kind such as "run_tasks", or ACTION_MISSING.

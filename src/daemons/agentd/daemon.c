@@ -287,7 +287,10 @@ static void on_link_open(void *ctx, const char *local_ip, const char *master, ui
 static void on_link_message(void *ctx, const Meseta__Link__ToAgent *message)
 {
     struct agent_daemon *d = daemon_cast(ctx);
-    agent_held_receive(d, message);
+    if (message->ping != NULL && message->ping->wants_usage)
+        agent_usage_report(d);
+    else
+        agent_held_receive(d, message);
     agent_daemon_touch(d);
 }
 
@@ -612,6 +615,7 @@ struct agent_daemon *agent_daemon_free(struct agent_daemon *d)
     agent_held_drop(d);
     agent_volumes_drop(d);
     agent_readiness_free(d);
+    agent_usage_free(d);
     agent_leftovers_free(d);
     env_lookup_forget(d->name_lookup);
     agent_credential_end(d);

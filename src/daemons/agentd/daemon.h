@@ -79,6 +79,7 @@ struct agent_daemon {
     struct agent_oversubscription *oversubscription;
     struct agent_readiness *readiness;
     struct agent_images *images;
+    struct agent_usage *usage;         // NULL until the master asks
     struct agent_leftovers *leftovers; // while they are handed to the core
 };
 
@@ -159,6 +160,10 @@ void agent_survivors_note_ip(const struct agent_daemon *daemon); // call when it
 // Call once the core has recovered, before anything is stored or ended. Makes sure that each
 // running executor can reach this agent; -EBUSY: the agent's settings would lock one out.
 int agent_survivors_admit(struct agent_daemon *daemon, struct error *err);
+
+// ---- usage.c ----
+void agent_usage_report(struct agent_daemon *daemon);
+void agent_usage_free(struct agent_daemon *daemon);
 
 // ---- images.c ----
 void agent_images_new(struct agent_daemon *daemon);

@@ -14,7 +14,7 @@
 #include "masterd/sight.h"
 #include "model/task_state.h"
 
-enum column { HOST, ID, STATE, TASKS, CPUS, MEM, DISK, GPUS, REGISTERED };
+enum column { HOST, ID, STATE, TASKS, CPUS, MEM, DISK, GPUS, REGISTERED, CPUS_NOW, MEM_NOW, TOTAL };
 
 static const struct dashboard_column columns[] = {
     [HOST] = {.name = "host"},
@@ -26,6 +26,12 @@ static const struct dashboard_column columns[] = {
     [DISK] = {.name = "disk", .is_number = true},
     [GPUS] = {.name = "gpus", .is_number = true},
     [REGISTERED] = {.name = "registered", .is_number = true},
+    [CPUS_NOW] = {.name = "cpus_now", .is_number = true},
+    [MEM_NOW] = {.name = "mem_now", .is_number = true},
+    [TOTAL] = {.name = "total_cpus", .is_number = true},
+    {.name = "total_mem", .is_number = true},
+    {.name = "total_disk", .is_number = true},
+    {.name = "total_gpus", .is_number = true},
     {0},
 };
 
@@ -113,11 +119,25 @@ static bool is_found(const struct dashboard_table *table, const struct any_agent
     return dashboard_has_all(table, found);
 }
 
-static double number_key(enum column column, const struct any_agent *a, const struct principal *who)
+static struct measured measured_of(const struct dashboard_table *table, const struct any_agent *a)
 {
+    return table->usage != NULL ? dashboard_usage_of_agent(table->usage, id_of(a)) : NOT_MEASURED;
+}
+
+static double number_key(const struct dashboard_table *table, const struct any_agent *a)
+{
+    unsigned column = table->page.query.column;
+    if (column >= TOTAL) {
+        const char *name = columns[column].name + strlen("total_");
+        return a->here != NULL ? (double)resources_scalar(a->here->total, name) : -1;
+    }
     switch (column) {
+    case CPUS_NOW:
+        return (double)measured_of(table, a).millicpus;
+    case MEM_NOW:
+        return (double)measured_of(table, a).mem_kib;
     case TASKS:
-        return (double)count_tasks(a, who);
+        return (double)count_tasks(a, table->reader);
     case REGISTERED:
         return a->here != NULL ? (double)a->here->registered : 0;
     default:
@@ -160,7 +180,7 @@ static void add_row(struct dashboard_table *table, const struct any_agent *a)
     enum column column = table->page.query.column;
     struct page_key key = {0};
     if (columns[column].is_number)
-        key.number = number_key(column, a, table->reader);
+        key.number = number_key(table, a);
     else
         key.text = column == HOST ? host_of(a) : column == ID ? id_of(a) : state_of(a);
     dashboard_table_add(table, key, id_of(a), strlen(id_of(a)) + 1);
@@ -175,6 +195,7 @@ static void put_row(struct page *page, struct json_writer *w, const void *id, si
         return;
     json_object_open(w);
     put_agent_members(w, &a, table->reader);
+    measured_put(w, measured_of(table, &a));
     json_object_close(w);
 }
 
@@ -182,7 +203,7 @@ static void *begin_table(struct master_server *server, const char *parameter)
 {
     static const struct page_kind kind = {sizeof(struct dashboard_table), dashboard_put_head,
                                           put_row, NULL};
-    return dashboard_table_new(&kind, parameter, server->core, master_answers_reader(server));
+    return dashboard_table_new(&kind, parameter, server, master_answers_reader(server));
 }
 
 static void visit_row(void *made, enum master_record kind, void *record)
@@ -222,8 +243,10 @@ static const struct answer_kind table_kind = {
 void dashboard_agents(void *ctx, struct http_request *r)
 {
     struct page_query query;
-    if (dashboard_begin(ctx, r) && dashboard_query_read(r, columns, &query))
-        master_answers_respond(ctx, r, &table_kind, page_parameter(http_arena(r), &query));
+    if (!dashboard_begin(ctx, r) || !dashboard_query_read(r, columns, &query))
+        return;
+    dashboard_query_measure(ctx, r, NULL, &query);
+    master_answers_respond(ctx, r, &table_kind, page_parameter(http_arena(r), &query));
 }
 
 // ---- one agent ----

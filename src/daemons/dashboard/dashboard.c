@@ -15,7 +15,6 @@
 
 #include <string.h>
 
-#include "auth/credentials.h"
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -56,13 +55,29 @@ struct master_dashboard {
     struct timer tick; // set while there are listeners
     struct timer sampling;
     struct dashboard_history *history;
+    struct dashboard_usage *usage;
     uint64_t agent_notices, framework_notices;
 };
 
 // ---- figures ----
 
-static void put_resources(struct json_writer *w, const struct master *m)
+// Sums up what is unused on agents that make no offers.
+static void add_withheld(const struct master *m, int64_t withheld[])
 {
+    MAP_FOREACH (&m->agents, entry) {
+        const struct agent *a = entry->value;
+        bool offers = a->active && (m->deactivations.count == 0 || !master_agent_is_deactivated(a));
+        for (size_t i = 0; !offers && i < ARRAY_COUNT(resource_names); i++)
+            withheld[i] += resources_scalar(a->total, resource_names[i]) -
+                           resources_scalar(a->used, resource_names[i]);
+    }
+}
+
+static void put_resources(struct json_writer *w, const struct master *m, size_t active)
+{
+    int64_t withheld[ARRAY_COUNT(resource_names)] = {0};
+    if (active < m->agents.count || m->deactivations.count > 0)
+        add_withheld(m, withheld);
     int64_t used[ARRAY_COUNT(resource_names)] = {0}, offered[ARRAY_COUNT(resource_names)] = {0};
     MAP_FOREACH (&m->frameworks, entry) {
         const struct framework *f = entry->value;
@@ -81,6 +96,7 @@ static void put_resources(struct json_writer *w, const struct master *m)
         json_key_double(w, "total", (double)total / 1000);
         json_key_double(w, "used", (double)used[i] / 1000);
         json_key_double(w, "offered", (double)offered[i] / 1000);
+        json_key_double(w, "withheld", (double)withheld[i] / 1000);
         json_object_close(w);
     }
     json_object_close(w);
@@ -268,13 +284,12 @@ static void put_overview(struct buf *out, const struct master_dashboard *d,
     json_begin(&w, out);
     json_object_open(&w);
     put_self(&w, d->server);
-    json_key_bool(&w, "guarded", d->server->is_guarded);
     // List all masters, so that a page whose master has died knows where to ask.
     json_key(&w, "masters");
     json_array_open(&w);
     election_walk_peers(d->server->election, put_master, &w);
     json_array_close(&w);
-    put_resources(&w, m);
+    put_resources(&w, m, active);
     put_agents(&w, m, active);
     put_frameworks(&w, m, who);
     put_tasks(&w, m, who);
@@ -301,6 +316,11 @@ const char *dashboard_agent_set(const struct master_server *server, struct arena
 {
     return arena_printf(arena, "%llx.%zx", (unsigned long long)server->dashboard->agent_notices,
                         server->core->agents.count);
+}
+
+struct dashboard_usage *dashboard_usage(const struct master_server *server)
+{
+    return server->dashboard->usage;
 }
 
 // ---- the last hour ----
@@ -417,16 +437,34 @@ static void send_event(struct listener *l, const char *name, const struct buf *d
     http_stream_send(l->http, event.data, event.size);
 }
 
-// Sends the listener's principal, for the page to show.
+// Sends the listener's principal and what it may do, so that the page offers nothing else.
 static void send_reader(struct listener *l)
 {
+    static const enum action actions[] = {
+        ACTION_DRAIN_AGENT,           ACTION_DEACTIVATE_AGENT,
+        ACTION_REACTIVATE_AGENT,      ACTION_TEARDOWN_FRAMEWORK,
+        ACTION_UPDATE_QUOTA,          ACTION_UPDATE_WEIGHT,
+        ACTION_KILL_NESTED_CONTAINER, ACTION_KILL_STANDALONE_CONTAINER,
+    };
+    const struct api_router *router = l->dashboard->server->router;
+    // Changes are anonymous unless their realm asks for a login. If only that realm asks, it is not
+    // known yet who will make them.
+    bool asks = api_router_is_closed(router, API_REALM_READWRITE);
+    const char *name = asks ? l->who->name : NULL;
     AUTO_BUF struct buf out = BUF_INIT;
     struct json_writer w;
-    if (l->who->name == NULL)
-        return;
     json_begin(&w, &out);
     json_object_open(&w);
-    json_key_string(&w, "principal", l->who->name);
+    if (l->who->name != NULL)
+        json_key_string(&w, "principal", l->who->name);
+    json_key_bool(&w, "changes_ask", asks);
+    json_key_bool(&w, "frameworks_ask", api_router_is_closed(router, API_REALM_SCHEDULER));
+    json_key(&w, "forbidden");
+    json_array_open(&w);
+    for (size_t i = 0; (!asks || name != NULL) && i < ARRAY_COUNT(actions); i++)
+        if (!acls_allow_any(api_router_acls(router), name, actions[i]))
+            json_string(&w, action_name(actions[i]));
+    json_array_close(&w);
     json_object_close(&w);
     send_event(l, "reader", &out);
 }
@@ -518,8 +556,6 @@ static void stream(void *ctx, struct http_request *r)
 
 // ---- signing out ----
 
-// A browser keeps a realm's login until another one replaces it. So the page logs in here as
-// LOGIN_SIGNED_OUT, which all other endpoints refuse. Any other login gets a 401.
 static void sign_out(void *ctx, struct http_request *r)
 {
     (void)ctx;
@@ -528,15 +564,7 @@ static void sign_out(void *ctx, struct http_request *r)
         http_respond_text(r, 400, "Expecting 'realm' in query: readonly or readwrite");
         return;
     }
-    struct credential given;
-    if (credential_from_header(http_arena(r), http_get_header(r, "Authorization"), &given) &&
-        strcmp(given.principal, LOGIN_SIGNED_OUT) == 0) {
-        http_respond_text(r, 200, "Signed out");
-        return;
-    }
-    struct http_header header = {
-        "WWW-Authenticate", arena_printf(http_arena(r), "Basic realm=\"mesos-master-%s\"", realm)};
-    http_respond(r, 401, NULL, NULL, 0, &header, 1);
+    api_sign_out(r, arena_printf(http_arena(r), "mesos-master-%s", realm));
 }
 
 // ---- life ----
@@ -550,6 +578,7 @@ static void notice(struct master_server *server, const struct master_notice *wha
         break; // the core counts them
     case NOTICE_AGENT_ADDED:
     case NOTICE_AGENT_REMOVED:
+        dashboard_usage_take(d->usage, what->agent, NULL);
         d->agent_notices++;
         break;
     case NOTICE_FRAMEWORK_ADDED:
@@ -558,6 +587,12 @@ static void notice(struct master_server *server, const struct master_notice *wha
         d->framework_notices++;
         break;
     }
+}
+
+static void take_usage(struct master_server *server, const struct agent *agent,
+                       const Meseta__Link__ToMaster__Usage *usage)
+{
+    dashboard_usage_take(server->dashboard->usage, agent, usage);
 }
 
 static const struct api_route routes[] = {
@@ -589,6 +624,8 @@ static const struct api_route routes[] = {
      "?role=, ?id=, ?sort=, ?order=, ?offset=, ?limit=."},
     {"/dashboard/task", ACTION_LOOK, NULL, dashboard_task,
      "All that is known of one task, for the dashboard: ?framework=, ?id=."},
+    {"/dashboard/usage", ACTION_LOOK, NULL, dashboard_sums,
+     "Measured use in sums, for the web pages: ?measure=true, ?framework=, ?prefix=, ?until=."},
     {"/dashboard/offers", ACTION_LOOK, NULL, dashboard_offers,
      "Offers, for the dashboard: ?search=, ?sort=, ?order=, ?offset=, ?limit=."},
     {0},
@@ -601,6 +638,7 @@ static void open_page(struct master_server *server)
     d->tick.run = look;
     d->sampling.run = sample;
     d->history = dashboard_history_new();
+    d->usage = dashboard_usage_new(server);
     list_init(&d->listeners);
     list_init(&d->audiences);
     env_timer_set(server->env, &d->sampling, NS_PER_S);
@@ -620,8 +658,9 @@ static void close_page(struct master_server *server)
     env_timer_cancel(server->env, &d->tick);
     env_timer_cancel(server->env, &d->sampling);
     dashboard_history_free(d->history);
+    dashboard_usage_free(d->usage);
     mem_free(d);
     server->dashboard = NULL;
 }
 
-const struct master_page dashboard = {open_page, close_page, notice};
+const struct master_page dashboard = {open_page, close_page, notice, take_usage};

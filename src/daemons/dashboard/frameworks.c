@@ -10,7 +10,22 @@
 #include "model/framework.h"
 #include "wire/wire.h"
 
-enum column { NAME, ID, STATE, ROLES, TASKS, CPUS, MEM, DISK, GPUS, SHARE, REGISTERED, ENDED };
+enum column {
+    NAME,
+    ID,
+    STATE,
+    ROLES,
+    TASKS,
+    CPUS,
+    MEM,
+    DISK,
+    GPUS,
+    SHARE,
+    REGISTERED,
+    ENDED,
+    CPUS_NOW,
+    MEM_NOW
+};
 
 static const struct dashboard_column columns[] = {
     [NAME] = {.name = "name"},
@@ -25,6 +40,8 @@ static const struct dashboard_column columns[] = {
     [SHARE] = {.name = "share", .is_number = true},
     [REGISTERED] = {.name = "registered", .is_number = true},
     [ENDED] = {.name = "ended", .is_number = true},
+    [CPUS_NOW] = {.name = "cpus_now", .is_number = true},
+    [MEM_NOW] = {.name = "mem_now", .is_number = true},
     {0},
 };
 
@@ -68,9 +85,20 @@ static const char *text_key(enum column column, const struct framework *f)
     return column == NAME ? f->info->name : column == ID ? f->id : state_of(f);
 }
 
-static double number_key(enum column column, const struct framework *f)
+static struct measured measured_of(const struct dashboard_table *table, const struct framework *f)
 {
+    return table->usage != NULL ? dashboard_usage_of_framework(table->usage, table->reader, f)
+                                : NOT_MEASURED;
+}
+
+static double number_key(const struct dashboard_table *table, const struct framework *f)
+{
+    enum column column = table->page.query.column;
     switch (column) {
+    case CPUS_NOW:
+        return (double)measured_of(table, f).millicpus;
+    case MEM_NOW:
+        return (double)measured_of(table, f).mem_kib;
     case TASKS:
         return (double)f->tasks.count;
     case SHARE:
@@ -128,7 +156,7 @@ static void add_row(struct dashboard_table *table, const struct framework *f, co
         return;
     enum column column = table->page.query.column;
     struct page_key key = columns[column].is_number
-                              ? (struct page_key){.number = number_key(column, f)}
+                              ? (struct page_key){.number = number_key(table, f)}
                               : (struct page_key){.text = text_key(column, f)};
     const void *row = f;
     dashboard_table_add(table, key, &row, sizeof(row));
@@ -136,10 +164,11 @@ static void add_row(struct dashboard_table *table, const struct framework *f, co
 
 static void put_row(struct page *page, struct json_writer *w, const void *data, size_t size)
 {
-    (void)page;
     (void)size;
+    const struct framework *f = *(void *const *)data;
     json_object_open(w);
-    put_members(w, *(void *const *)data);
+    put_members(w, f);
+    measured_put(w, measured_of(CONTAINER_OF(page, struct dashboard_table, page), f));
     json_object_close(w);
 }
 
@@ -159,9 +188,10 @@ void dashboard_frameworks(void *ctx, struct http_request *r)
         http_respond_text(r, 400, "'state' must be running or completed, not '%s'", state);
         return;
     }
+    dashboard_query_measure(server, r, NULL, &query);
     int64_t began = dashboard_cpu_ns();
     struct dashboard_table *table =
-        dashboard_table_new(&kind, page_parameter(http_arena(r), &query), m, api_principal(r));
+        dashboard_table_new(&kind, page_parameter(http_arena(r), &query), server, api_principal(r));
     if (shows_running)
         MAP_FOREACH (&m->frameworks, entry)
             add_row(table, entry->value, role);

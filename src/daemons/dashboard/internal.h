@@ -6,6 +6,7 @@
 
 #pragma once
 
+#include "dashboard/usage.h"
 #include "masterd/page.h"
 #include "masterd/v0.h"
 
@@ -36,10 +37,17 @@ struct dashboard_column {
 bool dashboard_query_read(struct http_request *r, const struct dashboard_column *columns,
                           struct page_query *ret);
 
+// In page_query.filter: the rows have measured use. Answers are shared, so the query must say that.
+#define DASHBOARD_MEASURES (1u << 30)
+// Sets that bit if dashboard_usage_want allows it.
+void dashboard_query_measure(struct master_server *server, struct http_request *r,
+                             const char *agent_id, struct page_query *query);
+
 struct dashboard_table {
     struct page page;
     const struct master *m;
     const struct principal *reader;
+    const struct dashboard_usage *usage;    // NULL: the rows have no measured use
     const char *terms[DASHBOARD_TERMS_MAX]; // in lower case; a row must contain each
     size_t term_count;
     size_t total, matched; // rows before and after the search
@@ -47,7 +55,7 @@ struct dashboard_table {
 };
 // As page_new, for a struct that begins with a struct dashboard_table.
 void *dashboard_table_new(const struct page_kind *kind, const char *parameter,
-                          const struct master *m, const struct principal *reader);
+                          const struct master_server *server, const struct principal *reader);
 // A bit for each search term that `text` contains, ignoring case. `text` may be NULL.
 unsigned dashboard_terms_in(const struct dashboard_table *table, const char *text);
 static inline bool dashboard_has_all(const struct dashboard_table *table, unsigned found)
@@ -73,6 +81,7 @@ void dashboard_add_files(struct master_server *server);
 // ---- the endpoints, in files of the same names; ctx is the server ----
 void dashboard_tasks(void *ctx, struct http_request *r);
 void dashboard_task(void *ctx, struct http_request *r);
+void dashboard_sums(void *ctx, struct http_request *r);
 void dashboard_offers(void *ctx, struct http_request *r);
 void dashboard_agents(void *ctx, struct http_request *r);
 void dashboard_agent(void *ctx, struct http_request *r);
@@ -88,6 +97,7 @@ const char *dashboard_agent_state(const struct agent *a);
 double dashboard_agent_share(const struct agent *a, const char *name);
 
 // ---- dashboard.c ----
+struct dashboard_usage *dashboard_usage(const struct master_server *server);
 // A text that changes whenever an agent registers or goes; in the arena.
 const char *dashboard_agent_set(const struct master_server *server, struct arena *arena);
 // Requires GET, and a leader that has read its registry. Responds when it returns false.

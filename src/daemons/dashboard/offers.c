@@ -65,8 +65,8 @@ void dashboard_offers(void *ctx, struct http_request *r)
     if (!dashboard_begin(server, r) || !dashboard_query_read(r, columns, &query))
         return;
     int64_t began = dashboard_cpu_ns();
-    struct dashboard_table *table = dashboard_table_new(
-        &kind, page_parameter(http_arena(r), &query), server->core, api_principal(r));
+    struct dashboard_table *table =
+        dashboard_table_new(&kind, page_parameter(http_arena(r), &query), server, api_principal(r));
     MAP_FOREACH (&server->core->offers, entry) {
         const void *o = entry->value;
         if (!master_sees(table->reader, RECORD_OFFER, o))

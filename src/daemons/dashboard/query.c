@@ -106,6 +106,13 @@ bool dashboard_query_read(struct http_request *r, const struct dashboard_column 
            read_count(r, "limit", 100, DASHBOARD_LIMIT_MAX, &ret->limit);
 }
 
+void dashboard_query_measure(struct master_server *server, struct http_request *r,
+                             const char *agent_id, struct page_query *query)
+{
+    if (dashboard_usage_want(dashboard_usage(server), r, agent_id))
+        query->filter |= DASHBOARD_MEASURES;
+}
+
 // ---- searching ----
 
 static unsigned char lower(char c)
@@ -140,10 +147,11 @@ unsigned dashboard_terms_in(const struct dashboard_table *table, const char *tex
 // ---- tables ----
 
 void *dashboard_table_new(const struct page_kind *kind, const char *parameter,
-                          const struct master *m, const struct principal *reader)
+                          const struct master_server *server, const struct principal *reader)
 {
     struct dashboard_table *table = page_new(kind, parameter);
-    table->m = m;
+    table->m = server->core;
+    table->usage = table->page.query.filter & DASHBOARD_MEASURES ? dashboard_usage(server) : NULL;
     table->reader = reader;
     CHECK(split_terms(table->page.arena, table->page.query.texts[DASHBOARD_SEARCH], table->terms,
                       &table->term_count));

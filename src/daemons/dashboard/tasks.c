@@ -24,7 +24,22 @@ static const char *const place_names[] = {
     [TASK_COMPLETED] = "completed",
 };
 
-enum column { UPDATED, STARTED, ID, NAME, STATE, FRAMEWORK, AGENT, ROLE, CPUS, MEM, DISK, GPUS };
+enum column {
+    UPDATED,
+    STARTED,
+    ID,
+    NAME,
+    STATE,
+    FRAMEWORK,
+    AGENT,
+    ROLE,
+    CPUS,
+    MEM,
+    DISK,
+    GPUS,
+    CPUS_NOW,
+    MEM_NOW
+};
 
 static const struct dashboard_column columns[] = {
     [UPDATED] = {.name = "updated", .is_number = true},
@@ -39,6 +54,8 @@ static const struct dashboard_column columns[] = {
     [MEM] = {.name = "mem", .is_number = true},
     [DISK] = {.name = "disk", .is_number = true},
     [GPUS] = {.name = "gpus", .is_number = true},
+    [CPUS_NOW] = {.name = "cpus_now", .is_number = true},
+    [MEM_NOW] = {.name = "mem_now", .is_number = true},
     {0},
 };
 
@@ -131,8 +148,19 @@ static const char *text_key(enum column column, const struct master *m, const st
     }
 }
 
-static double number_key(enum column column, const struct task *t)
+static struct measured measured_of(const struct dashboard_table *table, const struct task *t)
 {
+    return table->usage != NULL ? dashboard_usage_of_task(table->usage, table->reader, t)
+                                : NOT_MEASURED;
+}
+
+static double number_key(const struct dashboard_table *table, const struct task *t)
+{
+    enum column column = table->page.query.column;
+    if (column == CPUS_NOW || column == MEM_NOW) {
+        struct measured use = measured_of(table, t);
+        return (double)(column == CPUS_NOW ? use.millicpus : use.mem_kib);
+    }
     if (column == STARTED || column == UPDATED)
         return column == STARTED ? started(t) : updated(t);
     return (double)resources_scalar(t->resources, columns[column].name);
@@ -153,7 +181,7 @@ static void look_at(struct scan *s, const struct task *t)
     enum column column = page->query.column;
     struct page_key key = {0};
     if (columns[column].is_number)
-        key.number = number_key(column, t);
+        key.number = number_key(&s->table, t);
     else
         key.text = text_key(column, s->table.m, t);
     if (!page_wants(page, key))
@@ -195,7 +223,8 @@ static const struct task *find_task(const struct master *m, const struct task_na
 static void put_row(struct page *page, struct json_writer *w, const void *name, size_t size)
 {
     (void)size;
-    const struct master *m = CONTAINER_OF(page, struct dashboard_table, page)->m;
+    const struct dashboard_table *table = CONTAINER_OF(page, struct dashboard_table, page);
+    const struct master *m = table->m;
     const struct task *t = find_task(m, name);
     if (t == NULL)
         return;
@@ -211,6 +240,9 @@ static void put_row(struct page *page, struct json_writer *w, const void *name, 
     json_key_string(w, "executor_id", executor_of(t));
     json_key_string(w, "role", resources_role(t->resources));
     dashboard_put_resources(w, "resources", t->resources);
+    measured_put(w, measured_of(table, t));
+    if (t->by_executor.next != t->by_executor.previous)
+        json_key_bool(w, "shares_executor", true);
     json_key_double(w, "started", started(t));
     json_key_double(w, "updated", updated(t));
     json_object_close(w);
@@ -227,8 +259,7 @@ static void put_head(struct page *page, struct json_writer *w)
 static void *begin_scan(struct master_server *server, const char *parameter)
 {
     static const struct page_kind kind = {sizeof(struct scan), put_head, put_row, NULL};
-    struct scan *s =
-        dashboard_table_new(&kind, parameter, server->core, master_answers_reader(server));
+    struct scan *s = dashboard_table_new(&kind, parameter, server, master_answers_reader(server));
     for (unsigned i = 0; i < TASK_STATE_COUNT; i++)
         s->state_terms[i] = dashboard_terms_in(&s->table, task_state_name((Mesos__V1__TaskState)i));
     return s;
@@ -294,5 +325,6 @@ void dashboard_tasks(void *ctx, struct http_request *r)
     query.texts[TEXT_AGENT_ID] = http_query(r, "agent");
     query.texts[TEXT_EXECUTOR_ID] = http_query(r, "executor");
     query.texts[TEXT_ROLE] = http_query(r, "role");
+    dashboard_query_measure(ctx, r, query.texts[TEXT_AGENT_ID], &query);
     master_answers_respond(ctx, r, &tasks_kind, page_parameter(http_arena(r), &query));
 }

@@ -82,7 +82,6 @@ struct master_server {
     size_t write_count;   // entries in `writes` and `durable`
     struct relays relays; // requests forwarded to agents
     bool knows_agents;    // agents must log in
-    bool is_guarded;      // operators and frameworks must log in
     struct map strangers; // address -> how often it tried to register, as uintptr_t
 };
 

@@ -252,6 +252,12 @@ static void on_frame(void *ctx, struct link *net, uint32_t number, const void *d
                   link_peer(net));
         return;
     }
+    const Meseta__Link__ToMaster__Usage *usage = ((Meseta__Link__ToMaster *)message)->usage;
+    if (usage != NULL) { // the core decides nothing by it
+        if (server->page != NULL && c->base.agent != NULL)
+            server->page->usage(server, c->base.agent, usage);
+        return;
+    }
     server->frame_arena =
         master_agent_message_in(server->core, &c->base, (Meseta__Link__ToMaster *)message,
                                 server->frame_arena, env_now(server->env));

@@ -544,7 +544,6 @@ int master_server_new(const struct master_server_options *options,
     gate.find_principal = master_driver_principal;
     gate.ctx = server;
     server->knows_agents = gate.is_closed[API_REALM_AGENT];
-    server->is_guarded = gate.is_closed[API_REALM_READWRITE] && gate.is_closed[API_REALM_SCHEDULER];
     if (r == 0)
         r = api_router_set_gate(server->router, &gate, err);
     if (r == 0)

@@ -22,6 +22,9 @@ struct master_page {
     void (*open)(struct master_server *server); // adds its routes
     void (*close)(struct master_server *server);
     void (*notice)(struct master_server *server, const struct master_notice *notice);
+    // Takes a report that the page has asked the agent for.
+    void (*usage)(struct master_server *server, const struct agent *agent,
+                  const Meseta__Link__ToMaster__Usage *usage);
 };
 
 struct master_server_options {
