@@ -131,6 +131,7 @@ class Page:
         self.browser = browser
         self.console = []  # texts of warnings, errors and exceptions
         self.requests = []  # addresses
+        self.held = []  # (event, id) of requests that wait for the test, after Fetch.enable
         self.context = browser.call("Target.createBrowserContext")["browserContextId"]
         target = browser.call("Target.createTarget", url="about:blank", browserContextId=self.context)["targetId"]
         self.session = browser.call("Target.attachToTarget", targetId=target, flatten=True)["sessionId"]
@@ -149,6 +150,8 @@ class Page:
         method, params = message["method"], message["params"]
         if method == "Network.requestWillBeSent":
             self.requests.append(params["request"]["url"])
+        elif method in ("Fetch.requestPaused", "Fetch.authRequired"):
+            self.held.append((method, params["requestId"]))
         elif method == "Runtime.consoleAPICalled" and params["type"] in ("error", "warning", "assert"):
             self.console.append(" ".join(str(a.get("value", a.get("description"))) for a in params["args"]))
         elif method == "Runtime.exceptionThrown":

@@ -55,7 +55,7 @@ def test_what_a_task_runs_and_uses(cluster, master, agent, scheduler, pages):
     looks.keep(page, "task-running")
     # The same in the list of its agent.
     page.open(page.base + "#/agents/" + agent_id(master))
-    page.wait("parseFloat(document.querySelector('#active .use')?.innerText) > 0", "its use in the agent's list")
+    page.wait("parseFloat(document.querySelector('#active [data-used=cpus]')?.innerText) > 0", "its use in the agent's list")
     scheduler.kill("busy")
     scheduler.wait_end("busy")
     page.open(page.base + "#/frameworks/%s/tasks/busy" % scheduler.framework_id)

@@ -2,16 +2,18 @@
 //
 // Starts the dashboard: the master's stream, and the pages.
 import { html, useStore } from './lib.js';
-import { overview, start } from './live.js';
+import { reader, start } from './live.js';
 import { routes } from './routes.js';
 import { openSite } from './site.js';
 
-/** Whoever reaches the master can do everything: said where nobody has to log in. */
+/** Says what needs no password. */
 function Unguarded() {
-  const isGuarded = useStore(overview, (state) => state?.guarded ?? true);
-  if (isGuarded) return null;
-  return html`<a class="pill warn" id="unguarded" href="/assets/docs/security.md" target="_blank" rel="noreferrer"
-    title="Nobody is asked for a password: whoever reaches this master can run programs in the cluster">Open to all</a>`;
+  const who = useStore(reader);
+  if (!who || (who.changes_ask && who.frameworks_ask)) return null;
+  const [text, title] = who.changes_ask ? ['Frameworks need no login', 'Whoever reaches this master can run programs as a framework. See --authenticate_http_frameworks']
+    : who.principal || who.frameworks_ask ? ['Changes need no login', 'Whoever reaches this master can use the operator API. See --authenticate_http_readwrite']
+      : ['Open to all', 'Nobody is asked for a password: whoever reaches this master can run programs in the cluster'];
+  return html`<a class="pill warn" id="unguarded" href="/assets/docs/security.md" target="_blank" rel="noreferrer" title=${title}>${text}</a>`;
 }
 
 start();

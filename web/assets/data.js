@@ -10,6 +10,9 @@ import { t } from './words.js';
 
 const GAP_MIN_MS = 1000;
 const GAP_PER_TOOK = 250; // at most 1/250 of the master's time
+/** How often measured use is asked for; nothing tells when it changes. */
+export const MEASURE_MS = 3000;
+const QUICK_RUNS = 3; // the first requests follow each other sooner, since they start the measuring
 
 /** An answer that is none: `status` 0 when nobody answered. `message` can be shown. */
 export class ApiError extends Error {
@@ -58,9 +61,12 @@ export async function getJson(path, params, options) {
   return answer.json();
 }
 
-/** Runs `run` (which may be slow, and gets an AbortSignal) now and whenever one of the topics changed. */
+/** Runs `run` (which may be slow, and gets an AbortSignal) now and whenever one of the topics changed; with `every`, also
+ * after so many ms. */
 export class Refresher {
-  constructor(topics, run) {
+  constructor(topics, run, every = 0) {
+    this.every = every;
+    this.runs = 0;
     this.topics = topics;
     this.run = run;
     this.seen = null; // versions that the newest data has
@@ -77,6 +83,7 @@ export class Refresher {
     for (const end of this.ends) end();
     document.removeEventListener('visibilitychange', this.look);
     clearTimeout(this.timer);
+    clearTimeout(this.poll);
     this.controller?.abort();
     this.stopped = true;
   }
@@ -92,7 +99,8 @@ export class Refresher {
 
   check() {
     if (this.stopped || this.controller || this.timer || document.hidden || link.get().kind !== 'live') return;
-    if (versionsOf(overview.get(), this.topics) === this.seen && !this.failed) return;
+    if (this.isRefused) return; // each try would ask for a password again
+    if (versionsOf(overview.get(), this.topics) === this.seen && !this.failed && !this.isDue) return;
     const delay = Math.max(0, this.notBefore - performance.now());
     this.timer = setTimeout(() => {
       this.timer = 0;
@@ -106,16 +114,26 @@ export class Refresher {
     const versions = overview.get() ? versionsOf(overview.get(), this.topics) : null;
     let took = 0;
     let failed = false;
+    this.isRefused = false;
+    clearTimeout(this.poll);
     try {
       took = (await this.run(controller.signal)) || 0;
     } catch (error) {
       failed = true;
+      this.isRefused = error.status === 401;
       if (error.name !== 'AbortError' && !(error instanceof ApiError)) console.error(error);
     }
     if (this.controller !== controller || this.stopped) return;
     this.controller = null;
     this.failed = failed;
     this.seen = versions;
+    this.isDue = false;
+    if (this.every) {
+      this.poll = setTimeout(() => {
+        this.isDue = true;
+        this.check();
+      }, ++this.runs <= QUICK_RUNS ? GAP_MIN_MS : this.every);
+    }
     this.notBefore = performance.now() + Math.max(failed ? 3000 : GAP_MIN_MS, (GAP_PER_TOOK * took) / 1000);
     this.check();
   }
@@ -125,7 +143,7 @@ export class Refresher {
  * JSON of the master, kept up to date: {data, error, isLoading, reload}. While another address is fetched the former
  * data stays when `keep` says so.
  */
-export function useLive(path, params, { topics = [], keep = false } = {}) {
+export function useLive(path, params, { topics = [], keep = false, every = 0 } = {}) {
   const url = path === null ? null : withQuery(path, params);
   const [state, setState] = useState({ url, data: null, error: null });
   const refresher = useRef(null);
@@ -140,7 +158,7 @@ export function useLive(path, params, { topics = [], keep = false } = {}) {
         if (!signal.aborted) setState((old) => ({ url, data: old.url === url || keep ? old.data : null, error }));
         throw error;
       }
-    });
+    }, every);
     return () => refresher.current.stop();
   }, [url, topics.join(' ')]);
   const reload = useCallback(() => refresher.current?.now(), []);

@@ -4,6 +4,7 @@
 // When it breaks, the page looks for the leader: here, and at the other masters that it has heard of; when another
 // master leads, it goes there, to the same place.
 import { createStore } from './lib.js';
+import { t } from './words.js';
 
 const SILENCE_MS = 40000; // the master says something every 15 s
 const WAIT_MIN_MS = 500;
@@ -11,32 +12,53 @@ const WAIT_MAX_MS = 10000;
 
 /** The newest overview, or null. */
 export const overview = createStore(null);
-/** How it is with the stream: {kind: 'connecting' | 'live' | 'lost' | 'moving', text}. */
+/** How it is with the stream: {kind: 'connecting' | 'live' | 'lost' | 'moving' | 'out', text}. */
 export const link = createStore({ kind: 'connecting', text: 'Connecting' });
-/** Who the master takes the reader for: {principal}; null where nobody is asked. */
+/** What is wrong although the stream works: {short, text}, or null. */
+export const warning = createStore(null);
+/** Who reads: {principal, forbidden, exits}; null until that is known. `forbidden` lists actions, or '*' for all changes. */
 export const reader = createStore(null);
 
-let source = null;
+let source = null; // the stream's AbortController
 let wait = WAIT_MIN_MS;
 let watchdog = 0;
 let masters = []; // "host:port" of those that were heard of
 
-function hear(event) {
+function hear(data) {
   clearTimeout(watchdog);
   watchdog = setTimeout(() => lose('the master fell silent'), SILENCE_MS);
   wait = WAIT_MIN_MS;
-  overview.set(JSON.parse(event.data));
+  overview.set(data);
   if (overview.get().masters) masters = overview.get().masters;
   if (link.get().kind !== 'live') link.set({ kind: 'live', text: 'Live' });
 }
 
+const EXITS = ['readonly', 'readwrite'].map((realm) => `/dashboard/sign-out?realm=${realm}`);
+
+/** Reads the stream by fetch, because an EventSource hides the status: it could not tell a refused login from a lost master. */
+async function listen(signal) {
+  const answer = await fetch('/dashboard/stream', { signal, cache: 'no-store' });
+  if (answer.status === 401) leave(t('Sign in to see this page'));
+  if (!answer.ok) return;
+  const stream = answer.body.pipeThrough(new TextDecoderStream()).getReader();
+  let text = '';
+  for (let piece = await stream.read(); !piece.done; piece = await stream.read()) {
+    const events = (text + piece.value).split('\n\n');
+    text = events.pop();
+    for (const event of events) {
+      const [, name, data] = /^event: (\w+)\ndata: (.*)$/s.exec(event);
+      if (name === 'reader') reader.set({ ...JSON.parse(data), exits: EXITS });
+      else hear(JSON.parse(data));
+    }
+  }
+}
+
 function open() {
-  source?.close();
-  source = new EventSource('/dashboard/stream');
-  source.addEventListener('overview', hear);
-  source.addEventListener('reader', (event) => reader.set(JSON.parse(event.data)));
-  source.addEventListener('beat', hear);
-  source.addEventListener('error', () => lose('the connection to the master broke'));
+  source?.abort();
+  const mine = new AbortController();
+  source = mine;
+  const end = () => source === mine && lose('the connection to the master broke');
+  listen(mine.signal).then(end, end);
 }
 
 async function ask(origin) {
@@ -70,6 +92,7 @@ async function findLeader() {
 }
 
 async function retry() {
+  if (link.get().kind === 'out') return;
   const found = await findLeader();
   if (found.here) {
     open();
@@ -96,7 +119,7 @@ async function retry() {
 
 function lose(why) {
   if (!source) return;
-  source.close();
+  source.abort();
   source = null;
   clearTimeout(watchdog);
   link.set({ kind: 'lost', text: `Reconnecting: ${why}` });
@@ -108,24 +131,28 @@ export function start() {
 }
 
 /** Logs in as nobody, since a browser forgets a login only for another one. */
-function forget(realm) {
+function forget(address) {
   return new Promise((resolve, reject) => {
     const call = new XMLHttpRequest();
-    call.open('GET', `/dashboard/sign-out?realm=${realm}`, true, 'signed-out', 'signed-out');
-    call.onload = () => (call.status === 200 ? resolve() : reject(new Error(`the master answered with status ${call.status}`)));
-    call.onerror = () => reject(new Error('the master was not reached'));
+    call.open('GET', address, true, 'signed-out', 'signed-out');
+    call.onload = () => (call.status === 200 ? resolve() : reject(new Error(`the server answered with status ${call.status}`)));
+    call.onerror = () => reject(new Error('the server was not reached'));
     call.send();
   });
 }
 
-/** Ends the stream, and shows nothing more until the reader has signed in again. */
-export async function signOut() {
-  for (const realm of ['readonly', 'readwrite']) await forget(realm);
+/** Ends the stream. The page shows and asks nothing more until the reader has signed in. */
+export function leave(text) {
   clearTimeout(watchdog);
-  source?.close();
+  source?.abort();
   source = null;
-  link.set({ kind: 'out', text: 'You are signed out' });
+  link.set({ kind: 'out', text });
   reader.set(null);
+}
+
+export async function signOut() {
+  for (const address of reader.get().exits) await forget(address);
+  leave(t('You are signed out'));
 }
 
 /** The versions of some tables as one text: when it changes, so did one of them. */

@@ -2,7 +2,8 @@
 //
 // The address is the state: `#/path?name=value`. Whatever a page can be asked to show is in it, so that a copied link
 // shows the same. The paths are those that Mesos' own page had.
-import { createStore } from './lib.js';
+import { createStore, useLayoutEffect, useRef } from './lib.js';
+import { t } from './words.js';
 
 /** `:name` is one part of a path, `:name*` one or more. */
 function compile(path) {
@@ -45,7 +46,28 @@ function read() {
 
 /** Where the page is: {route, path, params, query}. */
 export const place = createStore(read());
-addEventListener('hashchange', () => place.set(read()));
+
+const drafts = new Set(); // refs that are true while their form has unsent input
+const hasDraft = () => [...drafts].some((draft) => draft.current);
+
+/** Asks before unsent input is lost. */
+export const mayLeave = () => !hasDraft() || confirm(t('Leave this form? What you wrote is lost.'));
+
+/** A ref for a form. While it is true, leaving the page needs an answer. */
+export function useDraft() {
+  const draft = useRef(false);
+  useLayoutEffect(() => {
+    drafts.add(draft);
+    return () => drafts.delete(draft);
+  }, []);
+  return draft;
+}
+
+addEventListener('beforeunload', (event) => hasDraft() && event.preventDefault());
+addEventListener('hashchange', (event) => {
+  if (mayLeave()) place.set(read());
+  else history.pushState(null, '', event.oldURL);
+});
 
 /** Which pages there are (routes.js says what stands in a row). */
 export function openRoutes(list) {
@@ -73,7 +95,7 @@ export function go(path, query) {
 
 /** Changes some of the address' values in place: no new entry in the history. */
 export function setQuery(changes) {
-  const { path, query } = place.get();
+  const { path, query } = read(); // `place` lags behind an address that has just changed
   history.replaceState(history.state, '', href(path, { ...query, ...changes }));
   place.set(read());
 }

@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // One agent: what it has, who uses it, and its tasks.
-import { html, useState } from '../lib.js';
+import { html, useMemo, useState, useStore } from '../lib.js';
 import { href, seg } from '../router.js';
 import { useLive } from '../data.js';
 import { DataTable } from '../parts/table.js';
-import { taskColumns, taskHref } from '../parts/tasks.js';
+import { taskColumns, taskHref, taskParams } from '../parts/tasks.js';
 import { AgentState, Code, Facts, Failure, PageHead, Section, Skeleton, TaskState, Time, Use } from '../parts/bits.js';
 import { AgentActions } from '../parts/actions.js';
-import { UseNow, useUsage } from '../parts/usage.js';
+import { overview } from '../live.js';
+import { agentTask, executorPath } from './agent_framework.js';
 import { RESOURCES, amount, amountOf, date, number } from '../format.js';
 
 const frameworkHref = (agent) => (f) => href(`/agents/${seg(agent.id)}/frameworks/${seg(f.id)}`);
@@ -21,16 +22,16 @@ const frameworkColumns = [
   { key: 'user', title: 'User', sort: true, width: '12%', hide: 'phone', cell: (f) => f.user },
   { key: 'tasks', title: 'Tasks', sort: running, descends: true, align: 'end', width: '6rem', phone: '4rem', cell: (f) => number(running(f)) },
   { key: 'states', title: 'By state', width: '30%', hide: 'phone', cell: (f) => html`<span class="ends">${Object.entries(f.states).map(([state, count]) => html`<span key=${state}><${TaskState} state=${state} /> ${number(count)}</span>`)}</span>` },
-  { key: 'cpus', title: 'CPUs', sort: (f) => f.used.cpus, descends: true, align: 'end', width: '6rem', phone: '4rem', cell: (f) => amount('cpus', f.used.cpus) },
-  { key: 'mem', title: 'Memory', sort: (f) => f.used.mem, descends: true, align: 'end', width: '7rem', phone: '5.2rem', cell: (f) => amount('mem', f.used.mem) },
+  { key: 'cpus', title: 'CPUs allocated', sort: (f) => f.used.cpus, descends: true, align: 'end', width: '6rem', hide: 'phone', cell: (f) => amount('cpus', f.used.cpus) },
+  { key: 'mem', title: 'Memory allocated', sort: (f) => f.used.mem, descends: true, align: 'end', width: '7rem', phone: '5.2rem', cell: (f) => amount('mem', f.used.mem) },
 ];
 
 const executorColumns = [
   { key: 'id', title: 'Executor', sort: true, width: '26%', cell: (e) => e.id },
   { key: 'name', title: 'Name', sort: true, width: '20%', hide: 'phone', cell: (e) => e.name },
   { key: 'framework', title: 'Framework', sort: true, width: '24%', cell: (e) => html`<a href=${href(`/frameworks/${seg(e.framework_id)}`)}>${e.framework}</a>`, hint: (e) => e.framework_id },
-  { key: 'cpus', title: 'CPUs', sort: (e) => e.used.cpus, align: 'end', width: '6rem', phone: '4rem', cell: (e) => amount('cpus', e.used.cpus) },
-  { key: 'mem', title: 'Memory', sort: (e) => e.used.mem, align: 'end', width: '7rem', phone: '5.2rem', cell: (e) => amount('mem', e.used.mem) },
+  { key: 'cpus', title: 'CPUs asked', sort: (e) => e.used.cpus, align: 'end', width: '6rem', phone: '4rem', cell: (e) => amount('cpus', e.used.cpus) },
+  { key: 'mem', title: 'Memory asked', sort: (e) => e.used.mem, align: 'end', width: '7rem', phone: '5.2rem', cell: (e) => amount('mem', e.used.mem) },
 ];
 
 const attributes = (of) => Object.entries(of).map(([name, value]) => `${name}: ${value}`).join(', ');
@@ -40,22 +41,27 @@ function reserved(of) {
     .filter(([, value]) => value).map(([name, value]) => (typeof value === 'number' ? amountOf(name, value) : `${name} ${value}`)).join(', ')}`).join('; ');
 }
 
-/** The columns of tasks, with what each uses at the moment of what it has. */
-function columnsNow(usage) {
-  return taskColumns(['agent']).map((column) => (['cpus', 'mem'].includes(column.key) ? {
-    ...column, title: `${column.title} now`, align: 'start', width: '8.5rem',
-    cell: (t) => html`<${UseNow} of=${usage.of(t.framework_id, t.executor_id)} name=${column.key} />`,
-  } : column));
-}
-
 function Tasks({ id, place, title, empty }) {
   const [count, setCount] = useState(null);
-  const usage = useUsage(id, { isOn: place === 'active' && count > 0 });
   return html`<${Section} id=${place} title=${title} count=${count}>
-    <${DataTable} label=${title} prefix=${place} source="/dashboard/tasks" params=${{ place, agent: id }} topics=${['tasks']}
-      columns=${place === 'active' ? columnsNow(usage) : taskColumns(['agent'])} sort=${place === 'active' ? 'started' : 'updated'} order="desc" rowHref=${taskHref}
+    <${DataTable} label=${title} prefix=${place} source="/dashboard/tasks" params=${taskParams(place, { agent: id })} topics=${['tasks']}
+      columns=${taskColumns(place, ['agent'])} sort=${place === 'active' ? 'started' : 'updated'} order="desc" rowHref=${taskHref}
       search=${count > 10} empty=${empty} onAnswer=${(data) => !data.isLoading && setCount(data.total)} />
   <//>`;
+}
+
+/** A master knows no task that ended before its election. The agent remembers them. */
+function EarlierTasks({ id }) {
+  const elected = useStore(overview, (state) => state?.elected_time ?? 0);
+  const { data } = useLive(`/agent/${seg(id)}/state`);
+  const rows = useMemo(() => [...data?.frameworks ?? [], ...data?.completed_frameworks ?? []].flatMap((f) => [...f.executors ?? [], ...f.completed_executors ?? []]
+    .flatMap((e) => e.completed_tasks.map((task) => ({ ...agentTask(id, f.id, e.id, task), framework: f.name }))))
+    .filter((task) => task.updated < elected), [data, elected]);
+  if (rows.length === 0) return null;
+  const columns = taskColumns('completed', ['agent', 'role']).map((column) => (['cpus', 'mem'].includes(column.key) ? { ...column, sort: (task) => task.resources[column.key] } : column));
+  return html`<${Section} id="earlier" title="Ended before this master was elected" count=${rows.length} note="As the agent remembers them.">
+    <${DataTable} label="Tasks that ended earlier" prefix="earlier" rows=${rows} columns=${columns} sort="updated" order="desc" search=${rows.length > 10}
+      rowHref=${(task) => href(executorPath(id, task.framework_id, task.executor_id))} /><//>`;
 }
 
 const imageColumns = [
@@ -101,7 +107,7 @@ function Details({ agent, info }) {
     <div class="cards tight">${Object.keys(RESOURCES).filter((name) => agent.total[name] > 0).map((name) => html`<div class="card" key=${name}>
       <h2 class="quiet">${RESOURCES[name].title}</h2>
       <${Use} name=${name} used=${agent.used[name]} offered=${agent.offered[name]} total=${agent.total[name]} />
-      <p class="muted small">${amount(name, agent.offered[name])} offered</p>
+      <p class="muted small">allocated; ${agent.state === 'active' ? `${amount(name, agent.offered[name])} offered` : 'the rest is out of service'}</p>
     </div>`)}</div>
     <${Section} id="frameworks" title="Frameworks here" count=${agent.frameworks.length}>
       <${DataTable} label="Frameworks here" prefix="frameworks" rows=${agent.frameworks} columns=${frameworkColumns} sort="name" search=${agent.frameworks.length > 10}
@@ -128,6 +134,6 @@ export default function Agent({ params }) {
     <${AgentActions} agent=${agent} done=${reload} />
     ${agent.info && html`<${Details} agent=${agent} info=${agent.info} />`}
     <${Tasks} id=${agent.id} place=${agent.state === 'unreachable' ? 'unreachable' : 'active'} title=${agent.state === 'unreachable' ? 'Unreachable tasks' : 'Active tasks'} empty="No task runs here" />
-    <${Tasks} id=${agent.id} place="completed" title="Completed tasks" empty="No task has ended here yet" />
-    ${agent.info && agent.state !== 'unreachable' && html`<${Images} id=${agent.id} />`}`;
+    <${Tasks} id=${agent.id} place="completed" title="Completed tasks" empty="None since this master was elected" />
+    ${agent.info && agent.state !== 'unreachable' && html`<${EarlierTasks} id=${agent.id} /><${Images} id=${agent.id} />`}`;
 }

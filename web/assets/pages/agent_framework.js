@@ -5,7 +5,9 @@ import { html } from '../lib.js';
 import { href, seg } from '../router.js';
 import { useLive } from '../data.js';
 import { DataTable } from '../parts/table.js';
-import { Code, Empty, Facts, Failure, PageHead, Section, Skeleton } from '../parts/bits.js';
+import { Code, Empty, Facts, Failure, PageHead, Section, Skeleton, TaskState, Time } from '../parts/bits.js';
+import { measuredColumns } from '../parts/measured.js';
+import { useUsage } from '../parts/usage.js';
 import { amount, number, shortId } from '../format.js';
 
 /** The agent's own view of a framework: its executors of now and before. */
@@ -31,20 +33,40 @@ export function useAgentFramework(agentId, frameworkId) {
 export const executorPath = (agentId, frameworkId, executorId) =>
   `/agents/${seg(agentId)}/frameworks/${seg(frameworkId)}/executors/${seg(executorId)}`;
 
+/** A task of the agent's /state as a row of a table of tasks. */
+export const agentTask = (agent, framework, executor, task) => ({
+  ...task, resources: task.resources ?? {}, agent_id: agent, framework_id: framework, executor_id: executor,
+  started: task.statuses?.[0]?.timestamp ?? 0, updated: task.statuses?.at(-1)?.timestamp ?? 0,
+});
+
+const lastTask = (e) => e.completed_tasks.at(-1);
+const endOf = (e) => lastTask(e)?.statuses?.at(-1)?.timestamp ?? 0;
+
+const endColumns = [
+  { key: 'state', title: 'Last task', sort: (e) => lastTask(e)?.state ?? '', width: '8rem', phone: '6.4rem', cell: (e) => lastTask(e) && html`<${TaskState} state=${lastTask(e).state} />` },
+  { key: 'ended', title: 'Ended', sort: endOf, descends: true, width: '8rem', phone: '6.4rem', cell: (e) => html`<${Time} at=${endOf(e)} />` },
+];
+
 export default function AgentFramework({ params }) {
   const { data, framework: f, error, isLoading, reload } = useAgentFramework(params.agent, params.framework);
   const trail = [['Agents', href('/agents')], [data?.hostname ?? shortId(params.agent), href(`/agents/${seg(params.agent)}`)]];
-  const columns = [
+  const usage = useUsage(params.agent, { framework: params.framework, isOn: f?.executors.length > 0 });
+  const liveColumns = [
+    { key: 'tasks', title: 'Tasks', sort: (e) => e.tasks.length + e.queued_tasks.length, align: 'end', width: '6rem', phone: '4rem', cell: (e) => number(e.tasks.length + e.queued_tasks.length) },
+    ...measuredColumns(),
+    { key: 'cpus', title: 'CPUs asked', sort: (e) => e.resources?.cpus ?? 0, align: 'end', width: '5.4rem', hide: 'phone', cell: (e) => amount('cpus', e.resources?.cpus) },
+    { key: 'mem', title: 'Memory asked', sort: (e) => e.resources?.mem ?? 0, align: 'end', width: '6.2rem', hide: 'phone', cell: (e) => amount('mem', e.resources?.mem) },
+  ];
+  const columns = (own) => [
     { key: 'id', title: 'Executor', sort: true, width: '30%', cell: (e) => e.id },
     { key: 'name', title: 'Name', sort: true, width: '22%', hide: 'phone', cell: (e) => e.name || '–' },
-    { key: 'tasks', title: 'Tasks', sort: (e) => e.tasks.length + e.queued_tasks.length, align: 'end', width: '6rem', cell: (e) => number(e.tasks.length + e.queued_tasks.length) },
-    { key: 'completed', title: 'Ended', sort: (e) => e.completed_tasks.length, align: 'end', width: '6rem', hide: 'phone', cell: (e) => number(e.completed_tasks.length) },
-    { key: 'cpus', title: 'CPUs', sort: (e) => e.resources?.cpus ?? 0, align: 'end', width: '6rem', hide: 'phone', cell: (e) => amount('cpus', e.resources?.cpus) },
-    { key: 'mem', title: 'Memory', sort: (e) => e.resources?.mem ?? 0, align: 'end', width: '7rem', hide: 'phone', cell: (e) => amount('mem', e.resources?.mem) },
-    { key: 'sandbox', title: 'Sandbox', width: '7rem', cell: (e) => html`<a href=${href(`${executorPath(params.agent, params.framework, e.id)}/browse`)} aria-label=${`Sandbox of ${e.id}`}>Sandbox</a>` },
+    ...own,
+    { key: 'completed', title: 'Tasks ended', sort: (e) => e.completed_tasks.length, align: 'end', width: '6rem', hide: 'phone', cell: (e) => number(e.completed_tasks.length) },
+    { key: 'sandbox', title: 'Sandbox', width: '7rem', hide: 'phone', cell: (e) => html`<a href=${href(`${executorPath(params.agent, params.framework, e.id)}/browse`)} aria-label=${`Sandbox of ${e.id}`}>Sandbox</a>` },
   ];
   const table = (id, title, rows, empty) => html`<${Section} id=${id} title=${title} count=${rows.length}>
-    <${DataTable} label=${title} prefix=${id} rows=${rows} columns=${columns} sort="id" search=${rows.length > 10} empty=${empty}
+    <${DataTable} label=${title} prefix=${id} rows=${rows} search=${rows.length > 10} empty=${empty}
+      ...${id === 'completed' ? { columns: columns(endColumns), sort: 'ended', order: 'desc' } : { columns: columns(liveColumns), sort: 'id' }}
       rowHref=${(e) => href(executorPath(params.agent, params.framework, e.id))} /><//>`;
   return html`
     <${PageHead} title=${f?.name || params.framework} trail=${trail}>
@@ -54,6 +76,6 @@ export default function AgentFramework({ params }) {
     ${isLoading && html`<${Skeleton} lines=${6} />`}
     ${data && !f && html`<${Empty} title="Nothing of this framework is here">The agent keeps what ended for a while only.<//>`}
     ${f && html`<${Facts} of=${[['User', f.user], ['Role', f.role ?? f.roles?.join(', ')], ['Checkpoints', f.checkpoint ? 'yes' : 'no']]} />
-      ${table('executors', 'Executors', f.executors, 'None runs here now')}
+      ${table('executors', 'Executors', f.executors.map((e) => ({ ...e, measured: usage.of(params.framework, e.id) })), 'None runs here now')}
       ${table('completed', 'Completed executors', f.completed_executors, 'None has ended here yet')}`}`;
 }

@@ -6,19 +6,21 @@ import { href, seg, setQuery } from '../router.js';
 import { overview } from '../live.js';
 import { DataTable } from '../parts/table.js';
 import { HeatMap } from '../parts/heat.js';
+import { measuredColumns } from '../parts/measured.js';
 import { AgentState, Section, Time, Use } from '../parts/bits.js';
 import { RESOURCES, number, shortId } from '../format.js';
 
 const use = (name, width, hide) => ({
-  key: name, title: RESOURCES[name].title, sort: true, descends: true, width, hide,
+  key: name, title: `${RESOURCES[name].title} allocated`, sort: true, descends: true, width, hide,
   cell: (a) => (a.total ? html`<${Use} name=${name} used=${a.used[name]} offered=${a.offered[name]} total=${a.total[name]} />` : '–'),
 });
 
 const columns = (hasGpus) => [
   { key: 'host', title: 'Host', sort: true, width: '18%', cell: (a) => a.host || shortId(a.id), hint: (a) => a.id },
-  { key: 'id', title: 'Id', sort: true, width: '15%', hide: 'narrow', cell: (a) => html`<code title=${a.id}>${shortId(a.id)}</code>` },
+  { key: 'id', title: 'Id', sort: true, width: '7%', hide: 'narrow', cell: (a) => html`<code title=${a.id}>${shortId(a.id)}</code>` },
   { key: 'state', title: 'State', sort: true, width: '8.5rem', phone: '6.6rem', cell: (a) => html`<${AgentState} state=${a.state} />`, hint: (a) => a.state },
   { key: 'tasks', title: 'Tasks', sort: true, descends: true, align: 'end', width: '5rem', phone: '4rem', cell: (a) => number(a.tasks) },
+  ...measuredColumns(undefined, []),
   use('cpus', '13%'),
   use('mem', '13%', 'phone'),
   use('disk', '13%', 'narrow'),
@@ -37,7 +39,7 @@ export default function Agents({ query }) {
     <h1>Agents</h1>
     <${Section} id="heat-map" title="How full each is" actions=${choice}><${HeatMap} resource=${resource} /><//>
     <${Section} id="agents" title="All agents" count=${count}>
-      <${DataTable} label="Agents" source="/dashboard/agents" topics=${['agents', 'tasks', 'offers']} columns=${columns(hasGpus)} sort="host" order="asc"
+      <${DataTable} label="Agents" source="/dashboard/agents" params=${{ measure: true }} topics=${['agents', 'tasks', 'offers']} columns=${columns(hasGpus)} sort="host" order="asc"
         rowHref=${(a) => href(`/agents/${seg(a.id)}`)} tall=${true} empty="No agent has registered yet" onAnswer=${(data) => !data.isLoading && setCount(data.total)} />
     <//>`;
 }

@@ -7,7 +7,7 @@ import { html, useEffect, useLayoutEffect, useMemo, useRef, useState } from '../
 import { href, setQuery } from '../router.js';
 import { PIECE, downloadHref, read, sizeOf } from '../files.js';
 import { Empty, Failure, PageHead, Skeleton } from '../parts/bits.js';
-import { Window, lines } from '../parts/text.js';
+import { EXECUTOR_NOTE, Window, lines } from '../parts/text.js';
 import { bytes } from '../format.js';
 import { t } from '../words.js';
 import { useTrail } from './browse.js';
@@ -68,6 +68,7 @@ class Reader {
       this.run(waiting.work, waiting.rank);
       return;
     }
+    if (this.error?.status === 401) return; // each try would ask for a password again
     if (!document.hidden) this.timer = setTimeout(() => this.look(), this.error ? LOOK_MAX_MS : this.wait);
   }
 
@@ -307,7 +308,7 @@ function Text({ reader, agent, path, at }) {
 }
 
 function Block({ block, text }) {
-  return useMemo(() => html`<div class="block" data-start=${block.start}>${lines(block).map((line) => html`<div class="line" key=${line.at}
+  return useMemo(() => html`<div class="block" data-start=${block.start}>${lines(block).map((line) => html`<div class=${line.parts[0]?.text.search(EXECUTOR_NOTE) === 0 ? 'line muted' : 'line'} key=${line.at}
     data-at=${line.at}>${line.parts.map((part) => (part.style ? html`<span class=${part.style}>${part.text}</span>` : part.text))}${'\n'}</div>`)}</div>`, [text]);
 }
 

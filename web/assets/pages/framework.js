@@ -5,7 +5,7 @@ import { html, useState } from '../lib.js';
 import { href, seg } from '../router.js';
 import { useLive, getJson } from '../data.js';
 import { DataTable } from '../parts/table.js';
-import { taskColumns, taskHref } from '../parts/tasks.js';
+import { taskColumns, taskHref, taskParams } from '../parts/tasks.js';
 import { Code, Facts, Failure, FrameworkState, PageHead, Pill, Section, Skeleton, TaskState, Time, webLink } from '../parts/bits.js';
 import { Teardown } from '../parts/actions.js';
 import { RESOURCES, amount, amountOf, date, duration, number, percent, plural } from '../format.js';
@@ -92,8 +92,8 @@ const TABLES = [
 function Tasks({ id, place, title, empty }) {
   const [count, setCount] = useState(null);
   return html`<${Section} id=${place} title=${title} count=${count}>
-    <${DataTable} label=${title} prefix=${place} source="/dashboard/tasks" params=${{ place, framework: id }} topics=${['tasks']}
-      columns=${taskColumns(['framework'])} sort=${place === 'active' ? 'started' : 'updated'} order="desc" rowHref=${taskHref}
+    <${DataTable} label=${title} prefix=${place} source="/dashboard/tasks" params=${taskParams(place, { framework: id })} topics=${['tasks']}
+      columns=${taskColumns(place, ['framework'])} sort=${place === 'active' ? 'started' : 'updated'} order="desc" rowHref=${taskHref}
       search=${count > 10} empty=${empty} onAnswer=${(data) => !data.isLoading && setCount(data.total)} />
   <//>`;
 }
@@ -135,7 +135,7 @@ export default function Framework({ params }) {
       ['Tasks that ended', Object.keys(f.ended_states).length ? html`<${Ends} states=${f.ended_states} />` : null],
     ]} />
     ${f.state !== 'completed' && html`<div class="cards tight">${held.map((name) => html`<div class="card" key=${name}>
-      <h2 class="quiet">${RESOURCES[name].title}</h2><p class="big">${amount(name, f.used[name])} <span class="muted">used</span></p>
+      <h2 class="quiet">${RESOURCES[name].title}</h2><p class="big">${amount(name, f.used[name])} <span class="muted">allocated</span></p>
       <p class="muted">${amount(name, f.offered[name])} offered</p></div>`)}
       <div class="card"><h2 class="quiet">Offers</h2><p class="big">${number(f.offers.outstanding)} <span class="muted">open</span></p>
         <p class="muted">${number(f.offers.accepted)} accepted, ${number(f.offers.declined)} declined${f.offers.rescinded ? `, ${number(f.offers.rescinded)} rescinded` : ''}</p></div></div>`}

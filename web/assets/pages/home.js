@@ -3,11 +3,12 @@
 // Home: the cluster at a glance, its last hour, and the three tables of tasks that Mesos' home had.
 import { html, useMemo, useState, useStore } from '../lib.js';
 import { overview } from '../live.js';
+import { MEASURE_MS, useLive } from '../data.js';
 import { useHistory } from '../history.js';
 import { href, setQuery } from '../router.js';
 import { Chart } from '../parts/chart.js';
 import { DataTable } from '../parts/table.js';
-import { taskColumns, taskHref } from '../parts/tasks.js';
+import { taskColumns, taskHref, taskParams } from '../parts/tasks.js';
 import { Facts, Section, Skeleton, Time } from '../parts/bits.js';
 import { RESOURCES, amount, number, percent, stateName } from '../format.js';
 
@@ -26,25 +27,27 @@ function seriesByRole(data, name) {
   return series;
 }
 
-function ResourceCard({ name, of, history, byRole }) {
-  const free = Math.max(0, of.total - of.used - of.offered);
+function ResourceCard({ name, of, history, byRole, measured }) {
+  const free = Math.max(0, of.total - of.used - of.offered - of.withheld);
   const show = RESOURCES[name].show;
   const series = useMemo(() => {
     if (!history) return [];
     const lists = history.resources[name];
-    return byRole ? seriesByRole(history, name) : [{ name: 'Used', kind: 'used', values: lists.used }, { name: 'Offered', kind: 'offered', values: lists.offered }];
+    return byRole ? seriesByRole(history, name) : [{ name: 'Allocated', kind: 'used', values: lists.used }, { name: 'Offered', kind: 'offered', values: lists.offered }];
   }, [history, byRole]);
   return html`<div class="card resource" id=${`use-${name}`}>
     <h2>${RESOURCES[name].title}</h2>
-    <p class="big">${percent(of.used, of.total)} <span class="muted">of ${amount(name, of.total)} used</span></p>
+    <p class="big">${percent(of.used, of.total)} <span class="muted">of ${amount(name, of.total)} allocated</span></p>
+    <p class="small measured">${measured !== undefined && html`<a href=${href('/tasks', { place: 'active', sort: `${name}_now`, order: 'desc' })}>${amount(name, measured)} used now</a>`}</p>
     ${history ? html`<${Chart} label=${RESOURCES[name].title} series=${series} total=${history.resources[name].total} show=${show}
       newest=${history.newest} interval=${history.interval} />` : html`<div class="chart-room"></div>`}
     ${byRole ? html`<ul class="legend-row">${series.map((one) => html`<li key=${one.name} class=${one.kind}>${one.name}</li>`)}
-        ${series.length === 0 && html`<li class="free">Nothing was used</li>`}</ul>`
+        ${series.length === 0 && html`<li class="free">Nothing was allocated</li>`}</ul>`
       : html`<ul class="legend-row">
-        <li class="used">Used <b>${amount(name, of.used)}</b></li>
+        <li class="used">Allocated <b>${amount(name, of.used)}</b></li>
         <li class="offered">Offered <b>${amount(name, of.offered)}</b></li>
-        <li class="free">Free <b>${amount(name, free)}</b></li></ul>`}
+        <li class="free">Free <b>${amount(name, free)}</b></li>
+        ${of.withheld > 0 && html`<li class="withheld" title="Unused, on agents that are drained, deactivated or disconnected">Out of service <b>${amount(name, of.withheld)}</b></li>`}</ul>`}
   </div>`;
 }
 
@@ -87,14 +90,14 @@ function ClusterCards({ state }) {
 const TABLES = [
   ['active', 'Active tasks', 'No task is active', 'A task appears here as soon as a framework launches it.'],
   ['unreachable', 'Unreachable tasks', 'No task is unreachable', ''],
-  ['completed', 'Completed tasks', 'No task has ended yet', 'The newest of each framework stay here after they ended.'],
+  ['completed', 'Completed tasks', 'No task has ended yet', 'The newest of each framework stay here after they ended. Those that ended before this master was elected are on their agent’s page.'],
 ];
 
 function TaskTable({ place, title, empty, emptyNote }) {
   const [count, setCount] = useState(null);
   return html`<${Section} id=${place} title=${title} count=${count}>
-    <${DataTable} label=${title} prefix=${place} source="/dashboard/tasks" params=${{ place }} topics=${['tasks']}
-      columns=${taskColumns()} sort=${place === 'active' ? 'started' : 'updated'} order="desc" rowHref=${taskHref}
+    <${DataTable} label=${title} prefix=${place} source="/dashboard/tasks" params=${taskParams(place)} topics=${['tasks']}
+      columns=${taskColumns(place)} sort=${place === 'active' ? 'started' : 'updated'} order="desc" rowHref=${taskHref}
       empty=${empty} emptyNote=${emptyNote} search=${count > 10}
       onAnswer=${(data) => !data.isLoading && setCount(data.total)} />
   <//>`;
@@ -104,6 +107,7 @@ export default function Home({ query }) {
   const state = useStore(overview);
   const byRole = query.by === 'role';
   const { data: history } = useHistory({ byRole });
+  const { data: usage } = useLive(state?.tasks.active > 0 ? '/dashboard/usage' : null, { measure: true }, { every: MEASURE_MS });
   if (!state) return html`<${Skeleton} lines=${8} />`;
   const names = Object.keys(RESOURCES).filter((name) => name !== 'gpus' || state.resources.gpus.total > 0);
   return html`
@@ -118,13 +122,13 @@ export default function Home({ query }) {
     ]} />
     <section aria-labelledby="use-title" class="use-section">
       <header class="section-head">
-        <h2 id="use-title">Use over the last hour</h2>
+        <h2 id="use-title">Allocation over the last hour</h2>
         <div class="switch" role="group" aria-label="Show the use">
           <button type="button" aria-pressed=${!byRole} onClick=${() => setQuery({ by: '' })}>In total</button>
           <button type="button" aria-pressed=${byRole} onClick=${() => setQuery({ by: 'role' })}>By role</button>
         </div>
       </header>
-      <div class="cards">${names.map((name) => html`<${ResourceCard} key=${name} name=${name} of=${state.resources[name]} history=${history} byRole=${byRole} />`)}</div>
+      <div class="cards">${names.map((name) => html`<${ResourceCard} key=${name} name=${name} of=${state.resources[name]} history=${history} byRole=${byRole} measured=${usage?.measured?.[name]} />`)}</div>
     </section>
     <${ClusterCards} state=${state} />
     ${TABLES.filter(([place]) => place !== 'unreachable' || state.tasks.unreachable > 0).map(([place, title, empty, emptyNote]) =>

@@ -5,7 +5,7 @@
 import { html, useState } from '../lib.js';
 import { setQuery } from '../router.js';
 import { DataTable } from '../parts/table.js';
-import { taskColumns, taskHref } from '../parts/tasks.js';
+import { taskColumns, taskHref, taskParams } from '../parts/tasks.js';
 import { PageHead } from '../parts/bits.js';
 import { number, stateName } from '../format.js';
 
@@ -38,9 +38,9 @@ export default function Tasks({ query }) {
   return html`
     <${PageHead} title="Tasks" />
     <${DataTable} label="Tasks" source="/dashboard/tasks" topics=${['tasks']} tall
-      params=${{ place, state: chosen.join(','), framework: query.framework, agent: query.agent, role: query.role }}
-      columns=${taskColumns()} sort="updated" order="desc" rowHref=${taskHref}
+      params=${taskParams(place, { state: chosen.join(','), framework: query.framework, agent: query.agent, role: query.role })}
+      columns=${taskColumns(place)} sort="updated" order="desc" rowHref=${taskHref}
       tools=${html`<${Places} place=${place} /><${States} counts=${counts} chosen=${chosen} />`}
       onAnswer=${(data) => data.answer && setCounts(data.answer.states)}
-      empty="There is no task" emptyNote="Tasks appear here as soon as a framework launches one." />`;
+      empty="There is no task" emptyNote="Tasks appear here as soon as a framework launches one. Those that ended before this master was elected are on their agent’s page." />`;
 }

@@ -31,7 +31,7 @@ function AgentAction({ agent, type, done }) {
     await operatorCall(type, body);
     done();
   };
-  return html`<${AskButton} text=${title} title=${`${title} ${agent.host}?`} submit=${submit} send=${send}>
+  return html`<${AskButton} text=${title} title=${`${title} ${agent.host}?`} needs=${[type]} submit=${submit} send=${send}>
     <p>${text}</p>
     ${type === 'DRAIN_AGENT' && html`<label class="field">Longest grace period of a task, in seconds
       <input type="number" min="0" step="1" inputmode="numeric" value=${grace} placeholder="as the tasks say" onInput=${(event) => setGrace(event.target.value)} /></label>`}
@@ -50,7 +50,7 @@ export function Teardown({ framework, done }) {
     await operatorCall('TEARDOWN', { framework_id: { value: framework.id } });
     done();
   };
-  return html`<${AskButton} text="Tear down" title=${`Tear down ${framework.name || framework.id}?`} submit="End this framework" send=${send}>
+  return html`<${AskButton} text="Tear down" needs=${['TEARDOWN_FRAMEWORK']} title=${`Tear down ${framework.name || framework.id}?`} submit="End this framework" send=${send}>
     <p>All its tasks are killed. The framework is told that it was removed, and cannot come back with its id.</p><//>`;
 }
 
@@ -59,7 +59,8 @@ export function Teardown({ framework, done }) {
 /** Only its framework can end a task gracefully: as with `mesos task kill`, its container is killed at the agent. */
 export function KillTask({ task, container, isShared }) {
   const send = () => operatorCall('KILL_CONTAINER', { container_id: container }, `/agent/${seg(task.agent_id.value)}/api/v1`);
-  return html`<${AskButton} text="Kill" title=${`Kill ${task.name || task.task_id.value}?`} submit="Kill this task" send=${send}>
+  const needs = [container.parent ? 'KILL_NESTED_CONTAINER' : 'KILL_STANDALONE_CONTAINER'];
+  return html`<${AskButton} text="Kill" needs=${needs} title=${`Kill ${task.name || task.task_id.value}?`} submit="Kill this task" send=${send}>
     <p>Its container is killed at once, without a grace period. The framework is told that the task failed, and may launch it again.</p>
     ${isShared && html`<p><b>All tasks of its executor end with it.</b></p>`}<//>`;
 }

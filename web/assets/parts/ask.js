@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Changes that people make: a question first, then a call of the operator API. What was refused is told in the question.
-import { html, useEffect, useRef, useState } from '../lib.js';
-import { request } from '../data.js';
+import { html, useLayoutEffect, useRef, useState, useStore } from '../lib.js';
+import { ApiError, request } from '../data.js';
+import { reader } from '../live.js';
+import { mayLeave, useDraft } from '../router.js';
 import { t } from '../words.js';
 import { Failure } from './bits.js';
 
@@ -11,7 +13,17 @@ export function operatorCall(type, body, path = '/api/v1') {
   return request(path, {
     method: 'POST', headers: { 'Content-Type': 'application/json', Accept: 'application/json' },
     body: JSON.stringify({ type, [type.toLowerCase()]: body }),
+  }).catch((error) => {
+    if (error.status === 401) throw new ApiError(401, t('This needs a login.'));
+    if (error.message !== '403 Forbidden.') throw error;
+    throw new ApiError(403, t('The access rules (--acls) do not allow you to do this.'));
   });
+}
+
+/** Whether the reader may do one of these actions; without any, whether he may change something. */
+export function useMay(...actions) {
+  const forbidden = useStore(reader)?.forbidden ?? ['*'];
+  return !forbidden.includes('*') && (actions.length === 0 || actions.some((action) => !forbidden.includes(action)));
 }
 
 /** A dialog that is open as long as it is drawn. `send` does what it asks for; it stays open while that fails. */
@@ -19,25 +31,34 @@ export function Ask({ title, submit, send, close, children }) {
   const node = useRef(null);
   const [error, setError] = useState(null);
   const [isSent, setSent] = useState(false);
-  useEffect(() => {
+  const draft = useDraft();
+  useLayoutEffect(() => {
     node.current.showModal();
     // Enter, held down a little long, answers nothing.
-    (node.current.querySelector('input') ?? node.current.querySelector('button[type=button]')).focus();
+    const first = node.current.querySelector('input') ?? node.current.querySelector('button[type=button]');
+    first.focus();
+    first.select?.(); // a typed number replaces the old one
   }, []);
   const onSubmit = async (event) => {
     event.preventDefault();
     setSent(true);
     setError(null);
+    const wasDraft = draft.current;
+    draft.current = false; // `send` may go to another page
     try {
       await send();
       node.current?.close();
     } catch (reason) {
+      draft.current = wasDraft;
       setError(reason);
       setSent(false);
     }
   };
-  return html`<dialog ref=${node} aria-labelledby="ask-title" onClose=${close}>
-    <form class="dialog-body" onSubmit=${onSubmit}>
+  const onInput = (event) => {
+    draft.current ||= event.target.matches('textarea, table input');
+  };
+  return html`<dialog ref=${node} aria-labelledby="ask-title" onClose=${close} onCancel=${(event) => mayLeave() || event.preventDefault()}>
+    <form class="dialog-body" onSubmit=${onSubmit} onInput=${onInput}>
       <h2 id="ask-title">${title}</h2>
       ${children}
       ${error && html`<${Failure} error=${error} title=${t('This was not done')} />`}
@@ -47,9 +68,10 @@ export function Ask({ title, submit, send, close, children }) {
   </dialog>`;
 }
 
-/** A button that opens such a dialog; the other properties are the dialog's. */
-export function AskButton({ text, children, label, onOpen, ...rest }) {
+/** A button that opens such a dialog, for a reader who may do one of `needs`. The other properties are the dialog's. */
+export function AskButton({ text, children, label, onOpen, needs = [], ...rest }) {
   const [isOpen, setOpen] = useState(false);
+  if (!useMay(...needs)) return null;
   const open = () => {
     onOpen?.();
     setOpen(true);

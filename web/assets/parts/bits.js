@@ -67,11 +67,11 @@ export function Meter({ used, offered = 0, total, label }) {
 }
 
 /** "1.5 of 8" with a bar below, for a cell of a table. */
-export function Use({ name, used, offered = 0, total }) {
+export function Use({ name, used, offered = 0, total, isMeasured = false }) {
   return html`<span class="use">
     <span>${amount(name, used)} <span class="muted">${t('of {0}', amount(name, total))}</span></span>
     <${Meter} used=${used} offered=${offered} total=${total}
-      label=${t('{0} used, {1} offered', percent(used, total), percent(offered, total))} />
+      label=${isMeasured ? percent(used, total) : t('{0} allocated, {1} offered', percent(used, total), percent(offered, total))} />
   </span>`;
 }
 

@@ -124,7 +124,7 @@ function summary(data, resource) {
     if (part === 0) empty += 1;
     if (part < 0) none += 1;
   }
-  const words = [`${number(full)} at 90 % or more`, `${number(empty)} with nothing used`];
+  const words = [`${number(full)} at 90 % or more`, `${number(empty)} with nothing allocated`];
   if (none) words.push(`${number(none)} without any`);
   return words.join(', ');
 }

@@ -3,7 +3,7 @@
 // The frame around every page: navigation, search, how it is with the link, language, theme, help.
 import { html, useEffect, useRef, useState, useStore } from '../lib.js';
 import { go, href, place, routes } from '../router.js';
-import { link, overview, reader, signOut } from '../live.js';
+import { link, overview, reader, signOut, warning } from '../live.js';
 import { helpIsOpen } from '../keys.js';
 import { chooseLanguage, language, languages, t } from '../words.js';
 
@@ -61,26 +61,33 @@ function HelpDialog({ search }) {
 /** Who reads, and the way out; nothing where nobody is asked who he is. */
 function Reader() {
   const principal = useStore(reader, (state) => state?.principal);
+  const onlyReads = useStore(reader, (state) => state?.forbidden.includes('*'));
   const [trouble, setTrouble] = useState('');
   if (!principal) return null;
   const leave = () => signOut().catch((error) => setTrouble(t('Not signed out: {0}', error.message)));
   return html`<span class="signed-in" id="reader"><span class="muted" title=${trouble}>${trouble || principal}</span>
+    ${onlyReads && html`<span class="muted">${t('(read only)')}</span>`}
     <button type="button" class="ghost small" id="sign-out" onClick=${leave}>${t('Sign out')}</button></span>`;
 }
 
 function SignedOut() {
-  return html`<div class="empty" id="signed-out"><p class="empty-title">${t('You are signed out')}</p>
+  const { text } = useStore(link);
+  return html`<div class="empty" id="signed-out"><h1 class="empty-title">${text}</h1>
     <button type="button" class="primary" onClick=${() => location.reload()}>${t('Sign in')}</button></div>`;
 }
 
 function Status() {
   const { kind, text } = useStore(link);
   const short = { live: t('Live'), connecting: t('Connecting'), lost: t('Reconnecting'), moving: t('Moving'), out: t('Signed out') };
+  const wrong = useStore(warning);
+  if (kind === 'live' && wrong) return html`<p id="live" class="status lost" role="status" title=${wrong.text}><i aria-hidden="true"></i>${wrong.short}</p>`;
   return html`<p id="live" class=${`status ${kind}`} role="status" title=${text}><i aria-hidden="true"></i>${short[kind]}</p>`;
 }
 
 function Notice() {
   const { kind, text } = useStore(link);
+  const wrong = useStore(warning);
+  if (kind === 'live' && wrong) return html`<div class="notice" role="alert" id="notice">${wrong.text}</div>`;
   if (kind === 'live' || kind === 'connecting' || kind === 'out') return null;
   return html`<div class="notice" role="alert" id="notice">${text}${kind === 'lost' && `. ${t('What you see is from before.')}`}</div>`;
 }

@@ -37,7 +37,7 @@ export function EditRole({ role, text, done }) {
   const field = (list, title, name) => html`<td><input type="number" min="0" step="any" inputmode="decimal" value=${form[list][name] ?? ''}
     aria-label=${`${title}: ${RESOURCES[name]?.title ?? name}`} placeholder="none"
     onInput=${(event) => set({ [list]: { ...form[list], [name]: event.target.value } })} /></td>`;
-  return html`<${AskButton} text=${text} label=${role ? `Edit the quota of ${role.name}` : undefined} onOpen=${open}
+  return html`<${AskButton} text=${text} label=${role ? `Edit the quota of ${role.name}` : undefined} onOpen=${open} needs=${['UPDATE_QUOTA', 'UPDATE_WEIGHT']}
       title=${role ? `Quota of ${role.name}` : 'Quota of a role'} submit="Save" send=${send}>
     ${!role && html`<label class="field">Role <input required value=${form.name} spellcheck=${false} autocomplete="off" onInput=${(event) => set({ name: event.target.value })} /></label>`}
     <table class="quota"><thead><tr><th scope="col">Resource</th><th scope="col">Guaranteed</th><th scope="col">At most</th></tr></thead>

@@ -6,10 +6,11 @@
 //
 // Columns: {key, title, cell(row), sort: true | (row) => value, descends, align: 'end', width: CSS, phone: its
 // width there, hide: 'narrow' | 'phone'}.
+// With `measure` among `params`, the rows have measured use and are fetched again every few seconds.
 // `search={false}` leaves the field out (a search in the address still counts).
 // `rowHref(row)` is where a row leads: its first column becomes the link. Keys: see the help (parts/layout.js).
 import { html, useEffect, useLayoutEffect, useMemo, useRef, useState, useStore } from '../lib.js';
-import { getJson, Refresher, withQuery } from '../data.js';
+import { getJson, MEASURE_MS, Refresher, withQuery } from '../data.js';
 import { place, setQuery } from '../router.js';
 import { number } from '../format.js';
 import { LOCALE, t } from '../words.js';
@@ -44,7 +45,7 @@ function useLocalRows({ rows, columns, choice, enabled }) {
     if (!enabled) return null;
     if (!rows) return { matched: 0, total: 0, at: () => undefined, see() {}, isLoading: true };
     const terms = choice.search.toLowerCase().split(/\s+/).filter(Boolean);
-    const text = (row) => JSON.stringify(row).toLowerCase();
+    const text = (row) => JSON.stringify({ ...row, measured: undefined }).toLowerCase();
     let found = terms.length ? rows.filter((row) => terms.every((term) => text(row).includes(term))) : rows.slice();
     const column = columns.find((one) => one.key === choice.sort);
     if (column) {
@@ -90,7 +91,7 @@ function useServerRows({ source, params, topics, choice, enabled }) {
         }
         throw error;
       }
-    });
+    }, params?.measure ? MEASURE_MS : 0);
     return () => refresher.current.stop();
   }, [url]);
   const s = state.current;
@@ -208,6 +209,7 @@ function SearchField({ choice, label }) {
     sent.current = choice.search;
     setText(choice.search);
   }, [choice.search]);
+  useEffect(() => () => clearTimeout(timer.current), []);
   const type = (event) => {
     const { value } = event.target;
     setText(value);

@@ -100,3 +100,6 @@ export function lines(block) {
   }
   return found;
 }
+
+/** An executor's routine note, which shares a task's stderr with its program. It may follow an unfinished line. */
+export const EXECUTOR_NOTE = /I\d{4} [\d:.]+ +\d+ (mesos_(docker_)?executor|one_task|check|checker|task_checks|pod\w*)\.c:\d+\] .*/;

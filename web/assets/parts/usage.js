@@ -47,6 +47,7 @@ export function useUsage(agent, { framework, executor, isOn = true } = {}) {
         if (controller.signal.aborted) return;
         wait = FAILED_MS;
         setState({ rows: new Map(), error });
+        if (error.status === 401) return; // each try would ask for a password again
       }
       timer = setTimeout(look, wait);
     };
@@ -61,4 +62,4 @@ export function useUsage(agent, { framework, executor, isOn = true } = {}) {
 
 /** One resource of what useUsage gives: a bar with its figures. */
 export const UseNow = ({ of, name }) => (of && of[name] !== null && of.total[name]
-  ? html`<${Use} name=${name} used=${of[name]} total=${of.total[name]} />` : html`<span class="muted">–</span>`);
+  ? html`<${Use} name=${name} used=${of[name]} total=${of.total[name]} isMeasured />` : html`<span class="muted">–</span>`);

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // What several pages of services show or ask.
-import { html, useRef, useState, useStore } from '../lib.js';
+import { html, useEffect, useRef, useState, useStore } from '../lib.js';
 import { getJson } from '../data.js';
+import { warning } from '../live.js';
 import { go, href, seg } from '../router.js';
-import { number } from '../format.js';
+import { amount, number } from '../format.js';
 import { t, tn } from '../words.js';
-import { AskButton } from '../parts/ask.js';
+import { AskButton, useMay } from '../parts/ask.js';
 import { Pill } from '../parts/bits.js';
 import { call, info, pathOf, store } from './data.js';
 
@@ -49,12 +50,15 @@ function placeOf(task) {
   return !container || container === '_app' ? [task, ''] : [`${instance}.${launch}`, `/tasks/${task}`];
 }
 
+export function sandboxPath(task) {
+  const [executor, folder] = placeOf(task);
+  return `/frameworks/${info.get().frameworkId}/executors/${executor}/runs/latest${folder}`;
+}
+
 /** The sandbox of a task, or a file in it; null where that is not known. */
 export function sandboxHref(agent, task, file) {
-  const framework = info.get()?.frameworkId;
-  if (!agent || !framework) return null;
-  const [executor, folder] = placeOf(task);
-  const path = `/frameworks/${framework}/executors/${executor}/runs/latest${folder}${file ? `/${file}` : ''}`;
+  if (!agent || !info.get()?.frameworkId) return null;
+  const path = `${sandboxPath(task)}${file ? `/${file}` : ''}`;
   return href(`/agents/${seg(agent)}/${file ? 'file' : 'browse'}`, { path });
 }
 
@@ -106,42 +110,64 @@ export function useQueueItem(id) {
 
 // ---- changes ----
 
-/** What is being changed already is changed only after a “yes, in spite of that”. */
-function Force({ field }) {
-  return html`<label class="check"><input type="checkbox" ref=${field} /> ${t('Also if it is being changed: this change takes precedence')}</label>`;
-}
-
-/** A change of an app that asks first. `path` and `body` are of the call; children say what will happen. */
-export function ChangeButton({ id, isChanging, text, title, submit, method = 'PUT', path, body, done, children }) {
-  const force = useRef(null);
-  const send = async () => {
-    const whole = path ?? pathOf(id);
-    const query = force.current?.checked ? `${whole.includes('?') ? '&' : '?'}force=true` : '';
-    await call(method, whole + query, body?.());
-    done?.();
-  };
-  return html`<${AskButton} text=${text} title=${title} submit=${submit} send=${send}>${children}
-    ${isChanging && html`<${Force} field=${force} />`}<//>`;
-}
-
-/** A question with a definition as JSON in it. */
-export function DefinitionButton({ text, title, submit, value, send }) {
+/**
+ * Calls that a deployment may refuse: {box, call, reset}. The box overrides the deployment. It is drawn while one is known
+ * to be under way, and after a refusal.
+ */
+export function useForce(isChanging) {
   const field = useRef(null);
-  return html`<${AskButton} text=${text} title=${title} submit=${submit} send=${() => send(field.current.value)}>
+  const [isLocked, setLocked] = useState(false);
+  return {
+    box: (isChanging || isLocked) && html`<label class="check"><input type="checkbox" name="force" ref=${field} /> ${t('Also if it is being changed: this change takes precedence')}</label>`,
+    call: (method, path, body) => call(method, field.current?.checked ? `${path}${path.includes('?') ? '&' : '?'}force=true` : path, body).catch((error) => {
+      if (error.isLocked) setLocked(true);
+      throw error;
+    }),
+    reset: () => setLocked(false),
+  };
+}
+
+/** A change that asks first. `path` and `body` are of the call; children say what will happen. */
+export function ChangeButton({ id, isChanging, method = 'PUT', path, body, done, children, onOpen, ...rest }) {
+  const force = useForce(isChanging);
+  const open = () => {
+    force.reset();
+    onOpen?.();
+  };
+  return html`<${AskButton} ...${rest} onOpen=${open} send=${() => force.call(method, path ?? pathOf(id), body?.()).then(done)}>${children}${force.box}<//>`;
+}
+
+/** A change with a definition as JSON in it. */
+export function DefinitionButton({ value, ...rest }) {
+  const field = useRef(null);
+  return html`<${ChangeButton} ...${rest} body=${() => field.current.value}>
     <label class="field">${t('Definition, as JSON')}
       <textarea ref=${field} rows="20" spellcheck=${false} defaultValue=${JSON.stringify(value, null, 2)}></textarea></label><//>`;
 }
 
+const LEAP = 10; // more than so many times the instances is likely a typing error
+
+/** The box that confirms such a number; nothing for any other. */
+export const Leap = ({ from, to }) => (to > LEAP * Math.max(from, 1) ? html`<label class="check" id="leap" key=${to}><input type="checkbox" required />${' '}
+  ${t('Yes, really {0} instances instead of {1}', number(to), number(from))}</label>` : null);
+
+/** `body(count)` is what the call sends. */
+export function ScaleButton({ count, body, ...rest }) {
+  const [wanted, setWanted] = useState('');
+  return html`<${ChangeButton} ...${rest} text=${t('Scale')} title=${t('Instances of {0}', rest.id)} submit=${t('Scale')}
+      onOpen=${() => setWanted(String(count))} body=${() => body(Number(wanted))}>
+    <label class="field">${t('Instances')} <input type="number" min="0" step="1" required value=${wanted} onInput=${(event) => setWanted(event.target.value)} /></label>
+    <${Leap} from=${count} to=${Number(wanted)} /><//>`;
+}
+
 export function AppActions({ app }) {
-  const field = useRef(null);
+  if (!useMay()) return null;
   const isChanging = app.deployments.length > 0;
   const { id } = app;
   const isDaemon = app.scheduler === 'daemon'; // once on every agent: there is no number to set
   return html`<div class="agent-actions">
     <a class="button" href=${href(`/edit${encoded(id)}`)}>${t('Edit')}</a>
-    ${!isDaemon && html`<${ChangeButton} id=${id} isChanging=${isChanging} text=${t('Scale')} title=${t('Instances of {0}', id)} submit=${t('Scale')}
-      body=${() => ({ instances: Number(field.current.value) })}>
-      <label class="field">${t('Instances')} <input ref=${field} type="number" min="0" step="1" required defaultValue=${app.instances} /></label><//>`}
+    ${!isDaemon && html`<${ScaleButton} id=${id} isChanging=${isChanging} count=${app.instances} body=${(instances) => ({ instances })} />`}
     <${ChangeButton} id=${id} isChanging=${isChanging} text=${t('Restart')} title=${t('Restart {0}?', id)} submit=${t('Restart')} method="POST"
       path=${`${pathOf(id)}/restart`}><p>${t('Each instance is replaced by a new one, as its upgrade strategy allows.')}</p><//>
     ${app.instances > 0 && !isDaemon && html`<${ChangeButton} id=${id} isChanging=${isChanging} text=${t('Suspend')} title=${t('Suspend {0}?', id)}
@@ -161,6 +187,35 @@ const LACKS = {
   InsufficientPorts: t('lacked a port that it needs'), DeclinedScarceResources: t('are kept for what needs GPUs'),
 };
 
+const SHORT_OF = { InsufficientCpus: 'cpus', InsufficientMemory: 'mem', InsufficientDisk: 'disk', InsufficientGpus: 'gpus' };
+
+/** What one instance asks for; a pod's executor has its own part. */
+const askedBy = ({ app, pod }, name) => (app ? app[name]
+  : [pod.executorResources, ...pod.containers.map((one) => one.resources)].reduce((sum, one) => sum + (one?.[name] ?? 0), 0));
+
+const LARGEST_MS = 30000;
+const largest = new Map(); // resource -> {at, most}: one question serves all apps that wait
+
+function askLargest(name) {
+  if (!(performance.now() - largest.get(name)?.at < LARGEST_MS)) {
+    largest.set(name, { at: performance.now(), most: getJson('/page/largest', { resource: name }).then(({ rows }) => rows[0]?.total?.[name], () => undefined) });
+  }
+  return largest.get(name).most;
+}
+
+/** What it asks for, against the largest agent. */
+function Against({ item, name }) {
+  const isAway = useStore(warning);
+  const [most, setMost] = useState();
+  useEffect(() => {
+    if (!isAway) askLargest(name).then(setMost);
+  }, [item, name, isAway]);
+  const asked = askedBy(item, name);
+  if (most === undefined) return `. ${t('It asks for {0}.', amount(name, asked))}`;
+  return html`. ${t('It asks for {0}, and the largest agent has {1}.', amount(name, asked), amount(name, most))}${' '}
+    ${asked > most ? html`<b class="problem">${t('No agent is large enough: ask for less, or add a larger one.')}</b>` : t('It fits once enough is free there.')}`;
+}
+
 /** Why an app waits: what its queue says of the offers that came. */
 export function Waiting({ item }) {
   const { id } = item.app ?? item.pod;
@@ -170,13 +225,15 @@ export function Waiting({ item }) {
   const reasons = last.length > 0 ? last : all;
   const total = reasons.reduce((sum, one) => sum + one.declined, 0);
   const isDelayed = delay.timeLeftSeconds > 0;
+  const isAway = useStore(warning);
+  const mayChange = useMay();
   return html`<div class="card waiting" data-id=${id}>
     <p><b>${tn(item.count, '{0} instance waits.', '{0} instances wait.')}</b>${' '}
       ${isDelayed ? t('The last one ended by itself; the next is started in {0} s.', delay.timeLeftSeconds)
-    : reasons.length === 0 ? t('No agent has been offered yet.') : ''}</p>
+    : isAway ? t('Without a master, no agent is offered.') : reasons.length === 0 ? t('No agent has been offered yet.') : ''}</p>
     ${!isDelayed && reasons.length > 0 && html`<p>${last.length > 0 ? tn(total, 'Of the last offers {0} was of no use:', 'Of the last offers {0} were of no use:')
     : tn(total, '{0} offer was of no use so far:', '{0} offers were of no use so far:')}</p>
-      <ul>${reasons.map((one) => html`<li key=${one.reason} title=${one.reason}><b>${number(one.declined)}</b> ${LACKS[one.reason] ?? one.reason}</li>`)}</ul>`}
-    ${isDelayed && html`<p><button type="button" onClick=${() => call('DELETE', `/v2/queue${encoded(id)}/delay`).catch(() => {})}>${t('Start it now')}</button></p>`}
+      <ul>${reasons.map((one) => html`<li key=${one.reason} title=${one.reason}><b>${number(one.declined)}</b> ${LACKS[one.reason] ?? one.reason}${SHORT_OF[one.reason] && html`<${Against} item=${item} name=${SHORT_OF[one.reason]} />`}</li>`)}</ul>`}
+    ${isDelayed && mayChange && html`<p><button type="button" onClick=${() => call('DELETE', `/v2/queue${encoded(id)}/delay`).catch(() => {})}>${t('Start it now')}</button></p>`}
   </div>`;
 }

@@ -4,12 +4,14 @@
 // depend on (useLive, ../data.js) are an app's id, "apps", "deployments" and "queue".
 import { createStore } from '../lib.js';
 import { ApiError, getJson, request } from '../data.js';
-import { link, overview } from '../live.js';
+import { leave, link, overview, reader, warning } from '../live.js';
 import { t } from '../words.js';
 
 const GAP_MS = 400; // between events and the question that they cause
 const ONE_BY_ONE_MAX = 8; // apps that are asked for singly; of more all are
 const QUEUE_MS = 5000;
+const STATUS_MS = 4000; // between two looks at the master
+const MASTER_PATIENCE_MS = 5000;
 const PART_OF_TIME = 20; // at most 1/20 of the time goes into lists
 
 const EVENTS = ['api_post_event', 'app_terminated_event', 'deployment_failed', 'deployment_info', 'deployment_step_failure',
@@ -21,6 +23,8 @@ const EVENTS = ['api_post_event', 'app_terminated_event', 'deployment_failed', '
 export const store = createStore({ apps: null, deployments: [], queue: [], error: null });
 /** /v2/info: the framework's id, and more. */
 export const info = createStore(null);
+/** Whether the service is subscribed at a master. */
+export const hasMaster = createStore(false);
 
 // ---- changes ----
 
@@ -31,7 +35,8 @@ class Refusal extends ApiError {
     const rest = typeof json?.details === 'string' ? `\n${json.details}` : '';
     super(status, json?.message ? `${json.message}${rest}` : text.trim() || t('The server answered with status {0}.', status));
     this.details = details;
-    this.deployments = json?.deployments ?? [];
+    this.isLocked = status === 409 && json?.deployments?.length > 0;
+    if (this.isLocked) this.message = t('Another change of it is under way. Wait for that one, or tick the box.');
   }
 }
 
@@ -107,7 +112,7 @@ async function read() {
 }
 
 function later(gap = GAP_MS) {
-  if (timer || document.hidden) return;
+  if (timer || document.hidden || link.get().kind === 'out') return;
   const isLong = isAllChanged || changed.size > ONE_BY_ONE_MAX;
   timer = setTimeout(async () => {
     await read();
@@ -117,6 +122,7 @@ function later(gap = GAP_MS) {
 }
 
 export function reload() {
+  notBefore = 0;
   isAllChanged = true;
   later(0);
 }
@@ -163,13 +169,48 @@ async function readInfo() {
   }
 }
 
+// ---- the reader and the master ----
+
+let statusTimer = 0;
+
+/** The service notices a frozen master only after missed heartbeats, so the page asks the master itself. */
+async function findTrouble(isConnected) {
+  if (!isConnected) return t('The service is not connected to a master.');
+  try {
+    await request('/page/master', { signal: AbortSignal.timeout(MASTER_PATIENCE_MS) });
+    return null;
+  } catch {
+    return t('The master does not answer.');
+  }
+}
+
+async function readStatus() {
+  clearTimeout(statusTimer);
+  try {
+    if (['live', 'connecting'].includes(link.get().kind) && (!document.hidden || !reader.get())) {
+      const { principal, mayChange, hasMaster: isConnected } = await getJson('/page/status');
+      if (link.get().kind === 'out') return;
+      reader.set({ principal, forbidden: mayChange ? [] : ['*'], exits: ['/page/sign-out'] });
+      hasMaster.set(isConnected);
+      if (isConnected && !info.get()?.frameworkId) readInfo();
+      const trouble = await findTrouble(isConnected);
+      warning.set(trouble && { short: t('No master'), text: `${trouble} ${t('Nothing starts or stops until it is back, and the instances may have changed.')}` });
+    }
+  } catch (error) {
+    if (error.status === 401) leave(t('Sign in to see this page'));
+  }
+  clearTimeout(statusTimer);
+  statusTimer = setTimeout(readStatus, STATUS_MS);
+}
+
 /** Events are where the leader is: a service that stands by sends there, and so goes the page. */
 async function goToLeader() {
   const controller = new AbortController();
   try {
     const answer = await fetch('/v2/events', { headers: { Accept: 'text/event-stream' }, redirect: 'manual', signal: controller.signal });
     controller.abort();
-    if (answer.type !== 'opaqueredirect') return false;
+    if (answer.status === 401) leave(t('Sign in to see this page'));
+    if (answer.type !== 'opaqueredirect') return answer.status === 401;
     const { leader } = await getJson('/v2/leader');
     link.set({ kind: 'moving', text: t('Another service leads now: going to {0}', leader) });
     setTimeout(() => location.replace(`${location.protocol}//${leader}/${location.hash}`), 1200);
@@ -179,24 +220,33 @@ async function goToLeader() {
   }
 }
 
+let source = null;
+
 function open() {
-  const source = new EventSource('/v2/events');
+  if (link.get().kind === 'out') return;
+  source = new EventSource('/v2/events');
   source.onopen = () => {
     link.set({ kind: 'live', text: t('Live') });
     touch(['link']); // what was said meanwhile was missed
     reload();
     readInfo();
+    readStatus();
   };
   source.onerror = async () => {
+    if (store.get().apps === null) reload(); // it tells what is wrong
     link.set({ kind: 'lost', text: t('Reconnecting: the connection to the service broke') });
     if (source.readyState === EventSource.CLOSED && !await goToLeader()) setTimeout(open, 3000);
   };
   for (const name of EVENTS) source.addEventListener(name, hear);
+  for (const name of EVENTS.filter((one) => one.startsWith('scheduler_'))) source.addEventListener(name, readStatus);
 }
 
 export function start() {
   overview.set({ versions });
   open();
+  link.subscribe(({ kind }) => kind === 'out' && source.close());
   document.addEventListener('visibilitychange', () => !document.hidden && (changed.size > 0 || isAllChanged) && later());
-  setTimeout(() => store.get().apps === null && !timer && reload(), 1500); // it tells what is wrong
+  // A proxy may hold the events back.
+  statusTimer = setTimeout(readStatus, STATUS_MS);
+  setTimeout(() => store.get().apps === null && !timer && reload(), 10000);
 }

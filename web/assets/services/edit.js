@@ -2,13 +2,15 @@
 //
 // An app's definition, as a form and as JSON at once. Before anything is changed, what will be different is shown, and the
 // steps that this takes. `version` in the address: begin with that former definition.
-import { html, useEffect, useRef, useState } from '../lib.js';
+import { html, useEffect, useRef, useState, useStore } from '../lib.js';
 import { useLive } from '../data.js';
-import { go, href } from '../router.js';
+import { reader } from '../live.js';
+import { go, href, useDraft } from '../router.js';
 import { t } from '../words.js';
+import { useMay } from '../parts/ask.js';
 import { Empty, Failure, PageHead, Section, Skeleton } from '../parts/bits.js';
-import { call, pathOf } from './data.js';
-import { appHref, idOf, nameOf, trailOf } from './bits.js';
+import { pathOf } from './data.js';
+import { Leap, appHref, idOf, nameOf, trailOf, useForce } from './bits.js';
 import { Changes, definitionOf } from './compare.js';
 import { Form, put, wrong } from './form.js';
 import { Steps } from './steps.js';
@@ -24,7 +26,7 @@ function Rest({ error, shown }) {
     ${rest.length > 0 && html`<ul class="problems">${rest.map((one) => html`<li key=${one.path}><code>${one.path}</code> ${wrong(one.errors)}</li>`)}</ul>`}`;
 }
 
-function Editor({ id, before, first }) {
+function Editor({ id, before, first, isChanging }) {
   const isNew = id === null;
   const [value, setValue] = useState(first);
   const [text, setText] = useState(pretty(first));
@@ -32,15 +34,18 @@ function Editor({ id, before, first }) {
   const [error, setError] = useState(null);
   const [plan, setPlan] = useState(null);
   const [isSent, setSent] = useState(false);
-  const isForced = useRef(null);
+  const force = useForce(isChanging);
+  const draft = useDraft();
   const review = useRef(null);
   const replace = (next) => {
+    draft.current = true;
     setValue(next);
     setText(pretty(next));
     setTrouble('');
     setPlan(null);
   };
   const type = (event) => {
+    draft.current = true;
     setText(event.target.value);
     setPlan(null);
     try {
@@ -53,11 +58,13 @@ function Editor({ id, before, first }) {
     }
   };
   const send = async (isPlan) => {
-    const query = new URLSearchParams({ ...(isNew ? {} : { partialUpdate: 'false' }), ...(isPlan ? { plan: 'true' } : {}), ...(isForced.current?.checked ? { force: 'true' } : {}) });
+    const query = new URLSearchParams({ ...(isNew ? {} : { partialUpdate: 'false' }), ...(isPlan ? { plan: 'true' } : {}) });
+    if (!isPlan && review.current.querySelector('#leap input')?.reportValidity() === false) return;
     setSent(true);
     setError(null);
     try {
-      const answer = await call(isNew ? 'POST' : 'PUT', `${isNew ? '/v2/apps' : pathOf(id)}?${query}`, text);
+      const answer = await force.call(isNew ? 'POST' : 'PUT', `${isNew ? '/v2/apps' : pathOf(id)}?${query}`, text);
+      draft.current &&= isPlan;
       if (isPlan) setPlan(answer);
       else go(appHref(isNew ? answer.id : id).slice(1));
     } catch (reason) {
@@ -82,14 +89,15 @@ function Editor({ id, before, first }) {
     <label class="card field json"><span>${t('The same as JSON')}</span>
       <textarea data-json value=${text} onInput=${type} spellcheck=${false} aria-invalid=${trouble ? 'true' : undefined} aria-describedby="json-trouble"></textarea>
       <span class="problem" id="json-trouble" role="status">${trouble}</span></label></div>
-    <div class="edit-foot"><${Rest} error=${error} shown=${form.shown} />
+    <div class="edit-foot"><${Rest} error=${!plan && error} shown=${form.shown} />
       <p class="buttons"><button type="submit" class=${plan ? '' : 'primary'} disabled=${isSent || trouble !== ''}>${t('See what will change')}</button>
         <a class="button" href=${isNew ? href('/') : appHref(id)}>${t('Cancel')}</a></p></div>
     ${plan && html`<div class="edit-foot" ref=${review}><${Section} id="review" title=${isNew ? t('This will be started') : t('This will change')}><div class="card">
       <${Changes} before=${before} after=${value} />
       <h3>${t('Steps')}</h3>
       ${plan.steps.length > 0 ? html`<${Steps} steps=${plan.steps} />` : html`<p class="muted">${t('None: nothing has to be started or ended.')}</p>`}
-      ${error?.status === 409 && html`<label class="check"><input type="checkbox" ref=${isForced} /> ${t('Also if it is being changed: this change takes precedence')}</label>`}
+      ${error && html`<${Failure} error=${error} title=${t('The service refuses this')} />`}${force.box}
+      ${!isNew && html`<${Leap} from=${before.instances} to=${value.instances} />`}
       <p class="buttons"><button type="button" id="apply" class="primary" disabled=${isSent} onClick=${() => send(false)}>${isNew ? t('Start it') : t('Change it')}</button></p>
     </div><//></div>`}
   </form>`;
@@ -103,10 +111,13 @@ function Change({ id, version }) {
   if (error) return html`${head}<${error.status === 404 ? Empty : Failure} error=${error} title=${t('There is no such app')} />`;
   if (!now.data || (version && !former.data)) return html`${head}<${Skeleton} lines=${8} />`;
   const before = definitionOf(now.data.app);
-  return html`${head}<${Editor} id=${id} before=${before} first=${version ? { ...definitionOf(former.data), instances: before.instances } : before} />`;
+  return html`${head}<${Editor} id=${id} isChanging=${now.data.app.deployments.length > 0} before=${before} first=${version ? { ...definitionOf(former.data), instances: before.instances } : before} />`;
 }
 
 export default function Edit({ params, query }) {
+  const isKnown = useStore(reader);
+  const mayChange = useMay();
+  if (!mayChange) return isKnown ? html`<${PageHead} title=${t('Edit')} /><${Empty} title=${t('You may only read')} />` : html`<${Skeleton} lines=${8} />`;
   if (params.app) return html`<${Change} key=${query.version} id=${idOf(params.app)} version=${query.version} />`;
   return html`<${PageHead} title=${t('New app')} trail=${[[t('Apps'), href('/')]]} /><${Editor} id=${null} before=${{}} first=${example(idOf(query.group))} />`;
 }

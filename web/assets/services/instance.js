@@ -1,27 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // One instance of an app: where it runs, how it does, its output and files, a shell in it, and its end.
-import { html, useRef } from '../lib.js';
+import { html, useState } from '../lib.js';
 import { useLive } from '../data.js';
 import { go, seg } from '../router.js';
-import { date } from '../format.js';
+import { amount, date } from '../format.js';
 import { t } from '../words.js';
-import { AskButton } from '../parts/ask.js';
+import { useMay } from '../parts/ask.js';
 import { Code, Empty, Facts, Failure, PageHead, Section, Skeleton, TaskState, Time } from '../parts/bits.js';
-import { call, pathOf } from './data.js';
-import { SandboxLinks, appHref, appOfTask, nameOf, seconds, shortTask, trailOf } from './bits.js';
+import { pathOf } from './data.js';
+import { ChangeButton, SandboxLinks, appHref, appOfTask, nameOf, seconds, shortTask, trailOf } from './bits.js';
 import { Addresses, Health } from './one_app.js';
 import { Shell } from './shell.js';
+import { instanceOf, useInstances } from './use.js';
 
 function EndButton({ id, task }) {
-  const scale = useRef(null);
-  const send = async () => {
-    await call('DELETE', `${pathOf(id)}/tasks/${seg(task.id)}${scale.current.checked ? '?scale=true' : ''}`);
-    go(appHref(id).slice(1));
-  };
-  return html`<${AskButton} text=${t('End')} title=${t('End this instance?')} submit=${t('End it')} send=${send}>
+  const [scales, setScales] = useState(false);
+  return html`<${ChangeButton} text=${t('End')} title=${t('End this instance?')} submit=${t('End it')} method="DELETE" onOpen=${() => setScales(false)}
+      path=${`${pathOf(id)}/tasks/${seg(task.id)}${scales ? '?scale=true' : ''}`} done=${() => go(appHref(id).slice(1))}>
     <p>${t('Another one takes its place.')}</p>
-    <label class="check"><input type="checkbox" ref=${scale} /> ${t('Not this time: there shall be one less from now on')}</label><//>`;
+    <label class="check"><input type="checkbox" checked=${scales} onChange=${(event) => setScales(event.target.checked)} /> ${t('Not this time: there shall be one less from now on')}</label><//>`;
 }
 
 function Checks({ results }) {
@@ -37,6 +35,9 @@ export default function Instance({ params }) {
   const id = appOfTask(params.task);
   const { data, error, isLoading, reload } = useLive(pathOf(id), {}, { topics: [id, 'link'], keep: true });
   const task = data?.app.tasks.find((one) => one.id === params.task);
+  const use = useInstances(id, Boolean(task)).get(instanceOf(params.task));
+  const usedOf = (name) => use?.[name] !== undefined ? t('{0} of {1}', amount(name, use[name]), amount(name, data.app[name])) : null;
+  const mayChange = useMay();
   const trail = [...trailOf(id), [nameOf(id), appHref(id)]];
   const head = html`<${PageHead} title=${shortTask(params.task)} trail=${trail}>
     ${task && html`<p class="under"><${TaskState} state=${task.state} /> <${Health} task=${task} /> <${SandboxLinks} agent=${task.slaveId} task=${task.id} /></p>
@@ -48,9 +49,10 @@ export default function Instance({ params }) {
     <${Facts} of=${[
       [t('Address'), html`<${Addresses} app=${data.app} task=${task} />`], [t('Host'), task.host],
       [t('Zone'), [task.region, task.zone].filter(Boolean).join(', ')], [t('Started'), html`<${Time} at=${seconds(task.startedAt)} />`],
+      [t('CPUs used'), usedOf('cpus')], [t('Memory used'), usedOf('mem')],
       [t('Version'), date(seconds(task.version))], [t('Task'), html`<${Code}>${task.id}<//>`], [t('Agent'), html`<${Code}>${task.slaveId}<//>`],
     ]} />
     <${Checks} results=${task.healthCheckResults} />
-    <${Section} id="shell" title=${t('A shell in it')}><div class="card stack"><${Shell} task=${task.id} />
-      <p class="muted">${t('The same in a terminal:')} <${Code}>${`mesos task exec -it ${task.id} sh`}<//></p></div><//>`;
+    ${mayChange && html`<${Section} id="shell" title=${t('A shell in it')}><div class="card stack"><${Shell} task=${task.id} />
+      <p class="muted">${t('The same in a terminal:')} <${Code}>${`mesos task exec -it ${task.id} sh`}<//></p></div><//>`}`;
 }

@@ -1,16 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Jobs: programs that run to their end, by a schedule or when somebody says so.
-import { html } from '../lib.js';
+import { html, useMemo } from '../lib.js';
 import { useLive } from '../data.js';
 import { href, seg } from '../router.js';
 import { number } from '../format.js';
 import { t } from '../words.js';
 import { AskButton } from '../parts/ask.js';
 import { DataTable } from '../parts/table.js';
+import { measuredColumns } from '../parts/measured.js';
 import { PageHead, Pill, Time } from '../parts/bits.js';
 import { call } from './data.js';
 import { DefinitionButton, seconds } from './bits.js';
+import { keyOfJob, sumOf, useSums } from './use.js';
 
 const EXAMPLE = { id: 'report', run: { cmd: 'date', cpus: 0.1, mem: 32, disk: 0 }, schedules: [{ id: 'daily', cron: '0 3 * * *', enabled: true }] };
 
@@ -28,29 +30,37 @@ export function Last({ of }) {
   return html`<${Pill} kind=${good > bad ? 'good' : 'bad'}><${Time} at=${Math.max(good, bad)} /><//>`;
 }
 
+/** A schedule is read in its own time zone, which need not be the reader's. */
+export const Schedule = ({ of }) => html`<code>${of.cron}</code> <span class="muted">${of.timezone ?? 'UTC'}${of.enabled === false && `, ${t('off')}`}</span>`;
+
+export const usedByRun = (sums, job, run) => sums.get(`${keyOfJob(job)}_${run.id}`);
+
 const columns = (reload) => [
-  { key: 'id', title: t('Job'), sort: true, width: '26%', hint: (job) => job.description ?? job.id, cell: (job) => job.id },
+  { key: 'id', title: t('Job'), sort: true, width: '20%', hint: (job) => job.description ?? job.id, cell: (job) => job.id },
   { key: 'cron', title: t('Schedule'), width: '20%', hide: 'phone', sort: (job) => job.schedules?.[0]?.cron ?? '',
-    cell: (job) => (job.schedules?.[0] ? html`<code>${job.schedules[0].cron}</code>${job.schedules[0].enabled === false && html` <span class="muted">${t('off')}</span>`}` : html`<span class="muted">${t('none')}</span>`) },
-  { key: 'next', title: t('Next run'), width: '10rem', hide: 'phone', sort: (job) => seconds(job.schedules?.[0]?.nextRunAt), cell: (job) => html`<${Moment} at=${seconds(job.schedules?.[0]?.nextRunAt)} />` },
+    cell: (job) => (job.schedules?.[0] ? html`<${Schedule} of=${job.schedules[0]} />` : html`<span class="muted">${t('none')}</span>`) },
+  { key: 'next', title: t('Next run'), width: '12.5rem', hide: 'phone', sort: (job) => seconds(job.schedules?.[0]?.nextRunAt), cell: (job) => html`<${Moment} at=${seconds(job.schedules?.[0]?.nextRunAt)} />` },
   { key: 'last', title: t('Last run'), width: '10rem', hide: 'phone', descends: true, sort: (job) => Math.max(seconds(job.historySummary?.lastSuccessAt), seconds(job.historySummary?.lastFailureAt)),
     cell: (job) => html`<${Last} of=${job.historySummary} />` },
   { key: 'active', title: t('Running'), width: '7rem', align: 'end', hide: 'phone', sort: (job) => job.activeRuns?.length ?? 0, cell: (job) => number(job.activeRuns?.length ?? 0) },
+  ...measuredColumns(undefined, []),
   { key: 'run', title: t('Run'), width: '8.5rem', cell: (job) => html`<span class="edit-cell"><${RunNow} id=${job.id} done=${reload} /></span>` },
 ];
 
-/** A moment to come, as a date: how far it is off is in the title. */
+/** A moment to come, in the reader's time zone. */
 export function Moment({ at }) {
   if (!at) return html`<span class="muted">–</span>`;
   const date = new Date(at * 1000);
-  return html`<time datetime=${date.toISOString()}>${date.toLocaleString(document.documentElement.lang, { month: 'short', day: 'numeric', hour: '2-digit', minute: '2-digit' })}</time>`;
+  return html`<time datetime=${date.toISOString()}>${date.toLocaleString(document.documentElement.lang, { month: 'short', day: 'numeric', hour: '2-digit', minute: '2-digit', timeZoneName: 'short' })}</time>`;
 }
 
 export default function Jobs() {
   const { data, error, reload } = useLive('/v1/jobs?embed=activeRuns&embed=schedules&embed=historySummary', {}, { topics: ['apps', 'link'], keep: true });
+  const sums = useSums(data?.some((job) => job.activeRuns?.length > 0) ?? false);
+  const rows = useMemo(() => data?.map((job) => ({ ...job, measured: sumOf((job.activeRuns ?? []).map((run) => usedByRun(sums, job.id, run))) })) ?? null, [data, sums]);
   return html`<${PageHead} title=${t('Jobs')}>
       <div class="agent-actions beside"><${DefinitionButton} text=${t('New job')} title=${t('New job')} submit=${t('Make it')} value=${EXAMPLE}
-        send=${(text) => call('POST', '/v1/scheduled-jobs', text).then(reload)} /></div><//>
-    <div id="jobs"><${DataTable} label=${t('Jobs')} rows=${data ?? null} error=${error} retry=${reload} columns=${columns(reload)} sort="id" tall
+        method="POST" path="/v1/scheduled-jobs" done=${reload} /></div><//>
+    <div id="jobs"><${DataTable} label=${t('Jobs')} rows=${rows} error=${error} retry=${reload} columns=${columns(reload)} sort="id" tall
       search=${(data?.length ?? 0) > 10} rowHref=${(job) => jobHref(job.id)} empty=${t('No job yet')} emptyNote=${t('A job runs a program to its end, when it is due or when somebody says so.')} /></div>`;
 }

@@ -6,9 +6,12 @@ import { href, setQuery } from '../router.js';
 import { amount, megabytes, number } from '../format.js';
 import { t, tn } from '../words.js';
 import { DataTable } from '../parts/table.js';
+import { useMay } from '../parts/ask.js';
+import { measuredColumns } from '../parts/measured.js';
 import { Failure, PageHead, Pill, Skeleton } from '../parts/bits.js';
 import { reload, store } from './data.js';
 import { AppState, ChangeButton, appHref, groupHref, idOf, nameOf, parentOf, stateOf, stateText, trailOf } from './bits.js';
+import { keyOf, sumOf, useSums } from './use.js';
 
 const LABELS_MAX = 100; // to choose from
 
@@ -32,6 +35,7 @@ function folderRows(apps, group) {
     for (const name of SUMS) folder[name] += app[name];
     folder.cpus += app.cpus * app.instances;
     folder.mem += app.mem * app.instances;
+    if (app.measured) folder.measured = sumOf([folder.measured, app.measured]);
     folder.states[app.state] = (folder.states[app.state] ?? 0) + 1;
   }
   return [...folders.values(), ...rows];
@@ -63,28 +67,29 @@ function HealthBar({ of }) {
 
 const columns = (group, isFlat) => [
   {
-    key: 'id', title: t('Name'), width: '30%', sort: (row) => `${row.isGroup ? 0 : 1}${row.id}`, hint: (row) => row.id,
+    key: 'id', title: t('Name'), width: '24%', sort: (row) => `${row.isGroup ? 0 : 1}${row.id}`, hint: (row) => row.id,
     cell: (row) => html`<span class=${row.isGroup ? 'entry directory' : 'entry'}>${isFlat ? row.id.slice(group === '/' ? 0 : group.length + 1) : nameOf(row.id)}${row.isGroup ? '/' : ''}</span>`,
   },
   {
-    key: 'state', title: t('State'), width: '9rem', phone: '7.2rem', sort: (row) => stateText(row.state ?? WORST.find((one) => row.states[one])),
+    key: 'state', title: t('State'), width: '9rem', phone: '6.6rem', sort: (row) => stateText(row.state ?? WORST.find((one) => row.states[one])),
     cell: (row) => (row.isGroup ? html`<${FolderState} states=${row.states} />` : html`<${AppState} state=${row.state} />`),
   },
   {
-    key: 'running', title: t('Running'), width: '8rem', phone: '6rem', align: 'end', sort: true, descends: true,
+    key: 'running', title: t('Running'), width: '8rem', phone: '4.6rem', align: 'end', sort: true, descends: true,
     cell: (row) => t('{0} of {1}', number(row.running), number(row.instances)),
   },
   { key: 'health', title: t('Health'), width: '9rem', hide: 'phone', sort: (row) => (row.instances ? row.healthy / row.instances : 1), cell: (row) => html`<${HealthBar} of=${row} />` },
+  ...measuredColumns(),
   {
-    key: 'cpus', title: t('CPUs'), width: '7rem', hide: 'phone', align: 'end', descends: true,
+    key: 'cpus', title: t('CPUs asked'), width: '6rem', hide: 'phone', align: 'end', descends: true,
     sort: (row) => (row.isGroup ? row.cpus : row.cpus * row.instances), cell: (row) => amount('cpus', row.isGroup ? row.cpus : row.cpus * row.instances),
   },
   {
-    key: 'mem', title: t('Memory'), width: '8rem', hide: 'phone', align: 'end', descends: true,
+    key: 'mem', title: t('Memory asked'), width: '6.4rem', hide: 'phone', align: 'end', descends: true,
     sort: (row) => (row.isGroup ? row.mem : row.mem * row.instances), cell: (row) => megabytes(row.isGroup ? row.mem : row.mem * row.instances),
   },
   {
-    key: 'labels', title: t('Labels'), width: '20%', hide: 'narrow', hint: (row) => row.labels.join(', '),
+    key: 'labels', title: t('Labels'), width: '15%', hide: 'narrow', hint: (row) => row.labels.join(', '),
     cell: (row) => (row.isGroup ? html`<span class="muted">${tn(row.apps, '{0} app', '{0} apps')}</span>`
       : row.labels.map((label) => html`<button type="button" class="chip" key=${label} aria-pressed="false" onClick=${() => setQuery({ label })}>${label}</button> `)),
   },
@@ -127,11 +132,13 @@ export default function List({ params, query }) {
   const chosen = (query.state ?? '').split(',').filter((state) => WORST.includes(state));
   const label = query.label ?? '';
   const isFlat = chosen.length > 0 || label !== '' || Boolean(query.search);
+  const mayChange = useMay();
+  const sums = useSums(useMemo(() => [...known?.values() ?? []].some((app) => app.running > 0), [known]));
   const apps = useMemo(() => {
     if (!known) return null;
     const waiting = new Map(queue.map((item) => [(item.app ?? item.pod).id, item]));
-    return [...known.values()].filter((app) => isBelow(app.id, group)).map((app) => ({ ...app, state: stateOf(app, waiting.get(app.id)) }));
-  }, [known, queue, group]);
+    return [...known.values()].filter((app) => isBelow(app.id, group)).map((app) => ({ ...app, state: stateOf(app, waiting.get(app.id)), measured: sums.get(keyOf(app.id)) }));
+  }, [known, queue, group, sums]);
   const [states, rows] = useMemo(() => {
     const counts = {};
     for (const app of apps ?? []) counts[app.state] = (counts[app.state] ?? 0) + 1;
@@ -143,7 +150,7 @@ export default function List({ params, query }) {
   if (!apps) return html`<${PageHead} title=${group === '/' ? t('Apps') : group} trail=${trail} />${error ? html`<${Failure} error=${error} retry=${reload} />` : html`<${Skeleton} lines=${6} />`}`;
   const isNothing = apps.length === 0 && group === '/';
   return html`<${PageHead} title=${group === '/' ? t('Apps') : group} trail=${trail}>
-      <div class="agent-actions beside"><a class="button primary" href=${href('/new', { group: group === '/' ? '' : group })}>${t('New app')}</a>
+      <div class="agent-actions beside">${mayChange && html`<a class="button primary" href=${href('/new', { group: group === '/' ? '' : group })}>${t('New app')}</a>`}
         <${GroupActions} group=${group} count=${apps.length} /></div>
     <//>
     ${error && html`<${Failure} error=${error} retry=${reload} />`}

@@ -1,17 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // One app: its instances, what is being changed, why it waits, how it failed last, and its definition with former ones.
-import { html, useState, useStore } from '../lib.js';
+import { html, useMemo, useState, useStore } from '../lib.js';
 import { useLive } from '../data.js';
 import { href, seg } from '../router.js';
 import { amount, date, megabytes, number } from '../format.js';
 import { t } from '../words.js';
 import { DataTable } from '../parts/table.js';
+import { useMay } from '../parts/ask.js';
+import { measuredColumns } from '../parts/measured.js';
 import { Code, Empty, Facts, Failure, PageHead, Pill, Section, Skeleton, TaskState, Time } from '../parts/bits.js';
 import { pathOf, store } from './data.js';
 import { AppActions, AppState, SandboxLinks, Waiting, idOf, instanceHref, seconds, shortTask, stateOf, trailOf, useQueueItem } from './bits.js';
+<<<<<<< HEAD
 import { Changes, Definition, Warnings, definitionOf } from './compare.js';
+=======
+import { Changes, Definition, definitionOf } from './compare.js';
+import { Failures } from './failures.js';
+>>>>>>> 002890df (web: keep people from mistakes, and show measured use in lists)
 import { Deployment } from './steps.js';
+import { instanceOf, useInstances } from './use.js';
 
 /** What an instance's ports lead to: those of a checked HTTPS port by HTTPS. */
 export function Addresses({ app, task }) {
@@ -29,22 +37,16 @@ export function Health({ task }) {
 }
 
 const columns = (app) => [
-  { key: 'id', title: t('Instance'), width: '16%', phone: '5.6rem', sort: true, hint: (task) => task.id, cell: (task) => shortTask(task.id) },
-  { key: 'state', title: t('State'), width: '8rem', phone: '6.8rem', sort: true, cell: (task) => html`<${TaskState} state=${task.state} />` },
+  { key: 'id', title: t('Instance'), width: '10%', phone: '5.6rem', sort: true, hint: (task) => task.id, cell: (task) => shortTask(task.id) },
+  { key: 'state', title: t('State'), width: '8rem', phone: '6.2rem', sort: true, cell: (task) => html`<${TaskState} state=${task.state} />` },
   { key: 'health', title: t('Health'), width: '8rem', hide: 'phone', sort: (task) => task.healthCheckResults?.map((check) => check.alive).join(), cell: (task) => html`<${Health} task=${task} />` },
-  { key: 'host', title: t('Address'), width: '24%', sort: true, hint: (task) => task.host, cell: (task) => html`<${Addresses} app=${app} task=${task} />` },
+  { key: 'host', title: t('Address'), width: '18%', sort: true, hint: (task) => task.host, cell: (task) => html`<${Addresses} app=${app} task=${task} />` },
+  ...measuredColumns(),
   { key: 'startedAt', title: t('Started'), width: '8rem', hide: 'phone', descends: true, sort: (task) => seconds(task.startedAt), cell: (task) => html`<${Time} at=${seconds(task.startedAt)} />` },
-  { key: 'version', title: t('Version'), width: '9rem', hide: 'narrow', sort: true, cell: (task) => (task.version === app.versionInfo?.lastConfigChangeAt || task.version === app.version ? t('newest')
+  { key: 'version', title: t('Version'), width: '9rem', hide: 'narrow', sort: true, cell: (task) => (seconds(task.version) >= seconds(app.versionInfo?.lastConfigChangeAt ?? app.version) ? t('newest')
     : html`<span title=${task.version}>${date(seconds(task.version))}</span>`) },
   { key: 'sandbox', title: t('Sandbox'), width: '12rem', hide: 'phone', cell: (task) => html`<${SandboxLinks} agent=${task.slaveId} task=${task.id} />` },
 ];
-
-function Failed({ failure }) {
-  return html`<${Section} id="failure" title=${t('Last failure')}><div class="card">
-    <p><${TaskState} state=${failure.state} /> <${Time} at=${seconds(failure.timestamp)} /> ${t('on {0}', failure.host)}</p>
-    ${failure.message && html`<p class="failure-message">${failure.message}</p>`}
-    <p><${SandboxLinks} agent=${failure.slaveId} task=${failure.taskId} /></p></div><//>`;
-}
 
 /** The definition now, and a former one beside it. */
 function Versions({ app }) {
@@ -53,18 +55,21 @@ function Versions({ app }) {
   const former = useLive(chosen ? `${pathOf(app.id)}/versions/${chosen}` : null, {});
   const others = (list?.versions ?? []).filter((version) => version !== app.version);
   const definition = definitionOf(app);
+  const mayChange = useMay();
   const actions = others.length > 0 && html`<label>${t('Compare with')}${' '}<select id="versions" value=${chosen} onChange=${(event) => choose(event.target.value)}>
     <option value="">${t('no other')}</option>${others.map((version) => html`<option key=${version} value=${version}>${date(seconds(version))}</option>`)}</select></label>`;
   return html`<${Section} id="configuration" title=${t('Configuration')} note=${html`${t('Changed')} <${Time} at=${seconds(app.version)} />`} actions=${actions}>
     <div class="card">${chosen === '' ? html`<${Definition} of=${definition} />`
     : former.error ? html`<${Failure} error=${former.error} />` : !former.data ? html`<${Skeleton} />`
       : html`<p>${t('What has changed since {0}:', date(seconds(chosen)))}</p><${Changes} before=${definitionOf(former.data)} after=${definition} />
-        <p><a class="button" href=${href(`/edit${app.id.split('/').map(seg).join('/')}`, { version: chosen })}>${t('Go back to that one')}</a></p>`}</div><//>`;
+        ${mayChange && html`<p><a class="button" href=${href(`/edit${app.id.split('/').map(seg).join('/')}`, { version: chosen })}>${t('Go back to that one')}</a></p>`}`}</div><//>`;
 }
 
 function App({ app, warnings }) {
   const item = useQueueItem(app.id);
   const deployment = useStore(store, ({ deployments }) => deployments.find((one) => one.affectedApps.includes(app.id)));
+  const use = useInstances(app.id, app.tasksRunning > 0);
+  const rows = useMemo(() => app.tasks.map((task) => ({ ...task, measured: use.get(instanceOf(task.id)) })), [app.tasks, use]);
   const state = stateOf({ isChanging: app.deployments.length > 0, instances: app.instances, running: app.tasksRunning, unhealthy: app.tasksUnhealthy }, item);
   return html`<${PageHead} title=${app.id} trail=${trailOf(app.id)}>
       <p class="under" id="state"><${AppState} state=${state} /> <span>${t('{0} of {1} run', number(app.tasksRunning), number(app.instances))}</span></p>
@@ -78,16 +83,16 @@ function App({ app, warnings }) {
     ]} />
     ${deployment && html`<${Section} id="deployment" title=${t('Deployment')}><${Deployment} deployment=${deployment} /><//>`}
     ${item && html`<${Section} id="waiting" title=${t('Waiting')} count=${item.count}><${Waiting} item=${item} /><//>`}
-    ${app.lastTaskFailure && html`<${Failed} failure=${app.lastTaskFailure} />`}
+    <${Failures} failures=${app.lastTaskFailure ? [app.lastTaskFailure, ...app.earlierTaskFailures ?? []] : []} />
     <${Section} id="instances" title=${t('Instances')} count=${app.tasks.length}>
-      <${DataTable} label=${t('Instances')} prefix="instances" rows=${app.tasks} columns=${columns(app)} sort="startedAt" order="desc" search=${app.tasks.length > 10}
+      <${DataTable} label=${t('Instances')} prefix="instances" rows=${rows} columns=${columns(app)} sort="startedAt" order="desc" search=${app.tasks.length > 10}
         rowHref=${(task) => instanceHref(task.id)} empty=${t('No instance runs')} /><//>
     <${Versions} app=${app} />`;
 }
 
 export default function OneApp({ params }) {
   const id = idOf(params.app);
-  const { data, error, isLoading, reload } = useLive(pathOf(id), {}, { topics: [id, 'link'], keep: true });
+  const { data, error, isLoading, reload } = useLive(pathOf(id), { embed: 'app.earlierTaskFailures' }, { topics: [id, 'link'], keep: true });
   if (error?.status === 404) return html`<${PageHead} title=${id} trail=${trailOf(id)} /><${Empty} title=${t('There is no such app')}><a href=${href('/')}>${t('All apps')}</a><//>`;
   if (isLoading && !data) return html`<${PageHead} title=${id} trail=${trailOf(id)} /><${Skeleton} lines=${8} />`;
   return html`${error && html`<${Failure} error=${error} retry=${reload} />`}${data && html`<${App} app=${data.app} warnings=${data.warnings} />`}`;

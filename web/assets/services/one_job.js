@@ -8,11 +8,13 @@ import { duration, number } from '../format.js';
 import { t } from '../words.js';
 import { AskButton } from '../parts/ask.js';
 import { DataTable } from '../parts/table.js';
+import { measuredColumns } from '../parts/measured.js';
 import { Empty, Facts, Failure, PageHead, Pill, Section, Skeleton, Time } from '../parts/bits.js';
 import { call } from './data.js';
 import { DefinitionButton, FindOutput, seconds } from './bits.js';
 import { Definition } from './compare.js';
-import { Moment, RunNow, jobPath } from './jobs.js';
+import { Moment, RunNow, Schedule, jobPath, usedByRun } from './jobs.js';
+import { useSums } from './use.js';
 
 const STATES = {
   STARTING: ['warn', t('Starting')], ACTIVE: ['busy', t('Running')], SUCCESS: ['good', t('Finished')], FAILED: ['bad', t('Failed')], INITIAL: ['warn', t('Starting')],
@@ -22,11 +24,12 @@ const Stop = ({ job, run, done }) => html`<${AskButton} text=${t('Stop')} label=
   send=${() => call('POST', `${jobPath(job)}/runs/${seg(run.id)}/actions/stop`).then(done)} />`;
 
 const columns = (job, reload) => [
-  { key: 'id', title: t('Run'), width: '28%', sort: true, cell: (run) => run.id },
+  { key: 'id', title: t('Run'), width: '20%', sort: true, cell: (run) => run.id },
   { key: 'status', title: t('State'), width: '8rem', sort: true, cell: (run) => html`<${Pill} kind=${(STATES[run.status] ?? ['quiet'])[0]}>${(STATES[run.status] ?? ['', run.status])[1]}<//>` },
   { key: 'createdAt', title: t('Started'), width: '9rem', hide: 'phone', descends: true, sort: (run) => seconds(run.createdAt), cell: (run) => html`<${Time} at=${seconds(run.createdAt)} />` },
   { key: 'took', title: t('Took'), width: '7rem', hide: 'phone', cell: (run) => (run.finishedAt ? duration(seconds(run.finishedAt) - seconds(run.createdAt)) : '') },
-  { key: 'message', title: t('Why'), width: '30%', hide: 'phone', cell: (run) => run.message ?? '' },
+  ...measuredColumns(undefined, []),
+  { key: 'message', title: t('Why'), width: '22%', hide: 'phone', cell: (run) => run.message ?? '' },
   { key: 'files', title: t('Files'), width: '6rem', cell: (run) => { // those of its last try
     const last = run.tasks?.at(-1);
     return last ? html`<${FindOutput} task=${last.id ?? last} />` : '';
@@ -40,6 +43,7 @@ export default function OneJob({ params }) {
   const id = params.job;
   const path = jobPath(id);
   const { data, error, reload } = useLive(`${path}?embed=activeRuns&embed=schedules&embed=history`, {}, { topics: ['apps', 'link'], keep: true });
+  const sums = useSums(data?.activeRuns.length > 0);
   const trail = [[t('Jobs'), href('/jobs')]];
   if (error?.status === 404) return html`<${PageHead} title=${id} trail=${trail} /><${Empty} title=${t('There is no such job')} />`;
   if (!data) return html`<${PageHead} title=${id} trail=${trail} />${error ? html`<${Failure} error=${error} retry=${reload} />` : html`<${Skeleton} lines=${8} />`}`;
@@ -47,15 +51,15 @@ export default function OneJob({ params }) {
   const [schedule] = data.schedules ?? [];
   const { nextRunAt, ...ownSchedule } = schedule ?? {};
   const editable = { ...definition, ...(schedule ? { schedules: [ownSchedule] } : {}) };
-  const runs = [...data.activeRuns, ...data.history.successfulFinishedRuns.map((run) => ({ ...run, status: 'SUCCESS' })), ...data.history.failedFinishedRuns.map((run) => ({ ...run, status: 'FAILED' }))];
+  const runs = [...data.activeRuns.map((run) => ({ ...run, measured: usedByRun(sums, id, run) })), ...data.history.successfulFinishedRuns.map((run) => ({ ...run, status: 'SUCCESS' })), ...data.history.failedFinishedRuns.map((run) => ({ ...run, status: 'FAILED' }))];
   return html`<${PageHead} title=${id} trail=${trail}>
       ${data.description && html`<p>${data.description}</p>`}
       <div class="agent-actions"><${RunNow} id=${id} done=${reload} />
-        <${DefinitionButton} text=${t('Edit')} title=${t('Change {0}', id)} submit=${t('Change it')} value=${editable} send=${(text) => call('PUT', `/v1/scheduled-jobs/${seg(id)}`, text).then(reload)} />
+        <${DefinitionButton} text=${t('Edit')} title=${t('Change {0}', id)} submit=${t('Change it')} value=${editable} path=${`/v1/scheduled-jobs/${seg(id)}`} done=${reload} />
         <${AskButton} text=${t('Delete')} title=${t('Delete {0}?', id)} submit=${t('Delete this job')} send=${() => call('DELETE', `${path}?stopCurrentJobRuns=true`).then(() => go('/jobs'))}>
           <p>${t('Its runs are stopped, and its definition goes.')}</p><//></div><//>
     <${Facts} of=${[
-      [t('Schedule'), schedule && html`<code>${schedule.cron}</code>`], [t('Next run'), nextRunAt && html`<${Moment} at=${seconds(nextRunAt)} />`],
+      [t('Schedule'), schedule && html`<${Schedule} of=${schedule} />`], [t('Next run'), nextRunAt && html`<${Moment} at=${seconds(nextRunAt)} />`],
       [t('Succeeded'), number(data.history.successCount)], [t('Failed'), number(data.history.failureCount)],
     ]} />
     <${Section} id="runs" title=${t('Runs')} count=${runs.length}><${DataTable} label=${t('Runs')} rows=${runs} columns=${columns(id, reload)} sort="createdAt" order="desc"
