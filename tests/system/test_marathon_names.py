@@ -11,8 +11,8 @@ import pytest
 
 import marathon_clients
 import zookeeper
-from harness import BIN, PATIENCE, ROOT, find_port, request, wait_for
-from marathon_service import Marathon
+from harness import BIN, PATIENCE, ROOT, request, wait_for
+from marathon_service import Marathon, find_dns_port
 
 pytest.importorskip("dns", reason="needs Debian's package python3-dnspython")
 import dns.flags
@@ -23,17 +23,6 @@ import dns.rcode
 DNSMASQ = "/usr/sbin/dnsmasq"
 WEB = {"id": "/shop/web", "cmd": "sleep 1000", "cpus": 0.1, "mem": 32, "instances": 2, "constraints": [["hostname", "UNIQUE"]],
        "portDefinitions": [{"name": "http"}, {"name": "log", "protocol": "udp"}]}
-
-
-def find_dns_port():
-    """A port that is free for both UDP and TCP."""
-    while True:
-        with socket.socket(type=socket.SOCK_DGRAM) as udp:
-            try:
-                udp.bind(("127.0.0.1", find_port()))
-                return udp.getsockname()[1]
-            except OSError:
-                continue
 
 
 def ask(port, name, kind="A", send=dns.query.udp, where="127.0.0.1", **options):
@@ -70,6 +59,8 @@ def test_names_of_mesos_dns(cluster, master):
     assert texts(ask(port, "leader.mesos").answer) == texts(ask(port, "marathon.mesos").answer) == ["127.0.0.1"]
     assert texts(ask(port, "_leader._tcp.mesos", "SRV").answer) == ["0 1 %s leader.mesos." % master.address.split(":")[1]]
     assert texts(ask(port, "_framework._tcp.marathon.mesos", "SRV").answer) == ["0 1 %d marathon.mesos." % marathon.port]
+    assert sorted(one["ip"] for one in marathon.get("/mesos_dns/v1/hosts/Web.shop.marathon.mesos.")) == ["127.0.0.1", "127.0.0.2"]
+    assert marathon.get("/mesos_dns/v1/hosts/none.mesos") == marathon.get("/mesos_dns/v1/hosts/" + "x" * 300) == []
 
     if os.path.exists(DNSMASQ):  # with the line of the page
         with open(os.path.join(ROOT, "docs", "names.md"), encoding="utf-8") as page:

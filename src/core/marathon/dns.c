@@ -281,6 +281,11 @@ bool dns_is_answer(const struct buf *response)
            (get_16((const uint8_t *)response->data + 2) & FLAG_AUTHORITATIVE);
 }
 
+size_t dns_count_answers(const struct buf *response)
+{
+    return response->size >= DNS_HEADER_SIZE ? get_16((const uint8_t *)response->data + 6) : 0;
+}
+
 void dns_readdress(const struct dns_query *query, struct buf *response)
 {
     CHECK(response->size >= DNS_HEADER_SIZE + query->question_size);

@@ -85,5 +85,6 @@ void dns_finish(struct dns_response *r, enum dns_code code);
 void dns_respond_empty(const struct dns_query *query, enum dns_code code, struct buf *out);
 // Whether a response says what the name has, or that it does not exist.
 bool dns_is_answer(const struct buf *response);
+size_t dns_count_answers(const struct buf *response); // 0 for an empty buffer
 // Rewrites a response for another query with the same name and type.
 void dns_readdress(const struct dns_query *query, struct buf *response);

@@ -157,6 +157,9 @@ struct marathon_answer {
 // the APIs of jobs. Send the answer only after the step's write is durable. The caller frees it.
 void marathon_request(struct marathon *m, const struct marathon_request *request,
                       struct marathon_answer *answer, struct instant now);
+// Lists the apps and pods that have a label with that prefix, and where their tasks listen.
+void marathon_show_endpoints(const struct marathon *m, const char *prefix,
+                             struct marathon_answer *answer);
 // Iterates over the decoded values of one parameter of a raw query. Start with *at = 0. The values
 // are in the arena.
 const char *marathon_query_next(struct arena *arena, const char *query, const char *name,

@@ -6,8 +6,8 @@ marathon_sources = files(
   'pod_definition.c', 'pod_launch.c', 'pod_tasks.c', 'readiness.c', 'refusal.c', 'reservation.c', 'rest.c', 'rest_apps.c',
   'rest_groups.c', 'rest_more.c', 'rest_pods.c', 'rest_tasks.c', 'revive.c', 'roles.c', 'rollout.c', 'room.c', 'secret.c', 'selector.c', 'settle.c',
   'show.c', 'show_pods.c', 'spec.c', 'status.c', 'steps.c', 'store.c', 'subscribers.c', 'task.c', 'unused.c', 'volume.c', 'warnings.c', 'yield.c')
-# DNS
-marathon_sources += files('dns.c', 'names.c', 'names_text.c')
+# DNS and load balancers
+marathon_sources += files('dns.c', 'endpoints.c', 'names.c', 'names_text.c')
 # Jobs
 marathon_sources += files('cron.c', 'job.c', 'job_chronos.c', 'job_definition.c', 'job_run.c', 'job_show.c', 'job_store.c', 'repetition.c',
   'rest_chronos.c', 'rest_jobs.c', 'zone.c')

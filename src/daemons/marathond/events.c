@@ -20,6 +20,7 @@ struct event_listener {
     struct marathon_server *server;
     struct http_stream *stream;
     struct map types; // the event types to send; empty: all
+    bool is_bare;     // it gets only the types, because events hold definitions
     char peer[TRANSPORT_NAME_SIZE];
 };
 
@@ -34,11 +35,16 @@ void events_publish(struct marathon_server *server, const char *type, const char
 {
     AUTO_BUF struct buf frame = BUF_INIT;
     buf_printf(&frame, "event: %s\r\ndata: ", type);
+    size_t head_size = frame.size;
     buf_append(&frame, json, size);
     buf_puts(&frame, "\r\n\r\n");
-    LIST_FOREACH (&server->streams, struct event_listener, link, l)
-        if (l->types.count == 0 || map_has(&l->types, type))
-            http_stream_send(l->stream, frame.data, frame.size);
+    LIST_FOREACH (&server->streams, struct event_listener, link, l) {
+        if (l->types.count > 0 && !map_has(&l->types, type))
+            continue;
+        http_stream_send(l->stream, frame.data, l->is_bare ? head_size : frame.size);
+        if (l->is_bare)
+            http_stream_send(l->stream, "{}\r\n\r\n", 6);
+    }
     callbacks_publish(server, json, size);
 }
 
@@ -77,9 +83,8 @@ static void on_beat(struct timer *timer, struct instant now)
         env_timer_set(server->env, &server->beat, BEAT_NS);
 }
 
-void events_subscribe(void *ctx, struct http_request *r)
+static void subscribe(struct marathon_server *server, struct http_request *r, bool is_bare)
 {
-    struct marathon_server *server = ctx;
     const char *accept = http_get_header(r, "Accept");
     const char *query = strchr(http_raw_target(r), '?');
     char address[HOST_SIZE + 8];
@@ -109,6 +114,7 @@ void events_subscribe(void *ctx, struct http_request *r)
     }
     struct event_listener *l = mem_zalloc(sizeof(*l));
     l->server = server;
+    l->is_bare = is_bare;
     list_init(&l->link);
     http_peer(r, l->peer);
     for (const char *type;
@@ -123,6 +129,16 @@ void events_subscribe(void *ctx, struct http_request *r)
     if (!timer_is_set(&server->beat))
         env_timer_set(server->env, &server->beat, BEAT_NS);
     tell(server, "event_stream_attached", l->peer);
+}
+
+void events_subscribe(void *ctx, struct http_request *r)
+{
+    subscribe(ctx, r, false);
+}
+
+void events_subscribe_bare(struct marathon_server *server, struct http_request *r)
+{
+    subscribe(server, r, true);
 }
 
 void events_free(struct marathon_server *server)

@@ -567,7 +567,11 @@ const struct api_route marathon_routes[] = {
      "Not in Marathon. For standby services, with the key from ZooKeeper: a DNS query."},
     {"/package", ACTION_ANYBODY, "GET", packages_serve,
      "Not in Marathon. For a package's tasks, with their token: /package/v2/tasks and "
-     "/package/v2/apps/ID/tasks, of their own group."},
+     "/package/v2/apps/ID/tasks, of their own group. A load balancer's also opens "
+     "/package/v2/endpoints and /package/v2/events."},
+    {"/mesos_dns/v1/hosts", ACTION_ANY_PRINCIPAL, "GET", name_server_show_hosts,
+     "Not in Marathon. With --dns_port: the addresses of /mesos_dns/v1/hosts/NAME, as DC/OS has "
+     "them."},
     {"/ui", ACTION_ANY_PRINCIPAL, "GET,HEAD", old_front, "Leads to the page."},
     {"/config", ACTION_ANY_PRINCIPAL, "GET,HEAD", config, "The value of each flag."},
     {"/help", ACTION_ANY_PRINCIPAL, "GET,HEAD", help, "This list."},

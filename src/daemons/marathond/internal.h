@@ -113,6 +113,7 @@ void http_respond_error(struct marathon_server *server, struct http_request *r, 
 
 // ---- events.c ----
 void events_subscribe(void *ctx, struct http_request *r);
+void events_subscribe_bare(struct marathon_server *server, struct http_request *r); // no data
 void events_publish(struct marathon_server *server, const char *type, const char *json,
                     size_t size);
 void events_free(struct marathon_server *server);
@@ -182,6 +183,7 @@ struct http_client *forward_connect(const struct marathon_server *server); // NU
 // ---- name_server.c: all of these also work while DNS is off ----
 int name_server_begin(struct marathon_server *server, struct error *err);
 void name_server_serve(void *ctx, struct http_request *r);      // POST /dns-query
+void name_server_show_hosts(void *ctx, struct http_request *r); // GET /mesos_dns/v1/hosts/NAME
 void name_server_forget_leader(struct marathon_server *server); // call when the leader changes
 char *name_server_key(const struct marathon_server *server);    // for its znode; NULL: DNS is off
 void name_server_note_master(struct marathon_server *server, const Mesos__V1__MasterInfo *master);

@@ -6,6 +6,7 @@
 //
 // A standby may know no user's password. It shows a random key from the leader's znode instead.
 
+#include <arpa/inet.h>
 #include <inttypes.h>
 #include <string.h>
 
@@ -246,6 +247,39 @@ void name_server_serve(void *ctx, struct http_request *r)
         http_respond_error(server, r, 503, "This service does not lead, or is starting");
     else
         http_respond_buf(r, 200, MESSAGE_TYPE, &response, NULL, 0);
+}
+
+// `dcos marathon` finds the leading service and the masters here.
+void name_server_show_hosts(void *ctx, struct http_request *r)
+{
+    enum { A_RECORD_SIZE = 16 }; // it ends with the address
+    struct marathon_server *server = ctx;
+    AUTO_BUF struct buf response = BUF_INIT, body = BUF_INIT;
+    struct dns_query query = {.type = DNS_A, .size_max = UINT16_MAX};
+    const char *name = strrchr(http_path(r), '/') + 1;
+    if (!http_is_ready(server, r))
+        return;
+    if (server->names == NULL) {
+        http_respond_error(server, r, 404, "This service runs without --dns_port");
+        return;
+    }
+    text_format(query.name, sizeof(query.name), "%.*s",
+                (int)strlen(name) - text_ends_with(name, "."), name);
+    if (dns_is_in(text_lower(query.name), server->flags->dns_domain))
+        answer(server, &query, &response);
+    struct json_writer w;
+    json_begin(&w, &body);
+    json_array_open(&w);
+    for (size_t n = 1; n <= dns_count_answers(&response); n++) {
+        char ip[INET_ADDRSTRLEN];
+        inet_ntop(AF_INET, response.data + DNS_HEADER_SIZE + n * A_RECORD_SIZE - 4, ip, sizeof(ip));
+        json_object_open(&w);
+        json_key_string(&w, "host", arena_printf(http_arena(r), "%s.", query.name));
+        json_key_string(&w, "ip", ip);
+        json_object_close(&w);
+    }
+    json_array_close(&w);
+    api_respond_json(r, &body);
 }
 
 // ---- life cycle ----

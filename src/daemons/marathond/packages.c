@@ -8,6 +8,10 @@
 //
 // The *token* is "GROUP:MAC". It opens the lists of tasks in that group, below /package, and
 // nothing else. Its key is stored with the state, so every leader accepts it.
+//
+// An app that watches the labels with some prefix, as a load balancer does, gets
+// "GROUP?PREFIX:MAC". That also opens the endpoints of all apps with such a label, and the types of
+// events.
 
 #include <openssl/hmac.h>
 #include <string.h>
@@ -25,6 +29,7 @@
 
 #define KEY_ENTRY "package_key"
 #define GROUP_VARIABLE "MARATHON_APP_LABEL_MESOS_PACKAGE_GROUP"
+#define WATCH_VARIABLE "MARATHON_APP_LABEL_MESOS_PACKAGE_WATCHES"
 
 // ---- the token ----
 
@@ -125,12 +130,17 @@ static Mesos__V1__Environment__Variable *add_variable(Mesos__V1__Environment *en
 void packages_add_variables(void *ctx, Mesos__V1__Environment *environment, struct arena *arena)
 {
     const struct marathon_server *server = ctx;
-    const char *group = NULL;
-    for (size_t i = 0; i < environment->n_variables; i++)
+    const char *group = NULL, *prefix = NULL;
+    for (size_t i = 0; i < environment->n_variables; i++) {
         if (strcmp(environment->variables[i]->name, GROUP_VARIABLE) == 0)
             group = environment->variables[i]->value;
+        if (strcmp(environment->variables[i]->name, WATCH_VARIABLE) == 0)
+            prefix = environment->variables[i]->value;
+    }
     if (group == NULL)
         return;
+    if (prefix != NULL)
+        group = arena_printf(arena, "%s?%s", group, prefix);
     Mesos__V1__Environment__Variable **all =
         arena_calloc(arena, environment->n_variables + 3, sizeof(*all));
     memcpy(all, environment->variables, environment->n_variables * sizeof(*all));
@@ -168,16 +178,30 @@ void packages_serve(void *ctx, struct http_request *r)
 {
     struct marathon_server *server = ctx;
     struct arena *arena = http_arena(r);
+    const char *path = http_own_path(r) + strlen("/package");
+    bool is_stream = strcmp(path, "/v2/events") == 0;
+    if (is_stream && !server->leads) {
+        events_subscribe_bare(server, r); // redirects, because a stream cannot be forwarded
+        return;
+    }
     if (!http_is_ready(server, r))
         return;
-    const char *path = http_own_path(r) + strlen("/package"), *group = find_group(server, r);
+    const char *group = find_group(server, r);
     if (group == NULL) {
         http_respond_error(server, r, 403, "This needs the token of a package's task");
         return;
     }
+    const char *mark = strchr(group, '?');
+    group = arena_strndup(arena, group, strcspn(group, "?"));
+    if (mark != NULL && is_stream) {
+        events_subscribe_bare(server, r);
+        return;
+    }
     bool is_all = strcmp(path, "/v2/tasks") == 0;
-    if (!is_all && (!text_starts_with(path, arena_printf(arena, "/v2/apps%s/", group)) ||
-                    !text_ends_with(path, "/tasks") || strstr(path, "/.") != NULL)) {
+    bool is_watching = mark != NULL && strcmp(path, "/v2/endpoints") == 0;
+    if (!is_all && !is_watching &&
+        (!text_starts_with(path, arena_printf(arena, "/v2/apps%s/", group)) ||
+         !text_ends_with(path, "/tasks") || strstr(path, "/.") != NULL)) {
         http_respond_error(server, r, 403, "A package's token opens only its own lists of tasks");
         return;
     }
@@ -189,7 +213,10 @@ void packages_serve(void *ctx, struct http_request *r)
         .method = "GET", .path = path, .client = "", .wants_text = is_all};
     struct held_answer *held = mem_zalloc(sizeof(*held));
     held->request = r;
-    marathon_request(server->core, &request, &held->answer, env_now(server->env));
+    if (is_watching)
+        marathon_show_endpoints(server->core, mark + 1, &held->answer);
+    else
+        marathon_request(server->core, &request, &held->answer, env_now(server->env));
     if (is_all)
         keep_lines(&held->answer.body, group, arena);
     http_send_answer(server, held);

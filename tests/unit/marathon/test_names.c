@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// DNS names of apps, pods and tasks. test_marathon_names.py checks the messages with a real client.
+// DNS names of apps, pods and tasks, and their endpoints for load balancers. test_marathon_names.py
+// checks the messages with a real client.
 
 #include <arpa/inet.h>
 #include <stdlib.h>
@@ -239,6 +240,44 @@ static void test_long_name(void **state)
     world_close(&w);
 }
 
+#define EXPECT_ENDPOINTS(part) assert_non_null(strstr(show_endpoints(&w), part))
+
+static const char *show_endpoints(struct world *w)
+{
+    marathon_show_endpoints(w->core, "LB_", &w->answer);
+    char *text = arena_strdup(w->arena, w->answer.body.data);
+    for (char *at = text; *at != '\0'; at++)
+        *at = *at == '"' ? '\'' : *at;
+    return text;
+}
+
+static void test_endpoints(void **state)
+{
+    (void)state;
+    struct world w;
+    open_world(&w, 1);
+    change(&w, "POST", "/v2/apps", "{'id':'/other','cmd':'run','labels':{'X':'1'}}");
+    change(&w, "POST", "/v2/apps",
+           "{'id':'/web','cmd':'run','labels':{'X':'1','LB_A':'2'},'healthChecks':[{'protocol':"
+           "'COMMAND','command':{'value':'true'}}],'networks':[{'mode':'container','name':'net'}],"
+           "'container':{'type':'MESOS','portMappings':[{'containerPort':80},{'containerPort':0},"
+           "{'containerPort':81,'hostPort':31005}]}}");
+    EXPECT_ENDPOINTS("{'apps':[{'labels':{'LB_A':'2'},'id':'/web',");
+    EXPECT_ENDPOINTS("'ready':true,'endpoints':[{'host':'192.168.0.0','port':80},null,"
+                     "{'host':'10.0.0.0','port':31005}]");
+    world_set_health(&w, world_task(&w, "/web", 0), false);
+    EXPECT_ENDPOINTS("'ready':false");
+    world_set_health(&w, world_task(&w, "/web", 0), true);
+    world_turn(&w, 1);
+    world_crash(&w);
+    EXPECT_ENDPOINTS("'endpoints'");
+    assert_null(strstr(show_endpoints(&w), "'ready'")); // its health is not known yet
+    w.ends_slowly = true;
+    change(&w, "PUT", "/v2/apps/web", "{'instances':0}");
+    EXPECT_ENDPOINTS("'tasks':[]");
+    world_close(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -248,6 +287,7 @@ int main(void)
         cmocka_unit_test(test_networks),
         cmocka_unit_test(test_upgrade),
         cmocka_unit_test(test_long_name),
+        cmocka_unit_test(test_endpoints),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

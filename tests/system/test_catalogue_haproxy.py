@@ -1,0 +1,201 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The catalogue's HAProxy (docs/load-balancer.md) in front of small web servers."""
+
+import collections
+import contextlib
+import glob
+import http.client
+import os
+import pathlib
+import socket
+import ssl
+import subprocess
+import threading
+
+import pytest
+
+import cli
+from harness import PATIENCE, open_connection, request, wait_for
+from marathon_service import Marathon
+
+pytestmark = pytest.mark.skipif(not os.path.exists("/usr/sbin/haproxy"), reason="needs Debian's package haproxy")
+
+LOGIN = "admin:0pen-sesame"
+# It answers with $WORD. On SIGTERM it dies at once, unless $LINGERS is set: then it ends when only health checks have come for a second.
+SERVER = """
+import os, signal, socket, time
+listener = socket.create_server((os.environ["HOST"], int(os.environ["PORT0"])))
+listener.settimeout(0.1)
+used_at = ends = 0
+if os.environ.get("LINGERS"):
+    signal.signal(signal.SIGTERM, lambda *_: globals().update(ends=True, used_at=time.monotonic()))
+while not ends or time.monotonic() - used_at < 1:
+    try:
+        with listener.accept()[0] as client:
+            if client.recv(65536):
+                used_at = time.monotonic()
+                word = os.environ["WORD"].encode()
+                client.sendall(b"HTTP/1.0 200 OK\\r\\nContent-Length: %d\\r\\n\\r\\n%s" % (len(word), word))
+    except OSError:
+        pass
+"""
+
+
+def make_app(name, port=0, instances=1, env=None, **labels):
+    return {"id": "/" + name, "args": ["/usr/bin/python3", "-S", "-c", SERVER], "cpus": 0.1, "mem": 32, "instances": instances,
+            "env": {"WORD": name, **(env or {})}, "portDefinitions": [{"port": port}], "taskKillGracePeriodSeconds": 60,
+            "labels": {"HAPROXY_GROUP": "external", **{"HAPROXY_0_" + key: value for key, value in labels.items()}},
+            "healthChecks": [{"protocol": "TCP", "delaySeconds": 0, "intervalSeconds": 1, "timeoutSeconds": 20, "maxConsecutiveFailures": 0}]}
+
+
+class World:
+    """The tasks listen on an address of this test's own, since other tests' agents offer the same ports."""
+
+    def __init__(self, cluster, master):
+        self.cluster, self.master = cluster, master
+        self.ip = "127.77.%d.%d" % (os.getpid() >> 8 & 255, os.getpid() & 255)
+        cluster.start_agent(master, ip=self.ip, hostname=self.ip, resources="cpus:4;mem:2048;disk:1024;ports:[29100-29199]")
+        self.marathon = Marathon(cluster, master, http_credentials=LOGIN).start()
+
+    def install(self, *options):
+        mesos = cli.Cli(self.cluster, self.master, MARATHON_HTTP_CREDENTIALS=LOGIN)
+        result = mesos.run(["package", "install", "haproxy", "--set=address=" + self.ip, "--set=http_port=29080", *options], timeout=120)
+        assert result.returncode == 0, (result.stderr, self.read("stderr"))
+
+    def read(self, name):
+        controller = glob.glob(os.path.join(glob.escape(self.cluster.directory), "**", "controller.py"), recursive=True)
+        return pathlib.Path(controller[0]).with_name(name).read_text(encoding="utf-8") if controller else ""
+
+    def ask(self, host=None, path="/", port=29080, method="GET"):
+        """The body, or else what went wrong."""
+        try:
+            answer = request(method, "%s:%d" % (self.ip, port), path, headers={"Host": host} if host else {}, timeout=30 * PATIENCE)
+        except (OSError, http.client.HTTPException) as error:
+            return type(error).__name__
+        return answer.text if answer.status == 200 else answer.status
+
+    def expect(self, word, *where, **options):
+        wait_for(lambda: self.ask(*where, **options) == word, 20, "the answer %r to %r" % (word, (where, options)))
+
+    @contextlib.contextmanager
+    def load(self, *clients):
+        """Each client asks again and again. Yields the counts of the answers."""
+        counts, is_over = collections.defaultdict(int), threading.Event()
+
+        def run(options):
+            while not is_over.wait(0.01):
+                counts[self.ask(**options)] += 1
+
+        threads = [threading.Thread(target=run, args=(options,)) for options in clients]
+        for thread in threads:
+            thread.start()
+        try:
+            yield counts
+        finally:
+            is_over.set()
+            for thread in threads:
+                thread.join()
+
+
+@pytest.fixture
+def world(cluster, master):
+    one = World(cluster, master)
+    yield one
+    print(one.read("stderr"))  # pytest shows it beside a failure
+
+
+def test_labels(cluster, world):
+    """Each app gets what its labels ask for, whatever the labels of the others say."""
+    pem = cluster.path("both.pem")
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=shop.test",
+                    "-keyout", pem, "-out", pem], check=True, capture_output=True)
+    world.install("--set=certificate=" + pem, "--set=https_port=29443")
+    pod = {"id": "/pod", "labels": {"HAPROXY_GROUP": "external", "HAPROXY_0_VHOST": "shop.test", "HAPROXY_0_PATH": "/api /v2/"},
+           "containers": [{"name": "a", "exec": {"command": {"argv": make_app("pod")["args"]}}, "resources": {"cpus": 0.1, "mem": 32},
+                           "environment": {"WORD": "pod", "HOST": world.ip, "PORT0": "29199"}, "endpoints": [{"name": "http", "hostPort": 29199}]}]}
+    world.marathon.change("POST", "/v2/pods", pod, 201)
+    world.marathon.change("PUT", "/v2/apps", [make_app("shop", 10001, VHOST="Shop.test, www.shop.test"), make_app("raw", 10002)])
+    world.expect("shop", "shop.test")
+    world.expect("raw", port=10002)
+
+    wrong = {
+        "lines": ({"VHOST": "a.test\nlisten broken"}, "'HAPROXY_0_VHOST' cannot be 'a.test\\nlisten broken'"),
+        "mode": ({"MODE": "http # x"}, "'HAPROXY_0_MODE' cannot be"),
+        "path": ({"VHOST": "b.test", "PATH": "/ shop:0"}, "'HAPROXY_0_PATH' cannot be"),
+        "digits": ({"PORT": "\u0661"}, "'HAPROXY_0_PORT' cannot be"),
+        "template": ({"VHOST": "c.test", "BACKEND_HEAD": "broken"}, "'HAPROXY_0_BACKEND_HEAD' is not supported, and is ignored"),
+        "guarded": ({"VHOST": "d.test", "AUTH": "user:hash"}, "'HAPROXY_0_AUTH' is not supported, so that port is not served"),
+        "thief": ({"VHOST": "shop.test", "PORT": "10002"}, "/thief: shop.test/ belongs to /shop"),
+        "low": ({"PORT": "9999"}, "9999 is not between 10000 and 20000"),
+        "taken": ({"PORT": "10003"}, "10003 cannot be opened: Address already in use"),
+    }
+    others = [make_app(name, instances=0, **labels) for name, (labels, _) in wrong.items()]
+    others += [make_app("inner", instances=0, VHOST="e.test", GROUP="internal"), make_app("off", instances=0, VHOST="f.test", ENABLED="false"),
+               make_app("secure", instances=0, VHOST="g.test", REDIRECT_TO_HTTPS="true", BALANCE="source")]
+    for number, app in enumerate(others):
+        app["portDefinitions"] = [{"port": 10100 + number}]
+    with socket.create_server((world.ip, 10003)), world.load({"host": "shop.test"}, {"port": 10002, "method": "POST"}) as counts:
+        world.marathon.change("PUT", "/v2/apps", others)
+        world.expect(503, "c.test")
+        wait_for(lambda: all(words in world.read("stderr") for _, words in wrong.values()), 20, "all problems to be named")
+        wait_for(lambda: len(counts) >= 2, what="both clients")
+    assert set(counts) == {"shop", "raw"}
+    assert [world.ask(host) for host in ("a.test", "b.test", "d.test", "e.test", "f.test", "shop.test.other")] == [404] * 6
+    assert world.ask("WWW.shop.test:80", "/x") == world.ask(port=10001) == "shop" and world.ask("shop.test", "/api/x") == "pod"
+    moved = request("GET", world.ip + ":29080", "/a?b", headers={"Host": "g.test:29080"})
+    assert (moved.status, moved.headers["Location"]) == (301, "https://g.test:29443/a?b")
+    trust = ssl.create_default_context(cafile=pem)
+    with trust.wrap_socket(socket.create_connection((world.ip, 29443)), server_hostname="shop.test") as secure:
+        secure.sendall(b"GET / HTTP/1.0\r\nHost: shop.test\r\n\r\n")
+        assert secure.makefile("rb").read().endswith(b"\r\n\r\nshop")
+
+    # The balancer's token shows no definition, and changes nothing.
+    variables = dict(one.split("=", 1) for one in find_controller(world.ip) if "=" in one)
+    bearer = {"Authorization": "Bearer " + variables["MARATHON_PACKAGE_TOKEN"]}
+    shown = request("GET", world.marathon.address, "/package/v2/endpoints", headers=bearer).text
+    assert "/shop" in shown and "WORD" not in shown and "/haproxy" not in shown
+    for token in (bearer["Authorization"].replace("?HAPROXY_", "?"), bearer["Authorization"].replace("?HAPROXY_", "")):
+        assert request("GET", world.marathon.address, "/package/v2/endpoints", headers={"Authorization": token}).status == 403
+    assert request("GET", world.marathon.address, "/package/v2/apps/shop/tasks", headers=bearer).status == 403
+    with contextlib.closing(open_connection(world.marathon.address, 30)) as connection:
+        connection.request("GET", "/package/v2/events", headers={**bearer, "Accept": "text/event-stream"})
+        stream = connection.getresponse()
+        assert [stream.readline(), stream.readline()] == [b"event: event_stream_attached\r\n", b"data: {}\r\n"]
+
+    world.marathon.change("DELETE", "/v2/apps/shop")
+    world.expect(503, "shop.test")  # the thief has no tasks
+    world.expect("ConnectionRefusedError", port=10001)
+
+
+def find_controller(ip):
+    """The environment of that agent's controller.py."""
+    for path in glob.glob("/proc/[0-9]*/environ"):
+        with contextlib.suppress(OSError):
+            variables = pathlib.Path(path).read_text(encoding="utf-8", errors="replace").split("\0")
+            if "ADDRESS=" + ip in variables and any(one.startswith("MARATHON_PACKAGE_TOKEN=") for one in variables):
+                return variables
+    raise AssertionError("no controller runs")
+
+
+def test_upgrades_and_a_new_leader(cluster, master, world):
+    """No request is lost: not a GET to tasks that die at once, nor a POST to tasks that linger."""
+    def make_apps(version):
+        return [make_app("abrupt", 10001, 2, {"WORD": "abrupt%d" % version}, VHOST="abrupt.test"),
+                make_app("gentle", 10002, 1, {"WORD": "gentle%d" % version, "LINGERS": "1"})]
+
+    def await_version(version):
+        wait_for(lambda: {"abrupt%d" % version, "gentle%d" % version} <= set(counts), 30, "answers of version %d" % version)
+
+    world.marathon.change("PUT", "/v2/apps", make_apps(1))
+    world.install("--set=retries=60")  # a busy machine may take long to tell HAProxy
+    with world.load({"host": "abrupt.test"}, {"port": 10001}, {"port": 10002, "method": "POST"}) as counts:
+        await_version(1)
+        world.marathon.change("PUT", "/v2/apps", make_apps(2))
+        await_version(2)
+        world.marathon.kill()
+        wait_for(lambda: "does not answer" in world.read("stderr"), 20, "the balancer to miss the service")
+        world.marathon = Marathon(cluster, master, http_credentials=LOGIN).start()  # the same state, at another port
+        world.marathon.change("PUT", "/v2/apps", make_apps(3))
+        await_version(3)
+    assert set(counts) == {name + version for name in ("abrupt", "gentle") for version in "123"}, counts
+    assert world.read("stderr").count("Serving") == 1  # tasks change without a new HAProxy
