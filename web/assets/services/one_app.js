@@ -12,12 +12,8 @@ import { measuredColumns } from '../parts/measured.js';
 import { Code, Empty, Facts, Failure, PageHead, Pill, Section, Skeleton, TaskState, Time } from '../parts/bits.js';
 import { pathOf, store } from './data.js';
 import { AppActions, AppState, SandboxLinks, Waiting, idOf, instanceHref, seconds, shortTask, stateOf, trailOf, useQueueItem } from './bits.js';
-<<<<<<< HEAD
 import { Changes, Definition, Warnings, definitionOf } from './compare.js';
-=======
-import { Changes, Definition, definitionOf } from './compare.js';
 import { Failures } from './failures.js';
->>>>>>> 002890df (web: keep people from mistakes, and show measured use in lists)
 import { Deployment } from './steps.js';
 import { instanceOf, useInstances } from './use.js';
 

@@ -10,17 +10,11 @@ import { AskButton } from '../parts/ask.js';
 import { DataTable } from '../parts/table.js';
 import { measuredColumns } from '../parts/measured.js';
 import { Empty, Facts, Failure, PageHead, Pill, Section, Skeleton, TaskState, Time } from '../parts/bits.js';
-<<<<<<< HEAD
-import { call } from './data.js';
-import { DefinitionButton, SandboxLinks, Waiting, idOf, podHref, seconds, shortTask, useQueueItem } from './bits.js';
-import { Definition, Warnings } from './compare.js';
-=======
 import { call, store } from './data.js';
 import { ChangeButton, DefinitionButton, SandboxLinks, ScaleButton, Waiting, idOf, podHref, seconds, shortTask, useQueueItem } from './bits.js';
-import { Definition } from './compare.js';
+import { Definition, Warnings } from './compare.js';
 import { Failures } from './failures.js';
 import { instanceOf, keyOf, useInstances, useSums } from './use.js';
->>>>>>> 002890df (web: keep people from mistakes, and show measured use in lists)
 
 const EXAMPLE = {
   id: '/pair', scaling: { kind: 'fixed', instances: 1 }, networks: [{ mode: 'host' }],
