@@ -148,6 +148,10 @@ static void on_child_signal(void *ctx, int signal)
             printf("The %s has shut down; the rest goes on\n", process->name);
         } else if (l->phase != LOCAL_ENDS) {
             local_process_print_end(process, stderr);
+            if (process->status == 0 && text_starts_with(process->name, "agent")) {
+                fprintf(stderr, "If it was marked gone, remove %s/%s to start a new agent\n",
+                        l->work_dir, process->name);
+            }
             begin_end(l, EXIT_FAILURE);
         }
     }

@@ -55,12 +55,13 @@ struct name_list {
     size_t count;
 };
 
-// Splits "a,b" in place.
+// Splits "a,b" in place. In a file, line ends separate too.
 static struct name_list split(char *text)
 {
     struct name_list list = {.names = mem_calloc(strlen(text) + 1, sizeof(char *))};
     char *rest;
-    for (char *part = strtok_r(text, ",", &rest); part != NULL; part = strtok_r(NULL, ",", &rest)) {
+    for (char *part = strtok_r(text, ",\n", &rest); part != NULL;
+         part = strtok_r(NULL, ",\n", &rest)) {
         part = text_trim(part);
         if (part[0] != '\0')
             list.names[list.count++] = part;

@@ -29,6 +29,12 @@ def test_attributes_and_resources_on_several_lines(cluster, master):
     assert agent["resources"]["mem"] > 1
 
 
+def test_lists_on_several_lines(cluster):
+    master = cluster.start_master(weights="file://" + save(cluster, "w", "a=2\nb=3\n"))
+    assert sorted(one["weight"] for one in master.get("/weights").json()) == [2, 3]
+    cluster.start_agent(master, isolation="file://" + save(cluster, "i", "posix/cpu,\n  posix/mem # no limits\n"))
+
+
 def test_a_whitelist_with_comments_and_commas(cluster):
     master = cluster.start_master(whitelist=save(cluster, "hosts", "# h4\nh1 # not h5\nh2,h3\n"))
     assert "whitelist: 3 hosts" in wait_for(lambda: "whitelist: " in master.read_log() and master.read_log())

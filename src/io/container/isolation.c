@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "base/settings.h"
 #include "container/isolators/isolator.h"
 
 #define POINTER(name, help) &isolator_##name,
@@ -139,8 +140,7 @@ int isolation_parse(const char *text, struct isolation *ret_isolation, struct er
     const char *seen[ARRAY_COUNT(table) + ARRAY_COUNT(others) + 1]; // and cgroups/all
     size_t count = 0;
     AUTO_FREE char *copy = mem_strdup(text == NULL ? "" : text);
-    char *save = NULL;
-    for (char *name = strtok_r(copy, ",", &save); name != NULL; name = strtok_r(NULL, ",", &save)) {
+    for (char *rest = copy, *name; (name = settings_next(&rest, ",")) != NULL;) {
         uint64_t found = find(name);
         if (found == 0)
             return refuse(name, err);
