@@ -18,13 +18,27 @@ static void refuse(struct rest_call *c, const char *message)
     json_object_close(&w);
 }
 
+// A job is checked in Metronome's form. Returns Chronos' name for a field of that.
+static const char *name_field(const char *path)
+{
+    static const char *const names[][2] = {
+        {"/id", "/name"},
+        {"/schedules(0)/cron", "/schedule"},
+        {"/schedules(0)/timezone", "/scheduleTimeZone"},
+    };
+    for (size_t i = 0; i < ARRAY_COUNT(names); i++)
+        if (strcmp(path, names[i][0]) == 0)
+            return names[i][1];
+    return path;
+}
+
 static void refuse_problems(struct rest_call *c, const struct problems *p)
 {
     AUTO_BUF struct buf text = BUF_INIT;
     JSON_TREE_FOREACH (p->details, one)
         JSON_TREE_FOREACH (json_tree_get(one, "errors"), error)
-            buf_printf(&text, "%s%s: %s", text.size > 0 ? "; " : "", json_tree_text(one, "path"),
-                       error->text);
+            buf_printf(&text, "%s%s: %s", text.size > 0 ? "; " : "",
+                       name_field(json_tree_text(one, "path")), error->text);
     refuse(c, text.data);
 }
 

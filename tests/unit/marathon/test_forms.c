@@ -78,6 +78,10 @@ static void test_exports(void **state)
          "\"mode\":\"container/bridge\""},
         {EXPORT(BRIDGED ",\"ipAddress\":{\"networkName\":\"n\"}"),
          "\"mode\":\"container/bridge\"}"},
+        // 1.5, with no port at all
+        {EXPORT("\"networks\":[{\"mode\":\"container/"
+                "bridge\"}],\"container\":{\"type\":\"MESOS\",\"portMappings\":[]}"),
+         "container/bridge"},
         // 1.4.0
         {EXPORT("\"residency\":{\"taskLostBehavior\":\"WAIT_FOREVER\"},\"unreachableStrategy\":{"
                 "\"inactiveAfterSeconds\":3600,\"expungeAfterSeconds\":604800},\"container\":{"
@@ -144,6 +148,11 @@ static void test_what_cannot_work_is_told(void **state)
         {"/v2/pods",
          POD("", ",\"linuxInfo\":{\"ipcInfo\":{\"mode\":\"SHARE_PARENT\",\"shmSize\":1}}"), 422,
          "\"/linuxInfo/ipcInfo"},
+        {"/scheduler/iso8601", "{\"name\":\"a/b\",\"command\":\"x\"}", 400, "/name: must be"},
+        {"/scheduler/iso8601", "{\"name\":\"j\",\"command\":\"x\",\"scheduleTimeZone\":\"BST\"}",
+         400, "/scheduleTimeZone: no time zone"},
+        {"/scheduler/iso8601", "{\"name\":\"j\",\"command\":\"x\",\"schedule\":\"daily\"}", 400,
+         "/schedule: "},
         {"/v2/groups", "{\"id\":\"g\",\"dependencies\":[\"/db\"]}", 201,
          "/g: its dependency '/db' does not exist"},
         {"/v1/jobs",
