@@ -537,24 +537,23 @@ static void draw_manners(struct sim *sim, struct manners *manners)
 {
     static const char *const roles[] = {"*", "a", "b", "a/c"};
     static const double timeouts[] = {0, 5, 60, 3600, 1e6};
-    *manners = (struct manners){
-        .picky = chance(sim, 0.2),
-        .hoards = chance(sim, 0.3),
-        .partition_aware = chance(sim, 0.6),
-        .multi_role = chance(sim, 0.5),
-        .refinement = chance(sim, 0.5),
-        .custom_executors = chance(sim, 0.4),
-        .checkpoint = chance(sim, 0.3),
-        .is_patient = sim->config.has_extreme_times && chance(sim, 0.3),
-        .role = roles[draw(sim, ARRAY_COUNT(roles))],
-        .failover_timeout = timeouts[draw(sim, ARRAY_COUNT(timeouts))],
-        .operates = chance(sim, 0.5),
-        .shares = chance(sim, 0.4), // volumes that it makes
-        .live_max = 1 + (size_t)draw(sim, 10),
-        .act_ns = draw_spread(sim, 200 * NS_PER_MS, 20 * NS_PER_S),
-        .ack_ns_max = draw_spread(sim, NS_PER_MS, 60 * NS_PER_S),
-        .task_ns_max = draw_spread(sim, NS_PER_S, 600 * NS_PER_S),
-    };
+    *manners = (struct manners){0};
+    manners->operates = chance(sim, 0.5);
+    manners->shares = chance(sim, 0.4); // volumes that it makes
+    manners->picky = chance(sim, 0.2);
+    manners->hoards = chance(sim, 0.3);
+    manners->partition_aware = chance(sim, 0.6);
+    manners->multi_role = chance(sim, 0.5);
+    manners->refinement = chance(sim, 0.5);
+    manners->custom_executors = chance(sim, 0.4);
+    manners->checkpoint = chance(sim, 0.3);
+    manners->is_patient = sim->config.has_extreme_times && chance(sim, 0.3);
+    manners->role = roles[draw(sim, ARRAY_COUNT(roles))];
+    manners->failover_timeout = timeouts[draw(sim, ARRAY_COUNT(timeouts))];
+    manners->live_max = 1 + (size_t)draw(sim, 10);
+    manners->act_ns = draw_spread(sim, 200 * NS_PER_MS, 20 * NS_PER_S);
+    manners->ack_ns_max = draw_spread(sim, NS_PER_MS, 60 * NS_PER_S);
+    manners->task_ns_max = draw_spread(sim, NS_PER_S, 600 * NS_PER_S);
 }
 
 void framework_init(struct sim *sim, size_t index)

@@ -93,11 +93,9 @@ static void take_out(struct master_host *host, const char *agent_id, uint64_t ho
     struct sim *sim = host->sim;
     struct error err;
     struct operator_call *call = new_call(host, CALL_IN_OR_OUT, agent_id);
-    struct master_drain_options options = {
-        .has_grace_period = chance(sim, 0.5),
-        .grace_period_ns = draw_nanoseconds(sim, NS_PER_MS, 60 * NS_PER_S),
-        .mark_gone = how == 1,
-    };
+    struct master_drain_options options = {.has_grace_period = chance(sim, 0.5),
+                                           .mark_gone = how == 1};
+    options.grace_period_ns = draw_nanoseconds(sim, NS_PER_MS, 60 * NS_PER_S);
     int status;
     if (how <= 1) {
         mark(sim, MARK_AGENT_DRAINED);
@@ -295,6 +293,12 @@ static bool can_hear(const struct master_host *host)
            host->sim->net.paused_until[host_of_master(host->index)] <= host->sim->now.mono;
 }
 
+static void set_some_quota(struct master_host *host)
+{
+    bool is_removal = chance(host->sim, 0.4);
+    set_quota(host, (size_t)draw(host->sim, QUOTA_ROLES), is_removal);
+}
+
 void operator_act(struct sim *sim)
 {
     struct master_host *host = master_leading(sim);
@@ -308,7 +312,7 @@ void operator_act(struct sim *sim)
     else if (what >= 16)
         operate(host, &sim->agents[draw(sim, sim->config.agent_count)]);
     else if (what < 4)
-        set_quota(host, (size_t)draw(sim, QUOTA_ROLES), chance(sim, 0.4));
+        set_some_quota(host);
     else if (what == 4 && agent_id != NULL)
         mark_gone(host, agent_id);
     else if (what == 5 && agent_id != NULL)

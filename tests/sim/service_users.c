@@ -239,14 +239,12 @@ static void put_definition(struct buf *out, size_t app, const struct app_wish *w
 static struct app_wish draw_wish(struct services *s, const struct app_wish *old)
 {
     bool is_kept = old->is_there && old->instances > 0 && service_chance(s, 0.7);
-    return (struct app_wish){
-        .is_there = true,
-        .command = ++s->last_command,
-        .instances = is_kept ? old->instances : (uint32_t)service_draw(s, INSTANCES_MAX + 1),
-        .least = (unsigned)service_draw(s, FRACTIONS),
-        .over = (unsigned)service_draw(s, FRACTIONS),
-        .changed_at = s->sim->now.mono,
-    };
+    struct app_wish wish = {
+        .is_there = true, .command = ++s->last_command, .changed_at = s->sim->now.mono};
+    wish.instances = is_kept ? old->instances : (uint32_t)service_draw(s, INSTANCES_MAX + 1);
+    wish.least = (unsigned)service_draw(s, FRACTIONS);
+    wish.over = (unsigned)service_draw(s, FRACTIONS);
+    return wish;
 }
 
 // Tasks stay when only their number changes.

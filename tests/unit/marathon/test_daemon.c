@@ -236,9 +236,11 @@ static void run(uint64_t seed)
                 world_lose_agent(&w, agent);
             break;
         case 2:
-            if (count > 0)
+            if (count > 0) {
+                bool has_failed = prng_below(&prng, 2) == 0;
                 world_end_task(&w, world_task(&w, "/logs", prng_below(&prng, count)),
-                               prng_below(&prng, 2) == 0 ? TASK(FAILED) : TASK(GONE));
+                               has_failed ? TASK(FAILED) : TASK(GONE));
+            }
             break;
         case 3:
             world_crash(&w);

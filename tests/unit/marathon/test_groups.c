@@ -32,8 +32,9 @@ static char *draw_id(struct prng *prng, struct arena *arena)
 
 static void put_app(struct prng *prng, const char *id, struct buf *out)
 {
+    unsigned instances = (unsigned)prng_below(prng, 3);
     buf_printf(out, "{\"id\":\"%s\",\"cmd\":\"%u\",\"cpus\":0.1,\"mem\":10,\"instances\":%u}", id,
-               (unsigned)prng_below(prng, 3), (unsigned)prng_below(prng, 3));
+               (unsigned)prng_below(prng, 3), instances);
 }
 
 static void put_group(struct prng *prng, const char *id, unsigned depth, struct buf *out)

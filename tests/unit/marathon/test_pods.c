@@ -630,9 +630,10 @@ static void do_something(struct world *w, struct prng *prng, unsigned *instances
         break;
     case 1:
     case 2:
-        if (count > 0)
-            world_end_task(w, world_task(w, NULL, prng_below(prng, count)),
-                           ends[prng_below(prng, ARRAY_COUNT(ends))]);
+        if (count > 0) {
+            uint64_t end = prng_below(prng, ARRAY_COUNT(ends));
+            world_end_task(w, world_task(w, NULL, prng_below(prng, count)), ends[end]);
+        }
         break;
     case 3:
         world_crash(w);

@@ -35,18 +35,20 @@ static void change_app(struct world *w, struct prng *prng, struct wanted *app)
     app->instances = (unsigned)prng_below(prng, 6);
     if (prng_below(prng, 2) == 0)
         app->command++;
-    AUTO_FREE char *body = mem_printf(
-        "{\"cmd\":\"run %u\",\"instances\":%u,\"cpus\":0.2,\"mem\":10,"
-        "\"backoffSeconds\":0,\"upgradeStrategy\":{\"minimumHealthCapacity\":%s,"
-        "\"maximumOverCapacity\":%s%s}%s}",
-        app->command, app->instances, prng_below(prng, 2) == 0 ? "1" : "0.5",
-        prng_below(prng, 2) == 0 ? "0" : "0.3",
-        prng_below(prng, 2) == 0 ? ""
-                                 : ",\"steps\":[{\"instances\":1,\"waitSeconds\":1},{\"share\":0.5,"
-                                   "\"waitSeconds\":0}]",
-        prng_below(prng, 2) == 0 ? ""
-                                 : ",\"healthChecks\":[{\"protocol\":\"TCP\","
-                                   "\"delaySeconds\":0,\"intervalSeconds\":1}]");
+    bool has_checks = prng_below(prng, 2) != 0;
+    bool has_steps = prng_below(prng, 2) != 0;
+    const char *over = prng_below(prng, 2) == 0 ? "0" : "0.3";
+    AUTO_FREE char *body =
+        mem_printf("{\"cmd\":\"run %u\",\"instances\":%u,\"cpus\":0.2,\"mem\":10,"
+                   "\"backoffSeconds\":0,\"upgradeStrategy\":{\"minimumHealthCapacity\":%s,"
+                   "\"maximumOverCapacity\":%s%s}%s}",
+                   app->command, app->instances, prng_below(prng, 2) == 0 ? "1" : "0.5", over,
+                   !has_steps ? ""
+                              : ",\"steps\":[{\"instances\":1,\"waitSeconds\":1},{\"share\":0.5,"
+                                "\"waitSeconds\":0}]",
+                   !has_checks ? ""
+                               : ",\"healthChecks\":[{\"protocol\":\"TCP\","
+                                 "\"delaySeconds\":0,\"intervalSeconds\":1}]");
     assert_int_equal(world_ask(w, "PUT", path, body), app->is_there ? 200 : 201);
     app->is_there = true;
 }
@@ -57,9 +59,10 @@ static void end_some_task(struct world *w, struct prng *prng)
         MESOS__V1__TASK_STATE__TASK_FAILED, MESOS__V1__TASK_STATE__TASK_FINISHED,
         MESOS__V1__TASK_STATE__TASK_KILLED, MESOS__V1__TASK_STATE__TASK_GONE};
     size_t count = world_count(w, NULL);
-    if (count > 0)
-        world_end_task(w, world_task(w, NULL, prng_below(prng, count)),
-                       states[prng_below(prng, ARRAY_COUNT(states))]);
+    if (count == 0)
+        return;
+    Mesos__V1__TaskState state = states[prng_below(prng, ARRAY_COUNT(states))];
+    world_end_task(w, world_task(w, NULL, prng_below(prng, count)), state);
 }
 
 static void move_agent(struct world *w, struct prng *prng)
