@@ -70,7 +70,7 @@ hostname new-debian
 echo "127.0.0.1 localhost new-debian" >etc/hosts
 mkdir old
 pivot_root . old
-exec /bin/bash -ec 'cd /; umount -l /old; rmdir /old; echo ready; while :; do sleep 1000 & wait $!; done'
+exec /bin/sh -ec 'cd /; umount -l /old; rmdir /old; echo ready; while :; do sleep 1000 & wait $!; done'
 """
 
 
@@ -178,6 +178,12 @@ class NewDebian:
         status, output = self.run(script, **options)
         assert status == 0, "%s\nended with %d:\n%s" % (script, status, output)
         return output
+
+    def start_as(self, user, script, **environment):
+        """Starts a script for sh -e as the user of that number. It needs no other program of the system."""
+        return subprocess.Popen(self.enter + ["--setuid=%d" % user, "--setgid=%d" % user, "/bin/sh", "-ec", script],
+                                env={"PATH": ENVIRONMENT["PATH"], **environment}, stdin=subprocess.DEVNULL,
+                                stdout=subprocess.PIPE, stderr=subprocess.STDOUT, encoding="utf-8", errors="replace")
 
     def put(self, path, target):
         """Copies a file of this machine into the system."""
