@@ -15,6 +15,16 @@ if get_option('fuzz')
   add_project_arguments('-fsanitize=fuzzer-no-link', language: 'c')
 endif
 
+if get_option('static')
+  add_project_arguments('-DPROGRAMS_ARE_STATIC', language: 'c')
+endif
+if host_machine.cpu_family() != 'x86_64'
+  # Fused multiplications round differently: a seed of the simulator would give another world.
+  add_project_arguments('-ffp-contract=off', language: 'c')
+endif
+# Where the libraries' packages are unpacked, in a cross build.
+root = meson.get_external_property('root', '')
+
 cc = meson.get_compiler('c')
 if get_option('b_sanitize') != 'none'
   # protobuf-c calls the function that initialises one type of message through a pointer for all of them. Newer
@@ -60,5 +70,8 @@ subdir('src/programs')
 subdir('tests/sim')
 subdir('bench/swarm')
 subdir('bin')
-subdir('tests')
-subdir('bench')
+subdir('packaging')
+if not get_option('static')
+  subdir('tests')
+  subdir('bench')
+endif

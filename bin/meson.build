@@ -4,21 +4,22 @@
 program_targets = {}
 user_programs = []
 foreach name, parts : programs
+  if get_option('static') and parts.get('install', true) and not parts.get('is_apart', false)
+    continue
+  endif
   program_targets += {name: executable(name, parts['sources'], dependencies: parts['dependencies'],
     include_directories: inc, c_args: parts.get('c_args', []), link_with: parts.get('link_with', []),
     link_args: parts.get('link_args', []), override_options: parts.get('override_options', []), install: parts.get('install', true),
     install_dir: parts.get('install_dir', get_option('bindir')))}
 endforeach
 foreach alias, name : program_aliases
-  user_programs += custom_target(alias, output: alias, depends: program_targets[name], build_by_default: true,
+  user_programs += custom_target(alias, output: alias, depends: program_targets.get(name, []), build_by_default: true,
     command: ['ln', '-sfn', name, '@OUTPUT@'])
   install_symlink(alias, pointing_to: name,
     install_dir: programs[name].get('install_dir', get_option('bindir')))
 endforeach
-# `ninja programs` builds what users run.
 foreach name, target : program_targets
   if programs[name].get('install', true)
     user_programs += target
   endif
 endforeach
-alias_target('programs', user_programs)

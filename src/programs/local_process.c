@@ -20,14 +20,13 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "env/machine.h"
 
 enum { LOG_TAIL_SIZE = 2000, LOG_SIZE_MAX = 64 * 1024 * 1024, ARGUMENTS_MAX_OWN = 16 };
 
 char *local_program_directory(void)
 {
-    AUTO_FREE char *own = path_own_directory();
-    AUTO_FREE char *master = mem_printf("%s/mesos-master", own);
-    return mem_printf(access(master, X_OK) == 0 ? "%s" : "%s/../sbin", own);
+    return machine_find_folder("sbin", "mesos-master");
 }
 
 // Checks that *port is free, or picks a free one for 0. Otherwise another cluster on that port

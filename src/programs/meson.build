@@ -2,6 +2,7 @@
 # One row per program; bin/meson.build turns the rows into executables in build/bin:
 #   programs += {'mesos-x': {'sources': files('mesos_x.c'), 'dependencies': [a_dep, b_dep]}}
 # 'install_dir': where it is installed, if not among the users' commands.
+# 'is_apart': a static build does not join it with the others (packaging/static).
 programs = {}
 helper_dir = get_option('libexecdir') / 'mesos'
 # Other names of a program (symbolic links beside it).
@@ -14,7 +15,7 @@ executor_row = {'sources': executor_sources, 'dependencies': executor_deps}
 # The executor of task groups is linked the same way.
 pod_sources = files('mesos_default_executor.c', 'executor_flags.c')
 pod_row = {'sources': pod_sources, 'dependencies': [executor_dep, client_dep, model_dep, env_dep]}
-executor_static = get_option('static_executor').disable_auto_if(get_option('b_sanitize') != 'none')
+executor_static = get_option('static_executor').disable_auto_if(get_option('b_sanitize') != 'none' or get_option('static'))
 executor_archives = [
   dependency('libuv-static', required: executor_static),
   dependency('libprotobuf-c', static: true, required: executor_static),
@@ -87,18 +88,19 @@ programs += {
 # Started once for each container, and therefore linked statically with musl, which starts in a fraction of the time that
 # the other programs' C library takes. Its headers come first; those of the kernel are found after them.
 musl = host_machine.cpu_family() + '-linux-musl'
-if not import('fs').exists('/usr/lib' / musl / 'libc.a')
+musl_lib = root + '/usr/lib' / musl
+if not import('fs').exists(musl_lib / 'libc.a')
   error('The C library musl is missing. \'./dev all\' installs it (Debian\'s package musl-dev).')
 endif
 containerizer_row = {
   'sources': files('mesos_containerizer.c', 'supervise.c', 'contain_copy.c', 'contain_disk.c', 'contain_mount.c', 'contain_network.c',
     'contain_root.c', 'contain_space.c', 'contain_user.c', 'contain_volumes.c') + order_source,
   'dependencies': [declare_dependency(include_directories: inc)],
-  'c_args': ['-isystem', '/usr/include' / musl, '-fno-sanitize=all'],
-  'link_args': ['-static', '-nostdlib', '/usr/lib' / musl / 'crt1.o', '/usr/lib' / musl / 'libc.a', '-lgcc'],
+  'c_args': ['-isystem', root + '/usr/include' / musl, '-fno-sanitize=all'],
+  'link_args': ['-static', '-nostdlib', musl_lib / 'crt1.o', musl_lib / 'libc.a', '-lgcc'],
   'override_options': ['b_sanitize=none', 'b_coverage=false', 'b_lto=false'],
 }
-programs += {'mesos-containerizer': containerizer_row + {'install_dir': helper_dir}}
+programs += {'mesos-containerizer': containerizer_row + {'install_dir': helper_dir, 'is_apart': true}}
 programs += {
   'mesos-fetcher': {'sources': files('mesos_fetcher.c'), 'dependencies': [fetch_dep], 'install_dir': helper_dir},
   'mesos-logrotate-logger': {'sources': files('mesos_logrotate_logger.c'), 'dependencies': [base_dep], 'install_dir': helper_dir},
@@ -108,7 +110,8 @@ programs += {
 }
 programs += {
   'mesos-network': {'sources': files('mesos_network.c'), 'dependencies': [network_dep], 'install_dir': helper_dir},
-  'mesos-gpus': {'sources': files('mesos_gpus.c'), 'dependencies': [base_dep, cc.find_library('dl', required: false)], 'install_dir': helper_dir},
+  'mesos-gpus': {'sources': files('mesos_gpus.c'), 'dependencies': [base_dep, cc.find_library('dl', required: false)], 'install_dir': helper_dir,
+    'is_apart': true},
 }
 programs += {
   'mesos-http-check': {'sources': files('mesos_http_check.c'), 'dependencies': [curl_dep], 'install_dir': helper_dir},

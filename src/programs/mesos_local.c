@@ -23,6 +23,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "env/env.h"
+#include "env/machine.h"
 #include "local_flags.h"
 #include "local_process.h"
 #include "net/http_client.h"
@@ -354,6 +355,9 @@ static int local_run(const struct local_options *options)
     struct local l = {.magic = LOCAL_MAGIC, .options = options, .status = EXIT_SUCCESS};
     struct error err = {0};
     share_tls_flags(options);
+    // Without an entry in the user database, mesos-marathon would ask for root.
+    AUTO_FREE char *user = machine_user_name();
+    setenv("MARATHON_MESOS_USER", user, false);
     int r = task_process_adopt_orphans(&err);
     if (r == 0)
         r = tls_start_client(environ, false, &err);

@@ -17,6 +17,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "env/machine.h"
 #include "wire/wire.h"
 
 enum {
@@ -334,20 +335,6 @@ static char *absolute_path(const char *path)
     return copy;
 }
 
-// The helpers are beside this program in a build directory, and in PREFIX/libexec/mesos when this
-// program is installed in PREFIX/sbin.
-static char *find_launcher_dir(void)
-{
-    AUTO_FREE char *path = path_own_directory();
-    if (path[0] == '\0')
-        return mem_strdup("/usr/libexec/mesos");
-    AUTO_FREE char *executor = mem_printf("%s/mesos-executor", path);
-    if (access(executor, X_OK) == 0)
-        return mem_strdup(path);
-    AUTO_FREE char *installed = mem_printf("%s/../libexec/mesos", path);
-    return absolute_path(installed);
-}
-
 // Helpers and executors run in other directories. The path need not exist yet.
 static const char *make_absolute(const struct agent_daemon *d, const char *path)
 {
@@ -368,7 +355,7 @@ static int set_paths(struct agent_daemon *d, struct error *err)
     d->work_dir = arena_strdup(d->arena, work_dir);
     AUTO_FREE char *launcher_dir = f->container.launcher_dir != NULL
                                        ? absolute_path(f->container.launcher_dir)
-                                       : find_launcher_dir();
+                                       : machine_find_folder("libexec/mesos", "mesos-executor");
     d->launcher_dir = arena_strdup(d->arena, launcher_dir);
     if (f->container.runtime_dir != NULL)
         d->runtime_dir = make_absolute(d, f->container.runtime_dir);

@@ -5,11 +5,19 @@
 #include <errno.h>
 #include <grp.h>
 #include <pwd.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "env/machine.h"
 
 enum { PASSWD_TEXT_SIZE = 16 * 1024, GROUPS_MAX = 65536 };
+
+#ifdef PROGRAMS_ARE_STATIC
+#define WHERE " in /etc/passwd; a static mesos-agent knows no users from LDAP or other services"
+#else
+#define WHERE ""
+#endif
 
 static void find_groups(const char *name, struct user *user)
 {
@@ -29,6 +37,18 @@ static void find_groups(const char *name, struct user *user)
     }
 }
 
+// The agent's own user needs no entry in the user database. Returns NULL for any other.
+static struct user *find_own(const char *name)
+{
+    AUTO_FREE char *own = machine_user_name();
+    if (strcmp(name, own) != 0)
+        return NULL;
+    struct user *user = mem_zalloc(sizeof(*user));
+    *user = (struct user){.uid = geteuid(), .gid = getegid(), .home = mem_strdup("/")};
+    find_groups(name, user);
+    return user;
+}
+
 static void *find(const char *name, uint64_t how, struct error *err)
 {
     (void)how;
@@ -36,11 +56,13 @@ static void *find(const char *name, uint64_t how, struct error *err)
     struct passwd entry, *found = NULL;
     int code = getpwnam_r(name, &entry, text, sizeof(text), &found);
     if (found == NULL) {
-        if (code == 0 || code == ENOENT || code == ESRCH)
-            error_set(err, -ENOENT, "No such user '%s'", name);
-        else
+        bool is_unknown = code == 0 || code == ENOENT || code == ESRCH;
+        struct user *own = is_unknown ? find_own(name) : NULL;
+        if (!is_unknown)
             error_errno(err, -code, "Failed to look up user '%s'", name);
-        return NULL;
+        else if (own == NULL)
+            error_set(err, -ENOENT, "No such user '%s'" WHERE, name);
+        return own;
     }
     struct user *user = mem_zalloc(sizeof(*user));
     user->uid = entry.pw_uid;

@@ -10,6 +10,7 @@ env_lib = static_library('meseta-env', files(
     'input.c',
     'line_queue.c',
     'log_file.c',
+    'machine.c',
     'names.c',
     'program.c',
     'signals.c',

@@ -4,8 +4,8 @@
 llhttp_dep = dependency('libllhttp', required: false)
 if not llhttp_dep.found()
   fs = import('fs')
-  llhttp_sources = '/usr/share/llhttp'
-  llhttp_headers = '/usr/share/include/llhttp'
+  llhttp_sources = root + '/usr/share/llhttp'
+  llhttp_headers = root + '/usr/share/include/llhttp'
   if not fs.is_file(llhttp_sources / 'llhttp.c') or not fs.is_file(llhttp_headers / 'llhttp.h')
     error('llhttp is missing: install libllhttp-dev (Debian 13) or node-llhttp (Debian 12)')
   endif

@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/cli_commands.h"
+#include "env/machine.h"
 #include "wire/json_tree.h"
 
 #define STORE_DEFAULT "/tmp/mesos/store/docker"
@@ -31,12 +32,8 @@ static int run_helper(struct cli *cli, const char *command, struct error *err)
         arguments[count++] = "--show";
     for (size_t i = 0; i < cli->word_count; i++)
         arguments[count++] = cli->words[i];
-    AUTO_FREE char *own = path_own_directory();
-    static const char *const places[] = {"", "/../libexec/mesos"};
-    for (size_t i = 0; i < ARRAY_COUNT(places); i++) {
-        const char *file = arena_printf(cli->arena, "%s%s/mesos-image", own, places[i]);
-        execv(file, (char *const *)(uintptr_t)arguments);
-    }
+    AUTO_FREE char *folder = machine_find_folder("libexec/mesos", "mesos-image");
+    execv(arena_printf(cli->arena, "%s/mesos-image", folder), (char *const *)(uintptr_t)arguments);
     return error_set(err, CLI_ERROR_FAILED, "Failed to start mesos-image: %s", strerror(errno));
 }
 

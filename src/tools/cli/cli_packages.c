@@ -14,13 +14,14 @@
 #include "cli/cli_commands.h"
 #include "cli/cli_packages.h"
 #include "cli/cli_parts.h"
+#include "env/machine.h"
 
 #define CATALOGUE_INSTALLED "/usr/share/mesos/catalogue"
 
 // ---- the catalogue ----
 
-// Uses --catalogue, else the source tree's catalogue if we run from a build, else the installed
-// one.
+// Uses --catalogue, else the source tree's catalogue if we run from a build, else that of this
+// program's installation, else the package's.
 static const char *find_catalogue(struct cli *cli)
 {
     const char *given = cli_flag_value(cli, "catalogue");
@@ -30,7 +31,10 @@ static const char *find_catalogue(struct cli *cli)
     if (strrchr(build, '/') != NULL)
         *strrchr(build, '/') = '\0';
     bool is_build = access(arena_printf(cli->arena, "%s/build.ninja", build), F_OK) == 0;
-    return is_build ? arena_printf(cli->arena, "%s/../catalogue", build) : CATALOGUE_INSTALLED;
+    AUTO_FREE char *folder =
+        is_build ? mem_printf("%s/..", build) : machine_find_folder("share/mesos", "catalogue");
+    const char *catalogue = arena_printf(cli->arena, "%s/catalogue", folder);
+    return access(catalogue, F_OK) == 0 ? catalogue : CATALOGUE_INSTALLED;
 }
 
 // Maps an error code of package.h to one of this program.

@@ -3,7 +3,6 @@
 // Builds the TaskInfo and the FrameworkInfo from the flags.
 
 #include <errno.h>
-#include <pwd.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -12,6 +11,7 @@
 #include "base/text.h"
 #include "base/text_file.h"
 #include "cli/execute.h"
+#include "env/machine.h"
 #include "model/resources.h"
 #include "wire/json.h"
 #include "wire/wire.h"
@@ -469,12 +469,10 @@ int execute_make_framework(const struct execute_options *o, struct arena *arena,
                            Mesos__V1__FrameworkInfo **ret_framework, struct error *err)
 {
     enum { CAPABILITIES_MAX = 5 };
-    const struct passwd *user = getpwuid(getuid());
-    if (user == NULL)
-        return error_set(err, -EINVAL, "No username for uid %u", (unsigned)getuid());
+    AUTO_FREE char *user = machine_user_name();
     Mesos__V1__FrameworkInfo *info =
         WIRE_NEW(arena, Mesos__V1__FrameworkInfo, mesos__v1__framework_info);
-    info->user = arena_strdup(arena, user->pw_name);
+    info->user = arena_strdup(arena, user);
     info->name = arena_strdup(arena, "mesos-execute instance");
     info->role = arena_strdup(arena, o->role);
     info->has_checkpoint = true;

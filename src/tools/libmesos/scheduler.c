@@ -7,7 +7,6 @@
 #include <mesos/scheduler.h>
 
 #include <errno.h>
-#include <pwd.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -15,6 +14,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "client/calls.h"
+#include "env/machine.h"
 #include "libmesos/host.h"
 #include "wire/content.h"
 
@@ -143,10 +143,9 @@ static int make_framework(const struct mesos_scheduler_options *o, struct arena 
                           Mesos__V1__FrameworkInfo **ret_info, struct error *err)
 {
     static const char *const any_role[] = {"*", NULL};
-    const struct passwd *entry = o->user == NULL ? getpwuid(geteuid()) : NULL;
-    const char *user = o->user != NULL ? o->user : entry != NULL ? entry->pw_name : NULL;
-    if (o->master == NULL || o->name == NULL || user == NULL)
-        return error_set(err, -EINVAL, "A scheduler needs a master, a name and a user");
+    if (o->master == NULL || o->name == NULL)
+        return error_set(err, -EINVAL, "A scheduler needs a master and a name");
+    AUTO_FREE char *user = o->user != NULL ? mem_strdup(o->user) : machine_user_name();
     AUTO_BUF struct buf text = BUF_INIT;
     struct json_writer w;
     json_begin(&w, &text);

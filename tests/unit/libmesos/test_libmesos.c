@@ -154,8 +154,8 @@ static void test_options_that_are_refused(void **state)
 {
     (void)state;
     const char *const unknown[] = {"PARTITION_AWARE", "FLYING", NULL};
-    expect_refused((struct mesos_scheduler_options){.name = "n"}, "needs a master, a name");
-    expect_refused((struct mesos_scheduler_options){.master = "h:1"}, "needs a master, a name");
+    expect_refused((struct mesos_scheduler_options){.name = "n"}, "needs a master and a name");
+    expect_refused((struct mesos_scheduler_options){.master = "h:1"}, "needs a master and a name");
     expect_refused((struct mesos_scheduler_options){.master = "h:x", .name = "n"}, "h:x");
     expect_refused((struct mesos_scheduler_options){.master = "zk://h:1", .name = "n"}, "chroot");
     expect_refused(

@@ -14,6 +14,7 @@
 #include "base/text.h"
 #include "container/isolators/isolator.h"
 #include "container/order_write.h"
+#include "env/machine.h"
 #include "model/contact.h"
 #include "model/image_runtime.h"
 #include "model/volume_path.h"
@@ -22,14 +23,6 @@
 
 // Files of the host that the container needs are mounted here.
 #define AGENT_DIRECTORY "/mnt/mesos/agent"
-
-// The CA bundles of common distributions.
-static const char *const system_authorities[] = {
-    "/etc/ssl/certs/ca-certificates.crt",
-    "/etc/pki/tls/certs/ca-bundle.crt",
-    "/etc/ssl/ca-bundle.pem",
-    "/etc/ssl/cert.pem",
-};
 
 static int check(struct container *container, struct error *err)
 {
@@ -89,10 +82,8 @@ static void show_authorities(struct container *container, struct buf *order)
     // If neither is set, use the machine's authorities: the image may have none.
     bool is_named =
         (paths[0] != NULL && paths[0][0] != '\0') || (paths[1] != NULL && paths[1][0] != '\0');
-    for (size_t i = 0; !is_named && i < ARRAY_COUNT(system_authorities); i++) {
-        is_named = access(system_authorities[i], R_OK) == 0;
-        paths[0] = is_named ? system_authorities[i] : NULL;
-    }
+    if (!is_named)
+        paths[0] = machine_find_authorities();
     for (size_t i = 0; i < ARRAY_COUNT(places); i++) {
         if (paths[i] == NULL || paths[i][0] == '\0')
             continue;

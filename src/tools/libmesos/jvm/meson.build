@@ -11,7 +11,10 @@ if has_jni
     'vm.c', 'zk_queue.c')
   libmesos_deps += store_dep
   libmesos_deps += declare_dependency(compile_args: ['-isystem', jdk, '-isystem', jdk / 'linux'])
+  # For its test.
+  shared_module('left-out', 'left_out.c')
 else
+  libmesos_sources += files('left_out.c')
   # Makefile looks for this file.
   configure_file(output: 'left-out', configuration: {})
 endif

@@ -4,7 +4,6 @@
 
 #include <errno.h>
 #include <netdb.h>
-#include <pwd.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -13,6 +12,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "client/calls.h"
+#include "env/machine.h"
 #include "libmesos/jvm/raw.h"
 #include "libmesos/jvm/vm.h"
 #include "wire/wire.h"
@@ -458,10 +458,8 @@ void session_complete_framework(struct buf *framework)
     const void *data;
     size_t size;
     if (!raw_get(framework, USER, &data, &size)) {
-        struct passwd entry, *found = NULL;
-        char names[4096];
-        if (getpwuid_r(geteuid(), &entry, names, sizeof(names), &found) == 0 && found != NULL)
-            raw_put_text(framework, USER, found->pw_name);
+        AUTO_FREE char *user = machine_user_name();
+        raw_put_text(framework, USER, user);
     }
     char host[NI_MAXHOST];
     if (!raw_get(framework, HOSTNAME, &data, &size) && gethostname(host, sizeof(host)) == 0)

@@ -1,0 +1,66 @@
+# SPDX-License-Identifier: Apache-2.0
+# packaging/build-dist fills the folder "tree" with static programs. Nothing is compiled or changed here.
+%define __os_install_post %{nil}
+%define debug_package %{nil}
+%define _build_id_links none
+%define _binary_payload w2.xzdio
+%define services mesos-marathon.service mesos-slave.service mesos-master.service
+
+Name: meseta
+Version: %{meseta_version}
+Release: %{meseta_release}
+Summary: Cluster manager, compatible with Apache Mesos
+License: Apache-2.0
+AutoReqProv: no
+Requires: /bin/bash
+Provides: mesos = 1.11.0
+Conflicts: mesos
+
+%description
+Joins many Linux machines into one pool and offers their processors, memory,
+disks and ports to frameworks, which run tasks on them. Frameworks, flags, files
+and HTTP endpoints are those of Apache Mesos 1.11.
+
+The programs are static. The notices of the libraries in them are in
+/usr/share/doc/meseta/linked.
+
+%install
+mkdir -p %{buildroot}
+cp -a %{_topdir}/tree/. %{buildroot}
+
+# No daemon is started or enabled, and an upgrade stops none.
+%post
+ldconfig || :
+[ ! -d /run/systemd/system ] || systemctl daemon-reload || :
+
+%preun
+if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then
+    systemctl disable --now %{services} || :
+fi
+
+%postun
+ldconfig || :
+[ ! -d /run/systemd/system ] || systemctl daemon-reload || :
+
+%files
+%defattr(-,root,root,-)
+%config(noreplace) /etc/default/*
+%config(noreplace) /etc/logrotate.d/*
+%config(noreplace) /etc/mesos*
+/usr/bin/*
+/usr/sbin/*
+/usr/include/mesos
+/usr/lib/libmesos.so*
+/usr/lib/meseta
+/usr/lib/systemd/system/*
+/usr/libexec/mesos
+/usr/share/bash-completion/completions/*
+/usr/share/fish/vendor_completions.d/*
+/usr/share/zsh/site-functions/*
+/usr/share/man/man*/*
+/usr/share/pkgconfig/*
+/usr/share/meseta
+/usr/share/mesos
+%doc /usr/share/doc/meseta
+%dir /var/lib/mesos
+%dir /var/log/mesos
