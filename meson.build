@@ -15,9 +15,6 @@ if get_option('fuzz')
   add_project_arguments('-fsanitize=fuzzer-no-link', language: 'c')
 endif
 
-if get_option('static')
-  add_project_arguments('-DPROGRAMS_ARE_STATIC', language: 'c')
-endif
 if host_machine.cpu_family() != 'x86_64'
   # Fused multiplications round differently: a seed of the simulator would give another world.
   add_project_arguments('-ffp-contract=off', language: 'c')
