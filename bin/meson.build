@@ -12,8 +12,8 @@ foreach name, parts : programs
     link_args: parts.get('link_args', []), override_options: parts.get('override_options', []), install: parts.get('install', true),
     install_dir: parts.get('install_dir', get_option('bindir')))}
 endforeach
-foreach alias, name : program_aliases
-  user_programs += custom_target(alias, output: alias, depends: program_targets.get(name, []), build_by_default: true,
+foreach alias, name : get_option('static') ? {} : program_aliases
+  user_programs += custom_target(alias, output: alias, depends: program_targets[name], build_by_default: true,
     command: ['ln', '-sfn', name, '@OUTPUT@'])
   install_symlink(alias, pointing_to: name,
     install_dir: programs[name].get('install_dir', get_option('bindir')))

@@ -28,3 +28,7 @@ foreach file, how : static_files
     'cd "$MESON_INSTALL_DESTDIR_PREFIX"; for name; do mkdir -p "${name%/*}"; ln -f "$0" "$name"; done; rm "$0"',
     helper_dir / 'static-' + file, names)
 endforeach
+foreach alias, name : program_aliases
+  meson.add_install_script('sh', '-ec', 'ln -sf "$0" "$MESON_INSTALL_DESTDIR_PREFIX/$1"', name,
+    programs[name].get('install_dir', get_option('bindir')) / alias)
+endforeach
