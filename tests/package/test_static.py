@@ -52,7 +52,7 @@ def download(system, dist, pattern):
 
 
 def unpack(system, dist):
-    system.check("tar -xf " + download(system, dist, "meseta-*-linux-%s.tar.xz" % OWN))
+    system.check("tar -xJf " + download(system, dist, "meseta-*-linux-%s.tar.xz" % OWN))
 
 
 def note(text):
