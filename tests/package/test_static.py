@@ -129,7 +129,8 @@ def test_downloads_with_fedoras_certificates_and_no_locale(system, dist, tmp_pat
 def test_a_machine_without_a_shell(system, dist):
     unpack(system, dist)
     system.start_local("meseta/bin/mesos-local")
-    status, output = system.run("rm /bin/sh; /home/jane/" + EXECUTE + "--name=x --command=true", user=0)
+    system.check("chmod 777 /bin", user=0)
+    status, output = system.run("rm /bin/sh; " + EXECUTE + "--name=x --command=true")
     assert status != 0 and re.search("/bin/sh.*No such file", output), output
 
 
