@@ -26,8 +26,7 @@ BIN = os.path.join(ROOT, "build", "bin")
 NEXT = """
 What to do next:
     ./dev demo --marathon      keep a cluster running, with a web service and the dashboard
-    make programs              build all programs into build/bin; the README's first commands then work with
-    export PATH="$PWD/build/bin:$PATH"
+    ./dev all                  build all programs into build/bin; with that on your PATH, follow "Run it" in README.md
     ./dev test                 run the short tests
     docs/tutorial.md           install the package, and write a framework in Python"""
 TRY = """Try these in another terminal:
