@@ -75,7 +75,7 @@ const columns = (group, isFlat) => [
     cell: (row) => (row.isGroup ? html`<${FolderState} states=${row.states} />` : html`<${AppState} state=${row.state} />`),
   },
   {
-    key: 'running', title: t('Running'), width: '8rem', phone: '4.6rem', align: 'end', sort: true, descends: true,
+    key: 'running', title: t('Running'), width: '8rem', hide: 'phone', align: 'end', sort: true, descends: true,
     cell: (row) => t('{0} of {1}', number(row.running), number(row.instances)),
   },
   { key: 'health', title: t('Health'), width: '9rem', hide: 'phone', sort: (row) => (row.instances ? row.healthy / row.instances : 1), cell: (row) => html`<${HealthBar} of=${row} />` },

@@ -32,7 +32,7 @@ const stable = (pod) => pod.instances.filter((one) => one.status === 'STABLE').l
 const columns = [
   { key: 'id', title: t('Pod'), width: '34%', sort: true, cell: (pod) => pod.id },
   { key: 'status', title: t('State'), width: '9rem', phone: '6.6rem', sort: true, cell: (pod) => html`<${PodState} state=${pod.status} />` },
-  { key: 'instances', title: t('Stable'), width: '8rem', phone: '4.6rem', align: 'end', sort: stable, cell: (pod) => t('{0} of {1}', number(stable(pod)), number(pod.spec.scaling?.instances ?? 1)) },
+  { key: 'instances', title: t('Stable'), width: '8rem', hide: 'phone', align: 'end', sort: stable, cell: (pod) => t('{0} of {1}', number(stable(pod)), number(pod.spec.scaling?.instances ?? 1)) },
   ...measuredColumns(),
   { key: 'containers', title: t('Containers'), width: '30%', hide: 'phone', cell: (pod) => pod.spec.containers.map((one) => one.name).join(', ') },
 ];
