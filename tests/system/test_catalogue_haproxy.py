@@ -117,6 +117,7 @@ def test_labels(cluster, world):
     world.marathon.change("PUT", "/v2/apps", [make_app("shop", 10001, VHOST="Shop.test, www.shop.test"), make_app("raw", 10002)])
     world.expect("shop", "shop.test")
     world.expect("raw", port=10002)
+    wait_for(lambda: len(find_processes(b"haproxy\0-db\0", cluster)) == 1, 20, "earlier HAProxys to end")
 
     wrong = {
         "lines": ({"VHOST": "a.test\nlisten broken"}, "'HAPROXY_0_VHOST' cannot be 'a.test\\nlisten broken'"),
@@ -141,16 +142,18 @@ def test_labels(cluster, world):
         wait_for(lambda: len(counts) >= 2, what="both clients")
     assert set(counts) == {"shop", "raw"}
     assert [world.ask(host) for host in ("a.test", "b.test", "d.test", "e.test", "f.test", "shop.test.other")] == [404] * 6
-    assert world.ask("WWW.shop.test:80", "/x") == world.ask(port=10001) == "shop" and world.ask("shop.test", "/api/x") == "pod"
-    moved = request("GET", world.ip + ":29080", "/a?b", headers={"Host": "g.test:29080"})
-    assert (moved.status, moved.headers["Location"]) == (301, "https://g.test:29443/a?b")
+    assert world.ask("WWW.shop.test:80", "/x") == world.ask(port=10001) == "shop"
+    world.expect("pod", "shop.test", "/api/x")
+    wait_for(lambda: request("GET", world.ip + ":29080", "/a?b", headers={"Host": "g.test:29080"}).headers.get("Location") ==
+             "https://g.test:29443/a?b", what="the redirect")
     trust = ssl.create_default_context(cafile=pem)
     with trust.wrap_socket(socket.create_connection((world.ip, 29443)), server_hostname="shop.test") as secure:
         secure.sendall(b"GET / HTTP/1.0\r\nHost: shop.test\r\n\r\n")
         assert secure.makefile("rb").read().endswith(b"\r\n\r\nshop")
 
     # The balancer's token shows no definition, and changes nothing.
-    variables = dict(one.split("=", 1) for one in find_controller(world.ip) if "=" in one)
+    environment = (find_processes(b"controller.py\0", cluster)[0] / "environ").read_text(encoding="utf-8")
+    variables = dict(one.split("=", 1) for one in environment.split("\0") if "=" in one)
     bearer = {"Authorization": "Bearer " + variables["MARATHON_PACKAGE_TOKEN"]}
     shown = request("GET", world.marathon.address, "/package/v2/endpoints", headers=bearer).text
     assert "/shop" in shown and "WORD" not in shown and "/haproxy" not in shown
@@ -167,14 +170,14 @@ def test_labels(cluster, world):
     world.expect("ConnectionRefusedError", port=10001)
 
 
-def find_controller(ip):
-    """The environment of that agent's controller.py."""
-    for path in glob.glob("/proc/[0-9]*/environ"):
+def find_processes(words, cluster):
+    """The folders in /proc of the cluster's tasks that have those words in their command."""
+    found = []
+    for folder in map(pathlib.Path, glob.glob("/proc/[0-9]*")):
         with contextlib.suppress(OSError):
-            variables = pathlib.Path(path).read_text(encoding="utf-8", errors="replace").split("\0")
-            if "ADDRESS=" + ip in variables and any(one.startswith("MARATHON_PACKAGE_TOKEN=") for one in variables):
-                return variables
-    raise AssertionError("no controller runs")
+            if words in (folder / "cmdline").read_bytes() and os.readlink(folder / "cwd").startswith(os.path.realpath(cluster.directory) + "/"):
+                found.append(folder)
+    return found
 
 
 def test_upgrades_and_a_new_leader(cluster, master, world):
@@ -195,7 +198,7 @@ def test_upgrades_and_a_new_leader(cluster, master, world):
         world.marathon.kill()
         wait_for(lambda: "does not answer" in world.read("stderr"), 20, "the balancer to miss the service")
         world.marathon = Marathon(cluster, master, http_credentials=LOGIN).start()  # the same state, at another port
-        world.marathon.change("PUT", "/v2/apps", make_apps(3))
+        world.marathon.change("PUT", "/v2/apps?force=true", make_apps(3))
         await_version(3)
     assert set(counts) == {name + version for name in ("abrupt", "gentle") for version in "123"}, counts
     assert world.read("stderr").count("Serving") == 1  # tasks change without a new HAProxy

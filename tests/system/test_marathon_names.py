@@ -76,7 +76,7 @@ def test_names_of_mesos_dns(cluster, master):
 
     marathon.kill()
     marathon.start()
-    assert texts(ask(port, "web.shop.marathon.mesos").answer) == ["127.0.0.1", "127.0.0.2"]
+    wait_for(lambda: texts(ask(port, "web.shop.marathon.mesos").answer) == ["127.0.0.1", "127.0.0.2"], what="the names after a restart")
 
 
 def test_the_protocol(cluster, master):

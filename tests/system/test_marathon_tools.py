@@ -25,7 +25,8 @@ warnings.simplefilter("ignore")
 import setuptools  # it has distutils
 for name in ("Mapping", "MutableMapping", "Sequence"):
     setattr(collections, name, getattr(collections.abc, name))
-import dcoscli.marathon.main
+import dcoscli.subcommand
+dcoscli.subcommand._default_modules()
 from dcoscli.main import main
 """
 LOAD_MARATHON_CLI = """
