@@ -110,7 +110,7 @@ static void fit_host_ports(struct problems *p, Marathon__App *app, const struct 
     for (size_t i = 0; i < app->n_ports + is_default; i++) {
         Marathon__PortDefinition *one =
             WIRE_NEW(p->arena, Marathon__PortDefinition, marathon__port_definition);
-        one->port = is_default ? 0 : app->ports[i];
+        one->port = app->ports != NULL ? app->ports[i] : 0;
         one->name = is_default ? TEXT("default") : NULL;
         WIRE_PUSH(app, port_definitions, one);
     }

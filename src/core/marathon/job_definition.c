@@ -100,7 +100,7 @@ Marathon__App *job_app_read(struct marathon *m, struct problems *p, const Marath
     app->unreachable_strategy = WIRE_NEW(p->arena, Marathon__Unreachable, marathon__unreachable);
     app->unreachable_strategy->inactive_after_seconds = AWAY_SECONDS;
     app->unreachable_strategy->expunge_after_seconds = 2L * AWAY_SECONDS;
-    if (doc_filled(arguments) != NULL)
+    if (arguments != NULL && arguments[0] != '\0')
         add_arguments(p->arena, app, arguments);
     struct definition_rules rules = m->rules;
     rules.enforcing = NULL; // runs have the service's own role
@@ -174,6 +174,7 @@ Marathon__Job *job_definition_read(struct problems *p, const struct json_tree *g
 bool job_definition_normalize(struct marathon *m, struct problems *p, Marathon__Job *job)
 {
     shape_complete(p->arena, &shape_job, job);
+    const Marathon__JobDocker *docker = job->run->docker;
     if (!is_id(job->id))
         problem_add_member(
             p, NULL, "id",
@@ -187,7 +188,7 @@ bool job_definition_normalize(struct marathon *m, struct problems *p, Marathon__
             problem_add_member(p, PLACE_ITEM(NULL, "run/volumes", one_index),
                                one->persistent != NULL ? "persistent" : "external",
                                "is for apps: jobs have volumes of the host");
-    WIRE_FOREACH (job->run->docker, parameters, one)
+    WIRE_FOREACH (docker, parameters, one)
         if (strcmp(one->key, "name") == 0)
             problem_add_member(p, NULL, "run/docker/parameters",
                                "cannot have 'name': Mesos names containers itself");

@@ -33,9 +33,9 @@ static char *make_header(const struct json_tree *warnings)
     AUTO_BUF struct buf text = BUF_INIT;
     JSON_TREE_FOREACH (warnings, one)
         buf_printf(&text, "%s%s", text.size > 0 ? "; " : "", one->text);
-    for (char *at = text.data; *at != '\0'; at++)
-        if (*at < ' ' || *at > '~' || *at == '"' || *at == '\\')
-            *at = '?';
+    for (size_t i = 0; i < text.size; i++)
+        if (text.data[i] < ' ' || text.data[i] > '~' || strchr("\"\\", text.data[i]) != NULL)
+            text.data[i] = '?';
     return mem_printf("299 - \"%.*s%s\"", HEADER_SIZE_MAX, text.data,
                       text.size > HEADER_SIZE_MAX ? "..." : "");
 }
