@@ -258,7 +258,8 @@ static void put_config(const struct marathon_flags *flags, const char *hostname,
     JSON_KEY_I64(w, "decline_offer_duration", flags->decline_offer_duration);
     put_text(w, "default_network_name", flags->default_network_name);
     put_text(w, "env_vars_prefix", flags->env_vars_prefix);
-    DOC_KEY_RAW(w, "features", "[]");
+    // `mesos package` then fixes no addresses. A member of its own would break the Python client.
+    DOC_KEY_RAW(w, "features", "[\"package_contact\"]");
     json_object_close(w);
 }
 
@@ -293,7 +294,6 @@ static void info(void *ctx, struct http_request *r)
     JSON_KEY_BOOL(&w, "elected", server->leads);
     put_text(&w, "leader", server_leader(server, leader, sizeof(leader)) ? leader : NULL);
     put_text(&w, "frameworkId", id[0] != '\0' ? id : NULL);
-    JSON_KEY_BOOL(&w, "tellsPackages", true); // so `mesos package` fixes no addresses
     JSON_KEY(&w, "marathon_config");
     put_config(flags, server->hostname, &w);
     DOC_OPEN_OBJECT(&w, "zookeeper_config");

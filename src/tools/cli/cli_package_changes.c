@@ -101,6 +101,14 @@ static const char *find_master(struct cli *cli)
                                   : NULL;
 }
 
+static bool tells_packages(const struct json_tree *info)
+{
+    JSON_TREE_FOREACH (json_tree_get(json_tree_get(info, "marathon_config"), "features"), feature)
+        if (feature->type == JSON_TREE_TEXT && strcmp(feature->text, "package_contact") == 0)
+            return true;
+    return false;
+}
+
 // Returns true if the package uses an option that was not set. An option with a default of the
 // package's own stays as it is, if the service tells its tasks where things are.
 static bool lacks_place(struct cli *cli, const struct package *package,
@@ -110,8 +118,7 @@ static bool lacks_place(struct cli *cli, const struct package *package,
     if (!package_uses(cli->arena, package, name) || json_tree_has(given, name))
         return false;
     return !json_tree_has(package_option(package, name), "default") ||
-           (cli_app_ask(cli, "GET", "/v2/info", NULL, &info, NULL) == 0 &&
-            !json_tree_is_true(info, "tellsPackages"));
+           (cli_app_ask(cli, "GET", "/v2/info", NULL, &info, NULL) == 0 && !tells_packages(info));
 }
 
 // Fills in the options "service" and "master", where a package lacks them.
