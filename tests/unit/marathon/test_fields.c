@@ -20,7 +20,8 @@ static char *quoted(struct world *w, const char *text)
 static void ask(struct world *w, const char *method, const char *path, const char *body, int status)
 {
     if (world_ask(w, method, path, body != NULL ? quoted(w, body) : NULL) != status)
-        fail_msg("%s %s %s: %d %s", method, path, body, w->answer.status, w->answer.body.data);
+        fail_msg("%s %s %s: %d %s", method, path, body != NULL ? body : "", w->answer.status,
+                 w->answer.body.data);
 }
 
 static void expect_part(struct world *w, const char *part, bool is_there)
