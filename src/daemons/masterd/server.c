@@ -300,7 +300,7 @@ static bool respond_redirect(struct master_server *server, struct http_request *
         AUTO_BUF struct buf text = BUF_INIT;
         buf_puts(&text, "No leader elected: ");
         election_put_obstacle(server->election, &text);
-        http_respond_text(r, 503, text.data);
+        http_respond_text(r, 503, "%s", text.data);
         return false;
     }
     char address[256];
