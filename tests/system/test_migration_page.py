@@ -63,11 +63,12 @@ def test_what_runs_here_may_move(master, scheduler):
 
 
 def test_clients_have_the_versions_that_are_tried():
-    packages = read("tests", "requirements.txt") + read("tests", "clients.txt")
-    installed = dict(re.findall(r"^([\w-]+)==(.+)$", packages, re.M))
+    packages = read("tests", "requirements.txt") + read("tests", "clients.txt") + read("tests", "dcos.txt")
+    packages += read("tests", "system", "fetch-official")
+    installed = dict(re.findall(r"([\w-]+)==([\w.]+)", packages))
     installed.update(json.loads(read("tests", "system", "node", "package.json"))["dependencies"])
     table = PAGE[PAGE.index("| client |"):]
     shown = dict(re.findall(r"([\w-]+) (\d+\.\d+\.\d+)", table))
     assert shown.pop("mesos-go")  # Debian's, whichever it has
     assert shown.items() <= installed.items()
-    assert {"pymesos", "avmesos", "mesoshttp", "toil", "mesos-framework"} == set(shown)
+    assert {"pymesos", "avmesos", "mesoshttp", "toil", "mesos-framework", "dcoscli", "marathon-cli"} == set(shown)
