@@ -11,6 +11,7 @@ import os
 import re
 import shutil
 import signal
+import subprocess
 import sys
 
 import pytest
@@ -410,6 +411,9 @@ def no_images(w):
 @row("`--image_provisioner_backend`")
 def backend(w):
     imaged.skip_on_overlayfs(w.cluster.directory)
+    with open("/proc/cpuinfo", encoding="utf-8") as file:
+        if "User Mode Linux" in file.read():  # it loads no module by itself, and the agent would copy from the start
+            subprocess.run(["busybox", "insmod", "/usr/lib/uml/modules/%s/kernel/fs/overlayfs/overlay.ko" % os.uname().release], check=True)
     w.start()
     is_copied = "[ ! -e /of-the-image ] || case $(cat /proc/self/mounts) in *' / overlay '*) false;; esac"
     assert run_in(w, w.image, is_copied)["state"] == "TASK_FAILED"
