@@ -34,6 +34,7 @@ static void change(struct world *w, const char *method, const char *path, const 
         if (i->state == INSTANCE_SCHEDULED || i->agent_ip != NULL)
             continue;
         i->agent_ip = mem_printf("10.0.0.%s", i->host + 1);
+        doc_free_texts(i->addresses, i->address_count);
         i->addresses = mem_dup(&(char *){mem_printf("192.168.0.%s", i->host + 1)}, sizeof(char *));
         i->address_count = 1;
     }
