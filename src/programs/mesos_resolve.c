@@ -15,7 +15,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "client/address.h"
-#include "election/election.h"
+#include "replica/election.h"
 
 enum { EXIT_NOT_WITHIN_TIME = 255 };
 

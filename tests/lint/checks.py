@@ -21,7 +21,7 @@ import purity  # noqa: E402
 # A room may include only rooms that stand before it here, and itself.
 ORDER = ["base", "wire", "core/model", "core/auth", "core/allocator", "core/master", "core/agent", "core/marathon",
          "core/group",
-         "io/env", "io/net", "io/libprocess", "io/store", "io/election", "io/check", "io/container",
+         "io/env", "io/net", "io/libprocess", "io/store", "io/replica", "io/check", "io/container",
          "daemons/api", "daemons/agentd", "daemons/masterd", "daemons/dashboard", "tools/client", "daemons/marathond",
          "tools/executor", "tools/cli", "tools/mpirun", "tools/libmesos", "programs"]
 # By the name that includes have for it.

@@ -11,13 +11,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "election/election.h"
 #include "master/records.h"
 #include "model/validate.h"
 #include "net/link.h"
+#include "replica/election.h"
+#include "replica/store_zookeeper.h"
 #include "sim/ledger.h"
 #include "sim/process.h"
-#include "store/store_zookeeper.h"
 #include "unit/master/invariants.h"
 
 // One connection.

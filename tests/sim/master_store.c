@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "replica/store_zookeeper.h"
 #include "sim/process.h"
-#include "store/store_zookeeper.h"
 
 // What the store was asked to make durable.
 struct write {

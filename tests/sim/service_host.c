@@ -11,10 +11,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "election/election.h"
+#include "replica/election.h"
+#include "replica/store_zookeeper.h"
 #include "sim/ledger.h"
 #include "sim/process.h"
-#include "store/store_zookeeper.h"
 
 // What the core asked for: a call, or the answer to a user.
 struct service_effect {

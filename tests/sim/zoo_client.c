@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What src/io/store/zk.h and libzookeeper promise to their users, over a simulated connection to
+// What src/io/replica/zk.h and libzookeeper promise to their users, over a simulated connection to
 // the model of the ensemble. Answers come in the order of the requests; a connection that is lost
 // fails those that are under way, whether they were applied or not; the session lives on until the
 // ensemble, or our own patience, ends it.
@@ -8,9 +8,9 @@
 #include <errno.h>
 #include <string.h>
 
+#include "replica/zk.h"
 #include "sim/process.h"
 #include "sim/zoo.h"
-#include "store/zk.h"
 
 #define ZK_MAGIC 0x736d7a6bu
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The registry's place in ZooKeeper: by itself (tests/unit/store/test_zookeeper.c with a real ensemble), and brought back
+"""The registry's place in ZooKeeper: by itself (tests/unit/replica/test_zookeeper.c with a real ensemble), and brought back
 from a backup as docs/operating.md says.
 """
 
@@ -18,7 +18,7 @@ pytestmark = pytest.mark.skipif(not zookeeper.is_installed(), reason="needs zook
 def test_what_is_called_durable_is_there():
     ensemble = zookeeper.ZooKeeper()
     try:
-        done = subprocess.run([os.path.join(BUILD, "tests", "unit", "store", "test_store_zookeeper"), ensemble.url("/place")],
+        done = subprocess.run([os.path.join(BUILD, "tests", "unit", "replica", "test_store_zookeeper"), ensemble.url("/place")],
                               stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False,
                               timeout=120 * PATIENCE, encoding="utf-8")
     finally:

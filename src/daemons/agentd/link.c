@@ -14,8 +14,8 @@
 #include "base/mem.h"
 #include "base/prng.h"
 #include "base/text.h"
-#include "election/election.h"
 #include "net/link.h"
+#include "replica/election.h"
 #include "wire/wire.h"
 
 #define RETRY_MIN_NS (50 * NS_PER_MS)

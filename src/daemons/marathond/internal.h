@@ -10,11 +10,11 @@
 #include "base/log.h"
 #include "base/map.h"
 #include "client/scheduler.h"
-#include "election/election.h"
 #include "marathon/doc.h"
 #include "marathon/marathon.h"
 #include "marathond/pieces.h"
 #include "marathond/server.h"
+#include "replica/election.h"
 #include "store/store.h"
 
 #define MARATHON_SERVER_MAGIC UINT32_C(0x4d524453)

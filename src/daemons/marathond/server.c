@@ -20,8 +20,8 @@
 #include "marathond/asker.h"
 #include "marathond/internal.h"
 #include "net/http_origin.h"
+#include "replica/store_zookeeper.h"
 #include "store/store_threaded.h"
-#include "store/store_zookeeper.h"
 #include "wire/wire.h"
 
 #define WRITE_PATIENCE_NS (5 * NS_PER_S) // after this, waiting clients get 503

@@ -10,9 +10,9 @@
 #include "base/list.h"
 #include "base/map.h"
 #include "base/uuid.h"
-#include "election/election.h"
 #include "master/records.h"
 #include "masterd/server.h"
+#include "replica/election.h"
 
 #define MASTER_SERVER_MAGIC 0x6d737276u
 

@@ -10,8 +10,8 @@
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "replica/store_zookeeper.h"
 #include "store/store_threaded.h"
-#include "store/store_zookeeper.h"
 
 const char master_place_help[] =
     "How the registry is kept. replicated_log: it outlives the master, with --zk in ZooKeeper "

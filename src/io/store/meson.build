@@ -1,17 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# The session with ZooKeeper, apart: clients need no store. Debian's package has no pkg-config file.
-zookeeper_lib_dep = cc.find_library('zookeeper_st', has_headers: 'zookeeper/zookeeper.h', required: false)
-if not zookeeper_lib_dep.found()
-  # libzookeeper-mt-dev has the same headers, but excludes the package that has the link libzookeeper_st.so.
-  zookeeper_lib_dep = declare_dependency(link_args: '-l:libzookeeper_st.so.2')
-  assert(cc.has_function('zookeeper_interest', prefix: '#include <zookeeper/zookeeper.h>', dependencies: zookeeper_lib_dep),
-    'ZooKeeper\'s single-threaded C library is missing (Debian: libzookeeper-st-dev).')
-endif
-zk_lib = static_library('meseta-zk', files('zk.c', 'zk_servers.c', 'zk_url.c'), include_directories: inc,
-  dependencies: [env_dep, zookeeper_lib_dep])
-zk_dep = declare_dependency(link_with: zk_lib, include_directories: inc, dependencies: [env_dep, zookeeper_lib_dep])
-
 sqlite_dep = dependency('sqlite3')
-store_lib = static_library('meseta-store', files('memory.c', 'sqlite.c', 'sqlite_file.c', 'store.c', 'threaded.c', 'zookeeper.c'),
-  include_directories: inc, dependencies: [base_dep, dependency('threads'), sqlite_dep, zk_dep])
-store_dep = declare_dependency(link_with: store_lib, include_directories: inc, dependencies: [base_dep, sqlite_dep, zk_dep])
+store_lib = static_library('meseta-store', files('memory.c', 'sqlite.c', 'sqlite_file.c', 'store.c', 'threaded.c'),
+  include_directories: inc, dependencies: [env_dep, dependency('threads'), sqlite_dep])
+store_dep = declare_dependency(link_with: store_lib, include_directories: inc, dependencies: [env_dep, sqlite_dep])

@@ -16,9 +16,9 @@
 #include "base/timer.h"
 #include "cli/cli.h"
 #include "cli/cli_walk.h"
-#include "election/election.h"
 #include "net/tls.h"
-#include "store/zk.h"
+#include "replica/election.h"
+#include "replica/zk.h"
 #include "wire/content.h"
 
 #define ELECTION_WAIT_NS (10 * NS_PER_S)

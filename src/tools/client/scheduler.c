@@ -17,9 +17,9 @@
 #include "client/backoff.h"
 #include "client/poster.h"
 #include "client/stream.h"
-#include "election/election.h"
 #include "net/http_client.h"
 #include "net/tls.h"
+#include "replica/election.h"
 
 #define SCHEDULER_TARGET "/api/v1/scheduler"
 #define SCHEDULER_BACKOFF_MIN_NS (100 * NS_PER_MS)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "store/zk_servers.h"
+#include "replica/zk_servers.h"
 
 #include <stdlib.h>
 #include <string.h>

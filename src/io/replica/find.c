@@ -8,7 +8,7 @@
 
 #include "base/text.h"
 #include "base/timer.h"
-#include "election/election.h"
+#include "replica/election.h"
 
 struct search {
     struct env *env;

@@ -2,7 +2,7 @@
 //
 // A session with a ZooKeeper ensemble on our loop: the single-threaded libzookeeper, polled by
 // libuv. The library reconnects to any server when a connection breaks. An expired session is
-// replaced by a new one. The ZooKeeper store and src/io/election make their own zoo_a... calls on
+// replaced by a new one. The ZooKeeper store and src/io/replica make their own zoo_a... calls on
 // zk_handle.
 
 #pragma once

@@ -15,7 +15,7 @@
 // Names repeat after ZooKeeper lost its data, or somebody removed the path. So a znode is
 // identified by its session and the transaction that made it, and is read again after each listing.
 
-#include "election/election.h"
+#include "replica/election.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -29,8 +29,8 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "election/peers.h"
-#include "store/zk.h"
+#include "replica/peers.h"
+#include "replica/zk.h"
 #include "wire/wire.h"
 
 #define ELECTION_MAGIC 0x656c6563u

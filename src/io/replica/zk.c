@@ -16,7 +16,7 @@
 // We also expire a session ourselves once its timeout has passed without a connection, since
 // another master may lead by then.
 
-#include "store/zk.h"
+#include "replica/zk.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -25,7 +25,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "store/zk_servers.h"
+#include "replica/zk_servers.h"
 
 #define ZK_MAGIC 0x7a6b7a6bu
 #define RETRY_NS (1 * NS_PER_S)

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "election/peers.h"
+#include "replica/peers.h"
 
 #include <string.h>
 
 #include "base/arena.h"
 #include "base/mem.h"
-#include "election/election.h"
+#include "replica/election.h"
 #include "wire/wire.h"
 
 void peers_free(struct map *peers)

@@ -6,7 +6,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/text_file.h"
-#include "store/zk.h"
+#include "replica/zk.h"
 
 enum { URL_FILE_SIZE_MAX = 4096 };
 

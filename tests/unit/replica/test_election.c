@@ -15,7 +15,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "election/election.h"
+#include "replica/election.h"
 
 static Mesos__V1__MasterInfo make_master(void)
 {

@@ -32,9 +32,9 @@
 #include "base/prng.h"
 #include "base/text.h"
 #include "base/uuid.h"
+#include "replica/store_zookeeper.h"
+#include "replica/zk.h"
 #include "store/backend.h"
-#include "store/store_zookeeper.h"
-#include "store/zk.h"
 
 #define PLACE_MAGIC 0x7a6b706cu
 #define TICK_NS (1 * NS_PER_S)

@@ -1,0 +1,21 @@
+# SPDX-License-Identifier: Apache-2.0
+# The session with ZooKeeper, apart: clients need no store. Debian's package has no pkg-config file.
+zookeeper_lib_dep = cc.find_library('zookeeper_st', has_headers: 'zookeeper/zookeeper.h', required: false)
+if not zookeeper_lib_dep.found()
+  # libzookeeper-mt-dev has the same headers, but excludes the package that has the link libzookeeper_st.so.
+  zookeeper_lib_dep = declare_dependency(link_args: '-l:libzookeeper_st.so.2')
+  assert(cc.has_function('zookeeper_interest', prefix: '#include <zookeeper/zookeeper.h>', dependencies: zookeeper_lib_dep),
+    'ZooKeeper\'s single-threaded C library is missing (Debian: libzookeeper-st-dev).')
+endif
+zk_lib = static_library('meseta-zk', files('zk.c', 'zk_servers.c', 'zk_url.c'), include_directories: inc,
+  dependencies: [env_dep, zookeeper_lib_dep])
+zk_dep = declare_dependency(link_with: zk_lib, include_directories: inc, dependencies: [env_dep, zookeeper_lib_dep])
+
+election_lib = static_library('meseta-election', files('election.c', 'find.c', 'peers.c'), include_directories: inc,
+  dependencies: [env_dep, wire_dep, zk_dep])
+election_dep = declare_dependency(link_with: election_lib, include_directories: inc, dependencies: [env_dep, wire_dep, zk_dep])
+
+# What only masters and services need.
+replica_deps = [election_dep, store_dep]
+replica_lib = static_library('meseta-replica', files('zookeeper.c'), include_directories: inc, dependencies: replica_deps)
+replica_dep = declare_dependency(link_with: replica_lib, include_directories: inc, dependencies: replica_deps)
