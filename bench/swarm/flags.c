@@ -14,7 +14,7 @@
 
 static const struct flag rows[] = {
     ROW(master, FLAG_TEXT, NULL, FLAG_REQUIRED,
-        "The master's address (host:port), or where masters elect their leader (zk://...)."),
+        "The masters' addresses (host:port,...), or where masters elect their leader (zk://...)."),
     ROW(principal, FLAG_TEXT, NULL, 0, "With --secret: as whom agents and frameworks log in."),
     ROW(secret, FLAG_TEXT, NULL, 0, "The password that goes with --principal."),
     ROW(agents, FLAG_SIZE, "10", 0, "How many agents to simulate; with 0 only frameworks."),

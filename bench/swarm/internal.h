@@ -13,7 +13,7 @@
 #include "env/env.h"
 #include "net/link.h"
 #include "proto/link.pb-c.h"
-#include "replica/election.h"
+#include "replica/leader_watch.h"
 #include "swarm/stats.h"
 #include "swarm/swarm.h"
 #include "swarm/watch.h"
@@ -188,8 +188,8 @@ struct swarm {
     struct env *env;
     int status;
     uint64_t failures;
-    struct election *election; // NULL: --master is an address
-    char host[256];            // of the master; "" while none is known
+    struct leader_watch *masters;
+    char host[256]; // of the master; "" while none is known
     uint16_t port;
     char *authorization;   // of agents, or NULL
     struct arena *scratch; // of the message that is being handled or made

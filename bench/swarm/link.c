@@ -10,7 +10,8 @@
 
 #include "base/check.h"
 #include "base/text.h"
-#include "client/address.h"
+#include "net/address.h"
+#include "replica/master_list.h"
 #include "swarm/internal.h"
 #include "wire/wire.h"
 
@@ -34,8 +35,10 @@ static struct swarm_agent *agent_at(const struct swarm_conn *conn, size_t index)
 
 static void on_open(void *ctx, struct link *link)
 {
-    (void)link;
     struct swarm_conn *conn = ctx;
+    struct address master = {.port = conn->swarm->port};
+    memcpy(master.host, conn->swarm->host, sizeof(master.host));
+    leader_watch_connected(conn->swarm->masters, &master, link_header(link, MASTERS_HEADER));
     conn->is_open = true;
     conn->swarm->opening--;
     for (size_t i = 0; i < conn->agent_count; i++)
@@ -80,6 +83,12 @@ static void conn_lost(struct swarm_conn *conn)
     wait_for_turn(conn);
 }
 
+static void aim_at(struct swarm *s, const struct address *master)
+{
+    memcpy(s->host, master->host, sizeof(master->host));
+    s->port = master->port;
+}
+
 static void on_close(void *ctx, struct link *link, const struct error *err)
 {
     (void)link;
@@ -94,24 +103,14 @@ static void on_close(void *ctx, struct link *link, const struct error *err)
         swarm_note_loss(s, what);
     }
     conn_lost(conn);
-    // With an election its outcome counts, not what a master that does not lead yet has heard.
-    if (why.code == -EREMCHG && s->election == NULL) {
-        struct address leader;
-        if (address_parse_master(why.text, &leader, NULL) == 0) {
-            snprintf(s->host, sizeof(s->host), "%s", leader.host);
-            s->port = leader.port;
-        }
-        return;
-    }
-    if (!was_open) {
-        // Where the master was there is none now; begin with what --master says.
+    struct address leader;
+    if (why.code == -EREMCHG && leader_watch_follows_redirects(s->masters)) {
+        if (address_parse_master(why.text, &leader, NULL) == 0)
+            aim_at(s, &leader);
+    } else if (!was_open) {
         s->connect_after = env_now(s->env).mono + PAUSE_NS;
         env_timer_set(s->env, &s->connect_timer, PAUSE_NS);
-        struct address address;
-        if (s->election == NULL && address_parse_master(s->options->master, &address, NULL) == 0) {
-            snprintf(s->host, sizeof(s->host), "%s", address.host);
-            s->port = address.port;
-        }
+        aim_at(s, leader_watch_address(s->masters));
     }
 }
 
@@ -159,17 +158,11 @@ static void on_connect_due(struct timer *timer, struct instant now)
 
 // ---- who leads ----
 
-static void on_leader_changed(void *ctx, const Mesos__V1__MasterInfo *leader, bool is_self)
+static void on_leader_changed(void *ctx)
 {
-    (void)is_self;
     struct swarm *s = CHECK_CAST(swarm, SWARM_MAGIC, ctx);
-    char host[256];
-    uint16_t port;
-    if (leader == NULL || !election_address(leader, host, &port))
-        return; // the connections end when that master does
     bool is_first = s->host[0] == '\0';
-    memcpy(s->host, host, sizeof(host));
-    s->port = port;
+    aim_at(s, leader_watch_address(s->masters));
     s->connect_after = 0;
     if (!is_first)
         swarm_note_loss(s, "Another master leads");
@@ -178,28 +171,10 @@ static void on_leader_changed(void *ctx, const Mesos__V1__MasterInfo *leader, bo
     env_timer_set(s->env, &s->connect_timer, 0);
 }
 
-static void on_election_failed(void *ctx, const struct error *why)
+static void on_watch_failed(void *ctx, const struct error *why)
 {
     struct swarm *s = CHECK_CAST(swarm, SWARM_MAGIC, ctx);
     swarm_fail(s, "Cannot look for the leading master: %s", why->text);
-}
-
-static int find_master(struct swarm *s, struct error *err)
-{
-    static const struct election_callbacks callbacks = {.on_leader = on_leader_changed,
-                                                        .on_failed = on_election_failed};
-    if (!election_is_url(s->options->master)) {
-        struct address address;
-        int r = address_parse_master(s->options->master, &address, err);
-        if (r < 0)
-            return r;
-        snprintf(s->host, sizeof(s->host), "%s", address.host);
-        s->port = address.port;
-        return 0;
-    }
-    struct election_options options = {.url = s->options->master,
-                                       .session_timeout_ns = 10 * NS_PER_S};
-    return election_new(s->env, &options, &callbacks, s, &s->election, err);
 }
 
 int swarm_links_init(struct swarm *s, struct error *err)
@@ -227,7 +202,9 @@ int swarm_links_init(struct swarm *s, struct error *err)
         s->agents[i].conn = &s->conns[i % count];
         s->agents[i].channel = (uint32_t)(1 + i / count);
     }
-    return find_master(s, err);
+    static const struct leader_watch_callbacks callbacks = {on_leader_changed, on_watch_failed};
+    return leader_watch_new(s->env, s->options->master, 10 * NS_PER_S, &callbacks, s, &s->masters,
+                            err);
 }
 
 void swarm_links_free(struct swarm *s)
@@ -237,7 +214,7 @@ void swarm_links_free(struct swarm *s)
         link_free(s->conns[i].link);
     mem_free(s->conns);
     s->conn_count = 0;
-    s->election = election_free(s->election);
+    s->masters = leader_watch_free(s->masters);
 }
 
 size_t swarm_links_queued(const struct swarm *s)

@@ -8,14 +8,18 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "api/api.h"
 #include "base/flags.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "client/address.h"
+#include "net/address.h"
+#include "net/tls.h"
 #include "replica/election.h"
+#include "replica/leader_watch.h"
+#include "replica/master_list.h"
 
 enum { EXIT_NOT_WITHIN_TIME = 255 };
 
@@ -40,7 +44,8 @@ static void print_help(FILE *out)
     fprintf(out,
             "Usage: mesos-resolve [flags] MASTER\n\n"
             "Prints the address of the leading master. MASTER is zk://host1:port1,.../path, "
-            "host:port,\nor file:///path of a file with one of these in it.\n%s",
+            "host:port,\na list of those with commas, or file:///path of a file with one of these "
+            "in it.\n%s",
             end != NULL ? end + 1 : "");
 }
 
@@ -58,11 +63,20 @@ static char *find_master(int argc, char **argv)
     return master;
 }
 
-// A host name is resolved to its first IPv4 address, as in Mesos.
-static int look_up(const char *master, char ret_host[256], uint16_t *ret_port, struct error *err)
+// As in Mesos, a single address is taken for the leader's, and a host name is resolved to its first
+// IPv4 address.
+static int look_up(const char *master, int64_t wait_ns, char ret_host[256], uint16_t *ret_port,
+                   struct error *err)
 {
-    struct address address;
-    int r = address_parse_master(master, &address, err);
+    struct master_list list;
+    int r = master_list_parse(master, &list, err);
+    if (r < 0)
+        return r;
+    struct address address = list.items[0];
+    if (list.count > 1)
+        r = tls_start_client(environ, master_list_has_tls(&list), err);
+    if (list.count > 1 && r == 0)
+        r = leader_watch_find(&list, wait_ns, &address, err);
     if (r < 0)
         return r;
     const struct addrinfo hints = {.ai_family = AF_INET, .ai_socktype = SOCK_STREAM};
@@ -103,7 +117,7 @@ int main(int argc, char **argv)
     char host[256];
     uint16_t port;
     r = election_is_url(master) ? election_find(master, options.timeout, host, &port, &err)
-                                : look_up(master, host, &port, &err);
+                                : look_up(master, options.timeout, host, &port, &err);
     if (r == 0) {
         printf("%s:%u\n", host, (unsigned)port);
         if (fflush(stdout) == 0)

@@ -21,6 +21,7 @@ fuzz_targets = {
   'link_frame': [net_dep],
   'marathon': [marathon_dep],
   'marathon_pod': [marathon_dep],
+  'master_list': [election_dep],
   'operations': [model_dep],
   'package': [package_dep],
   'patterns': [allocator_dep],

@@ -269,7 +269,7 @@ def make_quota_guards():
 
 
 
-OPEN_AT_MASTER = ["/redirect", "/", "/index.html", "/assets", "/app", "/dashboard/leader",
+OPEN_AT_MASTER = ["/redirect", "/meseta/leader", "/", "/index.html", "/assets", "/app", "/dashboard/leader",
                   "/mesos.internal.RegisterSlaveMessage", "/mesos.internal.ReregisterSlaveMessage"]
 # How drivers of Apache Mesos' libmesos log in, and what they say then.
 LOGIN_OF_DRIVERS = ["AuthenticateMessage", "AuthenticationStartMessage", "AuthenticationStepMessage"]

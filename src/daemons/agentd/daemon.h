@@ -319,8 +319,8 @@ struct agent_link_callbacks {
     void (*on_message)(void *ctx, const Meseta__Link__ToAgent *message);
     void (*on_close)(void *ctx);
 };
-// `master` is "host:port" or an election URL (election.h). The link connects, follows redirects to
-// the leader, and reconnects after each failure.
+// `master` is in any form that replica/leader_watch.h takes. The link connects, follows redirects
+// to the leader, and reconnects after each failure.
 int agent_link_new(struct env *env, const char *master, int64_t zk_session_timeout_ns,
                    const struct agent_link_callbacks *callbacks, void *ctx,
                    struct agent_link **ret_link, struct error *err);

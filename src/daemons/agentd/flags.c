@@ -31,8 +31,9 @@ static char isolation_help[4096]; // filled in by agent_flags_tables
 
 static const struct flag rows[] = {
     ROW(master, FLAG_TEXT, NULL, FLAG_REQUIRED | FLAG_URL,
-        "The master's host:port. Any master of the cluster will do: one that does not lead names "
-        "the leader. Or where masters elect their leader: "
+        "The masters, as host1:port1,host2:port2,... One of them will do, since it names the "
+        "others. "
+        "Or the ZooKeeper where masters elect their leader: "
         "zk://[user:password@]host1:port1,host2:port2,.../path. May be file:///path of a file with "
         "the same in it."),
     NAMED(daemon.port, "port", FLAG_INT, "5051", 0, "The port to listen on."),

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The agent's end of the link: finds the leading master and stays connected to it. A master that
-// does not lead redirects the agent to the leader. When the connection breaks, the agent starts
-// again from --master, with back-off. If --master is a ZooKeeper URL, the agent connects to the
-// elected leader, moves when the leader changes, and ignores redirects.
+// does not lead redirects the agent to the leader. When the connection breaks, the agent tries
+// again, with back-off. It moves when its watch (replica/leader_watch.h) reports another leader.
 
 #include <errno.h>
 #include <string.h>
@@ -15,7 +14,9 @@
 #include "base/prng.h"
 #include "base/text.h"
 #include "net/link.h"
-#include "replica/election.h"
+#include "net/tls_session.h"
+#include "replica/leader_watch.h"
+#include "replica/master_list.h"
 #include "wire/wire.h"
 
 #define RETRY_MIN_NS (50 * NS_PER_MS)
@@ -27,13 +28,12 @@ struct agent_link {
     struct env *env;
     struct agent_link_callbacks callbacks;
     void *ctx;
-    struct election *election; // NULL: --master is an address
-    char *host;                // of --master, or of the elected leader; NULL: none is known
-    uint16_t port;
-    char *authorization; // the header's value; NULL: none
-    char *leader;        // "host:port" to go to next, or NULL
-    size_t redirects;    // in a row
-    struct link *link;   // NULL while waiting for the next try
+    struct leader_watch *watch;
+    struct address address; // of the latest attempt
+    char *authorization;    // the header's value; NULL: none
+    char *leader;           // "host:port" to go to next, or NULL
+    size_t redirects;       // in a row
+    struct link *link;      // NULL while waiting for the next try
     bool is_open;
     uint64_t connection; // number of the last connection that opened
     bool is_stopping;    // no more tries
@@ -44,21 +44,6 @@ struct agent_link {
     struct prng prng;
     struct buf frame;
 };
-
-static int split_address(const char *text, char **ret_host, uint16_t *ret_port, struct error *err)
-{
-    const char *colon = strrchr(text, ':');
-    uint64_t port = 0;
-    if (colon == NULL || colon == text || text_parse_u64(colon + 1, &port, NULL) < 0 || port == 0 ||
-        port > 65535) {
-        return error_set(err, -EINVAL, "Cannot parse '%s' as the master's host:port", text);
-    }
-    bool is_bracketed = text[0] == '[' && colon[-1] == ']';
-    *ret_host = is_bracketed ? mem_strndup(text + 1, (size_t)(colon - text - 2))
-                             : mem_strndup(text, (size_t)(colon - text));
-    *ret_port = (uint16_t)port;
-    return 0;
-}
 
 static void connect_now(struct agent_link *l);
 
@@ -81,10 +66,10 @@ static void on_open(void *ctx, struct link *link)
     l->redirects = 0;
     l->delay_ns = RETRY_MIN_NS;
     log_info("Connected to the master at %s", link_peer(link));
-    AUTO_FREE char *master = NULL;
-    uint16_t port = l->port;
-    split_address(link_peer(link), &master, &port, NULL);
-    l->callbacks.on_open(l->ctx, link_local_ip(link), master, port);
+    leader_watch_connected(l->watch, &l->address, link_header(link, MASTERS_HEADER));
+    struct address peer = l->address;
+    address_parse(link_peer(link), peer.port, &peer, NULL);
+    l->callbacks.on_open(l->ctx, link_local_ip(link), peer.host, peer.port);
 }
 
 static void on_frame(void *ctx, struct link *link, uint32_t channel, const void *data, size_t size)
@@ -118,8 +103,7 @@ static void on_close(void *ctx, struct link *link, const struct error *err)
     link_free(link);
     l->link = NULL;
     l->is_open = false;
-    // With an election, ignore redirects: a master that does not lead may know less than ZooKeeper.
-    if (err != NULL && err->code == -EREMCHG && l->election == NULL &&
+    if (err != NULL && err->code == -EREMCHG && leader_watch_follows_redirects(l->watch) &&
         l->redirects < REDIRECTS_MAX) {
         l->redirects++;
         mem_free(l->leader);
@@ -148,15 +132,14 @@ static void connect_now(struct agent_link *l)
         .on_frame = on_frame,
         .on_close = on_close,
     };
-    if (l->host == NULL)
+    if (leader_watch_address(l->watch) == NULL)
         return; // until one is elected
-    AUTO_FREE char *host = NULL;
-    uint16_t port = l->port;
-    if (l->leader != NULL && split_address(l->leader, &host, &port, NULL) < 0)
+    l->address = *leader_watch_address(l->watch);
+    if (l->leader != NULL && address_parse(l->leader, ADDRESS_PORT_MASTER, &l->address, NULL) < 0)
         log_error("Ignoring the redirection to '%s'", l->leader);
     mem_free(l->leader);
     l->leader = NULL;
-    l->link = link_connect(l->env, host != NULL ? host : l->host, port, &callbacks, l);
+    l->link = link_connect(l->env, l->address.host, l->address.port, &callbacks, l);
     if (l->authorization != NULL)
         link_set_authorization(l->link, l->authorization);
 }
@@ -174,31 +157,18 @@ static void on_dropped_due(struct env_hook *hook, struct instant now)
     l->callbacks.on_close(l->ctx);
 }
 
-static void on_leader_changed(void *ctx, const Mesos__V1__MasterInfo *leader, bool is_self)
+static void on_leader_changed(void *ctx)
 {
     struct agent_link *l = ctx;
-    (void)is_self;
-    char host[256];
-    uint16_t port;
-    if (leader == NULL) {
-        // Keep the connection: it closes when that master exits.
-        log_info("No master leads");
-        return;
-    }
-    if (!election_address(leader, host, &port)) {
-        log_error("The leading master %s names no address", leader->id);
-        return;
-    }
-    log_info("The leading master is %s:%u", host, (unsigned)port);
-    mem_free(l->host);
-    l->host = mem_strdup(host);
-    l->port = port;
+    char text[ADDRESS_TEXT_SIZE];
+    log_info("Connecting to the master at %s", address_text(leader_watch_address(l->watch), text));
+    mem_free(TAKE_PTR(l->leader));
     agent_link_reconnect(l);
     if (!l->is_stopping)
         env_timer_set(l->env, &l->retry, 0);
 }
 
-static void on_election_failed(void *ctx, const struct error *why)
+static void on_watch_failed(void *ctx, const struct error *why)
 {
     (void)ctx;
     log_error("Cannot look for the leading master: %s", why->text);
@@ -207,19 +177,15 @@ static void on_election_failed(void *ctx, const struct error *why)
 static int find_master(struct agent_link *l, const char *master, int64_t zk_session_timeout_ns,
                        struct error *err)
 {
-    if (!election_is_url(master)) {
-        env_timer_set(l->env, &l->retry, 0);
-        return split_address(master, &l->host, &l->port, err);
-    }
-    static const struct election_callbacks callbacks = {
+    static const struct leader_watch_callbacks callbacks = {
         .on_leader = on_leader_changed,
-        .on_failed = on_election_failed,
+        .on_failed = on_watch_failed,
     };
-    struct election_options options = {
-        .url = master,
-        .session_timeout_ns = zk_session_timeout_ns,
-    };
-    int r = election_new(l->env, &options, &callbacks, l, &l->election, err);
+    if (strpbrk(master, ":,\n") == NULL)
+        return error_set(err, -EINVAL, "Cannot parse '%s' as the master's host:port", master);
+    int r = leader_watch_new(l->env, master, zk_session_timeout_ns, &callbacks, l, &l->watch, err);
+    if (r == 0 && leader_watch_wants_tls(l->watch) && !tls_is_on())
+        r = error_set(err, -EINVAL, "https:// needs --ssl_enabled");
     return r < 0 ? error_wrap(err, r, "--master") : 0;
 }
 
@@ -249,13 +215,12 @@ struct agent_link *agent_link_free(struct agent_link *l)
 {
     if (l == NULL)
         return NULL;
-    election_free(l->election);
+    leader_watch_free(l->watch);
     env_timer_cancel(l->env, &l->retry);
     env_hook_cancel(&l->dropped);
     if (l->link != NULL)
         link_free(l->link);
     buf_free(&l->frame);
-    mem_free(l->host);
     mem_free(l->leader);
     mem_free(l->authorization);
     mem_free(l);

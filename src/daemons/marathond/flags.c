@@ -17,7 +17,7 @@
 
 static const struct flag rows[] = {
     ROW(master, FLAG_TEXT, NULL, FLAG_REQUIRED | FLAG_NOT_EMPTY | FLAG_URL,
-        "The master: host:port, or zk://host1:2181,host2:2181/mesos."),
+        "The masters: host1:port1,host2:port2, or zk://host1:2181,host2:2181/mesos."),
     ROW(work_dir, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
         "Not in Marathon. A directory for the state of a service that runs alone."),
     ROW(zk, FLAG_TEXT, NULL, FLAG_NOT_EMPTY | FLAG_URL,

@@ -105,9 +105,14 @@ char *packages_contact(const struct marathon_server *server, struct arena *arena
 }
 
 // A zk:// URL outlasts the leading master. But it may hold a password, or mean another ZooKeeper on
-// each machine.
-static const char *find_master(const struct marathon_server *server)
+// each machine. A list of the masters outlasts the leader too.
+static const char *find_master(const struct marathon_server *server, struct arena *arena)
 {
+    AUTO_BUF struct buf list = BUF_INIT;
+    if (server->scheduler != NULL)
+        scheduler_put_masters(server->scheduler, &list);
+    if (list.size > 0)
+        return arena_strdup(arena, list.data);
     const char *url = server->flags->master;
     return text_starts_with(url, "zk://") && strchr(url, '@') == NULL &&
                    strstr(url, "localhost") == NULL && strstr(url, "127.0.") == NULL
@@ -146,7 +151,7 @@ void packages_add_variables(void *ctx, Mesos__V1__Environment *environment, stru
     memcpy(all, environment->variables, environment->n_variables * sizeof(*all));
     environment->variables = all;
     add_variable(environment, CONTACT_FRAMEWORK, packages_contact(server, arena), arena);
-    add_variable(environment, "MARATHON_MESOS_MASTER", find_master(server), arena);
+    add_variable(environment, "MARATHON_MESOS_MASTER", find_master(server, arena), arena);
     // As a secret, the token is left out wherever masters and agents show a task.
     Mesos__V1__Environment__Variable *token =
         add_variable(environment, "MARATHON_PACKAGE_TOKEN", NULL, arena);

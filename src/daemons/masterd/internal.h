@@ -38,10 +38,11 @@ struct master_server {
     struct api_router *router;
     struct api_common *common;
     struct http_server *http;
-    struct api_v1 v1;     // the operator API
-    struct env_hook turn; // steps the core and flushes the store at a turn's end
-    struct timer timer;   // the core's next deadline
-    struct list streams;  // scheduler_stream.link
+    struct leader_board *board; // leader.c
+    struct api_v1 v1;           // the operator API
+    struct env_hook turn;       // steps the core and flushes the store at a turn's end
+    struct timer timer;         // the core's next deadline
+    struct list streams;        // scheduler_stream.link
     struct master_drivers *drivers;
     struct list watchers; // of the operator API: watcher.link, the oldest first
     size_t watcher_count, watcher_count_max;
@@ -155,3 +156,12 @@ void master_v1_notice(void *ctx, const struct master_notice *notice);
 void master_v1_free_watchers(struct master_server *server);
 // Responds to a call that waited for the registry. `waiter` is its http_request.
 void master_v1_answer(void *ctx, void *waiter, int status, const char *text);
+
+// ---- telling clients who leads (leader.c) ----
+extern const struct api_route master_leader_routes[];
+void master_leader_new(struct master_server *server);
+void master_leader_free(struct master_server *server);
+// Answers the clients that wait, if the leader or the masters have changed.
+void master_leader_update(struct master_server *server);
+// Names the other masters in the response to an agent or scheduler that connects.
+void master_leader_add_header(struct master_server *server, struct http_request *r);

@@ -302,6 +302,7 @@ static void accept_link(void *ctx, struct http_request *r)
     l->server = server;
     l->principal = api_principal(r)->name;
     list_append(&server->links, &l->link);
+    master_leader_add_header(server, r);
     l->net = link_accept(server->env, r, &callbacks, l);
     if (l->net == NULL)
         link_drop(l);

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 masterd_sources = files(
-  'allocator.c', 'answers.c', 'driver_login.c', 'drivers.c', 'flags.c', 'link.c', 'maintenance.c', 'metrics.c', 'operations.c', 'owners.c', 'page.c', 'places.c', 'proxy.c', 'quota.c',
+  'allocator.c', 'answers.c', 'driver_login.c', 'drivers.c', 'flags.c', 'leader.c', 'link.c', 'maintenance.c', 'metrics.c', 'operations.c', 'owners.c', 'page.c', 'places.c', 'proxy.c', 'quota.c',
   'registry.c', 'role_tree.c', 'roles.c', 'scheduler.c', 'server.c', 'sight.c', 'state.c', 'strangers.c', 'summary.c', 'tasks.c', 'v0.c',
   'v1.c', 'v1_events.c', 'v1_state.c', 'walk.c', 'whitelist.c')
 crypto_dep = dependency('libcrypto')

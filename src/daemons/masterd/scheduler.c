@@ -109,6 +109,7 @@ static void subscribe(struct master_server *server, struct http_request *r,
     stream->type = type;
     list_append(&server->streams, &stream->link);
     struct http_header header = {"Mesos-Stream-Id", id};
+    master_leader_add_header(server, r);
     stream->http = api_respond_stream(r, type, recordio, &header, 1, on_stream_closed, stream);
     master_subscribe(server->core, call->subscribe, &stream->base.base, id, env_now(server->env));
     master_server_touch(server);

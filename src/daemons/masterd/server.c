@@ -229,6 +229,7 @@ static void on_registry_loaded(void *ctx, int result, const struct store_item *i
         return;
     }
     server->recovered = true;
+    master_leader_update(server);
     master_server_touch(server);
 }
 
@@ -265,6 +266,7 @@ static void on_leader_changed(void *ctx, const Mesos__V1__MasterInfo *leader, bo
     } else {
         log_info("No master leads");
     }
+    master_leader_update(server);
 }
 
 // Neither kind of master can serve the other's agents, so the agents decide who should lead.
@@ -449,6 +451,7 @@ static void make_router(struct master_server *server, const struct master_server
         master_scheduler_routes,
         master_driver_routes,
         master_driver_login_routes,
+        master_leader_routes,
         master_link_routes,
         master_strangers_routes,
         master_state_routes,
@@ -520,6 +523,7 @@ int master_server_new(const struct master_server_options *options,
         options->answers_size_max > 0 ? options->answers_size_max : (size_t)1 << 30;
     master_answers_init(server);
     list_init(&server->links);
+    master_leader_new(server);
     server->frame_arena = arena_new(0, 0);
     list_init(&server->writes);
     list_init(&server->durable);
@@ -604,6 +608,7 @@ struct master_server *master_server_free(struct master_server *server)
     LIST_FOREACH (&server->writes, struct pending_write, link, write)
         mem_free(write);
     http_server_free(server->http);
+    master_leader_free(server);
     CHECK(server->relays.count == 0);
     api_router_free(server->router);
     api_common_free(server->common);

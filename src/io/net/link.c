@@ -323,11 +323,11 @@ static void take_answer(struct link *link, const char *data, size_t size)
     if (result == ANSWER_IS_BAD) {
         link_fail(link, -EPROTO, link->answer->bad_text);
     } else if (result == ANSWER_IS_WHOLE && status == 101) {
-        answer_free(link->answer);
-        mem_free(TAKE_PTR(link->answer));
         link_open(link);
         if (link->callbacks.on_open != NULL)
             link->callbacks.on_open(link->ctx, link);
+        answer_free(link->answer);
+        mem_free(TAKE_PTR(link->answer));
         if (link->state == LINK_OPEN && used < size)
             take_frames(link, data + used, size - used);
     } else if (link->answer->head_told) {
@@ -392,6 +392,11 @@ struct link *link_connect_from(struct env *env, const char *source, const char *
     link->host = mem_printf("%s:%u", host, port);
     link->transport = transport_connect_from(env, source, host, port, &transport_callbacks, link);
     return link;
+}
+
+const char *link_header(const struct link *link, const char *name)
+{
+    return answer_header(link->answer, name);
 }
 
 void link_set_authorization(struct link *link, const char *value)

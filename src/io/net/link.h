@@ -45,6 +45,8 @@ struct link *link_connect_from(struct env *env, const char *source, const char *
                                const struct link_callbacks *callbacks, void *ctx);
 // Sets the Authorization header of the opening request. Call it right after connecting.
 void link_set_authorization(struct link *link, const char *value);
+// In on_open: a header of the server's response, or NULL.
+const char *link_header(const struct link *link, const char *name);
 struct link *link_free(struct link *link);
 // -EMSGSIZE: more than LINK_FRAME_SIZE_MAX; nothing was sent.
 int link_send(struct link *link, uint32_t channel, const void *data, size_t size);

@@ -19,6 +19,7 @@ endif
 
 net_deps = [env_dep, llhttp_dep, dependency('zlib'), dependency('openssl')]
 net_lib = static_library('meseta-net', files(
+    'address.c',
     'answer.c',
     'blob.c',
     'conn.c',

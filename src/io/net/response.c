@@ -590,6 +590,11 @@ void http_upgrade(struct http_request *r, const char *protocol,
                                "Connection: Upgrade\r\nUpgrade: ";
     transport_write(t, head, sizeof(head) - 1);
     transport_write(t, protocol, strlen(protocol));
+    for (size_t i = 0; i < r->answer_header_count; i++) {
+        const char *line = arena_printf(http_arena(r), "\r\n%s: %s", r->answer_headers[i].name,
+                                        r->answer_headers[i].value);
+        transport_write(t, line, strlen(line));
+    }
     transport_write(t, "\r\n\r\n", 4);
     conn_upgrade(conn, on_upgraded, ctx);
 }

@@ -11,9 +11,9 @@ zk_lib = static_library('meseta-zk', files('zk.c', 'zk_servers.c', 'zk_url.c'), 
   dependencies: [env_dep, zookeeper_lib_dep])
 zk_dep = declare_dependency(link_with: zk_lib, include_directories: inc, dependencies: [env_dep, zookeeper_lib_dep])
 
-election_lib = static_library('meseta-election', files('election.c', 'find.c', 'peers.c'), include_directories: inc,
-  dependencies: [env_dep, wire_dep, zk_dep])
-election_dep = declare_dependency(link_with: election_lib, include_directories: inc, dependencies: [env_dep, wire_dep, zk_dep])
+election_lib = static_library('meseta-election', files('election.c', 'find.c', 'list_watch.c', 'master_list.c', 'peers.c', 'leader_watch.c'), include_directories: inc,
+  dependencies: [net_dep, wire_dep, zk_dep])
+election_dep = declare_dependency(link_with: election_lib, include_directories: inc, dependencies: [net_dep, wire_dep, zk_dep])
 
 # What only masters and services need.
 replica_deps = [election_dep, store_dep]

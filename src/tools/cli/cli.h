@@ -18,7 +18,7 @@
 #include "base/buf.h"
 #include "base/error.h"
 #include "cli/cli_config.h"
-#include "client/address.h"
+#include "net/address.h"
 #include "proto/agent.pb-c.h"
 #include "proto/master.pb-c.h"
 #include "wire/wire.h"

@@ -7,7 +7,7 @@
 #include <curl/curl.h>
 
 #include "base/error.h"
-#include "client/address.h"
+#include "net/address.h"
 
 // Sets the URL (https:// if TLS is on) and the options that all requests share.
 void cli_curl_set_url(CURL *curl, const struct address *address, const char *target);

@@ -48,7 +48,7 @@ static struct address plain_one;
 static bool is_plain(const struct address *address)
 {
     const struct tls_settings *tls = tls_client_settings();
-    return tls == NULL || !tls->enabled ||
+    return tls == NULL || !tls->enabled || address->is_plain ||
            (address->port == plain_one.port && strcmp(address->host, plain_one.host) == 0);
 }
 

@@ -13,7 +13,7 @@
 #include "base/settings.h"
 #include "base/text.h"
 #include "base/text_file.h"
-#include "client/address.h"
+#include "net/address.h"
 
 enum { FILE_SIZE_MAX = 64 * 1024 };
 

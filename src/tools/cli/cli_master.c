@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Finds the leading master, and sends requests to it and to agents. The addresses of --master are
-// tried in order, and redirects are followed. With zk://, ZooKeeper names the leader.
+// asked at once, and redirects are followed. With zk://, ZooKeeper names the leader.
 
 #include <errno.h>
 #include <stdio.h>
@@ -15,6 +15,7 @@
 #include "base/text.h"
 #include "base/timer.h"
 #include "cli/cli.h"
+#include "cli/cli_race.h"
 #include "cli/cli_walk.h"
 #include "net/tls.h"
 #include "replica/election.h"
@@ -24,7 +25,7 @@
 #define ELECTION_WAIT_NS (10 * NS_PER_S)
 #define API "/api/v1"
 
-enum { REDIRECTS_MAX = 5, ADDRESSES_MAX = 16 };
+enum { REDIRECTS_MAX = 5 };
 
 const char *cli_master_shown(struct cli *cli)
 {
@@ -58,8 +59,7 @@ static int find_elected(struct cli *cli, struct error *err)
 
 // ---- the leader ----
 
-// Sends the request to `address` and follows redirects. Returns 1 if that master knows no leader,
-// so that the caller tries the next.
+// Sends the request to `address` and follows redirects. Returns 1 if that master knows no leader.
 static int ask_at(struct cli *cli, const struct address *address, struct cli_request *request,
                   struct cli_answer *ret_answer, struct error *err)
 {
@@ -88,34 +88,35 @@ static int ask_at(struct cli *cli, const struct address *address, struct cli_req
                      address->host, address->port, REDIRECTS_MAX);
 }
 
-// Tries the addresses of --master in turn.
+int cli_master_list(struct cli *cli, struct master_list *ret_list, struct error *err)
+{
+    if (master_list_parse(cli->master, ret_list, err) < 0)
+        return cli_wrap(err, CLI_ERROR_USAGE, "The master from %s", cli->master_source);
+    if (tls_start_client(environ, master_list_has_tls(ret_list), err) < 0)
+        return cli_wrap(err, CLI_ERROR_USAGE, "TLS");
+    return 0;
+}
+
+// Sends the request to the leader among the addresses of --master.
 static int ask_around(struct cli *cli, struct cli_request *request, struct cli_answer *ret_answer,
                       struct error *err)
 {
-    // Not in the arena, which `mesos events` resets while its stream runs.
-    AUTO_FREE char *copy = mem_strdup(cli->master);
-    char *rest = copy;
-    AUTO_BUF struct buf why = BUF_INIT;
-    size_t count = 0;
-    for (char *text; (text = strsep(&rest, ",")) != NULL;) {
-        struct address address;
-        struct error one;
-        if (++count > ADDRESSES_MAX)
-            return error_set(err, CLI_ERROR_USAGE, "--master names more than %d addresses",
-                             ADDRESSES_MAX);
-        if (address_parse_master(text_trim(text), &address, err) < 0)
-            return cli_wrap(err, CLI_ERROR_USAGE, "The master from %s", cli->master_source);
-        if (tls_start_client(environ, address.is_tls, err) < 0)
-            return cli_wrap(err, CLI_ERROR_USAGE, "TLS");
-        int r = ask_at(cli, &address, request, ret_answer, &one);
-        if (r == 0)
-            return 0;
-        if (r < 0 && (r != CLI_ERROR_UNREACHABLE || ret_answer->has_begun))
-            return error_set(err, r, "%s", one.text);
-        buf_printf(&why, "%s%s", why.size > 0 ? "; " : "", one.text);
-    }
+    struct master_list list;
+    struct error why;
+    int r = cli_master_list(cli, &list, err);
+    if (r != 0)
+        return r;
+    struct address first = list.items[0];
+    if (list.count > 1)
+        r = cli_race(&list, ELECTION_WAIT_NS, &first, &why);
+    if (r == 0)
+        r = ask_at(cli, &first, request, ret_answer, &why);
+    if (r == 0)
+        return 0;
+    if (r < 0 && (r != CLI_ERROR_UNREACHABLE || ret_answer->has_begun))
+        return error_set(err, r, "%s", why.text);
     return error_set(err, CLI_ERROR_UNREACHABLE, "Cannot reach a leading master (%s, from %s): %s",
-                     cli->master, cli->master_source, why.data);
+                     cli->master, cli->master_source, why.text);
 }
 
 int cli_master_ask(struct cli *cli, struct cli_request *request, struct cli_answer *ret_answer,

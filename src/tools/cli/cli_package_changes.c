@@ -11,6 +11,7 @@
 #include "cli/cli_commands.h"
 #include "cli/cli_packages.h"
 #include "cli/cli_parts.h"
+#include "replica/master_list.h"
 
 // ---- changing ----
 
@@ -85,13 +86,21 @@ int cli_package_show_dry_run(struct cli *cli, const struct json_tree *group, str
     return 0;
 }
 
-// Returns the master's address for a package's tasks: the zk:// URL, or the leader's hostname and
-// port. Returns NULL if it is unknown, or if the URL holds a password.
+// Returns the master's address for a package's tasks: the zk:// URL, the list of masters, or the
+// only one's hostname and port. Returns NULL if it is unknown, or if the URL holds a password.
 static const char *find_master(struct cli *cli)
 {
     Mesos__V1__Master__Response *response;
     if (text_starts_with(cli->master, "zk://"))
         return strchr(cli->master, '@') == NULL ? cli->master : NULL;
+    struct cli_answer answer;
+    struct leader_view view;
+    if (cli_master_get(cli, LEADER_PATH, &answer, NULL) == 0 &&
+        leader_view_parse(answer.body, answer.size, &view, NULL) == 0 && view.masters.count > 0) {
+        AUTO_BUF struct buf list = BUF_INIT;
+        master_list_put(&view.masters, &list);
+        return arena_strdup(cli->arena, list.data);
+    }
     if (cli_master_call(cli, MASTER_CALL(GET_MASTER), &response, NULL) != 0 ||
         response->get_master == NULL || response->get_master->master_info == NULL)
         return NULL;

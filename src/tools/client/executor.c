@@ -254,9 +254,9 @@ static void executor_send_next(struct executor *x)
     poster_send(x->poster, &call.base, 0, executor_on_update_answer, x);
 }
 
-static void executor_on_open(void *ctx, const char *stream_id)
+static void executor_on_open(void *ctx, const struct http_call *call)
 {
-    (void)stream_id;
+    (void)call;
     struct executor *x = CHECK_CAST(executor, EXECUTOR_MAGIC, ctx);
     struct poster_order order = {
         .address = &x->contact.address,

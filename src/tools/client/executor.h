@@ -18,8 +18,8 @@
 #include <stdint.h>
 
 #include "base/error.h"
-#include "client/address.h"
 #include "env/env.h"
+#include "net/address.h"
 #include "proto/executor.pb-c.h"
 #include "wire/content.h"
 

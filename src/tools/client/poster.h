@@ -5,8 +5,8 @@
 #pragma once
 
 #include "base/error.h"
-#include "client/address.h"
 #include "env/env.h"
+#include "net/address.h"
 #include "wire/content.h"
 
 struct poster;

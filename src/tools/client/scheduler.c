@@ -13,13 +13,15 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "client/address.h"
 #include "client/backoff.h"
 #include "client/poster.h"
 #include "client/stream.h"
+#include "net/address.h"
 #include "net/http_client.h"
 #include "net/tls.h"
 #include "replica/election.h"
+#include "replica/leader_watch.h"
+#include "replica/master_list.h"
 
 #define SCHEDULER_TARGET "/api/v1/scheduler"
 #define SCHEDULER_BACKOFF_MIN_NS (100 * NS_PER_MS)
@@ -41,12 +43,10 @@ struct scheduler {
     enum content_type content;
     struct arena *arena; // of subscribe
     Mesos__V1__Scheduler__Call__Subscribe *subscribe;
-    char *authorization;       // header value, or NULL
-    struct election *election; // NULL: the master was given by its address
-    bool has_address;          // false until a leader was found
-    struct address configured; // where to begin: the address given, or the elected leader's
-    struct address address;    // the current master, after redirects
-    unsigned redirects;        // in a row
+    char *authorization; // header value, or NULL
+    struct leader_watch *watch;
+    struct address address; // the current master, after redirects
+    unsigned redirects;     // in a row
     struct backoff backoff;
     struct event_stream *stream;  // SUBSCRIBING, SUBSCRIBED
     struct poster *poster;        // SUBSCRIBED
@@ -77,7 +77,8 @@ static void scheduler_disconnect(struct scheduler *s, const struct error *why)
     struct error copy = *why;
     scheduler_drop_connection(s);
     s->state = SCHEDULER_WAITING;
-    s->address = s->configured;
+    if (leader_watch_address(s->watch) != NULL)
+        s->address = *leader_watch_address(s->watch);
     s->redirects = 0;
     s->broken = (struct error){0};
     env_timer_set(s->env, &s->retry_timer, backoff_next(&s->backoff));
@@ -147,7 +148,7 @@ static void scheduler_run_retry(struct timer *timer, struct instant now)
         scheduler_close(s, &s->broken);
     else if (s->broken.code != 0)
         scheduler_disconnect(s, &s->broken);
-    else if (s->state == SCHEDULER_WAITING && s->has_address)
+    else if (s->state == SCHEDULER_WAITING && leader_watch_address(s->watch) != NULL)
         scheduler_begin(s);
 }
 
@@ -158,20 +159,21 @@ static void scheduler_run_heartbeat(struct timer *timer, struct instant now)
     scheduler_break(s, -ETIMEDOUT, "The master went silent: no heartbeat came");
 }
 
-static void scheduler_on_open(void *ctx, const char *stream_id)
+static void scheduler_on_open(void *ctx, const struct http_call *call)
 {
     struct scheduler *s = CHECK_CAST(scheduler, SCHEDULER_MAGIC, ctx);
     struct poster_order order = {
         .address = &s->address,
         .target = SCHEDULER_TARGET,
         .authorization = s->authorization,
-        .stream_id = stream_id,
+        .stream_id = http_call_header(call, "Mesos-Stream-Id"),
         .content = s->content,
     };
     s->poster = poster_new(s->env, &order);
     s->state = SCHEDULER_SUBSCRIBED;
     s->redirects = 0;
     s->silence_max_ns = 0;
+    leader_watch_connected(s->watch, &s->address, http_call_header(call, MASTERS_HEADER));
 }
 
 // Saves the framework id for the next subscription, and the heartbeat interval.
@@ -224,8 +226,7 @@ static void scheduler_on_end(void *ctx, int status, const char *location, const 
     if (s->broken.code != 0)
         return; // the retry timer will handle it
     struct error err = *why;
-    // With ZooKeeper, ignore redirects: the election's result is more reliable.
-    if ((status == 307 || status == 308) && s->election == NULL) {
+    if ((status == 307 || status == 308) && leader_watch_follows_redirects(s->watch)) {
         struct address leader;
         int r = address_parse_location(location, &leader, &err);
         if (r == 0 && ++s->redirects <= SCHEDULER_REDIRECTS_MAX) {
@@ -270,27 +271,24 @@ static void scheduler_send_subscribe(struct scheduler *s)
 
 // ---- finding the master ----
 
-static void scheduler_on_leader(void *ctx, const Mesos__V1__MasterInfo *leader, bool is_self)
+static void scheduler_on_leader(void *ctx)
 {
-    (void)is_self;
     struct scheduler *s = CHECK_CAST(scheduler, SCHEDULER_MAGIC, ctx);
-    struct address address;
-    if (leader == NULL || s->state == SCHEDULER_CLOSED ||
-        !election_address(leader, address.host, &address.port)) {
-        return; // a deposed master exits, which ends our stream
-    }
-    s->configured = address;
-    s->has_address = true;
+    const struct address address = *leader_watch_address(s->watch);
+    if (s->state == SCHEDULER_CLOSED)
+        return;
     if (s->state != SCHEDULER_WAITING) {
         struct error why;
         error_set(&why, -EREMCHG, "Another master leads: %s:%u", address.host, address.port);
         scheduler_disconnect(s, &why);
     }
     s->address = address;
+    s->probe = http_client_free(s->probe);
+    s->has_answered = false;
     env_timer_set(s->env, &s->retry_timer, 0);
 }
 
-static void scheduler_on_election_failed(void *ctx, const struct error *why)
+static void scheduler_on_watch_failed(void *ctx, const struct error *why)
 {
     struct scheduler *s = CHECK_CAST(scheduler, SCHEDULER_MAGIC, ctx);
     if (s->state != SCHEDULER_CLOSED)
@@ -299,25 +297,15 @@ static void scheduler_on_election_failed(void *ctx, const struct error *why)
 
 static int scheduler_find_master(struct scheduler *s, const char *master, struct error *err)
 {
-    if (!election_is_url(master)) {
-        s->has_address = true;
-        env_timer_set(s->env, &s->retry_timer, 0);
-        int r = address_parse_master(master, &s->configured, err);
-        return r == 0 ? tls_start_client(environ, s->configured.is_tls, err) : r;
-    }
-    static const struct election_callbacks callbacks = {
+    static const struct leader_watch_callbacks callbacks = {
         .on_leader = scheduler_on_leader,
-        .on_failed = scheduler_on_election_failed,
+        .on_failed = scheduler_on_watch_failed,
     };
-    struct election_options options = {
-        .url = master,
-        .session_timeout_ns = SCHEDULER_ZK_SESSION_NS,
-    };
-    int r = tls_start_client(environ, false, err);
+    int r =
+        leader_watch_new(s->env, master, SCHEDULER_ZK_SESSION_NS, &callbacks, s, &s->watch, err);
     if (r < 0)
-        return r;
-    r = election_new(s->env, &options, &callbacks, s, &s->election, err);
-    return r < 0 ? error_wrap(err, r, "Cannot look for the master") : 0;
+        return election_is_url(master) ? error_wrap(err, r, "Cannot look for the master") : r;
+    return tls_start_client(environ, leader_watch_wants_tls(s->watch), err);
 }
 
 int scheduler_new(struct env *env, const struct scheduler_options *options,
@@ -355,7 +343,6 @@ int scheduler_new(struct env *env, const struct scheduler_options *options,
         scheduler_free(s);
         return r;
     }
-    s->address = s->configured;
     *ret_scheduler = s;
     return 0;
 }
@@ -397,7 +384,7 @@ struct scheduler *scheduler_free(struct scheduler *s)
         return NULL;
     CHECK(s->magic == SCHEDULER_MAGIC);
     scheduler_drop_connection(s);
-    election_free(s->election);
+    leader_watch_free(s->watch);
     env_timer_cancel(s->env, &s->retry_timer);
     arena_free(s->arena);
     mem_free(s->authorization);
@@ -473,6 +460,11 @@ bool scheduler_master(const struct scheduler *s, struct address *ret_address)
         return false;
     *ret_address = s->address;
     return true;
+}
+
+void scheduler_put_masters(const struct scheduler *s, struct buf *out)
+{
+    master_list_put(leader_watch_masters(s->watch), out);
 }
 
 unsigned scheduler_pending(const struct scheduler *s)

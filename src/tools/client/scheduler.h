@@ -21,8 +21,8 @@
 #include <stdint.h>
 
 #include "base/error.h"
-#include "client/address.h"
 #include "env/env.h"
+#include "net/address.h"
 #include "proto/scheduler.pb-c.h"
 #include "wire/content.h"
 
@@ -37,7 +37,7 @@ enum scheduler_state {
 };
 
 struct scheduler_options {
-    const char *master; // as address_parse_master takes it, or a ZooKeeper URL (election.h)
+    const char *master; // an address, a list of them, or a ZooKeeper URL (replica/leader_watch.h)
     enum content_type content;
     // Copied. If it has an `id`, that id is used. NULL with on_ready.
     const Mesos__V1__FrameworkInfo *framework_info;
@@ -97,5 +97,7 @@ enum scheduler_state scheduler_get_state(const struct scheduler *scheduler);
 const char *scheduler_framework_id(const struct scheduler *scheduler); // "" before the first one
 // Gets the current master's address. Returns false while not subscribed.
 bool scheduler_master(const struct scheduler *scheduler, struct address *ret_address);
+// Appends the masters that the leader has named, with commas. With ZooKeeper there are none.
+void scheduler_put_masters(const struct scheduler *scheduler, struct buf *out);
 // Calls that were sent and not answered yet.
 unsigned scheduler_pending(const struct scheduler *scheduler);

@@ -63,7 +63,7 @@ static void stream_on_head(void *ctx, struct http_call *call, int status)
         return;
     if (status == 200) {
         s->call = call;
-        s->callbacks.on_open(s->ctx, http_call_header(call, "Mesos-Stream-Id"));
+        s->callbacks.on_open(s->ctx, call);
         return;
     }
     const char *location = http_call_header(call, "Location");

@@ -9,8 +9,8 @@
 #include <stddef.h>
 
 #include "base/error.h"
-#include "client/address.h"
 #include "env/env.h"
+#include "net/address.h"
 #include "net/http.h"
 #include "wire/content.h"
 
@@ -27,8 +27,8 @@ struct event_stream_order {
 };
 
 struct event_stream_callbacks {
-    // The response's status is 200. `stream_id` is its Mesos-Stream-Id header, or NULL.
-    void (*on_open)(void *ctx, const char *stream_id);
+    // The response's status is 200. Its headers can be read from `call`.
+    void (*on_open)(void *ctx, const struct http_call *call);
     // Gets an event before it is decoded. Returning true skips on_event. May be NULL.
     bool (*on_record)(void *ctx, const void *record, size_t size);
     // One event; the message lives until the callback returns.

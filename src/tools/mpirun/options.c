@@ -19,7 +19,8 @@ enum { NAME_SIZE_MAX = 64, RANKS_MAX = 1000000 };
 
 static const struct flag rows[] = {
     ROW(master, FLAG_TEXT, NULL, FLAG_REQUIRED | FLAG_URL | FLAG_OWN_FILE,
-        "The master: host:port, or zk://[user:password@]host1:port1,host2:port2,.../path where "
+        "The masters: host:port,..., or zk://[user:password@]host1:port1,host2:port2,.../path "
+        "where "
         "masters elect their leader, or file:///path to a file that holds one of these."),
     ALIAS(n, "np", FLAG_INT, NULL, 0,
           "How many ranks to start; also -n 4 and -np 4. Without it: as many as --hostfile says."),

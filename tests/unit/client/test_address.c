@@ -13,9 +13,9 @@
 #include <unistd.h>
 
 #include "base/mem.h"
-#include "client/address.h"
 #include "client/backoff.h"
 #include "client/executor.h"
+#include "net/address.h"
 
 static void test_parse(void **state)
 {

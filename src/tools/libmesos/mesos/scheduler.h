@@ -21,11 +21,11 @@ extern "C" {
 struct mesos_scheduler;
 
 struct mesos_scheduler_options {
-    size_t size;        // sizeof(struct mesos_scheduler_options)
-    const char *master; // "host:port", "zk://host:port,.../path", "file:///where/one/is/written"
-    const char *name;   // of the framework
-    const char *user;   // tasks run as this user; NULL: the current user
-    const char *const *roles;        // ends with NULL; NULL: "*"
+    size_t size;              // sizeof(struct mesos_scheduler_options)
+    const char *master;       // "host:port,...", "zk://host:port,.../path", "file:///where/one/is"
+    const char *name;         // of the framework
+    const char *user;         // tasks run as this user; NULL: the current user
+    const char *const *roles; // ends with NULL; NULL: "*"
     const char *const *capabilities; // besides MULTI_ROLE, e.g. "PARTITION_AWARE"; NULL ends
     const char *framework_id;        // an earlier id, for a failover; NULL: a new one
     double failover_timeout;         // seconds that tasks survive a disconnected scheduler

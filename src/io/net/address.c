@@ -2,9 +2,10 @@
 //
 // Error texts quote the user's input, because they are printed without further context.
 
-#include "client/address.h"
+#include "net/address.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/mem.h"
@@ -106,4 +107,16 @@ int address_parse_location(const char *location, struct address *ret_address, st
     host += 2;
     AUTO_FREE char *authority = mem_strndup(host, strcspn(host, "/?#"));
     return address_parse(authority, ADDRESS_PORT_MASTER, ret_address, err);
+}
+
+const char *address_text(const struct address *address, char ret_text[ADDRESS_TEXT_SIZE])
+{
+    snprintf(ret_text, ADDRESS_TEXT_SIZE, strchr(address->host, ':') != NULL ? "[%s]:%u" : "%s:%u",
+             address->host, (unsigned)address->port);
+    return ret_text;
+}
+
+bool address_is_equal(const struct address *a, const struct address *b)
+{
+    return a->port == b->port && strcmp(a->host, b->host) == 0;
 }

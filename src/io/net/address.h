@@ -12,6 +12,7 @@
 #include "net/http_client.h"
 
 enum { ADDRESS_HOST_SIZE = 256, ADDRESS_PORT_MASTER = 5050, ADDRESS_PORT_AGENT = 5051 };
+enum { ADDRESS_TEXT_SIZE = ADDRESS_HOST_SIZE + 8 };
 
 struct address {
     char host[ADDRESS_HOST_SIZE]; // name or IP; an IPv6 address without its brackets
@@ -34,6 +35,10 @@ int address_parse_master(const char *text, struct address *ret_address, struct e
 
 // Parses a Location header: "//host:port/path", with an optional http: or https: in front.
 int address_parse_location(const char *location, struct address *ret_address, struct error *err);
+
+// Writes "host:port" or "[::1]:5050", and returns it.
+const char *address_text(const struct address *address, char ret_text[ADDRESS_TEXT_SIZE]);
+bool address_is_equal(const struct address *a, const struct address *b); // in host and port
 
 // Inline, so that programs which only parse addresses do not link the HTTP client.
 static inline struct http_client *address_new_client(struct env *env, const struct address *address)

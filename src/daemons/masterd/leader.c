@@ -1,0 +1,194 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Tells clients who leads, and which masters there are (replica/master_list.h). A client's request
+// waits here until that changes. Waiting requests are answered a few per turn, so the agents of a
+// new leader arrive no faster than its loop turns.
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/resource.h>
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "masterd/internal.h"
+#include "replica/master_list.h"
+
+#define CHECK_NS NS_PER_S // how often the masters are listed, and old requests answered
+
+// Anybody may ask, so waiting requests must leave room for other connections. Clients above the
+// limit get their answer at once, and poll.
+enum { WAITING_MAX = 15000, ANSWERS_PER_TURN = 64 };
+
+struct waiter {
+    struct list link;
+    struct leader_board *board;
+    struct http_request *request;
+    int64_t since;
+    uint64_t version; // of the answer that it has
+};
+
+struct leader_board {
+    struct master_server *server;
+    uint64_t version; // counts the answer's changes
+    char tag[40];
+    char *state;         // the id of the leader and the masters, to notice a change
+    char *answer;        // JSON
+    char *header;        // the value of MASTERS_HEADER; NULL: this master has no peers
+    struct list waiters; // oldest first
+    size_t waiter_count, waiter_max;
+    struct timer check;
+    struct env_hook release;
+};
+
+static void add_peer(void *ctx, const char *text)
+{
+    struct address address;
+    if (strchr(text, ',') == NULL && address_parse(text, ADDRESS_PORT_MASTER, &address, NULL) == 0)
+        master_list_add(ctx, &address);
+}
+
+static void write_answer(struct leader_board *b, const char *self, const char *leader,
+                         const struct master_list *masters)
+{
+    AUTO_BUF struct buf out = BUF_INIT;
+    struct json_writer w;
+    // The start of our id keeps a restarted master from repeating a tag.
+    snprintf(b->tag, sizeof(b->tag), "%.8s-%" PRIu64, self, ++b->version);
+    json_begin(&w, &out);
+    json_object_open(&w);
+    json_key_string(&w, "self", self);
+    json_key_string(&w, "leader", leader);
+    json_key(&w, "masters");
+    json_array_open(&w);
+    for (size_t i = 0; i < masters->count; i++) {
+        char text[ADDRESS_TEXT_SIZE];
+        json_string(&w, address_text(&masters->items[i], text));
+    }
+    json_array_close(&w);
+    json_key_string(&w, "tag", b->tag);
+    json_object_close(&w);
+    mem_free(b->answer);
+    b->answer = buf_take(&out);
+}
+
+void master_leader_update(struct master_server *server)
+{
+    struct leader_board *b = server->board;
+    const char *self = master_info(server->core)->id, *leader = "";
+    if (server->leads)
+        leader = server->recovered && !server->failed ? self : "";
+    else if (server->leader != NULL)
+        leader = server->leader->id;
+    struct master_list masters = {0};
+    election_walk_peers(server->election, add_peer, &masters);
+    AUTO_BUF struct buf state = BUF_INIT;
+    buf_printf(&state, "%s ", leader);
+    master_list_put(&masters, &state);
+    if (text_is_equal(state.data, b->state))
+        return;
+    mem_free(b->state);
+    b->state = buf_take(&state);
+    b->header = masters.count > 0 && leader == self ? b->state : NULL;
+    write_answer(b, self, leader, &masters);
+    env_in_background(server->env, &b->release);
+}
+
+void master_leader_add_header(struct master_server *server, struct http_request *r)
+{
+    master_leader_update(server);
+    if (server->board->header != NULL)
+        http_add_answer_header(r, MASTERS_HEADER,
+                               arena_strdup(http_arena(r), server->board->header));
+}
+
+static void respond(const struct leader_board *b, struct http_request *r)
+{
+    http_respond(r, 200, "application/json", b->answer, strlen(b->answer), NULL, 0);
+}
+
+static void forget(void *ctx, struct http_request *r)
+{
+    (void)r;
+    struct waiter *waiter = ctx;
+    list_remove(&waiter->link);
+    waiter->board->waiter_count--;
+}
+
+static void release(struct env_hook *hook, struct instant now)
+{
+    struct leader_board *b = CONTAINER_OF(hook, struct leader_board, release);
+    for (unsigned i = 0; !list_is_empty(&b->waiters); i++) {
+        struct waiter *waiter = LIST_ENTRY(b->waiters.next, struct waiter, link);
+        if (waiter->version == b->version && now.mono - waiter->since < LEADER_HOLD_NS)
+            return;
+        if (i == ANSWERS_PER_TURN) {
+            env_in_background(b->server->env, hook);
+            return;
+        }
+        forget(waiter, NULL);
+        respond(b, waiter->request);
+    }
+}
+
+static void on_check_due(struct timer *timer, struct instant now)
+{
+    (void)now;
+    struct leader_board *b = CONTAINER_OF(timer, struct leader_board, check);
+    if (list_is_empty(&b->waiters))
+        return;
+    master_leader_update(b->server);
+    env_in_background(b->server->env, &b->release);
+    env_timer_set(b->server->env, timer, CHECK_NS);
+}
+
+static void leader_endpoint(void *ctx, struct http_request *r)
+{
+    struct master_server *server = ctx;
+    struct leader_board *b = server->board;
+    master_leader_update(server);
+    if (!text_is_equal(http_query(r, "seen"), b->tag) || b->waiter_count >= b->waiter_max) {
+        respond(b, r);
+        return;
+    }
+    struct waiter *waiter = arena_alloc(http_arena(r), sizeof(*waiter));
+    *waiter = (struct waiter){
+        .board = b, .request = r, .since = env_now(server->env).mono, .version = b->version};
+    list_append(&b->waiters, &waiter->link);
+    b->waiter_count++;
+    http_on_abort(r, forget, waiter);
+    if (!timer_is_set(&b->check))
+        env_timer_set(server->env, &b->check, CHECK_NS);
+}
+
+const struct api_route master_leader_routes[] = {
+    {LEADER_PATH, ACTION_ANYBODY, "GET", leader_endpoint,
+     "Who leads, and which masters there are."},
+    {0},
+};
+
+void master_leader_new(struct master_server *server)
+{
+    struct leader_board *b = mem_zalloc(sizeof(*b));
+    struct rlimit files;
+    b->server = server;
+    b->waiter_max = WAITING_MAX;
+    if (getrlimit(RLIMIT_NOFILE, &files) == 0 && files.rlim_cur < (rlim_t)2 * WAITING_MAX)
+        b->waiter_max = files.rlim_cur / 2;
+    b->check.run = on_check_due;
+    b->release.run = release;
+    list_init(&b->release.link);
+    list_init(&b->waiters);
+    server->board = b;
+}
+
+// The HTTP server has aborted the waiting requests.
+void master_leader_free(struct master_server *server)
+{
+    struct leader_board *b = server->board;
+    env_timer_cancel(server->env, &b->check);
+    env_hook_cancel(&b->release);
+    mem_free(b->state);
+    mem_free(b->answer);
+    mem_free(b);
+}

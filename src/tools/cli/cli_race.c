@@ -1,0 +1,160 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Finds the leader among several masters by asking all of them at once, so that a dead or paused
+// one delays nothing. This is the one-shot form of replica/list_watch.c, on libcurl.
+
+#include "cli/cli_race.h"
+
+#include <curl/curl.h>
+#include <string.h>
+#include <uv.h>
+
+#include "base/check.h"
+#include "base/mem.h"
+#include "cli/cli.h"
+#include "cli/cli_curl.h"
+#include "net/tls.h"
+
+#define AGAIN_NS (100 * NS_PER_MS) // between two requests to one master
+
+struct runner {
+    CURL *curl;
+    const char *target;
+    bool is_running;
+    bool has_failed; // its last request got no master's answer
+    bool is_plain;   // it speaks no TLS, and a downgrade is allowed
+    int64_t ended_at;
+    struct buf body;
+    char text[CURL_ERROR_SIZE];
+    struct error trouble;
+};
+
+struct race {
+    CURLM *multi;
+    struct master_list masters; // grows as masters name others
+    struct runner runners[MASTER_LIST_MAX];
+};
+
+static size_t take_body(char *data, size_t size, size_t count, void *ctx)
+{
+    struct buf *body = ctx;
+    buf_append(body, data, size * count);
+    return body->size <= LEADER_VIEW_SIZE_MAX ? size * count : 0;
+}
+
+static void start(struct race *race, size_t i)
+{
+    struct runner *runner = &race->runners[i];
+    struct address address = race->masters.items[i];
+    if (runner->curl == NULL) {
+        runner->curl = curl_easy_init();
+        runner->target = LEADER_PATH;
+        CHECK(runner->curl != NULL);
+        error_set(&runner->trouble, CLI_ERROR_UNREACHABLE, "%s:%u: no answer in time", address.host,
+                  address.port);
+    }
+    address.is_plain = runner->is_plain;
+    cli_curl_set_url(runner->curl, &address, runner->target);
+    curl_easy_setopt(runner->curl, CURLOPT_ERRORBUFFER, runner->text);
+    curl_easy_setopt(runner->curl, CURLOPT_WRITEFUNCTION, take_body);
+    curl_easy_setopt(runner->curl, CURLOPT_WRITEDATA, &runner->body);
+    curl_easy_setopt(runner->curl, CURLOPT_QUICK_EXIT, 1L); // do not wait for a name server
+    buf_clear(&runner->body);
+    runner->is_running = true;
+    curl_multi_add_handle(race->multi, runner->curl);
+}
+
+// Takes a finished request. Returns true if that master leads.
+static bool finish(struct race *race, size_t i, CURLcode code)
+{
+    struct runner *runner = &race->runners[i];
+    const struct address *address = &race->masters.items[i];
+    bool is_foreign = strcmp(runner->target, LEADER_PATH) != 0;
+    int status = cli_curl_status(runner->curl);
+    struct leader_view view = {0};
+    char *location = NULL;
+    curl_easy_getinfo(runner->curl, CURLINFO_REDIRECT_URL, &location);
+    if (code == CURLE_SSL_CONNECT_ERROR && !runner->is_plain &&
+        tls_client_settings()->support_downgrade) {
+        runner->is_plain = true;
+        return false;
+    }
+    if (code == CURLE_OK && !is_foreign && (status == 401 || status == 403 || status == 404)) {
+        runner->target = "/redirect";
+        return false;
+    }
+    if (code == CURLE_OK && is_foreign && (status == 307 || status == 503))
+        leader_view_from_redirect(address, location, &view);
+    else if (code == CURLE_OK && status == 200)
+        leader_view_parse(runner->body.data, runner->body.size, &view, NULL);
+    runner->ended_at = (int64_t)uv_hrtime();
+    runner->has_failed = view.self[0] == '\0';
+    if (code != CURLE_OK)
+        cli_curl_error(code, runner->text, address, &runner->trouble);
+    else
+        error_set(&runner->trouble, CLI_ERROR_UNREACHABLE, "%s:%u %s", address->host, address->port,
+                  status == 426            ? "speaks TLS only"
+                  : runner->has_failed     ? "does not answer like a master"
+                  : view.leader[0] == '\0' ? "knows no leader"
+                                           : "names a leader that does not answer");
+    for (size_t k = 0; k < view.masters.count; k++)
+        master_list_add(&race->masters, &view.masters.items[k]);
+    return leader_view_leads(&view);
+}
+
+// Runs the requests for a moment. Returns the leader's index, or -1.
+static int step(struct race *race)
+{
+    int left;
+    for (size_t i = 0; i < race->masters.count; i++)
+        if (!race->runners[i].is_running &&
+            (int64_t)uv_hrtime() - race->runners[i].ended_at >= AGAIN_NS)
+            start(race, i);
+    curl_multi_poll(race->multi, NULL, 0, (int)(AGAIN_NS / NS_PER_MS), NULL);
+    curl_multi_perform(race->multi, &left);
+    for (const CURLMsg *done; (done = curl_multi_info_read(race->multi, &left)) != NULL;) {
+        size_t i = 0;
+        while (race->runners[i].curl != done->easy_handle)
+            i++;
+        bool leads = finish(race, i, done->data.result);
+        curl_multi_remove_handle(race->multi, race->runners[i].curl);
+        race->runners[i].is_running = false;
+        if (leads)
+            return (int)i;
+    }
+    return -1;
+}
+
+static bool have_all_failed(const struct race *race)
+{
+    for (size_t i = 0; i < race->masters.count; i++)
+        if (!race->runners[i].has_failed)
+            return false;
+    return true;
+}
+
+int cli_race(const struct master_list *masters, int64_t wait_ns, struct address *ret_leader,
+             struct error *err)
+{
+    AUTO_FREE struct race *race = mem_zalloc(sizeof(*race));
+    AUTO_BUF struct buf why = BUF_INIT;
+    race->multi = curl_multi_init();
+    race->masters = *masters;
+    CHECK(race->multi != NULL);
+    int64_t deadline = (int64_t)uv_hrtime() + wait_ns;
+    int leader = -1;
+    while (leader < 0 && !have_all_failed(race) && (int64_t)uv_hrtime() < deadline)
+        leader = step(race);
+    for (size_t i = 0; i < race->masters.count && race->runners[i].curl != NULL; i++) {
+        struct runner *runner = &race->runners[i];
+        buf_printf(&why, "%s%s", i > 0 ? "; " : "", runner->trouble.text);
+        curl_multi_remove_handle(race->multi, runner->curl);
+        curl_easy_cleanup(runner->curl);
+        buf_free(&runner->body);
+    }
+    curl_multi_cleanup(race->multi);
+    if (leader < 0)
+        return error_set(err, CLI_ERROR_UNREACHABLE, "%s", why.data);
+    *ret_leader = race->masters.items[leader];
+    return 0;
+}

@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Lists of masters in the command line.
+
+#pragma once
+
+#include "cli/cli.h"
+#include "replica/master_list.h"
+
+// Parses cli->master, which is no zk:// URL, and sets TLS up for it (cli_master.c).
+int cli_master_list(struct cli *cli, struct master_list *ret_list, struct error *err);
+// Waits up to `wait_ns` for one of the masters to lead. It gives up earlier if none can be reached.
+int cli_race(const struct master_list *masters, int64_t wait_ns, struct address *ret_leader,
+             struct error *err);
