@@ -8,6 +8,7 @@ benches += {'allocator_bench': {'sources': files('allocator_bench.c'), 'dependen
 benches += {'health_bench': {'sources': files('health_bench.c'), 'dependencies': [base_dep]}}
 benches += {'bench-machine': {'sources': files('machine_bench.c'), 'dependencies': [base_dep]}}
 benches += {'bench-master': {'sources': files('master_bench.c'), 'dependencies': [masterd_dep]}}
+benches += {'bench-usage': {'sources': files('usage_bench.c'), 'dependencies': [store_dep, proto_dep, m_dep]}}
 bench_needs = []
 foreach name, parts : benches
   bench_needs += executable(name, parts['sources'], dependencies: parts['dependencies'], include_directories: inc)

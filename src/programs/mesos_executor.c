@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -65,8 +66,19 @@ static void put_cause(struct buf *message)
                    text[i] >= ' ' && text[i] <= '~' ? text[i] : '?');
 }
 
+// The processor time of all processes that were reaped, and the memory of the largest.
+static struct task_use measure(void)
+{
+    struct rusage u = {0};
+    (void)getrusage(RUSAGE_CHILDREN, &u);
+    int64_t us = (u.ru_utime.tv_sec + u.ru_stime.tv_sec) * INT64_C(1000000) + u.ru_utime.tv_usec +
+                 u.ru_stime.tv_usec;
+    return task_use_make((double)(us > 0 ? us : 1) / 1e6, (double)u.ru_maxrss / 1024);
+}
+
 static void report_end(struct command_executor *e)
 {
+    e->one.used = measure();
     AUTO_BUF struct buf message = BUF_INIT;
     buf_puts(&message, "Command ");
     if (e->one.phase == TASK_RUNS)

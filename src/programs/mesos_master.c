@@ -211,6 +211,10 @@ static int serve(struct env *env, const struct master_flags *flags, struct store
     options.master.ip = ip;
     options.master.hostname = hostname;
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    if (flags->work_dir != NULL && flags->work_dir[0] != '\0' && flags->usage_max_size > 0)
+        options.usage_path = arena_printf(arena, "%s/usage.db", flags->work_dir);
+    options.usage_size_max = flags->usage_max_size;
+    options.usage_age_max_ns = flags->usage_max_age;
     struct master_server *server;
     Mesos__V1__DomainInfo *domain;
     int r = daemon_flags_domain(&flags->daemon, arena, &domain, err);

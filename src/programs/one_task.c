@@ -33,7 +33,7 @@ static void report(struct one_task *t, const char *task_id, Mesos__V1__TaskStatu
         status->has_healthy = true;
         status->healthy = false;
     }
-    executor_update(t->client, status);
+    executor_update_with_use(t->client, status, t->used);
     status->task_id = NULL;
 }
 

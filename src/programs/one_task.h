@@ -48,6 +48,7 @@ struct one_task {
     bool is_out_of_time; // by max_completion_time
     bool is_unhealthy;   // killed by its health check
     bool is_agent_gone;
+    struct task_use used;       // set before the terminal update, if it is known
     struct task_checks *checks; // NULL: it has none
     struct timer completion_timer;
     struct timer acknowledgement_timer;

@@ -58,6 +58,11 @@ void ledger_update_received(struct ledger *l, const char *framework_id,
                             const Mesos__V1__TaskStatus *status);
 void ledger_update_acknowledged(struct ledger *l, const char *framework_id, const char *agent_id,
                                 const char *task_id, const uint8_t *uuid);
+// A master launches a task; and records its end, which it must for each one that ran.
+void ledger_task_launched(struct ledger *l, const char *framework_id,
+                          const Mesos__V1__TaskInfo *info);
+void ledger_task_recorded(struct ledger *l, const char *framework_id, const char *task_id,
+                          const struct resources *asked);
 // An executor is given a task: once in its life.
 void ledger_task_given(struct ledger *l, const char *framework_id, const char *task_id);
 // An executor's update that counted when the agent took it.

@@ -300,6 +300,7 @@ static struct book_agent *find_launching(struct books *l, const char *agent_id, 
 static void book_task(struct books *l, struct book_agent *a, const char *framework_id,
                       const Mesos__V1__TaskInfo *task)
 {
+    ledger_task_launched(l->sim->ledger, framework_id, task);
     const char *id = task->task_id->value;
     struct amount *amount = books_read_amount(l, framework_id, task->resources, task->n_resources);
     spend(l, amount, id);

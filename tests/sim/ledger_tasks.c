@@ -38,6 +38,8 @@ struct book_task {
     Mesos__V1__TaskState end;
     char *end_agent_id;
     bool may_end_otherwise; // the agent was told to forget it, or had not written it down
+    int64_t cpus, mem;      // of its launch, in thousandths
+    bool is_recorded;       // by a master, for the file of ended tasks
     struct list streams;
 };
 
@@ -263,9 +265,34 @@ void ledger_acknowledgement_counts(struct ledger *l, const char *framework_id, c
                                    const uint8_t *uuid)
 {
     struct book_stream *stream;
-    struct book_update *update = find_update(find_task(l, framework_id, task_id), uuid, &stream);
-    if (update != NULL)
-        update->is_done = true;
+    struct book_task *task = find_task(l, framework_id, task_id);
+    struct book_update *update = find_update(task, uuid, &stream);
+    if (update == NULL)
+        return;
+    update->is_done = true;
+    REQUIRE(l->sim, !task_state_is_terminal(update->state) || !task->is_given || task->is_recorded,
+            "the end of task %s is acknowledged, and no master has recorded it", task_id);
+}
+
+void ledger_task_launched(struct ledger *l, const char *framework_id,
+                          const Mesos__V1__TaskInfo *info)
+{
+    struct book_task *task = find_task(l, framework_id, info->task_id->value);
+    AUTO_RESOURCES struct resources *asked = NULL;
+    CHECK(resources_from_proto(info->resources, info->n_resources, &asked, NULL) == 0);
+    task->cpus = resources_scalar(asked, "cpus");
+    task->mem = resources_scalar(asked, "mem");
+}
+
+void ledger_task_recorded(struct ledger *l, const char *framework_id, const char *task_id,
+                          const struct resources *asked)
+{
+    struct book_task *task = find_task(l, framework_id, task_id);
+    task->is_recorded = true;
+    REQUIRE(l->sim,
+            task->cpus == resources_scalar(asked, "cpus") &&
+                task->mem == resources_scalar(asked, "mem"),
+            "task %s is recorded with other resources than it was launched with", task_id);
 }
 
 void ledger_framework_shut_down(struct ledger *l, const char *framework_id, const char *agent_id)

@@ -569,7 +569,15 @@ static void notice(void *ctx, const struct master_notice *notice)
         operations_excuse(ledger_operations(host->sim->ledger), NULL, notice->framework->id);
 }
 
+static void task_ended(void *ctx, const struct task *t, const char *hostname)
+{
+    (void)hostname;
+    const struct master_host *host = ctx;
+    ledger_task_recorded(host->sim->ledger, t->framework->id, t->id, t->resources);
+}
+
 static const struct master_ops ops = {
+    .task_ended = task_ended,
     .answer = answer,
     .send_event = send_event,
     .count_waiting = count_waiting,

@@ -101,6 +101,11 @@ def make_agent_rows():
     for kind, more in ("LIST_FILES", {}), ("READ_FILE", {"offset": 0}):
         yield Guard(a, "/api/v1 " + kind, ["access_sandboxes"], call(
             a, kind, lambda w, whose, _, more=more: {"path": w.sandbox(whose) + "/stdout", **more}), refused=(403, ""), ok=None)
+    yield Guard(a, "/api/v1 READ_LOG", ["access_mesos_logs"], call(a, "READ_LOG", lambda *_: {"source": "AGENT"}), refused=(403, ""))
+    yield Guard(a, "/api/v1 READ_LOG", ["access_sandboxes"], call(
+        a, "READ_LOG", lambda w, whose, _: {"source": "CONTAINER", "container_id": w.containers[whose]}), refused=(403, ""))
+    yield Guard(a, "/api/v1 UPDATE_CONTAINER_MEMORY_LIMIT", ["launch_standalone_containers"], call(
+        a, "UPDATE_CONTAINER_MEMORY_LIMIT", lambda w, whose, _: {"container_id": w.containers[whose], "memory_limit": {"value": 64}}), ok=None)
     yield from make_container_rows()
     info = {"info": {"type": "org.apache.mesos.rp.local.storage", "name": "x"}}
     for kind, rule, content in (

@@ -162,9 +162,11 @@ OF_TASKS_ALONE = {"view_frameworks": "%s-task", "view_tasks": "%s-task"}
 
 def make_master_looks():
     m = "master"
+    yield Guard(m, "/api/v1 READ_LOG", ["access_mesos_logs"], call(m, "READ_LOG", lambda *_: {}), refused=(403, ""))
     for path, marks in (
             ("/state", {**OF_TASKS, "view_roles": '"%s-role":{', "view_flags": '"flags"'}), ("/frameworks", OF_TASKS),
             ("/slaves", {"view_roles": "%s-role"}), ("/state-summary", {"view_frameworks": "%s-fw", "view_roles": '"%s-role":{'}),
+            ("/usage", {"view_frameworks": "%s-role", "view_tasks": "%s-role", "view_roles": "%s-role"}),
             ("/tasks", OF_TASKS_ALONE), ("/roles", {"view_roles": "%s-role"}), ("/weights", {"view_roles": "%s-role"}),
             ("/quota", {"get_quotas": "%s-role"}), ("/maintenance/schedule", {"get_maintenance_schedules": "some-machine"}),
             ("/maintenance/status", {"get_maintenance_statuses": "some-machine"}),

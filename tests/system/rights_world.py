@@ -96,15 +96,18 @@ class World:
         executor = {"type": "CUSTOM", "executor_id": {"value": whose + "-exec"}, "command": {"value": "sleep 1000"},
                     "resources": [scalar("cpus", 0.1), scalar("mem", 32)]}
         other = make_task(task_id=whose + "-other", executor=executor)
-        scheduler.launch(scheduler.take_offer(), [task, other], refuse_seconds=0)
-        scheduler.wait_update(whose + "-task", "TASK_RUNNING")
+        offer = scheduler.take_offer()
         scheduler.call("SUPPRESS")
+        scheduler.launch(offer, [task, other, make_task("true", task_id="ended")], refuse_seconds=0)
+        scheduler.wait_end("ended")
+        scheduler.wait_update(whose + "-task", "TASK_RUNNING")
         self.frameworks[whose] = scheduler
         self.containers[whose] = wait_for(lambda: {
             c["executor_id"]["value"]: c["container_id"] for c in self.call("agent", "GET_CONTAINERS")["containers"]
         }.get(whose + "-task"), what="the container of " + whose)
 
     def prepare_master(self):
+        wait_for(lambda: self.master.metrics()["master/usage_tasks_written"] == 2, what="the ended tasks")
         for whose in "hidden", "shown":
             role = whose + "-role"
             assert self.master.request("PUT", "/weights", [{"role": role, "weight": 2}]).status == 200

@@ -16,6 +16,7 @@ export const routes = [
   { path: '/tasks', title: 'Tasks', nav: 'Tasks', key: 't', css: 'pages/tasks.css', page: () => import('./pages/tasks.js') },
   { path: '/frameworks/:framework/tasks/:task', title: 'Task', css: 'pages/tasks.css', page: () => import('./pages/task.js') },
   { path: '/offers', title: 'Offers', nav: 'Offers', key: 'o', page: () => import('./pages/offers.js') },
+  { path: '/usage', title: 'Usage', nav: 'Usage', key: 'u', css: 'pages/usage.css', page: () => import('./pages/usage.js') },
   { path: '/maintenance', title: 'Maintenance', nav: 'Maintenance', key: 'm', page: () => import('./pages/maintenance.js') },
   { path: '/agents/:agent/browse', title: 'Files', css: 'pages/files.css', page: () => import('./pages/browse.js') },
   { path: '/agents/:agent/frameworks/:framework/executors/:executor/browse', title: 'Sandbox', css: 'pages/files.css', page: () => import('./pages/browse.js') },

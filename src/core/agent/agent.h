@@ -69,6 +69,8 @@ struct agent_ops {
     // network.
     bool (*find_networks)(void *ctx, const char *container_id,
                           Mesos__V1__NetworkInfo *const **ret_networks, size_t *ret_count);
+    // What a container has used, also a nested one that has just ended. May be NULL.
+    struct task_use (*find_use)(void *ctx, const char *container_id);
     // Sets the volumes that a container sees. Positive: in progress; call again after
     // agent_volumes_updated.
     int (*volumes_update)(void *ctx, const char *container_id,
@@ -176,6 +178,10 @@ void agent_container_pulling(struct agent *agent, const char *container_id, bool
                              struct instant now);
 void agent_container_launched(struct agent *agent, const char *container_id, pid_t pid,
                               struct instant now);
+// Sets the memory limit of an executor's container, for an operator. The limit follows later
+// changes of its tasks by the same amount. -ENOENT: no such executor is running.
+int agent_set_memory_limit(struct agent *agent, const char *container_id, uint64_t bytes,
+                           struct error *err);
 void agent_container_terminated(struct agent *agent, const char *container_id,
                                 const struct container_termination *termination,
                                 struct instant now);

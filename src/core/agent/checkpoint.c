@@ -93,6 +93,8 @@ void agent_checkpoint_executor(const struct agent_executor *executor)
     message.user = executor->user;
     message.has_instance = executor->instance != 0;
     message.instance = executor->instance;
+    message.has_mem_extra_bytes = executor->has_mem_extra;
+    message.mem_extra_bytes = executor->mem_extra_bytes;
     put(framework->agent, &message.base, "executor/%s/%s", framework->id, executor->id);
 }
 

@@ -2,6 +2,7 @@
 //
 // The executor API, and what happens when an executor's container starts and ends.
 
+#include <errno.h>
 #include <string.h>
 
 #include "agent/internal.h"
@@ -183,7 +184,7 @@ void agent_subscribe(struct agent *agent, const Mesos__V1__Executor__Call *call,
             agent->metrics.invalid_status_updates++;
             continue;
         }
-        agent_status_from_executor(executor, &status, now);
+        agent_status_from_executor(executor, &status, (struct task_use){0}, now);
     }
     has_work = drop_unheard_tasks(executor, call->subscribe, now) && has_work;
     agent_recovery_executor_done(executor, now);
@@ -235,7 +236,9 @@ void agent_call(struct agent *agent, const Mesos__V1__Executor__Call *call, stru
         agent_find_executor(agent, call->framework_id->value, call->executor_id->value);
     CHECK(executor != NULL);
     if (call->type == MESOS__V1__EXECUTOR__CALL__TYPE__UPDATE) {
-        agent_status_from_executor(executor, call->update->status, now);
+        const Mesos__V1__Executor__Call__Update *u = call->update;
+        agent_status_from_executor(executor, u->status,
+                                   task_use_make(u->used_cpu_seconds, u->used_mem_mb), now);
         agent_executor_remove_if_done(executor, now);
     } else if (call->type == MESOS__V1__EXECUTOR__CALL__TYPE__MESSAGE) {
         forward_message(executor, &call->message->data);
@@ -303,6 +306,25 @@ void agent_container_launched(struct agent *agent, const char *container_id, pid
     }
 }
 
+int agent_set_memory_limit(struct agent *agent, const char *container_id, uint64_t bytes,
+                           struct error *err)
+{
+    struct agent_executor *executor = map_get(&agent->containers, container_id);
+    if (executor == NULL)
+        return error_set(err, -ENOENT, "Running container '%s' cannot be found", container_id);
+    struct container_limits limits = agent_executor_limits(executor);
+    limits.mem_bytes = limits.mem_max_bytes = bytes;
+    limits.is_mem_exact = true;
+    int r = agent->ops.container_update(agent->ctx, container_id, &limits, err);
+    if (r < 0)
+        return r;
+    executor->has_mem_extra = false;
+    executor->mem_extra_bytes = (int64_t)bytes - (int64_t)agent_executor_limits(executor).mem_bytes;
+    executor->has_mem_extra = true;
+    agent_checkpoint_executor(executor);
+    return 0;
+}
+
 // Ends a live task whose container is gone. The container's reason overrides the agent's.
 static void fail_task(struct agent_task *task, const struct container_termination *termination,
                       struct instant now)
@@ -318,6 +340,8 @@ static void fail_task(struct agent_task *task, const struct container_terminatio
         .reason = MESOS__V1__TASK_STATUS__REASON__REASON_EXECUTOR_TERMINATED,
         .limited = termination->limited,
     };
+    if (executor->is_generated)
+        task->used = termination->used;
     struct buf text AUTO_BUF = BUF_INIT;
     if (executor->has_pending_termination) {
         update.state = executor->pending_state;

@@ -172,7 +172,8 @@ void agent_status_refuse_task(struct agent *agent, struct agent_framework *frame
                               Mesos__V1__TaskStatus__Reason reason, const char *message,
                               struct instant now);
 void agent_status_from_executor(struct agent_executor *executor,
-                                const Mesos__V1__TaskStatus *status, struct instant now);
+                                const Mesos__V1__TaskStatus *status, struct task_use used,
+                                struct instant now);
 
 // ---- streams.c: one per task; ordered, one update outstanding ----
 // Queues the update; the caller keeps its reference. A duplicate (by uuid) is dropped.

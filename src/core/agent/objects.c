@@ -81,7 +81,12 @@ struct container_limits agent_executor_limits(const struct agent_executor *execu
     // Tasks without a limit may use idle cpus, unless --cgroups_enable_cfs is set.
     if (executor->cpus_limit.request > 0 && !executor->framework->agent->options.enables_cfs)
         limits.cpus = HARD_LIMIT_UNSET;
-    return container_limits_make(executor->allocated, &limits);
+    struct container_limits made = container_limits_make(executor->allocated, &limits);
+    if (executor->has_mem_extra) {
+        int64_t bytes = (int64_t)made.mem_bytes + executor->mem_extra_bytes;
+        made.mem_bytes = made.mem_max_bytes = bytes > 0 ? (uint64_t)bytes : 1;
+    }
+    return made;
 }
 
 void agent_executor_allocate_own(struct agent_executor *executor, struct resources *own)

@@ -67,6 +67,8 @@ static int load_executor(struct loading *l, const ProtobufCMessage *message, str
     mem_free(executor->user);
     executor->user = m->user != NULL ? mem_strdup(m->user) : NULL;
     executor->instance = m->instance;
+    executor->has_mem_extra = m->has_mem_extra_bytes;
+    executor->mem_extra_bytes = m->mem_extra_bytes;
     executor->is_recovering = true;
     agent->recovering_executors++;
     return 0;

@@ -48,6 +48,7 @@ struct agent_task {
     Mesos__V1__TaskInfo *info;
     struct resources *resources;    // allocated; NULL once it ended
     Mesos__V1__TaskState state;     // the newest
+    struct task_use used;           // once it has ended
     struct agent_status **statuses; // oldest first
     size_t status_count;
     bool is_to_kill;       // the master has sent KILL_TASK for it
@@ -98,6 +99,8 @@ struct agent_executor {
     struct resources *allocated;                 // its own resources plus those of its live tasks
     int64_t own_cpus, own_mem;                   // thousandths
     struct hard_limit_sum cpus_limit, mem_limit; // of its live tasks
+    bool has_mem_extra;                          // see agent_set_memory_limit
+    int64_t mem_extra_bytes;                     // added to its memory limit
     struct timer timer; // registration timeout, later the shutdown grace period
     struct timer heartbeat;
     bool has_pending_termination; // the agent destroys the container; its tasks get:

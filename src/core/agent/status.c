@@ -304,8 +304,19 @@ static bool is_completed(const struct agent_executor *executor, const char *task
     return false;
 }
 
+// Unless the executor has measured the task, asks its container. That must be the task's alone.
+static void note_use(struct agent_task *task, const struct agent_status *end, struct task_use told)
+{
+    const struct agent *agent = task->executor->framework->agent;
+    const Mesos__V1__ContainerID *id = end->message->container_status->container_id;
+    bool is_own = id->parent != NULL || task->executor->is_generated;
+    task->used = told;
+    if (told.mem_mb == 0 && is_own && agent->ops.find_use != NULL)
+        task->used = agent->ops.find_use(agent->ctx, agent_container_id_text(id, end->arena));
+}
+
 void agent_status_from_executor(struct agent_executor *executor, const Mesos__V1__TaskStatus *from,
-                                struct instant now)
+                                struct task_use used, struct instant now)
 {
     struct agent_framework *framework = executor->framework;
     struct agent *agent = framework->agent;
@@ -341,6 +352,8 @@ void agent_status_from_executor(struct agent_executor *executor, const Mesos__V1
     }
     agent->metrics.valid_status_updates++;
     struct agent_status *status = complete_status(executor, from, now);
+    if (task != NULL && task->stage != TASK_TERMINATED && task_state_is_terminal(from->state))
+        note_use(task, status, used);
     // Forward the update of an unknown task, since the master may know it. An update of a completed
     // task is a repetition, and is only acknowledged.
     if (task != NULL ? task_apply(task, status) : !is_completed(executor, task_id))

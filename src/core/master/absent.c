@@ -206,6 +206,9 @@ static void forget_unreachable(struct master *m)
         log_info("Forgetting agent %s, which was unreachable for %.0f seconds", aged[i].id,
                  (double)(m->now.wall - aged[i].since_ns) / (double)NS_PER_S);
         master_registry_forget_agent(m, aged[i].id);
+        struct unreachable_agent *u = map_get(&m->unreachable, aged[i].id);
+        LIST_FOREACH (&u->tasks, struct task, by_agent, t)
+            master_task_report_end(t, NULL);
         master_unreachable_remove(m, aged[i].id);
     }
 }

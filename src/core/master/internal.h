@@ -434,6 +434,7 @@ void master_task_update(struct task *t, const Mesos__V1__TaskStatus *status,
 void master_task_finish(struct task *t);           // moves it to the completed tasks
 void master_task_make_unreachable(struct task *t); // moves it to the unreachable tasks
 void master_task_free(struct task *t);
+void master_task_report_end(const struct task *t, const char *hostname); // see ops->task_ended
 bool master_task_state_counts(Mesos__V1__TaskState state); // whether it holds resources
 void master_agent_status_update(struct agent *a, Meseta__Link__ToMaster__StatusUpdate *message);
 void master_call_acknowledge(struct framework *f, Mesos__V1__Scheduler__Call__Acknowledge *call);

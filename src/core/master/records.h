@@ -23,6 +23,7 @@
 #include "base/uuid.h"
 #include "master/master.h"
 #include "model/resources.h"
+#include "model/task_state.h"
 #include "proto/allocator.pb-c.h"
 #include "proto/maintenance.pb-c.h"
 #include "proto/quota.pb-c.h"
@@ -66,6 +67,8 @@ struct task {
     const void *details;      // see model/task_details.h; not validated
     struct packed **statuses; // encoded TaskStatus, oldest first, without data and ids
     struct packed *few_statuses[TASK_STATUSES_INLINE]; // storage for `statuses` while they fit
+    double started;       // the time of its first status; 0: it has none
+    struct task_use used; // once it has ended
     uint32_t status_count;
     uint32_t details_size;           // 0: none
     Mesos__V1__TaskState last_state; // of the latest status

@@ -74,6 +74,8 @@ static struct packed *pack_status(const Mesos__V1__TaskStatus *status, struct ar
 
 static void keep_status(struct task *t, const Mesos__V1__TaskStatus *status)
 {
+    if (t->started == 0)
+        t->started = status->timestamp;
     if (t->status_count == STATUS_COUNT_MAX) {
         // Keep the first status, which has the start time, and drop the second.
         mem_free(t->statuses[1]);
@@ -290,10 +292,23 @@ static void leave_agent(struct task *t)
     t->agent = NULL;
 }
 
+void master_task_report_end(const struct task *t, const char *hostname)
+{
+    const struct master *m = t->framework->master;
+    if (m->ops->task_ended == NULL)
+        return;
+    if (hostname == NULL) {
+        const struct unreachable_agent *u = map_get(&m->unreachable, t->agent_id);
+        hostname = u != NULL && u->hostname != NULL ? u->hostname : "";
+    }
+    m->ops->task_ended(m->ctx, t, hostname);
+}
+
 void master_task_finish(struct task *t)
 {
     struct framework *f = t->framework;
     struct agent *a = t->agent;
+    master_task_report_end(t, a != NULL ? a->info->hostname : NULL);
     master_before_task(t);
     if (t->place == TASK_ON_AGENT) {
         leave_agent(t);
@@ -329,6 +344,7 @@ void master_task_make_unreachable(struct task *t)
     while (f->unreachable.count > f->master->options.max_unreachable_tasks_per_framework) {
         struct task *oldest = LIST_ENTRY(f->unreachable_order.next, struct task, by_place);
         map_remove(&f->unreachable, oldest->id);
+        master_task_report_end(oldest, NULL);
         master_task_free(oldest);
     }
 }
@@ -416,6 +432,8 @@ void master_agent_status_update(struct agent *a, Meseta__Link__ToMaster__StatusU
     if (latest == STATE(UNREACHABLE) || latest == STATE(UNKNOWN))
         latest = t->state;
     bool is_refused = is_refusal(t, status);
+    if (message->has_used_cpu_seconds || message->has_used_mem_mb)
+        t->used = task_use_make(message->used_cpu_seconds, message->used_mem_mb);
     master_task_update(t, status, latest);
     if (task_state_is_terminal(t->state))
         master_orders_task_ended(t);

@@ -12,6 +12,7 @@
 #include "base/arena.h"
 #include "model/hard_limits.h"
 #include "model/resources.h"
+#include "model/task_state.h"
 #include "proto/mesos.pb-c.h"
 
 // Limits beyond cpus and memory: a member of struct container_limits, and its value from
@@ -28,6 +29,7 @@ struct container_limits {
     uint64_t mem_bytes;
     uint64_t mem_max_bytes; // UINT64_MAX: no limit
     bool has_revocable_cpus;
+    bool is_mem_exact; // an operator sets the memory limit, so it may also fall
     CONTAINER_LIMITS(CONTAINER_LIMIT_MEMBER)
 };
 // `resources` may be NULL.
@@ -87,5 +89,6 @@ struct container_termination {
     const char *message;                  // the usage and the limit; or NULL
     struct resources *limited;            // the resources that exceeded their limit; or NULL
     bool never_began;                     // an earlier agent exited before it started the process
+    struct task_use used;                 // measured only for a nested one, or with a reason
     bool has_no_user;                     // the user is unknown, or the agent cannot switch to it
 };

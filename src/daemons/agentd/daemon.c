@@ -159,6 +159,11 @@ static bool find_networks(void *ctx, const char *container_id,
                                        ret_count);
 }
 
+static struct task_use find_use(void *ctx, const char *container_id)
+{
+    return containerizer_find_use(daemon_cast(ctx)->containerizer, container_id);
+}
+
 static void reconnect(void *ctx)
 {
     agent_link_reconnect(daemon_cast(ctx)->link);
@@ -191,6 +196,7 @@ static const struct agent_ops ops = {
     .volume_remove = agent_volumes_remove,
     .volumes_update = volumes_update,
     .find_networks = find_networks,
+    .find_use = find_use,
     .reconnect = reconnect,
     .on_shut_down = on_shut_down,
     .decided = on_decided,

@@ -55,8 +55,13 @@ void agent_v1_add_routes(struct agent_daemon *d)
         {0},
     };
     static const struct api_v1_row *const tables[] = {
-        agent_v1_look_rows,   agent_v1_container_rows, agent_v1_session_rows,
-        agent_v1_refuse_rows, api_v1_common_rows,      NULL,
+        agent_v1_look_rows,
+        agent_v1_container_rows,
+        agent_v1_session_rows,
+        agent_v1_refuse_rows,
+        agent_v1_clusterd_rows,
+        api_v1_common_rows,
+        NULL,
     };
     struct api_v1 *api = arena_calloc(d->arena, 1, sizeof(*api));
     *api = (struct api_v1){

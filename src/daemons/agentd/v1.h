@@ -52,5 +52,8 @@ void agent_v1_prune_images(struct api_v1_request *q);
 // ---- v1_refuse.c: calls about resource providers, which this agent does not have ----
 extern const struct api_v1_row agent_v1_refuse_rows[];
 
+// ---- v1_clusterd.c: the calls that ClusterD added ----
+extern const struct api_v1_row agent_v1_clusterd_rows[];
+
 // ---- v1_look.c: GET_... ----
 extern const struct api_v1_row agent_v1_look_rows[];

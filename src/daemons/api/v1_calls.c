@@ -124,16 +124,23 @@ static void tell_piece(struct api_file_look *l)
     api_v1_respond(q, body);
 }
 
+static int64_t size_member(const struct api_v1_request *q, const char *name)
+{
+    uint64_t value = *(uint64_t *)api_v1_member(q->body, name);
+    return value > INT64_MAX ? INT64_MAX : (int64_t)value;
+}
+
+void api_v1_read(struct api_v1_request *q, const char *path, const char *offset,
+                 void (*tell)(struct api_file_look *l))
+{
+    api_files_read_piece(q->api->common, q->http, path, size_member(q, offset),
+                         api_v1_has(q->body, "length") ? size_member(q, "length") : -1,
+                         tell != NULL ? tell : tell_piece, q);
+}
+
 static void read_file(struct api_v1_request *q)
 {
-    int64_t length = -1;
-    if (api_v1_has(q->body, "length")) {
-        uint64_t wanted = *(uint64_t *)api_v1_member(q->body, "length");
-        length = wanted > INT64_MAX ? INT64_MAX : (int64_t)wanted;
-    }
-    api_files_read_piece(q->api->common, q->http, *(char **)api_v1_member(q->body, "path"),
-                         (int64_t)*(uint64_t *)api_v1_member(q->body, "offset"), length, tell_piece,
-                         q);
+    api_v1_read(q, *(char **)api_v1_member(q->body, "path"), "offset", NULL);
 }
 
 const struct api_v1_row api_v1_common_rows[] = {

@@ -86,3 +86,8 @@ void api_v1_set_list(ProtobufCMessage *message, const char *name, void *values, 
 
 // ---- v1_calls.c: GET_HEALTH, GET_FLAGS, GET_VERSION, GET_METRICS, the logging level, files ----
 extern const struct api_v1_row api_v1_common_rows[];
+// Reads a piece of a file, by the call's member `length` and the member that `offset` names. `tell`
+// gets `q` as the look's ctx. If it is NULL, the response is like that of READ_FILE.
+struct api_file_look;
+void api_v1_read(struct api_v1_request *q, const char *path, const char *offset,
+                 void (*tell)(struct api_file_look *l));

@@ -114,6 +114,11 @@ static const struct flag rows[] = {
     ROW(max_frameworks, FLAG_SIZE, "100000", 0,
         "Not in Mesos. How many frameworks there may be at a time, connected or expected back; one "
         "more is refused."),
+    ROW(usage_max_size, FLAG_BYTES, "1GB", 0,
+        "Not in Mesos. The largest size of usage.db in --work_dir, which has a row for each task "
+        "that has ended. The oldest rows go first. 0B: no task is recorded."),
+    ROW(usage_max_age, FLAG_DURATION, "400days", 0,
+        "Not in Mesos. How long usage.db keeps a task after its end."),
     ROW(max_completed_frameworks, FLAG_SIZE, "50", 0, "Ended frameworks that are remembered."),
     ROW(max_completed_tasks_per_framework, FLAG_SIZE, "1000", 0,
         "Ended tasks that are remembered, per framework."),
@@ -281,6 +286,10 @@ static int check_recovery(const struct master_flags *f, struct error *err)
         return error_set(err, -EINVAL, "Flag 'event_stream_timeout' must be at least 1secs");
     if (f->max_event_stream_size < 1024)
         return error_set(err, -EINVAL, "Flag 'max_event_stream_size' must be at least 1KB");
+    if (f->usage_max_size > 0 && (f->usage_max_size < 1 << 20 || f->usage_max_age < NS_PER_S))
+        return error_set(err, -EINVAL,
+                         "Flags 'usage_max_size' and 'usage_max_age' must be at least 1MB and "
+                         "1secs; a size of 0B records no task");
     if (f->max_answers_size < 1024)
         return error_set(err, -EINVAL, "Flag 'max_answers_size' must be at least 1KB");
     if (f->agent_reregister_timeout < f->min_agent_reregister_timeout) {

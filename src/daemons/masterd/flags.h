@@ -26,6 +26,8 @@ struct master_flags {
     char *roles;
     char *weights;
     bool root_submissions;
+    uint64_t usage_max_size; // 0: no ended task is recorded
+    int64_t usage_max_age;
     int64_t allocation_interval; // 0: at once
     char *min_allocatable_resources;
     char *fair_sharing_excluded_resource_names;

@@ -46,6 +46,8 @@ struct master_server {
     struct master_drivers *drivers;
     struct list watchers; // of the operator API: watcher.link, the oldest first
     size_t watcher_count, watcher_count_max;
+    struct master_ended *ended;     // records ended tasks; or NULL
+    size_t usage_report_count;      // being made
     struct master_answers *answers; // being made or sent
     size_t answers_size_max;
     struct list backups; // backup_reader.link: requests waiting for the current backup

@@ -13,6 +13,7 @@
 #include "api/rope.h"
 #include "base/mem.h"
 #include "masterd/answers.h"
+#include "masterd/ended.h"
 #include "masterd/role_tree.h"
 #include "masterd/v1.h"
 
@@ -49,6 +50,7 @@ static void put_own(struct master_server *server, struct api_metric_sink *sink)
     api_metric(sink, "master/operator_event_stream_subscribers", (double)server->watcher_count);
     api_metric(sink, "master/slow_event_streams_closed", (double)server->slow_streams_closed);
     api_metric(sink, "master/slow_answers_closed", (double)server->answers_cut);
+    master_ended_put_metrics(server, sink);
     api_metric(sink, "master/elected", server->leads ? 1 : 0);
     api_put_system_metrics(server->env, sink);
     master_drivers_put_metrics(server, sink);

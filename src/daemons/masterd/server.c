@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "masterd/answers.h"
+#include "masterd/ended.h"
 #include "masterd/internal.h"
 #include "masterd/v1.h"
 
@@ -439,6 +440,7 @@ static const struct master_ops ops = {
     .give_up = core_gives_up,
     .answer = master_v1_answer,
     .notice = notice,
+    .task_ended = master_ended_add,
     .before_change = master_answers_before_change,
     .round = note_round,
     .decided = on_decided,
@@ -464,6 +466,7 @@ static void make_router(struct master_server *server, const struct master_server
         master_registry_routes,
         master_maintenance_routes,
         master_operations_routes,
+        master_usage_routes,
     };
     server->router = api_router_new("master");
     struct api_common_options common = {
@@ -522,6 +525,7 @@ int master_server_new(const struct master_server_options *options,
     server->answers_size_max =
         options->answers_size_max > 0 ? options->answers_size_max : (size_t)1 << 30;
     master_answers_init(server);
+    master_ended_new(server, options);
     list_init(&server->links);
     master_leader_new(server);
     server->frame_arena = arena_new(0, 0);
@@ -596,6 +600,7 @@ struct master_server *master_server_free(struct master_server *server)
     env_hook_cancel(&server->go_on);
     master_answers_free(server);
     server->core = master_free(server->core);
+    master_ended_free(server);
     master_scheduler_free_all(server);
     master_drivers_free(server);
     master_v1_free_watchers(server);

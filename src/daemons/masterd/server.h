@@ -45,12 +45,15 @@ struct master_server_options {
     size_t event_stream_size_max;    // bytes that wait on one stream of events; 0: 64 MiB
     int64_t event_stream_timeout_ns; // see transport_watch_peer(); 0: a minute
     size_t answers_size_max;         // bytes of large answers that wait to be sent; 0: 1 GiB
-    const struct master_page *page;  // NULL: none
-    const char *webui_dir;           // the page's files; NULL: those built in
-    const char *firewall_rules;      // JSON; NULL: none
-    const char *allowed_origins;     // NULL: none
-    struct api_gate_options gate;    // `env` is filled in
-    const struct flag_table *flags;  // for /flags
+    const char *usage_path;          // the file of ended tasks; NULL: none
+    uint64_t usage_size_max;
+    int64_t usage_age_max_ns;
+    const struct master_page *page; // NULL: none
+    const char *webui_dir;          // the page's files; NULL: those built in
+    const char *firewall_rules;     // JSON; NULL: none
+    const char *allowed_origins;    // NULL: none
+    struct api_gate_options gate;   // `env` is filled in
+    const struct flag_table *flags; // for /flags
     size_t flag_table_count;
     const void *flag_values;
 };

@@ -111,7 +111,13 @@ static void drain_agent(struct api_v1_request *q)
     master_v1_finish(server, q->http, status, &err);
 }
 
+static void read_log(struct api_v1_request *q)
+{
+    api_v1_read(q, "/master/log", "offset", NULL);
+}
+
 static const struct api_v1_row rows[] = {
+    {"READ_LOG", ACTION_ACCESS_MESOS_LOG, read_log, NULL, 0},
     {"MARK_AGENT_GONE", ACTION_MARK_AGENT_GONE, mark_agent_gone, NULL, 0},
     {"DEACTIVATE_AGENT", ACTION_DEACTIVATE_AGENT, deactivate_agent, NULL, 0},
     {"REACTIVATE_AGENT", ACTION_REACTIVATE_AGENT, reactivate_agent, NULL, 0},

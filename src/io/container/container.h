@@ -284,6 +284,7 @@ void container_put_image(const struct container *container, const struct image *
 void container_release_images(struct container *container);
 
 // ---- container_usage.c ----
+struct task_use container_use(const struct container *container);
 void containerizer_end_measuring(struct containerizer *c); // its waiters are not called
 
 // ---- container_volumes.c ----

@@ -79,6 +79,10 @@ void container_begin_destroy(struct container *container)
     if (container->state == CONTAINER_DESTROYING)
         return;
     end_helper(container);
+    // An executor that ends by itself has reported its task already.
+    if (container->state == CONTAINER_RUNNING && !container->spec->is_session &&
+        (container_is_nested(container) || container->end.has_reason))
+        container->end.used = container_use(container);
     container->state = CONTAINER_DESTROYING;
     stop_waiting(container);
     container->destroy_since = env_now(container->owner->env).mono;

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "container/cgroup_driver.h"
 #include "container/isolators/isolator.h"
 #include "wire/wire.h"
 
@@ -79,6 +80,30 @@ int containerizer_usage(struct containerizer *c, const char *container_id, struc
     }
     *ret_statistics = statistics;
     return 0;
+}
+
+struct task_use container_use(const struct container *container)
+{
+    const struct cgroup *cgroup = container_own_cgroup(container);
+    if (cgroup == NULL || container->spec->is_docker)
+        return (struct task_use){0};
+    const struct cgroup_driver *driver = cgroup->driver;
+    Mesos__V1__ResourceStatistics s = MESOS__V1__RESOURCE_STATISTICS__INIT;
+    if (driver->wanted & CGROUP_BIT(CPU))
+        driver->ops->cpu_usage(cgroup, &s);
+    uint64_t peak = driver->wanted & CGROUP_BIT(MEMORY) ? driver->ops->memory_peak(cgroup) : 0;
+    double seconds = s.cpus_user_time_secs + s.cpus_system_time_secs;
+    return task_use_make(s.has_cpus_user_time_secs && seconds == 0 ? 1e-6 : seconds,
+                         (double)peak / (1024 * 1024));
+}
+
+struct task_use containerizer_find_use(const struct containerizer *c, const char *container_id)
+{
+    const struct container_termination *end = NULL;
+    int r = containerizer_nested_end(c, container_id, &end);
+    if (r > 0)
+        return container_use(map_get(&c->containers, container_id));
+    return r == 0 ? end->used : (struct task_use){0};
 }
 
 // ---- walking /proc ----

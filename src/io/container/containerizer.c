@@ -433,8 +433,18 @@ int containerizer_update(struct containerizer *c, const char *container_id,
     struct container *container = find(c, container_id, err);
     if (container == NULL)
         return -ENOENT;
+    if (limits->is_mem_exact && container->state != CONTAINER_RUNNING)
+        return error_set(err, -EBUSY, "Container %s is not running", container_id);
+    if (limits->is_mem_exact && !container->spec->is_docker &&
+        (container_own_cgroup(container) == NULL || !containerizer_isolates(c, "cgroups/mem")))
+        return error_set(err, -ENOTSUP, "Memory limits need the isolator 'cgroups/mem'");
+    struct container_limits former = container->spec->limits;
     container->spec->limits = *limits;
-    return container->state == CONTAINER_DESTROYING ? 0 : ISOLATE(container, update, err);
+    int code = container->state == CONTAINER_DESTROYING ? 0 : ISOLATE(container, update, err);
+    if (code < 0 && limits->is_mem_exact)
+        container->spec->limits = former;
+    container->spec->limits.is_mem_exact = false;
+    return code;
 }
 
 void containerizer_destroy(struct containerizer *c, const char *container_id)

@@ -261,6 +261,9 @@ void containerizer_put_pulling(const struct containerizer *c, const char *contai
 bool containerizer_find_networks(const struct containerizer *c, const char *container_id,
                                  Mesos__V1__NetworkInfo *const **ret_networks, size_t *ret_count);
 
+// What a container with cgroups of its own has used in all. Also knows a nested one that has ended.
+struct task_use containerizer_find_use(const struct containerizer *c, const char *container_id);
+
 // Whether --isolation names that isolator.
 bool containerizer_isolates(const struct containerizer *c, const char *isolator);
 

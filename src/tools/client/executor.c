@@ -49,6 +49,7 @@ struct executor_update {
     struct list link;
     struct arena *arena;
     Mesos__V1__TaskStatus *status;
+    struct task_use used;
     enum update_state state;
 };
 
@@ -247,6 +248,9 @@ static void executor_send_next(struct executor *x)
     EXECUTOR_CALL(x, UPDATE);
     Mesos__V1__Executor__Call__Update body = MESOS__V1__EXECUTOR__CALL__UPDATE__INIT;
     body.status = update->status;
+    body.used_cpu_seconds = update->used.cpu_seconds;
+    body.used_mem_mb = update->used.mem_mb;
+    body.has_used_cpu_seconds = body.has_used_mem_mb = update->used.mem_mb > 0;
     call.update = &body;
     x->is_sending = true;
     x->sending = update;
@@ -429,7 +433,14 @@ struct executor *executor_free(struct executor *x)
 
 void executor_update(struct executor *x, const Mesos__V1__TaskStatus *status)
 {
+    executor_update_with_use(x, status, (struct task_use){0});
+}
+
+void executor_update_with_use(struct executor *x, const Mesos__V1__TaskStatus *status,
+                              struct task_use used)
+{
     struct executor_update *update = mem_zalloc(sizeof(*update));
+    update->used = used;
     update->arena = arena_new(0, 0);
     Mesos__V1__TaskStatus *copy = WIRE_COPY(update->arena, Mesos__V1__TaskStatus, status);
     if (!copy->has_uuid) {

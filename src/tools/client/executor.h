@@ -19,6 +19,7 @@
 
 #include "base/error.h"
 #include "env/env.h"
+#include "model/task_state.h"
 #include "net/address.h"
 #include "proto/executor.pb-c.h"
 #include "wire/content.h"
@@ -70,6 +71,9 @@ struct executor *executor_free(struct executor *executor);
 // Copies a status and sends it, again after each reconnect, until it is acknowledged. Fills in
 // unset fields: uuid, timestamp, source (SOURCE_EXECUTOR) and executor_id.
 void executor_update(struct executor *executor, const Mesos__V1__TaskStatus *status);
+// The same for a terminal status, with what the task has used.
+void executor_update_with_use(struct executor *executor, const Mesos__V1__TaskStatus *status,
+                              struct task_use used);
 // Sends bytes to the scheduler, best effort. Returns -ENOTCONN while not subscribed.
 int executor_message(struct executor *executor, const void *data, size_t size, struct error *err);
 

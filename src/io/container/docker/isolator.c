@@ -167,18 +167,20 @@ static void run_change(struct timer *timer, struct instant now)
         change_later(change, err.text);
 }
 
-// Changes the limits when a custom executor gets a task or one ends. Memory is never lowered.
+// Changes the limits when a custom executor gets a task or one ends. Only an operator lowers
+// the memory.
 static int update(struct container *container, struct error *err)
 {
     (void)err;
     const struct container_limits *limits = &container->spec->limits;
     struct container_limits *told = &container->docker_limits;
-    bool is_more = limits->mem_bytes > told->mem_bytes;
-    if (container->state != CONTAINER_RUNNING || container->spec->is_command_task ||
-        (limits->cpus == told->cpus && !is_more))
+    bool sets_memory = limits->mem_bytes > told->mem_bytes || limits->is_mem_exact;
+    if (container->state != CONTAINER_RUNNING ||
+        (container->spec->is_command_task && !limits->is_mem_exact) ||
+        (limits->cpus == told->cpus && !sets_memory))
         return 0;
     told->cpus = limits->cpus;
-    told->mem_bytes = is_more ? limits->mem_bytes : told->mem_bytes;
+    told->mem_bytes = sets_memory ? limits->mem_bytes : told->mem_bytes;
     forget(container);
     struct docker_change *change = container->docker_change = mem_zalloc(sizeof(*change));
     change->container = container;

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Memory limits by cgroups, with Mesos' rules. The soft limit follows the request. The hard limit
-// is only ever raised. If the kernel kills a process at that limit, the container ends with that
-// reason.
+// falls only when an operator asks for that. If the kernel kills a process at that limit, the
+// container ends with that reason.
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -13,6 +14,21 @@
 #include "container/cgroup_driver.h"
 #include "container/isolators/isolator.h"
 #include "container/order_write.h"
+
+// Version 2 would kill processes to meet a limit below their use, so that is refused.
+static int lower(struct cgroup *cgroup, uint64_t bytes, struct error *err)
+{
+    Mesos__V1__ResourceStatistics now = MESOS__V1__RESOURCE_STATISTICS__INIT;
+    cgroup->driver->ops->memory_usage(cgroup, &now);
+    if (now.mem_rss_bytes >= bytes)
+        return error_set(err, -EBUSY, "The container uses %.0fMB, more than the new limit",
+                         (double)now.mem_rss_bytes / (1024 * 1024));
+    cgroup->hard_limit_set = false;
+    int code = cgroup->driver->ops->set_memory(cgroup, bytes, bytes, err);
+    cgroup->hard_limit_set = true;
+    cgroup->hard_limit_bytes = cgroup->driver->ops->get_memory(cgroup);
+    return code;
+}
 
 static int update(struct container *container, struct error *err)
 {
@@ -24,6 +40,8 @@ static int update(struct container *container, struct error *err)
     uint64_t soft = limits->mem_bytes < least ? least : limits->mem_bytes;
     uint64_t hard = limits->mem_max_bytes == 0 ? soft : limits->mem_max_bytes;
     hard = hard < least ? least : hard;
+    if (limits->is_mem_exact && hard < cgroup->hard_limit_bytes)
+        return lower(cgroup, hard, err);
     int code = cgroup->driver->ops->set_memory(cgroup, soft, hard, err);
     if (code == 0 && (!cgroup->hard_limit_set || hard > cgroup->hard_limit_bytes)) {
         cgroup->hard_limit_set = true;

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The file of ended tasks: a SQLite database whose view `tasks` has one row for each task
+// (docs/usage.md). Each function opens the file and closes it again, so anybody may read, move or
+// remove it in between. The functions block, and are safe on any thread.
+
+#pragma once
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/arena.h"
+#include "base/error.h"
+#include "proto/usage.pb-c.h"
+
+// The texts that many tasks share. The file has each of them once.
+enum ended_text {
+    ENDED_ROLE,
+    ENDED_USER,
+    ENDED_FRAMEWORK,
+    ENDED_FRAMEWORK_ID,
+    ENDED_NODE,
+    ENDED_AGENT_ID,
+    ENDED_STATE,
+    ENDED_REASON,
+    ENDED_MESSAGE,
+    ENDED_TEXT_COUNT,
+};
+
+// These numbers are stored. A lost task may return, and its later row then replaces the first.
+enum ended_outcome { ENDED_WELL = 0, ENDED_FAILED = 1, ENDED_LOST = 2 };
+
+struct ended_task {
+    const char *id, *name;
+    const char *texts[ENDED_TEXT_COUNT];
+    enum ended_outcome outcome;
+    int64_t started_ms, ended_ms;      // since 1970
+    int64_t cpus, mem, gpus;           // thousandths; `mem` of megabytes
+    int64_t used_cpu_ms, used_mem_kib; // negative: not measured
+};
+
+struct ended_limits {
+    uint64_t size_max;
+    int64_t age_max_ms;
+};
+
+// Adds the tasks in one transaction, and removes the oldest ones beyond the limits. A task that is
+// there already is left out. Without tasks, no file is made. -EBADMSG: the file is damaged.
+int ended_add(const char *path, const struct ended_task *tasks, size_t count,
+              const struct ended_limits *limits, int64_t now_ms, struct error *err);
+
+enum { ENDED_BY_MAX = 3, ENDED_ROWS_MAX = 50000 };
+#define ENDED_BY_CHOICES "role user framework name node state day"
+
+struct ended_query {
+    const char *by[ENDED_BY_MAX]; // of ENDED_BY_CHOICES
+    size_t by_count;
+    bool adds_owners;        // each row gets two more keys: its user and its role
+    const char *role, *user; // only tasks of these; NULL: all
+    int64_t since_ms, until_ms;
+};
+
+// Sums the tasks that ran in the period. Sets `rows`, in no order, and `oldest`. A missing file has
+// no rows. -EINVAL: `by` has an unknown word. -E2BIG: there are more than ENDED_ROWS_MAX rows.
+int ended_sum(const char *path, const struct ended_query *query, struct arena *arena,
+              Meseta__Usage__Report *report, struct error *err);

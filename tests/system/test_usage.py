@@ -1,0 +1,136 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The master's file of ended tasks, /usage and `mesos usage` (docs/usage.md)."""
+
+import contextlib
+import csv
+import os
+import sqlite3
+import sys
+
+import pytest
+
+import cli as command_line
+import leftovers
+import pods
+import zookeeper
+from harness import make_task, wait_for
+
+BURN = "%s -c \"import time; x = b'x' * (%%d << 20)\nwhile time.process_time() < 0.3: pass\"" % sys.executable
+
+
+def path_of(master):
+    return os.path.join(master.flags["work_dir"], "usage.db")
+
+
+def wait_written(master, count):
+    wait_for(lambda: master.metrics()["master/usage_tasks_written"] == count, 20, "%d rows" % count)
+
+
+def read_rows(master):
+    with contextlib.closing(sqlite3.connect(path_of(master))) as db:
+        db.row_factory = sqlite3.Row
+        return {row["id"]: dict(row) for row in db.execute("SELECT * FROM tasks")}
+
+
+def test_each_ended_task_is_a_row(cluster, master, agent):
+    scheduler = cluster.scheduler(master, name='=lab, "one"', role="physics")
+    scheduler.run(BURN % 60, task_id="busy", cpus=0.5, mem=128)
+    scheduler.run("exit 7", task_id="bad")
+    scheduler.launch(scheduler.take_offer(), [make_task("sleep 1000", task_id="runs")])
+    scheduler.wait_update("runs", "TASK_RUNNING")
+    wait_written(master, 2)
+    rows = read_rows(master)
+    busy, bad = rows.pop("busy"), rows.pop("bad")
+    assert not rows
+    assert [busy[key] for key in ("role", "framework", "framework_id", "node", "state", "cpus", "mem")] == [
+        "physics", '=lab, "one"', scheduler.framework_id, "127.0.0.1", "TASK_FINISHED", 0.5, 128]
+    assert busy["used_cpu_seconds"] >= 0.29 and busy["used_mem"] >= 60 > bad["used_mem"] > 0
+    assert busy["started"] < busy["ended"] <= bad["started"]
+    assert (bad["state"], bad["message"]) == ("TASK_FAILED", "Command exited with status 7")
+
+    cli = command_line.Cli(cluster, master)
+    (row,) = cli.rows("usage")
+    assert (row["ROLE"], row["TASKS"], row["FAILED"]) == ("physics", "2", "1")
+    lines = list(csv.DictReader(cli("usage --by=framework,state --csv --since=2020-01-01").splitlines()))
+    assert [(line["framework"], line["state"]) for line in lines] == [
+        ("'=lab, \"one\"", "TASK_FAILED"), ("'=lab, \"one\"", "TASK_FINISHED")]
+    (sums,) = cli.json("usage --by=user --role=physics")["rows"]
+    assert sums["keys"] == [busy["user"]]
+    assert sums["cpu_hours"] == pytest.approx((0.5 * busy["seconds"] + 0.1 * bad["seconds"]) / 3600)
+    assert "rows" not in cli.json("usage --role=chemistry") and "rows" not in cli.json("usage --until=1days")
+    cli.fails("usage --by=colour", 1, "Cannot group by 'colour'")
+    cli.fails("usage --since=2026-02-30", 2, "--since: '2026-02-30'")
+    cli.fails("usage --since=1days --until=2days", 1, "'since' must be earlier")
+
+    # A master that is stopped writes what it has.
+    scheduler.teardown()
+    wait_for(lambda: master.metrics()["master/tasks_killed"] == 1, 10, "the teardown")
+    master.stop()
+    assert read_rows(master)["runs"]["reason"] == "REASON_FRAMEWORK_REMOVED"
+
+
+def test_the_file_may_be_removed_damaged_or_locked(master, scheduler):
+    scheduler.run("true", task_id="first")
+    wait_written(master, 1)
+    os.unlink(path_of(master))
+    scheduler.run("true", task_id="second")
+    wait_written(master, 2)
+    assert list(read_rows(master)) == ["second"]
+    with open(path_of(master), "wb") as file:
+        file.write(b"no database" * 1000)
+    assert master.get("/usage").status == 500
+    scheduler.run("true", task_id="third")
+    wait_written(master, 3)
+    assert list(read_rows(master)) == ["third"] and os.path.exists(path_of(master) + ".damaged")
+    with contextlib.closing(sqlite3.connect(path_of(master), isolation_level=None)) as db:
+        db.execute("BEGIN IMMEDIATE")
+        assert scheduler.run("true")[1]["state"] == "TASK_FINISHED"
+        wait_for(lambda: master.metrics()["master/usage_tasks_dropped"] == 1, 30, "the dropped row")
+    assert master.get("/usage").json()["rows"][0]["tasks"] == 1
+
+
+def test_it_can_be_turned_off(cluster):
+    master = cluster.start_master(usage_max_size="0B")
+    command_line.Cli(cluster, master).fails("usage", 4, "--usage_max_size above 0")
+
+
+@pytest.mark.root
+def test_cgroups_measure_pods_and_tasks_beyond_their_limit(cluster, master):
+    if not leftovers.has_cgroups():
+        pytest.skip("no cgroups here")
+    cluster.start_agent(master, launcher="linux", isolation="cgroups/cpu,cgroups/mem")
+    scheduler = cluster.scheduler(master)
+    own = {"type": "MESOS", "linux_info": {"share_cgroups": False}}
+    pods.launch(scheduler, [make_task(BURN % 60, task_id="own", mem=128, container=own)])
+    assert scheduler.wait_end("own")["state"] == "TASK_FINISHED"
+    scheduler.launch(scheduler.take_offer(), [make_task(BURN % 200, task_id="greedy", mem=64)], refuse_seconds=0)
+    assert scheduler.wait_end("greedy")["state"] == "TASK_FAILED"
+    wait_written(master, 2)
+    rows = read_rows(master)
+    assert rows["own"]["used_mem"] >= 60 and rows["own"]["used_cpu_seconds"] > 0.1 and rows["greedy"]["used_mem"] > 32
+
+
+@pytest.fixture
+def zk():
+    with contextlib.closing(zookeeper.ZooKeeper()) as server:
+        yield server
+
+
+@pytest.mark.skipif(not zookeeper.is_installed(), reason="needs ZooKeeper")
+def test_a_report_has_the_tasks_of_all_masters(zk, cluster):
+    first, second = cluster.start_pair(zk)
+    agent = cluster.start_agent(first, master_flag=zk.url())
+    cluster.scheduler(first).run("true")
+    wait_written(first, 1)
+    first.stop()
+    cluster.wait_registered(agent, second, 30)
+    cluster.scheduler(second).run("true")
+    wait_written(second, 1)
+    first.restart()
+    for master in first, second:
+        wait_for(lambda master=master: master.get("/usage").json()["rows"][0]["tasks"] == 2, 20, "both parts")
+    first.stop()
+    first.flags["usage_max_size"] = "0B"
+    first.restart()
+    missing = wait_for(lambda: [text for text in second.get("/usage").json().get("missing", []) if "404" in text], 20, "the notice")
+    assert missing[0].startswith(first.address)
