@@ -114,6 +114,7 @@ sim:
 	  meson setup build-sim --buildtype=release -Db_lto=true -Dsteps=true; }
 	ninja -C build-sim bin/mesos-sim tests/unit/marathon/test_marathon_users
 	build-sim/bin/mesos-sim --first=$(FIRST) --seeds=$(SEEDS) --jobs=$(shell nproc) $(ARGS)
+	build-sim/bin/mesos-sim --groups --first=$(FIRST) --seeds=$(SEEDS) --jobs=$(shell nproc) $(ARGS)
 	MARATHON_SEED=$(FIRST) MARATHON_SEEDS=$(SEEDS) build-sim/tests/unit/marathon/test_marathon_users
 
 clean:

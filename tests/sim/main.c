@@ -17,7 +17,7 @@
 
 struct options {
     int64_t seed, first, seeds, jobs, failures;
-    bool trace, log, replay, marks, large, services;
+    bool trace, log, replay, marks, large, services, groups;
 };
 
 #define ROW(member, type, text, help)                                                              \
@@ -34,6 +34,7 @@ static const struct flag rows[] = {
     ROW(replay, FLAG_BOOL, "false", "Simulate each seed twice: both must go the same way."),
     ROW(large, FLAG_BOOL, "false", "Simulate only clusters with thousands of tasks."),
     ROW(services, FLAG_BOOL, "false", "Simulate mesos-marathon in each cluster, and not in some."),
+    ROW(groups, FLAG_BOOL, "false", "Simulate groups that replicate a store, and no clusters."),
     ROW(marks, FLAG_BOOL, "false", "Print which rare things were come across, and how often."),
 };
 static const struct flag_table table = {rows, ARRAY_COUNT(rows)};
@@ -51,11 +52,11 @@ static void run_seed(void *ctx, uint64_t seed, struct sim_result *result)
     const struct options *options = ctx;
     struct sim_options sim = {
         .trace = options->trace, .large = options->large, .services = options->services};
-    sim_run(seed, &sim, result);
+    (options->groups ? sim_run_group : sim_run)(seed, &sim, result);
     if (!options->replay)
         return;
     uint64_t digest = result->digest;
-    sim_run(seed, &sim, result);
+    (options->groups ? sim_run_group : sim_run)(seed, &sim, result);
     if (digest != result->digest) {
         fprintf(stderr, "seed %" PRIu64 ": FAILED: it went two ways\n", seed);
         _exit(1);
@@ -85,6 +86,7 @@ static int run_all(struct options *options, struct sim_result *result)
         .seconds_max = 600,
         .flags = options->large      ? " --large"
                  : options->services ? " --services"
+                 : options->groups   ? " --groups"
                                      : "",
         .run = run_seed,
         .ctx = options,
@@ -117,16 +119,18 @@ static void print_result(const struct options *options, const struct sim_result 
            options->seeds, hours, result->event_count, elapsed, hours / elapsed);
     if (options->seeds == 1)
         printf("digest %016" PRIx64 "\n", result->digest);
-    size_t reached = 0;
-    for (size_t i = 0; i < MARK_COUNT; i++) {
+    size_t first = options->groups ? MARK_FIRST_OF_GROUPS : 0;
+    size_t end = options->groups ? MARK_COUNT : MARK_FIRST_OF_GROUPS;
+    size_t reached = 0, missed = 0;
+    for (size_t i = first; i < end; i++) {
         reached += result->marks[i] > 0;
         if (options->marks)
             printf("%12" PRIu64 "  %s\n", result->marks[i], mark_names[i]);
     }
-    printf("%zu of %d marks reached", reached, (int)MARK_COUNT);
-    for (size_t i = 0; i < MARK_COUNT; i++)
+    printf("%zu of %zu marks reached", reached, end - first);
+    for (size_t i = first; i < end; i++)
         if (result->marks[i] == 0 && options->seeds > 1)
-            printf("%s%s", reached++ >= MARK_COUNT ? ", " : "; ", mark_names[i]);
+            printf("%s%s", missed++ > 0 ? ", " : "; ", mark_names[i]);
     printf("\n");
 }
 

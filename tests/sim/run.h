@@ -25,3 +25,5 @@ struct sim_result {
 };
 
 void sim_run(uint64_t seed, const struct sim_options *options, struct sim_result *result);
+// A group of src/core/group on its own, without a cluster.
+void sim_run_group(uint64_t seed, const struct sim_options *options, struct sim_result *result);

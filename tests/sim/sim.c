@@ -24,7 +24,7 @@
 uint64_t steps_taken __attribute__((weak)); // nobody takes them unless -Dsteps=true
 
 #define MARK_NAME(name) #name,
-const char *const mark_names[MARK_COUNT] = {MARKS(MARK_NAME)};
+const char *const mark_names[MARK_COUNT] = {MARKS(MARK_NAME) GROUP_MARKS(MARK_NAME)};
 
 // ---- chance ----
 

@@ -56,10 +56,11 @@ struct group_effects {
 
 // Zero selects the default.
 struct group_tuning {
-    // Followers that hear nothing from the leader elect another after one to two times this (2 s).
+    // Followers that hear nothing from the leader elect another after 1 to 1.5 times this (2 s).
     int64_t election_timeout_ns;
-    // A follower votes for nobody else for this long after the leader's last ping (600 ms). So this
-    // is about the time of a failover after group_peer_lost. The lease is three quarters of it.
+    // A follower votes for nobody else for this long after the leader's last hello (600 ms). So
+    // this is about the time of a failover after group_peer_lost. The lease is three quarters of
+    // it.
     int64_t promise_ns;
     unsigned compact_entries; // the log is folded into the state after this many entries (1024)
     size_t part_size;         // batches and snapshots travel in parts of this size (256 KiB)
@@ -149,7 +150,9 @@ struct group_member {
     bool is_self;
     bool is_leader;
     bool is_reachable; // this member has heard from it lately
-    uint64_t index;    // the last entry on its disk, as it last said
+    bool is_foreign;   // it belongs to another group, and joins this one only with an empty disk
+    int64_t silent_ns; // since it was last heard; -1: never
+    uint64_t index;    // the last entry in its log, as it last said
 };
 
 struct group_status {

@@ -7,3 +7,7 @@ test('sim-seeds', program_targets['mesos-sim'], suite: 'unit', timeout: 600,
 test('sim-more-seeds', program_targets['mesos-sim'], suite: 'long', timeout: 600, args: ['--first=41', '--seeds=160'])
 test('sim-replay', program_targets['mesos-sim'], suite: 'unit', timeout: 600,
   args: ['--first=2001', sanitized ? '--seeds=2' : '--seeds=10', '--replay'])
+test('sim-groups', program_targets['mesos-sim'], suite: 'unit', timeout: 600,
+  args: ['--groups', sanitized ? '--seeds=100' : '--seeds=300'])
+test('sim-groups-replay', program_targets['mesos-sim'], suite: 'unit', timeout: 600,
+  args: ['--groups', '--first=2001', '--seeds=10', '--replay'])

@@ -1,0 +1,342 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the files of this folder share. README.md explains how the parts work together.
+
+#pragma once
+
+#include "base/list.h"
+#include "base/prng.h"
+#include "base/shared_bytes.h"
+#include "base/tree.h"
+#include "group/group.h"
+
+#define PART_SIZE_MAX (512 << 10)
+#define ROSTER_MAX (GROUP_MEMBERS_MAX + 1)
+#define PEERS_MAX 32
+#define NEVER (INT64_MIN / 2) // a time long ago
+
+// ---- codec.c: bytes on the wire and on disk ----
+
+// Reads past the end give zeros and set `is_bad`.
+struct reader {
+    const char *at;
+    size_t left;
+    bool is_bad;
+};
+
+// A member as the group's list has it. An empty disk gets a new id, so an address may stand twice
+// for a moment; the later seat is the newer one.
+struct seat {
+    uint64_t id;
+    enum group_role role;
+    char address[GROUP_ADDRESS_MAX + 1];
+};
+
+struct roster {
+    size_t count;
+    struct seat seats[ROSTER_MAX];
+};
+
+// An entry is its term, its kind and a payload. Batches are the payloads from a WHOLE entry, or
+// from FIRST to LAST. An entry that starts anything else abandons unfinished parts.
+enum entry_kind { ENTRY_WHOLE, ENTRY_FIRST, ENTRY_MIDDLE, ENTRY_LAST, ENTRY_ROSTER };
+#define ENTRY_HEAD 9
+
+enum message_type {
+    MESSAGE_HELLO = 1,
+    MESSAGE_APPEND,
+    MESSAGE_APPENDED,
+    MESSAGE_VOTE,
+    MESSAGE_VOTED,
+    MESSAGE_TAKE_OVER,
+    MESSAGE_FETCH,
+    MESSAGE_PART,
+};
+
+enum hello_flag {
+    HELLO_IS_REPLY = 1,
+    HELLO_LEADS = 2,  // the sender was elected in this term, and asks for a promise
+    HELLO_REIGNS = 4, // and it serves; the data is its info
+    HELLO_HAS_FOUNDING = 8,
+};
+
+// All numbers are below 2^62.
+struct message {
+    enum message_type type;
+    uint64_t group_id, from_id;
+    uint64_t to_id; // the receiver's, as far as the sender knows or lists it; or 0
+    uint64_t term;  // the sender's
+    const char *from;
+    union {
+        uint64_t numbers[8];
+        struct {
+            uint64_t flags;
+            uint64_t nonce, stamp; // the asker's, which a reply repeats
+            uint64_t list_hash;
+            uint64_t last_index, last_term;
+            uint64_t match,
+                match_term; // how much of the leader's log the receiver has acknowledged
+        } hello;
+        struct {
+            uint64_t previous_index, previous_term, commit;
+            uint64_t is_oldest; // the leader sends nothing older: fetch its state on a mismatch
+        } append;
+        struct {
+            uint64_t rejected, last_index;
+        } appended;
+        struct {
+            uint64_t is_trial, is_handed, last_index, last_term, is_granted;
+        } vote; // also VOTED and TAKE_OVER
+        struct {
+            uint64_t index, term;    // of the state; a FETCH with index 0 asks for the newest
+            uint64_t record, offset; // where the part starts
+            uint64_t next_record, next_offset, is_last;
+            uint64_t least_index; // a FETCH has no use for an older state
+        } part;                   // also FETCH
+    };
+    const char *data;
+    size_t size;
+};
+
+void group_put_u64(struct buf *out, uint64_t value);
+void group_put_bytes(struct buf *out, const void *data, size_t size);
+uint64_t group_get_u64(struct reader *in);
+const char *group_get_bytes(struct reader *in, size_t *ret_size);
+const char *group_get_address(struct reader *in);
+bool group_is_address(const char *text);
+void group_put_item(struct buf *out, const struct group_item *item);
+bool group_get_item(struct reader *in, struct group_item *ret_item);
+void group_put_roster(struct buf *out, const struct roster *roster);
+bool group_get_roster(struct reader *in, struct roster *ret_roster);
+struct shared_bytes *group_entry_new(uint64_t term, enum entry_kind kind, const void *payload,
+                                     size_t size);
+struct shared_bytes *group_entry_of_roster(uint64_t term, const struct roster *roster);
+bool group_entry_is_valid(const char *data, size_t size);
+uint64_t group_entry_term(const char *data);
+void group_put_message(struct buf *out, const struct message *message);
+int group_get_message(const void *data, size_t size, struct message *ret_message,
+                      struct error *err);
+
+static inline enum entry_kind group_entry_kind(const struct shared_bytes *entry)
+{
+    return (enum entry_kind)entry->data[ENTRY_HEAD - 1];
+}
+
+static inline struct reader group_entry_payload(const struct shared_bytes *entry)
+{
+    return (struct reader){entry->data + ENTRY_HEAD, entry->size - ENTRY_HEAD, false};
+}
+
+// ---- state.c: keys and values in memory ----
+
+struct record {
+    struct tree_node node;
+    struct group_item item;     // points into `bytes`
+    struct shared_bytes *bytes; // the encoded item, which a snapshot may hold too
+};
+
+struct state {
+    struct tree records;
+    size_t byte_count;
+    uint64_t generation; // part of its keys on disk
+    struct list link;    // in `garbage`
+};
+
+struct state *group_state_new(uint64_t generation);
+struct state *group_state_free(struct state *state);
+void group_state_set(struct state *state, const struct group_item *item);
+void group_state_show(const struct state *state, group_loaded_fn *loaded, void *ctx);
+
+// ---- the member ----
+
+// Another member, or a process that would like to be one. Times are of `group.clock`.
+struct peer {
+    char address[GROUP_ADDRESS_MAX + 1];
+    int64_t heard_at;
+    uint64_t id, group_id, last_index, last_term; // from its last hello
+    bool lists_us;
+    // From its reply to the newest of our hellos, which we sent at `asked_at` (of `group.now`).
+    struct {
+        int64_t asked_at;
+        uint64_t id, group_id, list_hash, flags;
+    } reply;
+    // What a leader knows of the seat with this id.
+    uint64_t seat_id;
+    uint64_t match;
+    uint64_t cut;        // a message ended at this entry because it was full
+    int64_t promised_at; // it has answered the leader's hello of this time (of `group.now`)
+    // The state as it was when this peer began to fetch it.
+    struct snapshot *snapshot;
+};
+
+struct request {
+    struct list link;
+    int result; // not 0: it has failed
+    char *text; // why
+    struct buf items;
+    bool is_too_large;
+    uint64_t index; // of its last entry, once that is in the log
+    char *added, *removed;
+    group_done_fn *done;
+    group_loaded_fn *loaded;
+    void *ctx;
+};
+
+struct group {
+    struct group_effects effects;
+    void *ctx;
+    struct group_tuning tuning;
+    int64_t beat_ns; // between two hellos of a leader
+    struct prng prng;
+    char *address;
+    struct roster listed; // the addresses of the options
+    uint64_t list_hash;
+    struct buf info;
+    struct state *founding;
+
+    // `clock` follows `now`, but counts a long gap as little more than a beat. So a member that was
+    // stopped, or whose clock has jumped, neither blames others nor cuts its promise short.
+    int64_t now, clock;
+    uint64_t nonce; // changes with the role, and when `now` starts anew
+
+    // On disk: these numbers, the state up to entry `base`, and the entries after it.
+    uint64_t id, group_id, term, vote;
+    bool has_founding;
+    uint64_t base, base_term;
+    struct roster base_roster;
+    struct shared_bytes **entries;
+    size_t entry_count, entry_capacity, log_bytes;
+    struct roster roster;  // the newest in the log, committed or not
+    uint64_t roster_index; // of its entry
+    uint64_t commit, applied;
+    struct state *state; // up to `applied`
+    uint64_t generation; // the highest so far
+    struct list garbage; // states whose keys are still on disk
+
+    // Writes are numbered from 1. One is in flight, and the next collects in `batch`.
+    struct buf batch;
+    bool is_meta_changed;
+    uint64_t writes_started, writes_done;
+    uint64_t vote_write, log_write; // the last that changes id, term or vote; the log
+    int64_t write_started_at;
+    struct list outbox;
+    size_t held_count; // messages in it that wait for a write
+
+    struct engine *engine; // NULL until this member belongs to a group
+    uint64_t match;        // this follower's log equals the leader's up to here
+    struct peer *peers[PEERS_MAX];
+    size_t peer_count;
+    int64_t beat_at, hello_at;
+
+    // Elections.
+    int64_t promise_end, stand_at, patience_ns;
+    uint64_t promise_term;
+    bool has_yielded;
+    struct {
+        char address[GROUP_ADDRESS_MAX + 1]; // "": none is known
+        struct buf info;
+        uint64_t term;
+        int64_t until;
+    } leader;
+    uint64_t told_term; // of the leader that on_leader last named
+    bool is_told_self;
+    bool is_removed;
+
+    // Leading.
+    bool is_elected;
+    uint64_t first_index; // of this leader's entries
+    uint64_t reign;       // the term, from on_leader until it ends
+    bool is_leaving;
+    int64_t leave_until, hand_at;
+    int64_t roster_changed_at; // of `now`
+    int64_t hold_until;        // entries wait for a learner that has almost caught up
+    struct list waiting, proposed, changes, hand_overs, ended; // requests
+    size_t part_offset; // bytes of the first waiting request that are in the log
+
+    struct fetch *fetch;
+};
+
+// ---- log.c: what is on disk ----
+int group_log_open(struct group *g, const struct group_item *disk, size_t count, struct error *err);
+void group_log_close(struct group *g);
+void group_log_save_vote(struct group *g); // after a change of id, group, term or vote
+void group_log_append(struct group *g, struct shared_bytes *entry);
+void group_log_truncate(struct group *g, uint64_t index);
+uint64_t group_log_term(const struct group *g, uint64_t index); // 0: not in the log
+uint64_t group_log_roster(const struct group *g, uint64_t index, struct roster *ret_roster);
+void group_log_store(struct group *g, const struct state *state, const struct group_item *item);
+// Replaces the state and the whole log. The keys of `state` are written already.
+void group_log_reset(struct group *g, struct state *state, uint64_t index, uint64_t term,
+                     const struct roster *roster);
+bool group_log_apply(struct group *g); // true: more is left
+void group_log_write(struct group *g);
+bool group_log_is_behind(const struct group *g);
+
+static inline uint64_t group_log_last(const struct group *g)
+{
+    return g->base + g->entry_count;
+}
+
+static inline struct shared_bytes *group_log_entry(const struct group *g, uint64_t index)
+{
+    return g->entries[index - g->base - 1];
+}
+
+// The number of the write that contains everything so far.
+static inline uint64_t group_log_newest_write(const struct group *g)
+{
+    return g->writes_started + (g->batch.size > 0 || g->is_meta_changed);
+}
+
+// ---- engine.c: libraft ----
+void group_engine_restart(struct group *g); // as a follower, or as the only voter
+void group_engine_close(struct group *g);
+void group_engine_receive(struct group *g, struct peer *peer, const struct message *message);
+void group_engine_stand(struct group *g);
+void group_engine_beat(struct group *g);
+void group_engine_touch(struct group *g, struct peer *peer);
+void group_engine_commit(struct group *g);
+void group_engine_propose(struct group *g, enum entry_kind kind, const void *data, size_t size);
+void group_engine_add(struct group *g, uint64_t id, const char *address);
+void group_engine_assign(struct group *g, size_t position, enum group_role role);
+void group_engine_remove(struct group *g, size_t position);
+
+// ---- lead.c: hellos, promises, the lease, elections ----
+void group_lead_hello(struct group *g, struct peer *peer, const struct message *message);
+bool group_lead_admits(struct group *g, const struct message *message);
+void group_lead_adopt_term(struct group *g, uint64_t term);
+void group_lead_on_role(struct group *g, bool is_elected);
+void group_lead_on_vote(struct group *g, bool is_trial);
+void group_lead_leave(struct group *g);
+int64_t group_lead_run(struct group *g); // returns the next deadline on `clock`
+void group_lead_tell(struct group *g);
+
+// ---- members.c: the roster ----
+struct peer *group_peer_find(const struct group *g, const char *address);
+struct peer *group_peer_get(struct group *g, const char *address);
+bool group_peer_is_near(const struct group *g, const struct peer *peer);
+const struct seat *group_seat_at(const struct roster *roster, const char *address);
+const struct seat *group_seat_of(const struct roster *roster, uint64_t id);
+struct peer *group_seat_peer(const struct group *g, const struct seat *seat);
+bool group_is_voter(const struct group *g);
+size_t group_count_voters(const struct group *g, const char *without, size_t *ret_near);
+uint64_t group_draw_id(struct group *g);
+void group_members_on_roster(struct group *g);
+void group_members_found(struct group *g);
+bool group_members_step(struct group *g); // true: other entries must wait
+
+// ---- snapshot.c: sending the whole state ----
+void group_fetch_start(struct group *g, const struct message *from);
+void group_fetch_receive(struct group *g, const struct message *message);
+void group_fetch_run(struct group *g);
+void group_fetch_stop(struct group *g);
+void group_snapshot_serve(struct group *g, struct peer *peer, const struct message *message);
+void group_snapshot_drop(struct peer *peer);
+
+// ---- group.c ----
+void group_set_time(struct group *g, int64_t now);
+// Fills in the sender's fields, and sends the message when write number `write` is durable.
+void group_send(struct group *g, const char *address, struct message *message, uint64_t write);
+void group_request_end(struct group *g, struct request *request, int result, const char *format,
+                       ...) __attribute__((format(printf, 4, 5)));
+void group_requests_fail(struct group *g);

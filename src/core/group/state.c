@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The keys and values in memory, ordered by key.
+
+#include <string.h>
+
+#include "group/internal.h"
+
+static struct record *record_of(const struct tree_node *node)
+{
+    return CONTAINER_OF(node, struct record, node);
+}
+
+static int compare(const struct tree_node *x, const struct tree_node *y)
+{
+    return strcmp(record_of(x)->item.key, record_of(y)->item.key);
+}
+
+struct state *group_state_new(uint64_t generation)
+{
+    struct state *state = mem_alloc(sizeof(*state));
+    *state = (struct state){.records = TREE_INIT(compare), .generation = generation};
+    list_init(&state->link);
+    return state;
+}
+
+struct state *group_state_free(struct state *state)
+{
+    if (state == NULL)
+        return NULL;
+    for (struct tree_node *node = state->records.first, *next; node != NULL; node = next) {
+        next = node->next;
+        shared_bytes_drop(record_of(node)->bytes);
+        mem_free(record_of(node));
+    }
+    list_remove(&state->link);
+    mem_free(state);
+    return NULL;
+}
+
+static struct record *find(const struct state *state, const char *key)
+{
+    const struct tree_node *node = state->records.root;
+    int order;
+    while (node != NULL && (order = strcmp(key, record_of(node)->item.key)) != 0)
+        node = order < 0 ? node->left : node->right;
+    return node != NULL ? record_of(node) : NULL;
+}
+
+void group_state_set(struct state *state, const struct group_item *item)
+{
+    struct record *record = find(state, item->key);
+    size_t key_size = strlen(item->key);
+    if (record != NULL) {
+        state->byte_count -= key_size + record->item.size;
+        tree_remove(&state->records, &record->node);
+        shared_bytes_drop(record->bytes);
+        mem_free(record);
+    }
+    if (item->value == NULL)
+        return;
+    AUTO_BUF struct buf encoded = BUF_INIT;
+    group_put_item(&encoded, item);
+    record = mem_zalloc(sizeof(*record));
+    record->bytes = shared_bytes_new(encoded.data, encoded.size);
+    group_get_item(&(struct reader){record->bytes->data, encoded.size, false}, &record->item);
+    tree_insert(&state->records, &record->node);
+    state->byte_count += key_size + item->size;
+}
+
+void group_state_show(const struct state *state, group_loaded_fn *loaded, void *ctx)
+{
+    AUTO_FREE struct group_item *items = mem_calloc(state->records.count + 1, sizeof(*items));
+    size_t count = 0;
+    TREE_FOREACH(&state->records, node)
+    items[count++] = record_of(node)->item;
+    loaded(ctx, 0, items, count, NULL);
+}
