@@ -26,6 +26,7 @@
 #include "executor_flags.h"
 #include "model/framework.h"
 #include "model/image_runtime.h"
+#include "model/task_order.h"
 #include "one_task.h"
 #include "task_process.h"
 #include "wire/wire.h"
@@ -179,16 +180,12 @@ static void run_kill(struct timer *timer, struct instant now)
         report_end(e);
 }
 
-// With MESOS_SIGTERM_TO=first, only the first process gets SIGTERM. That is for tasks that stop
-// their own children in order, such as a Kubernetes node.
-static bool ends_its_own(const Mesos__V1__CommandInfo *command)
+static bool has_variable(const Mesos__V1__CommandInfo *command, const char *name, const char *value)
 {
     const Mesos__V1__Environment *environment = command != NULL ? command->environment : NULL;
-    for (size_t i = 0; environment != NULL && i < environment->n_variables; i++) {
-        const Mesos__V1__Environment__Variable *one = environment->variables[i];
-        if (strcmp(one->name, "MESOS_SIGTERM_TO") == 0)
-            return one->value != NULL && strcmp(one->value, "first") == 0;
-    }
+    for (size_t i = 0; environment != NULL && i < environment->n_variables; i++)
+        if (strcmp(environment->variables[i]->name, name) == 0)
+            return text_is_equal(environment->variables[i]->value, value);
     return false;
 }
 
@@ -211,6 +208,8 @@ static void shorten_kill(struct command_executor *e, int64_t grace_ns)
 static void kill_task(struct one_task *t, int64_t grace_ns)
 {
     struct command_executor *e = CONTAINER_OF(t, struct command_executor, one);
+    if (t->phase == TASK_WAITS)
+        one_task_report_end(t, MESOS__V1__TASK_STATE__TASK_KILLED, "Killed before it started", 0);
     if (e->one.phase != TASK_RUNS && (e->one.phase != TASK_SWEEPS || !e->one.is_killed))
         return;
     if (e->one.is_killed || e->one.is_out_of_time) {
@@ -220,7 +219,8 @@ static void kill_task(struct one_task *t, int64_t grace_ns)
     task_checks_stop(e->one.checks);
     if (FRAMEWORK_HAS(e->one.capabilities, TASK_KILLING_STATE))
         one_task_report_state(t, MESOS__V1__TASK_STATE__TASK_KILLING);
-    if (ends_its_own(t->task->command)) {
+    // This is for tasks that stop their own children in order, such as a Kubernetes node.
+    if (has_variable(t->task->command, "MESOS_SIGTERM_TO", "first")) {
         log_info("Sending SIGTERM to pid %d", (int)e->pid);
         kill(e->pid, SIGTERM);
     } else {
@@ -310,11 +310,9 @@ static int check_task(struct one_task *t, struct error *err)
     return is_given ? 0 : error_set(err, -EINVAL, "it has no command");
 }
 
-static void launch(struct one_task *t)
+static void start(struct one_task *t)
 {
     struct command_executor *e = CONTAINER_OF(t, struct command_executor, one);
-    one_task_add_checks(t, has_image() ? NULL : e->launcher_dir, NULL);
-    one_task_report_state(t, MESOS__V1__TASK_STATE__TASK_STARTING);
     log_info("Starting task %s", e->one.task->task_id->value);
     struct error err;
     int r = start_command(e, &err);
@@ -330,6 +328,37 @@ static void launch(struct one_task *t)
     task_checks_start(e->one.checks);
 }
 
+static void launch(struct one_task *t)
+{
+    struct command_executor *e = CONTAINER_OF(t, struct command_executor, one);
+    one_task_add_checks(t, has_image() ? NULL : e->launcher_dir, NULL);
+    one_task_report_state(t, MESOS__V1__TASK_STATE__TASK_STARTING);
+    if (has_variable(t->task->command, TASK_ORDER_VARIABLE, "message"))
+        t->phase = TASK_WAITS;
+    else
+        start(t);
+}
+
+// model/task_order.h lists the messages. Others are ignored, as by Mesos' executor.
+static void take_message(struct one_task *t, const ProtobufCBinaryData *data)
+{
+    struct command_executor *e = CONTAINER_OF(t, struct command_executor, one);
+    struct task_signal signal;
+    if (t->phase == TASK_WAITS && data->len == strlen(TASK_ORDER_START) &&
+        memcmp(data->data, TASK_ORDER_START, data->len) == 0)
+        start(t);
+    if (t->phase != TASK_RUNS || !task_signal_read(data->data, data->len, &signal))
+        return;
+    log_info("Sending signal %d to %s %d", signal.number,
+             signal.is_for_all ? "process tree at pid" : "pid", (int)e->pid);
+    if (signal.is_for_all)
+        task_process_signal_all(signal.number, NULL);
+    else if (signal.has_value)
+        sigqueue(e->pid, signal.number, (union sigval){.sival_int = signal.value});
+    else
+        kill(e->pid, signal.number);
+}
+
 // ---- the program ----
 
 static void begin(struct command_executor *e)
@@ -340,6 +369,7 @@ static void begin(struct command_executor *e)
         .launch = launch,
         .kill = kill_task,
         .end_at_once = end_at_once,
+        .take_message = take_message,
     };
     e->one.arena = arena_new(0, 0);
     e->one.kill_grace_ns = KILL_GRACE_PERIOD_NS;

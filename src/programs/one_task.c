@@ -248,7 +248,11 @@ static void on_event(void *ctx, const Mesos__V1__Executor__Event *event)
     case MESOS__V1__EXECUTOR__EVENT__TYPE__ERROR:
         log_error("Error: %s", event->error != NULL ? event->error->message : "");
         break;
-    default: // MESSAGE and HEARTBEAT need no action; other types are from newer agents
+    case MESOS__V1__EXECUTOR__EVENT__TYPE__MESSAGE:
+        if (event->message != NULL && t->ops->take_message != NULL)
+            t->ops->take_message(t, &event->message->data);
+        break;
+    default: // HEARTBEAT needs no action; other types are from newer agents
         break;
     }
 }

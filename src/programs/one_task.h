@@ -17,6 +17,7 @@
 // The task's phase; it only moves forward.
 enum task_phase {
     TASK_NONE,     // no LAUNCH has arrived
+    TASK_WAITS,    // its process starts when the framework says so
     TASK_RUNS,     // its process runs
     TASK_SWEEPS,   // its process has ended; leftovers are being killed, or in their grace period
     TASK_REPORTED, // the terminal update waits for its acknowledgement
@@ -31,6 +32,7 @@ struct one_task_ops {
     // Asks the task to end within `grace_ns`. Called again for each further request.
     void (*kill)(struct one_task *t, int64_t grace_ns);
     void (*end_at_once)(struct one_task *t); // max_completion_time has passed
+    void (*take_message)(struct one_task *t, const ProtobufCBinaryData *data); // may be NULL
 };
 
 struct one_task {

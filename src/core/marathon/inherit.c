@@ -6,6 +6,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "marathon/batch.h"
 #include "marathon/id.h"
 
 #define RETURN_NS (900 * NS_PER_S) // agents may return with more tasks for this long
@@ -66,7 +67,7 @@ void marathon_take_over(struct marathon *m, const char *framework_id, struct ins
 
 void marathon_hold_launches(struct marathon *m, bool is_held)
 {
-    if (m->holds_launches && !is_held && !list_is_empty(&m->waiting)) {
+    if (m->holds_launches && !is_held && (!list_is_empty(&m->waiting) || batches_wait(m))) {
         m->wants_revival = true;
         timer_set(&m->timers, &m->revive_timer, m->now.mono);
     }

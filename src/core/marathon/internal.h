@@ -94,7 +94,9 @@ struct instance {
     struct reservation *reservation; // with its persistent volumes; NULL: none yet
     size_t task_count;               // a pod's containers; 0 for an app, or if SCHEDULED
     struct pod_task *tasks;
-    struct timer timer; // the timeout of the current state
+    uint32_t position, rank; // for a submitted run: its element, and its place among the nodes
+    struct list ranks;       // a ring of that element's instances, in the order of their ranks
+    struct timer timer;      // the timeout of the current state
     struct marathon *marathon;
 };
 
@@ -164,8 +166,9 @@ struct app {
     struct changed_app *change;  // the entry of the deployment that changes its definition; or NULL
     struct changed_app *scaling; // the same for a deployment that changes only its number
     enum plan_type plan;         // what `change` does to it; NONE before its step
-    bool is_hidden;              // it belongs to a job's run, and is not in marathon->apps
-    struct run *run;             // that run, until it ends
+    bool is_hidden;              // it belongs to a run, and is not in marathon->apps
+    struct run *run;             // that run of a job, until it ends
+    struct batch *batch;         // or that submitted run
     struct former *former;       // NULL: all instances may have the current definition
     struct autoscale *autoscale; // NULL: no autoscaling
     char *failure;               // the last task failure, as JSON; NULL: none
@@ -278,6 +281,7 @@ struct marathon {
     struct map reservations; // id -> struct reservation
     struct map jobs;         // id -> struct job
     struct map run_apps;     // id -> struct app, of runs that are active
+    struct batches *batches; // the submitted runs
     struct map zones;        // name -> struct zone
     struct map subscribers;  // URL -> any value: events are sent there
     int64_t due_at;          // monotonic: when a job's timer last fired
@@ -317,6 +321,7 @@ struct marathon {
     bool was_short;          // the last query found too little room for them
     struct list offers;      // struct offer: to be used, or declined, at the end of the step
     struct list new_offers;  // offers that arrived during the current round
+    struct list kept_offers; // offers that wait for more, for a run on several nodes
     uint64_t round;          // counts rounds, in which all waiting apps see the offers
     bool is_placing;         // the current round needs another step
     size_t launch_room;      // how many more launches this round may make
@@ -351,6 +356,9 @@ void marathon_repeat_roles(struct marathon *m);
 void marathon_write(struct marathon *m);      // writes what marathon_keep has marked
 char *app_store(const struct app *app);       // the caller frees it
 char *app_store_whole(const struct app *app); // the same, with its former definition
+
+// Restores an instance of `app`, which may be NULL. Returns NULL if the record is invalid.
+struct instance *instance_read(struct app *app, const char *id, const struct json_tree *json);
 
 // ---- deployment_store.c ----
 char *deployment_store(const struct deployment *d); // the caller frees it
@@ -706,6 +714,8 @@ char *job_value_of(const struct marathon *m, const char *key); // for "job/" and
 void run_take_end(struct marathon *m, struct instance *i, const Mesos__V1__TaskStatus *status);
 void run_forget_task(struct marathon *m, struct instance *i); // no final status will come
 void run_settle(struct marathon *m, struct run *run);
+// Returns whether the launch never reached an agent, or the task was killed before it ran.
+bool instance_never_ran(const struct instance *i, const Mesos__V1__TaskStatus *status);
 
 // ---- events.c ----
 struct event {

@@ -106,6 +106,9 @@ Marathon__Job *job_definition_read(struct problems *p, const struct json_tree *g
 // Fills in the defaults, and checks the rules that span several fields. Returns false if there are
 // problems.
 bool job_definition_normalize(struct marathon *m, struct problems *p, Marathon__Job *job);
+void job_check_container(struct problems *p, const Marathon__Run *run);
+// Converts a `run` to an app, which is not normalized yet.
+Marathon__App *job_app_make(struct problems *p, const Marathon__Run *given, const char *app_id);
 // Builds the definition of a run's app.
 Marathon__App *job_app_read(struct marathon *m, struct problems *p, const Marathon__Job *definition,
                             const char *app_id, const char *arguments);

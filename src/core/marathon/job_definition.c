@@ -70,10 +70,9 @@ static void add_arguments(struct arena *arena, Marathon__App *app, const char *a
     }
 }
 
-Marathon__App *job_app_read(struct marathon *m, struct problems *p, const Marathon__Job *definition,
-                            const char *app_id, const char *arguments)
+Marathon__App *job_app_make(struct problems *p, const Marathon__Run *given, const char *app_id)
 {
-    const Marathon__Run *run = WIRE_COPY(p->arena, Marathon__Run, definition->run);
+    const Marathon__Run *run = WIRE_COPY(p->arena, Marathon__Run, given);
     Marathon__App *app = WIRE_NEW(p->arena, Marathon__App, marathon__app);
     app->id = TEXT(app_id);
     app->cpus = run->cpus;
@@ -89,7 +88,6 @@ Marathon__App *job_app_read(struct marathon *m, struct problems *p, const Marath
     WIRE_SHARE(app, fetch, run, artifacts);
     WIRE_SHARE(app, secrets, run, secrets);
     WIRE_SHARE(app, networks, run, networks);
-    WIRE_SHARE(app, labels, definition, labels);
     add_constraints(p, app, run);
     app->container = make_container(p->arena, run);
     app->port_definitions = (void *)shape_empty_list;
@@ -100,6 +98,14 @@ Marathon__App *job_app_read(struct marathon *m, struct problems *p, const Marath
     app->unreachable_strategy = WIRE_NEW(p->arena, Marathon__Unreachable, marathon__unreachable);
     app->unreachable_strategy->inactive_after_seconds = AWAY_SECONDS;
     app->unreachable_strategy->expunge_after_seconds = 2L * AWAY_SECONDS;
+    return app;
+}
+
+Marathon__App *job_app_read(struct marathon *m, struct problems *p, const Marathon__Job *definition,
+                            const char *app_id, const char *arguments)
+{
+    Marathon__App *app = job_app_make(p, definition->run, app_id);
+    WIRE_SHARE(app, labels, definition, labels);
     if (arguments != NULL && arguments[0] != '\0')
         add_arguments(p->arena, app, arguments);
     struct definition_rules rules = m->rules;
@@ -171,10 +177,23 @@ Marathon__Job *job_definition_read(struct problems *p, const struct json_tree *g
     return p->details == NULL ? job : NULL;
 }
 
+void job_check_container(struct problems *p, const Marathon__Run *run)
+{
+    // The data of other volumes would have no owner after the run.
+    WIRE_FOREACH (run, volumes, one)
+        if (one->persistent != NULL || one->external != NULL)
+            problem_add_member(p, PLACE_ITEM(NULL, "run/volumes", one_index),
+                               one->persistent != NULL ? "persistent" : "external",
+                               "is for apps: jobs have volumes of the host");
+    WIRE_FOREACH (run->docker, parameters, one)
+        if (strcmp(one->key, "name") == 0)
+            problem_add_member(p, NULL, "run/docker/parameters",
+                               "cannot have 'name': Mesos names containers itself");
+}
+
 bool job_definition_normalize(struct marathon *m, struct problems *p, Marathon__Job *job)
 {
     shape_complete(p->arena, &shape_job, job);
-    const Marathon__JobDocker *docker = job->run->docker;
     if (!is_id(job->id))
         problem_add_member(
             p, NULL, "id",
@@ -182,16 +201,7 @@ bool job_definition_normalize(struct marathon *m, struct problems *p, Marathon__
             "characters",
             JOB_ID_SIZE_MAX);
     check_schedules(m, p, job);
-    // The data of other volumes would have no owner after the run.
-    WIRE_FOREACH (job->run, volumes, one)
-        if (one->persistent != NULL || one->external != NULL)
-            problem_add_member(p, PLACE_ITEM(NULL, "run/volumes", one_index),
-                               one->persistent != NULL ? "persistent" : "external",
-                               "is for apps: jobs have volumes of the host");
-    WIRE_FOREACH (docker, parameters, one)
-        if (strcmp(one->key, "name") == 0)
-            problem_add_member(p, NULL, "run/docker/parameters",
-                               "cannot have 'name': Mesos names containers itself");
+    job_check_container(p, job->run);
     return job_app_read(m, p, job, "/job", NULL) != NULL;
 }
 

@@ -257,8 +257,7 @@ static void try_again(struct run *run, struct instance *i)
     run_set_timer(run);
 }
 
-// Returns whether the launch never reached an agent, or the task was killed before it ran.
-static bool never_ran(const struct instance *i, const Mesos__V1__TaskStatus *status)
+bool instance_never_ran(const struct instance *i, const Mesos__V1__TaskStatus *status)
 {
     // Reconciliation found no such task.
     bool is_unknown =
@@ -280,7 +279,7 @@ void run_take_end(struct marathon *m, struct instance *i, const Mesos__V1__TaskS
         finish(run, true);
         return;
     }
-    if (!run->is_stopping && (was_late || never_ran(i, status))) {
+    if (!run->is_stopping && (was_late || instance_never_ran(i, status))) {
         if (!was_late)
             app_delay(i->app);
         try_again(run, i);

@@ -11,8 +11,8 @@
 
 #include "base/check.h"
 #include "base/mem.h"
+#include "marathon/batch.h"
 #include "marathon/inherit.h"
-#include "marathon/internal.h"
 #include "marathon/names.h"
 #include "marathon/reservation.h"
 
@@ -27,6 +27,9 @@ void marathon_options_init(struct marathon_options *options)
         .reconcile_ns = 600 * NS_PER_S,
         .deployments_max = 100,
         .versions_max = 50,
+        .user = "root",
+        .history_age_ns = 7L * 24 * 3600 * NS_PER_S,
+        .history_size = 64L * 1024 * 1024,
     };
 }
 
@@ -58,6 +61,7 @@ struct marathon *marathon_new(const struct marathon_options *options,
     m->options.default_network = arena_strdup(m->arena, options->default_network);
     m->options.principal = arena_strdup(m->arena, options->principal);
     m->options.env_prefix = arena_strdup(m->arena, options->env_prefix);
+    m->options.user = arena_strdup(m->arena, options->user);
     m->rules = (struct definition_rules){
         .role = m->options.role,
         .default_network = m->options.default_network,
@@ -72,6 +76,8 @@ struct marathon *marathon_new(const struct marathon_options *options,
     list_init(&m->moved);
     list_init(&m->offers);
     list_init(&m->new_offers);
+    list_init(&m->kept_offers);
+    batches_begin(m);
     m->revive_timer.run = on_revive_timer;
     m->reconcile_timer.run = on_reconcile_timer;
     return m;
@@ -92,6 +98,7 @@ struct marathon *marathon_free(struct marathon *m)
     MAP_FOREACH (&m->deployments, entry)
         deployment_free(entry->value);
     jobs_free(m);
+    batches_free(m);
     m->is_recovered = false; // so that freeing is not recorded as history
     group_remove(m, "/");
     MAP_FOREACH (&m->reservations, entry)
@@ -123,6 +130,8 @@ struct marathon *marathon_free(struct marathon *m)
 void marathon_keep(struct marathon *m, const char *kind, const char *id)
 {
     AUTO_BUF struct buf key = BUF_INIT;
+    if (text_starts_with(id, BATCH_TASK_PREFIX) && strcmp(kind, "instance") == 0)
+        kind = "batch-task"; // an earlier release would refuse an instance without an app
     buf_printf(&key, "%s%s%s", kind, id[0] == '/' || id[0] == '\0' ? "" : "/", id);
     map_put(&m->unwritten, key.data, m);
 }
@@ -296,7 +305,7 @@ void marathon_forget_framework(struct marathon *m, struct instant now)
 int64_t marathon_next(const struct marathon *m)
 {
     if (!list_is_empty(&m->touched) || !list_is_empty(&m->offers) || m->is_placing ||
-        !list_is_empty(&m->moved) || m->unwritten.count > 0)
+        !list_is_empty(&m->moved) || m->unwritten.count > 0 || batches_have_work(m))
         return INT64_MIN;
     return timers_next(&m->timers);
 }
@@ -339,8 +348,10 @@ void marathon_step(struct marathon *m, struct instant now)
             deployment_advance(m, d);
         }
     }
+    batches_settle(m);
     marathon_use_offers(m);
     refusal_report(m);
+    batches_settle(m);
     marathon_tell_roles(m);
     marathon_ask_for_offers(m);
     marathon_write(m);

@@ -75,6 +75,9 @@ struct marathon_options {
     int64_t reconcile_ns;        // the interval of task reconciliation
     size_t deployments_max;      // at a time
     size_t versions_max;         // kept for each app
+    const char *user;            // the framework's, for runs that name none
+    int64_t history_age_ns;      // how long ended runs are kept
+    uint64_t history_size;       // how many bytes of them
     uint64_t seed;
 };
 void marathon_options_init(struct marathon_options *options); // sets the flags' defaults
@@ -140,6 +143,8 @@ struct marathon_request {
     const void *body;
     size_t size;
     const char *client;  // its address, for events
+    const char *login;   // its user; NULL: none
+    bool is_limited;     // that user is no writer, and may change only their own runs
     bool wants_text;     // the client prefers plain text, which /v2/tasks can give
     bool is_from_python; // by its User-Agent
 };

@@ -11,5 +11,8 @@ marathon_sources += files('dns.c', 'endpoints.c', 'names.c', 'names_text.c')
 # Jobs
 marathon_sources += files('cron.c', 'job.c', 'job_chronos.c', 'job_definition.c', 'job_run.c', 'job_show.c', 'job_store.c', 'repetition.c',
   'rest_chronos.c', 'rest_jobs.c', 'zone.c')
+# Submitted runs and arrays
+marathon_sources += files('batch.c', 'batch_definition.c', 'batch_element.c', 'batch_place.c', 'batch_show.c', 'batch_store.c', 'batch_task.c',
+  'batch_wait.c', 'indices.c', 'rest_runs.c')
 marathon_lib = static_library('meseta-marathon', marathon_sources, marathon_shapes[0], include_directories: inc, dependencies: [allocator_dep, model_dep])
 marathon_dep = declare_dependency(link_with: marathon_lib, include_directories: inc, dependencies: [allocator_dep, model_dep])

@@ -9,42 +9,18 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "marathon/batch.h"
 #include "marathon/inherit.h"
-#include "marathon/internal.h"
+#include "marathon/offers.h"
 #include "marathon/pod.h"
 #include "marathon/reservation.h"
 #include "model/attributes.h"
-#include "model/resources.h"
 #include "model/value.h"
 
 enum {
     LAUNCHES_MAX = 2000, // per round, because the end of a round blocks the loop
     LOOKS_MAX = 10000,   // offers examined per step; a single app may exceed it
     CROWD = 1000,        // above this, an app's instances are not counted by agent
-};
-
-struct port_range {
-    int32_t begin, end; // both included
-    bool is_reserved;
-};
-
-struct offer {
-    struct list link;
-    struct arena *arena;
-    Mesos__V1__Offer *offer;
-    struct resources *left; // what no instance has taken yet
-    size_t range_count, range_capacity;
-    struct port_range *ranges; // the ports that are left
-    size_t task_count;
-    Mesos__V1__TaskInfo **tasks;
-    size_t operation_count;
-    Mesos__V1__Offer__Operation **operations; // other than the launch of `tasks`
-    bool is_converted;       // it reserves or unreserves; the result is to be offered at once
-    struct offer_text *text; // made when an app first cannot use it; or NULL
-    // For the app that is being placed:
-    size_t here;  // its instances on this agent
-    bool is_seen; // `why` is valid
-    enum why why;
 };
 
 static void free_offer(struct offer *o)
@@ -129,6 +105,7 @@ void marathon_drop_offers(struct marathon *m)
 {
     drop(&m->offers);
     drop(&m->new_offers);
+    drop(&m->kept_offers);
     m->is_placing = false;
 }
 
@@ -178,16 +155,6 @@ static bool names_domain(const struct spec *spec)
 }
 
 // ---- does it fit ----
-
-// The state while one app is being placed.
-struct placing {
-    struct marathon *marathon;
-    struct app *app;
-    struct tally *tallies; // one per constraint
-    bool may_allow_again;  // GROUP_BY may later allow an agent that it has refused
-    bool is_refused;       // a launch was too large, and the next would be too
-    size_t looks;
-};
 
 static bool is_allowed(const struct placing *p, const struct offer *o)
 {
@@ -266,7 +233,7 @@ static enum why find_reason(const struct placing *p, const struct offer *o)
 
 // Returns why the offer does not fit. A refusal is cached: while one app is placed, an offer gains
 // no resources, and only GROUP_BY can change its verdict.
-static enum why look(struct placing *p, struct offer *o)
+enum why placing_look(struct placing *p, struct offer *o)
 {
     bool is_known =
         o->is_seen && o->why != WHY_NOT && (o->why != WHY_CONSTRAINT || !p->may_allow_again);
@@ -278,11 +245,12 @@ static enum why look(struct placing *p, struct offer *o)
     return o->why;
 }
 
-static struct offer *choose(struct placing *p)
+struct offer *placing_choose(struct placing *p)
 {
     struct offer *best = NULL;
     LIST_FOREACH (&p->marathon->offers, struct offer, link, o)
-        if ((best == NULL || o->here < best->here) && look(p, o) == WHY_NOT)
+        if (!o->is_claimed && (best == NULL || o->here < best->here) &&
+            placing_look(p, o) == WHY_NOT)
             best = o;
     return best;
 }
@@ -408,9 +376,18 @@ static void fill(struct placing *p, struct instance *i, const struct offer *o, i
         pod_start_tasks(i);
 }
 
-// Launches the instance's task on the resources `found`.
-static void start(struct placing *p, struct instance *i, struct offer *o,
-                  const struct resources *found)
+void placing_count(struct placing *p, struct offer *o)
+{
+    o->here++;
+    for (size_t at = 0; at < p->app->spec.constraint_count; at++) {
+        const char *value = value_of(o, p->app->spec.constraints[at].field);
+        if (value != NULL)
+            tally_add(&p->tallies[at], value);
+    }
+}
+
+void placing_start(struct placing *p, struct instance *i, struct offer *o,
+                   const struct resources *found)
 {
     struct marathon *m = p->marathon;
     if (p->app->spec.is_pod) {
@@ -428,24 +405,26 @@ static void start(struct placing *p, struct instance *i, struct offer *o,
         p->is_refused = !refusal_check_task(m, i, task);
         o->task_count += !p->is_refused;
     }
-    o->here++;
-    for (size_t at = 0; at < i->value_count; at++)
-        if (i->values[at] != NULL)
-            tally_add(&p->tallies[at], i->values[at]);
+    placing_count(p, o);
     m->launched++;
     instance_set_state(m, i, INSTANCE_PROVISIONED);
 }
 
-static bool launch(struct placing *p, struct instance *i, struct offer *o)
+struct resources *placing_take(struct placing *p, struct instance *i, struct offer *o)
 {
     instance_clear_task(i);
     fill(p, i, o, take_ports(p->marathon, &p->app->spec, o));
-    AUTO_RESOURCES struct resources *found = take_resources(&p->app->spec, o, i->ports);
+    return take_resources(&p->app->spec, o, i->ports);
+}
+
+static bool launch(struct placing *p, struct instance *i, struct offer *o)
+{
+    AUTO_RESOURCES struct resources *found = placing_take(p, i, o);
     if (found == NULL) {
         instance_clear_task(i);
         return false;
     }
-    start(p, i, o, found);
+    placing_start(p, i, o, found);
     if (p->is_refused)
         resources_add(o->left, found);
     return true;
@@ -496,7 +475,7 @@ static bool launch_at_home(struct placing *p, struct instance *i)
         instance_clear_task(i);
         fill(p, i, o, kept_ports(&p->app->spec, kept, count));
         reservation_use(i->reservation);
-        start(p, i, o, found);
+        placing_start(p, i, o, found);
         return true;
     }
     return false;
@@ -508,7 +487,7 @@ static bool reserve(struct placing *p, struct instance *i)
     const struct spec *spec = &p->app->spec;
     Mesos__V1__Offer__Operation *operations[RESERVATION_OPERATIONS];
     Mesos__V1__Resource **disks;
-    struct offer *o = choose(p);
+    struct offer *o = placing_choose(p);
     if (o == NULL || !reservation_find_disks(spec, o->offer, o->arena, &disks))
         return false;
     AUTO_FREE int32_t *ports = take_ports(p->marathon, spec, o);
@@ -518,14 +497,10 @@ static bool reserve(struct placing *p, struct instance *i)
     reservation_make(i, o->offer, found, disks, o->arena, operations);
     for (size_t at = 0; at < RESERVATION_OPERATIONS; at++)
         add_operation(o, operations[at]);
-    for (size_t at = 0; at < spec->constraint_count; at++) {
-        const char *value = value_of(o, spec->constraints[at].field);
-        reservation_add_value(i->reservation, value);
-        if (value != NULL)
-            tally_add(&p->tallies[at], value);
-    }
+    for (size_t at = 0; at < spec->constraint_count; at++)
+        reservation_add_value(i->reservation, value_of(o, spec->constraints[at].field));
     o->is_converted = true;
-    o->here++;
+    placing_count(p, o);
     return true;
 }
 
@@ -571,7 +546,7 @@ static void note_reasons(struct placing *p, bool waits_for_home)
     memset(app->last_offers, 0, sizeof(app->last_offers));
     unused_clear(app);
     LIST_FOREACH (&p->marathon->offers, struct offer, link, o) {
-        enum why why = waits_for_home ? WHY_RESERVATION : look(p, o);
+        enum why why = waits_for_home ? WHY_RESERVATION : placing_look(p, o);
         app->offers[why]++;
         app->last_offers[why]++;
         unused_note(app, o->offer, &o->text, why);
@@ -622,7 +597,7 @@ static void place_anywhere(struct placing *p, size_t *room)
     while (app->scheduled_count > 0 && has_room(p, *room)) {
         // SCHEDULED instances are first in the list.
         struct instance *i = LIST_ENTRY(app->instances.next, struct instance, in_app);
-        struct offer *o = choose(p);
+        struct offer *o = placing_choose(p);
         if (o != NULL && app->spec.is_daemon && app->scheduled_count == 1)
             instance_add(p->marathon, app); // the spare, for the next agent
         if (o == NULL || !launch(p, i, o)) {
@@ -635,37 +610,48 @@ static void place_anywhere(struct placing *p, size_t *room)
     }
 }
 
-static size_t place(struct marathon *m, struct app *app, size_t *room)
+void placing_begin(struct placing *p, struct app *app)
 {
-    struct placing p = {.marathon = m, .app = app};
-    p.tallies = mem_calloc(app->spec.constraint_count + 1, sizeof(*p.tallies));
+    *p = (struct placing){.marathon = app->marathon, .app = app};
+    p->tallies = mem_calloc(app->spec.constraint_count + 1, sizeof(*p->tallies));
     for (size_t i = 0; i < app->spec.constraint_count; i++)
-        p.may_allow_again = p.may_allow_again || app->spec.constraints[i].op == CONSTRAINT_GROUP_BY;
-    count_others(&p);
+        p->may_allow_again |= app->spec.constraints[i].op == CONSTRAINT_GROUP_BY;
+    count_others(p);
+}
+
+void placing_end(struct placing *p)
+{
+    for (size_t i = 0; i < p->app->spec.constraint_count; i++)
+        tally_free(&p->tallies[i]);
+    mem_free(p->tallies);
+}
+
+static size_t place(struct app *app, size_t *room)
+{
+    struct placing p;
+    placing_begin(&p, app);
     if (app->spec.volume_count > 0)
         place_at_home(&p, room);
     else
         place_anywhere(&p, room);
-    for (size_t i = 0; i < app->spec.constraint_count; i++)
-        tally_free(&p.tallies[i]);
-    mem_free(p.tallies);
+    placing_end(&p);
     return p.looks;
 }
 
 // During a change in steps, some instances get the former definition. Returns how many offers were
 // examined.
-static size_t place_all(struct marathon *m, struct app *app, size_t *room)
+static size_t place_all(struct app *app, size_t *room)
 {
     size_t waiting = app->scheduled_count, fresh = steps_room(app);
     size_t few = fresh < *room ? fresh : *room, left = few;
-    size_t looks = place(m, app, &left);
+    size_t looks = place(app, &left);
     *room -= few - left;
     if (fresh >= waiting || *room == 0)
         return looks;
     few = waiting - fresh < *room ? waiting - fresh : *room;
     left = few;
     steps_swap(app);
-    looks += place(m, app, &left);
+    looks += place(app, &left);
     steps_swap(app);
     *room -= few - left;
     return looks;
@@ -702,7 +688,7 @@ static void accept(struct marathon *m, struct offer *o, Mesos__V1__Filters *filt
 // them as dropped, and their instances are placed again.
 void marathon_rescind(struct marathon *m, const char *offer_id)
 {
-    struct list *const lists[] = {&m->offers, &m->new_offers};
+    struct list *const lists[] = {&m->offers, &m->new_offers, &m->kept_offers};
     for (size_t i = 0; i < ARRAY_COUNT(lists); i++) {
         LIST_FOREACH (lists[i], struct offer, link, o) {
             if (strcmp(o->offer->id->value, offer_id) != 0)
@@ -728,15 +714,33 @@ static void answer(struct marathon *m)
     body.offer_ids = arena_calloc(arena, count, sizeof(*body.offer_ids));
     body.filters = &filters;
     LIST_FOREACH (&m->offers, struct offer, link, o) {
-        if (o->task_count > 0 || o->operation_count > 0)
+        if (o->task_count > 0 || o->operation_count > 0) {
             accept(m, o, &filters);
-        else
+        } else if (o->is_kept) {
+            o->is_kept = o->is_claimed = false;
+            list_remove(&o->link);
+            list_append(&m->kept_offers, &o->link);
+        } else {
             body.offer_ids[body.n_offer_ids++] = o->offer->id;
+        }
     }
     call.decline = &body;
     if (body.n_offer_ids > 0)
         marathon_call(m, &call, MESOS__V1__SCHEDULER__CALL__TYPE__DECLINE);
     drop(&m->offers);
+}
+
+static void move_offers(struct list *from, struct list *to)
+{
+    LIST_FOREACH (from, struct offer, link, o) {
+        list_remove(&o->link);
+        list_append(to, &o->link);
+    }
+}
+
+void marathon_release_offers(struct marathon *m)
+{
+    move_offers(&m->kept_offers, &m->offers);
 }
 
 // One round shows the same offers to all waiting apps. It may take several steps.
@@ -746,6 +750,7 @@ void marathon_use_offers(struct marathon *m)
     if (list_is_empty(&m->offers) && !m->is_placing)
         return;
     if (!m->is_placing) {
+        marathon_release_offers(m);
         m->round++;
         m->launch_room = LAUNCHES_MAX;
         m->round_size = 0;
@@ -768,15 +773,12 @@ void marathon_use_offers(struct marathon *m)
         app->round = m->round;
         size_t most = inherit_room(app), room = most < m->launch_room ? most : m->launch_room;
         m->launch_room -= room;
-        looks += place_all(m, app, &room);
+        looks += place_all(app, &room);
         m->launch_room = refusal_is_round_full(m) ? 0 : m->launch_room + room;
     }
+    batches_place(m);
     answer(m);
     if (m->launch_room == 0)
         m->wants_revival = true; // the remaining instances need new offers
-    while (!list_is_empty(&m->new_offers)) {
-        struct list *first = m->new_offers.next;
-        list_remove(first);
-        list_append(&m->offers, first);
-    }
+    move_offers(&m->new_offers, &m->offers);
 }

@@ -367,6 +367,7 @@ static const struct route {
     {"/v2/deployments", rest_deployments, " continue "},
     {"/v2/eventSubscriptions", rest_subscribers, " "},
     {"/v1/jobs", rest_jobs, NULL},
+    {"/v1/runs", rest_runs, NULL},
     {"/v0/scheduled-jobs", rest_jobs, NULL},
     {"/v1/scheduled-jobs", rest_jobs, NULL},
     {"/v1/queue", rest_job_queue, NULL},

@@ -61,6 +61,7 @@ void rest_deployments(struct rest_call *c);
 void rest_subscribers(struct rest_call *c);
 void rest_jobs(struct rest_call *c);
 void rest_job_queue(struct rest_call *c);
+void rest_runs(struct rest_call *c);
 void rest_chronos(struct rest_call *c);
 
 // ---- warnings.c ----

@@ -3,18 +3,18 @@
 // Tells the master whether the service wants offers. REVIVE asks for them, including declined ones.
 // SUPPRESS stops them while no instance waits.
 
-#include "marathon/internal.h"
+#include "marathon/batch.h"
 
 #define REVIVE_MIN_NS (20 * NS_PER_MS) // the least time between two REVIVEs
 
 void marathon_ask_for_offers(struct marathon *m)
 {
-    bool is_needed = m->freeing_count > 0;
+    bool is_needed = m->freeing_count > 0 || batches_wait(m);
     Mesos__V1__Scheduler__Call call = MESOS__V1__SCHEDULER__CALL__INIT;
     if (!m->is_subscribed || m->is_placing) // REVIVE must follow the round's DECLINE
         return;
-    LIST_FOREACH (&m->waiting, struct app, waiting, app)
-        is_needed = is_needed || !app_is_delayed(app);
+    for (struct list *at = m->waiting.next; at != &m->waiting && !is_needed; at = at->next)
+        is_needed = !app_is_delayed(LIST_ENTRY(at, struct app, waiting));
     if (!is_needed) {
         m->wants_revival = false;
         if (!m->is_suppressed)

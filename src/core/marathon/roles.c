@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The roles that the framework subscribes with: its own, those of its apps, and those for which
-// something is still reserved.
+// The roles that the framework subscribes with: its own, those of its apps and runs, and those for
+// which something is still reserved.
 
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"
 #include "base/mem.h"
+#include "marathon/batch.h"
 #include "marathon/reservation.h"
 
 static int compare(const void *left, const void *right)
@@ -27,6 +28,8 @@ size_t marathon_roles(const struct marathon *m, struct arena *arena, char ***ret
     }
     MAP_FOREACH (&m->reservations, entry)
         map_put(&found, ((const struct reservation *)entry->value)->role, entry->value);
+    MAP_FOREACH (&m->batches->roles, entry)
+        map_put(&found, entry->key, entry->value);
     char **roles = arena_calloc(arena, found.count + 1, sizeof(*roles));
     size_t count = 0;
     MAP_FOREACH (&found, entry)

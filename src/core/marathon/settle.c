@@ -254,6 +254,8 @@ static bool is_scaled_meanwhile(const struct app *app)
 
 void app_settle(struct marathon *m, struct app *app)
 {
+    if (app->batch != NULL)
+        return; // batches_settle has its own list
     if (app->run != NULL) {
         run_settle(m, app->run);
         return;

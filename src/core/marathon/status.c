@@ -4,6 +4,7 @@
 // effect.
 
 #include "base/mem.h"
+#include "marathon/batch.h"
 #include "marathon/check.h"
 #include "marathon/inherit.h"
 #include "marathon/pod.h"
@@ -104,10 +105,15 @@ static void note_failure(const struct instance *i, const Mesos__V1__TaskStatus *
 
 static void end_task(struct marathon *m, struct instance *i, const Mesos__V1__TaskStatus *status)
 {
-    if (i->app->run != NULL) {
+    if (i->app->batch != NULL && batch_awaits_update(status))
+        return;
+    if (i->app->run != NULL || i->app->batch != NULL) {
         m->ended++;
         event_instance_changed(m, i, end_condition(status->state));
-        run_take_end(m, i, status);
+        if (i->app->batch != NULL)
+            batch_take_end(i, status);
+        else
+            run_take_end(m, i, status);
         return;
     }
     bool was_killed = status->state == TASK(KILLED);

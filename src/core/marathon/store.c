@@ -19,6 +19,7 @@
 //   failure/ID                the last failure of an app, as the API shows it
 //   earlier/ID                the failures before that one
 //   job/ID, run/ID/RUN        jobs and their runs: job_store.c
+//   batch...                  submitted runs: batch_store.c
 //
 // A reader ignores members that it does not know. Missing members have a default.
 
@@ -29,8 +30,8 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "marathon/batch.h"
 #include "marathon/inherit.h"
-#include "marathon/internal.h"
 #include "marathon/pod.h"
 #include "marathon/reservation.h"
 
@@ -122,7 +123,7 @@ static char *store_version(const struct marathon *m, const char *rest)
 static char *value_of(const struct marathon *m, const char *key)
 {
     const char *rest = key + strcspn(key, "/");
-    if (text_starts_with(key, "instance/")) {
+    if (text_starts_with(key, "instance/") || text_starts_with(key, "batch-task/")) {
         const struct instance *i = map_get(&m->instances, rest + 1);
         return i != NULL ? store_instance(i) : NULL;
     }
@@ -158,6 +159,8 @@ static char *value_of(const struct marathon *m, const char *key)
         return mem_printf("%d", FORMAT);
     if (text_starts_with(key, "job/") || text_starts_with(key, "run/"))
         return job_value_of(m, key);
+    if (text_starts_with(key, "batch"))
+        return batch_value_of(m, key);
     const struct app *app = map_get(&m->apps, rest);
     if (app == NULL)
         return NULL;
@@ -239,17 +242,14 @@ static char *read_text(const struct json_tree *json, const char *key)
     return value->type == JSON_TREE_TEXT ? mem_strdup(value->text) : NULL;
 }
 
-static int read_instance(struct marathon *m, const char *id, const struct json_tree *json,
-                         struct error *err)
+struct instance *instance_read(struct app *app, const char *id, const struct json_tree *json)
 {
-    const char *app_id = json_tree_text(json, "app");
-    struct app *app = map_get(map_has(&m->apps, app_id) ? &m->apps : &m->run_apps, app_id);
     int64_t state = json_tree_integer(json, "state");
     const struct json_tree *ports = json_tree_get(json, "ports");
-    if (app == NULL || state < INSTANCE_SCHEDULED || state > INSTANCE_INACTIVE)
-        return error_set(err, -EBADMSG, "it is of no app, or has an unknown state");
-    if (state != INSTANCE_SCHEDULED && json_tree_text(json, "agent")[0] == '\0')
-        return error_set(err, -EBADMSG, "it has a task without an agent");
+    if (app == NULL || state < INSTANCE_SCHEDULED || state > INSTANCE_INACTIVE ||
+        (state != INSTANCE_SCHEDULED && json_tree_text(json, "agent")[0] == '\0'))
+        return NULL;
+    struct marathon *m = app->marathon;
     struct instance *i = instance_new(m, app, id);
     i->incarnation = (uint32_t)json_tree_integer(json, "incarnation");
     i->is_stopping = json_tree_is_true(json, "stopping");
@@ -276,6 +276,16 @@ static int read_instance(struct marathon *m, const char *id, const struct json_t
         i->ports[i->port_count++] = (int32_t)strtol(port->text, NULL, 10);
     pod_restore_tasks(i, json);
     instance_restore(m, i, (enum instance_state)state);
+    return i;
+}
+
+static int read_instance(struct marathon *m, const char *id, const struct json_tree *json,
+                         struct error *err)
+{
+    const char *app_id = json_tree_text(json, "app");
+    struct app *app = map_get(map_has(&m->apps, app_id) ? &m->apps : &m->run_apps, app_id);
+    if (instance_read(app, id, json) == NULL)
+        return error_set(err, -EBADMSG, "it is of no app, has an unknown state, or has no agent");
     return 0;
 }
 
@@ -297,7 +307,8 @@ static void read_group(struct marathon *m, const char *id, const struct json_tre
 static const char *const kinds[] = {"format",    "framework",    "app/",        "version/",
                                     "failure/",  "group/",       "job/",        "run/",
                                     "instance/", "reservation/", "reserver",    "deployment/",
-                                    "past/",     "subscribers",  "inheritance", "earlier/"};
+                                    "past/",     "subscribers",  "inheritance", "earlier/",
+                                    "batches",   "batch/",       "batch-page/", "batch-task/"};
 
 static int read_json(struct marathon *m, const struct marathon_item *item,
                      const struct json_tree *json, struct error *err)
@@ -311,6 +322,8 @@ static int read_json(struct marathon *m, const struct marathon_item *item,
         return job_read(m, rest + 1, json, err);
     if (text_starts_with(key, "run/"))
         return run_read(m, rest + 1, json, err);
+    if (text_starts_with(key, "batch"))
+        return batch_read(m, item, json, err);
     if (text_starts_with(key, "instance/"))
         return read_instance(m, rest + 1, json, err);
     if (text_starts_with(key, "failure/")) {
@@ -392,6 +405,7 @@ int marathon_recover(struct marathon *m, const struct marathon_item *items, size
             keep_converted(m, entry->value);
     MAP_FOREACH (&m->apps, entry)
         steps_recover(entry->value);
+    batches_resume(m);
     m->may_have_other_roles = true;
     marathon_tell_roles(m); // records the initial roles
     jobs_resume(m);

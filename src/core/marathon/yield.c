@@ -3,7 +3,8 @@
 // Makes room for other roles' guarantees. The master holds free resources back for a role whose
 // guarantee is unmet, but it never kills a task. So autoscaled apps give up instances, down to
 // their minimum, when such a role asks for offers and there is no room. Autoscaling adds the
-// instances again once there is room.
+// instances again once there is room. Submitted runs with `yields` give up elements in the same
+// way, and those start again later.
 //
 // An agent's free resources count only if an instance would fit into them. Smaller amounts are
 // leftovers on full agents, which the asking role could have taken already. Instances go first from
@@ -14,7 +15,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "marathon/internal.h"
+#include "marathon/batch.h"
 #include "marathon/room.h"
 #include "model/value.h"
 
@@ -130,7 +131,7 @@ static void add_elastic(struct look *l, struct app *app)
     const struct spec *spec = &app->spec;
     struct elastic *e = &l->elastics[l->elastic_count++];
     const double sizes[ROOM_KINDS] = {spec->cpus, spec->mem, spec->disk, spec->gpus};
-    *e = (struct elastic){.app = app, .least = autoscale_least(app)};
+    *e = (struct elastic){.app = app, .least = app->batch != NULL ? 0 : autoscale_least(app)};
     for (size_t i = 0; i < ROOM_KINDS; i++)
         e->size.of[i] = scalar_from_double(sizes[i]);
     // Skip the app's own role and its ancestors: the app's instances count towards their
@@ -169,7 +170,7 @@ static void add_candidates(struct look *l, struct elastic *e)
         if (share == NULL || !contains(&share->amounts, &e->size))
             continue;
         add(&share->amounts, &e->size, -1);
-        if (i->is_stopping && i->due_at != 0)
+        if (e->app->batch != NULL ? i->is_killing : i->is_stopping && i->due_at != 0)
             add_free(l, c.agent, &e->size);
         else
             l->candidates[l->candidate_count++] = c;
@@ -227,22 +228,37 @@ static bool keeps_own(const struct look *l, const struct elastic *e)
 static bool may_go(const struct look *l, const struct candidate *c)
 {
     const struct elastic *e = c->owner;
+    if (e->app->batch != NULL) // it may have gone with another rank
+        return !c->instance->is_killing && keeps_own(l, e);
     bool is_changing = app_is_changing(e->app) && e->app->plan != PLAN_SCALE;
     return c->instance->is_stopping || (!is_changing && e->launched > e->least && keeps_own(l, e));
+}
+
+static void count_given(struct look *l, const struct elastic *e, const struct instance *i)
+{
+    struct room_agent *agent = map_get(&l->agents, i->agent_id);
+    for (size_t at = 0; at < l->room->role_count; at++)
+        if (room_is_in(e->app->spec.role, l->room->roles[at].name))
+            add(&l->room->roles[at].held, &e->size, -1);
+    if (agent != NULL)
+        add_free(l, agent, &e->size);
+    l->given++;
 }
 
 static void give(struct look *l, const struct candidate *c)
 {
     struct elastic *e = c->owner;
+    count_given(l, e, c->instance);
+    if (e->app->batch != NULL) {
+        LIST_FOREACH (&c->instance->ranks, struct instance, ranks, other)
+            count_given(l, e, other);
+        batch_yield(c->instance);
+        return;
+    }
     if (!c->instance->is_stopping) {
         e->launched--;
         e->has_given = true;
     }
-    for (size_t i = 0; i < l->room->role_count; i++)
-        if (room_is_in(e->app->spec.role, l->room->roles[i].name))
-            add(&l->room->roles[i].held, &e->size, -1);
-    add_free(l, c->agent, &e->size);
-    l->given++;
     instance_hurry(l->marathon, c->instance, autoscale_yield_ms(e->app));
 }
 
@@ -284,7 +300,8 @@ static size_t decide(struct marathon *m, struct room *room)
     struct look l = {.marathon = m, .room = room};
     size_t instance_count = 0;
     bool is_short = false;
-    l.elastics = arena_calloc(room->arena, m->apps.count + 1, sizeof(*l.elastics));
+    l.elastics = arena_calloc(room->arena, m->apps.count + m->batches->active.count + 1,
+                              sizeof(*l.elastics));
     find_owed(&l);
     MAP_FOREACH (&m->apps, entry) {
         struct app *app = entry->value;
@@ -292,6 +309,14 @@ static size_t decide(struct marathon *m, struct room *room)
             continue;
         add_elastic(&l, app);
         instance_count += app->instance_count;
+    }
+    TREE_FOREACH(&m->batches->active, node)
+    {
+        struct batch *b = CONTAINER_OF(node, struct batch, in_active);
+        if (!b->yields || (b->app == NULL && !b->in_heads.is_in))
+            continue;
+        add_elastic(&l, batch_app(b));
+        instance_count += b->app->instance_count;
     }
     l.candidates = arena_calloc(room->arena, instance_count + 1, sizeof(*l.candidates));
     for (size_t i = 0; i < room->agent_count; i++)
@@ -302,8 +327,14 @@ static size_t decide(struct marathon *m, struct room *room)
         is_short = is_short || is_lacking(&l.elastics[i]);
     if (is_short && m->was_short)
         give_back(&l);
-    for (size_t i = 0; i < l.elastic_count; i++)
-        autoscale_wait_for(l.elastics[i].app, who_comes_first(&l.elastics[i]));
+    for (size_t i = 0; i < l.elastic_count; i++) {
+        struct app *app = l.elastics[i].app;
+        const char *first = who_comes_first(&l.elastics[i]);
+        if (app->batch == NULL)
+            autoscale_wait_for(app, first);
+        else if (first != NULL)
+            map_put(&m->batches->yielding, app->batch->kind, m);
+    }
     map_free(&l.agents);
     m->was_short = is_short;
     return l.given;
@@ -314,6 +345,8 @@ void marathon_ask_too(const struct marathon *m, struct room *room)
     LIST_FOREACH ((struct list *)&m->waiting, struct app, waiting, app)
         if (!daemon_is_complete(app))
             room_note_asking(room, app->spec.role);
+    TREE_FOREACH(&m->batches->heads, node)
+    room_note_asking(room, CONTAINER_OF(node, struct batch, in_heads)->role);
 }
 
 size_t marathon_take_room(struct marathon *m, struct room *room, struct instant now)
@@ -321,10 +354,14 @@ size_t marathon_take_room(struct marathon *m, struct room *room, struct instant 
     m->now = now;
     m->is_looking = false;
     m->was_short = m->was_short && room != NULL;
+    m->wants_revival = m->wants_revival || m->batches->yielding.count > 0;
+    map_clear(&m->batches->yielding);
     size_t given = room != NULL ? decide(m, room) : 0;
     MAP_FOREACH (&m->apps, entry)
         if (room == NULL)
             autoscale_wait_for(entry->value, NULL); // no claims are known
+    if (m->wants_revival)
+        timer_set(&m->timers, &m->revive_timer, now.mono);
     timer_set(&m->timers, &m->look_timer,
               time_add(now.mono, m->was_short ? LOOK_AGAIN_NS : LOOK_NS));
     return given;
@@ -333,11 +370,13 @@ size_t marathon_take_room(struct marathon *m, struct room *room, struct instant 
 static void on_look_timer(struct timer *timer, struct instant now)
 {
     struct marathon *m = CONTAINER_OF(timer, struct marathon, look_timer);
-    bool is_needed = false;
+    bool is_needed = m->batches->yield_count > 0;
     m->now = now;
     MAP_FOREACH (&m->apps, entry)
         is_needed = is_needed || ((const struct app *)entry->value)->autoscale != NULL;
     m->is_looking = is_needed && m->is_subscribed;
+    if (!is_needed)
+        map_clear(&m->batches->yielding);
     if (m->is_looking)
         m->effects.look(m->ctx);
     else if (is_needed)

@@ -50,6 +50,13 @@ static const struct flag rows[] = {
     ROW(http_writers, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
         "Not in Marathon. The users of --http_users who may change something, separated by commas. "
         "The others may only read. Not given: all may."),
+    ROW(http_submitters, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
+        "Not in Marathon. With --http_writers: further users who may submit runs, as the Unix user "
+        "with their own name, and change those. Separated by commas, or * for all."),
+    ROW(run_history_age, FLAG_DURATION, "7days", 0,
+        "Not in Marathon. How long a submitted run is kept after its end."),
+    ROW(run_history_size, FLAG_BYTES, "64MB", 0,
+        "Not in Marathon. How much memory such runs may take. The oldest go first."),
     ROW(dns_port, FLAG_INT, "0", 0,
         "Not in Marathon. The port, UDP and TCP, for DNS queries about apps and pods, such as "
         "web.marathon.mesos. 0: none are answered."),
@@ -262,6 +269,10 @@ static int check(struct marathon_flags *f, struct error *err)
     if (f->http_writers != NULL && f->http_users == NULL)
         return error_set(err, -EINVAL,
                          "--http_writers names users of --http_users, which is missing");
+    if (f->http_submitters != NULL && f->http_writers == NULL)
+        return error_set(err, -EINVAL,
+                         "--http_submitters needs --http_writers: without it, all users may change "
+                         "everything");
     if (f->disable_http && f->ssl_keystore_path == NULL)
         return error_set(err, -EINVAL,
                          "--disable_http leaves HTTPS, which needs --ssl_keystore_path");

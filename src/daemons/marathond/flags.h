@@ -58,6 +58,9 @@ struct marathon_flags {
     int64_t zk_session_timeout;
     int64_t zk_timeout;
     uint64_t max_answers_size;
+    char *http_submitters;
+    int64_t run_history_age;
+    uint64_t run_history_size;
     char *access_control_allow_origin; // NULL: none
     char *allowed_origins;
     char *http_endpoints; // NULL: none

@@ -157,6 +157,12 @@ static void add_label(Mesos__V1__Labels *labels, const char *key, char *value, s
     labels->labels[labels->n_labels++] = label;
 }
 
+const char *framework_user(const struct marathon_flags *flags)
+{
+    const struct passwd *user = flags->mesos_user == NULL ? getpwuid(geteuid()) : NULL;
+    return flags->mesos_user != NULL ? flags->mesos_user : user != NULL ? user->pw_name : "root";
+}
+
 static Mesos__V1__FrameworkInfo *make_framework(const struct marathon_server *server,
                                                 const char *id, char **roles, size_t role_count,
                                                 struct arena *arena)
@@ -172,12 +178,9 @@ static Mesos__V1__FrameworkInfo *make_framework(const struct marathon_server *se
         {MESOS__V1__FRAMEWORK_INFO__CAPABILITY__TYPE__GPU_RESOURCES, flags->has_gpus},
         {MESOS__V1__FRAMEWORK_INFO__CAPABILITY__TYPE__TASK_KILLING_STATE, flags->has_killing_state},
     };
-    const struct passwd *user = getpwuid(geteuid());
     Mesos__V1__FrameworkInfo *info =
         WIRE_NEW(arena, Mesos__V1__FrameworkInfo, mesos__v1__framework_info);
-    info->user = arena_strdup(arena, flags->mesos_user != NULL ? flags->mesos_user
-                                     : user != NULL            ? user->pw_name
-                                                               : "root");
+    info->user = arena_strdup(arena, framework_user(flags));
     info->name = arena_strdup(arena, flags->framework_name);
     info->has_failover_timeout = info->has_checkpoint = true;
     info->failover_timeout = (double)flags->failover_timeout;

@@ -201,6 +201,8 @@ void http_serve(void *ctx, struct http_request *r)
         .path = http_own_path(r),
         .query = query != NULL ? query + 1 : NULL,
         .client = peer,
+        .login = api_principal(r)->name,
+        .is_limited = !users_may_write(server, r),
         .wants_text = wants_text(r),
         .is_from_python = agent != NULL && text_starts_with(agent, "python-requests/"),
     };
@@ -591,6 +593,8 @@ const struct api_route marathon_routes[] = {
     {"/v2/leader", ACTION_ANY_PRINCIPAL, NULL, leader, "Who leads; DELETE ends that."},
     {"/v2/plugins", ACTION_ANY_PRINCIPAL, "GET,HEAD", plugins, "There are none."},
     {"/v1/jobs", ACTION_ANY_PRINCIPAL, NULL, http_serve, "Jobs, their schedules and runs."},
+    {"/v1/runs", ACTION_ANY_PRINCIPAL, NULL, http_serve,
+     "Not in Metronome. Submitted runs and arrays."},
     {"/v0/scheduled-jobs", ACTION_ANY_PRINCIPAL, NULL, http_serve, "Jobs together with schedules."},
     {"/v1/scheduled-jobs", ACTION_ANY_PRINCIPAL, NULL, http_serve, "The same."},
     {"/v1/queue", ACTION_ANY_PRINCIPAL, "GET,HEAD", http_serve, "Runs that wait for resources."},

@@ -85,6 +85,7 @@ bool server_leader(const struct marathon_server *server, char *ret_address, size
 void server_call(void *ctx, const Mesos__V1__Scheduler__Call *call);
 
 // ---- framework.c ----
+const char *framework_user(const struct marathon_flags *flags); // valid until the next call
 int framework_connect(struct marathon_server *server, struct error *err); // makes the scheduler
 void framework_set_roles(void *ctx, char **roles, size_t count); // for struct marathon_effects
 void framework_update(void *ctx);                                // sends the FrameworkInfo again

@@ -511,6 +511,9 @@ static struct marathon *make_core(struct marathon_server *server)
     options.reconcile_ns = flags->reconciliation_interval * NS_PER_MS;
     options.deployments_max = (size_t)flags->max_running_deployments;
     options.versions_max = (size_t)flags->zk_max_versions;
+    options.user = framework_user(flags);
+    options.history_age_ns = flags->run_history_age;
+    options.history_size = flags->run_history_size;
     options.seed = env_random_u64();
     return marathon_new(&options, &effects, server);
 }

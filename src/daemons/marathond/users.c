@@ -1,18 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Which users may change something. With --http_writers, all others may only read. They get no
-// shell, and none of the answers that may hold a secret which no definition shows.
+// shell, and none of the answers that may hold a secret which no definition shows. Those of
+// --http_submitters may also submit runs.
 
 #include <string.h>
 
 #include "base/text.h"
 #include "marathond/internal.h"
 
-bool users_may_write(const struct marathon_server *server, const struct http_request *r)
+static bool is_listed(const char *list, const char *name)
 {
-    const char *list = server->flags->http_writers, *name = api_principal(r)->name;
-    if (list == NULL || name == NULL)
-        return true; // a request without a user has passed the gate by other means
     for (const char *at = list; *at != '\0'; at += strspn(at, ", ")) {
         size_t size = strcspn(at, ", ");
         if (size == strlen(name) && strncmp(at, name, size) == 0)
@@ -20,6 +18,21 @@ bool users_may_write(const struct marathon_server *server, const struct http_req
         at += size;
     }
     return false;
+}
+
+bool users_may_write(const struct marathon_server *server, const struct http_request *r)
+{
+    const char *list = server->flags->http_writers, *name = api_principal(r)->name;
+    // A request without a user has passed the gate by other means.
+    return list == NULL || name == NULL || is_listed(list, name);
+}
+
+// The core checks what such a user submits, and whose runs they change.
+static bool may_submit(const struct marathon_server *server, struct http_request *r)
+{
+    const char *list = server->flags->http_submitters;
+    return list != NULL && strcmp(api_route_of(r)->path, "/v1/runs") == 0 &&
+           (strcmp(list, "*") == 0 || is_listed(list, api_principal(r)->name));
 }
 
 // Returns what a reader must not do here, or NULL.
@@ -41,7 +54,8 @@ static const char *find_forbidden(struct http_request *r)
 bool users_check(void *ctx, struct http_request *r)
 {
     struct marathon_server *server = ctx;
-    const char *what = users_may_write(server, r) ? NULL : find_forbidden(r);
+    const char *what =
+        users_may_write(server, r) || may_submit(server, r) ? NULL : find_forbidden(r);
     if (what != NULL)
         http_respond_error(server, r, 403,
                            arena_printf(http_arena(r),

@@ -1,0 +1,114 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Submitted runs and arrays on a real cluster. tests/unit/marathon/test_runs.c has their rules."""
+
+import base64
+import os
+import pathlib
+import pwd
+
+from harness import request, wait_for, wait_for_text
+from marathon_service import Marathon
+from runs import act, elements, submit, wait_ended
+
+USER = pwd.getpwuid(os.geteuid()).pw_name
+
+
+def start(cluster, agents=1, **flags):
+    master = cluster.start_master()
+    for at in range(agents):
+        cluster.start_agent(hostname="n%d" % at if agents > 1 else "127.0.0.1")
+    folder = pathlib.Path(cluster.path("it's $(here)"))
+    folder.mkdir()
+    return Marathon(cluster, master, **flags).start(), folder
+
+
+def test_script_files_and_output(cluster):
+    service, folder = start(cluster)
+    data = bytes(range(256)) * 800  # more than one variable holds
+    script = """#!/bin/sh
+echo "$MESOS_JOB_ID $MESOS_JOB_INDEX $MESOS_JOB_ELEMENT_ID $1 $PWD $COLOUR $(env | grep -c PIECE)"
+cp "$MESOS_SANDBOX/a b" copy.$MESOS_JOB_INDEX; echo wrong >&2
+"""
+    number = submit(service, name="fit", array="3-7:2", script=script, workDir=str(folder), stdout="%x-%A_%2a.out", expandArgs=True,
+                    files=[{"name": "a b", "base64": base64.b64encode(data).decode()}],
+                    run={"args": ["in.{index}"], "env": {"COLOUR": "red", "MESOS_SANDBOX": "/nowhere", "MESOS_JOB_INDEX": "99"}})
+    ended = wait_ended(service, number)
+    assert [(one["index"], one["state"], one["exitCode"], one["hosts"]) for one in ended] == [
+        (index, "COMPLETED", 0, ["127.0.0.1"]) for index in (3, 5, 7)]
+    assert (folder / "fit-1_05.out").read_text() == "1 5 2 in.5 %s red 0\nwrong\n" % folder
+    assert (folder / "copy.7").read_bytes() == data
+    state = cluster.masters[0].state()["frameworks"][0]
+    assert {(task["name"], task["user"]) for task in state["completed_tasks"] + state["tasks"]} == {("fit", USER)}
+
+
+def test_kinds_of_end(cluster):
+    service, folder = start(cluster)
+    numbers = [submit(service, "exit 7"), submit(service, "kill -KILL $$"), submit(service, "exec sleep 100", {"maxCompletionTime": 1}),
+               submit(service, "true", workDir="/not/there"), submit(service, "true", stdout="/not/there/out"),
+               submit(service, "test $MESOS_JOB_ATTEMPT = 2", {"restart": {"policy": "ON_FAILURE", "retries": 2, "delaySeconds": 0}})]
+    ends = [wait_ended(service, number)[0] for number in numbers]
+    assert [(one["state"], one["exitCode"]) for one in ends] == [
+        ("FAILED", 7), ("FAILED", 0), ("TIMEOUT", 0), ("FAILED", 126), ("FAILED", 126), ("COMPLETED", 0)]
+    assert ends[1]["signal"] == 9 and "message" not in ends[0] and ends[5]["attempt"] == 2
+    assert ends[3]["message"].endswith(": cannot enter /not/there") and ends[4]["message"].endswith(": cannot write /not/there/out")
+
+
+def test_signal_requeue_cancel(cluster):
+    service, folder = start(cluster)
+    number = submit(service, "trap 'echo got it' USR1; echo attempt $MESOS_JOB_ATTEMPT; while :; do sleep 0.1; done",
+                    workDir=str(folder), stdout="out")
+    wait_for_text(folder / "out", "attempt 0")
+    wait_for(lambda: act(service, number, "signal", signal="USR1"), what="the task to be known as running")
+    wait_for_text(folder / "out", "got it")
+    assert act(service, number, "requeue") == 1
+    wait_for_text(folder / "out", "attempt 1")
+    assert (folder / "out").read_text().startswith("attempt 0\ngot it\n")
+    assert act(service, number, "cancel", by="ann") == 1
+    assert [(one["state"], one["cancelledBy"]) for one in wait_ended(service, number)] == [("CANCELLED", "ann")]
+
+
+def test_several_nodes(cluster):
+    """Each run needs two of three agents whole. Its ranks wait for each other, so a run with one place would never end."""
+    service, folder = start(cluster, agents=3)
+    command = ("echo $MESOS_JOB_HOSTS $MESOS_JOB_PORTS $PORT0 > $MESOS_JOB_ID.$MESOS_JOB_RANK; "
+               "until [ -s $MESOS_JOB_ID.0 -a -s $MESOS_JOB_ID.1 ]; do sleep 0.05; done")
+    numbers = [submit(service, command, {"cpus": 2}, nodes=2, ports=1, workDir=str(folder)) for _ in range(2)]
+    first = submit(service, "test $MESOS_JOB_RANK = 0 || sleep 100", nodes=3, endsWith="first")
+    for number in numbers:
+        element, = wait_ended(service, number)
+        assert element["state"] == "COMPLETED" and len(set(element["hosts"])) == 2
+        for rank in (0, 1):
+            hosts, ports, own = (folder / ("%d.%d" % (number, rank))).read_text().split()
+            assert hosts.split(",") == element["hosts"] and ports.split(",")[rank] == own
+    assert wait_ended(service, first)[0]["state"] == "COMPLETED"
+    # Rank 1 cannot be started, so rank 0 must not run its command.
+    cluster.agents[1].send_signal(19)
+    number = submit(service, "touch ran", nodes=3, workDir=str(folder))
+    wait_for(lambda: [task for task in cluster.masters[0].state()["frameworks"][0]["tasks"]
+                      if task["state"] == "TASK_STARTING"][1:], what="two of three tasks to reach their executors")
+    act(service, number, "cancel")
+    cluster.agents[1].send_signal(18)
+    assert wait_ended(service, number)[0]["state"] == "CANCELLED"
+    assert not (folder / "ran").exists()
+
+
+def test_who_may_submit(cluster):
+    master = cluster.start_master()
+    with open(cluster.path("users"), "w", encoding="utf-8") as users:
+        users.write("admin a\nann b\nbob c\neve d\n")
+    os.chmod(cluster.path("users"), 0o600)
+    service = Marathon(cluster, master, http_users=cluster.path("users"), http_writers="admin", http_submitters="ann,bob")
+    service.login = "admin:a"
+    service.start()
+
+    def ask(login, path, body=None):
+        return request("GET" if body is None else "POST", service.address, path, body, login=login)
+
+    assert ask("ann:b", "/v1/runs", {"run": {"cmd": "true"}}).json()["user"] == "ann"
+    assert ask("ann:b", "/v1/runs", {"run": {"cmd": "true", "user": "root"}}).status == 403
+    assert ask("ann:b", "/v2/apps", {"id": "/a", "cmd": "true"}).status == 403
+    assert ask("eve:d", "/v1/runs", {"run": {"cmd": "true"}}).status == 403
+    assert ask("admin:a", "/v1/runs", {"run": {"cmd": "true", "user": "bob"}}).json()["number"] == 2
+    assert ["definition" in run for run in ask("bob:c", "/v1/runs?embed=definition").json()["runs"]] == [False, True]
+    assert [ask("bob:c", "/v1/runs/%d/actions/cancel" % number, {}).status for number in (1, 2)] == [403, 200]
+    assert elements(service, 2)[0]["cancelledBy"] == "bob"
