@@ -5,6 +5,7 @@ others, and takes those that are posted to it. Messages are made by a stock prot
 import hashlib
 import hmac
 import os
+import re
 import socket
 import threading
 import time
@@ -37,10 +38,15 @@ def make_request(to, name, body, sender):
 
 
 class Process:
-    """`ip`: where it says that it is; `listen`: where it listens."""
+    """`ip`: where it says that it is; `listen`: where it listens; `source`: where it connects from."""
 
-    def __init__(self, name=None, ip="127.0.0.1", listen=None):
-        self.listener = socket.create_server((listen or ip, 0))
+    wire = wire
+
+    def __init__(self, name=None, ip="127.0.0.1", listen=None, port=0, source=None):
+        self.listener = socket.create_server((listen or ip, port))
+        self.source = source and (source, 0)
+        self.responses = []  # the statuses of those to its messages
+        self.ended = 0  # connections to it that were read to their end
         self.port = self.listener.getsockname()[1]
         self.name = name or "scheduler-%s" % uuid.uuid4()
         self.pid = "%s@%s:%d" % (self.name, ip, self.port)
@@ -71,6 +77,7 @@ class Process:
                 connection.sendall(b"HTTP/1.1 202 Accepted\r\nDate: Thu, 01 Jan 1970 00:00:00 GMT\r\nContent-Length: 0\r\n\r\n")
             if file.peek(1):
                 connection.shutdown(socket.SHUT_RDWR)
+            self.ended += 1
         except OSError:
             pass
 
@@ -92,7 +99,7 @@ class Process:
         assert headers["User-Agent"] == "libprocess/" + headers["Libprocess-From"]
         package, _, short = name.rpartition(".")
         assert package == "mesos.internal"
-        message = getattr(wire, short).FromString(body)
+        message = getattr(self.wire, short).FromString(body)
         self.take(headers["Libprocess-From"], short, to_dict(message))
         return True
 
@@ -103,15 +110,14 @@ class Process:
 
     def connect(self, address):
         host, port = address.split(":")
-        link = socket.create_connection((host, int(port)))
+        link = socket.create_connection((host, int(port)), source_address=self.source)
         self.links[address] = link
         threading.Thread(target=self._pass_over, args=(link,), daemon=True).start()
 
-    @staticmethod
-    def _pass_over(link):
+    def _pass_over(self, link):
         try:
-            while link.recv(65536):
-                pass
+            while data := link.recv(65536):
+                self.responses += map(int, re.findall(rb"HTTP/1.1 (\d+) ", data))
         except OSError:
             pass
 

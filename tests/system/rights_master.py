@@ -271,8 +271,9 @@ def make_quota_guards():
 
 
 
-OPEN_AT_MASTER = ["/redirect", "/meseta/leader", "/", "/index.html", "/assets", "/app", "/dashboard/leader",
-                  "/mesos.internal.RegisterSlaveMessage", "/mesos.internal.ReregisterSlaveMessage"]
+OPEN_AT_MASTER = ["/redirect", "/meseta/leader", "/", "/index.html", "/assets", "/app", "/dashboard/leader"]
+# These count only from an agent of Apache Mesos that has registered (test_old_agents.py).
+OF_OLD_AGENTS = "UpdateSlave UnregisterSlave PongSlave StatusUpdate UpdateOperationStatus ExitedExecutor ExecutorToFramework".split()
 # How drivers of Apache Mesos' libmesos log in, and what they say then.
 LOGIN_OF_DRIVERS = ["AuthenticateMessage", "AuthenticationStartMessage", "AuthenticationStepMessage"]
 OF_DRIVERS = ["scheduler.Call", *("internal.%sMessage" % name for name in (
@@ -297,6 +298,10 @@ def make_master_rows():
     yield from make_master_guards()
     yield from make_scheduler_rows()
     yield LinkRow(m, "/meseta/link", get(m, "/meseta/link"), ["register_agents"])
+    for path in "/mesos.internal.RegisterSlaveMessage", "/mesos.internal.ReregisterSlaveMessage":
+        yield LinkRow(m, path, lambda w, login, _, path=path: w.master.post(path, b"", login=login), ["register_agents"])
+    for name in OF_OLD_AGENTS:
+        yield Open(m, "/mesos.internal.%sMessage" % name, get(m, "/mesos.internal.%sMessage" % name))
 
 
 class LinkRow(Row):

@@ -190,15 +190,6 @@ def test_a_page_of_mesos_is_served(cluster, tmp_path):
     assert master.get("/app/app.js").headers["Content-Type"].startswith("text/javascript")
 
 
-def test_who_cannot_register_is_told_of(master):
-    message, who, sender = "mesos.internal.RegisterSlaveMessage", "An agent of Apache Mesos", "slave(1)@127.0.0.1:1"
-    for _ in range(5):
-        answer = master.post("/master/" + message, b"", headers={
-            "User-Agent": "libprocess/" + sender, "Libprocess-From": sender, "Connection": "Keep-Alive"})
-        assert answer.status == 501 and who in answer.text
-    assert master.read_log().count("%s at %s tries to register" % (who, sender)) == 3  # the 1st, 2nd and 4th time
-
-
 def test_an_agent_says_that_a_master_is_of_another_kind(cluster):
     class Other(http.server.BaseHTTPRequestHandler):
         def do_GET(self):

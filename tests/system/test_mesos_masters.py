@@ -4,6 +4,7 @@
 A master of Apache Mesos is here only what it writes into ZooKeeper.
 """
 
+import contextlib
 import json
 import struct
 import threading
@@ -12,6 +13,7 @@ import uuid
 
 import pytest
 
+import old_agent
 import zookeeper
 from harness import PATIENCE, wait_for
 from test_election import is_leader, start_agent, start_master, wait_leader
@@ -162,16 +164,12 @@ def test_one_of_them_strays_into_our_cluster(cluster, place):
     assert is_leader(leader)
 
 
-def test_a_leader_with_agents_yields_when_theirs_come_too(cluster, place):
+def test_a_leader_with_only_their_agents_yields(cluster, place):
     leader = wait_leader([start_master(cluster, place)])
-    start_agent(cluster, place, leader)
-    place.join()
-    wait_log(leader, "goes on leading")
-    try:
-        leader.post("/master/mesos.internal.ReregisterSlaveMessage", b"", headers={"Libprocess-From": "slave(1)@127.0.0.1:5051"})
-    except OSError:
-        pass  # it may end before its response is sent
-    wait_for(lambda: not leader.is_running(), 10, "the leader to end")
+    with contextlib.closing(old_agent.Agent(leader)) as agent:
+        agent.register()
+        place.join()
+        wait_for(lambda: not leader.is_running(), 10, "the leader to end")
     assert "Leaving the lead" in leader.read_log()
 
 

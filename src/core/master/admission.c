@@ -306,6 +306,12 @@ static bool turn_away(struct master *m, struct master_channel *channel,
         log_warning("Refusing agent %s at %s (%s): its machine is DOWN for maintenance", id,
                     description->pid, description->info->hostname);
         master_channel_send_shutdown(m, channel, "Machine is `DOWN`", false);
+    } else if (known != NULL && channel->is_mesos &&
+               master_agent_is_elsewhere(known, description)) {
+        // It may be back from an agent of Meseta that chose another address. Its tasks must live.
+        refuse(m, channel, description,
+               arena_printf(m->scratch, "agent %s is registered at %s (%s)", id, known->pid,
+                            known->info->hostname));
     } else if (known != NULL && master_agent_is_elsewhere(known, description)) {
         // Its work_dir was copied to another machine. The copy must get an id of its own.
         log_warning("Agent %s at %s (%s) attempted to reregister with different IP / hostname; "
@@ -353,7 +359,7 @@ void master_agent_reregister(struct master *m, struct master_channel *channel,
     struct agent *known = master_agent(m, id);
     if (r == 0 && close_if_old(m, known, channel))
         return;
-    if (known != NULL && known->channel == channel && !known->marking) {
+    if (known != NULL && known->channel == channel && !known->marking && !channel->is_mesos) {
         // This is a retry. Its task list is older than the messages sent to the agent since, so
         // only the answer is repeated.
         log_info("Agent %s already reregistered, resending acknowledgement", known->id);

@@ -405,6 +405,9 @@ void master_send_registered(struct agent *a, bool again)
         master_make_to_agent(m->scratch, again ? TO_AGENT(REREGISTERED) : TO_AGENT(REGISTERED));
     Meseta__Link__ToAgent__Registered *registered =
         WIRE_NEW(m->scratch, Meseta__Link__ToAgent__Registered, meseta__link__to_agent__registered);
+    if (a->is_mesos != a->channel->is_mesos)
+        master_before_agent(a);
+    a->is_mesos = a->channel->is_mesos;
     registered->agent_id = master_make_agent_id(m->scratch, a->id);
     registered->master_info = m->info;
     registered->ping_timeout_total_ns = silence_max_ns(m);

@@ -45,6 +45,10 @@ struct master_channel {
     // Links are numbered as they connect (master_number_link), so that a late message on an old
     // link is recognized. If this is 0, the first message assigns a number.
     uint64_t number;
+    // The agent is one of Apache Mesos. The shell then answers retries of REREGISTER itself.
+    bool is_mesos;
+    // REREGISTER lacks the operations, and master_agent_operations() has yet to bring them.
+    bool awaits_operations;
 };
 
 // One durable key; a NULL value deletes it.
@@ -247,6 +251,10 @@ void master_agent_message(struct master *m, struct master_channel *channel,
 struct arena *master_agent_message_in(struct master *m, struct master_channel *channel,
                                       Meseta__Link__ToMaster *message, struct arena *arena,
                                       struct instant now);
+// Takes the unacknowledged operations of an admitted agent whose channel awaits them.
+void master_agent_operations(struct master *m, struct master_channel *channel,
+                             Mesos__V1__Operation *const *operations, size_t count,
+                             struct instant now);
 // Returns the number for all channels of a newly connected link.
 uint64_t master_number_link(struct master *m);
 void master_channel_closed(struct master *m, struct master_channel *channel, struct instant now);

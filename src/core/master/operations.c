@@ -501,6 +501,17 @@ void master_operations_take_over(struct agent *a, Mesos__V1__Operation *const *m
     mem_free(reconcile->uuids);
 }
 
+void master_agent_operations(struct master *m, struct master_channel *channel,
+                             Mesos__V1__Operation *const *operations, size_t count,
+                             struct instant now)
+{
+    master_enter(m, now);
+    CHECK(channel->agent != NULL && channel->awaits_operations);
+    master_operations_take_over(channel->agent, operations, count);
+    channel->awaits_operations = false;
+    master_agent_check_drained(channel->agent);
+}
+
 void master_operations_give_up(struct agent *a)
 {
     LIST_FOREACH (&a->operations, struct operation, by_agent, o) {

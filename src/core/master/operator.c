@@ -365,7 +365,8 @@ void master_agent_check_drained(struct agent *a)
         return;
     // A disconnected agent may still run tasks that the master does not know of.
     if (a->leaving || a->marking || a->channel == NULL || !list_is_empty(&a->tasks) ||
-        !list_is_empty(&a->operations) || map_has(&m->marking_gone, a->id))
+        !list_is_empty(&a->operations) || a->channel->awaits_operations ||
+        map_has(&m->marking_gone, a->id))
         return;
     log_info("Agent %s (%s) is drained", a->id, a->info->hostname);
     if (d->now.mark_gone) {

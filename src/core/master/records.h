@@ -174,6 +174,7 @@ struct agent {
     bool marking;            // it is being marked unreachable in the registry
     int64_t disconnected;    // when the link broke; on the listening clock
     bool gives_receipts;     // for teardowns
+    bool is_mesos;           // its latest channel is that of an agent of Apache Mesos
     bool leaving;            // master_agent_remove() is running
     int64_t registered;      // wall clock, ns
     int64_t reregistered;    // 0: never

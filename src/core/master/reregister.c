@@ -121,7 +121,8 @@ static void resume(struct agent *a, const Meseta__Link__ToMaster__Reregister *me
         if (!use->framework->recovered && !use->framework->completed)
             master_agent_send_framework_info(a, use->framework);
     }
-    master_operations_take_over(a, message->operations, message->n_operations);
+    if (!a->channel->awaits_operations)
+        master_operations_take_over(a, message->operations, message->n_operations);
     master_orders_deliver(a);
     master_agent_resume_drain(a);
     master_agent_enter_maintenance(a);

@@ -46,7 +46,7 @@ struct api_gate_options {
     const char *audit_log;           // a path; NULL: none
     bool audit_looks;                // also audit requests that only read
     // Returns the principal of a client that logged in earlier by other means than HTTP Basic, else
-    // NULL. Used in the realms of schedulers and executors. May be NULL.
+    // NULL. Used in the realms of schedulers, executors and agents. May be NULL.
     const char *(*find_principal)(void *ctx, const struct http_request *r);
     // Whether only an executor's token counts for this request, in any realm. May be NULL.
     bool (*needs_token)(void *ctx, const struct http_request *r);

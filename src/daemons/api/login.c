@@ -399,7 +399,7 @@ static bool take_principal(const struct login *login, struct http_request *r, en
                            const struct principal **ret_principal)
 {
     if (login->find_principal == NULL ||
-        (realm != API_REALM_SCHEDULER && realm != API_REALM_EXECUTOR))
+        (realm != API_REALM_SCHEDULER && realm != API_REALM_EXECUTOR && realm != API_REALM_AGENT))
         return false;
     const char *name = login->find_principal(login->find_ctx, r);
     const struct user *user = name != NULL ? map_get(&login->by_name, name) : NULL;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Login for drivers of Apache Mesos' libmesos, by CRAM-MD5 (RFC 2195), which never sends the
+// Login for drivers and agents of Apache Mesos, by CRAM-MD5 (RFC 2195), which never sends the
 // secret. A separate libprocess actor logs in for the driver. The gate then takes the driver for
 // that principal as long as it connects from the same address.
 //
@@ -20,6 +20,7 @@
 #include "base/text.h"
 #include "libprocess/message.h"
 #include "masterd/drivers.h"
+#include "masterd/old_agents.h"
 #include "proto/libprocess.pb-c.h"
 #include "wire/wire.h"
 
@@ -114,13 +115,20 @@ const char *master_driver_principal(void *ctx, const struct http_request *r)
     return NULL;
 }
 
-// At the limit, drops the oldest logins whose drivers are not connected.
-static void make_room(struct master_drivers *drivers)
+static bool is_connected(const struct master_server *server, const char *address)
 {
+    return map_has(&server->drivers->by_address, address) ||
+           map_has(&server->old_agents->by_address, address);
+}
+
+// At the limit, drops the oldest logins whose drivers are not connected.
+static void make_room(struct master_server *server)
+{
+    struct master_drivers *drivers = server->drivers;
     MAP_FOREACH (&drivers->logins, entry) {
         if (drivers->logins.count < LOGIN_COUNT_MAX)
             return;
-        if (!map_has(&drivers->by_address, entry->key)) {
+        if (!is_connected(server, entry->key)) {
             login_free(entry->value);
             map_remove(&drivers->logins, entry->key);
         }
@@ -133,9 +141,9 @@ static bool remember(const struct session *s, const char *principal)
     struct master_drivers *drivers = s->server->drivers;
     const struct driver_login *former = map_get(&drivers->logins, s->driver.text);
     if (former != NULL && strcmp(former->peer_ip, s->peer_ip) != 0 &&
-        map_has(&drivers->by_address, s->driver.text))
+        is_connected(s->server, s->driver.text))
         return false;
-    make_room(drivers);
+    make_room(s->server);
     struct driver_login *login = mem_zalloc(sizeof(*login));
     memcpy(login->peer_ip, s->peer_ip, sizeof(login->peer_ip));
     login->principal = mem_strdup(principal);
@@ -200,7 +208,8 @@ static void complete(struct session *s)
 static void challenge(struct session *s)
 {
     struct master_server *server = s->server;
-    if (!api_router_is_closed(server->router, API_REALM_SCHEDULER)) {
+    bool is_agent = text_starts_with(s->driver.name, "slave(");
+    if (!api_router_is_closed(server->router, is_agent ? API_REALM_AGENT : API_REALM_SCHEDULER)) {
         complete(s);
         return;
     }

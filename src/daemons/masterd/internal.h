@@ -44,6 +44,7 @@ struct master_server {
     struct timer timer;         // the core's next deadline
     struct list streams;        // scheduler_stream.link
     struct master_drivers *drivers;
+    struct master_old_agents *old_agents;
     struct list watchers; // of the operator API: watcher.link, the oldest first
     size_t watcher_count, watcher_count_max;
     struct master_ended *ended;     // records ended tasks; or NULL
@@ -85,14 +86,16 @@ struct master_server {
     size_t write_count;   // entries in `writes` and `durable`
     struct relays relays; // requests forwarded to agents
     bool knows_agents;    // agents must log in
-    struct map strangers; // address -> how often it tried to register, as uintptr_t
 };
 
 // Schedules a step of the core at the end of this turn. Call it after every input to the core.
 void master_server_touch(struct master_server *server);
 
-// Ends a leader beside which masters of Apache Mesos contend, unless it has agents of its own and
-// none of theirs has tried to register. `ctx` is the server.
+// Writes to the registry, as master_ops.apply does. `ctx` is the server.
+void master_server_apply(void *ctx, const struct master_item *items, size_t count, uint64_t token);
+
+// Ends a leader beside which masters of Apache Mesos contend, unless it has agents of Meseta. `ctx`
+// is the server.
 void master_server_yield_to_mesos(void *ctx);
 
 // Returns true on the leader. Otherwise redirects to the leader, or responds 503 if there is none.
@@ -143,7 +146,7 @@ extern const struct api_route master_allocator_routes[], master_driver_login_rou
     master_driver_routes[], master_link_routes[], master_maintenance_routes[],
     master_operations_routes[], master_proxy_routes[], master_quota_routes[],
     master_registry_routes[], master_roles_routes[], master_scheduler_routes[],
-    master_state_routes[], master_strangers_routes[], master_summary_routes[],
+    master_state_routes[], master_old_agent_routes[], master_summary_routes[],
     master_tasks_routes[];
 
 // roles.c, metrics.c, v1.c

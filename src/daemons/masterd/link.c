@@ -12,7 +12,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "masterd/internal.h"
+#include "masterd/old_agents.h"
 #include "net/link.h"
 #include "wire/raw.h"
 #include "wire/wire.h"
@@ -169,7 +169,12 @@ static int send_message(struct agent_channel *c, const Meseta__Link__ToAgent *me
 void master_link_send(void *ctx, struct master_channel *channel,
                       const Meseta__Link__ToAgent *message)
 {
-    (void)ctx;
+    if (channel->is_mesos) {
+        master_old_agent_send(channel, message);
+        return;
+    }
+    if (message->registered != NULL)
+        master_recall_forget(ctx, message->registered->agent_id->value);
     struct agent_channel *c = CONTAINER_OF(channel, struct agent_channel, base);
     if (send_message(c, message) < 0)
         log_error("Dropping a message (%s) to agent %s: it is too large",
@@ -192,6 +197,10 @@ static void channel_drop(struct agent_channel *c)
 void master_link_close(void *ctx, struct master_channel *channel)
 {
     (void)ctx;
+    if (channel->is_mesos) {
+        master_old_agent_close(channel);
+        return;
+    }
     struct agent_channel *c = CONTAINER_OF(channel, struct agent_channel, base);
     struct agent_link *l = c->owner;
     uint32_t number = c->number;

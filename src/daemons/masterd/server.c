@@ -14,6 +14,7 @@
 #include "masterd/answers.h"
 #include "masterd/ended.h"
 #include "masterd/internal.h"
+#include "masterd/old_agents.h"
 #include "masterd/v1.h"
 
 enum { REQUESTS_AT_AGENT_MAX = 50 }; // forwarded to one agent at a time
@@ -187,7 +188,7 @@ static void on_write_durable(void *ctx, int result, const struct error *err)
         env_in_background(server->env, &server->go_on);
 }
 
-static void apply(void *ctx, const struct master_item *items, size_t count, uint64_t token)
+void master_server_apply(void *ctx, const struct master_item *items, size_t count, uint64_t token)
 {
     struct master_server *server = ctx;
     struct pending_write *write = mem_zalloc(sizeof(*write));
@@ -221,6 +222,8 @@ static void on_registry_loaded(void *ctx, int result, const struct store_item *i
         }
         server->load_took_ms = (double)(clock_ns() - server->load_began) / (double)NS_PER_MS;
         result = master_recover(server->core, copy, count, env_now(server->env), &own);
+        if (result == 0)
+            master_recall_load(server, copy, count);
         mem_free(copy);
         err = &own;
     }
@@ -270,14 +273,17 @@ static void on_leader_changed(void *ctx, const Mesos__V1__MasterInfo *leader, bo
     master_leader_update(server);
 }
 
-// Neither kind of master can serve the other's agents, so the agents decide who should lead.
+// A master of Apache Mesos cannot serve our agents. Without those, it has the better registry.
 void master_server_yield_to_mesos(void *ctx)
 {
     struct master_server *server = ctx;
     const char *other = election_mesos_master(server->election);
     if (other == NULL || !server->leads || server->failed)
         return;
-    if (server->core->agents.count > 0 && server->strangers.count == 0) {
+    bool has_own_agents = false;
+    MAP_FOREACH (&server->core->agents, entry)
+        has_own_agents |= !((const struct agent *)entry->value)->is_mesos;
+    if (has_own_agents) {
         log_warning("This master goes on leading, since it serves agents of Meseta. If it fails, a "
                     "master of Apache Mesos takes over: stop the one at %s",
                     other);
@@ -399,6 +405,8 @@ static void notice(void *ctx, const struct master_notice *what)
     struct master_server *server = ctx;
     if (server->page != NULL)
         server->page->notice(server, what);
+    if (what->kind == NOTICE_AGENT_REMOVED)
+        master_recall_forget(server, what->agent->id);
     master_v1_notice(ctx, what);
 }
 
@@ -436,7 +444,7 @@ static const struct master_ops ops = {
     .close_subscriber = close_subscriber,
     .send_agent = master_link_send,
     .close_agent = master_link_close,
-    .apply = apply,
+    .apply = master_server_apply,
     .give_up = core_gives_up,
     .answer = master_v1_answer,
     .notice = notice,
@@ -455,7 +463,7 @@ static void make_router(struct master_server *server, const struct master_server
         master_driver_login_routes,
         master_leader_routes,
         master_link_routes,
-        master_strangers_routes,
+        master_old_agent_routes,
         master_state_routes,
         master_summary_routes,
         master_tasks_routes,
@@ -517,6 +525,7 @@ int master_server_new(const struct master_server_options *options,
     list_init(&server->streams);
     list_init(&server->backups);
     master_drivers_new(server, options);
+    server->old_agents = mem_zalloc(sizeof(*server->old_agents));
     list_init(&server->watchers);
     server->relays.env = server->env;
     server->relays.peer_max = REQUESTS_AT_AGENT_MAX;
@@ -602,6 +611,7 @@ struct master_server *master_server_free(struct master_server *server)
     server->core = master_free(server->core);
     master_ended_free(server);
     master_scheduler_free_all(server);
+    master_old_agents_free(server);
     master_drivers_free(server);
     master_v1_free_watchers(server);
     if (server->page != NULL)
@@ -621,7 +631,6 @@ struct master_server *master_server_free(struct master_server *server)
     timing_free(&server->round_waits);
     timing_free(&server->writes_took);
     map_free(&server->registry_sizes);
-    map_free(&server->strangers);
     mem_free(server->cluster);
     mem_free(server->log_dir);
     mem_free(server->external_log_file);

@@ -254,6 +254,8 @@ void master_v0_put_agent_members(struct json_writer *w, struct v0_texts *texts,
     if (a->obstacle != NULL && !master_agent_is_deactivated(a)) // else "deactivated" says why
         JSON_KEY_STRING(w, "obstacle", a->obstacle);
     JSON_KEY_STRING(w, "version", a->version);
+    if (a->is_mesos)
+        JSON_KEY_STRING(w, "kind", "mesos");
     JSON_KEY(w, "capabilities");
     json_array_open(w);
     for (size_t i = 0; i < a->capability_count; i++) {

@@ -33,6 +33,7 @@ enum {
     WAITING_COUNT_OF_IP_MAX = 16 * 1024,
     FINISHING_COUNT_MAX = 32, // further ones get the shorter timeout
     FINISHING_SIZE_MAX = 1 << 20,
+    HOST_SIZE = 256,
 };
 
 struct libprocess_out {
@@ -58,7 +59,7 @@ struct libprocess_peer {
     struct libprocess_out *out;
     struct list link;            // in out->peers or host->waiting
     struct transport *transport; // NULL: WAITING
-    char ip[TRANSPORT_NAME_SIZE];
+    char ip[HOST_SIZE];          // or a host name
     uint16_t port;
     const struct libprocess_callbacks *callbacks; // NULL unless it is HELD
     void *ctx;

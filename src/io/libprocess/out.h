@@ -40,6 +40,6 @@ size_t libprocess_queued(const struct libprocess_peer *peer); // bytes that wait
 struct libprocess_peer *libprocess_finish(struct libprocess_peer *peer);
 
 // Sends messages on a connection of their own, to a driver that may be gone. In a burst they are
-// queued, since such connections are limited.
+// queued, since such connections are limited. `ip` may be a host name of up to 255 bytes.
 void libprocess_send_once(struct libprocess_out *out, const char *ip, uint16_t port,
                           const struct buf *messages);
