@@ -2,13 +2,17 @@
 
 #include "daemon_main.h"
 
+#include <errno.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "api/api.h"
 #include "base/log.h"
 #include "first_process.h"
+#include "replica/replica.h"
 
 // On SIGHUP, reopen the log files and reload the files that were read at start.
 static void on_hangup(void *ctx, int number)
@@ -42,9 +46,37 @@ static int run(const struct daemon_program *program, struct daemon_flags *flags,
         env_on_signal(env, SIGHUP, on_hangup, env);
         r = program->run(env, flags, err);
     }
+    if (r == REPLICA_RESTART)
+        log_info("Starting again, as a standby");
     env_free(env);
     env_log_close();
     return r;
+}
+
+// How this process was started. It is kept until the end.
+static struct {
+    char path[PATH_MAX]; // an upgrade may replace the file
+    char **arguments;
+} command;
+
+void daemon_keep_command(int argc, char *const argv[])
+{
+    if (readlink("/proc/self/exe", command.path, sizeof(command.path) - 1) <= 0)
+        snprintf(command.path, sizeof(command.path), "%s", argv[0]);
+    command.arguments = mem_calloc((size_t)argc + 1, sizeof(char *));
+    for (int i = 0; i < argc; i++)
+        command.arguments[i] = mem_strdup(argv[i]);
+}
+
+// Returns only if it fails, or if a signal has asked for the end meanwhile. The signals that the
+// daemon handles stay blocked or ignored, so they do no harm while it starts.
+static int restart(struct error *err)
+{
+    env_log_flush();
+    if (env_is_ending())
+        return 0;
+    execvp(command.path, command.arguments);
+    return error_errno(err, errno, "Failed to start %s again", command.path);
 }
 
 int daemon_main(const struct daemon_program *program, int parsed, struct error *err,
@@ -66,6 +98,8 @@ int daemon_main(const struct daemon_program *program, int parsed, struct error *
     }
     flags_hide_secrets(program->tables, program->table_count, argc, argv);
     int r = run(program, flags, err);
+    if (r == REPLICA_RESTART)
+        r = restart(err);
     if (r < 0 && env_log_flush())
         fprintf(stderr, "%s: %s\n", program->name, err->text);
     flags_free(program->tables, program->table_count, flags);

@@ -13,9 +13,12 @@ struct daemon_program {
     const struct flag_table *tables;
     size_t table_count;
     // Sets up the daemon and runs its loop. The log, SIGHUP (env_on_reload) and TLS are ready.
+    // REPLICA_RESTART makes the process start again, with the same pid and arguments.
     int (*run)(struct env *env, struct daemon_flags *flags, struct error *err);
 };
 
+// For a daemon that may start again. Call it first, since parsing flags overwrites their secrets.
+void daemon_keep_command(int argc, char *const argv[]);
 // Runs the daemon and returns its exit status. main() parses the flags first, and passes the result
 // as `parsed`: a FLAGS_... value or an error.
 int daemon_main(const struct daemon_program *program, int parsed, struct error *err,

@@ -14,23 +14,35 @@
 static void on_signal(void *ctx, int number)
 {
     log_info("Received signal %s, ending", number == SIGTERM ? "SIGTERM" : "SIGINT");
-    env_stop(ctx, EXIT_SUCCESS);
+    replica_leave(ctx, false);
 }
 
-static int run(struct env *env, struct daemon_flags *daemon, struct error *err)
+static int serve(struct env *env, const struct marathon_flags *flags, struct replica *replica,
+                 struct error *err)
 {
-    const struct marathon_flags *flags = CONTAINER_OF(daemon, struct marathon_flags, daemon);
     struct marathon_server *server;
-    int r = marathon_server_new(env, flags, &server, err);
+    int r = marathon_server_new(env, flags, replica, &server, err);
     if (r != 0)
         return r;
     log_info("mesos-marathon listens on %s:%u", flags->http_address,
              (unsigned)marathon_server_port(server));
     env_watch_turns(env);
-    env_on_end_signal(env, SIGTERM, on_signal, env);
-    env_on_end_signal(env, SIGINT, on_signal, env);
-    r = env_run(env);
+    env_on_end_signal(env, SIGTERM, on_signal, replica);
+    env_on_end_signal(env, SIGINT, on_signal, replica);
+    r = replica_exit_status(replica, env_run(env));
     marathon_server_free(server);
+    return r;
+}
+
+static int run(struct env *env, struct daemon_flags *daemon, struct error *err)
+{
+    const struct marathon_flags *flags = CONTAINER_OF(daemon, struct marathon_flags, daemon);
+    struct replica_options options = marathon_flags_place(flags);
+    struct replica *replica = NULL;
+    int r = replica_open(env, &options, &replica, err);
+    if (r == 0)
+        r = serve(env, flags, replica, err);
+    replica_free(replica);
     return r;
 }
 
@@ -38,6 +50,7 @@ int main(int argc, char *argv[])
 {
     struct marathon_flags flags = {0};
     struct error err = {0};
+    daemon_keep_command(argc, argv);
     int r = marathon_flags_parse(&flags, argc, argv, environ, &err);
     struct daemon_program program = {"mesos-marathon", "mesos-marathon", .run = run};
     program.table_count = marathon_flags_tables(&program.tables);

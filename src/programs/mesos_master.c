@@ -26,8 +26,10 @@
 
 // ---- who we are ----
 
-// The address to advertise: the one in the flags, else that of the host's name, else 127.0.0.1.
-static void find_ip(struct env *env, const struct master_flags *flags, char ret_ip[INET_ADDRSTRLEN])
+// The address to advertise: the one in the flags, else that of the host's name, else 127.0.0.1. In
+// a group, the host's name is the one by which the others know it: `member`.
+static void find_ip(struct env *env, const struct master_flags *flags, const char *member,
+                    char ret_ip[INET_ADDRSTRLEN])
 {
     const char *given =
         flags->daemon.advertise_ip != NULL ? flags->daemon.advertise_ip : flags->daemon.ip;
@@ -35,16 +37,16 @@ static void find_ip(struct env *env, const struct master_flags *flags, char ret_
     snprintf(ret_ip, INET_ADDRSTRLEN, "127.0.0.1");
     if (given != NULL && strcmp(given, "0.0.0.0") != 0)
         snprintf(ret_ip, INET_ADDRSTRLEN, "%s", given);
-    else if (gethostname(name, sizeof(name)) == 0)
-        env_wait_for_ip(env, name, ret_ip);
+    else if (member != NULL || gethostname(name, sizeof(name)) == 0)
+        env_wait_for_ip(env, member != NULL ? member : name, ret_ip);
 }
 
-static void find_hostname(struct env *env, const struct master_flags *flags, const char *ip,
-                          char ret_name[NI_MAXHOST])
+static void find_hostname(struct env *env, const struct master_flags *flags, const char *member,
+                          const char *ip, char ret_name[NI_MAXHOST])
 {
-    snprintf(ret_name, NI_MAXHOST, "%s",
-             flags->daemon.hostname != NULL ? flags->daemon.hostname : ip);
-    if (flags->daemon.hostname == NULL && flags->daemon.hostname_lookup)
+    const char *given = flags->daemon.hostname != NULL ? flags->daemon.hostname : member;
+    snprintf(ret_name, NI_MAXHOST, "%s", given != NULL ? given : ip);
+    if (given == NULL && flags->daemon.hostname_lookup)
         env_wait_for_name(env, ip, ret_name);
 }
 
@@ -117,7 +119,7 @@ static int set_weights(struct master *core, const char *text, struct error *err)
 static void on_signal(void *ctx, int number)
 {
     log_info("Received signal %s, ending", number == SIGTERM ? "SIGTERM" : "SIGINT");
-    env_stop(ctx, EXIT_SUCCESS);
+    replica_leave(ctx, false);
 }
 
 static void fill_core_options(const struct master_flags *flags, const struct name_list *roles,
@@ -176,22 +178,20 @@ static int read_rate_limits(const struct master_flags *flags, struct arena *aren
     return 0;
 }
 
-static int serve(struct env *env, const struct master_flags *flags, struct store *store,
+static int serve(struct env *env, const struct master_flags *flags, struct replica *replica,
                  const struct name_list *roles, struct error *err)
 {
     char ip[INET_ADDRSTRLEN], hostname[NI_MAXHOST];
-    find_ip(env, flags, ip);
-    find_hostname(env, flags, ip, hostname);
+    find_ip(env, flags, replica_own_host(replica), ip);
+    find_hostname(env, flags, replica_own_host(replica), ip, hostname);
     struct master_server_options options = {
         .env = env,
-        .store = store,
+        .replica = replica,
         .listen_ip = flags->daemon.ip != NULL ? flags->daemon.ip : "0.0.0.0",
         .listen_port = (uint16_t)flags->daemon.port,
         .advertise_port = (uint16_t)flags->daemon.advertise_port,
         .is_advertised = flags->daemon.advertise_ip != NULL || flags->daemon.advertise_port != 0,
         .trusts_driver_addresses = flags->trust_driver_addresses,
-        .zk = flags->zk,
-        .zk_session_timeout_ns = flags->daemon.zk_session_timeout,
         .cluster = flags->cluster,
         .log_dir = flags->daemon.log_dir,
         .external_log_file = flags->daemon.external_log_file,
@@ -244,9 +244,9 @@ static int serve(struct env *env, const struct master_flags *flags, struct store
                         "schedulers or agents. You might want to set '--ip' flag to a routable IP "
                         "address.");
         env_watch_turns(env);
-        env_on_end_signal(env, SIGTERM, on_signal, env);
-        env_on_end_signal(env, SIGINT, on_signal, env);
-        r = env_run(env);
+        env_on_end_signal(env, SIGTERM, on_signal, replica);
+        env_on_end_signal(env, SIGINT, on_signal, replica);
+        r = replica_exit_status(replica, env_run(env));
     }
     whitelist_free(whitelist);
     master_server_free(server);
@@ -259,13 +259,13 @@ static int run(struct env *env, struct daemon_flags *daemon, struct error *err)
     env_expect_large_heap(env);
     AUTO_FREE char *role_text = mem_strdup(flags->roles != NULL ? flags->roles : "");
     struct name_list roles = split(role_text);
-    struct store *store = NULL;
+    struct replica *replica = NULL;
     int r = check_roles(&roles, err);
     if (r == 0)
-        r = master_place_open(env, flags, &store, err);
+        r = master_place_open(env, flags, &replica, err);
     if (r == 0)
-        r = serve(env, flags, store, &roles, err);
-    store_free(store);
+        r = serve(env, flags, replica, &roles, err);
+    replica_free(replica);
     mem_free(roles.names);
     return r;
 }
@@ -274,6 +274,7 @@ int main(int argc, char *argv[])
 {
     struct master_flags flags = {0};
     struct error err = {0};
+    daemon_keep_command(argc, argv);
     int r = master_flags_parse(&flags, argc, argv, environ, &err);
     struct daemon_program program = {"mesos-master", "mesos-master", .run = run};
     program.table_count = master_flags_tables(&program.tables);

@@ -191,6 +191,13 @@ def make_master_looks():
     yield Look(m, "/api/v1 GET_OPERATIONS", frozen(call(m, "GET_OPERATIONS")), {"view_roles": "%s-role"})
 
 
+class MemberLink(Open):
+    """This master is in no group. test_group.py tries the password."""
+
+    def say(self):
+        return "the login of `--group_credential`"
+
+
 def make_master_guards():
     m, all_or_nothing = "master", {"half": None}
     nothing_there = {"refused": (404, None)}
@@ -203,6 +210,11 @@ def make_master_guards():
     yield Guard(m, "/flags", ["view_flags"], get(m, "/flags"))
     yield Guard(m, "/api/v1 GET_FLAGS", ["view_flags"], call(m, "GET_FLAGS"))
     yield Guard(m, "/registry/backup", ["view_roles"], get(m, "/registry/backup"), **all_or_nothing)
+    yield Guard(m, "/members/backup", ["view_roles"], get(m, "/members/backup"), **all_or_nothing)
+    for path in "/members/add", "/members/remove", "/members/replace", "/members/recover":  # 404: this master is in no group
+        yield Guard(m, path, ["start_maintenances"], lambda w, login, _, path=path: w.master.post(path, "", login=login), ok=(404,))
+    yield Free(m, "/members", get(m, "/members"), refuses=True)
+    yield MemberLink(m, "/members/link", get(m, "/members/link"))
     yield Guard(m, "/registrar(1)/registry", ["view_roles"], get(m, "/registrar(1)/registry"), **all_or_nothing)
     for path, refused in FILES:
         yield Guard(m, path.split("?")[0], ["access_mesos_logs"], get(m, path + "/master/log"), refused=refused, ok=None)

@@ -139,6 +139,7 @@ OTHERS = {
     "no path": ["allowed_origins", "executor_environment_variables", "firewall_rules", "isolation", "log_format", "registry",
                 "ssl_keystore_password"],
     "read once, before the loop runs": ["allowed_devices", "image_gc_config", "master", "zk"],
+    "only in a group, and read by the code of the agent's --credential": ["group_credential"],
     "a file system of the kernel": ["cgroups_hierarchy"],
     "a path inside containers": ["sandbox_directory"],
     "a file in --seccomp_config_dir": ["seccomp_profile_name"],

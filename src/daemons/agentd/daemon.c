@@ -18,6 +18,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "env/machine.h"
+#include "replica/own_login.h"
 #include "wire/wire.h"
 
 enum {
@@ -542,7 +543,10 @@ static int start_link(struct agent_daemon *d, struct error *err)
     AUTO_FREE char *master = mem_strdup(d->flags->master);
     int r = agent_link_new(d->env, text_trim(master), d->flags->daemon.zk_session_timeout,
                            &callbacks, d, &d->link, err);
-    return r < 0 ? r : agent_credential_begin(d, err);
+    if (r < 0)
+        return r;
+    return own_login_new(d->env, "credential", d->flags->credential, agent_link_set_authorization,
+                         d->link, &d->login, err);
 }
 
 int agent_daemon_new(struct env *env, const struct agent_flags *flags,
@@ -611,7 +615,7 @@ struct agent_daemon *agent_daemon_free(struct agent_daemon *d)
     agent_usage_free(d);
     agent_leftovers_free(d);
     env_lookup_forget(d->name_lookup);
-    agent_credential_end(d);
+    own_login_free(d->login);
     agent_link_free(d->link);
     agent_sockets_close(d);
     http_server_free(d->server);

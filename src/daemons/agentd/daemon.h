@@ -17,7 +17,6 @@
 #include "net/http.h"
 #include "wire/json.h"
 
-struct agent_credential;
 struct agent_drivers;
 struct agent_effects;
 struct agent_images;
@@ -45,10 +44,9 @@ struct agent_daemon {
     struct map kept_tokens;  // of former keys, as `tokens.kept`
     struct api_common *common;
     struct agent_link *link;
-    struct env_reload credential_reload; // rereads --credential on SIGHUP
-    struct agent_credential *credential; // while it is being read
-    struct arena *arena;                 // owns the strings below
-    const char *work_dir;                // absolute
+    struct own_login *login; // --credential
+    struct arena *arena;     // owns the strings below
+    const char *work_dir;    // absolute
     const char *launcher_dir;
     const char *runtime_dir;
     const char *own_id, *former_id; // as in struct containerizer_options
@@ -227,10 +225,6 @@ const char *agent_tokens_make(const struct agent_daemon *daemon,
 bool agent_tokens_is_of(const struct agent_daemon *daemon, const char *token,
                         const struct agent_executor *executor);
 
-// ---- credential.c ----
-int agent_credential_begin(struct agent_daemon *daemon, struct error *err);
-void agent_credential_end(struct agent_daemon *daemon);
-
 // ---- authorize.c ----
 // api_common_options.sandbox_user: the user who owns the sandbox at `path`, or NULL.
 const char *agent_sandbox_user(void *ctx, struct arena *arena, const char *path);
@@ -326,7 +320,7 @@ int agent_link_new(struct env *env, const char *master, int64_t zk_session_timeo
                    struct agent_link **ret_link, struct error *err);
 struct agent_link *agent_link_free(struct agent_link *link);
 // Sets the Authorization header for the next connection to the master.
-void agent_link_set_authorization(struct agent_link *link, const char *value);
+void agent_link_set_authorization(void *link, const char *value); // an own_login_fn
 void agent_link_send(struct agent_link *link, const Meseta__Link__ToMaster *message);
 // Sends an encoded message on the connection with that number, or drops it if that one has closed.
 void agent_link_send_bytes(struct agent_link *link, uint64_t connection, const struct buf *message);

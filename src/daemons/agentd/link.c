@@ -227,8 +227,9 @@ struct agent_link *agent_link_free(struct agent_link *l)
     return NULL;
 }
 
-void agent_link_set_authorization(struct agent_link *l, const char *value)
+void agent_link_set_authorization(void *link, const char *value)
 {
+    struct agent_link *l = link;
     mem_free(l->authorization);
     l->authorization = mem_strdup(value);
 }

@@ -6,3 +6,7 @@ api_sources = files(
 crypt_dep = cc.find_library('crypt')
 api_lib = static_library('meseta-api', api_sources, include_directories: inc, dependencies: [net_dep, auth_dep, crypt_dep])
 api_dep = declare_dependency(link_with: api_lib, include_directories: inc, dependencies: [net_dep, auth_dep, crypt_dep])
+
+# The calls of a group, apart: agents need no libraft.
+members_lib = static_library('meseta-members', files('members.c'), include_directories: inc, dependencies: [api_dep, replica_dep])
+members_dep = declare_dependency(link_with: members_lib, include_directories: inc, dependencies: [api_dep, replica_dep])

@@ -111,6 +111,24 @@ const struct prometheus_row prometheus_rows[] = {
     GAUGE("registrar/registry_size_bytes", "mesos_registrar_registry_size_bytes",
           "Size of the registry."),
 
+    // ---- a group of masters ----
+    GAUGE("members/total", "mesos_members", "Members of the group."),
+    GAUGE("members/voters", "mesos_members_voting", "Members that have a vote."),
+    GAUGE("members/reachable", "mesos_members_reachable",
+          "Members that this one hears, with itself."),
+    GAUGE("members/has_leader", "mesos_members_has_leader", "Whether this member knows a leader."),
+    GAUGE("members/term", "mesos_members_term", "The number of the latest election."),
+    GAUGE("members/applied_index", "mesos_members_applied_index",
+          "The last entry of the log that this member has applied."),
+    GAUGE("members/unwritten_bytes", "mesos_members_unwritten_bytes",
+          "What waits for this member's disk."),
+    COUNTER("members/leader_changes", "mesos_members_leader_changes_total",
+            "Leaders that this process has learned of."),
+    COUNTER("members/lease_lapses", "mesos_members_lease_lapses_total",
+            "How often this leader had to wait for a majority."),
+    COUNTER("members/messages_dropped", "mesos_members_messages_dropped_total",
+            "Messages for a member whose connection was down or full."),
+
     // ---- the master ----
     GAUGE("master/uptime_secs", "mesos_master_uptime_seconds", "Since the master began."),
     GAUGE("master/elected", "mesos_master_elected", "Whether this master leads."),

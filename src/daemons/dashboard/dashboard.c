@@ -287,7 +287,7 @@ static void put_overview(struct buf *out, const struct master_dashboard *d,
     // List all masters, so that a page whose master has died knows where to ask.
     json_key(&w, "masters");
     json_array_open(&w);
-    election_walk_peers(d->server->election, put_master, &w);
+    replica_walk_peers(d->server->replica, put_master, &w);
     json_array_close(&w);
     put_resources(&w, m, active);
     put_agents(&w, m, active);

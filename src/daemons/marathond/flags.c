@@ -19,7 +19,19 @@ static const struct flag rows[] = {
     ROW(master, FLAG_TEXT, NULL, FLAG_REQUIRED | FLAG_NOT_EMPTY | FLAG_URL,
         "The masters: host1:port1,host2:port2, or zk://host1:2181,host2:2181/mesos."),
     ROW(work_dir, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
-        "Not in Marathon. A directory for the state of a service that runs alone."),
+        "Not in Marathon. A directory for the state of a service that runs alone, or with "
+        "--peers."),
+    ROW(peers, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
+        "Not in Marathon. All services of a group, this one too: s1,s2,s3, or with ports s1:8081. "
+        "They elect their leader and keep the state among themselves, without ZooKeeper."),
+    ROW(group_credential, FLAG_TEXT, NULL, FLAG_OWN_FILE | FLAG_NOT_EMPTY,
+        "Not in Marathon. With --peers: a file with a principal and its secret, the same for all "
+        "members. "
+        "They show it to each other. Required if any login is. A path, or file:// and a path. "
+        "SIGHUP reads it anew."),
+    ROW(election_timeout, FLAG_DURATION, "2secs", 0,
+        "Not in Marathon. With --peers: how long the leader may be silent before the others elect "
+        "another. They do not wait for this if its connections close."),
     ROW(zk, FLAG_TEXT, NULL, FLAG_NOT_EMPTY | FLAG_URL,
         "ZooKeeper for the state of several services, which elect a leader there: "
         "zk://host1:2181,host2:2181/marathon."),
@@ -143,8 +155,8 @@ static const struct flag log_rows[] = {
 #define IDLE(n, name, type, why) MISSING(n, name, NULL, type, NULL, FLAG_IDLE, why ".", NULL)
 #define SWIFT "offers are asked for when there is something to place, and all of it is placed"
 static const struct flag missing_rows[] = {
-    IDLE(0, "disable_ha", FLAG_BOOL, "without --zk there is only one"),
-    IDLE(1, "ha", FLAG_BOOL, "with --zk there may be several"),
+    IDLE(0, "disable_ha", FLAG_BOOL, "without --zk or --peers there is only one"),
+    IDLE(1, "ha", FLAG_BOOL, "with --zk or --peers there may be several"),
     IDLE(2, "http_realm", FLAG_TEXT, "the realm is a name that browsers show"),
     IDLE(3, "mesos_authentication", FLAG_BOOL, "a principal and its secret are enough"),
     IDLE(4, "scale_apps_interval", FLAG_INT, "instances are counted whenever one changes"),
@@ -258,7 +270,7 @@ static int check(struct marathon_flags *f, struct error *err)
         return error_set(err, -EINVAL,
                          "State has to be kept somewhere: give --work_dir=DIRECTORY to a service "
                          "that runs alone, or --zk=zk://HOST:2181/marathon to several");
-    if (f->work_dir != NULL && f->zk != NULL)
+    if (f->work_dir != NULL && f->zk != NULL && f->peers == NULL)
         return error_set(err, -EINVAL, "Give one of --work_dir and --zk: state is in one place");
     if (f->http_credentials != NULL && strchr(f->http_credentials, ':') == NULL)
         return error_set(err, -EINVAL, "Flag 'http_credentials' must be user:password");
@@ -413,6 +425,43 @@ static void name_level(struct marathon_flags *f)
     f->daemon.logging_level = mem_strdup(name);
 }
 
+struct replica_options marathon_flags_place(const struct marathon_flags *f)
+{
+    bool is_in_zookeeper = f->zk != NULL && f->peers == NULL;
+    int64_t timeout_ns = is_in_zookeeper ? f->zk_timeout * NS_PER_MS : 0;
+    return (struct replica_options){
+        .content = "state",
+        .work_dir = f->work_dir,
+        .file_name = "marathon.db",
+        .has_large_values = true,
+        .fetch_timeout_ns = timeout_ns,
+        .store_timeout_ns = timeout_ns,
+        .zk = f->zk,
+        .zk_session_timeout_ns = f->zk_session_timeout * NS_PER_MS,
+        .members = f->peers,
+        .members_flag = "peers",
+        .log_name = "marathon-group.db",
+        .self = {.listen_ip = f->disable_http && f->https_address != NULL ? f->https_address
+                                                                          : f->http_address,
+                 .hostname = f->hostname,
+                 .port = (uint16_t)(f->disable_http ? f->https_port : f->http_port)},
+        .credential = f->group_credential,
+        .needs_credential = f->http_credentials != NULL || f->http_users != NULL,
+        .is_plain = !f->disable_http && !f->serves_tls,
+        .election_timeout_ns = f->election_timeout,
+    };
+}
+
+static int check_place(const struct marathon_flags *f, struct error *err)
+{
+    if (f->peers != NULL && f->disable_http && f->daemon.tls.serves_only)
+        return error_set(err, -EINVAL,
+                         "With --disable_http, --peers needs --ssl_enabled, so that the members "
+                         "can connect by TLS");
+    struct replica_options options = marathon_flags_place(f);
+    return replica_check(&options, err);
+}
+
 int marathon_flags_parse(struct marathon_flags *flags, int argc, char *const argv[],
                          char *const environment[], struct error *err)
 {
@@ -442,6 +491,8 @@ int marathon_flags_parse(struct marathon_flags *flags, int argc, char *const arg
         r = read_secret(flags, err);
     if (r == 0)
         r = read_tls(flags, given + first_tls, environment, err);
+    if (r == 0)
+        r = check_place(flags, err);
     name_level(flags);
     if (r != 0)
         flags_free(tables, TABLE_COUNT, flags);

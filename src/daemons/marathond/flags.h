@@ -9,6 +9,7 @@
 #include <stdint.h>
 
 #include "api/daemon_flags.h"
+#include "replica/replica.h"
 
 enum { MARATHON_FLAGS_MISSING_MAX = 24 };
 
@@ -16,7 +17,10 @@ struct marathon_flags {
     struct daemon_flags daemon; // only its TLS and log settings are used
     char *master;
     char *work_dir; // NULL: state is in ZooKeeper
-    char *zk;       // NULL: the service runs alone
+    char *zk;       // NULL: no ZooKeeper
+    char *peers;    // NULL: no group
+    char *group_credential;
+    int64_t election_timeout; // ns
     char *http_address;
     int64_t http_port;
     bool disable_http;
@@ -73,3 +77,5 @@ struct marathon_flags {
 int marathon_flags_parse(struct marathon_flags *flags, int argc, char *const argv[],
                          char *const environment[], struct error *err);
 size_t marathon_flags_tables(const struct flag_table **ret_tables);
+// What the flags say about the place of the state.
+struct replica_options marathon_flags_place(const struct marathon_flags *flags);

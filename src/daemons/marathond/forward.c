@@ -130,9 +130,14 @@ void forward_request(struct marathon_server *server, struct http_request *r)
     bool may_forward = http_get_header(r, VIA) == NULL && count < FORWARD_COUNT_MAX;
     struct http_client *client = may_forward ? forward_connect(server) : NULL;
     if (client == NULL) {
-        http_respond_error(server, r, 502,
-                           count >= FORWARD_COUNT_MAX ? "Too many requests are under way"
-                                                      : "No service leads");
+        AUTO_BUF struct buf why = BUF_INIT;
+        buf_puts(&why, count >= FORWARD_COUNT_MAX ? "Too many requests are under way"
+                                                  : "No service leads");
+        if (server->leader == NULL && replica_member(server->replica) != NULL) {
+            buf_puts(&why, ": ");
+            replica_put_obstacle(server->replica, &why);
+        }
+        http_respond_error(server, r, 502, why.data);
         return;
     }
     for (size_t i = 0; i < ARRAY_COUNT(passed); i++)

@@ -88,15 +88,15 @@ static void on_disconnected(void *ctx, const struct error *why)
 }
 
 // Another service has subscribed with our framework id. If this one exited and were restarted, the
-// two would displace each other for ever. With ZooKeeper, the election decides who is right.
+// two would displace each other for ever. Where there is an election, it decides who is right.
 static void give_way(struct marathon_server *server)
 {
     log_error("Another service has subscribed as framework %s. Both use the same state, or a copy "
               "of it: stop one of them",
               marathon_framework_id(server->core));
     marathon_disconnected(server->core, env_now(server->env));
-    if (server->flags->zk != NULL)
-        server_give_up(server);
+    if (replica_is_shared(server->replica))
+        server_resign(server);
     server->is_displaced = true;
 }
 

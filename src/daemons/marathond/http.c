@@ -218,6 +218,17 @@ void http_serve(void *ctx, struct http_request *r)
 
 // ---- small endpoints ----
 
+void http_send_backup(void *ctx, struct http_request *r)
+{
+    struct marathon_server *server = ctx;
+    if (!api_members_require_leader(server->members, r) || !http_is_ready(server, r))
+        return;
+    if (transport_queued_by_all() > server->flags->max_answers_size)
+        http_refuse_more(server, r);
+    else
+        api_members_send_backup(server->members, r);
+}
+
 static void ping(void *ctx, struct http_request *r)
 {
     const char *accept = http_get_header(r, "Accept");
@@ -246,7 +257,7 @@ static void put_config(const struct marathon_flags *flags, const char *hostname,
     put_text(w, "master", master);
     JSON_KEY_I64(w, "failover_timeout", flags->failover_timeout);
     put_text(w, "framework_name", flags->framework_name);
-    JSON_KEY_BOOL(w, "ha", flags->zk != NULL);
+    JSON_KEY_BOOL(w, "ha", flags->zk != NULL || flags->peers != NULL);
     JSON_KEY_BOOL(w, "checkpoint", flags->checkpoint && !flags->disable_checkpoint);
     JSON_KEY_I64(w, "local_port_min", flags->local_port_min);
     JSON_KEY_I64(w, "local_port_max", flags->local_port_max);
@@ -317,7 +328,7 @@ static void on_abdicate(struct timer *timer, struct instant now)
     (void)now;
     struct marathon_server *server = CONTAINER_OF(timer, struct marathon_server, abdicate);
     log_info("Leadership was given up, as asked for; ending");
-    server_give_up(server);
+    server_resign(server);
 }
 
 static void leader(void *ctx, struct http_request *r)
@@ -446,18 +457,32 @@ static void logging(void *ctx, struct http_request *r)
 // ---- metrics ----
 
 struct number {
-    const char *name;
+    char name[64];
     bool is_counter;
     uint64_t value;
 };
 
-enum { NUMBER_COUNT = 8 };
+enum { OWN_NUMBER_COUNT = 8 };
 
-static void find_numbers(const struct marathon_server *server, struct number numbers[NUMBER_COUNT])
+struct numbers {
+    struct number list[OWN_NUMBER_COUNT + REPLICA_METRICS_MAX];
+    size_t count;
+};
+
+static void add_of_group(void *ctx, const char *name, bool is_counter, uint64_t value)
+{
+    struct numbers *numbers = ctx;
+    struct number *number = &numbers->list[numbers->count++];
+    *number = (struct number){.is_counter = is_counter, .value = value};
+    text_format(number->name, sizeof(number->name), "marathon.members.%s.%s", name,
+                is_counter ? "counter" : "gauge");
+}
+
+static void find_numbers(const struct marathon_server *server, struct numbers *numbers)
 {
     struct marathon_counts counts = marathon_count(server->core);
     int64_t uptime = (env_now(server->env).mono - server->started.mono) / NS_PER_S;
-    const struct number found[NUMBER_COUNT] = {
+    const struct number found[OWN_NUMBER_COUNT] = {
         {"marathon.apps.active.gauge", false, counts.apps},
         {"marathon.groups.active.gauge", false, counts.groups},
         {"marathon.deployments.active.gauge", false, counts.deployments},
@@ -467,19 +492,21 @@ static void find_numbers(const struct marathon_server *server, struct number num
         {"marathon.tasks.launched.counter", true, counts.launched},
         {"marathon.tasks.ended.counter", true, counts.ended},
     };
-    memcpy(numbers, found, sizeof(found));
+    memcpy(numbers->list, found, sizeof(found));
+    numbers->count = OWN_NUMBER_COUNT;
+    replica_walk_metrics(server->replica, add_of_group, numbers);
 }
 
-static void put_numbers(const struct number *numbers, bool counters, struct json_writer *w)
+static void put_numbers(const struct numbers *all, bool counters, struct json_writer *w)
 {
     json_key(w, counters ? "counters" : "gauges");
     json_object_open(w);
-    for (size_t i = 0; i < NUMBER_COUNT; i++) {
-        if (numbers[i].is_counter != counters)
+    for (const struct number *n = all->list; n < all->list + all->count; n++) {
+        if (n->is_counter != counters)
             continue;
-        json_key(w, numbers[i].name);
+        json_key(w, n->name);
         json_object_open(w);
-        json_key_u64(w, counters ? "count" : "value", numbers[i].value);
+        json_key_u64(w, counters ? "count" : "value", n->value);
         json_object_close(w);
     }
     json_object_close(w);
@@ -488,14 +515,14 @@ static void put_numbers(const struct number *numbers, bool counters, struct json
 static void metrics(void *ctx, struct http_request *r)
 {
     struct marathon_server *server = ctx;
-    struct number numbers[NUMBER_COUNT];
+    struct numbers all;
     AUTO_BUF struct buf body = BUF_INIT;
     struct json_writer w;
-    find_numbers(server, numbers);
+    find_numbers(server, &all);
     doc_begin(&w, &body);
     JSON_KEY_STRING(&w, "version", "5.0.0");
-    put_numbers(numbers, true, &w);
-    put_numbers(numbers, false, &w);
+    put_numbers(&all, true, &w);
+    put_numbers(&all, false, &w);
     DOC_KEY_RAW(&w, "histograms", "{}");
     DOC_KEY_RAW(&w, "meters", "{}");
     DOC_KEY_RAW(&w, "timers", "{}");
@@ -506,16 +533,15 @@ static void metrics(void *ctx, struct http_request *r)
 static void prometheus(void *ctx, struct http_request *r)
 {
     struct marathon_server *server = ctx;
-    struct number numbers[NUMBER_COUNT];
+    struct numbers all;
     AUTO_BUF struct buf body = BUF_INIT;
-    find_numbers(server, numbers);
-    for (size_t i = 0; i < NUMBER_COUNT; i++) {
-        char *name = arena_strdup(http_arena(r), numbers[i].name);
+    find_numbers(server, &all);
+    for (const struct number *n = all.list; n < all.list + all.count; n++) {
+        char *name = arena_strdup(http_arena(r), n->name);
         for (char *at = name; *at != '\0'; at++)
             *at = *at == '.' ? '_' : *at;
-        buf_printf(&body, "# TYPE %s %s\n%s %llu\n", name,
-                   numbers[i].is_counter ? "counter" : "gauge", name,
-                   (unsigned long long)numbers[i].value);
+        buf_printf(&body, "# TYPE %s %s\n%s %llu\n", name, n->is_counter ? "counter" : "gauge",
+                   name, (unsigned long long)n->value);
     }
     respond(server, r, 200, "text/plain; version=0.0.4; charset=utf-8", &body);
 }
@@ -548,6 +574,8 @@ static void help(void *ctx, struct http_request *r)
     AUTO_BUF struct buf body = BUF_INIT;
     for (const struct api_route *route = marathon_routes; route->path != NULL; route++)
         buf_printf(&body, "%-24s %s\n", route->path, route->help);
+    for (const struct api_route *route = api_members_routes; route->path != NULL; route++)
+        buf_printf(&body, "%-24s Not in Marathon. %s\n", route->path, route->help);
     respond(ctx, r, 200, TEXT_TYPE, &body);
 }
 
@@ -566,7 +594,7 @@ const struct api_route marathon_routes[] = {
     {"/page/sign-out", ACTION_ANYBODY, "GET", page_sign_out,
      "Not in Marathon. Lets a browser forget its login."},
     {"/dns-query", ACTION_ANYBODY, "POST", name_server_serve,
-     "Not in Marathon. For standby services, with the key from ZooKeeper: a DNS query."},
+     "Not in Marathon. For standby services, with the key from the election: a DNS query."},
     {"/package", ACTION_ANYBODY, "GET", packages_serve,
      "Not in Marathon. For a package's tasks, with their token: /package/v2/tasks and "
      "/package/v2/apps/ID/tasks, of their own group. A load balancer's also opens "
@@ -574,6 +602,8 @@ const struct api_route marathon_routes[] = {
     {"/mesos_dns/v1/hosts", ACTION_ANY_PRINCIPAL, "GET", name_server_show_hosts,
      "Not in Marathon. With --dns_port: the addresses of /mesos_dns/v1/hosts/NAME, as DC/OS has "
      "them."},
+    {"/members/backup", ACTION_ANY_PRINCIPAL, "GET", http_send_backup,
+     "Not in Marathon. The state as a file, to be kept as a backup."},
     {"/ui", ACTION_ANY_PRINCIPAL, "GET,HEAD", old_front, "Leads to the page."},
     {"/config", ACTION_ANY_PRINCIPAL, "GET,HEAD", config, "The value of each flag."},
     {"/help", ACTION_ANY_PRINCIPAL, "GET,HEAD", help, "This list."},

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "api/api.h"
+#include "api/members.h"
 #include "api/relay.h"
 #include "base/list.h"
 #include "base/log.h"
@@ -14,8 +15,6 @@
 #include "marathon/marathon.h"
 #include "marathond/pieces.h"
 #include "marathond/server.h"
-#include "replica/election.h"
-#include "store/store.h"
 
 #define MARATHON_SERVER_MAGIC UINT32_C(0x4d524453)
 #define MARATHON_VERSION "1.11.24" // clients compare it
@@ -26,13 +25,14 @@ struct marathon_server {
     uint32_t magic;
     struct env *env;
     const struct marathon_flags *flags;
-    struct store *store;
+    struct replica *replica;
+    struct store *store; // the replica's
     struct marathon *core;
     struct scheduler *scheduler; // NULL until we lead and the state is loaded
     struct api_router *router;
     struct http_server *http;  // NULL: HTTPS alone
     struct http_server *https; // the extra port for --ssl_keystore_path; or NULL
-    struct election *election;
+    struct api_members *members;
     const Mesos__V1__MasterInfo *leader; // NULL: none is known
     struct env_hook turn;
     struct timer timer;        // the core's next deadline
@@ -74,6 +74,8 @@ struct marathon_server {
 // Call after every input to the core. It schedules a step for the end of the turn.
 void server_touch(struct marathon_server *server);
 void server_give_up(struct marathon_server *server);
+void server_resign(
+    struct marathon_server *server); // the same, but a member comes back as a standby
 bool server_can_write(const struct marathon_server *server); // false: a write has hung for too long
 // Returns "http" or "https", for the advertised port.
 const char *server_scheme(const struct marathon_server *server);
@@ -108,6 +110,7 @@ void http_put_off_answer(struct marathon_server *server, struct held_answer *hel
 void server_answer_later(struct marathon_server *server, struct held_answer *held);
 // Answers 503 because too many responses are unread, and closes the connections of stalled readers.
 void http_refuse_more(struct marathon_server *server, struct http_request *r);
+void http_send_backup(void *ctx, struct http_request *r); // GET /members/backup
 // Responds with {"message": "..."}.
 void http_respond_error(struct marathon_server *server, struct http_request *r, int status,
                         const char *message);

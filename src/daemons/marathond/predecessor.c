@@ -16,6 +16,7 @@
 #include "marathond/internal.h"
 #include "net/http_client.h"
 #include "proto/master.pb-c.h"
+#include "replica/member.h"
 #include "wire/wire.h"
 
 #define SEARCH_NS (600 * NS_PER_S)
@@ -41,11 +42,12 @@ struct search {
 char *predecessor_name_state(const struct marathon_server *server, struct arena *arena)
 {
     const struct marathon_flags *flags = server->flags;
-    if (flags->zk == NULL)
+    const struct member *member = replica_member(server->replica);
+    if (!replica_is_shared(server->replica))
         return arena_printf(arena, "%s:%s", server->hostname, flags->work_dir);
-    char *url = arena_strdup(arena, flags->zk);
+    char *url = arena_strdup(arena, member != NULL ? member_first_list(member) : flags->zk);
     flags_hide_password(url);
-    // The same loopback address means another ZooKeeper on each machine.
+    // The same loopback address means another place on each machine.
     bool is_local = strstr(url, "localhost") != NULL || strstr(url, "127.0.") != NULL;
     return is_local ? arena_printf(arena, "%s:%s", server->hostname, url) : url;
 }

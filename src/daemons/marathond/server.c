@@ -14,14 +14,11 @@
 
 #include "api/daemon_flags.h"
 #include "base/check.h"
-#include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "marathond/asker.h"
 #include "marathond/internal.h"
 #include "net/http_origin.h"
-#include "replica/store_zookeeper.h"
-#include "store/store_threaded.h"
 #include "wire/wire.h"
 
 #define WRITE_PATIENCE_NS (5 * NS_PER_S) // after this, waiting clients get 503
@@ -126,6 +123,12 @@ static void move_effects(struct list *from, struct list *to)
 
 // ---- writes ----
 
+void server_resign(struct marathon_server *server)
+{
+    server->failed = true;
+    replica_leave(server->replica, true);
+}
+
 void server_give_up(struct marathon_server *server)
 {
     server->failed = true;
@@ -163,7 +166,7 @@ static void on_late(struct timer *timer, struct instant now)
         if (!batch->is_late && server->batches.next == &batch->link)
             log_warning("A write of the state to %s has taken more than 5 s. Changes get 503 until "
                         "it is done",
-                        server->flags->zk != NULL ? "ZooKeeper" : "--work_dir");
+                        replica_place_name(server->replica));
         batch->is_late = true;
         LIST_FOREACH (&batch->effects, struct effect, link, e) {
             if (e->kind != EFFECT_ANSWER)
@@ -193,7 +196,7 @@ static void on_apply(void *ctx, const struct marathon_item *items, size_t count)
     list_init(&batch->effects);
     list_append(&server->batches, &batch->link);
     move_effects(&server->effects, &batch->effects);
-    if (server->flags->zk != NULL) {
+    if (replica_needs_small_writes(server->replica)) {
         pieces_apply(&server->pieces, items, count, on_durable, batch);
         return;
     }
@@ -232,10 +235,11 @@ static void end_turn(struct env_hook *hook, struct instant now)
     CHECK(server->magic == MARATHON_SERVER_MAGIC);
     if (server->failed)
         return;
-    if (server->recovered)
+    bool must_wait = replica_must_wait(server->replica);
+    if (server->recovered && !must_wait)
         step(server, now);
     store_flush(server->store);
-    if (server->is_refused && list_is_empty(&server->batches)) {
+    if (server->is_refused && !must_wait && list_is_empty(&server->batches)) {
         struct error err;
         server->is_refused = false;
         server->scheduler = scheduler_free(server->scheduler);
@@ -304,13 +308,10 @@ static void on_leader(void *ctx, const Mesos__V1__MasterInfo *leader, bool is_se
         log_error("Lost leadership; ending");
         server_give_up(server);
     } else if (is_self && !server->leads) {
-        AUTO_BUF struct buf znode = BUF_INIT;
         log_info("Elected as the leading service");
         server->leads = true;
-        if (election_put_znode(server->election, &znode))
-            store_set_leader(server->store, znode.data);
         server->pieces.store = server->store;
-        store_load(server->store, on_loaded, server);
+        replica_load(server->replica, on_loaded, server);
         server_touch(server);
     } else if (leader != NULL && !is_self) {
         log_info("The leading service is %s:%u", leader->hostname, (unsigned)leader->port);
@@ -345,7 +346,7 @@ bool server_leader(const struct marathon_server *server, char *ret_address, size
     return true;
 }
 
-// The leader's znode has the same format as a master's.
+// A service describes itself as a master does.
 static int join_election(struct marathon_server *server, struct error *err)
 {
     static const struct election_callbacks callbacks = {.on_leader = on_leader,
@@ -367,37 +368,11 @@ static int join_election(struct marathon_server *server, struct error *err)
     address.ip = server->ip;
     address.port = port;
     info.address = &address;
-    struct election_options options = {
-        .url = server->flags->zk,
-        .session_timeout_ns = server->flags->zk_session_timeout * NS_PER_MS,
-        .candidate = &info,
-    };
-    return election_new(server->env, &options, &callbacks, server, &server->election, err);
+    const struct election_options options = {.candidate = &info};
+    return replica_start(server->replica, &options, &callbacks, server, err);
 }
 
 // ---- life cycle ----
-
-static int open_store(struct marathon_server *server, struct error *err)
-{
-    const struct marathon_flags *flags = server->flags;
-    if (flags->zk != NULL) {
-        struct store_zookeeper_options options = {
-            .url = flags->zk,
-            .session_timeout_ns = flags->zk_session_timeout * NS_PER_MS,
-            .fetch_timeout_ns = flags->zk_timeout * NS_PER_MS,
-            .store_timeout_ns = flags->zk_timeout * NS_PER_MS,
-        };
-        int r = store_zookeeper_new(server->env, &options, &server->store, err);
-        return r < 0 ? error_wrap(err, r, "--zk") : 0;
-    }
-    int r = path_make_directories(flags->work_dir, 0755, err);
-    if (r < 0)
-        return error_wrap(err, r, "Failed to make --work_dir");
-    AUTO_FREE char *path = mem_printf("%s/marathon.db", flags->work_dir);
-    struct store_threaded_options options = {.path = path, .has_large_values = true};
-    r = store_threaded_open(server->env, &options, &server->store, err);
-    return r < 0 ? error_wrap(err, r, "Failed to open the state") : 0;
-}
 
 static void find_names(struct marathon_server *server)
 {
@@ -406,6 +381,9 @@ static void find_names(struct marathon_server *server)
     char ip[INET_ADDRSTRLEN];
     if (flags->hostname != NULL)
         snprintf(server->hostname, sizeof(server->hostname), "%s", flags->hostname);
+    else if (replica_own_host(server->replica) != NULL)
+        snprintf(server->hostname, sizeof(server->hostname), "%s",
+                 replica_own_host(server->replica));
     // Prefer the address: Debian maps the machine's name to 127.0.1.1, where we would not listen.
     // With TLS use the name, because the certificate may have only that.
     else if (has_address && !flags->serves_tls && flags->ssl_keystore_path == NULL)
@@ -446,6 +424,17 @@ static int listen_at(struct marathon_server *server, const char *address, int64_
     return r == 0 ? http_server_listen(*ret_server, address, (uint16_t)port, err) : r;
 }
 
+static void touch(void *ctx)
+{
+    server_touch(ctx);
+}
+
+static bool check_request(void *ctx, struct http_request *r)
+{
+    struct marathon_server *server = ctx;
+    return users_check(server, r) && api_members_admit(server->members, r);
+}
+
 static int listen_for_requests(struct marathon_server *server, struct error *err)
 {
     const struct marathon_flags *flags = server->flags;
@@ -463,7 +452,13 @@ static int listen_for_requests(struct marathon_server *server, struct error *err
     bool has_login = flags->http_credentials != NULL || flags->http_users != NULL;
     gate.is_closed[API_REALM_READONLY] = gate.is_closed[API_REALM_READWRITE] = has_login;
     gate.credentials = flags->http_users;
-    api_router_set_check(server->router, users_check, server);
+    server->members = api_members_new(&(struct api_members_options){.router = server->router,
+                                                                    .replica = server->replica,
+                                                                    .flag = "--peers",
+                                                                    .file_name = "marathon.db",
+                                                                    .touch = touch,
+                                                                    .ctx = server});
+    api_router_set_check(server->router, check_request, server);
     int r = api_router_allow_origins(server->router, flags->allowed_origins, err);
     if (r == 0)
         r = api_router_set_gate(server->router, &gate, err);
@@ -519,12 +514,15 @@ static struct marathon *make_core(struct marathon_server *server)
 }
 
 int marathon_server_new(struct env *env, const struct marathon_flags *flags,
-                        struct marathon_server **ret_server, struct error *err)
+                        struct replica *replica, struct marathon_server **ret_server,
+                        struct error *err)
 {
     struct marathon_server *server = mem_zalloc(sizeof(*server));
     server->magic = MARATHON_SERVER_MAGIC;
     server->env = env;
     server->flags = flags;
+    server->replica = replica;
+    server->store = replica_store(replica);
     server->turn.run = end_turn;
     server->timer.run = on_timer;
     server->late.run = on_late;
@@ -540,9 +538,7 @@ int marathon_server_new(struct env *env, const struct marathon_flags *flags,
     server->core = make_core(server);
     zones_load(server->core);
     tls_on_reloaded(framework_update, server); // a label names the certificate
-    int r = open_store(server, err);
-    if (r == 0)
-        r = listen_for_requests(server, err);
+    int r = listen_for_requests(server, err);
     if (r == 0)
         r = name_server_begin(server, err);
     if (r == 0)
@@ -560,7 +556,8 @@ struct marathon_server *marathon_server_free(struct marathon_server *server)
         return NULL;
     CHECK(server->magic == MARATHON_SERVER_MAGIC);
     tls_on_reloaded(NULL, NULL);
-    election_free(server->election);
+    replica_stop(server->replica);
+    api_members_free(server->members);
     scheduler_free(server->scheduler);
     env_timer_cancel(server->env, &server->timer);
     env_timer_cancel(server->env, &server->late);
@@ -585,7 +582,6 @@ struct marathon_server *marathon_server_free(struct marathon_server *server)
     http_server_free(server->http);
     http_server_free(server->https);
     api_router_free(server->router);
-    store_free(server->store);
     marathon_free(server->core);
     map_free(&server->refused_roles);
     pieces_free(&server->pieces);

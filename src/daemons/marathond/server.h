@@ -11,8 +11,10 @@
 struct marathon_server;
 
 // `flags` must outlive the server.
+// The replica must outlive the server.
 int marathon_server_new(struct env *env, const struct marathon_flags *flags,
-                        struct marathon_server **ret_server, struct error *err);
+                        struct replica *replica, struct marathon_server **ret_server,
+                        struct error *err);
 // NULL is fine; returns NULL.
 struct marathon_server *marathon_server_free(struct marathon_server *server);
 uint16_t marathon_server_port(const struct marathon_server *server);

@@ -44,6 +44,8 @@ static const char *find_forbidden(struct http_request *r)
         return "change anything";
     if (route->handler == callbacks_serve)
         return "see the subscribers, whose URLs may hold passwords";
+    if (route->handler == http_send_backup)
+        return "take a backup, which holds secrets";
     if (route->handler == sandbox_look && file != NULL &&
         !text_ends_with(http_path(r), "/files/browse") && !text_ends_with(file, "/stdout") &&
         !text_ends_with(file, "/stderr"))

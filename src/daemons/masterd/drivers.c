@@ -448,7 +448,7 @@ void master_drivers_new(struct master_server *server, const struct master_server
     drivers->out = libprocess_out_new(server->env);
     drivers->is_advertised = options->is_advertised;
     drivers->are_trusted = options->trusts_driver_addresses;
-    drivers->is_alone = options->zk == NULL;
+    drivers->is_alone = !replica_is_shared(options->replica);
     server->drivers = drivers;
 }
 

@@ -23,7 +23,11 @@ static const struct flag rows[] = {
     FLAG_ROW(struct master_flags, daemon.port, "port", NULL, FLAG_INT, "5050", 0,
              "The port to listen on; 0 picks one."),
     ROW(work_dir, FLAG_TEXT, NULL, 0, "Where the registry is kept. Not needed for in_memory."),
-    ROW(registry, FLAG_TEXT, "replicated_log", 0, master_place_help),
+    ROW(registry, FLAG_TEXT, "replicated_log", 0,
+        "How the registry is kept. replicated_log: it outlives the master. With --masters it is in "
+        "group.db in each master's --work_dir, with --zk in ZooKeeper (beneath log_replicas in its "
+        "path), else in the SQLite file registry.db in --work_dir. in_memory: it ends with the "
+        "master, and agents bring back what runs."),
     ROW(quorum, FLAG_SIZE, NULL, 0,
         "The number of registry replicas that make a majority. Needed with --zk, as in Mesos; "
         "what counts is the quorum of ZooKeeper's own servers."),
@@ -36,7 +40,18 @@ static const struct flag rows[] = {
     ROW(zk, FLAG_TEXT, NULL, FLAG_URL | FLAG_OWN_FILE,
         "Where masters elect their leader: zk://host1:port1,host2:port2,.../path, "
         "zk://user:password@host:port/path, or file:// and the path of a file that has it. Not "
-        "given: this master is the only one."),
+        "given, nor --masters: this master is the only one."),
+    ROW(masters, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
+        "Not in Mesos. All masters of a group, this one too: m1,m2,m3, or with ports m1:5051. They "
+        "elect their leader and keep the registry among themselves, without ZooKeeper."),
+    ROW(group_credential, FLAG_TEXT, NULL, FLAG_OWN_FILE | FLAG_NOT_EMPTY,
+        "Not in Mesos. With --masters: a file with a principal and its secret, the same for all "
+        "members. "
+        "They show it to each other. Required if any login is. A path, or file:// and a path. "
+        "SIGHUP reads it anew."),
+    ROW(election_timeout, FLAG_DURATION, "2secs", 0,
+        "Not in Mesos. With --masters: how long the leader may be silent before the others elect "
+        "another. They do not wait for this if its connections close."),
     ROW(cluster, FLAG_TEXT, NULL, FLAG_NOT_EMPTY, "The cluster's name, for people."),
     ROW(roles, FLAG_TEXT, NULL, 0, "The only roles that frameworks may have, comma separated."),
     ROW(weights, FLAG_TEXT, NULL, 0, "\"role=weight,role=weight\": shares between roles."),

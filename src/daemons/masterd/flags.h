@@ -21,7 +21,10 @@ struct master_flags {
     uint64_t quorum; // 0: not given
     int64_t registry_fetch_timeout;
     int64_t registry_store_timeout;
-    char *zk; // NULL: the only master
+    char *zk;      // NULL: no ZooKeeper
+    char *masters; // NULL: no group
+    char *group_credential;
+    int64_t election_timeout;
     char *cluster;
     char *roles;
     char *weights;

@@ -4,6 +4,7 @@
 
 #pragma once
 
+#include "api/members.h"
 #include "api/relay.h"
 #include "api/timing.h"
 #include "api/v1_common.h"
@@ -12,7 +13,6 @@
 #include "base/uuid.h"
 #include "master/records.h"
 #include "masterd/server.h"
-#include "replica/election.h"
 
 #define MASTER_SERVER_MAGIC 0x6d737276u
 
@@ -33,7 +33,8 @@ struct master_drivers;
 struct master_server {
     uint32_t magic;
     struct env *env;
-    struct store *store;
+    struct replica *replica;
+    struct store *store; // the replica's
     struct master *core;
     struct api_router *router;
     struct api_common *common;
@@ -51,17 +52,16 @@ struct master_server {
     size_t usage_report_count;      // being made
     struct master_answers *answers; // being made or sent
     size_t answers_size_max;
-    struct list backups; // backup_reader.link: requests waiting for the current backup
+    struct api_members *members;
     size_t event_stream_size_max;
     int64_t event_stream_timeout_ns;
-    uint64_t slow_streams_closed; // for exceeding that size
-    uint64_t answers_cut;         // connections closed for not reading an answer
-    struct list links;            // agent_link.link
-    struct arena *frame_arena;    // of the frame that is being handled
-    struct list writes;           // pending_write.link
-    struct list durable;          // durable writes that the core has not handled yet
-    struct env_hook go_on;        // set while that list is not empty
-    struct election *election;
+    uint64_t slow_streams_closed;        // for exceeding that size
+    uint64_t answers_cut;                // connections closed for not reading an answer
+    struct list links;                   // agent_link.link
+    struct arena *frame_arena;           // of the frame that is being handled
+    struct list writes;                  // pending_write.link
+    struct list durable;                 // durable writes that the core has not handled yet
+    struct env_hook go_on;               // set while that list is not empty
     const Mesos__V1__MasterInfo *leader; // NULL: none is known
     bool leads;                          // elected; `leader` is ourselves
     bool recovered;                      // the registry was read
@@ -134,6 +134,9 @@ void master_drivers_put_metrics(const struct master_server *server, struct api_m
 const char *master_driver_address(const struct framework *f);
 // driver_login.c: for struct api_gate_options
 const char *master_driver_principal(void *ctx, const struct http_request *r);
+
+// registry.c
+void master_registry_add_members(struct master_server *server); // the routes of a group
 
 // link.c
 void master_link_free_all(struct master_server *server);

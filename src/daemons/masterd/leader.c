@@ -81,7 +81,7 @@ void master_leader_update(struct master_server *server)
     else if (server->leader != NULL)
         leader = server->leader->id;
     struct master_list masters = {0};
-    election_walk_peers(server->election, add_peer, &masters);
+    replica_walk_peers(server->replica, add_peer, &masters);
     AUTO_BUF struct buf state = BUF_INIT;
     buf_printf(&state, "%s ", leader);
     master_list_put(&masters, &state);

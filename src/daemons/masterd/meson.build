@@ -4,5 +4,5 @@ masterd_sources = files(
   'recall.c', 'registry.c', 'role_tree.c', 'roles.c', 'scheduler.c', 'server.c', 'sight.c', 'state.c', 'summary.c', 'tasks.c', 'v0.c',
   'ended.c', 'usage.c', 'v1.c', 'v1_events.c', 'v1_state.c', 'walk.c', 'whitelist.c')
 crypto_dep = dependency('libcrypto')
-masterd_lib = static_library('meseta-masterd', masterd_sources, include_directories: inc, dependencies: [api_dep, libprocess_dep, crypto_dep, master_dep, replica_dep])
-masterd_dep = declare_dependency(link_with: masterd_lib, include_directories: inc, dependencies: [api_dep, libprocess_dep, crypto_dep, master_dep, replica_dep])
+masterd_lib = static_library('meseta-masterd', masterd_sources, include_directories: inc, dependencies: [api_dep, libprocess_dep, crypto_dep, master_dep, members_dep])
+masterd_dep = declare_dependency(link_with: masterd_lib, include_directories: inc, dependencies: [api_dep, libprocess_dep, crypto_dep, master_dep, members_dep])

@@ -44,6 +44,13 @@ static void put_queues(struct master_server *server, struct api_metric_sink *sin
     api_metric(sink, "allocator/mesos/event_queue_dispatches", rounds);
 }
 
+static void put_of_group(void *ctx, const char *name, bool is_counter, uint64_t value)
+{
+    (void)is_counter;
+    AUTO_FREE char *whole = mem_printf("members/%s", name);
+    api_metric(ctx, whole, (double)value);
+}
+
 // The shell's own metrics, as opposed to those of the core and of quotas.
 static void put_own(struct master_server *server, struct api_metric_sink *sink)
 {
@@ -51,7 +58,8 @@ static void put_own(struct master_server *server, struct api_metric_sink *sink)
     api_metric(sink, "master/slow_event_streams_closed", (double)server->slow_streams_closed);
     api_metric(sink, "master/slow_answers_closed", (double)server->answers_cut);
     master_ended_put_metrics(server, sink);
-    api_metric(sink, "master/elected", server->leads ? 1 : 0);
+    api_metric(sink, "master/elected", server->leads && !replica_must_wait(server->replica));
+    replica_walk_metrics(server->replica, put_of_group, sink);
     api_put_system_metrics(server->env, sink);
     master_drivers_put_metrics(server, sink);
     put_timings(server, sink);

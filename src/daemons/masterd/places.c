@@ -6,34 +6,15 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/check.h"
-#include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "replica/store_zookeeper.h"
-#include "store/store_threaded.h"
-
-const char master_place_help[] =
-    "How the registry is kept. replicated_log: it outlives the master, with --zk in ZooKeeper "
-    "(beneath log_replicas in its path), else in the SQLite file registry.db in --work_dir. "
-    "in_memory: it ends with the master, and agents bring back what runs.";
-
-static int open_memory(struct env *env, const struct master_flags *flags, struct store **ret_store,
-                       struct error *err)
-{
-    (void)env;
-    (void)flags;
-    (void)err;
-    *ret_store = store_memory_new();
-    log_info("The registry is in memory: it ends with this master");
-    return 0;
-}
 
 static int check_durable(const struct master_flags *f, struct error *err)
 {
-    if (f->zk == NULL && (f->work_dir == NULL || f->work_dir[0] == '\0'))
+    bool is_in_zookeeper = f->zk != NULL && f->masters == NULL;
+    if (!is_in_zookeeper && (f->work_dir == NULL || f->work_dir[0] == '\0'))
         return error_set(err, -EINVAL, "--work_dir needed for replicated log based registry");
-    if (f->zk != NULL && f->quorum == 0)
+    if (is_in_zookeeper && f->quorum == 0)
         return error_set(err, -EINVAL,
                          "Need to specify --quorum for replicated log based registry when using "
                          "ZooKeeper");
@@ -44,89 +25,66 @@ static int check_durable(const struct master_flags *f, struct error *err)
     return 0;
 }
 
-static int open_zookeeper(struct env *env, const struct master_flags *flags,
-                          struct store **ret_store, struct error *err)
+static bool has_logins(const struct master_flags *f)
 {
-    struct store_zookeeper_options options = {
-        .url = flags->zk,
-        .session_timeout_ns = flags->daemon.zk_session_timeout,
-        .fetch_timeout_ns = flags->registry_fetch_timeout,
-        .store_timeout_ns = flags->registry_store_timeout,
-        .must_exist = !flags->log_auto_initialize,
-    };
-    int r = store_zookeeper_new(env, &options, ret_store, err);
-    if (r < 0)
-        return error_wrap(err, r, "--zk");
-    log_info("The registry is kept in ZooKeeper");
-    return 0;
+    struct api_gate_options gate = master_flags_gate(f);
+    for (size_t i = 0; i < API_REALM_COUNT; i++)
+        if (gate.is_closed[i])
+            return true;
+    return false;
 }
 
-static int open_sqlite(struct env *env, const struct master_flags *flags, struct store **ret_store,
-                       struct error *err)
+static struct replica_options describe(const struct master_flags *f)
 {
-    int r = path_make_directories(flags->work_dir, 0755, err);
-    if (r < 0)
-        return error_wrap(err, r, "Failed to make --work_dir");
-    AUTO_FREE char *path = mem_printf("%s/registry.db", flags->work_dir);
-    AUTO_FREE char *log = mem_printf("%s/replicated_log", flags->work_dir);
-    if (access(path, F_OK) != 0 && access(log, F_OK) == 0)
-        log_warning("%s is the registry of a master of Apache Mesos, which is not taken over: set "
-                    "weights, quotas and the maintenance schedule anew",
-                    log);
-    if (!flags->log_auto_initialize && access(path, F_OK) != 0)
-        return error_set(err, -ENOENT,
-                         "There is no registry at %s, and with --no-log_auto_initialize none is "
-                         "made",
-                         path);
-    struct store_threaded_options options = {
-        .path = path,
-        .fetch_timeout_ns = flags->registry_fetch_timeout,
-        .store_timeout_ns = flags->registry_store_timeout,
+    const struct daemon_flags *d = &f->daemon;
+    return (struct replica_options){
+        .content = "registry",
+        .work_dir = f->work_dir,
+        .file_name = "registry.db",
+        .is_in_memory = strcmp(f->registry, "in_memory") == 0,
+        .must_exist = !f->log_auto_initialize,
+        .fetch_timeout_ns = f->registry_fetch_timeout,
+        .store_timeout_ns = f->registry_store_timeout,
+        .zk = f->zk,
+        .zk_session_timeout_ns = d->zk_session_timeout,
+        .members = f->masters,
+        .members_flag = "masters",
+        .log_name = "group.db",
+        .self = {.listen_ip = d->ip != NULL ? d->ip : "0.0.0.0",
+                 .advertise_ip = d->advertise_ip,
+                 .hostname = d->hostname,
+                 .port = (uint16_t)(d->advertise_port != 0 ? d->advertise_port : d->port)},
+        .credential = f->group_credential,
+        .needs_credential = has_logins(f),
+        .election_timeout_ns = f->election_timeout,
     };
-    r = store_threaded_open(env, &options, ret_store, err);
-    if (r < 0)
-        return error_wrap(err, r, "Failed to open the registry");
-    log_info("The registry is kept in %s", path);
-    return 0;
-}
-
-// The first row that fits is taken.
-static const struct place {
-    const char *name; // the value of --registry
-    bool needs_zk;    // the row fits only with --zk
-    int (*check)(const struct master_flags *flags, struct error *err); // may be NULL
-    int (*open)(struct env *env, const struct master_flags *flags, struct store **ret_store,
-                struct error *err);
-} places[] = {
-    {"in_memory", false, NULL, open_memory},
-    {"replicated_log", true, check_durable, open_zookeeper},
-    {"replicated_log", false, check_durable, open_sqlite},
-    {0},
-};
-
-// Returns the last, empty row if none fits.
-static const struct place *find_place(const struct master_flags *flags)
-{
-    const struct place *place = places;
-    while (place->name != NULL &&
-           (strcmp(place->name, flags->registry) != 0 || (place->needs_zk && flags->zk == NULL)))
-        place++;
-    return place;
 }
 
 int master_place_check(const struct master_flags *flags, struct error *err)
 {
-    const struct place *place = find_place(flags);
-    if (place->name == NULL)
+    struct replica_options options = describe(flags);
+    if (!options.is_in_memory && strcmp(flags->registry, "replicated_log") != 0)
         return error_set(err, -EINVAL, "'%s' is not a supported option for registry persistence",
                          flags->registry);
-    return place->check != NULL ? place->check(flags, err) : 0;
+    int r = options.is_in_memory ? 0 : check_durable(flags, err);
+    return r < 0 ? r : replica_check(&options, err);
 }
 
-int master_place_open(struct env *env, const struct master_flags *flags, struct store **ret_store,
-                      struct error *err)
+static void warn_of_mesos_log(const char *work_dir)
 {
-    const struct place *place = find_place(flags);
-    CHECK(place->name != NULL);
-    return place->open(env, flags, ret_store, err);
+    AUTO_FREE char *path = mem_printf("%s/registry.db", work_dir);
+    AUTO_FREE char *log = mem_printf("%s/replicated_log", work_dir);
+    if (access(path, F_OK) != 0 && access(log, F_OK) == 0)
+        log_warning("%s is the registry of a master of Apache Mesos, which is not taken over: set "
+                    "weights, quotas and the maintenance schedule anew",
+                    log);
+}
+
+int master_place_open(struct env *env, const struct master_flags *flags,
+                      struct replica **ret_replica, struct error *err)
+{
+    struct replica_options options = describe(flags);
+    if (!options.is_in_memory && options.zk == NULL && options.members == NULL)
+        warn_of_mesos_log(flags->work_dir);
+    return replica_open(env, &options, ret_replica, err);
 }

@@ -6,7 +6,6 @@
 //
 // GET /registry/backup: a file that can replace registry.db.
 
-#include <errno.h>
 #include <string.h>
 
 #include "api/rope.h"
@@ -225,42 +224,30 @@ static void registry_endpoint(void *ctx, struct http_request *r)
         master_answers_respond(server, r, &registry_kind, "");
 }
 
-// ---- the backup ----
+// ---- the backup, and the calls of a group ----
 
-// A request that waits for the copy. It has no abort callback, so it stays valid until it is
-// answered.
-struct backup_reader {
-    struct list link; // server->backups
-    struct http_request *request;
-};
-
-static void on_copied(void *ctx, int result, void *data, size_t size, const struct error *err)
+static void count_backup(void *ctx, struct http_blob *blob)
 {
-    struct master_server *server = ctx;
-    struct http_blob *blob = http_blob_new();
-    if (result == 0) {
-        http_blob_add(blob, data, size, size);
-        master_answers_count(server, blob);
-    }
-    while (!list_is_empty(&server->backups)) {
-        struct backup_reader *reader = LIST_ENTRY(server->backups.next, struct backup_reader, link);
-        struct http_request *r = reader->request;
-        list_remove(&reader->link);
-        if (result == -ENOTSUP) {
-            http_respond_text(r, 404, "There is no file of this registry: %s", err->text);
-        } else if (result < 0) {
-            http_respond_text(r, 500, "%s", err->text);
-        } else {
-            http_add_answer_header(r, "Content-Disposition",
-                                   "attachment; filename=\"registry.db\"");
-            http_respond_blob(r, 200, "application/vnd.sqlite3", blob, false);
-        }
-    }
-    http_blob_release(blob);
+    master_answers_count(ctx, blob);
 }
 
-// The copy contains every write that was reported durable before the copy is finished. So all
-// requests that arrive until then can share it.
+static void touch(void *ctx)
+{
+    master_server_touch(ctx);
+}
+
+void master_registry_add_members(struct master_server *server)
+{
+    server->members = api_members_new(&(struct api_members_options){.router = server->router,
+                                                                    .replica = server->replica,
+                                                                    .flag = "--masters",
+                                                                    .file_name = "registry.db",
+                                                                    .touch = touch,
+                                                                    .on_backup = count_backup,
+                                                                    .ctx = server});
+    api_router_set_check(server->router, api_members_admit, server->members);
+}
+
 static void backup_endpoint(void *ctx, struct http_request *r)
 {
     struct master_server *server = ctx;
@@ -272,18 +259,13 @@ static void backup_endpoint(void *ctx, struct http_request *r)
                           "in a minute");
         return;
     }
-    struct backup_reader *reader = arena_zalloc(http_arena(r), sizeof(*reader));
-    reader->request = r;
-    bool is_first = list_is_empty(&server->backups);
-    list_append(&server->backups, &reader->link);
-    if (is_first)
-        store_copy(server->store, on_copied, server);
-    master_server_touch(server);
+    api_members_send_backup(server->members, r);
 }
 
 const struct api_route master_registry_routes[] = {
     {"/registry/backup", ACTION_VIEW_ROLE, NULL, backup_endpoint,
      "The registry as a file, to be kept as a backup."},
+    {"/members/backup", ACTION_VIEW_ROLE, NULL, backup_endpoint, "The same."},
     {"/registrar(1)/registry", ACTION_VIEW_ROLE, NULL, registry_endpoint,
      "What the registry holds."},
     {0},

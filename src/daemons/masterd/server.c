@@ -59,7 +59,7 @@ static void end_turn(struct env_hook *hook, struct instant now)
     CHECK(server->magic == MASTER_SERVER_MAGIC);
     if (server->failed)
         return;
-    if (server->recovered)
+    if (server->recovered && !replica_must_wait(server->replica))
         step_core(server, now);
     // A write that becomes durable here may give the core more work; its callback schedules a step.
     store_flush(server->store);
@@ -249,8 +249,7 @@ static void on_leader_changed(void *ctx, const Mesos__V1__MasterInfo *leader, bo
         if (leader != NULL)
             log_error("Lost leadership to the master at %s; ending", leader->pid);
         else
-            log_error("Lost leadership: the session with ZooKeeper or our candidate is gone; "
-                      "ending");
+            log_error("Lost leadership: %s; ending", replica_loss(server->replica));
         give_up(server);
     } else if (server->leads) {
         log_info("Elected again");
@@ -259,10 +258,7 @@ static void on_leader_changed(void *ctx, const Mesos__V1__MasterInfo *leader, bo
         server->leads = true;
         server->elected = env_now(server->env);
         server->load_began = clock_ns();
-        AUTO_BUF struct buf znode = BUF_INIT;
-        if (election_put_znode(server->election, &znode))
-            store_set_leader(server->store, znode.data);
-        store_load(server->store, on_registry_loaded, server);
+        replica_load(server->replica, on_registry_loaded, server);
         master_server_touch(server);
         master_server_yield_to_mesos(server);
     } else if (leader != NULL) {
@@ -277,7 +273,8 @@ static void on_leader_changed(void *ctx, const Mesos__V1__MasterInfo *leader, bo
 void master_server_yield_to_mesos(void *ctx)
 {
     struct master_server *server = ctx;
-    const char *other = election_mesos_master(server->election);
+    const struct election *election = replica_election(server->replica);
+    const char *other = election != NULL ? election_mesos_master(election) : NULL;
     if (other == NULL || !server->leads || server->failed)
         return;
     bool has_own_agents = false;
@@ -308,7 +305,7 @@ static bool respond_redirect(struct master_server *server, struct http_request *
     if (info == NULL) {
         AUTO_BUF struct buf text = BUF_INIT;
         buf_puts(&text, "No leader elected: ");
-        election_put_obstacle(server->election, &text);
+        replica_put_obstacle(server->replica, &text);
         http_respond_text(r, 503, "%s", text.data);
         return false;
     }
@@ -490,6 +487,7 @@ static void make_router(struct master_server *server, const struct master_server
     api_common_add_routes(server->common, server->router);
     for (size_t i = 0; i < ARRAY_COUNT(tables); i++)
         api_router_add(server->router, tables[i], server);
+    master_registry_add_members(server);
     api_router_add_calls(server->router, "/api/v1/scheduler", api_list_enum,
                          &mesos__v1__scheduler__call__type__descriptor);
     if (server->page != NULL)
@@ -513,7 +511,8 @@ int master_server_new(const struct master_server_options *options,
     struct master_server *server = mem_zalloc(sizeof(*server));
     server->magic = MASTER_SERVER_MAGIC;
     server->env = options->env;
-    server->store = options->store;
+    server->replica = options->replica;
+    server->store = replica_store(options->replica);
     server->cluster = mem_strdup(options->cluster);
     server->log_dir = mem_strdup(options->log_dir);
     server->external_log_file = mem_strdup(options->external_log_file);
@@ -523,7 +522,6 @@ int master_server_new(const struct master_server_options *options,
     server->timer.run = on_timer_due;
     list_init(&server->turn.link);
     list_init(&server->streams);
-    list_init(&server->backups);
     master_drivers_new(server, options);
     server->old_agents = mem_zalloc(sizeof(*server->old_agents));
     list_init(&server->watchers);
@@ -583,11 +581,9 @@ int master_server_new(const struct master_server_options *options,
     server->load_took_ms = -1;
     static const struct election_callbacks callbacks = {.on_leader = on_leader_changed,
                                                         .on_failed = on_election_failed};
-    struct election_options election = {.url = options->zk,
-                                        .session_timeout_ns = options->zk_session_timeout_ns,
-                                        .candidate = master_info(server->core),
+    struct election_options election = {.candidate = master_info(server->core),
                                         .on_mesos_master = master_server_yield_to_mesos};
-    r = election_new(options->env, &election, &callbacks, server, &server->election, err);
+    r = replica_start(server->replica, &election, &callbacks, server, err);
     if (r < 0) {
         master_server_free(server);
         return r;
@@ -601,7 +597,8 @@ struct master_server *master_server_free(struct master_server *server)
     if (server == NULL)
         return NULL;
     CHECK(server->magic == MASTER_SERVER_MAGIC);
-    election_free(server->election);
+    replica_stop(server->replica);
+    api_members_free(server->members);
     env_timer_cancel(server->env, &server->timer);
     if (server->core != NULL)
         master_refuse_held_calls(server->core);

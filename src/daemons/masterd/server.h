@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The master's shell: the core driven by the event loop, HTTP, the agent link, an election and a
-// store. One object holds them together; a program makes it, runs the loop, and frees it.
+// The master's shell: the core driven by the event loop, HTTP, the agent link, and a
+// replica. One object holds them together; a program makes it, runs the loop, and frees it.
 //
 //   STANDBY ──elected──> RECOVERS ──the registry was read──> LEADS
 //      (redirects)                                             │ leadership or registry lost
@@ -13,7 +13,7 @@
 #include "api/api.h"
 #include "env/env.h"
 #include "master/master.h"
-#include "store/store.h"
+#include "replica/replica.h"
 
 struct master_server;
 
@@ -29,15 +29,13 @@ struct master_page {
 
 struct master_server_options {
     struct env *env;
-    struct store *store;             // owned by the caller, outlives the server
+    struct replica *replica;         // owned by the caller, outlives the server
     const char *listen_ip;           // "0.0.0.0"
     uint16_t listen_port;            // 0: any
     uint16_t advertise_port;         // 0: the one it listens on
     struct master_options master;    // `port` is filled in
     bool is_advertised;              // others reach us at master.ip, which need not be ours
     bool trusts_driver_addresses;    // --trust_driver_addresses
-    const char *zk;                  // the election's URL (election.h); NULL: none
-    int64_t zk_session_timeout_ns;   // with zk
     const char *cluster;             // shown by /state; NULL: none
     const char *log_dir;             // also shown; its log is readable as /master/log
     const char *external_log_file;   // readable as /master/log instead; NULL: none

@@ -350,7 +350,7 @@ static void usage_endpoint(void *ctx, struct http_request *r)
         http_on_abort(r, end_report, report);
         start_own(report, path);
         if (asker == NULL)
-            election_walk_peers(server->election, ask_peer, report);
+            replica_walk_peers(server->replica, ask_peer, report);
         env_timer_set(server->env, &report->timer, PEER_TIMEOUT_NS);
     }
 }

@@ -156,6 +156,8 @@ bool env_wait_for_ip(struct env *env, const char *host, char ret_ip[INET_ADDRSTR
 void env_on_signal(struct env *env, int signal, void (*run)(void *ctx, int signal), void *ctx);
 // The same for a signal that ends the program. If it is still running 15 s later, it exits at once.
 void env_on_end_signal(struct env *env, int signal, void (*run)(void *ctx, int signal), void *ctx);
+// Whether such a signal has come, even if it was too late for the loop.
+bool env_is_ending(void);
 
 // ---- reloading files ----
 // SIGHUP asks a daemon to reload its files (programs/daemon_main.c). Code that reads a file at

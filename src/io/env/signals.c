@@ -5,6 +5,7 @@
 // program. It passes the signal to the loop, and exits the process if the loop does not.
 
 #include <signal.h>
+#include <stdatomic.h>
 #include <unistd.h>
 
 #include "base/check.h"
@@ -90,6 +91,13 @@ void env_log_flush_at_crash(void)
 
 static struct sigaction to_loop[ENV_SIGNAL_COUNT]; // libuv's handlers
 
+static atomic_bool is_ending;
+
+bool env_is_ending(void)
+{
+    return is_ending;
+}
+
 static void *end_in_any_case(void *ctx)
 {
     int number = (int)(intptr_t)ctx;
@@ -97,6 +105,7 @@ static void *end_in_any_case(void *ctx)
     sigemptyset(&wanted);
     sigaddset(&wanted, number);
     CHECK(sigwait(&wanted, &number) == 0);
+    is_ending = true;
     to_loop[number].sa_handler(number);
     sleep(END_PATIENCE_S);
     static const char text[] =

@@ -33,6 +33,9 @@ struct link {
     uint32_t magic;
     enum link_state state;
     bool dead; // link_free was called
+    bool is_vital;
+    int refusal;
+    const char *path; // client side
     struct env *env;
     struct transport *transport;
     struct link_callbacks callbacks;
@@ -139,6 +142,7 @@ static struct link *link_new(struct env *env, const struct link_callbacks *callb
     struct link *link = mem_zalloc(sizeof(*link));
     link->magic = LINK_MAGIC;
     link->env = env;
+    link->path = LINK_PATH;
     link->callbacks = *callbacks;
     link->ctx = ctx;
     link->timer.run = on_timer;
@@ -236,6 +240,8 @@ static void link_open(struct link *link)
     link->sent_at = now.mono;
     link->received_at = time_listened(now);
     transport_prefer(link->transport);
+    if (link->is_vital)
+        transport_read_always(link->transport);
     env_timer_set(link->env, &link->timer, SEND_PAUSE_NS);
     transport_write(link->transport, link->early.data, link->early.size);
     buf_free(&link->early);
@@ -344,6 +350,7 @@ static void take_answer(struct link *link, const char *data, size_t size)
                  : status == 401 ? ". The master knows no such principal, or another secret of it "
                                    "(--credential)"
                                  : "");
+        link->refusal = status;
         link_fail(link, -ECONNREFUSED, text);
     }
 }
@@ -364,9 +371,9 @@ static void on_connect(void *ctx, const struct error *err)
     answer_start(link->answer, false, NULL, NULL);
     struct buf head AUTO_BUF = BUF_INIT;
     buf_printf(&head,
-               "GET " LINK_PATH " HTTP/1.1\r\nHost: %s\r\nConnection: Upgrade\r\n"
+               "GET %s HTTP/1.1\r\nHost: %s\r\nConnection: Upgrade\r\n"
                "Upgrade: " LINK_PROTOCOL "\r\n%s%s%s\r\n",
-               link->host, link->authorization != NULL ? "Authorization: " : "",
+               link->path, link->host, link->authorization != NULL ? "Authorization: " : "",
                link->authorization != NULL ? link->authorization : "",
                link->authorization != NULL ? "\r\n" : "");
     transport_write(link->transport, head.data, head.size);
@@ -405,7 +412,25 @@ void link_set_authorization(struct link *link, const char *value)
     link->authorization = mem_strdup(value);
 }
 
+void link_speak_plainly(struct link *link)
+{
+    transport_speak_plainly(link->transport);
+}
+
+int link_refusal(const struct link *link)
+{
+    return link->refusal;
+}
+
 // ---- both ----
+
+void link_make_vital(struct link *link, const char *path, size_t frame_size_max)
+{
+    CHECK(link->magic == LINK_MAGIC && link->state != LINK_OPEN);
+    link->is_vital = true;
+    link->path = path;
+    link->frames.size_max = frame_size_max;
+}
 
 static void on_read(void *ctx, const void *data, size_t size)
 {

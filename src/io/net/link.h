@@ -47,6 +47,13 @@ struct link *link_connect_from(struct env *env, const char *source, const char *
 void link_set_authorization(struct link *link, const char *value);
 // In on_open: a header of the server's response, or NULL.
 const char *link_header(const struct link *link, const char *name);
+// Turns TLS off for this link. Call it right after connecting.
+void link_speak_plainly(struct link *link);
+// For a link between the members of a group, right after connecting or accepting. It is read in
+// every turn, however far the process is behind. A client asks for `path`, which is not copied.
+void link_make_vital(struct link *link, const char *path, size_t frame_size_max);
+// In on_close: the HTTP status with which the link was refused, or 0.
+int link_refusal(const struct link *link);
 struct link *link_free(struct link *link);
 // -EMSGSIZE: more than LINK_FRAME_SIZE_MAX; nothing was sent.
 int link_send(struct link *link, uint32_t channel, const void *data, size_t size);

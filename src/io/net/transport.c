@@ -221,7 +221,8 @@ static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *ret_buffer
     const struct transport *t = CHECK_CAST(transport, TRANSPORT_MAGIC, handle->data);
     if (read_buffer == NULL) // followed by room for the decrypted bytes
         read_buffer = mem_alloc(READ_BUFFER_SIZE + TRANSPORT_PLAIN_SIZE);
-    *ret_buffer = uv_buf_init(read_buffer, env_may_read(t->env) ? READ_BUFFER_SIZE : 0);
+    *ret_buffer =
+        uv_buf_init(read_buffer, t->is_vital || env_may_read(t->env) ? READ_BUFFER_SIZE : 0);
 }
 
 // Pauses reading until the end of the turn. A peer gets one buffer per turn, so it can't starve
@@ -313,6 +314,11 @@ static void read_late(struct env_input *input)
 void transport_prefer(struct transport *t)
 {
     t->is_urgent = true;
+}
+
+void transport_read_always(struct transport *t)
+{
+    t->is_vital = true;
 }
 
 void transport_read_on(struct transport *t)

@@ -57,6 +57,8 @@ void transport_set_owner(struct transport *t, const struct transport_callbacks *
 void transport_read(struct transport *t, bool on);
 // When the process is behind, this connection is read before ordinary ones.
 void transport_prefer(struct transport *t);
+// This connection never waits for others. Only a few may have that.
+void transport_read_always(struct transport *t);
 // Breaks the connection if the peer's machine acknowledges nothing for `timeout_ns`. A peer that
 // only stops reading is not affected, as it would be by TCP_USER_TIMEOUT.
 void transport_watch_peer(struct transport *t, int64_t timeout_ns);

@@ -18,6 +18,7 @@ struct transport {
     uint32_t magic;
     bool reading;
     bool resting;    // it has had its share of this turn; read on in the next
+    bool is_vital;   // transport_read_always
     bool is_urgent;  // transport_prefer
     bool has_spoken; // it was read at least once
     bool connected;

@@ -15,7 +15,13 @@ election_lib = static_library('meseta-election', files('election.c', 'find.c', '
   dependencies: [net_dep, wire_dep, zk_dep])
 election_dep = declare_dependency(link_with: election_lib, include_directories: inc, dependencies: [net_dep, wire_dep, zk_dep])
 
+# A daemon's own login, which agents need too.
+login_lib = static_library('meseta-own-login', files('own_login.c'), include_directories: inc, dependencies: [env_dep, auth_dep])
+own_login_dep = declare_dependency(link_with: login_lib, include_directories: inc, dependencies: [env_dep, auth_dep])
+
 # What only masters and services need.
-replica_deps = [election_dep, store_dep]
-replica_lib = static_library('meseta-replica', files('zookeeper.c'), include_directories: inc, dependencies: replica_deps)
+replica_deps = [election_dep, store_dep, own_login_dep, net_dep, group_dep]
+replica_lib = static_library('meseta-replica',
+  files('member.c', 'member_links.c', 'member_names.c', 'member_store.c', 'replica.c', 'zookeeper.c'),
+  include_directories: inc, dependencies: replica_deps)
 replica_dep = declare_dependency(link_with: replica_lib, include_directories: inc, dependencies: replica_deps)

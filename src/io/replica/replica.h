@@ -2,14 +2,14 @@
 //
 // Who leads, and what is kept. A master or a service has one replica, in one of three places:
 //
-//   place      who leads                              what is kept, and where
-//   alone      this process, at once                  memory, or an SQLite file
-//   ZooKeeper  the lowest znode (election.h)          memory, or znodes (store_zookeeper.h)
-//   group      whom the members elect (group/group.h) a log on each member's disk
+//   place      who leads                           what is kept, and where
+//   alone      this process, at once               memory, or an SQLite file
+//   ZooKeeper  the lowest znode (election.h)       memory, or znodes (store_zookeeper.h)
+//   group      whom the members elect (member.h)   a log on each member's disk
 //
 // The daemon does the same in all of them. It opens the replica, listens, and starts the replica.
 // Once it is told that it leads, it loads the store, and then writes to it. A process that has lost
-// the lead cannot write, and never leads again.
+// the lead cannot write, and never leads again: it stops its loop.
 
 #pragma once
 
@@ -20,55 +20,92 @@
 #include "base/error.h"
 #include "env/env.h"
 #include "replica/election.h"
+#include "replica/member_names.h"
 #include "store/store.h"
 
+struct member;
 struct replica;
 
-// The texts are not copied.
+// The texts must outlive the replica.
 struct replica_options {
-    const char *noun;      // for messages: "master", "service"
-    const char *content;   // for messages, too: "registry", "state"
-    const char *work_dir;  // NULL: none
+    const char *content;   // for messages: "registry", "state"
+    const char *work_dir;  // not needed in memory or in ZooKeeper
     const char *file_name; // in work_dir, when alone: "registry.db"
-    bool is_in_memory;     // nothing is kept
+    bool is_in_memory;     // nothing is kept; not for a group
     bool must_exist;       // refuses a place where nothing was ever kept
     bool has_large_values;
-    int64_t fetch_timeout_ns; // 0: no limit, unless it is in ZooKeeper
+    int64_t fetch_timeout_ns; // 0: no limit; not for ZooKeeper
     int64_t store_timeout_ns; // the same
-    const char *zk;           // a URL; with `members`, the leader is only announced there
+
+    const char *zk; // a URL; NULL: no ZooKeeper
     int64_t zk_session_timeout_ns;
+
     const char *members;      // "m1,m2:5051,m3"; NULL: no group
-    const char *members_flag; // for messages: "--masters"
-    const char *credential;   // the file with the password that all members share; NULL: none
+    const char *members_flag; // for messages: "masters"
+    const char *log_name;     // in work_dir: "group.db"
+    struct member_self self;
+    const char *credential; // the file with the password that all members share; NULL: none
+    bool needs_credential;  // the daemon requires logins of others
+    bool is_plain;          // the members' ports speak no TLS, whatever the process's settings say
     int64_t election_timeout_ns;
-    void (*on_mesos_master)(void *ctx); // see election.h
 };
 
-// Opens the place that the options name, and logs which it is.
+// Checks the options of a group. It touches nothing, so a parser of flags can call it.
+int replica_check(const struct replica_options *options, struct error *err);
+// Opens the place that the options name, and logs which it is. It may block.
 int replica_open(struct env *env, const struct replica_options *options,
                  struct replica **ret_replica, struct error *err);
-// Stands for election as `candidate`, which is copied. The daemon listens on `listen_ip`
-// ("0.0.0.0": all addresses). Callbacks run from the loop, never inside these functions.
-int replica_start(struct replica *replica, const Mesos__V1__MasterInfo *candidate,
-                  const char *listen_ip, const struct election_callbacks *callbacks, void *ctx,
-                  struct error *err);
-// Resigns. No callback of the election follows, and the store stays until replica_free.
+// Stands for election as `election->candidate`. The URL and the timeout are filled in. Callbacks
+// run from the loop, never inside these functions.
+int replica_start(struct replica *replica, const struct election_options *election,
+                  const struct election_callbacks *callbacks, void *ctx, struct error *err);
+// Resigns, after the loop has stopped. No callback follows.
 void replica_stop(struct replica *replica);
 // NULL is fine; returns NULL.
 struct replica *replica_free(struct replica *replica);
 
+// ---- the leader ----
+
+// Takes the store over, and loads it like store_load. A new leader calls it first.
+void replica_load(struct replica *replica, store_loaded_fn *loaded, void *ctx);
 // The replica owns it. Only the leader may use it.
 struct store *replica_store(struct replica *replica);
+// Whether a leader must do nothing for now, because another one might lead. Ask right before
+// acting. The wait ends with a call of the watcher (member_watch).
+bool replica_must_wait(struct replica *replica);
+
+// ---- the end ----
+
+// Stops the loop, as a signal or an operator asks. A group's leader hands over first, for a second
+// at most. `comes_back`: it only gives up the lead.
+void replica_leave(struct replica *replica, bool comes_back);
+// What the program does after env_run has returned `status`. REPLICA_RESTART: it starts itself
+// again, because its group needs it as a standby.
+enum { REPLICA_RESTART = 75 };
+int replica_exit_status(const struct replica *replica, int status);
+
+// ---- questions ----
+
 // Whether other processes may lead in place of this one.
 bool replica_is_shared(const struct replica *replica);
 // Whether one batch must stay well below 1 MB.
 bool replica_needs_small_writes(const struct replica *replica);
 // Where the store is, for messages: "ZooKeeper".
 const char *replica_place_name(const struct replica *replica);
+// Why a leader has lost the lead, if it knows no successor.
+const char *replica_loss(const struct replica *replica);
+// The host by which the other members know this process. NULL: it is in no group.
+const char *replica_own_host(const struct replica *replica);
 // Appends why no leader is known.
 void replica_put_obstacle(const struct replica *replica, struct buf *out);
 // Visits "host:port" of each master that may lead, including this one. Alone, it visits none.
 void replica_walk_peers(const struct replica *replica,
                         void (*visit)(void *ctx, const char *address), void *ctx);
-// The election in ZooKeeper, or NULL if there is none.
+// Visits the metrics of a group. Their names are constants, and have no prefix.
+enum { REPLICA_METRICS_MAX = 16 };
+typedef void replica_metric_fn(void *ctx, const char *name, bool is_counter, uint64_t value);
+void replica_walk_metrics(const struct replica *replica, replica_metric_fn *visit, void *ctx);
+// The election, once it has started. NULL in a group.
 struct election *replica_election(const struct replica *replica);
+// NULL: it is in no group.
+struct member *replica_member(const struct replica *replica);

@@ -66,6 +66,10 @@ int sqlite_place_open(const char *path, bool is_synced, void **ret_place,
 // that, each search reads the large values that it passes. A failure is only logged.
 void sqlite_place_use_rowids(void *place);
 
+// Makes the bytes of a database file with the batch's items, which the caller frees with mem_free.
+int sqlite_pack(const struct store_batch *batch, void **ret_data, size_t *ret_size,
+                struct error *err);
+
 struct store *store_new(const struct store_backend *backend, void *place);
 // The place behind a store.
 void *store_place(const struct store *store, const struct store_backend **ret_backend);

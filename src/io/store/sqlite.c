@@ -23,6 +23,10 @@ enum { FORMAT = 1 };
 
 enum { COPY_PAGES = 16 }; // pages per piece of a copy; commits wait for one piece at most
 
+#define CREATE_TABLE                                                                               \
+    "CREATE TABLE IF NOT EXISTS entries (key TEXT PRIMARY KEY, value BLOB NOT NULL) WITHOUT ROWID"
+#define PUT "INSERT OR REPLACE INTO entries (key, value) VALUES (?, ?)"
+
 struct place {
     sqlite3 *db;
     sqlite3_stmt *begin;
@@ -187,12 +191,12 @@ static int begin_copy(struct place *place, struct error *err)
     return place->copying != NULL ? 0 : fail_copy(place, sqlite3_errcode(place->copy), err);
 }
 
-static int take_copy(struct place *place, void **ret_data, size_t *ret_size, struct error *err)
+static int take_copy(sqlite3 *db, void **ret_data, size_t *ret_size, struct error *err)
 {
     sqlite3_int64 size = 0;
-    unsigned char *data = sqlite3_serialize(place->copy, "main", &size, 0);
+    unsigned char *data = sqlite3_serialize(db, "main", &size, 0);
     if (data == NULL)
-        return fail_copy(place, SQLITE_NOMEM, err);
+        return error_set(err, -ENOMEM, "Failed to copy the store: %s", sqlite3_errmsg(db));
     *ret_size = (size_t)size;
     *ret_data = mem_alloc(*ret_size);
     memcpy(*ret_data, data, *ret_size);
@@ -219,7 +223,7 @@ static int copy(void *place_, void **ret_data, size_t *ret_size, struct error *e
     if (r == 0) {
         int end = sqlite3_backup_finish(TAKE_PTR(place->copying));
         result = result == SQLITE_DONE ? end : result;
-        r = result == SQLITE_OK ? take_copy(place, ret_data, ret_size, err)
+        r = result == SQLITE_OK ? take_copy(place->copy, ret_data, ret_size, err)
                                 : fail_copy(place, result, err);
     }
     end_copy(place);
@@ -320,10 +324,8 @@ static int open_place(struct place *place, const char *path, bool is_synced, str
     // Create the table before switching to WAL, so that every database file contains it.
     if (r == 0)
         r = execute(place,
-                    "CREATE TABLE IF NOT EXISTS entries "
-                    "(key TEXT PRIMARY KEY, value BLOB NOT NULL) WITHOUT ROWID; "
-                    "PRAGMA journal_mode=WAL; PRAGMA synchronous=NORMAL; "
-                    "BEGIN IMMEDIATE; COMMIT",
+                    CREATE_TABLE "; PRAGMA journal_mode=WAL; PRAGMA synchronous=NORMAL; "
+                                 "BEGIN IMMEDIATE; COMMIT",
                     "set up the store", err);
     if (r == -EBUSY)
         return error_set(err, r, "Another process has it open");
@@ -331,10 +333,8 @@ static int open_place(struct place *place, const char *path, bool is_synced, str
         r = prepare(place, "BEGIN IMMEDIATE", &place->begin, err);
     if (r == 0)
         r = prepare(place, "COMMIT", &place->commit, err);
-    if (r == 0) {
-        r = prepare(place, "INSERT OR REPLACE INTO entries (key, value) VALUES (?, ?)", &place->put,
-                    err);
-    }
+    if (r == 0)
+        r = prepare(place, PUT, &place->put, err);
     if (r == 0)
         r = prepare(place, "DELETE FROM entries WHERE key = ?", &place->delete, err);
     if (r == 0)
@@ -387,6 +387,26 @@ void sqlite_place_use_rowids(void *opened)
         sqlite3_exec(place->db, "ROLLBACK", NULL, NULL, NULL);
         log_warning("%s; large changes stay slow", err.text);
     }
+}
+
+int sqlite_pack(const struct store_batch *batch, void **ret_data, size_t *ret_size,
+                struct error *err)
+{
+    struct place *place = mem_zalloc(sizeof(*place));
+    int flags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX;
+    int result = sqlite3_open_v2(":memory:", &place->db, flags, NULL);
+    int r = result == SQLITE_OK ? execute(place, CREATE_TABLE "; BEGIN", "copy the store", err)
+                                : fail(place, result, "copy the store", err);
+    if (r == 0)
+        r = prepare(place, PUT, &place->put, err);
+    for (size_t i = 0; i < batch->count && r == 0; i++)
+        r = write_item(place, &batch->items[i], err);
+    if (r == 0)
+        r = execute(place, "COMMIT", "copy the store", err);
+    if (r == 0)
+        r = take_copy(place->db, ret_data, ret_size, err);
+    free_place(place);
+    return r;
 }
 
 int store_sqlite_open(const char *path, struct store **ret_store, struct error *err)

@@ -64,7 +64,7 @@ int store_read(struct store *store, const char *key, struct buf *out, struct err
 // be NULL. An empty batch is a barrier: it reports when all before it is durable.
 void store_apply(struct store *store, const struct store_item *items, size_t count,
                  store_durable_fn *durable, void *ctx);
-// Makes a backup. It contains every batch that is reported durable before `copied` is called.
+// Makes a backup. It contains every batch that is reported durable before this call.
 // Batches do not wait for it, and it has no timeout. A failure (-ENOTSUP: the backend cannot copy)
 // does not harm the store.
 void store_copy(struct store *store, store_copied_fn *copied, void *ctx);

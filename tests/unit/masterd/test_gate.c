@@ -17,7 +17,7 @@
 
 struct world {
     struct harness h;
-    struct store *store;
+    struct replica *replica;
     struct master_server *server;
     enum action asked;   // last
     enum action refused; // ACTION_MISSING: all are
@@ -36,9 +36,10 @@ static void world_init(struct world *w)
 {
     memset(w, 0, sizeof(*w));
     harness_init(&w->h, NULL);
-    w->store = store_memory_new();
+    const struct replica_options place = {.content = "registry", .is_in_memory = true};
+    assert_int_equal(replica_open(w->h.env, &place, &w->replica, NULL), 0);
     struct master_server_options options = {.env = w->h.env,
-                                            .store = w->store,
+                                            .replica = w->replica,
                                             .listen_ip = "127.0.0.1",
                                             .external_log_file = "/dev/null"};
     master_options_init(&options.master);
@@ -56,7 +57,7 @@ static void world_init(struct world *w)
 static void world_free(struct world *w)
 {
     w->server = master_server_free(w->server);
-    store_free(w->store);
+    replica_free(w->replica);
     harness_free(&w->h);
 }
 

@@ -17,7 +17,6 @@
 #include "masterd/v0.h"
 #include "model/task_details.h"
 #include "net/link.h"
-#include "store/store.h"
 #include "wire/wire.h"
 
 enum { CHANNELS = 4 };
@@ -33,7 +32,7 @@ struct peer {
 
 struct world {
     struct harness h;
-    struct store *store;
+    struct replica *replica;
     struct master_server *server;
     struct master *core;
 };
@@ -77,9 +76,10 @@ static void world_init(struct world *w)
 {
     memset(w, 0, sizeof(*w));
     harness_init(&w->h, NULL);
-    w->store = store_memory_new();
+    const struct replica_options place = {.content = "registry", .is_in_memory = true};
+    assert_int_equal(replica_open(w->h.env, &place, &w->replica, NULL), 0);
     struct master_server_options options = {
-        .env = w->h.env, .store = w->store, .listen_ip = "127.0.0.1"};
+        .env = w->h.env, .replica = w->replica, .listen_ip = "127.0.0.1"};
     master_options_init(&options.master);
     options.master.id = "M";
     options.master.ip = "127.0.0.1";
@@ -95,7 +95,7 @@ static void world_free(struct world *w)
 {
     master_check(w->core);
     w->server = master_server_free(w->server);
-    store_free(w->store);
+    replica_free(w->replica);
     harness_free(&w->h);
 }
 

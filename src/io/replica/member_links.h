@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The connections between the members of a group. They are links (net/link.h) to the daemons' own
+// ports, with the daemons' TLS. A member sends on links that it has opened, and receives on links
+// that it has accepted. So it takes messages only from those that have shown the password.
+//
+// Messages may be lost. A link is opened for the first message, and again when it has broken or
+// gone silent. Its host is resolved each time.
+
+#pragma once
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "env/env.h"
+#include "net/http.h"
+
+#define MEMBER_LINK_PATH "/members/link"
+
+struct member_links;
+
+struct member_links_callbacks {
+    // A negative result closes the link that the message came by.
+    int (*on_message)(void *ctx, const void *data, size_t size, struct error *err);
+    // The link to that member was closed or refused.
+    void (*on_lost)(void *ctx, const char *name);
+};
+
+// `credential`: the path of the file with the password, or NULL. `is_plain`: links use no TLS.
+int member_links_new(struct env *env, const char *credential, bool is_plain,
+                     const struct member_links_callbacks *callbacks, void *ctx,
+                     struct member_links **ret_links, struct error *err);
+// NULL is fine; returns NULL.
+struct member_links *member_links_free(struct member_links *links);
+
+void member_links_send(struct member_links *links, const char *name, const void *data, size_t size);
+// Whether the request has the group's password, or none is needed.
+bool member_links_trust(const struct member_links *links, const struct http_request *r);
+// Responds to a trusted request for MEMBER_LINK_PATH.
+void member_links_accept(struct member_links *links, struct http_request *r);
+
+// Why the last link to that member has failed. NULL: it works, or was never needed.
+const char *member_links_problem(const struct member_links *links, const char *name);
+// How many messages were dropped because their link was down or full.
+uint64_t member_links_dropped(const struct member_links *links);
