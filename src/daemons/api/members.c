@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "replica/master_list.h"
 #include "replica/member.h"
 
 struct api_members {
@@ -99,8 +100,8 @@ static void hold(struct api_members *m, struct http_request *r)
 // These describe the process, and are needed most when the group is in trouble.
 static bool never_waits(const char *path)
 {
-    static const char *const paths[] = {"/members", MEMBER_LINK_PATH, "/health", "/ping",
-                                        "/version"};
+    static const char *const paths[] = {"/members", MEMBER_LINK_PATH, LEADER_PATH,
+                                        "/health",  "/ping",          "/version"};
     for (size_t i = 0; i < ARRAY_COUNT(paths); i++)
         if (strcmp(path, paths[i]) == 0)
             return true;
@@ -121,6 +122,8 @@ bool api_members_admit(void *ctx, struct http_request *r)
 static void put_member(struct api_members *m, const struct group_member *one, struct json_writer *w)
 {
     const char *problem = member_links_problem(member_links_of(m->member), one->address);
+    if (problem == NULL && one->is_foreign)
+        problem = "it belongs to another group";
     json_object_open(w);
     json_key_string(w, "name", one->address);
     json_key_string(w, "role",
@@ -128,6 +131,8 @@ static void put_member(struct api_members *m, const struct group_member *one, st
                     : one->role == GROUP_VOTER ? "voter"
                                                : "joining");
     json_key_bool(w, "reachable", one->is_self || (one->is_reachable && problem == NULL));
+    if (one->silent_ns >= 0)
+        json_key_double(w, "last_contact_secs", (double)one->silent_ns / (double)NS_PER_S);
     json_key_u64(w, "match_index", one->index);
     if (problem != NULL)
         json_key_string(w, "problem", problem);

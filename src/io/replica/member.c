@@ -438,8 +438,6 @@ static int make_group(struct member *m, const struct store_item *items, size_t c
         .disk_count = count,
         .tuning.election_timeout_ns = m->election_timeout_ns,
     };
-    if (group_new == NULL)
-        return error_set(err, -ENOTSUP, "this build has no groups");
     return group_new(&options, &effects, m, clock_now(), &m->group, err);
 }
 
@@ -507,8 +505,7 @@ int member_open(struct env *env, const struct replica_options *options, struct s
 
 void member_stop(struct member *m)
 {
-    if (m->group != NULL)
-        m->group = group_free(m->group);
+    m->group = group_free(m->group);
     m->on_change = NULL;
     env_hook_cancel(&m->turn);
     env_timer_cancel(m->env, &m->timer);
