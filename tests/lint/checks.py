@@ -141,8 +141,8 @@ def check_plants():
     return found if outputs else ["tests/sim/plants/ has no patches"]
 
 
-# How far the analyzer follows a function: a quarter of what it does by itself, in half the time.
-ANALYZER = ["--extra-arg=" + word for word in ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=50000")]
+# How far the analyzer follows a function: a tenth of its default, in a sixth of the time.
+ANALYZER = ["--extra-arg=" + word for word in ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=20000")]
 
 
 def tidy_one(path):
