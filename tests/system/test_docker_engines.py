@@ -122,7 +122,11 @@ def test_a_bridge(agent, scheduler, engine):
 @docker_alone
 def test_grace_and_memory(agent, scheduler, engine):
     task_id = start(scheduler, "trap 'exit 9' TERM; while :; do sleep 0.05; done", docker("busybox"))
-    scheduler.wait_update(task_id, "TASK_RUNNING", 60)
+    running = scheduler.wait_update(task_id, "TASK_RUNNING", 60)
+    if harness.leftovers.has_cgroups():
+        change = {"container_id": running["container_status"]["container_id"], "memory_limit": {"value": 100}}
+        assert agent.post("/api/v1", {"type": "UPDATE_CONTAINER_MEMORY_LIMIT", "update_container_memory_limit": change}).status == 200
+        wait_for(lambda: int(engine("inspect", "--format={{.HostConfig.Memory}}", name_of(running))) == 100 << 20, 30, "the limit")
     scheduler.kill(task_id, 30)
     end = scheduler.wait_end(task_id, 60)
     assert (end["state"], end["message"]) == ("TASK_KILLED", "Container exited with status 9")

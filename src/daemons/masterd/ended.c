@@ -9,7 +9,9 @@
 #include <libgen.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/statvfs.h>
+#include <unistd.h>
 
 #include "base/fd.h"
 #include "base/log.h"
@@ -66,6 +68,7 @@ static int write_tasks(struct batch *b)
 static void write_batch(struct env_work *work)
 {
     struct batch *b = CONTAINER_OF(work, struct batch, work);
+    (void)setpriority(PRIO_PROCESS, (id_t)gettid(), 10); // the loop goes first
     b->result = write_tasks(b);
     const char *aside = arena_printf(b->arena, "%s.damaged", b->path);
     if (b->result == -EBADMSG && rename(b->path, aside) == 0) {
