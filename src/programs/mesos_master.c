@@ -192,6 +192,8 @@ static int serve(struct env *env, const struct master_flags *flags, struct repli
         .advertise_port = (uint16_t)flags->daemon.advertise_port,
         .is_advertised = flags->daemon.advertise_ip != NULL || flags->daemon.advertise_port != 0,
         .trusts_driver_addresses = flags->trust_driver_addresses,
+        .move = {flags->join_mesos, flags->mesos_credential, flags->mesos_registry,
+                 flags->work_dir},
         .cluster = flags->cluster,
         .log_dir = flags->daemon.log_dir,
         .external_log_file = flags->daemon.external_log_file,

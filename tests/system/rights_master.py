@@ -304,7 +304,7 @@ def make_master_rows():
     yield Open(m, "/dashboard/sign-out", lambda w, *_: w.master.get("/dashboard/sign-out?realm=readonly", login="signed-out:"))
     for kind in FREE_CALLS + ["GET_MASTER"]:
         yield Free(m, "/api/v1 " + kind, call(m, kind, (lambda *_: {}) if kind == "GET_METRICS" else None))
-    for path in "/dashboard/history", "/dashboard/agents", "/dashboard/heat", "/dashboard/offers", "/dashboard/usage":
+    for path in "/dashboard/history", "/dashboard/agents", "/dashboard/heat", "/dashboard/offers", "/dashboard/usage", "/move":
         yield Free(m, path, get(m, path))
     yield from make_master_looks()
     yield from make_master_guards()

@@ -33,7 +33,7 @@ INFO = {"id": "b7511a00-4672-4b20-976f-bfae37998dba", "ip": 16777343, "port": 50
 class Candidate(zookeeper.Client):
     """A session that holds a master's znodes until leave()."""
 
-    def __init__(self, place, is_mesos=True):
+    def __init__(self, place, is_mesos=True, info=INFO):
         super().__init__(place.ensemble.nodes[0].port)
         for path in (place.path, place.path + "/log_replicas") if is_mesos else (place.path,):
             parent, _, name = path.rpartition("/")
@@ -41,7 +41,7 @@ class Candidate(zookeeper.Client):
                 self.create(path)
         if is_mesos:
             self._hold(place.path + "/log_replicas/", "log-replica(1)@127.0.0.1:5050")
-        self._hold(place.path + "/json.info_", json.dumps(INFO, sort_keys=is_mesos, separators=(",", ":")))
+        self._hold(place.path + "/json.info_", json.dumps(info, sort_keys=is_mesos, separators=(",", ":")))
         self.leaves = threading.Event()
         self.thread = threading.Thread(target=self._stay, daemon=True)
         self.thread.start()

@@ -41,6 +41,18 @@ static const struct flag rows[] = {
         "Where masters elect their leader: zk://host1:port1,host2:port2,.../path, "
         "zk://user:password@host:port/path, or file:// and the path of a file that has it. Not "
         "given, nor --masters: this master is the only one."),
+    ROW(join_mesos, FLAG_BOOL, "false", 0,
+        "Not in Mesos. With --zk: stand for election beside masters of Apache Mesos, to take their "
+        "cluster over. This master first copies their leader's registry, and keeps the copy up to "
+        "date. /move shows how far it is."),
+    ROW(mesos_credential, FLAG_TEXT, NULL, FLAG_OWN_FILE | FLAG_NOT_EMPTY,
+        "Not in Mesos. With --join_mesos: a file with the principal and secret for reading from "
+        "the "
+        "leader, if that has --authenticate_http_readonly. A path, or file:// and a path."),
+    ROW(mesos_registry, FLAG_TEXT, NULL, FLAG_OWN_FILE | FLAG_NOT_EMPTY,
+        "Not in Mesos. A file with what /registrar(1)/registry of a master of Apache Mesos has "
+        "shown. "
+        "It replaces this master's registry, once. A path, or file:// and a path."),
     ROW(masters, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
         "Not in Mesos. All masters of a group, this one too: m1,m2,m3, or with ports m1:5051. They "
         "elect their leader and keep the registry among themselves, without ZooKeeper."),
@@ -174,8 +186,9 @@ static const struct flag rows[] = {
              "file with it, which SIGHUP reads anew. Not given: everybody may do everything."),
     ROW(trust_driver_addresses, FLAG_BOOL, "false", 0,
         "Not in Mesos. Frameworks that load Apache Mesos' libmesos are answered at the address "
-        "that "
-        "they connect from. With this, at the one that they name themselves, "
+        "that they connect from, and agents of Apache Mesos must connect from their own. With "
+        "this, "
+        "both are answered at the one that they name themselves, "
         "LIBPROCESS_ADVERTISE_IP: needed behind NAT. Whoever reaches the master can then make it "
         "connect to any address."),
     ALIAS(authenticate_frameworks, "authenticate", FLAG_BOOL, "false",

@@ -68,6 +68,9 @@ struct master_flags {
     int64_t event_stream_timeout;
     uint64_t max_answers_size;
     bool trust_driver_addresses;
+    bool join_mesos;
+    char *mesos_credential;
+    char *mesos_registry;
     bool authenticate_frameworks;
     bool authenticate_http_frameworks;
     bool authenticate_agents;

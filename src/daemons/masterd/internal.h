@@ -46,6 +46,7 @@ struct master_server {
     struct list streams;        // scheduler_stream.link
     struct master_drivers *drivers;
     struct master_old_agents *old_agents;
+    struct master_move *move;
     struct list watchers; // of the operator API: watcher.link, the oldest first
     size_t watcher_count, watcher_count_max;
     struct master_ended *ended;     // records ended tasks; or NULL
@@ -149,7 +150,7 @@ extern const struct api_route master_allocator_routes[], master_driver_login_rou
     master_driver_routes[], master_link_routes[], master_maintenance_routes[],
     master_operations_routes[], master_proxy_routes[], master_quota_routes[],
     master_registry_routes[], master_roles_routes[], master_scheduler_routes[],
-    master_state_routes[], master_old_agent_routes[], master_summary_routes[],
+    master_state_routes[], master_move_routes[], master_old_agent_routes[], master_summary_routes[],
     master_tasks_routes[];
 
 // roles.c, metrics.c, v1.c

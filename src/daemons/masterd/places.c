@@ -60,13 +60,31 @@ static struct replica_options describe(const struct master_flags *f)
     };
 }
 
+static int check_move(const struct master_flags *f, bool is_in_memory, struct error *err)
+{
+    if (f->mesos_credential != NULL && !f->join_mesos)
+        return error_set(err, -EINVAL, "--mesos_credential is only for --join_mesos");
+    if (!f->join_mesos)
+        return 0;
+    if (f->zk == NULL || f->masters != NULL || f->mesos_registry != NULL)
+        return error_set(err, -EINVAL,
+                         "--join_mesos needs the --zk of Mesos' masters, and goes with neither "
+                         "--masters nor --mesos_registry. Without ZooKeeper, use --mesos_registry");
+    if (is_in_memory || f->work_dir == NULL || f->work_dir[0] == '\0')
+        return error_set(err, -EINVAL,
+                         "--join_mesos needs --work_dir, and a --registry other than in_memory");
+    return 0;
+}
+
 int master_place_check(const struct master_flags *flags, struct error *err)
 {
     struct replica_options options = describe(flags);
     if (!options.is_in_memory && strcmp(flags->registry, "replicated_log") != 0)
         return error_set(err, -EINVAL, "'%s' is not a supported option for registry persistence",
                          flags->registry);
-    int r = options.is_in_memory ? 0 : check_durable(flags, err);
+    int r = check_move(flags, options.is_in_memory, err);
+    if (r == 0 && !options.is_in_memory)
+        r = check_durable(flags, err);
     return r < 0 ? r : replica_check(&options, err);
 }
 
@@ -75,8 +93,9 @@ static void warn_of_mesos_log(const char *work_dir)
     AUTO_FREE char *path = mem_printf("%s/registry.db", work_dir);
     AUTO_FREE char *log = mem_printf("%s/replicated_log", work_dir);
     if (access(path, F_OK) != 0 && access(log, F_OK) == 0)
-        log_warning("%s is the registry of a master of Apache Mesos, which is not taken over: set "
-                    "weights, quotas and the maintenance schedule anew",
+        log_warning("%s is the registry of a master of Apache Mesos, which is not taken over: give "
+                    "its content in --mesos_registry, or set weights, quotas and the maintenance "
+                    "schedule anew",
                     log);
 }
 
@@ -84,7 +103,8 @@ int master_place_open(struct env *env, const struct master_flags *flags,
                       struct replica **ret_replica, struct error *err)
 {
     struct replica_options options = describe(flags);
-    if (!options.is_in_memory && options.zk == NULL && options.members == NULL)
+    if (!options.is_in_memory && options.zk == NULL && options.members == NULL &&
+        flags->mesos_registry == NULL)
         warn_of_mesos_log(flags->work_dir);
     return replica_open(env, &options, ret_replica, err);
 }

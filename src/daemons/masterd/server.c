@@ -14,6 +14,7 @@
 #include "masterd/answers.h"
 #include "masterd/ended.h"
 #include "masterd/internal.h"
+#include "masterd/move.h"
 #include "masterd/old_agents.h"
 #include "masterd/v1.h"
 
@@ -221,9 +222,7 @@ static void on_registry_loaded(void *ctx, int result, const struct store_item *i
             note_size(server, items[i].key, true, items[i].size);
         }
         server->load_took_ms = (double)(clock_ns() - server->load_began) / (double)NS_PER_MS;
-        result = master_recover(server->core, copy, count, env_now(server->env), &own);
-        if (result == 0)
-            master_recall_load(server, copy, count);
+        result = master_move_recover(server, copy, count, &own);
         mem_free(copy);
         err = &own;
     }
@@ -266,10 +265,12 @@ static void on_leader_changed(void *ctx, const Mesos__V1__MasterInfo *leader, bo
     } else {
         log_info("No master leads");
     }
+    master_standby_update(server->move->standby);
     master_leader_update(server);
 }
 
-// A master of Apache Mesos cannot serve our agents. Without those, it has the better registry.
+// A master of Apache Mesos cannot serve our agents. Without those, it has the better registry,
+// unless ours has come from theirs.
 void master_server_yield_to_mesos(void *ctx)
 {
     struct master_server *server = ctx;
@@ -280,8 +281,8 @@ void master_server_yield_to_mesos(void *ctx)
     bool has_own_agents = false;
     MAP_FOREACH (&server->core->agents, entry)
         has_own_agents |= !((const struct agent *)entry->value)->is_mesos;
-    if (has_own_agents) {
-        log_warning("This master goes on leading, since it serves agents of Meseta. If it fails, a "
+    if (has_own_agents || server->move->imported_id != NULL) {
+        log_warning("This master goes on leading, since the cluster is Meseta's. If it fails, a "
                     "master of Apache Mesos takes over: stop the one at %s",
                     other);
         return;
@@ -461,6 +462,7 @@ static void make_router(struct master_server *server, const struct master_server
         master_leader_routes,
         master_link_routes,
         master_old_agent_routes,
+        master_move_routes,
         master_state_routes,
         master_summary_routes,
         master_tasks_routes,
@@ -523,6 +525,7 @@ int master_server_new(const struct master_server_options *options,
     list_init(&server->turn.link);
     list_init(&server->streams);
     master_drivers_new(server, options);
+    server->move = mem_zalloc(sizeof(*server->move));
     server->old_agents = mem_zalloc(sizeof(*server->old_agents));
     list_init(&server->watchers);
     server->relays.env = server->env;
@@ -554,6 +557,8 @@ int master_server_new(const struct master_server_options *options,
     int r = api_router_set_firewall(server->router, options->firewall_rules, err);
     if (r == 0)
         r = api_router_allow_origins(server->router, options->allowed_origins, err);
+    if (r == 0)
+        r = master_move_open(server, &options->move, err);
     struct api_gate_options gate = options->gate;
     gate.env = options->env;
     gate.find_principal = master_driver_principal;
@@ -582,12 +587,14 @@ int master_server_new(const struct master_server_options *options,
     static const struct election_callbacks callbacks = {.on_leader = on_leader_changed,
                                                         .on_failed = on_election_failed};
     struct election_options election = {.candidate = master_info(server->core),
-                                        .on_mesos_master = master_server_yield_to_mesos};
+                                        .on_mesos_master = master_server_yield_to_mesos,
+                                        .joins_mesos = options->move.joins};
     r = replica_start(server->replica, &election, &callbacks, server, err);
     if (r < 0) {
         master_server_free(server);
         return r;
     }
+    master_standby_update(server->move->standby);
     *ret_server = server;
     return 0;
 }
@@ -608,6 +615,7 @@ struct master_server *master_server_free(struct master_server *server)
     server->core = master_free(server->core);
     master_ended_free(server);
     master_scheduler_free_all(server);
+    master_move_free(server);
     master_old_agents_free(server);
     master_drivers_free(server);
     master_v1_free_watchers(server);

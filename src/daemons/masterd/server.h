@@ -27,13 +27,22 @@ struct master_page {
                   const Meseta__Link__ToMaster__Usage *usage);
 };
 
+// For taking a cluster over from masters of Apache Mesos (move.h). The texts may be NULL.
+struct master_move_options {
+    bool joins;             // --join_mesos
+    const char *credential; // --mesos_credential
+    const char *registry;   // --mesos_registry
+    const char *work_dir;
+};
+
 struct master_server_options {
     struct env *env;
-    struct replica *replica;         // owned by the caller, outlives the server
-    const char *listen_ip;           // "0.0.0.0"
-    uint16_t listen_port;            // 0: any
-    uint16_t advertise_port;         // 0: the one it listens on
-    struct master_options master;    // `port` is filled in
+    struct replica *replica;      // owned by the caller, outlives the server
+    const char *listen_ip;        // "0.0.0.0"
+    uint16_t listen_port;         // 0: any
+    uint16_t advertise_port;      // 0: the one it listens on
+    struct master_options master; // `port` is filled in
+    struct master_move_options move;
     bool is_advertised;              // others reach us at master.ip, which need not be ours
     bool trusts_driver_addresses;    // --trust_driver_addresses
     const char *cluster;             // shown by /state; NULL: none

@@ -17,7 +17,6 @@
 
 #include "replica/election.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -71,6 +70,8 @@ struct election {
     bool is_pending;  // an answer is awaited
     bool list_wanted;
     bool failed;
+    bool joins_mesos, may_stand; // see election_set_standing()
+    bool leader_is_mesos;
     void (*on_mesos_master)(void *ctx); // NULL unless the candidate is a master
     struct map peers;                   // see peers.h; empty unless we are a master
     char *asked_peer;                   // the znode that is being read, or NULL
@@ -106,26 +107,6 @@ int64_t election_candidate_number(const char *name)
 bool election_is_url(const char *text)
 {
     return zk_url_is(text);
-}
-
-bool election_address(const Mesos__V1__MasterInfo *master, char ret_host[256], uint16_t *ret_port)
-{
-    uint32_t port = master->port;
-    const char *host = NULL;
-    char ip[INET_ADDRSTRLEN];
-    if (master->address != NULL) {
-        host = master->address->ip != NULL ? master->address->ip : master->address->hostname;
-        port = (uint32_t)master->address->port;
-    }
-    if (host == NULL && master->ip != 0)
-        host = inet_ntop(AF_INET, &master->ip, ip, sizeof(ip));
-    if (host == NULL)
-        host = master->hostname;
-    if (host == NULL || host[0] == '\0' || strlen(host) >= 256 || port == 0 || port > 65535)
-        return false;
-    snprintf(ret_host, 256, "%s", host);
-    *ret_port = (uint16_t)port;
-    return true;
 }
 
 bool election_put_znode(const struct election *e, struct buf *out)
@@ -469,10 +450,10 @@ static void note_mesos_master(struct election *e, const char *address)
     e->mesos_address = mem_strdup(address);
     if (is_news && address != NULL) {
         e->mesos = MESOS_SEEN;
-        log_error("A master of Apache Mesos (%s) contends below '%s' in ZooKeeper. Its agents and "
-                  "ours cannot form one cluster, so no master of Meseta stands for election there. "
-                  "Give this master another path in --zk (/etc/mesos/zk), or stop all masters of "
-                  "Apache Mesos for good",
+        log_error("A master of Apache Mesos (%s) contends below '%s' in ZooKeeper. This master "
+                  "lacks their registry, so it does not stand for election there. To take their "
+                  "cluster over, start it with --join_mesos. Else give it another path in --zk "
+                  "(/etc/mesos/zk), or stop all masters of Apache Mesos for good",
                   address, e->url.path);
         e->on_mesos_master(e->ctx);
     } else if (is_news && peers_find_master(&e->peers, false) == NULL) {
@@ -484,7 +465,7 @@ static void note_mesos_master(struct election *e, const char *address)
 }
 
 // Reads the other candidates one by one. Then decides whether this master may contend: not beside
-// masters of Apache Mesos, since it would lead agents that it cannot serve. Once it has seen one,
+// masters of Apache Mesos, since it would lead without their registry. Once it has seen one,
 // it does not take their absence for their end, unless another master of Meseta contends.
 static void check_peers(struct election *e)
 {
@@ -496,8 +477,9 @@ static void check_peers(struct election *e)
         asked(e, zoo_aget(zk_handle(e->zk), path, 0, peer_was_read, e));
         return;
     }
-    note_mesos_master(e, peers_find_master(&e->peers, true));
-    if (e->mesos_address != NULL) {
+    if (!e->joins_mesos)
+        note_mesos_master(e, peers_find_master(&e->peers, true));
+    if (e->joins_mesos ? !e->may_stand : e->mesos_address != NULL) {
         const char *own = peers_find_owned(&e->peers, zk_session_id(e->zk));
         if (own != NULL && !e->is_self)
             withdraw(e, own);
@@ -505,7 +487,7 @@ static void check_peers(struct election *e)
     }
     if (e->own_name != NULL)
         return;
-    if (e->mesos == MESOS_ABSENT || peers_find_master(&e->peers, false) != NULL) {
+    if (e->joins_mesos || e->mesos == MESOS_ABSENT || peers_find_master(&e->peers, false) != NULL) {
         e->mesos = MESOS_ABSENT;
         contend(e);
     } else if (e->mesos == MESOS_UNKNOWN) {
@@ -527,6 +509,34 @@ void election_walk_peers(const struct election *e, void (*visit)(void *ctx, cons
         if (peer->address != NULL)
             visit(ctx, peer->address);
     }
+}
+
+void election_walk_candidates(const struct election *e,
+                              void (*visit)(void *ctx, const char *address, bool is_mesos),
+                              void *ctx)
+{
+    peers_walk(&e->peers, visit, ctx);
+}
+
+void election_set_standing(struct election *e, bool may_stand)
+{
+    e->may_stand = may_stand;
+    touch(e);
+}
+
+bool election_stands(const struct election *e)
+{
+    return e->own_name != NULL;
+}
+
+bool election_leader_is_mesos(const struct election *e)
+{
+    return e->leader_is_mesos;
+}
+
+int64_t election_leader_term(const struct election *e)
+{
+    return e->lowest_stat.czxid;
 }
 
 // ---- the list ----
@@ -622,6 +632,7 @@ static void note_leader(struct election *e, const char *value, int size, const s
     struct arena *old = e->leader_arena;
     e->leader_arena = arena;
     e->lowest_stat = *stat;
+    e->leader_is_mesos = !peer_is_of_meseta(value, (size_t)size);
     tell(e, e->asked_name, (Mesos__V1__MasterInfo *)message, is_self);
     arena_free(old);
 }
@@ -718,6 +729,7 @@ int election_new(struct env *env, const struct election_options *options,
     e->url = url;
     e->list_wanted = true;
     e->on_mesos_master = options->on_mesos_master;
+    e->joins_mesos = options->joins_mesos;
     e->quiet_ns = QUIET_SESSIONS * options->session_timeout_ns;
     e->quiet.run = on_quiet_over;
     e->retry.run = on_retry_due;

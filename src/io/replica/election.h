@@ -36,6 +36,9 @@ struct election_options {
     // Mesos contend, and withdraws if one comes later. Only a leader keeps its znode: this callback
     // reports the arrival, and decides whether the program ends.
     void (*on_mesos_master)(void *ctx);
+    // With it, the master contends beside those of Apache Mesos instead, and the callback is never
+    // called. It stands only while election_set_standing() says so.
+    bool joins_mesos;
 };
 
 // Callbacks run from the loop, never inside these functions. Do not call election_free from a
@@ -52,6 +55,19 @@ const char *election_mesos_master(const struct election *election);
 // Standalone: visits none.
 void election_walk_peers(const struct election *election,
                          void (*visit)(void *ctx, const char *address), void *ctx);
+
+// The same with each master's kind, in the order in which they would lead.
+void election_walk_candidates(const struct election *election,
+                              void (*visit)(void *ctx, const char *address, bool is_mesos),
+                              void *ctx);
+// With joins_mesos: makes the candidate contend or withdraw. A leader stays.
+void election_set_standing(struct election *election, bool may_stand);
+// Whether the candidate has a znode.
+bool election_stands(const struct election *election);
+// These two are about the leader that on_leader has named last. A later leader has a greater term:
+// the transaction of ZooKeeper that made its znode. Standalone, the term is 0.
+bool election_leader_is_mesos(const struct election *election);
+int64_t election_leader_term(const struct election *election);
 
 // Appends the path of the znode by which the candidate leads. False when it does not lead, or
 // leads without ZooKeeper.

@@ -28,4 +28,9 @@ void peer_set_content(struct peer *peer, const char *json, size_t size, int64_t 
 const char *peers_find_master(const struct map *peers, bool is_mesos);
 // The name of one znode that `session` owns, or NULL.
 const char *peers_find_owned(const struct map *peers, int64_t session);
+// Visits the masters in the order in which they would lead.
+void peers_walk(const struct map *peers,
+                void (*visit)(void *ctx, const char *address, bool is_mesos), void *ctx);
+// Whether a master of Meseta has written this content of a znode.
+bool peer_is_of_meseta(const char *json, size_t size);
 void peers_free(struct map *peers);
