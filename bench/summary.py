@@ -98,6 +98,11 @@ ROWS = [
     ("master killed and started again → its agent is back", "73.5 s", [
         ("s", "failover", figure("restart_to_agents_back_seconds"), 1, False),
         ("growth with agents", "failover", restart_growth, None, False)]),
+    ("the leader of three masters is killed", "", [
+        ("a new leader serves, s", "group", figure("group_leader_seconds"), 1, False),
+        ("    with ZooKeeper", "group", figure("zookeeper_leader_seconds"), None, False),
+        ("its agents are back after another, s", "group", figure("group_agents_seconds"), 1, False),
+        ("a write of the registry, relative to ZooKeeper", "group", figure("write_ratio"), 1, False)]),
     ("a master with a tenth of the CPU time that it needs", "", [
         ("agents lost", "starved", key("agents_lost"), 0, False),
         ("tasks lost", "starved", key("tasks_lost"), 0, False),

@@ -22,6 +22,7 @@ fuzz_targets = {
   'marathon': [marathon_dep],
   'marathon_pod': [marathon_dep],
   'master_list': [election_dep],
+  'member_names': [replica_dep],
   'operations': [model_dep],
   'package': [package_dep],
   'patterns': [allocator_dep],

@@ -1,0 +1,254 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Masters and services in a group: standbys, the calls under /members, passwords, TLS, names and disks."""
+
+import os
+import pathlib
+import shutil
+import signal
+import socket
+import sqlite3
+import struct
+import subprocess
+
+import pytest
+
+from group import CALM, Masters, Services, find_ports
+from harness import BIN, PATIENCE, login_headers, request, wait_for
+from marathon_service import Marathon, find_dns_port
+from test_marathon_names import ask as ask_dns, texts
+from test_package_contact import LOGIN, Pair
+from test_registry_disk import FULL, Disk
+
+UPGRADE = {"Connection": "Upgrade", "Upgrade": "meseta-link/1"}
+
+
+def write(cluster, name, text):
+    pathlib.Path(cluster.path(name)).write_text(text + "\n", encoding="ascii")
+    return cluster.path(name)
+
+
+def names(status):
+    return sorted(member["name"] for member in status["members"])
+
+
+def wait_logged(daemon, text):
+    wait_for(lambda: text in daemon.read_log(), 30, "'%s' in the log of %s" % (text, daemon.name))
+
+
+def test_standbys_and_the_loss_of_a_majority(cluster):
+    masters = Masters(cluster)
+    masters.set_weight("kept", 3)
+
+    def is_redirected():
+        leader = masters.wait_whole()
+        answers = [masters.try_one(masters.others(leader)[0], method, path, "member=any") for method, path in (
+            ("GET", "/state"), ("GET", "/members/backup"), ("POST", "/members/add"))]
+        return [answer and answer.headers["Location"] for answer in answers] == [
+            "//" + leader.address + path for path in ("/state", "/members/backup", "/members/add")] and leader
+    last = wait_for(is_redirected, 30, "a standby's redirects")
+    lost = masters.others(last)
+    for master in lost:
+        master.kill()
+
+    # The same process is a standby again, and says what is wrong.
+    def complain():
+        answer = masters.try_one(last, "GET", "/state")
+        return answer and answer.status == 503 and "1 of 3 voters answer" in answer.text and answer.text.count("refused") == 2
+    wait_logged(last, "Starting again, as a standby")
+    wait_for(complain, 30, "the complaint")
+    assert last.is_running()
+    status, metrics = masters.status(last), last.metrics()
+    assert (status["leader"], status["has_quorum"]) == (None, False) and lost[0].address in status["obstacle"]
+    assert [member["name"] for member in status["members"] if member["reachable"]] == [last.address]
+    assert [metrics[name] for name in ("master/elected", "members/has_leader", "members/reachable", "members/total")] == [0, 0, 1, 3]
+    assert "\nmesos_members_has_leader 0" in last.get("/metrics").text
+
+    wait_for(lambda: last.post("/members/recover").status == 200, 30, "the recovery")
+    for master in lost:
+        shutil.rmtree(master.flags["work_dir"])
+        master.restart()
+    masters.wait_whole()
+    assert last.stop() == 0
+    assert masters.weights() == {"kept": 3}
+
+
+def test_members_come_and_go(cluster):
+    masters = Masters(cluster, election_timeout=CALM)
+    masters.set_weight("kept", 3)
+    first = masters.wait_whole()
+    for path, body, status, text in (
+            ("add", "", 400, "'member': it is missing"), ("add", "member=a b", 400, "'a b' is not HOST"),
+            ("replace", "member=a", 400, "'with'"), ("add", "member=a:70000", 400, "needs a port"),
+            ("remove", "member=127.0.0.1:1", 409, "is not a member"), ("recover", "", 409, "has a leader")):
+        answer = masters.ask("POST", "/members/" + path, body)
+        assert (answer.status, text in answer.text) == (status, True), answer.text
+
+    fourth = masters.start_newcomer()
+    wait_for(lambda: "Add this member" in masters.status(fourth).get("obstacle", ""), what="the newcomer's words")
+    for _ in range(2):
+        answer = masters.ask("POST", "/members/add", "member=" + fourth.address)
+        assert answer.status == 200 and fourth.address in names(answer.json())
+    masters.members.append(fourth)
+    masters.wait_whole()
+
+    # The leader hands over before it is removed.
+    assert masters.ask("POST", "/members/remove", "member=" + first.address).status == 200
+    masters.members.remove(first)
+    wait_for(lambda: masters.status(first).get("removed"), 30, "the former leader to learn of it")
+    old = next(master for master in masters.others(masters.wait_whole()) if master is not fourth)
+    old.kill()
+    fifth = masters.start_newcomer()
+    answer = masters.ask("POST", "/members/replace", "member=%s&with=%s" % (old.address, fifth.address))
+    masters.members = masters.others(old) + [fifth]
+    assert answer.status == 200 and names(answer.json()) == sorted(masters.list.split(","))
+    masters.wait_whole().kill()
+
+    backup = masters.ask("GET", "/members/backup")
+    os.mkdir(cluster.path("restored"))
+    pathlib.Path(cluster.path("restored", "registry.db")).write_bytes(backup.body)
+    alone = cluster.start_master(registry="replicated_log", work_dir=cluster.path("restored"))
+    assert wait_for(lambda: alone.get("/weights").json()) == [{"role": "kept", "weight": 3}]
+    assert alone.get("/members").status == 404 and "--masters" in alone.get("/members").text
+
+
+def test_passwords_and_tls(cluster, certificates, speak_tls):
+    speak_tls()
+    secret, wrong = write(cluster, "group", "members s3cret"), write(cluster, "wrong", "members other")
+    masters = Masters(cluster, [{}, {}, {"group_credential": wrong}], login="agent:word", election_timeout=CALM,
+                      environment=certificates.settings(VERIFY_SERVER_CERT="true", VERIFY_IPADD="true"),
+                      credentials=write(cluster, "logins", "agent word"), authenticate_agents=True,
+                      authenticate_http_readwrite=True, group_credential=secret)
+    first, _, third = masters.members
+    wait_for(lambda: "%s: it needs another --group_credential" % third.address in masters.status(first).get("obstacle", ""), 30, "the reason")
+    shutil.copy(secret, wrong)
+    third.send_signal(signal.SIGHUP)
+    masters.wait_whole()
+    masters.set_weight("kept", 3)
+    for login, status in (None, 401), ("agent:word", 401), ("members:other", 401), ("members:s3cret", 101):
+        assert first.get("/members/link", headers=UPGRADE, login=login).status == status
+    assert first.post("/members/remove", "member=" + third.address, login=None).status == 401
+    assert "s3cret" not in first.read_log() + first.get("/flags").text
+
+
+@pytest.mark.parametrize("frame, text", [(struct.pack(">II", 5, 1) + b"hello", "Closing the member's link"),
+                                         (struct.pack(">II", 2 << 20, 1), "")], ids=["malformed", "large"])
+def test_a_bad_message_closes_its_link(cluster, frame, text):
+    masters = Masters(cluster, [{}])
+    master = masters.wait_leader()
+    with socket.create_connection(("127.0.0.1", master.flags["port"]), 20 * PATIENCE) as link:
+        link.sendall(b"GET /members/link HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: meseta-link/1\r\n\r\n" + frame)
+        assert link.makefile("rb").read().startswith(b"HTTP/1.1 101")
+    wait_logged(master, text)
+    masters.set_weight("kept", 3)
+
+
+@pytest.mark.parametrize("program, flags, text", [
+    ("master", "--masters=127.0.0.1:1,127.0.0.1:2", "no entry is this process"),
+    ("master", "--masters=a,b,A", "is listed twice"),
+    ("master", "--masters=a --registry=in_memory", "the registry is kept on disk"),
+    ("master", "--masters=a --authenticate_agents --credentials=/dev/null", "needs --group_credential"),
+    ("master", "--masters=a --election_timeout=10ms", "'election_timeout' must be"),
+    ("master", "--masters=127.0.0.1 --group_credential=/dev/null", "Flag 'group_credential'"),
+    ("master", "--group_credential=/dev/null", "needs --masters"),
+    ("marathon", "--peers=a --http_credentials=a:b", "needs --group_credential"),
+    ("marathon", "--peers=http://a", "Flag 'peers': 'http://a' is not HOST"),
+])
+def test_bad_flags(tmp_path, program, flags, text):
+    own = ["--ip=127.0.0.1"] if program == "master" else ["--http_address=127.0.0.1", "--master=127.0.0.1:1"]
+    done = subprocess.run([os.path.join(BIN, "mesos-" + program), "--work_dir=%s" % tmp_path, *own, *flags.split()],
+                          capture_output=True, text=True, timeout=30 * PATIENCE, check=False)
+    assert done.returncode == 1 and text in done.stderr, done.stderr
+
+
+@pytest.mark.root
+def test_a_member_moves_to_another_address(cluster):
+    """Each finds itself by looking the names up, and the others look a name up again."""
+    hosts = write(cluster, "hosts", "127.0.0.2 m1\n127.0.0.3 m2\n127.0.0.4 m3")
+    prefix = ["unshare", "--mount", "--propagation", "private", "sh", "-c", 'mount --bind "$0" /etc/hosts && exec "$@"', hosts]
+    port = find_ports(1)[0]
+    masters = Masters(cluster, [{"ip": "127.0.0.%d" % n, "port": port} for n in (2, 3, 4)], masters="m1,m2,M3", prefix=prefix,
+                      election_timeout=CALM)
+    leader = masters.wait_whole()
+    assert leader.state()["hostname"] + ":%d" % port == masters.status(leader)["name"]
+    third = masters.members[2]
+    assert third.stop() == 0
+    with open(hosts, "r+", encoding="ascii") as file:  # in place, so that no lookup finds it empty
+        file.write("127.0.0.2 m1\n127.0.0.3 m2\n127.0.0.5 m3")
+    third.flags["ip"], third.address = "127.0.0.5", "127.0.0.5:%d" % port
+    third.restart()
+    masters.wait_whole()
+
+
+@pytest.mark.root
+def test_a_full_disk_stops_only_its_member(cluster):
+    disk = Disk(cluster, "4m")
+    masters = Masters(cluster, [{}, {}, {"prefix": disk.prefix, "work_dir": disk.path + "/w"}], election_timeout=CALM,
+                      registry_store_timeout="10mins")
+    full = masters.members[2]
+    if masters.wait_whole() is full:
+        assert full.stop() == 0
+        masters.wait_leader()
+        full.restart()
+        masters.wait_whole()
+    wait_for(lambda: os.path.getsize(disk.inside + "/w/group.db-wal") == 0, 20, "the log to be folded in")
+    disk.fill()
+    masters.set_weight("kept", 3)
+    wait_logged(full, FULL)
+    assert full.metrics()["members/unwritten_bytes"] > 0
+    disk.free()
+    masters.wait_whole().kill()
+    masters.set_weight("more", 4)
+    assert masters.weights() == {"kept": 3, "more": 4}
+
+
+def test_three_services(cluster, master, agent):
+    """Standbys forward requests and DNS queries, and a package's task finds each new leader."""
+    pair = Pair(cluster, master)
+    services = Services(cluster, master, each=lambda: {"dns_port": find_dns_port()}, http_credentials=LOGIN,
+                        group_credential=write(cluster, "group", "members s3cret"), election_timeout=CALM)
+
+    def check(leader):
+        """Returns the package's tasks."""
+        standby = next(service for service in services.others(leader) if service.process.poll() is None)
+        wait_for(lambda: standby.ask("GET", "/v2/leader").json().get("leader") == leader.address, what="the standby to know")
+        wait_for(lambda: texts(ask_dns(standby.flags["dns_port"], "_framework._tcp.marathon.mesos", "SRV").answer) == [
+            "0 1 %d marathon.mesos." % leader.port], what="the leader's DNS answer")
+        assert pair.ask() == ["pair_one"]
+        return [task["id"] for task in standby.tasks("pair/one")]
+
+    first = services.wait_whole()
+    wait_for(lambda: any(one["active"] for one in master.state()["frameworks"]), what="the leader to subscribe")
+    pair.mesos(pair.install)
+    tasks = check(first)
+    large = {"id": "/large", "cmd": "true", "instances": 0, "labels": {"text": "x" * 3000000}}
+    services.others(first)[0].change("POST", "/v2/apps", large, 201)
+    assert first.get("/v2/info")["marathon_config"]["ha"]
+    assert first.get("/metrics")["gauges"]["marathon.members.voters.gauge"]["value"] == 3
+
+    # A service that abdicates comes back as a standby, with the password that `ps` does not show.
+    assert first.ask("DELETE", "/v2/leader").status == 200
+    wait_logged(first, "Starting again, as a standby")
+    second = services.wait_whole()
+    assert request("GET", first.address, "/v2/apps", headers=login_headers(LOGIN)).status == 200
+    assert "sesame" not in pathlib.Path("/proc/%d/cmdline" % first.process.pid).read_text(encoding="utf-8")
+    second.kill()
+    third = services.wait_leader()
+    assert check(third) == tasks
+    assert third.get("/v2/apps/large")["app"]["labels"] == large["labels"]
+    assert len(master.state()["frameworks"]) == 1
+
+    pathlib.Path(cluster.path("backup.db")).write_bytes(third.ask("GET", "/members/backup").body)
+    with sqlite3.connect(cluster.path("backup.db")) as backup:
+        assert backup.execute("SELECT count(*) FROM entries WHERE key = 'package_key'").fetchone() == (1,)
+    third.kill()
+    (last,) = services.others(second, third)
+    wait_for(lambda: "No service leads: " in last.ask("GET", "/v2/apps").text, 30, "the last one's complaint")
+
+
+def test_only_a_writer_gets_a_backup(cluster, master):
+    service = Marathon(cluster, master, http_users=write(cluster, "users", "writer a\nreader b"), http_writers="writer")
+    service.login = "writer:a"
+    service.start()
+    assert service.ask("GET", "/members/backup").body.startswith(b"SQLite format 3")
+    for method, path in ("GET", "/members/backup"), ("POST", "/members/recover"):
+        assert request(method, service.address, path, login="reader:b").status == 403
