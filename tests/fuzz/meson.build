@@ -9,6 +9,7 @@ fuzz_targets = {
   'cron': [marathon_dep],
   'dns': [marathon_dep],
   'docker_inspect': [docker_dep],
+  'group': [sim_group_dep],
   'hostfile': [mpirun_dep],
   'http_answer': [net_dep],
   'http_request': [net_dep],

@@ -112,7 +112,7 @@ static void on_loaded(void *ctx, int result, const struct group_item *items, siz
 {
     struct machine *machine = ctx;
     struct site *site = machine->site;
-    if (result < 0)
+    if (result < 0 || site->has_liars)
         return;
     check_items(machine, result, items, count, err);
     SITE_TRACE(site, "%s has loaded batch %u", machine->address, machine->seen);
@@ -130,6 +130,8 @@ static void on_done(void *ctx, int result, const struct error *err)
     struct batch *batch = ctx;
     struct site *site = batch->machine->site;
     SITE_TRACE(site, "batch %u: %d", batch->number, result);
+    if (site->has_liars)
+        return;
     if (batch->number < batch->machine->answered)
         site_fail(site, "batch %u was answered out of order", batch->number);
     batch->machine->answered = batch->number;
@@ -184,6 +186,8 @@ void site_on_leader(void *ctx, const struct group_leader *leader)
 {
     struct machine *machine = ctx;
     struct site *site = machine->site;
+    if (site->has_liars)
+        return;
     SITE_TRACE(site, "%s is told: %s leads", machine->address, leader ? leader->address : "nobody");
     if (machine->is_leading && leader != NULL && leader->is_self)
         site_fail(site, "%s was not told that its reign had ended", machine->address);
@@ -247,7 +251,7 @@ void site_check_turn(struct machine *machine)
 {
     struct site *site = machine->site;
     const struct group *g = machine->group;
-    if (g->group_id != 0 && g->applied != machine->checked_index) {
+    if (g->group_id != 0 && g->applied != machine->checked_index && !site->has_other_keys) {
         machine->checked_index = g->applied;
         group_state_show(g->state, check_items, machine);
     }

@@ -76,7 +76,8 @@ static void on_packet(struct timer *timer, struct instant now)
     if (to->group != NULL && packet->lost != NULL)
         group_peer_lost(to->group, packet->lost->address, machine_now(to));
     else if (to->group != NULL &&
-             group_receive(to->group, packet->data, packet->size, machine_now(to), &err) < 0)
+             group_receive(to->group, packet->data, packet->size, machine_now(to), &err) < 0 &&
+             !to->site->has_liars)
         site_fail(to->site, "%s: %s", to->address, err.text);
     list_remove(&packet->link);
     mem_free(packet);
@@ -107,7 +108,8 @@ static void on_send(void *ctx, const char *address, const void *data, size_t siz
     site->digest = (site->digest ^ size ^ (uint64_t)site->now) * UINT64_C(0x100000001b3);
     site->largest_message = size > site->largest_message ? size : site->largest_message;
     SITE_TRACE(site, "%s -> %s", from->address, address);
-    site_check_message(from, data, size);
+    if (!site->has_liars)
+        site_check_message(from, data, size);
     if (site->cut_until[from - site->machines][to - site->machines] > site->now)
         return;
     int64_t fate = site_below(site, 1000);
@@ -182,7 +184,8 @@ void machine_turn(struct machine *machine)
     site->result->event_count++;
     int64_t now = machine_now(machine), due = group_flush(machine->group, now);
     timer_set(&site->timers, &machine->on_wake, site->now + (due - now) + (due - now) / 64 + 1000);
-    site_check_turn(machine);
+    if (!site->has_liars)
+        site_check_turn(machine);
     if (machine->dies_in_turn)
         machine_kill(machine, true, 1 + site_below(site, 200 * NS_PER_MS));
 }

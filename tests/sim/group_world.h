@@ -65,6 +65,8 @@ struct site {
     unsigned lost_per_mille, late_per_mille;
     int64_t cut_until[MACHINES][MACHINES];
     size_t largest_message;
+    bool has_other_keys; // than the writers', so states are not checked
+    bool has_liars;      // a fuzzer forges messages, so nothing is checked
 
     struct batch **batches; // number 0 is the first state
     size_t batch_count;

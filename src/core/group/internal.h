@@ -231,7 +231,8 @@ struct group {
     // Elections.
     int64_t promise_end, stand_at, patience_ns;
     uint64_t promise_term;
-    bool has_yielded;
+    int64_t claimed_until; // the leader of another group lists this member
+    bool has_yielded;      // it has put off its own election for another's
     struct {
         char address[GROUP_ADDRESS_MAX + 1]; // "": none is known
         struct buf info;

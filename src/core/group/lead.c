@@ -127,20 +127,19 @@ static void start_over(struct group *g)
     group_engine_restart(g);
 }
 
-// A member without a vote holds nothing that its group needs. If that group has no leader, and the
-// leader of another lists this address, the group was recovered without this member.
-static bool is_left_behind(const struct group *g, const struct message *message)
+// The leader of another group lists this address, so the group was probably recovered without this
+// member. A voter keeps its disk for the operator, but does not stand, so that former members elect
+// no second leader. A member without a vote or a leader holds nothing of value, and moves over.
+static void meet_other_group(struct group *g, const char *leader)
 {
-    return g->group_id != 0 && message->group_id != g->group_id && message->to_id != 0 &&
-           (message->hello.flags & HELLO_REIGNS) && !group_is_voter(g) && g->told_term == 0 &&
-           g->leader.address[0] == '\0' && g->clock >= g->tuning.election_timeout_ns;
-}
-
-static void leave_group(struct group *g, const char *leader)
-{
+    g->claimed_until = g->clock + g->tuning.election_timeout_ns;
+    if (group_is_voter(g) || g->told_term != 0 || g->leader.address[0] != '\0' ||
+        g->clock < g->tuning.election_timeout_ns)
+        return;
     log_warning("This member has no vote in its group, and joins the group of %s", leader);
     group_engine_close(g);
     group_fetch_stop(g);
+    g->claimed_until = 0;
     g->id = group_draw_id(g);
     g->group_id = g->term = g->vote = g->match = 0;
     group_log_reset(g, group_state_new(++g->generation), 0, 0, &(struct roster){0});
@@ -173,8 +172,9 @@ void group_lead_hello(struct group *g, struct peer *peer, const struct message *
     peer->last_index = message->hello.last_index;
     peer->last_term = message->hello.last_term;
     peer->lists_us = message->to_id != 0;
-    if (is_left_behind(g, message))
-        leave_group(g, message->from);
+    if (g->group_id != 0 && message->group_id != g->group_id && message->to_id != 0 &&
+        (message->hello.flags & HELLO_REIGNS))
+        meet_other_group(g, message->from);
     if (g->group_id == 0 && message->group_id != 0 && message->to_id == g->id)
         group_fetch_start(g, message);
     if (g->group_id != 0 && message->group_id == g->group_id && message->term == g->term &&
@@ -307,7 +307,8 @@ static void stand(struct group *g)
     size_t near, voters = group_count_voters(g, NULL, &near);
     // A member whose disk hangs would be of no use, and an election waits for its own vote.
     if (group_is_voter(g) && near > voters / 2 && g->writes_done >= g->vote_write &&
-        g->writes_done >= g->log_write && g->clock >= g->promise_end)
+        g->writes_done >= g->log_write && g->clock >= g->promise_end &&
+        g->clock >= g->claimed_until)
         group_engine_stand(g);
 }
 

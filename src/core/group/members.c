@@ -402,6 +402,11 @@ void group_put_obstacle(const struct group *g, struct buf *out)
         put_founding_obstacle(g, out);
         return;
     }
+    if (g->clock < g->claimed_until) {
+        buf_puts(out, "the leader of another group lists this member, probably after a recovery. "
+                      "To join that group, start this member with an empty disk");
+        return;
+    }
     if (near > voters / 2) {
         bool is_stuck = g->writes_done < g->writes_started &&
                         g->clock - g->write_started_at > g->tuning.election_timeout_ns;
