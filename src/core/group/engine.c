@@ -120,15 +120,12 @@ static struct raft_snapshot *new_snapshot(const struct group *g)
 
 // ---- messages that libraft sends ----
 
-static void send_entries(struct group *g, struct peer *peer, uint64_t previous, uint64_t last,
-                         bool is_oldest)
+static void send_entries(struct group *g, struct peer *peer, uint64_t previous, uint64_t last)
 {
     if (!group_peer_is_near(g, peer))
         return;
-    if (previous < g->base) {
+    if (previous < g->base)
         previous = last = g->base;
-        is_oldest = true;
-    }
     AUTO_BUF struct buf entries = BUF_INIT;
     uint64_t index = previous;
     while (index < last &&
@@ -141,7 +138,7 @@ static void send_entries(struct group *g, struct peer *peer, uint64_t previous, 
         peer->cut = index;
     struct message message = {
         .type = MESSAGE_APPEND,
-        .append = {previous, group_log_term(g, previous), g->commit, is_oldest},
+        .append = {previous, group_log_term(g, previous), g->commit, previous == g->base},
         .data = entries.data,
         .size = entries.size,
     };
@@ -154,11 +151,12 @@ static void send_to_peer(struct group *g, struct peer *peer, const struct raft_m
     switch (sent->type) {
     case RAFT_IO_APPEND_ENTRIES: {
         uint64_t previous = sent->append_entries.prev_log_index;
-        send_entries(g, peer, previous, previous + sent->append_entries.n_entries, false);
+        send_entries(g, peer, previous, previous + sent->append_entries.n_entries);
         return;
     }
     case RAFT_IO_INSTALL_SNAPSHOT:
-        send_entries(g, peer, sent->install_snapshot.last_index, 0, true);
+        // The log may reach further back than libraft's list of terms.
+        send_entries(g, peer, peer->match, group_log_last(g));
         return;
     case RAFT_IO_APPEND_ENTRIES_RESULT:
         message.type = MESSAGE_APPENDED;
@@ -568,7 +566,7 @@ static void receive_result(struct group *g, struct peer *peer, const struct mess
         peer->match = last;
         feed_result(g, peer, 0, last);
         if (was_cut && peer->cut <= last && g->is_elected)
-            send_entries(g, peer, last, group_log_last(g), false);
+            send_entries(g, peer, last, group_log_last(g));
     }
 }
 
