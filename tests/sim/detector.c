@@ -28,13 +28,32 @@ static void failed(void *ctx, const struct error *why)
     sim_fail(d->sim, "nobody can find the leader: %s", why->text);
 }
 
+// Without ZooKeeper, clients ask the masters of a group from time to time.
+static void ask_group(struct timer *timer, struct instant now)
+{
+    (void)now;
+    struct detector *d = CONTAINER_OF(timer, struct detector, ask);
+    const struct master_host *leader = d->sim->group_leader;
+    after(d->sim, timer, draw_between(d->sim, NS_PER_S, 5 * NS_PER_S));
+    if (leader == NULL || (d->knows && d->leader == leader->index) ||
+        d->sim->net.paused_until[d->host] > d->sim->now.mono)
+        return;
+    d->knows = true;
+    d->leader = leader->index;
+    d->on_change(d->ctx);
+}
+
 void detector_start(struct detector *d, struct sim *sim, size_t host)
 {
     static const struct election_callbacks callbacks = {.on_leader = on_leader_changed,
                                                         .on_failed = failed};
     d->sim = sim;
-    d->knows = !sim->config.has_zoo;
+    d->knows = !sim->config.has_zoo && !sim->config.has_group;
     d->leader = 0;
+    d->host = host;
+    d->ask.run = ask_group;
+    if (sim->config.has_group)
+        after(sim, &d->ask, 0);
     if (!sim->config.has_zoo)
         return;
     d->env = process_new(sim, host);
@@ -45,6 +64,8 @@ void detector_start(struct detector *d, struct sim *sim, size_t host)
 
 void detector_end(struct detector *d, bool is_crash)
 {
+    if (timer_is_set(&d->ask))
+        timer_cancel(&d->sim->timers, &d->ask);
     if (d->env == NULL)
         return;
     d->env->is_crashed = is_crash;

@@ -163,6 +163,11 @@ static void partition(struct sim *sim, bool both)
     heal->from = draw_host(sim);
     heal->to = draw_master(sim);
     heal->to_count = 1;
+    if (sim->config.has_group && chance(sim, 0.5)) { // a master from the others
+        heal->from = heal->to;
+        heal->to = host_of_master(0);
+        heal->to_count = sim->config.master_count;
+    }
     cut(heal, both);
 }
 
@@ -426,7 +431,9 @@ static void on_fault_due(struct timer *timer, struct instant now)
     size_t count = 0;
     for (size_t i = 0; i < FAULT_COUNT; i++) {
         bool is_zoos = i >= FAULT_CUT_FROM_ZOO;
-        if (((sim->config.faults >> i) & 1u) && (sim->config.has_zoo || !is_zoos))
+        if (((sim->config.faults >> i) & 1u) &&
+            (sim->config.has_zoo || !is_zoos ||
+             (sim->config.has_group && (i == FAULT_MASTER_STOP || i == FAULT_LEADER_PAUSE))))
             kinds[count++] = (enum fault)i;
     }
     if (count > 0)

@@ -329,7 +329,8 @@ void books_agent_admitted(struct books *l, const char *agent_id,
     REQUIRE(l->sim, registry_ever_had(l->sim, key), "agent %s is admitted before that is durable",
             agent_id);
     // A master that was deposed may not know that yet, nor whom the other one removed.
-    bool is_owner = !l->sim->config.has_zoo || l->sim->registry.owner == l->host->env->number;
+    bool is_owner = (!l->sim->config.has_zoo && !l->sim->config.has_group) ||
+                    l->sim->registry.owner == l->host->env->number;
     REQUIRE(l->sim, !is_owner || l->sim->may_forget_gone || !map_has(&l->sim->gone, agent_id),
             "agent %s is admitted, which is gone", agent_id);
     const Meseta__Link__AgentDescription *description =

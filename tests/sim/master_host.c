@@ -464,7 +464,7 @@ void master_host_teardown(struct master_host *host, const char *framework_id)
 
 // ---- leading ----
 
-static void recover(struct master_host *host, const struct master_item *items, size_t count)
+void master_host_recover(struct master_host *host, const struct master_item *items, size_t count)
 {
     struct sim *sim = host->sim;
     struct error err;
@@ -496,7 +496,7 @@ static void on_registry_loaded(void *ctx, int result, const struct store_item *i
         copy[i] = (struct master_item){
             .key = items[i].key, .value = items[i].value, .size = items[i].size};
     registry_read(sim, host->env->number, copy, count);
-    recover(host, copy, master_host_own_items(copy, count));
+    master_host_recover(host, copy, master_host_own_items(copy, count));
 }
 
 static void begin_leading(struct master_host *host)
@@ -508,7 +508,7 @@ static void begin_leading(struct master_host *host)
     if (host->store == NULL) {
         struct master_item *items;
         size_t count = disk_load(&sim->disk, sim->scratch, &items);
-        recover(host, items, count);
+        master_host_recover(host, items, count);
         return;
     }
     AUTO_BUF struct buf znode = BUF_INIT;
@@ -626,6 +626,10 @@ static void start(struct timer *timer, struct instant now)
     host->leads = host->recovered = host->failed = false;
     host->books = books_new(host);
     make_core(host, now);
+    if (sim->group != NULL) {
+        master_group_start(host);
+        return;
+    }
     struct election_options election = {.session_timeout_ns = sim->config.session_timeout_ns,
                                         .candidate = master_info(host->core)};
     if (sim->config.has_zoo) {
@@ -648,6 +652,8 @@ static void forget(struct master_host *host)
     if (host->recovered)
         master_count_marks(host);
     sim->net.has_listener[host_of_master(host->index)] = false;
+    if (sim->group != NULL)
+        master_group_end(host);
     host->election = election_free(host->election);
     host->store = store_free(host->store);
     host->core = master_free(host->core);

@@ -84,10 +84,23 @@ bool registry_was_lost(const struct master_host *host, int result)
     return result == -ENOENT && host->env->number <= host->sim->registry.forgot_at;
 }
 
+// Nobody watches a group's disks, so its word counts here. Its next leader's load is checked.
+static void note_acknowledged(const struct write *write)
+{
+    size_t waiting = 0;
+    for (const struct list *at = write->link.next; at != &write->host->writes; at = at->next)
+        waiting++;
+    master_group_acknowledged(write->host, waiting);
+    for (const struct master_item *item = write->items; item < write->items + write->count; item++)
+        registry_disk_changes(write->host->sim, item->key, item->value, item->size);
+}
+
 static void on_store_answered(void *ctx, int result, const struct error *err)
 {
     struct write *write = ctx;
     if (result == 0) {
+        if (write->host->sim->group != NULL)
+            note_acknowledged(write);
         is_durable(write);
         return;
     }
@@ -123,6 +136,8 @@ static struct write *ask(struct master_host *host, const struct master_item *ite
     list_append(&host->writes, &write->link);
     if (host->store != NULL)
         store_apply(host->store, asked, count, on_store_answered, write);
+    else if (host->sim->group != NULL)
+        master_group_apply(host, items, count, on_store_answered, write);
     else
         disk_apply(&host->sim->disk, items, count, token);
     master_host_touch(host);

@@ -18,7 +18,8 @@ static const char *key_of(struct sim *sim, const char *framework_id, const char 
 // A deposed master neither knows nor makes what is durable.
 static bool owns_registry(const struct master_host *host)
 {
-    return !host->sim->config.has_zoo || host->sim->registry.owner == host->env->number;
+    return (!host->sim->config.has_zoo && !host->sim->config.has_group) ||
+           host->sim->registry.owner == host->env->number;
 }
 
 const char *promises_of_call(struct master_host *host, const Mesos__V1__Scheduler__Call *call)

@@ -219,6 +219,19 @@ static bool has_services(const struct sim *sim, const struct sim_options *option
            (options->services || sim->seed % 16 == 11 || sim->seed % 16 == 15);
 }
 
+// Likewise.
+static void choose_group(struct sim *sim, const struct sim_options *options)
+{
+    struct config *c = &sim->config;
+    if (c->is_large || options->services || sim->seed % 16 != 9)
+        return;
+    c->has_group = true;
+    c->has_zoo = false;
+    c->master_count = sim->seed % 64 == 9 ? 5 : 3;
+    c->disk_ns = c->disk_ns / 10 + NS_PER_MS;
+    master_group_begin(sim);
+}
+
 static struct sim *begin(uint64_t seed, const struct sim_options *options, uint64_t *marks)
 {
     struct sim *sim = mem_zalloc(sizeof(*sim));
@@ -230,6 +243,7 @@ static struct sim *begin(uint64_t seed, const struct sim_options *options, uint6
     prng_seed(&sim->prng, seed);
     draw_config(sim, options->large);
     read_acls(sim);
+    choose_group(sim, options);
     net_init(sim);
     disk_init(&sim->disk, sim, &master_disk_ops);
     zoo_init(sim);
@@ -264,6 +278,7 @@ static void end(struct sim *sim)
     for (size_t i = 0; i < sim->config.master_count; i++)
         master_host_free(&sim->masters[i]);
     zoo_free(sim);
+    master_group_free(sim);
     disk_free(&sim->disk);
     net_free(sim);
     ledger_free(sim->ledger);

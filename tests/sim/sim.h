@@ -45,7 +45,8 @@ enum { MASTERS_MAX = 5, AGENTS_MAX = 5, FRAMEWORKS_MAX = 4, HOST_ZOO = MASTERS_M
 struct config {
     size_t master_count, agent_count, framework_count;
     bool has_operations; // on resources
-    bool has_zoo;        // else one master, which leads at once and keeps its registry on a disk
+    bool has_zoo; // else a group, or one master that leads at once and has its registry on a disk
+    bool has_group;
     int64_t session_timeout_ns; // with ZooKeeper
     int64_t zoo_lag_ns;         // of its servers behind their leader, at most, when all is well
     int64_t trouble_ns;         // length of the first phase
@@ -87,6 +88,7 @@ struct election;
 struct store;
 struct books;
 struct services;
+struct master_group;
 
 struct master_host {
     struct sim *sim;
@@ -118,6 +120,8 @@ struct detector {
     struct election *election;
     bool knows;
     size_t leader; // index of a master, when it knows one
+    size_t host;
+    struct timer ask; // for the leader of a group
     void (*on_change)(void *ctx);
     void *ctx;
 };
@@ -212,6 +216,8 @@ struct sim {
     struct net net;
     struct disk disk;
     struct zoo zoo;
+    struct master_group *group;             // NULL: this world has none
+    const struct master_host *group_leader; // that has read the registry last
     struct registry registry;
     struct promises promises;
     struct master_host masters[MASTERS_MAX];
@@ -296,6 +302,17 @@ void master_host_touch(struct master_host *host); // something is to be done in 
 void master_host_touches(struct master_host *host);
 void master_host_touched(struct master_host *host, const char *what);
 void master_host_give_up(struct master_host *host, const char *why); // ends with this turn
+
+void master_host_recover(struct master_host *host, const struct master_item *items, size_t count);
+
+// ---- master_group.c ----
+void master_group_begin(struct sim *sim);
+void master_group_free(struct sim *sim);
+void master_group_start(struct master_host *host);
+void master_group_end(struct master_host *host);
+void master_group_apply(struct master_host *host, const struct master_item *items, size_t count,
+                        void (*done)(void *ctx, int result, const struct error *err), void *ctx);
+void master_group_acknowledged(struct master_host *host, size_t waiting);
 
 // ---- master_store.c ----
 void master_host_apply(void *ctx, const struct master_item *items, size_t count, uint64_t token);

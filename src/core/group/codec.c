@@ -193,7 +193,14 @@ bool group_entry_is_valid(const char *data, size_t size)
 // The count of numbers is on the wire, so that a later release can add some.
 void group_put_message(struct buf *out, const struct message *message)
 {
-    size_t count = ARRAY_COUNT(message->numbers);
+    // An initializer sets only its own member of the union.
+    static const size_t sizes[] = {
+        [MESSAGE_HELLO] = sizeof(message->hello),       [MESSAGE_APPEND] = sizeof(message->append),
+        [MESSAGE_APPENDED] = sizeof(message->appended), [MESSAGE_VOTE] = sizeof(message->vote),
+        [MESSAGE_VOTED] = sizeof(message->vote),        [MESSAGE_TAKE_OVER] = sizeof(message->vote),
+        [MESSAGE_FETCH] = sizeof(message->part),        [MESSAGE_PART] = sizeof(message->part),
+    };
+    size_t count = sizes[message->type] / sizeof(message->numbers[0]);
     while (count > 0 && message->numbers[count - 1] == 0)
         count--;
     uint64_t words[4 + ARRAY_COUNT(message->numbers)] = {message->group_id, message->from_id,

@@ -86,7 +86,7 @@ void group_snapshot_serve(struct group *g, struct peer *peer, const struct messa
     struct message part = {
         .type = MESSAGE_PART,
         .part = {snapshot->index, snapshot->term, message->part.record, message->part.offset,
-                 record, offset, record >= snapshot->count},
+                 record, offset, record >= snapshot->count, 0},
         .data = data.data,
         .size = data.size,
     };
