@@ -61,6 +61,7 @@ struct group_tuning {
     // A follower votes for nobody else for this long after the leader's last hello (600 ms). So
     // this is about the time of a failover after group_peer_lost. The lease is three quarters of
     // it.
+    // All members must have the same value.
     int64_t promise_ns;
     unsigned compact_entries; // the log is folded into the state after this many entries (1024)
     size_t part_size;         // batches and snapshots travel in parts of this size (256 KiB)
