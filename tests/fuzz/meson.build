@@ -29,6 +29,7 @@ fuzz_targets = {
   'patterns': [allocator_dep],
   'recordio_feed': [wire_dep],
   'room': [marathon_dep],
+  'runs': [marathon_dep],
   'seccomp': [container_dep],
   'task_texts': [container_dep],
   'text_parsers': [base_dep],

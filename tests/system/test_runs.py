@@ -5,7 +5,9 @@ import base64
 import os
 import pathlib
 import pwd
+import signal
 
+from cli import FAILED, NOT_FOUND, USAGE, Cli
 from harness import request, wait_for, wait_for_text
 from marathon_service import Marathon
 from runs import act, elements, submit, wait_ended
@@ -82,12 +84,12 @@ def test_several_nodes(cluster):
             assert hosts.split(",") == element["hosts"] and ports.split(",")[rank] == own
     assert wait_ended(service, first)[0]["state"] == "COMPLETED"
     # Rank 1 cannot be started, so rank 0 must not run its command.
-    cluster.agents[1].send_signal(19)
+    cluster.agents[1].send_signal(signal.SIGSTOP)
     number = submit(service, "touch ran", nodes=3, workDir=str(folder))
     wait_for(lambda: [task for task in cluster.masters[0].state()["frameworks"][0]["tasks"]
                       if task["state"] == "TASK_STARTING"][1:], what="two of three tasks to reach their executors")
     act(service, number, "cancel")
-    cluster.agents[1].send_signal(18)
+    cluster.agents[1].send_signal(signal.SIGCONT)
     assert wait_ended(service, number)[0]["state"] == "CANCELLED"
     assert not (folder / "ran").exists()
 
@@ -112,3 +114,44 @@ def test_who_may_submit(cluster):
     assert ["definition" in run for run in ask("bob:c", "/v1/runs?embed=definition").json()["runs"]] == [False, True]
     assert [ask("bob:c", "/v1/runs/%d/actions/cancel" % number, {}).status for number in (1, 2)] == [403, 200]
     assert elements(service, 2)[0]["cancelledBy"] == "bob"
+
+
+def test_commands(cluster, monkeypatch):
+    service, folder = start(cluster)
+    monkeypatch.chdir(folder)
+    mesos = Cli(cluster, cluster.masters[0], COLOUR="red")
+    (folder / "prog").write_text('#!/bin/sh\ncat "$1" && echo "$2 $COLOUR"\n')
+    (folder / "prog").chmod(0o755)
+    for index in (0, 2):
+        (folder / ("in.%d" % index)).write_text("input %d\n" % index)
+    wait_for(lambda: service.get("/v2/info")["frameworkId"], what="the subscription")
+
+    assert mesos("job submit -n 3 --cpus=0.5 --mem=32MB --hold -- ./prog in.$MESOS_JOB_INDEX --") == "1\n"
+    assert mesos("job submit -n 3 --after=each:1 --stdout=100%.{index} -- echo {index}") == "4\n"
+    assert [(row["RUN"], row["NAME"], row["STATE"]) for row in mesos.rows("job list")] == [("1", "prog", "pending"), ("4", "echo", "pending")]
+    mesos("job release 1")
+    assert "1_1: failed, exit code 1" in mesos.fails("job wait 1", FAILED, "Run 1: 2 completed, 1 failed")
+    mesos.fails("job wait 4 1_0", FAILED, "4_1: cancelled, DependencyNeverSatisfied")
+    assert (folder / "100%.2").read_text() == "2\n"
+    assert mesos("job logs 1") == "input 0\n-- red\ninput 2\n-- red\n"
+    assert "in.1" in mesos("job logs -e 1 1")
+    mesos.fails("job logs 4", FAILED, "writes that to the file")
+    assert mesos("job runs 1 --state=failed -q") == "1_1\n"
+    assert "'in.$MESOS_JOB_INDEX'" in mesos("job info 1")
+    (folder / "in.1").write_text("late\n")
+    mesos("job requeue 1 --failed")
+    assert mesos("job logs -f 1_1") == "late\n-- red\n"
+    mesos("job wait 1")
+
+    # Without a shared file system.
+    assert mesos("job submit --wait --copy=in.2 -e COLOUR=blue ./prog in.2 x") == "7\n"
+    assert mesos("job logs 7") == "input 2\nx blue\n" and "workDir" not in mesos.json("job info 7")
+
+    assert "may have removed $MESOS_JOB_INDEX from 'in.'" in mesos.run("job submit -n 5 --cpus=99 ./prog in.").stderr.decode()
+    assert mesos("job cancel 8 -i 1-3") == "Done for 3 elements\n"
+    assert [one["state"] for one in mesos.json("job runs 8")] == ["PENDING"] + 3 * ["CANCELLED"] + ["PENDING"]
+    assert mesos("job runs --state=active -q") == "8\n"
+    mesos.fails("job submit ./missing", USAGE, "no program")
+    mesos.fails("job submit --after=soon true", USAGE, "--after")
+    mesos.fails("job submit --after=99 true", FAILED, "there is no run 99")
+    mesos.fails("job wait 99", NOT_FOUND, "no run")

@@ -142,7 +142,8 @@ void batch_count(struct batch *b, struct element *e, enum element_state state)
     b->counts[e->state]--;
     b->counts[state]++;
     e->state = (uint8_t)state;
-    if (e->started_at != 0 && (b->started_at == 0 || e->started_at < b->started_at))
+    if (e->started_at != 0 &&
+        (b->started_at == 0 || e->started_at < b->started_at || b->indices.count == 1))
         b->started_at = e->started_at;
     if (!element_has_ended(e))
         return;
@@ -312,7 +313,7 @@ static void on_expiry(struct timer *timer, struct instant now)
 
 void batches_begin(struct marathon *m)
 {
-    struct batches *all = m->batches = mem_zalloc(sizeof(*all));
+    struct batches *all = m->batches = arena_calloc(m->arena, 1, sizeof(*all));
     all->marathon = m;
     all->all = TREE_INIT(compare_all);
     all->active = TREE_INIT(compare_active);
@@ -340,7 +341,6 @@ void batches_free(struct marathon *m)
     for (size_t i = 0; i < ARRAY_COUNT(maps); i++)
         map_free(maps[i]);
     buf_free(&all->chores);
-    mem_free(TAKE_PTR(m->batches));
 }
 
 // ---- settling ----

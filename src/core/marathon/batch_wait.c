@@ -13,7 +13,7 @@
 
 #define PAUSE_NS NS_PER_S
 
-enum { DELAY_STEP_MS = 100 }; // retries that are due within this time start together
+enum { DELAY_STEP_MS = 100 }; // the least time between two looks at a batch's retries
 
 // ---- sorted groups of batches ----
 
@@ -70,7 +70,9 @@ static void set_queued(struct batch *b, bool is_queued)
             tree_remove(&all->heads, &former->in_heads);
         if (head != NULL)
             tree_insert(&all->heads, &head->in_heads);
-        b->marathon->wants_revival = b->marathon->wants_revival || former == NULL;
+        // Offers that were declined may fit a new kind, or have been claimed by this batch.
+        if (former == NULL || b->stuck_since != 0)
+            b->marathon->wants_revival = true;
     }
     if (!is_queued)
         leave(&all->queues, b->kind, &b->in_queue);
@@ -293,7 +295,8 @@ void batch_delay(struct batch *b, uint32_t position)
         batch_refresh(b, position);
         return;
     }
-    int64_t due = time_add(m->now.mono, (left_ms + DELAY_STEP_MS) * NS_PER_MS);
+    int64_t due =
+        time_add(m->now.mono, (left_ms > DELAY_STEP_MS ? left_ms : DELAY_STEP_MS) * NS_PER_MS);
     buf_append(&b->delayed, &position, sizeof(position));
     b->delay_timer.run = on_delay_over;
     if (!timer_is_set(&b->delay_timer) || due < b->delay_timer.deadline)

@@ -97,8 +97,8 @@ struct marathon *marathon_free(struct marathon *m)
     }
     MAP_FOREACH (&m->deployments, entry)
         deployment_free(entry->value);
-    jobs_free(m);
     batches_free(m);
+    jobs_free(m);
     m->is_recovered = false; // so that freeing is not recorded as history
     group_remove(m, "/");
     MAP_FOREACH (&m->reservations, entry)

@@ -87,7 +87,7 @@ struct cli_example {
     const char *what;
 };
 
-enum { CLI_WORDS_MAX = 3, CLI_FLAGS_MAX = 10, CLI_EXAMPLES_MAX = 6 };
+enum { CLI_WORDS_MAX = 3, CLI_FLAGS_MAX = 26, CLI_EXAMPLES_MAX = 6 };
 
 struct cli;
 struct cli_command {
@@ -134,7 +134,8 @@ struct cli {
     char **words; // NULL-terminated
     size_t word_count;
     const char *flags[CLI_FLAGS_MAX]; // by index in the command's flags; NULL if not given
-    const char **many;                // all values of the repeatable flag
+    const char **many;                // all values of the repeatable flags
+    const char **many_flags;          // the flag's name for each of them
     size_t many_count;
     enum cli_output output;
     bool ids_only;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The `mesos job` commands, which use the API of mesos-marathon (or Metronome).
+// The `mesos job` commands, which use the API of mesos-marathon (or Metronome). Those for
+// submitted runs are in cli_runs.c and cli_run_submit.c.
 
 #include <errno.h>
 #include <string.h>
@@ -9,6 +10,7 @@
 #include "base/text.h"
 #include "cli/cli_commands.h"
 #include "cli/cli_parts.h"
+#include "cli/cli_runs.h"
 #include "wire/json_tree.h"
 
 enum { DEFINITION_SIZE_MAX = 1024 * 1024 };
@@ -28,6 +30,12 @@ static int get_job(struct cli *cli, struct json_tree **ret_job, struct error *er
 {
     return cli_app_ask(cli, "GET", path_of(cli, "?embed=activeRuns&embed=history"), NULL, ret_job,
                        err);
+}
+
+// A number names a submitted run, unless a job has it as its id.
+static bool is_submitted(const struct cli *cli, int result)
+{
+    return result == CLI_ERROR_NOT_FOUND && cli_is_run_id(cli->words[0]);
 }
 
 // ---- looking ----
@@ -89,7 +97,11 @@ static int run_job_list(struct cli *cli, struct error *err)
         cli_table_add(table, schedule != NULL ? time_of(cli, schedule, "nextRunAt") : "");
         cli_table_add(table, schedule_of(cli, job));
     }
-    if (!cli->ids_only)
+    if (cli->ids_only)
+        return 0;
+    if (jobs->count > 0)
+        cli_table_print(table);
+    if (!cli_run_put_active(cli, jobs->count > 0) && jobs->count == 0)
         cli_table_print_or(table, "There are no jobs");
     return 0;
 }
@@ -127,7 +139,7 @@ static int run_job_info(struct cli *cli, struct error *err)
     struct json_tree *job;
     int r = get_job(cli, &job, err);
     if (r != 0)
-        return r;
+        return is_submitted(cli, r) ? cli_run_info(cli, err) : r;
     if (cli->output == CLI_JSON) {
         cli_app_put_json(cli, job);
         return 0;
@@ -150,9 +162,15 @@ static int run_job_info(struct cli *cli, struct error *err)
 static int run_job_runs(struct cli *cli, struct error *err)
 {
     struct json_tree *job;
+    if (cli->word_count == 0)
+        return cli_run_list(cli, err);
+    if (cli_has_flag(cli, "user") || cli_has_flag(cli, "name"))
+        return error_set(err, CLI_ERROR_USAGE, "--user and --name select runs, so leave JOB out");
     int r = get_job(cli, &job, err);
     if (r != 0)
-        return r;
+        return is_submitted(cli, r) ? cli_run_elements(cli, err) : r;
+    if (cli_has_flag(cli, "state"))
+        return error_set(err, CLI_ERROR_USAGE, "--state is for submitted runs");
     struct json_tree *all = json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL);
     JSON_TREE_FOREACH (json_tree_get(job, "activeRuns"), run)
         json_tree_add(all, json_tree_copy(cli->arena, run));
@@ -304,7 +322,7 @@ static int run_job_logs(struct cli *cli, struct error *err)
     struct json_tree *job;
     int r = get_job(cli, &job, err);
     if (r != 0)
-        return r;
+        return is_submitted(cli, r) ? cli_run_logs(cli, err) : r;
     const char *task = find_task(cli, job);
     if (task == NULL)
         return error_set(err, CLI_ERROR_NOT_FOUND, "It has no such run that was started");
@@ -314,10 +332,111 @@ static int run_job_logs(struct cli *cli, struct error *err)
 
 // ---- the commands ----
 
+#define INDICES {'i', "indices", "LIST", "Only these elements, such as 1,5,10-20.", NULL, 0}
+
 const struct cli_command cli_job_commands[] = {
+    {.name = "job submit",
+     .summary = "Run a program once, or many times as an array.",
+     .help = "The command prints the run's number. Each element finds its index in "
+             "$MESOS_JOB_INDEX, and in place of {index} in its arguments. "
+             "The program runs in the current directory, as you and with your environment, so the "
+             "agents must share that file system. "
+             "With --sandbox, --copy, --fetch or --image it runs in a sandbox instead, and a "
+             "program with a relative path is copied there.",
+     .words = {ONE("PROGRAM", CLI_FILE), MANY("ARGUMENT", CLI_FILE, true)},
+     .flags = {AT_SERVICE,
+               {'n', "count", "NUMBER", "Run that many elements, with indices from 0.", NULL, 0},
+               {'a', "array", "LIST", "Run the elements with these indices, such as 1,5,10-20:2.",
+                NULL, 0},
+               {0, "max-running", "NUMBER", "Run at most that many elements at once.", NULL, 0},
+               {0, "name", "NAME", "The run's name. Default: the program's.", NULL, 0},
+               {'c', "cpus", "NUMBER", "CPUs for each task. Default: 1.", NULL, 0},
+               {0, "mem", "SIZE", "Memory for each task, in MB or like 2GB. Default: 128.", NULL,
+                0},
+               {0, "gpus", "NUMBER", "GPUs for each task.", NULL, 0},
+               {0, "nodes", "NUMBER", "Start each element on that many agents together.", NULL, 0},
+               {'t', "time", "DURATION", "Kill an element after that time, such as 2hrs.", NULL, 0},
+               {0, "retries", "NUMBER", "Retry an element that fails, at most that often.", NULL,
+                0},
+               {0, "after", "RUN",
+                "Wait for that run's success. Or failure:RUN, end:RUN, start:RUN; each:RUN waits "
+                "element by element.",
+                NULL, CLI_TEXTS},
+               {0, "singleton", NULL, "Wait for your earlier runs of the same name.", NULL, 0},
+               {0, "hold", NULL, "Start nothing before `mesos job release`.", NULL, 0},
+               {0, "stdout", "PATH",
+                "Write the output to this file. It may contain {id}, {index} and {rank}.", NULL,
+                CLI_FILE},
+               {0, "stderr", "PATH", "Write standard error to a file of its own.", NULL, CLI_FILE},
+               {'e', "env", "NAME=VALUE", "Set a variable. NAME alone passes yours on.", NULL,
+                CLI_TEXTS},
+               {0, "sandbox", NULL, "Run in a sandbox: the agents lack your file system.", NULL, 0},
+               {0, "copy", "FILE", "Copy a file into each sandbox, up to 512 kB in all.", NULL,
+                CLI_TEXTS},
+               {0, "fetch", "URL", "Download a file into each sandbox, and unpack an archive.",
+                NULL, CLI_TEXTS},
+               {0, "image", "IMAGE", "Run in this container image.", NULL, 0},
+               {0, "user", "USER", "Run as this user.", NULL, 0},
+               {0, "role", "ROLE", "Use this role's resources.", NULL, CLI_ROLE},
+               {0, "yields", NULL, "Make room for other roles' guarantees, and start again later.",
+                NULL, 0},
+               {'w', "wait", NULL, "Wait for the end, and fail unless all elements completed.",
+                NULL, 0}},
+     .examples = {{"job submit -n 10000 -- ./prog in.{index}", "ten thousand elements"},
+                  {"job submit --after=17 --mem=2GB -- ./sum", "run when run 17 has succeeded"},
+                  {"job submit -n 10 --copy=data.csv -- ./fit.sh data.csv {index}",
+                   "without a shared file system"}},
+     .passes_rest = true,
+     .run = cli_run_submit},
+    {.name = "job wait",
+     .summary = "Wait for submitted runs to end.",
+     .help = "RUN is a run's number, or an element such as 17_3. The command fails unless all "
+             "elements completed.",
+     .words = {MANY("RUN", CLI_TEXT, false)},
+     .flags = {AT_SERVICE},
+     .examples = {{"job wait 17 18", "wait for two runs"}},
+     .run = cli_run_wait},
+    {.name = "job cancel",
+     .summary = "Cancel submitted runs, or some of their elements.",
+     .help = "Pending elements end at once. Running ones get SIGTERM, and then SIGKILL.",
+     .words = {MANY("RUN", CLI_TEXT, false)},
+     .flags = {AT_SERVICE, INDICES},
+     .examples = {{"job cancel 17 20_3", "a whole run, and one element of another"}},
+     .run = cli_run_act},
+    {.name = "job hold",
+     .summary = "Keep the pending elements of submitted runs from starting.",
+     .help = "Running elements go on.",
+     .words = {MANY("RUN", CLI_TEXT, false)},
+     .flags = {AT_SERVICE, INDICES},
+     .examples = {{"job hold 17", "pause an array"}},
+     .run = cli_run_act},
+    {.name = "job release",
+     .summary = "Let held elements start.",
+     .help = "They keep their place in the queue.",
+     .words = {MANY("RUN", CLI_TEXT, false)},
+     .flags = {AT_SERVICE, INDICES},
+     .examples = {{"job release 17 -i 0-9", "try the first ten"}},
+     .run = cli_run_act},
+    {.name = "job requeue",
+     .summary = "Run elements of submitted runs once more.",
+     .help = "Running elements are killed first. The run keeps its number.",
+     .words = {MANY("RUN", CLI_TEXT, false)},
+     .flags = {AT_SERVICE, INDICES, {0, "failed", NULL, "Only elements that failed.", NULL, 0}},
+     .examples = {{"job requeue 17 --failed", "repeat what went wrong"}},
+     .run = cli_run_act},
+    {.name = "job signal",
+     .summary = "Send a signal to the tasks of submitted runs.",
+     .help = "The signal goes to the first process of each running task.",
+     .words = {ONE("SIGNAL", CLI_TEXT), MANY("RUN", CLI_TEXT, false)},
+     .flags = {AT_SERVICE,
+               INDICES,
+               {0, "all", NULL, "Send it to all processes of each task.", NULL, 0}},
+     .examples = {{"job signal USR1 17_3", "ask one element to save its state"}},
+     .run = cli_run_act},
     {.name = "job list",
      .summary = "List the jobs.",
-     .help = "NEXT is the time of the job's next run. LAST is the result of its last run.",
+     .help = "NEXT is the time of the job's next run. LAST is the result of its last run. A second "
+             "table has the submitted runs that have not ended.",
      .flags = {AT_SERVICE},
      .examples = {{"job list", "all jobs"}, {"job list -o json", "the JSON from mesos-marathon"}},
      .has_output = true,
@@ -325,7 +444,7 @@ const struct cli_command cli_job_commands[] = {
      .run = run_job_list},
     {.name = "job info",
      .summary = "Show one job, its schedule and how its runs ended.",
-     .help = "Times are in UTC.",
+     .help = "Times are in UTC. JOB may also be the number of a submitted run.",
      .words = {ONE("JOB", CLI_TEXT)},
      .flags = {AT_SERVICE},
      .examples = {{"job info prod.report", "show its current state"}},
@@ -350,17 +469,27 @@ const struct cli_command cli_job_commands[] = {
     {.name = "job runs",
      .summary = "List the runs of a job, active runs first.",
      .help = "The list shows why each finished run ended. The history keeps the last fifty "
-             "successful runs and the last fifty other runs.",
-     .words = {ONE("JOB", CLI_TEXT)},
-     .flags = {AT_SERVICE},
-     .examples = {{"job runs prod.report", "active and finished runs"}},
+             "successful runs and the last fifty other runs. Without JOB, the command lists the "
+             "submitted runs. With the number of one, it lists its elements.",
+     .words = {OPTIONAL("JOB", CLI_TEXT)},
+     .flags =
+         {AT_SERVICE,
+          {0, "state", "LIST",
+           "Only submitted runs or elements in these states, such as failed,timeout or active.",
+           NULL, 0},
+          {0, "user", "USER", "Only submitted runs of this user.", NULL, 0},
+          {0, "name", "NAME", "Only submitted runs with this name.", NULL, 0}},
+     .examples = {{"job runs prod.report", "active and finished runs"},
+                  {"job runs --user=ann", "what ann has submitted"},
+                  {"job runs 17 --state=failed", "the failed elements of an array"}},
      .has_output = true,
      .has_ids = true,
      .run = run_job_runs},
     {.name = "job logs",
      .summary = "Print the output of a job's run.",
      .help = "RUN defaults to the newest run. With --follow, the command prints new output until "
-             "the run's task ends.",
+             "the run's task ends. JOB may also be a submitted run or one of its elements. The "
+             "output of an array's elements comes in the order of their indices.",
      .words = {ONE("JOB", CLI_TEXT), OPTIONAL("RUN", CLI_TEXT)},
      .flags = {AT_SERVICE,
                {'f', "follow", NULL, "Keep printing as the file grows.", NULL, 0},
@@ -369,7 +498,8 @@ const struct cli_command cli_job_commands[] = {
                {0, "file", "PATH", "Print this file from the sandbox.", NULL, 0},
                OF_FRAMEWORK},
      .examples = {{"job logs prod.report", "standard output of the newest run"},
-                  {"job logs -e prod.report", "standard error instead"}},
+                  {"job logs -e prod.report", "standard error instead"},
+                  {"job logs -f 17_3", "follow one element of an array"}},
      .run = run_job_logs},
     {.name = "job stop",
      .summary = "Stop runs of a job.",

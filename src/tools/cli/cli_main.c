@@ -122,8 +122,10 @@ static int set_flag(struct parse *p, const struct cli_flag *flag, const char *va
     } else {
         size_t i = flag_index(cli->command, flag->name);
         was_given = cli->flags[i] != NULL && flag->value != NULL && flag->kind != CLI_TEXTS;
-        if (flag->kind == CLI_TEXTS)
+        if (flag->kind == CLI_TEXTS) {
+            cli->many_flags[cli->many_count] = flag->name;
             cli->many[cli->many_count++] = value;
+        }
         cli->flags[i] = value != NULL ? value : "";
     }
     return was_given ? error_set(p->err, CLI_ERROR_USAGE, "%s is given twice", name) : 0;
@@ -234,8 +236,8 @@ static int take_word(struct parse *p, char *word)
         return error_set(p->err, CLI_ERROR_USAGE, "`%s`: a word is empty", command_name(p));
     cli->words[cli->word_count++] = word;
     if (cli->command->passes_rest) {
-        // That was TASK. All remaining words belong to the program to run.
-        if (*p->at != NULL && strcmp(*p->at, "--") == 0)
+        // That was TASK, or the program. All remaining words belong to the program to run.
+        if (cli->command->words[0].kind == CLI_TASK && *p->at != NULL && strcmp(*p->at, "--") == 0)
             p->at++;
         while (*p->at != NULL)
             cli->words[cli->word_count++] = *p->at++;
@@ -273,6 +275,7 @@ int cli_parse(struct cli *cli, int argc, char **argv, bool *ret_help, struct err
     int r = 0;
     cli->words = arena_calloc(cli->arena, (size_t)argc + 1, sizeof(cli->words[0]));
     cli->many = arena_calloc(cli->arena, (size_t)argc + 1, sizeof(cli->many[0]));
+    cli->many_flags = arena_calloc(cli->arena, (size_t)argc + 1, sizeof(cli->many_flags[0]));
     while (r == 0 && *p.at != NULL && !p.wants_help) {
         char *word = *p.at++;
         if (p.flags_ended || word[0] != '-' || word[1] == '\0')

@@ -179,6 +179,9 @@ static const char *colour_of(const char *state)
         {"failed", "31"},       {"error", "31"},       {"lost", "31"},
         {"dropped", "31"},      {"gone", "31"},        {"inactive", "31"},
         {"disconnected", "31"}, {"down", "31"},        {"gone_by_operator", "31"},
+        {"completed", "32"},    {"pending", "33"},     {"completing", "33"},
+        {"cancelled", "33"},    {"timeout", "31"},     {"out_of_memory", "31"},
+        {"node_fail", "31"},
     };
     for (size_t i = 0; i < ARRAY_COUNT(colours); i++)
         if (strcmp(colours[i].state, state) == 0)

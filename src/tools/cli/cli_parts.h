@@ -24,6 +24,9 @@ int cli_find_container(struct cli *cli, const Mesos__V1__Task **ret_task,
                        const Mesos__V1__ContainerID **ret_container, struct address *ret_agent,
                        struct error *err);
 
+// `mesos task logs` for that task. NULL stands for the one that the first word names.
+int cli_task_logs_of(struct cli *cli, const Mesos__V1__Task *task, struct error *err);
+
 // ---- services (cli_apps.c) ----
 
 int cli_app_service(struct cli *cli, const struct address **ret_service, struct error *err);

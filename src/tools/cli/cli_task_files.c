@@ -172,7 +172,7 @@ static int follow(struct cli *cli, struct log *log, struct error *err)
     }
 }
 
-int cli_task_logs(struct cli *cli, struct error *err)
+int cli_task_logs_of(struct cli *cli, const Mesos__V1__Task *task, struct error *err)
 {
     const char *file = cli_flag_value(cli, "file");
     const char *lines_text = cli_flag_value(cli, "lines");
@@ -186,7 +186,8 @@ int cli_task_logs(struct cli *cli, struct error *err)
                                                             : "stdout"};
     int r = check_path(log.file, err);
     if (r == 0)
-        r = open_sandbox(cli, &log.sandbox, err);
+        r = task != NULL ? cli_sandbox_open(cli, task, &log.sandbox, err)
+                         : open_sandbox(cli, &log.sandbox, err);
     if (r == 0 && lines_text != NULL)
         r = seek_lines(&log, lines, err);
     bool has_news;
@@ -194,6 +195,11 @@ int cli_task_logs(struct cli *cli, struct error *err)
         r = cli_has_flag(cli, "follow") ? follow(cli, &log, err) : print_all(&log, &has_news, err);
     buf_free(&log.piece);
     return r;
+}
+
+int cli_task_logs(struct cli *cli, struct error *err)
+{
+    return cli_task_logs_of(cli, NULL, err);
 }
 
 // ---- files ----

@@ -3,7 +3,7 @@ test('marathon-definition',
   executable('test_marathon_definition', 'test_definition.c', c_args: '-DDEFINITIONS="' + meson.current_source_dir() / 'definitions.json' + '"',
     dependencies: [marathon_dep, cmocka_dep]),
   suite: 'unit')
-foreach name : ['autoscale', 'daemon', 'deployment', 'events', 'fields', 'forms', 'groups', 'health', 'history', 'jobs', 'lists', 'names', 'order', 'pods', 'random', 'scaling', 'steps', 'troubles', 'volumes',
+foreach name : ['autoscale', 'daemon', 'deployment', 'events', 'fields', 'forms', 'groups', 'health', 'history', 'jobs', 'lists', 'names', 'order', 'pods', 'random', 'runs', 'scaling', 'steps', 'troubles', 'volumes',
                 'yield']
   test('marathon-' + name, executable('test_marathon_' + name, 'test_' + name + '.c', 'world.c', dependencies: [marathon_dep, cmocka_dep]),
     suite: 'unit', timeout: 120)

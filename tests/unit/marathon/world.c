@@ -150,6 +150,16 @@ static void send_status(struct world *w, const struct world_task *task, const ch
         status.has_uuid = true;
         status.uuid = (ProtobufCBinaryData){16, (uint8_t *)(uintptr_t)"0123456789abcdef"};
     }
+    if (w->is_exact && w->is_answering) {
+        status.has_uuid = false;
+        status.has_reason = true;
+        status.reason = MESOS__V1__TASK_STATUS__REASON__REASON_RECONCILIATION;
+    } else if (task != NULL) {
+        status.has_uuid = !w->is_exact || task->is_over; // only ends are repeated
+        status.message = (char *)(uintptr_t)task->message;
+        status.has_reason = task->reason != 0;
+        status.reason = (Mesos__V1__TaskStatus__Reason)task->reason;
+    }
     if (healthy != NULL) {
         status.has_healthy = true;
         status.healthy = *healthy;
@@ -282,7 +292,7 @@ static void take_reconcile(struct world *w, const Mesos__V1__Scheduler__Call__Re
     for (size_t i = 0; i < reconcile->n_tasks; i++) {
         const char *id = reconcile->tasks[i]->task_id->value;
         const struct world_task *task = find(w, id);
-        Mesos__V1__TaskState state = task == NULL || task->is_over    ? TASK(GONE)
+        Mesos__V1__TaskState state = task == NULL || (task->is_over && !w->is_exact) ? TASK(GONE)
                                      : w->agents[task->agent].is_away ? TASK(UNREACHABLE)
                                                                       : task->state;
         const bool is_healthy = true;
@@ -314,8 +324,20 @@ static void take_call(struct world *w, const Mesos__V1__Scheduler__Call *call)
         break;
     }
     case CALL(RECONCILE):
+        w->is_answering = true;
         take_reconcile(w, call->reconcile);
+        w->is_answering = false;
+        for (size_t i = 0; w->is_exact && call->reconcile->n_tasks > 0 && i < w->task_count; i++)
+            if (w->tasks[i].is_over && !w->tasks[i].is_end_known)
+                send_status(w, &w->tasks[i], w->tasks[i].id, w->tasks[i].state, NULL);
         break;
+    case CALL(MESSAGE): {
+        struct world_task *task = find(w, call->message->executor_id->value);
+        if (task != NULL)
+            task->order =
+                arena_strndup(w->arena, (char *)call->message->data.data, call->message->data.len);
+        break;
+    }
     case CALL(REVIVE):
         map_clear(&w->refused);
         w->wants_offers = true;
@@ -325,6 +347,8 @@ static void take_call(struct world *w, const Mesos__V1__Scheduler__Call *call)
         break;
     default:
         assert_int_equal(call->type, CALL(ACKNOWLEDGE));
+        if (w->is_exact)
+            find(w, call->acknowledge->task_id->value)->is_end_known = true;
     }
 }
 
@@ -373,7 +397,10 @@ static void move_tasks(struct world *w)
             continue;
         if (task->is_killed && (!w->ends_slowly || task->grace_ns > 0)) {
             finish(w, task, TASK(KILLED));
-        } else if (task->state == TASK(STAGING) && !w->holds_tasks) {
+        } else if (task->order == NULL && world_variable(task, "MESOS_START_ON") != NULL) {
+            if (task->state == TASK(STAGING) && !w->holds_tasks && !task->is_sick)
+                send_status(w, task, task->id, task->state = TASK(STARTING), NULL);
+        } else if (task->state != TASK(RUNNING) && !w->holds_tasks) {
             bool is_healthy = !task->is_sick;
             task->state = TASK(RUNNING);
             send_status(w, task, task->id, TASK(RUNNING),
@@ -604,6 +631,8 @@ int world_ask(struct world *w, const char *method, const char *path, const char 
         .body = body,
         .size = body != NULL ? strlen(body) : 0,
         .client = "127.0.0.1",
+        .login = w->login,
+        .is_limited = w->login != NULL,
     };
     marathon_answer_free(&w->answer);
     marathon_request(w->core, &request, &w->answer, w->now);
@@ -654,6 +683,16 @@ struct world_task *world_task(struct world *w, const char *app, size_t index)
         if (is_of(w, &w->tasks[i], app) && index-- == 0)
             return &w->tasks[i];
     fail_msg("there is no such task of %s", app);
+    return NULL;
+}
+
+const char *world_variable(const struct world_task *task, const char *name)
+{
+    const Mesos__V1__CommandInfo *command = task->info->command;
+    const Mesos__V1__Environment *all = command != NULL ? command->environment : NULL;
+    for (size_t i = 0; all != NULL && i < all->n_variables; i++)
+        if (strcmp(all->variables[i]->name, name) == 0)
+            return all->variables[i]->value;
     return NULL;
 }
 

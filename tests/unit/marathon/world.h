@@ -32,6 +32,10 @@ struct world_task {
     bool is_killed;   // the core asked for it
     int64_t grace_ns; // that came with it; 0: none
     bool is_over;
+    bool is_end_known;    // the core has acknowledged it
+    const char *message;  // of its last update; NULL: none
+    int reason;           // likewise; 0: none
+    const char *order;    // the last message to its executor; NULL: none
     bool is_sick;         // never healthy, by its executor
     const char *bad_path; // health checks of the service fail there; "" stands for TCP
 };
@@ -69,6 +73,10 @@ struct world {
     struct map refused; // "a0/role": declined, and nothing came to it since
     bool loses_calls;   // what the core asks for does not arrive
     bool tells_health;  // answers to a reconciliation say that the task is healthy
+    // As a real master: an end is told until it is acknowledged, and answers have their reason.
+    bool is_exact;
+    bool is_answering; // a reconciliation
+    const char *login; // of requests; such a user is no writer. NULL: none
     unsigned group_count;
     bool wants_offers;
     bool is_connected;
@@ -114,6 +122,7 @@ void world_use(struct world *w, unsigned agent, const char *resources, bool is_g
 // Tasks that run, or have been launched, of the app "/shop/web" (NULL: of all).
 size_t world_count(const struct world *w, const char *app);
 struct world_task *world_task(struct world *w, const char *app, size_t index); // of those
+const char *world_variable(const struct world_task *task, const char *name);   // NULL: it has none
 void world_end_task(struct world *w, struct world_task *task, Mesos__V1__TaskState state);
 void world_lose_agent(struct world *w, unsigned agent);   // TASK_UNREACHABLE
 void world_return_agent(struct world *w, unsigned agent); // its tasks run on
