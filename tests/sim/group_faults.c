@@ -144,8 +144,7 @@ static void fill_disk(struct site *site, struct machine *victim)
 
 static uint64_t id_on_disk(const struct machine *machine)
 {
-    TREE_FOREACH(&machine->disk->records, node)
-    {
+    TREE_FOREACH (&machine->disk->records, node) {
         const struct group_item *item = &CONTAINER_OF(node, struct record, node)->item;
         if (strcmp(item->key, "meta") == 0)
             return group_get_u64(&(struct reader){(const char *)item->value + 8, 8, false});
@@ -291,8 +290,8 @@ static void draw_world(struct site *site, size_t member_count)
 static struct state *copy_disk(const struct machine *machine)
 {
     struct state *copy = group_state_new(0);
-    TREE_FOREACH(&machine->disk->records, node)
-    group_state_set(copy, &CONTAINER_OF(node, struct record, node)->item);
+    TREE_FOREACH (&machine->disk->records, node)
+        group_state_set(copy, &CONTAINER_OF(node, struct record, node)->item);
     return copy;
 }
 

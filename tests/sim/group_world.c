@@ -161,8 +161,8 @@ size_t machine_list_disk(const struct machine *machine, struct group_item **ret_
 {
     size_t count = 0;
     *ret_items = mem_calloc(machine->disk->records.count + 1, sizeof(**ret_items));
-    TREE_FOREACH(&machine->disk->records, node)
-    (*ret_items)[count++] = CONTAINER_OF(node, struct record, node)->item;
+    TREE_FOREACH (&machine->disk->records, node)
+        (*ret_items)[count++] = CONTAINER_OF(node, struct record, node)->item;
     return count;
 }
 

@@ -212,8 +212,7 @@ static void rebuild(struct allocator *a, struct tree *tree,
 
 static void rebase_role(struct allocator *a, struct alloc_role *role)
 {
-    TREE_FOREACH(&role->places, node)
-    {
+    TREE_FOREACH (&role->places, node) {
         struct alloc_place *place = place_at(node);
         if (place->is_own)
             rebuild(a, &role->order, refresh_member_at);

@@ -163,14 +163,12 @@ void quota_remove_member(struct allocator *a, struct alloc_member *member)
 // Adjusts the counts of all wanting members in the role and its descendants.
 static void tell_members(struct allocator *a, struct alloc_role *role, int exhausted, int assured)
 {
-    TREE_FOREACH(&role->places, place)
-    {
+    TREE_FOREACH (&role->places, place) {
         if (!place_at(place)->is_own) {
             tell_members(a, place_role(place_at(place)), exhausted, assured);
             continue;
         }
-        TREE_FOREACH(&role->order, node)
-        {
+        TREE_FOREACH (&role->order, node) {
             struct alloc_member *member = member_at(node);
             member->exhausted_above += (uint32_t)exhausted;
             member->assured_above += (uint32_t)assured;
@@ -328,14 +326,12 @@ bool quota_is_relaxed(const struct allocator *a)
 
 static void collect(struct allocator *a, const struct alloc_role *role)
 {
-    TREE_FOREACH(&role->places, place)
-    {
+    TREE_FOREACH (&role->places, place) {
         if (!place_at(place)->is_own) {
             collect(a, place_role(place_at(place)));
             continue;
         }
-        TREE_FOREACH(&role->order, node)
-        {
+        TREE_FOREACH (&role->order, node) {
             bits_set(&a->relaxed, member_at(node)->number);
         }
     }

@@ -196,8 +196,7 @@ static enum answer ask_members_by_chance(struct allocator *a, struct alloc_agent
         a->drawn = mem_realloc_array(a->drawn, a->drawn_capacity, sizeof(struct alloc_member *));
     }
     size_t count = 0;
-    TREE_FOREACH(&role->order, node)
-    {
+    TREE_FOREACH (&role->order, node) {
         a->drawn[count++] = member_at(node);
     }
     while (count > 0) {
@@ -247,12 +246,10 @@ static enum answer ask_by_share(struct allocator *a, struct alloc_agent *agent, 
 static size_t weigh_roles(struct allocator *a, struct alloc_role *role, double part, size_t count)
 {
     double sum = 0;
-    TREE_FOREACH(&role->places, node)
-    {
+    TREE_FOREACH (&role->places, node) {
         sum += place_weight(place_at(node));
     }
-    TREE_FOREACH(&role->places, node)
-    {
+    TREE_FOREACH (&role->places, node) {
         struct alloc_place *place = place_at(node);
         if (!place->is_own) {
             count = weigh_roles(a, place_role(place), part * place_weight(place) / sum, count);

@@ -175,8 +175,8 @@ void group_members_found(struct group *g)
     }
     struct state *state = g->founding != NULL ? TAKE_PTR(g->founding) : group_state_new(0);
     state->generation = ++g->generation;
-    TREE_FOREACH(&state->records, node)
-    group_log_store(g, state, &CONTAINER_OF(node, struct record, node)->item);
+    TREE_FOREACH (&state->records, node)
+        group_log_store(g, state, &CONTAINER_OF(node, struct record, node)->item);
     log_info("Founding a group of %zu members, with %u keys", roster.count, state->records.count);
     g->group_id = group_draw_id(g);
     g->term = 1;

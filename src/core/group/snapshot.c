@@ -46,9 +46,9 @@ static struct snapshot *take_snapshot(const struct group *g)
     snapshot->term = group_log_term(g, g->applied);
     snapshot->count = 0;
     group_log_roster(g, g->applied, &snapshot->roster);
-    TREE_FOREACH(&g->state->records, node)
-    snapshot->records[snapshot->count++] =
-        shared_bytes_hold(CONTAINER_OF(node, struct record, node)->bytes);
+    TREE_FOREACH (&g->state->records, node)
+        snapshot->records[snapshot->count++] =
+            shared_bytes_hold(CONTAINER_OF(node, struct record, node)->bytes);
     return snapshot;
 }
 

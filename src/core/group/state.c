@@ -72,7 +72,7 @@ void group_state_show(const struct state *state, group_loaded_fn *loaded, void *
 {
     AUTO_FREE struct group_item *items = mem_calloc(state->records.count + 1, sizeof(*items));
     size_t count = 0;
-    TREE_FOREACH(&state->records, node)
-    items[count++] = record_of(node)->item;
+    TREE_FOREACH (&state->records, node)
+        items[count++] = record_of(node)->item;
     loaded(ctx, 0, items, count, NULL);
 }

@@ -325,8 +325,9 @@ void batches_begin(struct marathon *m)
 
 void batches_resume(struct marathon *m)
 {
-    TREE_FOREACH(&m->batches->all, node)
-    batch_begin(CONTAINER_OF(node, struct batch, in_all));
+    m->batches->kept_page = 0;
+    TREE_FOREACH (&m->batches->all, node)
+        batch_begin(CONTAINER_OF(node, struct batch, in_all));
     batches_settle(m);
 }
 

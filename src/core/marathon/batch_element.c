@@ -51,8 +51,8 @@ void batch_note_launch(struct instance *first)
         b->nodes > 1 ? batch_change(b, first->position) : batch_change_unstored(b, first->position);
     AUTO_BUF struct buf place = BUF_INIT;
     buf_puts(&place, first->agent_id);
-    RANKS_FOREACH(first, i)
-    buf_printf(&place, "%c%s", i == first ? ' ' : ',', i->host);
+    RANKS_FOREACH (first, i)
+        buf_printf(&place, "%c%s", i == first ? ' ' : ',', i->host);
     batch_set_note(b, &e->place, place.data);
     batch_set_note(b, &e->message, NULL);
     e->launches = first->incarnation;
@@ -150,9 +150,9 @@ static void conclude(struct batch *b, uint32_t position)
 // Returns whether a task of the element has not reached its executor. Then none has been started.
 static bool is_gathering(struct instance *first)
 {
-    RANKS_FOREACH(first, i)
-    if (i->state < INSTANCE_STARTING)
-        return true;
+    RANKS_FOREACH (first, i)
+        if (i->state < INSTANCE_STARTING)
+            return true;
     return false;
 }
 
@@ -245,8 +245,7 @@ static void start_together(struct batch *b, struct instance *first)
     struct marathon *m = b->marathon;
     if (is_gathering(first))
         return;
-    RANKS_FOREACH(first, i)
-    {
+    RANKS_FOREACH (first, i) {
         if (i->state != INSTANCE_STARTING || i->is_killing)
             continue;
         send_order(i, TASK_ORDER_START);
@@ -260,8 +259,7 @@ void batch_examine(struct batch *b, uint32_t position)
 {
     const struct element *e = batch_change_unstored(b, position);
     struct instance *first = batch_instance(b, position), *away = NULL;
-    RANKS_FOREACH(first, i)
-    {
+    RANKS_FOREACH (first, i) {
         if (i->state == INSTANCE_INACTIVE && e->state == ELEMENT_RUNNING)
             set_message(b, decide(b, position, ELEMENT_NODE_FAIL),
                         "Its agent was away for too long");
@@ -278,8 +276,8 @@ void batch_examine(struct batch *b, uint32_t position)
         instance_remove(b->marathon, away); // if its task comes back, it is killed as unknown
         batch_touch_element(b, position);
     } else {
-        RANKS_FOREACH(first, i)
-        instance_kill(b->marathon, i, false);
+        RANKS_FOREACH (first, i)
+            instance_kill(b->marathon, i, false);
     }
 }
 
@@ -290,8 +288,7 @@ void batch_yield(struct instance *first)
     struct batch *b = first->app->batch;
     if (batch_element(b, first->position)->state == ELEMENT_RUNNING)
         decide(b, first->position, ELEMENT_PENDING)->attempt++;
-    RANKS_FOREACH(first, i)
-    {
+    RANKS_FOREACH (first, i) {
         i->due_at = marathon_now_ms(b->marathon) + b->given->yield_seconds * 1000;
         instance_kill(b->marathon, i, false);
     }
@@ -356,8 +353,7 @@ bool batch_signal(struct batch *b, uint32_t position, const char *order)
     if (e->state == ELEMENT_PENDING || element_has_ended(e))
         return false;
     struct instance *first = batch_instance(b, position);
-    RANKS_FOREACH(first, i)
-    {
+    RANKS_FOREACH (first, i) {
         if (i->state != INSTANCE_STARTING && i->state != INSTANCE_RUNNING)
             continue;
         send_order(i, order);

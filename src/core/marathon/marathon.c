@@ -380,5 +380,9 @@ struct marathon_counts marathon_count(const struct marathon *m)
             counts.waiting += app->scheduled_count;
         counts.running += app_count(app).running;
     }
+    TREE_FOREACH (&m->batches->active, node) {
+        const struct batch *b = CONTAINER_OF(node, struct batch, in_active);
+        counts.running += b->app != NULL ? app_count(b->app).running : 0;
+    }
     return counts;
 }

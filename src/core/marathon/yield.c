@@ -310,8 +310,7 @@ static size_t decide(struct marathon *m, struct room *room)
         add_elastic(&l, app);
         instance_count += app->instance_count;
     }
-    TREE_FOREACH(&m->batches->active, node)
-    {
+    TREE_FOREACH (&m->batches->active, node) {
         struct batch *b = CONTAINER_OF(node, struct batch, in_active);
         if (!b->yields || (b->app == NULL && !b->in_heads.is_in))
             continue;
@@ -345,8 +344,8 @@ void marathon_ask_too(const struct marathon *m, struct room *room)
     LIST_FOREACH ((struct list *)&m->waiting, struct app, waiting, app)
         if (!daemon_is_complete(app))
             room_note_asking(room, app->spec.role);
-    TREE_FOREACH(&m->batches->heads, node)
-    room_note_asking(room, CONTAINER_OF(node, struct batch, in_heads)->role);
+    TREE_FOREACH (&m->batches->heads, node)
+        room_note_asking(room, CONTAINER_OF(node, struct batch, in_heads)->role);
 }
 
 size_t marathon_take_room(struct marathon *m, struct room *room, struct instant now)

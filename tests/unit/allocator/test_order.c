@@ -56,8 +56,7 @@ static void check_tree(struct allocator *a, const struct tree *tree, bool is_mem
 {
     struct tree_node *sorted[FRAMEWORKS];
     size_t count = 0;
-    TREE_FOREACH(tree, node)
-    {
+    TREE_FOREACH (tree, node) {
         sorted[count++] = node;
     }
     assert_int_equal(count, tree->count);
@@ -84,8 +83,7 @@ static void check_role(struct allocator *a, struct alloc_role *role, struct coun
 {
     check_tree(a, &role->places, false, counts);
     check_tree(a, &role->order, true, counts);
-    TREE_FOREACH(&role->places, node)
-    {
+    TREE_FOREACH (&role->places, node) {
         if (!place_at(node)->is_own)
             check_role(a, place_role(place_at(node)), counts);
     }

@@ -544,8 +544,7 @@ static void check_tree(const struct tree *tree, size_t count)
 {
     size_t seen = 0;
     const struct tree_node *before = NULL;
-    TREE_FOREACH(tree, node)
-    {
+    TREE_FOREACH (tree, node) {
         assert_true(before == NULL || compare_leaves(before, node) < 0);
         assert_true(node->is_in);
         assert_ptr_equal(node->previous, before);

@@ -575,9 +575,9 @@ static void test_history(void **state)
     struct world w;
     size_t size;
     open_world(&w, 1, state);
-    w.options.history_size = 8000;
+    w.options.history_size = 55000;
     world_crash(&w);
-    const char *large = arena_printf(w.arena, ",'labels':{'a':'%01000d'},'hold':true", 0);
+    const char *large = arena_printf(w.arena, ",'labels':{'a':'%010000d'},'hold':true", 0);
     submit(&w, "", ",'hold':true");
     submit(&w, "", ",'after':[{'run':1,'on':'end'}],'hold':true");
     for (unsigned i = 0; i < 4; i++)
@@ -637,8 +637,8 @@ static void test_waiting_runs_cost_no_round(void **state)
                    : arena_printf(w.arena, ",'after':[{'run':%u,'on':'start'}]", i < 1500 ? 1 : i));
     turn(&w, 4);
     size_t apps = 0;
-    TREE_FOREACH(&w.core->batches->all, node)
-    apps += CONTAINER_OF(node, struct batch, in_all)->app != NULL;
+    TREE_FOREACH (&w.core->batches->all, node)
+        apps += CONTAINER_OF(node, struct batch, in_all)->app != NULL;
     assert_int_equal(world_count(&w, NULL), 3); // 1, 2 and 3: in the order of their numbers
     task_of(&w, 2, 0);
     assert_int_equal(w.core->batches->heads.count, 2);
