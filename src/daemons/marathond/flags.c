@@ -29,9 +29,10 @@ static const struct flag rows[] = {
         "members. "
         "They show it to each other. Required if any login is. A path, or file:// and a path. "
         "SIGHUP reads it anew."),
-    ROW(election_timeout, FLAG_DURATION, "2secs", 0,
+    ROW(election_timeout, FLAG_DURATION, "10secs", 0,
         "Not in Marathon. With --peers: how long the leader may be silent before the others elect "
-        "another. They do not wait for this if its connections close."),
+        "another. They do not wait for this if its connections close. It must be longer than a new "
+        "leader needs to read the state."),
     ROW(zk, FLAG_TEXT, NULL, FLAG_NOT_EMPTY | FLAG_URL,
         "ZooKeeper for the state of several services, which elect a leader there: "
         "zk://host1:2181,host2:2181/marathon."),

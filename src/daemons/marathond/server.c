@@ -305,7 +305,8 @@ static void on_leader(void *ctx, const Mesos__V1__MasterInfo *leader, bool is_se
     if (server->failed)
         return;
     if (server->leads && !is_self) {
-        log_error("Lost leadership; ending");
+        log_error("Lost leadership: %s; ending",
+                  leader != NULL ? "another service leads" : replica_loss(server->replica));
         server_give_up(server);
     } else if (is_self && !server->leads) {
         log_info("Elected as the leading service");

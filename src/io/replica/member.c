@@ -69,6 +69,7 @@ struct write {
     struct list link;
     struct member *member;
     size_t size;
+    int64_t since;
 };
 
 // A lease must run out while the machine is suspended, which the loop's clock does not count.
@@ -257,6 +258,7 @@ static void write_log(void *ctx, const struct group_item *items, size_t count)
     struct member *m = ctx;
     struct write *write = mem_zalloc(sizeof(*write));
     write->member = m;
+    write->since = env_now(m->env).mono;
     for (size_t i = 0; i < count; i++)
         write->size += sizeof(items[i]) + strlen(items[i].key) + items[i].size;
     m->unwritten_size += write->size;
@@ -359,6 +361,15 @@ void member_watch(struct member *m, void (*on_change)(void *ctx), void *ctx)
 {
     m->on_change = on_change;
     m->change_ctx = ctx;
+}
+
+const char *member_loss(const struct member *m)
+{
+    bool is_stuck = !list_is_empty(&m->writes) &&
+                    env_now(m->env).mono - LIST_ENTRY(m->writes.next, struct write, link)->since >
+                        m->election_timeout_ns;
+    return is_stuck ? "this member's disk is full or does not answer"
+                    : "a majority of the group does not follow this member";
 }
 
 void member_put_obstacle(const struct member *m, struct buf *out)

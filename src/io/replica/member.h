@@ -26,6 +26,7 @@ struct member *member_free(struct member *member);
 bool member_must_wait(struct member *member);
 void member_leave(struct member *member, bool comes_back);
 int member_exit_status(const struct member *member, int status);
+const char *member_loss(const struct member *member);
 void member_put_obstacle(const struct member *member, struct buf *out);
 void member_walk_metrics(const struct member *member, replica_metric_fn *visit, void *ctx);
 

@@ -236,7 +236,7 @@ const char *replica_place_name(const struct replica *replica)
 
 const char *replica_loss(const struct replica *replica)
 {
-    return replica->member != NULL ? "a majority of the group does not follow this member"
+    return replica->member != NULL ? member_loss(replica->member)
                                    : "the session with ZooKeeper or our candidate is gone";
 }
 
