@@ -24,6 +24,8 @@ fuzz_targets = {
   'marathon_pod': [marathon_dep],
   'master_list': [election_dep],
   'member_names': [replica_dep],
+  'old_agent': [libprocess_dep],
+  'old_registry': [masterd_dep],
   'operations': [model_dep],
   'package': [package_dep],
   'patterns': [allocator_dep],

@@ -38,12 +38,15 @@ def make_request(to, name, body, sender):
 
 
 class Process:
-    """`ip`: where it says that it is; `listen`: where it listens; `source`: where it connects from."""
+    """`ip`: where it says that it is; `listen`: where it listens; `source`: where it connects from;
+    `tls`: an SSLContext for the connections that it accepts."""
 
     wire = wire
 
-    def __init__(self, name=None, ip="127.0.0.1", listen=None, port=0, source=None):
+    def __init__(self, name=None, ip="127.0.0.1", listen=None, port=0, source=None, tls=None):
         self.listener = socket.create_server((listen or ip, port))
+        if tls is not None:
+            self.listener = tls.wrap_socket(self.listener, server_side=True)
         self.source = source and (source, 0)
         self.responses = []  # the statuses of those to its messages
         self.ended = 0  # connections to it that were read to their end

@@ -6,12 +6,14 @@ import copy
 import json
 import os
 import signal
+import ssl
+import subprocess
 
 import pytest
 
 import old_agent
 import old_wire
-from harness import make_task, wait_for
+from harness import BIN, make_task, wait_for
 from old_agent import AGENT_ID, FRAMEWORK_ID, LIFE, REGISTER, REREGISTER, captured
 
 FRAMEWORK = {name: value for name, value in captured(6)["framework"].items() if name != "id"}
@@ -339,6 +341,31 @@ def test_many_at_one_address(cluster, agents):
         agent.wait_recall()
         agent.reregister(**EMPTY)
     assert {a["id"] for a in master.state()["slaves"]} == {agent.id for agent in many[10:]}
+
+
+def test_operators_see_which_agents_are_theirs(cluster, master, agent, agents):
+    agents().reregister()
+
+    def mesos(*words):
+        return subprocess.run([os.path.join(BIN, "mesos"), "agent", *words, "--master=" + master.address], check=True,
+                              capture_output=True, text=True).stdout
+    assert [line.split()[0] for line in mesos("list").splitlines() if "1.11.0 (Apache Mesos)" in line] == [AGENT_ID]
+    assert "Apache Mesos" in mesos("info", AGENT_ID) and "Apache Mesos" not in mesos("info", agent.state()["id"])
+    assert master.get("/move").json()["agents"] == {"mesos": 1, "meseta": 1, "awaited": 0}
+    assert master.get("/dashboard/agents").text.count('"kind":"mesos"') == 1
+    assert "is one of Apache Mesos" in master.get("/agent/%s/images" % AGENT_ID).text
+
+
+def test_with_tls_in_both_directions(cluster, agents, certificates, speak_tls):
+    speak_tls()
+    master = cluster.start_master(environment=certificates.settings(VERIFY_SERVER_CERT="true", VERIFY_IPADD="true"))
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(certificates.path("good.crt"), certificates.path("good.key"))
+    agent, plain = agents(tls=context), agents()
+    assert ask(master, agent, REREGISTER).status == ask(master, plain, REGISTER).status == 202
+    agent.wait("SlaveReregisteredMessage")
+    refused, = wait_for(lambda: master.get("/move").json()["refused"])
+    assert refused["pid"] == plain.pid and "cannot connect" in refused["reason"]
 
 
 # ---- who is refused ----

@@ -162,6 +162,8 @@ static void put_agent_members(struct json_writer *w, const struct any_agent *a,
     json_key_double(w, "registered", master_v0_seconds(a->here->registered));
     json_key_double(w, "reregistered", master_v0_seconds(a->here->reregistered));
     json_key_string(w, "version", a->here->version);
+    if (a->here->is_mesos)
+        json_key_string(w, "kind", "mesos");
 }
 
 static struct any_agent find_agent(const struct master *m, const char *id)

@@ -215,8 +215,15 @@ static void put_agents(struct json_writer *w, const struct master_server *server
 {
     const struct master *m = server->core;
     size_t old_count = 0;
-    MAP_FOREACH (&server->old_agents->recalls, entry)
-        old_count += map_has(&m->agents, entry->key);
+    json_key(w, "mesos_agents");
+    json_array_open(w);
+    MAP_FOREACH (&server->old_agents->recalls, entry) {
+        if (map_has(&m->agents, entry->key)) {
+            json_string(w, entry->key);
+            old_count++;
+        }
+    }
+    json_array_close(w);
     json_key(w, "agents");
     json_object_open(w);
     json_key_u64(w, "mesos", old_count);

@@ -280,7 +280,6 @@ static struct old_agent *connect_to(struct master_server *server, struct http_re
     o->end.run = on_end_due;
     o->peer = libprocess_connect(server->drivers->out, address->ip, address->port,
                                  server->event_stream_size_max, &callbacks, o);
-    libprocess_watch(o->peer, server->event_stream_timeout_ns);
     map_put(&server->old_agents->by_address, address->text, o);
     return o;
 }

@@ -24,16 +24,17 @@ static const struct target {
     const char *path;
     enum action action;
     bool lists_executors;
+    bool is_only_ours; // agents of Apache Mesos lack it
 } targets[] = {
-    {"files/browse", ACTION_ACCESS_SANDBOX, false},
-    {"files/read", ACTION_ACCESS_SANDBOX, false},
-    {"files/download", ACTION_ACCESS_SANDBOX, false},
-    {"files/debug", ACTION_GET_ENDPOINT_WITH_PATH, true},
-    {"state", ACTION_VIEW_FRAMEWORK, false},
-    {"containers", ACTION_GET_ENDPOINT_WITH_PATH, true},
-    {"monitor/statistics", ACTION_GET_ENDPOINT_WITH_PATH, true},
-    {"task-command", ACTION_VIEW_TASK, false},
-    {"images", ACTION_GET_ENDPOINT_WITH_PATH, false},
+    {"files/browse", ACTION_ACCESS_SANDBOX, false, false},
+    {"files/read", ACTION_ACCESS_SANDBOX, false, false},
+    {"files/download", ACTION_ACCESS_SANDBOX, false, false},
+    {"files/debug", ACTION_GET_ENDPOINT_WITH_PATH, true, false},
+    {"state", ACTION_VIEW_FRAMEWORK, false, false},
+    {"containers", ACTION_GET_ENDPOINT_WITH_PATH, true, false},
+    {"monitor/statistics", ACTION_GET_ENDPOINT_WITH_PATH, true, false},
+    {"task-command", ACTION_VIEW_TASK, false, true},
+    {"images", ACTION_GET_ENDPOINT_WITH_PATH, false, true},
 };
 
 static const char call_path[] = "/api/v1";
@@ -267,6 +268,12 @@ static void forward(void *ctx, struct http_request *r)
     uint16_t port;
     if (!locate(server, r, id, &host, &port))
         return;
+    const struct agent *a = map_get(&server->core->agents, id);
+    if (!is_call && target->is_only_ours && a->is_mesos) {
+        http_respond_text(r, 404, "Agent %s is one of Apache Mesos, which does not show this\n",
+                          id);
+        return;
+    }
     bool is_filtered = !is_call && target->lists_executors && api_principal(r)->acls != NULL;
     const char *query = strchr(http_raw_target(r), '?');
     if (is_filtered && query != NULL)

@@ -526,7 +526,8 @@ void election_set_standing(struct election *e, bool may_stand)
 
 bool election_stands(const struct election *e)
 {
-    return e->own_name != NULL;
+    const struct peer *own = e->own_name != NULL ? map_get(&e->peers, e->own_name) : NULL;
+    return e->zk == NULL || (own != NULL && own->address != NULL);
 }
 
 bool election_leader_is_mesos(const struct election *e)

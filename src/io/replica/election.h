@@ -62,7 +62,7 @@ void election_walk_candidates(const struct election *election,
                               void *ctx);
 // With joins_mesos: makes the candidate contend or withdraw. A leader stays.
 void election_set_standing(struct election *election, bool may_stand);
-// Whether the candidate has a znode.
+// Whether this master is among those candidates. Standalone, it is.
 bool election_stands(const struct election *election);
 // These two are about the leader that on_leader has named last. A later leader has a greater term:
 // the transaction of ZooKeeper that made its znode. Standalone, the term is 0.

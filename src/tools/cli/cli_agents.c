@@ -13,6 +13,7 @@
 #include "cli/cli_parts.h"
 #include "model/attributes.h"
 #include "model/task_state.h"
+#include "wire/json_tree.h"
 
 typedef Mesos__V1__Master__Response__GetAgents__Agent agent_message;
 
@@ -38,10 +39,31 @@ static const char *used_of(struct cli *cli, const agent_message *agent, const ch
     return arena_printf(cli->arena, "%s/%s", text(cli->arena, used), text(cli->arena, total));
 }
 
+// Collects the ids of the agents of Apache Mesos. Masters without /move name none.
+static void find_old_agents(struct cli *cli, struct map *ids)
+{
+    struct cli_answer answer;
+    struct json_tree *move;
+    struct error ignored;
+    if (cli_master_get(cli, "/move", &answer, &ignored) != 0 ||
+        json_tree_read(cli->arena, answer.body, answer.size, &move, &ignored) < 0)
+        return;
+    JSON_TREE_FOREACH (json_tree_get(move, "mesos_agents"), id)
+        if (id->type == JSON_TREE_TEXT)
+            map_put(ids, id->text, cli);
+}
+
+static const char *version_of(struct cli *cli, const agent_message *agent, const struct map *old)
+{
+    if (agent->version == NULL || !map_has(old, id_of(agent)))
+        return agent->version;
+    return arena_printf(cli->arena, "%s (Apache Mesos)", agent->version);
+}
+
 // ---- list ----
 
 static void add_agent(struct cli *cli, struct cli_table *table, const agent_message *agent,
-                      const size_t *task_count)
+                      const size_t *task_count, const struct map *old)
 {
     cli_table_add(table, id_of(agent));
     cli_table_add(table, agent->agent_info->hostname);
@@ -53,7 +75,7 @@ static void add_agent(struct cli *cli, struct cli_table *table, const agent_mess
     const Mesos__V1__TimeInfo *since =
         agent->reregistered_time != NULL ? agent->reregistered_time : agent->registered_time;
     cli_table_add(table, cli_text_since(cli->arena, cli_seconds(since)));
-    cli_table_add(table, agent->version);
+    cli_table_add(table, version_of(cli, agent, old));
 }
 
 static int run_agent_list(struct cli *cli, struct error *err)
@@ -70,13 +92,15 @@ static int run_agent_list(struct cli *cli, struct error *err)
         return r;
     struct cli_list list;
     cli_list_open(&list, cli, columns, ARRAY_COUNT(columns));
-    struct map counts = MAP_INIT;
+    struct map counts = MAP_INIT, old = MAP_INIT;
+    find_old_agents(cli, &old);
     r = cli_count_tasks(cli, true, &counts, err);
     for (size_t i = 0; r == 0 && i < count; i++) {
         const char *id = id_of(agents[i]);
         if (cli_list_put(&list, id, &agents[i]->base))
-            add_agent(cli, list.table, agents[i], map_get(&counts, id));
+            add_agent(cli, list.table, agents[i], map_get(&counts, id), &old);
     }
+    map_free(&old);
     map_free(&counts);
     if (r == 0)
         cli_list_close(&list, "There are no agents.");
@@ -112,7 +136,10 @@ static void put_agent(struct cli *cli, const agent_message *agent)
     cli_field(cli, "Address", at != NULL ? at + 1 : NULL);
     cli_field(cli, "State", state_of(agent));
     put_drain(cli, agent);
-    cli_field(cli, "Version", agent->version);
+    struct map old = MAP_INIT;
+    find_old_agents(cli, &old);
+    cli_field(cli, "Version", version_of(cli, agent, &old));
+    map_free(&old);
     cli_field(cli, "Registered", cli_text_time(arena, cli_seconds(agent->registered_time)));
     cli_field(cli, "Reregistered", cli_text_time(arena, cli_seconds(agent->reregistered_time)));
     if (info->domain != NULL && info->domain->fault_domain != NULL) {

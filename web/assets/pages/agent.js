@@ -96,7 +96,7 @@ function Details({ agent, info }) {
       ['Address', info.pid.replace(/^.*@/, '')],
       ['Registered', html`<${Time} at=${agent.registered} />`],
       ['Reregistered', agent.reregistered ? html`<${Time} at=${agent.reregistered} />` : null],
-      ['Version', agent.version],
+      ['Version', agent.kind === 'mesos' ? `${agent.version} (Apache Mesos)` : agent.version],
       ['Attributes', attributes(info.attributes)],
       ['Region', info.domain?.fault_domain?.region.name],
       ['Zone', info.domain?.fault_domain?.zone.name],

@@ -16,7 +16,7 @@ const use = (name, width, hide) => ({
 });
 
 const columns = (hasGpus) => [
-  { key: 'host', title: 'Host', sort: true, width: '18%', cell: (a) => a.host || shortId(a.id), hint: (a) => a.id },
+  { key: 'host', title: 'Host', sort: true, width: '18%', cell: (a) => (a.kind === 'mesos' ? html`${a.host} <span class="muted">(Apache Mesos)</span>` : a.host || shortId(a.id)), hint: (a) => a.id },
   { key: 'id', title: 'Id', sort: true, width: '7%', hide: 'narrow', cell: (a) => html`<code title=${a.id}>${shortId(a.id)}</code>` },
   { key: 'state', title: 'State', sort: true, width: '8.5rem', phone: '6.6rem', cell: (a) => html`<${AgentState} state=${a.state} />`, hint: (a) => a.state },
   { key: 'tasks', title: 'Tasks', sort: true, descends: true, align: 'end', width: '5rem', phone: '4rem', cell: (a) => number(a.tasks) },
