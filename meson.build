@@ -62,6 +62,7 @@ subdir('src/daemons/marathond')
 subdir('src/tools/executor')
 subdir('src/tools/cli')
 subdir('src/tools/mpirun')
+subdir('src/tools/slurm')
 subdir('src/tools/libmesos')
 subdir('src/programs')
 # No part of the product, but their programs land in build/bin, too.

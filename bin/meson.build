@@ -23,3 +23,4 @@ foreach name, target : program_targets
     user_programs += target
   endif
 endforeach
+subdir('slurm')

@@ -76,6 +76,11 @@ programs += {
 programs += {
   'mesos-mpirun': {'sources': files('mesos_mpirun.c'), 'dependencies': [mpirun_dep]},
 }
+# Slurm's commands are links to the first of these (bin/slurm).
+programs += {
+  'mesos-slurm': {'sources': files('mesos_slurm.c'), 'dependencies': [slurm_dep], 'install_dir': helper_dir},
+  'mesos-slurm-node': {'sources': files('mesos_slurm_node.c'), 'dependencies': [slurm_node_dep], 'install_dir': helper_dir},
+}
 programs += {
   'mesos': {'sources': files('mesos.c'), 'dependencies': [command_dep]},
 }

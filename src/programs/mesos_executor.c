@@ -122,7 +122,8 @@ static bool kill_all(void)
 static void sweep(struct command_executor *e)
 {
     task_process_reap_orphans(NULL, 0);
-    int64_t grace_ns = e->one.is_killed ? e->kill_deadline - env_now(e->one.env).mono : 0;
+    int64_t grace_ns =
+        e->one.is_killed || e->one.is_out_of_time ? e->kill_deadline - env_now(e->one.env).mono : 0;
     if (grace_ns > 0 && task_process_has_children()) {
         env_timer_set(e->one.env, &e->sweep_timer, grace_ns);
         return;
@@ -239,9 +240,19 @@ static void kill_task(struct one_task *t, int64_t grace_ns)
 static void end_at_once(struct one_task *t)
 {
     struct command_executor *e = CONTAINER_OF(t, struct command_executor, one);
-    e->kill_start = e->kill_deadline = env_now(e->one.env).mono;
-    task_process_signal_all(SIGTERM, NULL);
-    env_timer_set(e->one.env, &e->kill_timer, 0);
+    // A job of sbatch gets its grace period. A queued signal tells it why it has to end.
+    const Mesos__V1__KillPolicy *policy = t->task->kill_policy;
+    int64_t grace_ns = 0;
+    if (t->phase == TASK_RUNS && policy != NULL && policy->grace_period != NULL &&
+        has_variable(t->task->command, "MESOS_GRACE_AT_LIMIT", "1")) {
+        grace_ns = policy->grace_period->nanoseconds > 0 ? policy->grace_period->nanoseconds : 0;
+        sigqueue(e->pid, SIGTERM, (union sigval){0});
+    } else {
+        task_process_signal_all(SIGTERM, NULL);
+    }
+    e->kill_start = env_now(e->one.env).mono;
+    e->kill_deadline = time_add(e->kill_start, grace_ns);
+    env_timer_set(e->one.env, &e->kill_timer, grace_ns);
 }
 
 // ---- launching ----

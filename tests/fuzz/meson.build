@@ -33,6 +33,7 @@ fuzz_targets = {
   'room': [marathon_dep],
   'runs': [marathon_dep],
   'seccomp': [container_dep],
+  'slurm': [slurm_dep],
   'task_texts': [container_dep],
   'text_parsers': [base_dep],
   'wire_decode': [wire_dep],

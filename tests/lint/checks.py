@@ -23,7 +23,7 @@ ORDER = ["base", "wire", "core/model", "core/auth", "core/allocator", "core/mast
          "core/group",
          "io/env", "io/net", "io/libprocess", "io/store", "io/replica", "io/check", "io/container",
          "daemons/api", "daemons/agentd", "daemons/masterd", "daemons/dashboard", "tools/client", "daemons/marathond",
-         "tools/executor", "tools/cli", "tools/mpirun", "tools/libmesos", "programs"]
+         "tools/executor", "tools/cli", "tools/mpirun", "tools/slurm", "tools/libmesos", "programs"]
 # By the name that includes have for it.
 RANKS = {"proto": -1} | {os.path.basename(room): rank for rank, room in enumerate(ORDER)}
 

@@ -2,6 +2,6 @@
 # One program per folder under test, tests/unit/test_<folder>.c (or several), on cmocka. Each folder's
 # rows stand in a file of its own, tests/unit/<folder>/meson.build.
 cmocka_dep = dependency('cmocka')
-foreach folder : ['base', 'wire', 'model', 'auth', 'allocator', 'master', 'agent', 'marathon', 'group', 'env', 'net', 'libprocess', 'store', 'replica', 'check', 'container', 'api', 'agentd', 'masterd', 'dashboard', 'client', 'executor', 'cli', 'mpirun', 'libmesos', 'swarm', 'sim', 'marathond']
+foreach folder : ['base', 'wire', 'model', 'auth', 'allocator', 'master', 'agent', 'marathon', 'group', 'env', 'net', 'libprocess', 'store', 'replica', 'check', 'container', 'api', 'agentd', 'masterd', 'dashboard', 'client', 'executor', 'cli', 'mpirun', 'slurm', 'libmesos', 'swarm', 'sim', 'marathond']
   subdir(folder)
 endforeach

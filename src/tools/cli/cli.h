@@ -145,6 +145,7 @@ struct cli {
     const char *master_source;
     struct cli_config config;
     struct cli_http *http;
+    int status; // of the last HTTP response; 0 if none came
     bool has_leader;
     struct address leader; // valid if has_leader
 };
@@ -152,6 +153,9 @@ struct cli {
 // The value of one of the command's flags, NULL when it was not given; "" for a switch.
 const char *cli_flag_value(const struct cli *cli, const char *name);
 bool cli_has_flag(const struct cli *cli, const char *name);
+
+// Chooses the master and the TLS settings, once `config` has been read.
+void cli_apply_config(struct cli *cli);
 
 int cli_main(int argc, char **argv);
 // Parses the command line into `cli`, or returns CLI_ERROR_USAGE. Sets `ret_help` if the help is to

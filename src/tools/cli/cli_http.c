@@ -204,6 +204,7 @@ int cli_http_ask(struct cli *cli, const struct cli_request *request, struct cli_
                           taking.body.size + 1),
         .has_begun = taking.has_begun,
     };
+    cli->status = ret_answer->status;
     buf_free(&taking.body);
     curl_slist_free_all(headers);
     if (taking.result < 0) {

@@ -331,6 +331,15 @@ static void choose_master(struct cli *cli)
     }
 }
 
+void cli_apply_config(struct cli *cli)
+{
+    choose_master(cli);
+    if (cli->config.ssl != NULL)
+        setenv("LIBPROCESS_SSL_ENABLED", cli->config.ssl, false);
+    if (cli->config.ssl != NULL && cli->config.ssl_verify != NULL)
+        setenv("LIBPROCESS_SSL_VERIFY_SERVER_CERT", cli->config.ssl_verify, false);
+}
+
 static int complain(struct cli *cli, int code, const struct error *err)
 {
     fflush(stdout);
@@ -367,11 +376,7 @@ static int run(struct cli *cli, int argc, char **argv)
         return complain(cli, config_code, &config_err);
     if (config_code < 0 && cli->command->run == cli_config_run)
         fprintf(stderr, "mesos: %s\n", cli_clean(cli->arena, config_err.text));
-    choose_master(cli);
-    if (cli->config.ssl != NULL)
-        setenv("LIBPROCESS_SSL_ENABLED", cli->config.ssl, false);
-    if (cli->config.ssl != NULL && cli->config.ssl_verify != NULL)
-        setenv("LIBPROCESS_SSL_VERIFY_SERVER_CERT", cli->config.ssl_verify, false);
+    cli_apply_config(cli);
     r = cli->command->run(cli, &err);
     cli_flush();
     return r < 0 ? complain(cli, r, &err) : r;

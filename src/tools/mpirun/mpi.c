@@ -57,9 +57,7 @@ static bool has_text(const char *data, size_t size, const char *text)
     return memmem(data, size, text, strlen(text)) != NULL;
 }
 
-// Detects the MPI by searching the executable for library names. Returns false if there are none,
-// as in a script.
-static bool find_kind_of_program(const char *program, enum mpirun_kind *ret_kind)
+bool mpirun_find_kind(const char *program, enum mpirun_kind *ret_kind)
 {
     AUTO_FREE char *file = find_file(program);
     struct stat info;
@@ -149,7 +147,7 @@ int mpirun_mpi_find(const struct mpirun_options *o, struct mpirun_mpi *ret_mpi, 
         mpi.kind = strcmp(o->mpi, "mpich") == 0 ? MPIRUN_MPICH : MPIRUN_OPENMPI;
     // After "--", any word may be the program.
     for (size_t i = 0; i < o->word_count && !is_known && (i == 0 || o->has_own_options); i++)
-        is_known = find_kind_of_program(o->words[i], &mpi.kind);
+        is_known = mpirun_find_kind(o->words[i], &mpi.kind);
     if (o->mpiexec != NULL) {
         AUTO_FREE char *path = find_file(o->mpiexec);
         if (path == NULL || access(path, X_OK) < 0)

@@ -64,6 +64,9 @@ struct mpirun_mpi {
     enum mpirun_kind kind;
     char *mpiexec; // absolute path
 };
+// Detects the MPI by searching the executable for library names. Returns false if there are none,
+// as in a script.
+bool mpirun_find_kind(const char *program, enum mpirun_kind *ret_kind);
 // Chooses the MPI: by --mpi and --mpiexec, else by the program's libraries, else by PATH.
 int mpirun_mpi_find(const struct mpirun_options *options, struct mpirun_mpi *ret_mpi,
                     struct error *err);

@@ -1,0 +1,14 @@
+# SPDX-License-Identifier: Apache-2.0
+# mesos-slurm-node starts once for each job and node, so it links as little as it can.
+slurm_node_deps = [base_dep, ssl_dep]
+slurm_node_lib = static_library('meseta-slurm-node',
+  files('columns.c', 'hosts.c', 'node.c', 'node_steps.c', 'step_link.c', 'step_place.c', 'values.c', 'words.c'),
+  include_directories: inc, dependencies: slurm_node_deps)
+slurm_node_dep = declare_dependency(link_with: slurm_node_lib, include_directories: inc, dependencies: slurm_node_deps)
+
+slurm_deps = [slurm_node_dep, command_dep, mpirun_dep]
+slurm_lib = static_library('meseta-slurm',
+  files('job_options.c', 'jobs.c', 'main.c', 'options.c', 'sacct.c', 'sbatch.c', 'scancel.c', 'scontrol.c', 'sinfo.c', 'squeue.c',
+    'srun.c', 'srun_tasks.c', 'submit.c'),
+  include_directories: inc, dependencies: slurm_deps)
+slurm_dep = declare_dependency(link_with: slurm_lib, include_directories: inc, dependencies: slurm_deps)

@@ -1,0 +1,402 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A job on one node: its variables, its script, its signals and its end.
+
+#include "slurm/node.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <pwd.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/resource.h>
+#include <sys/signalfd.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/base64.h"
+#include "base/fd.h"
+#include "base/mem.h"
+#include "base/text.h"
+
+#define PATH_DEFAULT "/usr/local/bin:/usr/bin:/bin"
+enum { LOGIN_S = 60, LOGIN_SIZE_MAX = 4 << 20, TICK_MS = 1000 };
+
+static const char *variable(const char *name)
+{
+    const char *value = getenv(name);
+    return value != NULL ? value : "";
+}
+
+static int read_order(struct node *node, struct error *err)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    const char *part;
+    for (int i = 0; (part = getenv(arena_printf(node->arena, SLURM_ORDER "%d", i))) != NULL; i++)
+        buf_puts(&text, part);
+    AUTO_FREE char *data = mem_alloc(text.size + 3);
+    ssize_t size = text.size > 0 ? base64_decode(text.data, text.size, data) : 0;
+    node->order = words_unpack(node->arena, data, size > 0 ? (size_t)size : 0);
+    struct words hosts = words_split(node->arena, getenv("MESOS_JOB_HOSTS"), ',');
+    node->key = words_get(&node->order, "key");
+    node->job = variable("MESOS_JOB_ELEMENT_ID");
+    node->rank = strtoul(variable("MESOS_JOB_RANK"), NULL, 10);
+    node->count = hosts.count;
+    if (node->key == NULL || node->rank >= node->count)
+        return error_set(err, -EINVAL, "This program is a part of the jobs of sbatch and srun");
+    node->name = hosts.items[node->rank];
+    node->context = arena_printf(node->arena, "%s %zu", node->job, node->rank);
+    node->cpus = words_get_number(&node->order, "cpus");
+    node->free_cpus = arena_calloc(node->arena, node->count, sizeof(*node->free_cpus));
+    for (size_t i = 0; i < node->count; i++)
+        node->free_cpus[i] = node->cpus;
+    return 0;
+}
+
+// ---- variables ----
+
+// What the user's login shell sets.
+static struct words read_login(struct node *node)
+{
+    struct words found = {.arena = node->arena};
+    const struct passwd *user = getpwuid(getuid());
+    if (user != NULL) {
+        words_addf(&found, "HOME=%s", user->pw_dir);
+        words_addf(&found, "USER=%s", user->pw_name);
+        words_addf(&found, "LOGNAME=%s", user->pw_name);
+        words_addf(&found, "SHELL=%s", user->pw_shell);
+    }
+    words_add(&found, "PATH=" PATH_DEFAULT);
+    AUTO_CLOSE int fd = memfd_create("login", 0);
+    const char *path = arena_printf(node->arena, "/proc/self/fd/%d", fd);
+    pid_t pid = user != NULL && fd >= 0 ? fork() : -1;
+    if (pid == 0) {
+        alarm(LOGIN_S);
+        execle(user->pw_shell, arena_printf(node->arena, "-%s", basename(user->pw_shell)), "-c",
+               arena_printf(node->arena, "/usr/bin/env -0 >%s", path), NULL, found.items);
+        _exit(1);
+    }
+    AUTO_FREE char *data = NULL;
+    size_t size = 0;
+    if (pid > 0 && waitpid(pid, NULL, 0) == pid)
+        file_read(path, LOGIN_SIZE_MAX, &data, &size, NULL);
+    return size > 0 ? words_unpack(node->arena, data, size) : found;
+}
+
+static void make_own_variables(struct node *node)
+{
+    static const char *const prefixes[] = {"MESOS_JOB_", "MESOS_SANDBOX=", "MESOS_TASK_ID=",
+                                           "CUDA_VISIBLE_DEVICES=", "NVIDIA_VISIBLE_DEVICES="};
+    struct words *own = &node->own;
+    *own = (struct words){.arena = node->arena};
+    for (char **at = environ; *at != NULL; at++)
+        for (size_t i = 0; i < ARRAY_COUNT(prefixes); i++)
+            if (text_starts_with(*at, prefixes[i]))
+                words_add(own, *at);
+    words_addf(own, "SLURMD_NODENAME=%s", node->name);
+    words_addf(own, "SLURM_CPUS_ON_NODE=%" PRId64, node->cpus);
+    words_addf(own, SLURM_PARENT "=%d", (int)getpid());
+}
+
+static void make_environment(struct node *node, const struct words *addresses)
+{
+    struct words *all = &node->environment, given = words_select(&node->order, "env");
+    *all = given;
+    if (words_get(&node->order, "login") != NULL) {
+        *all = read_login(node);
+        WORDS_FOREACH (&given, pair)
+            words_put(all, pair);
+    }
+    WORDS_FOREACH (&node->own, pair)
+        words_put(all, pair);
+    // Scripts call srun and scontrol, whatever PATH they have got.
+    AUTO_FREE char *folder = path_own_directory();
+    const char *path = words_get(all, "PATH"),
+               *commands = arena_printf(node->arena, "%s/slurm", folder);
+    if (path == NULL || strstr(path, commands) == NULL)
+        words_putf(all, "PATH=%s:%s", path != NULL ? path : PATH_DEFAULT, commands);
+    struct words hosts = words_split(node->arena, getenv("MESOS_JOB_HOSTS"), ',');
+    const char *list = slurm_hosts_fold(&hosts);
+    words_putf(all, "SLURM_JOB_NODELIST=%s", list);
+    words_putf(all, "SLURM_NODELIST=%s", list);
+    words_putf(all, "SLURM_JOB_ID=%s", node->job);
+    words_putf(all, "SLURM_JOBID=%s", node->job);
+    words_putf(all, "SLURM_JOB_UID=%u", (unsigned)getuid());
+    words_putf(all, "SLURM_JOB_GID=%u", (unsigned)getgid());
+    words_putf(all, "HOSTNAME=%s", node->name);
+    words_putf(all, SLURM_KEY "=%s", node->key);
+    words_putf(all, SLURM_HOSTS "=%s", words_join(&hosts, ","));
+    words_putf(all, SLURM_NODES "=%s", words_join(addresses, ","));
+    if (words_get(&node->order, "array") != NULL) {
+        words_putf(all, "SLURM_ARRAY_JOB_ID=%s", variable("MESOS_JOB_ID"));
+        words_putf(all, "SLURM_ARRAY_TASK_ID=%s", variable("MESOS_JOB_INDEX"));
+        words_putf(all, "SLURM_ARRAY_TASK_COUNT=%s", variable("MESOS_JOB_COUNT"));
+    }
+    if (strtol(variable("MESOS_JOB_ATTEMPT"), NULL, 10) > 0)
+        words_putf(all, "SLURM_RESTART_COUNT=%s", variable("MESOS_JOB_ATTEMPT"));
+}
+
+// A job with one node needs no port.
+static int listen_for_srun(struct node *node, struct words *addresses, struct error *err)
+{
+    if (node->count == 1) {
+        words_addf(addresses, "@mesos-slurm-%s", slurm_random_text(node->arena));
+        return slurm_listen(words_join(addresses, ""), err);
+    }
+    struct words ips = words_split(node->arena, getenv("MESOS_JOB_IPS"), ',');
+    struct words ports = words_split(node->arena, getenv("MESOS_JOB_PORTS"), ',');
+    if (ips.count != node->count || ports.count != node->count)
+        return error_set(err, -EINVAL, "The addresses of the job's nodes are missing");
+    for (size_t i = 0; i < node->count; i++)
+        words_addf(addresses, "%s %s", ips.items[i], ports.items[i]);
+    int fd = slurm_listen(addresses->items[node->rank], err);
+    if (fd == -EADDRNOTAVAIL) // the agent advertises an address that is translated
+        fd = slurm_listen(arena_printf(node->arena, "0.0.0.0 %s", ports.items[node->rank]), err);
+    return fd;
+}
+
+// ---- children ----
+
+void node_enter_child(const struct node *node, const struct words *order, const int fds[3])
+{
+    sigset_t none;
+    sigemptyset(&none);
+    sigprocmask(SIG_SETMASK, &none, NULL);
+    setsid();
+    for (int i = 0; i < 3; i++)
+        dup2(fds[i], i);
+    slurm_allow_many_files(false);
+    umask((mode_t)words_get_number(order, "umask"));
+    const char *folder = words_get(order, "cwd");
+    if (folder != NULL && chdir(folder) < 0) {
+        fprintf(stderr, "slurmstepd-%s: error: couldn't chdir to `%s': %s: going to /tmp instead\n",
+                node->name, folder, strerror(errno));
+        if (chdir("/tmp") < 0)
+            _exit(1);
+    }
+}
+
+void node_execute(const struct node *node, const char *program, const struct words *order,
+                  const struct words *environment)
+{
+    struct words args = {.arena = node->arena}, given = words_select(order, "arg");
+    if (program != NULL || given.count == 0)
+        words_add(&args, program != NULL ? program : "");
+    WORDS_FOREACH (&given, arg)
+        words_add(&args, arg);
+    environ = (char **)(uintptr_t)environment->items;
+    execvp(args.items[0], (char *const *)args.items);
+    int code = errno;
+    fprintf(stderr, "slurmstepd-%s: error: execve(): %s: %s\n", node->name, args.items[0],
+            strerror(code));
+    _exit(code);
+}
+
+// Opens the file that the order names under `name`. Returns the descriptor, or -errno.
+static int open_stream(struct node *node, const char *name, int flags, struct error *err)
+{
+    struct words values = slurm_pattern_values(&node->environment, "batch");
+    words_addf(&values, "N=%s", node->name);
+    words_add(&values, "n=0");
+    words_add(&values, "t=0");
+    const char *path = slurm_expand(&values, words_get(&node->order, name));
+    if (path[0] != '/')
+        path = arena_printf(node->arena, "%s/%s", words_get(&node->order, "cwd"), path);
+    int fd = open(path, flags | O_CLOEXEC | O_NOCTTY, 0666);
+    return fd >= 0 ? fd : error_errno(err, -errno, "Could not open std%s file %s", name, path);
+}
+
+static int start_script(struct node *node, struct error *err)
+{
+    const char *text = words_get(&node->order, "script");
+    AUTO_FREE char *sandbox = getcwd(NULL, 0);
+    const char *path = arena_printf(node->arena, "%s/slurm_script", sandbox);
+    umask(077);
+    int r = file_write(path, text, strlen(text), err);
+    if (r < 0 || chmod(path, 0700) < 0)
+        return r < 0 ? r : error_errno(err, -errno, "%s", path);
+    umask((mode_t)words_get_number(&node->order, "umask"));
+    bool appends = words_get(&node->order, "append") != NULL ||
+                   words_get(&node->environment, "SLURM_RESTART_COUNT") != NULL;
+    int flags = O_WRONLY | O_CREAT | O_APPEND | (appends ? 0 : O_TRUNC);
+    AUTO_CLOSE int in = open_stream(node, "in", O_RDONLY, err);
+    AUTO_CLOSE int out = in >= 0 ? open_stream(node, "out", flags, err) : in;
+    int notes = out >= 0 ? open_stream(node, "err", flags, err) : out;
+    if (notes < 0)
+        return notes;
+    node->notes = notes;
+    node->script = fork();
+    if (node->script == 0) {
+        node_enter_child(node, &node->order, (int[]){in, out, notes});
+        words_putf(&node->environment, "SLURM_TASK_PID=%d", (int)getpid());
+        node_execute(node, path, &node->order, &node->environment);
+    }
+    return node->script > 0 ? 0 : error_errno(err, -errno, "Cannot start the script");
+}
+
+// srun outside a job has asked for this job, and waits for it to call.
+static int call_srun(struct node *node, struct error *err)
+{
+    int fd = slurm_connect(words_get(&node->order, "srun"), err);
+    if (fd >= 0)
+        node_steps_add(node, fd, true);
+    return fd < 0 ? fd : 0;
+}
+
+// ---- signals and the end ----
+
+static void send_signal(struct node *node, enum slurm_target target, int signal)
+{
+    if (target != SLURM_TO_SCRIPT)
+        node_steps_signal(node, signal);
+    // A child that has not yet made its session is alone, and has its signals blocked.
+    if (target != SLURM_TO_STEPS && node->script > 0 &&
+        (target == SLURM_TO_SCRIPT || kill(-node->script, signal) < 0))
+        kill(node->script, signal);
+}
+
+static void terminate(struct node *node, bool is_out_of_time)
+{
+    const char *what = arena_printf(node->arena, "ON %s CANCELLED AT %s%s", node->name,
+                                    slurm_text_time(node->arena, time(NULL), ""),
+                                    is_out_of_time ? " DUE TO TIME LIMIT" : "");
+    if (node->script > 0)
+        dprintf(node->notes, "slurmstepd-%s: error: *** JOB %s %s ***\n", node->name, node->job,
+                what);
+    node_steps_tell(node, what);
+    send_signal(node, SLURM_TO_ALL, SIGCONT);
+    send_signal(node, SLURM_TO_ALL, SIGTERM);
+}
+
+static void reap(struct node *node)
+{
+    int status;
+    for (pid_t pid; (pid = waitpid(-1, &status, WNOHANG)) > 0;) {
+        if (pid == node->script) {
+            node->script = 0;
+            node->status = status;
+            node->is_over = true;
+        }
+        node_steps_note_exit(node, pid, status);
+    }
+}
+
+// Returns true if the job was told to end. The executor queues SIGTERM at the time limit, and
+// kills all after the grace period.
+static bool take_signals(struct node *node, int fd)
+{
+    bool is_ending = false;
+    for (struct signalfd_siginfo info; read(fd, &info, sizeof(info)) == sizeof(info);) {
+        if (info.ssi_signo == SIGCHLD) {
+            reap(node);
+        } else if (info.ssi_signo == SIGTERM) {
+            terminate(node, info.ssi_code == SI_QUEUE);
+            is_ending = true;
+        } else if (info.ssi_signo == SLURM_CARRIER) {
+            send_signal(node, info.ssi_int / SLURM_TARGET_UNIT, info.ssi_int % SLURM_TARGET_UNIT);
+        } else if (info.ssi_signo != SIGPIPE) {
+            send_signal(node, SLURM_TO_SCRIPT, (int)info.ssi_signo);
+        }
+    }
+    return is_ending;
+}
+
+static int64_t now_s(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return now.tv_sec;
+}
+
+static void serve(struct node *node, int signals, int listener)
+{
+    AUTO_BUF struct buf polls = BUF_INIT;
+    int warning = (int)words_get_number(&node->order, "signal");
+    int64_t warning_time = now_s() + words_get_number(&node->order, "signal_after");
+    bool is_ending = false, has_script = words_get(&node->order, "script") != NULL;
+    // Steps get their grace period. When a script ends by itself, its steps end with it.
+    while (!(node->is_over || (is_ending && node->rank > 0)) ||
+           ((is_ending || !has_script) && node_steps_are_busy(node))) {
+        const struct pollfd own[] = {{.fd = signals, .events = POLLIN},
+                                     {.fd = listener, .events = POLLIN}};
+        buf_clear(&polls);
+        buf_append(&polls, own, sizeof(own));
+        bool accepts = node_steps_watch(node, &polls);
+        struct pollfd *items = (struct pollfd *)(void *)polls.data;
+        items[1].fd = accepts ? listener : -1;
+        poll(items, polls.size / sizeof(*items),
+             warning != 0 || node->steps != NULL ? TICK_MS : -1);
+        node_steps_run(node, items + ARRAY_COUNT(own));
+        is_ending |= take_signals(node, signals);
+        int fd = items[1].revents != 0 ? accept4(listener, NULL, NULL, SOCK_CLOEXEC) : -1;
+        if (fd >= 0 && is_ending)
+            close(fd);
+        else if (fd >= 0)
+            node_steps_add(node, fd, false);
+        if (warning != 0 && now_s() >= warning_time) {
+            send_signal(node, words_get_number(&node->order, "signal_to"), warning);
+            warning = 0;
+        }
+    }
+}
+
+// Ends as the script did, so that the service learns its exit code or signal.
+static int end_like(int status)
+{
+    if (!WIFSIGNALED(status))
+        return WEXITSTATUS(status);
+    sigset_t one;
+    sigemptyset(&one);
+    sigaddset(&one, WTERMSIG(status));
+    setrlimit(RLIMIT_CORE, &(struct rlimit){0});
+    raise(WTERMSIG(status));
+    sigprocmask(SIG_UNBLOCK, &one, NULL);
+    return 128 + WTERMSIG(status);
+}
+
+static int run(struct node *node, struct error *err)
+{
+    struct words addresses = {.arena = node->arena};
+    AUTO_CLOSE int listener = listen_for_srun(node, &addresses, err);
+    if (listener < 0)
+        return listener;
+    make_own_variables(node);
+    if (node->rank == 0)
+        make_environment(node, &addresses);
+    sigset_t all;
+    sigfillset(&all);
+    sigprocmask(SIG_BLOCK, &all, NULL);
+    AUTO_CLOSE int signals = signalfd(-1, &all, SFD_NONBLOCK | SFD_CLOEXEC);
+    if (signals < 0)
+        return error_errno(err, -errno, "Cannot wait for signals");
+    slurm_allow_many_files(true);
+    int r = node->rank > 0                              ? 0
+            : words_get(&node->order, "script") != NULL ? start_script(node, err)
+                                                        : call_srun(node, err);
+    if (r == 0)
+        serve(node, signals, listener);
+    return r;
+}
+
+int slurm_node_main(void)
+{
+    struct node node = {.arena = arena_new(0, 0), .notes = STDERR_FILENO};
+    struct error err;
+    int r = read_order(&node, &err);
+    if (r < 0)
+        node.status = W_EXITCODE(2, 0);
+    else if ((r = run(&node, &err)) < 0)
+        node.status = SLURM_LAUNCH_FAILURE;
+    if (r < 0)
+        fprintf(stderr, "mesos-slurm-node: %s\n", err.text);
+    node_steps_free(&node);
+    arena_free(node.arena);
+    return end_like(node.status);
+}

@@ -1,0 +1,394 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A node's connections from srun. Each holds room for a step, or runs the step's tasks on this node
+// and carries their input and output. When the connection closes, the room is free and the tasks
+// are killed.
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <pty.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/wait.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/fd.h"
+#include "base/mem.h"
+#include "slurm/node.h"
+
+enum {
+    READ_SIZE = 65536,
+    BACKLOG_SIZE = 4 * READ_SIZE, // above that, tasks have to wait with their output
+    LAST_READS = 32,              // enough for the largest pipe
+    STRANGERS_MAX = 256,          // connections that have yet to prove themselves
+    STRANGER_S = 60,
+    TASKS_MAX = 65536, // of one step on one node
+};
+
+struct task {
+    pid_t pid;      // 0 once it has ended
+    int fds[3];     // our ends of its standard streams; -1 when closed
+    size_t written; // of the step's input
+};
+
+struct node_step {
+    struct node_step *next;
+    struct arena *arena;
+    struct slurm_link link;
+    time_t opened;
+    bool is_script;
+
+    struct slurm_wish wish; // after ASK
+    int64_t *granted;       // tasks of each node
+
+    struct words order; // after START
+    struct task *tasks;
+    size_t task_count, running;
+    uint32_t first; // the number of the first task
+    struct buf input;
+    bool is_terminal;
+};
+
+static void close_stream(struct task *task, int stream)
+{
+    fd_close_at(&task->fds[stream]);
+    task->fds[stream] = -1;
+}
+
+static void signal_tasks(const struct node_step *step, int signal)
+{
+    for (size_t i = 0; i < step->task_count; i++)
+        if (step->tasks[i].pid > 0 && kill(-step->tasks[i].pid, signal) < 0)
+            kill(step->tasks[i].pid, signal); // it has yet to make its session
+}
+
+// ---- room ----
+
+static void change_room(struct node *node, const struct node_step *step, int64_t sign)
+{
+    for (size_t i = 0; i < node->count && step->granted != NULL; i++)
+        node->free_cpus[i] += sign * step->granted[i] * step->wish.cpus;
+}
+
+static bool grant(struct node *node, struct node_step *step, const int64_t *free_cpus)
+{
+    AUTO_FREE int64_t *tasks = mem_calloc(node->count, sizeof(*tasks));
+    if (!slurm_place(&step->wish, free_cpus, node->count, tasks))
+        return false;
+    struct words counts = {.arena = step->arena};
+    for (size_t i = 0; i < node->count; i++)
+        words_addf(&counts, "%" PRId64, tasks[i]);
+    step->granted = arena_dup(step->arena, tasks, node->count * sizeof(*tasks));
+    slurm_link_send_words(&step->link, SLURM_GRANT, node->next_step++, &counts);
+    return true;
+}
+
+static void grant_waiting(struct node *node)
+{
+    for (struct node_step *step = node->steps; step != NULL; step = step->next)
+        if (step->wish.uses != NULL && step->granted == NULL && grant(node, step, node->free_cpus))
+            change_room(node, step, -1);
+}
+
+static void take_wish(struct node *node, struct node_step *step, const struct words *asked)
+{
+    static const char refusal[] = "More processors requested than permitted";
+    const char *uses = words_get(asked, "uses");
+    step->wish = (struct slurm_wish){.tasks = words_get_number(asked, "tasks"),
+                                     .cpus = words_get_number(asked, "cpus"),
+                                     .nodes = words_get_number(asked, "nodes"),
+                                     .per_node = words_get_number(asked, "per_node"),
+                                     .uses = uses != NULL ? uses : ""};
+    int64_t *all = arena_calloc(step->arena, 2 * node->count, sizeof(*all));
+    for (size_t i = 0; i < node->count; i++)
+        all[i] = node->cpus;
+    if (!slurm_place(&step->wish, all, node->count, all + node->count)) {
+        step->wish.uses = NULL;
+        slurm_link_send(&step->link, SLURM_REFUSAL, 0, refusal, strlen(refusal));
+    } else if (words_get(asked, "overlaps") != NULL) {
+        grant(node, step, all);
+        step->wish.cpus = 0;
+    } else if (grant(node, step, node->free_cpus)) {
+        change_room(node, step, -1);
+    } else {
+        slurm_link_send(&step->link, SLURM_WAIT, 0, NULL, 0);
+    }
+}
+
+// ---- tasks ----
+
+// Fills `own` with our ends and `theirs` with the task's.
+static bool make_streams(const struct node_step *step, bool is_terminal, int own[3], int theirs[3])
+{
+    if (is_terminal) {
+        struct winsize size = {.ws_row = (unsigned short)words_get_number(&step->order, "rows"),
+                               .ws_col = (unsigned short)words_get_number(&step->order, "columns")};
+        if (openpty(&own[1], &theirs[0], NULL, NULL, &size) < 0)
+            return false;
+        own[0] = dup(own[1]);
+        theirs[1] = dup(theirs[0]);
+        theirs[2] = dup(theirs[0]);
+    }
+    for (int i = 0; i < 3; i++) {
+        int ends[2];
+        if (!is_terminal) {
+            if (pipe(ends) < 0)
+                return false;
+            own[i] = ends[i == 0];
+            theirs[i] = ends[i != 0];
+        }
+        fcntl(own[i], F_SETFL, O_NONBLOCK);
+        fcntl(own[i], F_SETFD, FD_CLOEXEC);
+        fcntl(theirs[i], F_SETFD, FD_CLOEXEC);
+    }
+    return true;
+}
+
+static void become_task(const struct node *node, const struct node_step *step, size_t index,
+                        const int fds[3])
+{
+    node_enter_child(node, &step->order, fds);
+    if (step->is_terminal && index == 0)
+        ioctl(STDIN_FILENO, TIOCSCTTY, 0);
+    struct words environment = node->environment;
+    if (!step->is_script) {
+        environment = words_select(&step->order, "env");
+        WORDS_FOREACH (&node->own, pair)
+            words_put(&environment, pair);
+        words_putf(&environment, "SLURM_PROCID=%zu", step->first + index);
+        words_putf(&environment, "SLURM_LOCALID=%zu", index);
+        words_putf(&environment, "SLURM_TASK_PID=%d", (int)getpid());
+    }
+    node_execute(node, NULL, &step->order, &environment);
+}
+
+static void start_tasks(struct node *node, struct node_step *step, uint32_t first)
+{
+    int64_t count = words_get_number(&step->order, "tasks");
+    step->first = first;
+    step->is_terminal = words_get(&step->order, "rows") != NULL;
+    errno = E2BIG;
+    bool is_good = count > 0 && count <= TASKS_MAX;
+    step->tasks = arena_calloc(step->arena, is_good ? (size_t)count : 1, sizeof(*step->tasks));
+    while (is_good && step->task_count < (size_t)count) {
+        size_t index = step->task_count++;
+        struct task *task = &step->tasks[index];
+        int theirs[3] = {-1, -1, -1};
+        *task = (struct task){.fds = {-1, -1, -1}};
+        pid_t pid =
+            make_streams(step, step->is_terminal && index == 0, task->fds, theirs) ? fork() : -1;
+        if (pid == 0)
+            become_task(node, step, index, theirs);
+        is_good = pid > 0;
+        task->pid = is_good ? pid : 0;
+        step->running += is_good;
+        for (int i = 0; i < 3; i++)
+            fd_close_at(&theirs[i]);
+    }
+    if (!is_good) {
+        const char *text = arena_printf(step->arena, "Cannot start the tasks on %s: %s", node->name,
+                                        strerror(errno));
+        slurm_link_send(&step->link, SLURM_REFUSAL, 0, text, strlen(text));
+    } else if (step->is_script) {
+        node->script = step->tasks[0].pid;
+    }
+}
+
+static bool read_output(struct node_step *step, size_t index, int stream)
+{
+    struct task *task = &step->tasks[index];
+    char data[READ_SIZE];
+    if (task->fds[stream] < 0)
+        return false;
+    ssize_t size = read(task->fds[stream], data, sizeof(data));
+    if (size > 0)
+        slurm_link_send(&step->link, stream == STDOUT_FILENO ? SLURM_OUTPUT : SLURM_ERROR,
+                        step->first + (uint32_t)index, data, (size_t)size);
+    else if (size == 0 || errno != EAGAIN)
+        close_stream(task, stream);
+    return size > 0;
+}
+
+// Gives the input to each task that takes it. srun sends more once all have.
+static void write_input(struct node_step *step)
+{
+    bool is_taken = step->input.size > 0;
+    for (size_t i = 0; i < step->task_count; i++) {
+        struct task *task = &step->tasks[i];
+        if (task->fds[0] < 0 || task->written >= step->input.size)
+            continue;
+        ssize_t size =
+            write(task->fds[0], step->input.data + task->written, step->input.size - task->written);
+        task->written += size > 0 ? (size_t)size : 0;
+        if (size < 0 && errno != EAGAIN)
+            close_stream(task, 0);
+        is_taken = is_taken && (task->fds[0] < 0 || task->written == step->input.size);
+    }
+    if (!is_taken)
+        return;
+    buf_clear(&step->input);
+    for (size_t i = 0; i < step->task_count; i++)
+        step->tasks[i].written = 0;
+    slurm_link_send(&step->link, SLURM_TAKEN, 0, NULL, 0);
+}
+
+static void take_frame(struct node *node, struct node_step *step, const struct slurm_frame *frame)
+{
+    bool is_new = step->order.arena == NULL;
+    if ((frame->type == SLURM_ASK || frame->type == SLURM_START) && is_new) {
+        step->order = words_unpack(step->arena, frame->data, frame->size);
+        if (frame->type == SLURM_ASK)
+            take_wish(node, step, &step->order);
+        else
+            start_tasks(node, step, frame->task);
+    } else if (frame->type == SLURM_INPUT && frame->size > 0) {
+        buf_append(&step->input, frame->data, frame->size);
+    } else if (frame->type == SLURM_INPUT) {
+        for (size_t i = 0; i < step->task_count; i++) {
+            // A terminal has a character for the end of the input.
+            if (step->is_terminal && i == 0 && write(step->tasks[0].fds[0], "\4", 1) == 1)
+                continue;
+            close_stream(&step->tasks[i], 0);
+        }
+    } else if (frame->type == SLURM_SIGNAL && step->is_script && node->script > 0) {
+        sigqueue(node->script, (int)frame->task, (union sigval){0});
+    } else if (frame->type == SLURM_SIGNAL) {
+        signal_tasks(step, (int)frame->task);
+    } else if (frame->type == SLURM_RESIZE && frame->size == sizeof(struct winsize) &&
+               step->task_count > 0) {
+        ioctl(step->tasks[0].fds[1], TIOCSWINSZ, frame->data);
+    }
+}
+
+void node_steps_note_exit(struct node *node, pid_t pid, int status)
+{
+    for (struct node_step *step = node->steps; step != NULL; step = step->next) {
+        for (size_t i = 0; i < step->task_count; i++) {
+            if (step->tasks[i].pid != pid)
+                continue;
+            kill(-pid, SIGKILL); // what it has left behind
+            step->tasks[i].pid = 0;
+            step->running--;
+            for (int stream = 0; stream < 3; stream++) {
+                for (int n = 0; stream > 0 && n < LAST_READS && read_output(step, i, stream);)
+                    n++;
+                close_stream(&step->tasks[i], stream);
+            }
+            const char *text = arena_printf(step->arena, "%d", status);
+            slurm_link_send(&step->link, SLURM_EXIT, step->first + (uint32_t)i, text, strlen(text));
+        }
+    }
+}
+
+// ---- connections ----
+
+static void remove_step(struct node *node, struct node_step **at)
+{
+    struct node_step *step = *at;
+    *at = step->next;
+    signal_tasks(step, SIGKILL);
+    for (size_t i = 0; i < 3 * step->task_count; i++)
+        close_stream(&step->tasks[i / 3], (int)(i % 3));
+    if (step->is_script && !node->is_over) {
+        node->is_over = true;
+        node->status = SIGKILL;
+    }
+    change_room(node, step, 1);
+    slurm_link_close(&step->link);
+    buf_free(&step->input);
+    arena_free(step->arena);
+}
+
+void node_steps_add(struct node *node, int fd, bool is_script)
+{
+    struct node_step **end = &node->steps;
+    while (*end != NULL)
+        end = &(*end)->next;
+    struct arena *arena = arena_new(0, 0);
+    *end = arena_alloc(arena, sizeof(**end));
+    **end = (struct node_step){.arena = arena, .opened = time(NULL), .is_script = is_script};
+    slurm_link_open(&(*end)->link, fd, true, node->key, is_script ? "script" : node->context);
+}
+
+bool node_steps_watch(struct node *node, struct buf *polls)
+{
+    size_t strangers = 0;
+    for (struct node_step *step = node->steps; step != NULL; step = step->next) {
+        strangers += !step->link.is_trusted;
+        write_input(step);
+        struct pollfd item = {.fd = step->link.fd, .events = slurm_link_events(&step->link)};
+        buf_append(polls, &item, sizeof(item));
+        for (size_t i = 0; i < 3 * step->task_count; i++) {
+            const struct task *task = &step->tasks[i / 3];
+            bool is_wanted =
+                i % 3 == 0 ? task->written < step->input.size : step->link.out.size < BACKLOG_SIZE;
+            item = (struct pollfd){.fd = is_wanted ? task->fds[i % 3] : -1,
+                                   .events = i % 3 == 0 ? POLLOUT : POLLIN};
+            buf_append(polls, &item, sizeof(item));
+        }
+    }
+    return strangers < STRANGERS_MAX;
+}
+
+void node_steps_run(struct node *node, const struct pollfd *polls)
+{
+    bool has_room = false;
+    for (struct node_step **at = &node->steps, *step; (step = *at) != NULL;) {
+        bool is_ready = (polls++)->revents != 0;
+        for (size_t i = 0; i < 3 * step->task_count; i++, polls++)
+            if (i % 3 > 0 && polls->revents != 0)
+                read_output(step, i / 3, (int)(i % 3));
+        bool is_open = !is_ready || slurm_link_pump(&step->link);
+        struct slurm_frame frame;
+        int r;
+        while ((r = slurm_link_next(&step->link, &frame)) > 0)
+            take_frame(node, step, &frame);
+        if (is_open && r == 0 &&
+            (step->link.is_trusted || time(NULL) < step->opened + STRANGER_S)) {
+            at = &step->next;
+            continue;
+        }
+        has_room = has_room || step->granted != NULL;
+        remove_step(node, at);
+    }
+    if (has_room)
+        grant_waiting(node);
+}
+
+void node_steps_signal(struct node *node, int signal)
+{
+    for (struct node_step *step = node->steps; step != NULL; step = step->next)
+        if (!step->is_script)
+            signal_tasks(step, signal);
+}
+
+void node_steps_tell(struct node *node, const char *what)
+{
+    for (struct node_step *step = node->steps; step != NULL; step = step->next) {
+        if (step->running == 0 || step->first > 0 || step->is_script)
+            continue;
+        const char *text =
+            arena_printf(step->arena, "slurmstepd-%s: error: *** STEP %s.%" PRId64 " %s ***\n",
+                         node->name, node->job, words_get_number(&step->order, "step"), what);
+        slurm_link_send(&step->link, SLURM_ERROR, 0, text, strlen(text));
+    }
+}
+
+bool node_steps_are_busy(const struct node *node)
+{
+    // srun closes the connection when it has read everything.
+    for (const struct node_step *step = node->steps; step != NULL; step = step->next)
+        if (step->task_count > 0)
+            return true;
+    return false;
+}
+
+void node_steps_free(struct node *node)
+{
+    while (node->steps != NULL)
+        remove_step(node, &node->steps);
+}

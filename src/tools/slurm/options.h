@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Command lines as GNU getopt reads them, and #SBATCH lines. A long option may be cut short, and
+// short ones may be joined.
+
+#pragma once
+
+#include "slurm/words.h"
+
+enum slurm_kind {
+    SLURM_SWITCH,
+    SLURM_VALUE,
+    SLURM_LIST,     // repeated values are joined by commas
+    SLURM_OPTIONAL, // a value only after '='
+};
+
+// A table of these ends with a NULL name.
+struct slurm_option {
+    const char *name;
+    char letter; // 0: none
+    enum slurm_kind kind;
+    const char *help;     // NULL: the option has no effect, and a warning says so
+    const char *only;     // the one command that has it, if a table serves two
+    const char *variable; // sbatch reads its default from there
+};
+
+struct slurm_options {
+    const char *command; // "sbatch"
+    const struct slurm_option *table;
+    bool stops_at_word; // the options end at the first word that is none
+    // Where the next options come from. A value replaces one of the same or a lower rank.
+    int rank;
+    struct words values; // "name=value"; the value of a switch is empty
+    struct words ranks;  // "name=rank"
+    struct words words;  // what is no option
+};
+
+struct slurm_options slurm_options_make(struct arena *arena, const char *command,
+                                        const struct slurm_option *table);
+// Every command has --help and --version, too. `args` ends with NULL.
+int slurm_options_parse(struct slurm_options *o, const char *const *args, struct error *err);
+// Reads the #SBATCH lines before a script's first command. An error names the line. Sets
+// `ret_late` to the number of the first such line after that command, or to 0.
+int slurm_options_parse_script(struct slurm_options *o, const char *script, size_t *ret_late,
+                               struct error *err);
+void slurm_options_read_variables(struct slurm_options *o, const struct words *environment);
+
+const char *slurm_option(const struct slurm_options *o, const char *name); // NULL if not given
+bool slurm_has(const struct slurm_options *o, const char *name);
+struct words slurm_option_list(const struct slurm_options *o, const char *name);
+// Reads a number above 0, and leaves `*number` as it is without the option.
+int slurm_option_number(const struct slurm_options *o, const char *name, int64_t *number,
+                        struct error *err);
+// Returns -EINVAL with "Invalid --NAME specification: VALUE".
+int slurm_option_refuse(const struct slurm_options *o, const char *name, struct error *err);
+void slurm_options_put_help(const struct slurm_options *o, struct buf *out);

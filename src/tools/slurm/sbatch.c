@@ -1,0 +1,183 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// sbatch: reads a script and its #SBATCH lines, and submits it.
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+#include <unistd.h>
+
+#include "base/fd.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "slurm/slurm.h"
+
+enum { SCRIPT_SIZE_MAX = 4 << 20, WAIT_FIRST_US = 50000, WAIT_MAX_US = 2000000 };
+
+static int read_script(struct slurm *s, const char *path, const char **ret_text, struct error *err)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    bool is_input = path == NULL || strcmp(path, "/dev/stdin") == 0; // may be a socket
+    AUTO_CLOSE int fd = is_input ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC);
+    char part[65536];
+    ssize_t size;
+    while ((size = read(fd, part, sizeof(part))) > 0 && text.size <= SCRIPT_SIZE_MAX)
+        buf_append(&text, part, (size_t)size);
+    if (size != 0)
+        return error_set(err, -EINVAL, size < 0 ? "Unable to open file %s" : "%s is too large",
+                         path != NULL ? path : "/dev/stdin");
+    if (text.size == 0)
+        return error_set(err, -EINVAL, "Batch script is empty!");
+    if (!text_starts_with(text.data, "#!")) {
+        slurm_say(s, "error: This does not look like a batch script.  The first");
+        slurm_say(s, "error: line must start with #! followed by the path to an interpreter.");
+        return error_set(err, -EINVAL, "For instance: #!/bin/sh");
+    }
+    if (strlen(text.data) != text.size)
+        return error_set(err, -EINVAL, "The script may not contain a NULL character '\\0'.");
+    if (strstr(text.data, "\r\n") != NULL)
+        return error_set(err, -EINVAL, "Batch script contains DOS line breaks (\\r\\n)");
+    *ret_text = arena_strdup(s->arena, text.data);
+    return 0;
+}
+
+static int on_failed(void *ctx, const struct slurm_job *job, struct error *err)
+{
+    (void)err;
+    int *status = ctx, code = (int)json_tree_integer(job->element, "exitCode");
+    code = code > 0 ? code : 1;
+    *status = code > *status ? code : *status;
+    return 0;
+}
+
+// Returns the highest exit code of the job's elements. It outlasts any absence of the service.
+static int wait_for(struct slurm *s, int64_t number, struct error *err)
+{
+    const char *id = arena_printf(s->arena, "%" PRId64, number);
+    int r = 0, status = 0;
+    bool is_active = true;
+    for (useconds_t pause = WAIT_FIRST_US; is_active && (r == 0 || r == CLI_ERROR_UNREACHABLE);) {
+        usleep(pause);
+        pause += pause < WAIT_MAX_US ? pause / 4 : 0;
+        AUTO_ARENA struct arena *page = arena_new(0, 0);
+        struct json_tree *run;
+        s->cli.arena = page;
+        r = slurm_get_run(s, number, &run, err);
+        is_active = r != 0 || slurm_is_active(json_tree_text(run, "state"));
+        s->cli.arena = s->arena;
+    }
+    const struct slurm_query failed = {
+        .ids = words_split(s->arena, id, ','),
+        .states = words_split(s->arena, "FAILED,CANCELLED,TIMEOUT,OUT_OF_MEMORY,NODE_FAIL", ',')};
+    r = r == 0 ? slurm_walk(s, &failed, on_failed, &status, err) : r;
+    return r < 0 ? r : status;
+}
+
+static const char *absolute(struct arena *arena, const char *path)
+{
+    AUTO_FREE char *here = path[0] != '/' ? getcwd(NULL, 0) : NULL;
+    return here != NULL ? arena_printf(arena, "%s/%s", here, path) : path;
+}
+
+static const char *stream_of(const struct slurm_options *o, const char *name, const char *usual)
+{
+    const char *path = slurm_option(o, name);
+    return path == NULL || path[0] == '\0' ? usual
+           : strcasecmp(path, "none") == 0 ? "/dev/null"
+                                           : path;
+}
+
+static struct words make_order(struct slurm *s, const char *script, bool appends)
+{
+    const struct slurm_options *o = &s->options;
+    struct words order = {.arena = s->arena}, exported = slurm_option_list(o, "export");
+    const char *out =
+        stream_of(o, "output", slurm_has(o, "array") ? "slurm-%A_%a.out" : "slurm-%j.out");
+    words_addf(&order, "key=%s", slurm_random_text(s->arena));
+    words_addf(&order, "script=%s", script);
+    for (size_t i = 1; i < o->words.count; i++)
+        words_addf(&order, "arg=%s", o->words.items[i]);
+    if (slurm_has(o, "chdir"))
+        words_addf(&order, "cwd=%s", absolute(s->arena, slurm_option(o, "chdir")));
+    words_addf(&order, "in=%s", stream_of(o, "input", "/dev/null"));
+    words_addf(&order, "out=%s", out);
+    words_addf(&order, "err=%s", stream_of(o, "error", out));
+    if (appends)
+        words_add(&order, "append=1");
+    if (slurm_has(o, "get-user-env") ||
+        (exported.count > 0 && !words_has(&exported, "ALL") && !words_has(&exported, "all") &&
+         !words_has(&exported, "NIL")))
+        words_add(&order, "login=1");
+    return order;
+}
+
+// Returns SLURM_BAD_OPTION after saying what is wrong.
+static int read_options(struct slurm *s, const char *script, struct slurm_needs *ret_needs)
+{
+    struct error err;
+    size_t late = 0;
+    s->options.rank = 1;
+    slurm_options_read_variables(&s->options, &s->environment);
+    s->options.rank = 0;
+    bool is_wrapped = slurm_has(&s->options, "wrap");
+    int r = is_wrapped ? 0 : slurm_options_parse_script(&s->options, script, &late, &err);
+    if (r == 0 && !is_wrapped && slurm_has(&s->options, "wrap"))
+        r = error_set(&err, -EINVAL, "--wrap is not allowed in a script");
+    if (r == 0)
+        r = slurm_read_needs(&s->options, ret_needs, &err);
+    if (r == 0)
+        r = slurm_check_options(s, &err);
+    if (r != 0) {
+        slurm_say(s, "error: %s", err.text);
+        return SLURM_BAD_OPTION;
+    }
+    if (late > 0)
+        slurm_say(s,
+                  "warning: the #SBATCH in line %zu is only a comment, because a command "
+                  "comes before it",
+                  late);
+    return 0;
+}
+
+static int run(struct slurm *s, struct error *err)
+{
+    const struct slurm_options *o = &s->options;
+    const char *path = o->words.count > 0 ? o->words.items[0] : NULL;
+    const char *wrapped = slurm_option(o, "wrap"), *script = NULL;
+    if (wrapped != NULL && path != NULL)
+        return error_set(err, -EINVAL, "Script arguments not permitted with --wrap option");
+    if (wrapped != NULL)
+        script = arena_printf(
+            s->arena, "#!/bin/sh\n# This script was created by sbatch --wrap.\n\n%s\n", wrapped);
+    struct slurm_needs needs;
+    int r = wrapped != NULL ? 0 : read_script(s, path, &script, err);
+    if (r == 0)
+        r = read_options(s, script, &needs);
+    if (r != 0)
+        return r;
+    struct words order = make_order(s, script, needs.appends);
+    int64_t number;
+    r = slurm_submit(s, &needs,
+                     path != NULL      ? basename(path)
+                     : wrapped != NULL ? "wrap"
+                                       : "sbatch",
+                     path != NULL ? absolute(s->arena, path) : NULL, &order, &number, err);
+    if (r != 0)
+        return r == CLI_ERROR_UNREACHABLE ? r : error_wrap(err, r, "Batch job submission failed");
+    if (slurm_has(o, "parsable"))
+        cli_print("%" PRId64 "\n", number);
+    else if (!slurm_has(o, "quiet"))
+        cli_print("Submitted batch job %" PRId64 "\n", number);
+    cli_flush();
+    return slurm_has(o, "wait") ? wait_for(s, number, err) : 0;
+}
+
+const struct slurm_command slurm_sbatch = {"sbatch",
+                                           "[SCRIPT [ARGUMENT ...]]",
+                                           slurm_job_options,
+                                           true,
+                                           "sbatch: error: Batch job submission failed",
+                                           run};

@@ -1,0 +1,213 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Slurm's commands on the API of runs of mesos-marathon. One program has all their names. It finds
+// the service and logs in with the code of `mesos`, and allocates from one arena.
+
+#pragma once
+
+#include "cli/cli.h"
+#include "slurm/options.h"
+#include "slurm/step.h"
+#include "wire/json_tree.h"
+
+#define SLURM_VERSION "22.05.8" // whose options and texts these are
+#define SLURM_CLUSTER "mesos"
+#define SLURM_PARTITION "batch" // all agents
+// Where a job's commands look for the master if their machine has no setting for it.
+#define SLURM_MASTER "MESOS_SLURM_MASTER"
+#define SLURM_OWN_JOB "MESOS_SLURM_OWN_JOB" // is set for the srun that a job was made for
+
+enum {
+    SLURM_MIN_JOB_AGE_S = 300, // squeue and scontrol know an ended job for so long
+    SLURM_KILL_WAIT_S = 30,
+    SLURM_MEM_PER_CPU_MB = 1024,
+    SLURM_BAD_OPTION = 255, // the exit status of sbatch and srun
+};
+
+struct slurm {
+    struct arena *arena;
+    struct cli cli;
+    struct slurm_options options;
+    const char *const *args;  // as given, without the command's name
+    struct words environment; // of this process
+    const char *user;
+    int64_t now; // seconds since 1970
+};
+
+struct slurm_command {
+    const char *name, *usage;
+    const struct slurm_option *options;
+    bool starts_jobs;    // its options end at the first other word
+    const char *if_away; // what it says first when the service cannot be reached
+    // Returns an exit status, or a negative error code.
+    int (*run)(struct slurm *s, struct error *err);
+};
+extern const struct slurm_command slurm_sacct, slurm_sbatch, slurm_scancel, slurm_scontrol,
+    slurm_sinfo, slurm_squeue, slurm_srun;
+
+// ---- main.c ----
+
+int slurm_main(int argc, char **argv);
+// Prints "sbatch: <text>" to standard error.
+void slurm_say(const struct slurm *s, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+// Refuses other clusters, and names the options that have no effect.
+int slurm_check_options(const struct slurm *s, struct error *err);
+void slurm_print_line(const struct slurm_columns *columns, slurm_value_fn *value, const void *ctx);
+// The users that a list names, by name or by number.
+struct words slurm_option_users(const struct slurm *s, const char *name);
+const char *slurm_uid_of(struct arena *arena, const char *user); // "" if unknown
+
+// ---- jobs (jobs.c) ----
+
+// Calls the service. While it cannot be reached, this tries again for some seconds, and then
+// returns CLI_ERROR_UNREACHABLE. Only a GET is ever sent twice. `ret_json` may be NULL.
+int slurm_ask(struct slurm *s, const char *target, const struct json_tree *body,
+              struct json_tree **ret_json, struct error *err);
+
+// An element of a run.
+struct slurm_job {
+    struct arena *arena; // is freed with its page
+    const struct json_tree *run, *element;
+    int64_t now;
+    int64_t number, index; // the run's number; the index is -1 unless it is an array
+    const char *state;
+    int64_t started, ended; // 0: not yet
+    const char *indices;    // if it stands for several pending elements, or NULL
+    bool is_step;           // it stands for its step "batch"
+};
+
+struct slurm_query {
+    struct words ids; // as users write them
+    struct words users, names, partitions, accounts, hosts;
+    struct words states;  // long names; "active" stands for those that have not ended
+    int64_t since, until; // the job had not ended before `since`, and was submitted by `until`
+};
+// Makes a query from those of the options --jobs, --user, --me, --name, --partition, --account and
+// --nodelist that were given, and from the option that `states` names.
+int slurm_query_make(struct slurm *s, const char *states, struct slurm_query *ret_query,
+                     struct error *err);
+// Visits the jobs in the order of their numbers. A result other than 0 ends the walk.
+typedef int slurm_job_fn(void *ctx, const struct slurm_job *job, struct error *err);
+int slurm_walk(struct slurm *s, const struct slurm_query *query, slurm_job_fn *visit, void *ctx,
+               struct error *err);
+bool slurm_is_active(const char *state);
+// Applies an action to the job that `id` names. Returns the number of changed elements, or
+// CLI_ERROR_NOT_FOUND. `body` may be NULL.
+int slurm_act(struct slurm *s, const struct slurm_id *id, const char *action,
+              struct json_tree *body, struct error *err);
+// Gets the run that a number names, with at most one element.
+int slurm_get_run(struct slurm *s, int64_t number, struct json_tree **ret_run, struct error *err);
+
+// What the commands can show of a job.
+enum slurm_what {
+    JOB_ID,
+    JOB_NUMBER,
+    JOB_ARRAY,
+    JOB_INDEX,
+    JOB_NAME,
+    JOB_USER,
+    JOB_UID,
+    JOB_CLUSTER,
+    JOB_STATE,
+    JOB_STATE_SHORT,
+    JOB_STATE_BY,
+    JOB_REASON,
+    JOB_HOSTS_OR_REASON,
+    JOB_EXIT,
+    JOB_HOSTS,
+    JOB_HOSTS_ASSIGNED,
+    JOB_FIRST_HOST,
+    JOB_NODES,
+    JOB_CPUS,
+    JOB_TASKS,
+    JOB_CPUS_PER_TASK,
+    JOB_NODE_CPUS,
+    JOB_NODE_MEMORY,
+    JOB_MEMORY,
+    JOB_GRES,
+    JOB_TRES,
+    JOB_RESTARTS,
+    JOB_LIMIT,
+    JOB_LIMIT_FULL,
+    JOB_LEFT,
+    JOB_USED,
+    JOB_USED_FULL,
+    JOB_USED_RAW,
+    JOB_CPU_TIME,
+    JOB_CPU_TIME_RAW,
+    JOB_SUBMITTED,
+    JOB_STARTED,
+    JOB_ENDED,
+    JOB_STARTED_OR_NA,
+    JOB_END_EXPECTED,
+    JOB_WORK_DIR,
+    JOB_STDOUT,
+    JOB_STDERR,
+    JOB_PARTITION,
+    JOB_ACCOUNT,
+    JOB_COMMAND,
+    JOB_COMMENT,
+    JOB_QOS,
+    JOB_WCKEY,
+    JOB_DEPENDENCY,
+    JOB_FEATURES,
+    JOB_NOT_KEPT,
+};
+const char *slurm_job_value(const void *job, int what);                 // "" if there is none
+const char *slurm_label(const struct json_tree *run, const char *name); // of sbatch; "" if none
+
+// ---- nodes (sinfo.c) ----
+
+struct slurm_node {
+    const char *name, *address, *state; // "idle", "mixed", "allocated", "drained" or "down"
+    struct words partitions, features;
+    int64_t cpus, memory, gpus, disk, used_cpus, used_memory;
+};
+// The master's agents, sorted by name.
+int slurm_get_nodes(struct slurm *s, struct slurm_node **ret_nodes, size_t *ret_count,
+                    struct error *err);
+
+// ---- submitting (job_options.c, submit.c) ----
+
+extern const struct slurm_option slurm_job_options[]; // of sbatch and srun
+
+// What the options ask for. 0 stands for "not given".
+struct slurm_needs {
+    int64_t tasks, nodes, per_node, cpus_per_task;
+    int64_t memory, memory_per_cpu, disk; // megabytes
+    int64_t gpus, gpus_per_node, gpus_per_task;
+    bool takes_all_memory;
+    int64_t limit;         // seconds
+    int signal, signal_to; // before the limit; an enum slurm_target
+    int64_t signal_before; // seconds
+    struct words hosts, excluded;
+    bool appends;
+};
+int slurm_read_needs(const struct slurm_options *o, struct slurm_needs *ret_needs,
+                     struct error *err);
+// Adds the members for --dependency to a run's definition.
+int slurm_parse_dependency(struct arena *arena, const char *text, struct json_tree *definition,
+                           struct error *err);
+// The variables that --export passes on.
+struct words slurm_export(const char *option, const struct words *environment);
+
+// Submits a job. `order` says what its first node runs, and is completed from the options.
+int slurm_submit(struct slurm *s, const struct slurm_needs *needs, const char *name,
+                 const char *command, struct words *order, int64_t *ret_number, struct error *err);
+
+// ---- the tasks of srun (srun_tasks.c) ----
+
+struct slurm_part { // of a step, on one node
+    const char *name;
+    size_t node; // its place in the job
+    struct slurm_link link;
+    int64_t tasks;  // that have not ended
+    bool has_input; // they have yet to read it
+};
+int slurm_output_flags(const struct slurm *s, const struct slurm_needs *needs); // for open
+// Starts the tasks by `order`, and carries their input, output and signals until all have ended.
+// Returns the highest exit status. Without a `step`, the one task is an srun that does all else.
+int slurm_run_tasks(struct slurm *s, const struct slurm_needs *needs, const char *step,
+                    struct slurm_part *parts, size_t count, const struct words *order,
+                    struct error *err);

@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the commands and mesos-slurm-node tell each other: the variables of a job's task, the
+// connection from srun to a node, and the placement of a step's tasks.
+
+#pragma once
+
+#include "slurm/words.h"
+
+// ---- variables ----
+
+// sbatch packs a job's *order* (README.md), encodes it in base64, and cuts it into the variables
+// MESOS_SLURM_ORDER_0, _1 and so on. Linux limits the size of each.
+#define SLURM_ORDER "MESOS_SLURM_ORDER_"
+enum { SLURM_ORDER_PART_SIZE = 96 * 1024 };
+
+// The processes of a job find these.
+#define SLURM_KEY "MESOS_SLURM_KEY"     // the job's secret
+#define SLURM_NODES "MESOS_SLURM_NODES" // where each node listens: "IP PORT" or "@NAME", by commas
+#define SLURM_HOSTS "MESOS_SLURM_HOSTS" // their names, likewise
+#define SLURM_PARENT "MESOS_SLURM_PID"  // of this node's mesos-slurm-node
+#define SLURM_TASKS "MESOS_SLURM_TASKS" // the job's number of tasks
+
+// scancel's signals arrive as this one. Its value is the wanted signal, plus 256 times the target.
+enum { SLURM_CARRIER = 40, SLURM_TARGET_UNIT = 256 };
+enum slurm_target { SLURM_TO_STEPS = 1, SLURM_TO_SCRIPT = 2, SLURM_TO_ALL = 3 };
+
+// A job that could not be started ends with this signal, as in Slurm.
+enum { SLURM_LAUNCH_FAILURE = 53 };
+
+// ---- the connection (step_link.c) ----
+
+enum slurm_frame_type {
+    SLURM_HELLO = 1, // a random number
+    SLURM_PROOF,     // that the sender knows the key
+    // From srun.
+    SLURM_ASK,    // for room for a step, at the first node; it lasts while the connection does
+    SLURM_START,  // this node's tasks
+    SLURM_INPUT,  // for all of them; empty at the end of the input
+    SLURM_SIGNAL, // `task` is the signal; the node queues it if it goes to another srun
+    SLURM_RESIZE, // a struct winsize
+    // From the node.
+    SLURM_WAIT,    // there is no room yet
+    SLURM_GRANT,   // `task` is the step's number; the tasks of each node, packed
+    SLURM_REFUSAL, // a text
+    SLURM_TAKEN,   // the tasks have read the last input
+    SLURM_OUTPUT,
+    SLURM_ERROR,
+    SLURM_EXIT, // the status of waitpid, as a text
+};
+
+struct slurm_frame {
+    enum slurm_frame_type type;
+    uint32_t task;
+    const char *data; // valid until the next frame is taken
+    size_t size;
+};
+
+enum { SLURM_NONCE_SIZE = 16, SLURM_FRAME_SIZE_MAX = 8 << 20 };
+
+// Both ends first prove that they know the job's key, without showing it. Other frames pass only
+// after that.
+struct slurm_link {
+    int fd; // non-blocking
+    bool is_node, has_hello, is_trusted;
+    const char *key;
+    const char *context; // names the job and the node, so that a proof fits no other
+    unsigned char nonces[2][SLURM_NONCE_SIZE]; // srun's and the node's
+    struct buf in, out, held;
+    size_t taken; // of `in`
+};
+
+// Takes `fd` over. The strings are not copied.
+void slurm_link_open(struct slurm_link *link, int fd, bool is_node, const char *key,
+                     const char *context);
+void slurm_link_close(struct slurm_link *link);
+void slurm_link_send(struct slurm_link *link, enum slurm_frame_type type, uint32_t task,
+                     const void *data, size_t size);
+void slurm_link_send_words(struct slurm_link *link, enum slurm_frame_type type, uint32_t task,
+                           const struct words *words);
+short slurm_link_events(const struct slurm_link *link); // for poll
+// Writes and reads what the socket allows. Returns false once the peer has gone.
+bool slurm_link_pump(struct slurm_link *link);
+// Returns 1 for a frame, 0 if none is complete, or -EACCES if the peer is a stranger.
+int slurm_link_next(struct slurm_link *link, struct slurm_frame *ret_frame);
+
+// An address is "IP PORT", or "@NAME" for an abstract Unix socket. Both return a socket or -errno.
+int slurm_connect(const char *address, struct error *err);
+int slurm_listen(const char *address, struct error *err);
+const char *slurm_random_text(struct arena *arena); // 128 bits
+
+// Lets this process open as many files as it may. Its children call it with `false` to undo that.
+void slurm_allow_many_files(bool is_wanted);
+
+// ---- placement (step_place.c) ----
+
+enum { SLURM_TASKS_MAX = 1000000 };
+
+struct slurm_wish {
+    int64_t tasks;
+    int64_t cpus;     // of each task; 0: the tasks need no room
+    int64_t nodes;    // exactly so many; 0: up to one for each task
+    int64_t per_node; // at most so many tasks; 0: no limit
+    const char *uses; // a letter for each node: 'r' required, 'a' allowed, anything else excluded
+};
+// Spreads the tasks evenly, given the CPUs that each node has free. Returns false if they don't
+// fit.
+bool slurm_place(const struct slurm_wish *wish, const int64_t *free_cpus, size_t node_count,
+                 int64_t *ret_tasks);
+// How many of a job's tasks belong to one of its nodes.
+int64_t slurm_tasks_of_node(int64_t tasks, size_t node_count, size_t node);

@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Any text as a batch script, as each of Slurm's small notations, and as what a stranger sends to a
+// node: it is refused with a reason, or what comes of it makes sense.
+
+#include <string.h>
+
+#include "base/check.h"
+#include "slurm/slurm.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static void try_script(struct arena *arena, const char *text)
+{
+    struct slurm_options o = slurm_options_make(arena, "sbatch", slurm_job_options);
+    struct slurm_needs needs;
+    struct error err = {0};
+    size_t late;
+    if (slurm_options_parse_script(&o, text, &late, &err) < 0 ||
+        slurm_read_needs(&o, &needs, &err) < 0) {
+        CHECK(err.text[0] != '\0');
+        return;
+    }
+    CHECK(needs.limit % 60 == 0 && needs.tasks >= 0 && needs.memory >= 0);
+    CHECK(needs.memory == 0 || needs.memory_per_cpu == 0);
+}
+
+static void try_hosts(struct arena *arena, const char *text)
+{
+    struct words hosts, again;
+    if (slurm_hosts_parse(arena, text, &hosts, NULL) < 0)
+        return;
+    CHECK(slurm_hosts_parse(arena, slurm_hosts_fold(&hosts), &again, NULL) == 0);
+    CHECK(strcmp(words_join(&hosts, ","), words_join(&again, ",")) == 0);
+}
+
+static const char *value_of(const void *ctx, int what)
+{
+    (void)what;
+    return ctx;
+}
+
+static void try_columns(struct arena *arena, const char *text, enum slurm_style style)
+{
+    static const struct slurm_field fields[] = {{"JobID", 'i', .width = -12}, {0}};
+    struct slurm_columns columns;
+    AUTO_BUF struct buf out = BUF_INIT;
+    if (slurm_columns_parse(arena, text, style, fields, &columns, NULL) == 0)
+        slurm_columns_put(&columns, value_of, text, &out);
+}
+
+static void try_link(const uint8_t *data, size_t size)
+{
+    struct slurm_link link;
+    struct slurm_frame frame;
+    slurm_link_open(&link, -1, true, "key", "1 0");
+    buf_append(&link.in, size > 0 ? data : (const uint8_t *)"", size);
+    CHECK(slurm_link_next(&link, &frame) <= 0 && !link.is_trusted);
+    link.is_trusted = true;
+    while (slurm_link_next(&link, &frame) > 0)
+        CHECK(frame.data + frame.size <= link.in.data + link.in.size);
+    slurm_link_close(&link);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct words parts = words_unpack(arena, (const char *)data, size);
+    const char *text = parts.count > 0 ? parts.items[0] : "";
+    struct slurm_options o = slurm_options_make(arena, "srun", slurm_job_options);
+    struct slurm_indices indices;
+    struct slurm_id id;
+    int64_t time;
+    slurm_options_parse(&o, parts.items, NULL);
+    try_script(arena, text);
+    try_hosts(arena, text);
+    try_columns(arena, text, SLURM_LETTERS);
+    try_columns(arena, text, SLURM_NAMES);
+    try_columns(arena, text, SLURM_SACCT);
+    try_link(data, size);
+    if (slurm_parse_id(arena, text, &id) && id.indices != NULL)
+        CHECK(slurm_parse_indices(id.indices, 0, &indices) && indices.min <= indices.max);
+    slurm_parse_time(text, 1800000000, &time);
+    slurm_parse_dependency(arena, text, json_tree_new(arena, JSON_TREE_OBJECT, NULL), NULL);
+    slurm_export(text, &parts);
+    struct words values = slurm_pattern_values(&parts, "0");
+    slurm_expand(&values, text);
+    return 0;
+}

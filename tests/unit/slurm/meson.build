@@ -1,0 +1,2 @@
+# SPDX-License-Identifier: Apache-2.0
+test('slurm-parts', executable('test_slurm_parts', 'test_parts.c', dependencies: [slurm_dep, cmocka_dep]), suite: 'unit')
