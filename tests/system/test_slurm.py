@@ -1,0 +1,185 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Slurm's commands on three agents. The scripts of slurm_scripts.txt also run on Debian's Slurm, as a soak test."""
+
+import os
+import pty
+import pwd
+import re
+import select
+import signal
+import subprocess
+import termios
+
+import pytest
+
+import harness
+from harness import PATIENCE, is_running, wait_for
+from real_slurm import RealSlurm
+from slurm_cluster import CPUS, MEMORY, SlurmCluster, run_shell
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+with open(os.path.join(HERE, "slurm_scripts.txt"), encoding="utf-8") as scripts_file:
+    SCRIPTS = {name: (script, expected) for name, script, expected in
+               re.findall(r"^=== (.*?)\n(.*?)^---\n(.*?)(?=^\n=== |\Z)", scripts_file.read(), re.M | re.S)}
+
+shared = pytest.fixture(scope="module")(harness.run_cluster)
+
+
+@pytest.fixture(scope="module", name="slurm")
+def start_slurm(shared):
+    return SlurmCluster(shared)
+
+
+@pytest.fixture(scope="module", name="real")
+def start_real(shared):
+    with RealSlurm(shared.path("real"), 3, CPUS, MEMORY, "SchedulerParameters=batch_sched_delay=0") as real:
+        yield real
+
+
+def lines(text):
+    return [line.rstrip() for line in text.strip("\n").splitlines()]
+
+
+@pytest.mark.parametrize("name", [pytest.param(name, marks=[pytest.mark.soak] * name.startswith("soak")) for name in SCRIPTS])
+def test_script(slurm, name):
+    assert lines(slurm.shell(SCRIPTS[name][0], 180 if name.startswith("soak") else 60)) == lines(SCRIPTS[name][1])
+
+
+@pytest.mark.soak
+@pytest.mark.root
+@pytest.mark.parametrize("name", SCRIPTS)
+def test_script_on_debians_slurm(shared, real, name):
+    environment = {"HOME": shared.directory, **real.environment}
+    assert lines(run_shell(SCRIPTS[name][0], environment, shared.directory, 180)) == lines(SCRIPTS[name][1])
+
+
+def test_partitions_features_and_hosts_choose_the_agents(slurm):
+    assert lines(slurm.shell("""
+        where() { sbatch -Q -W -o out "$@" --wrap='echo $(scontrol show hostnames | sort) $SLURM_JOB_CPUS_PER_NODE'; cat out; }
+        where -p short; where -C 'fast&big|small'; where -w n2 --exclusive; where -N2 -x n1; where -n 12
+        await '[ "$(sinfo -h -p batch -o %t)" = idle ]'
+        sinfo; sinfo -h -N -n n3 -p short -o '%N %c %m %C %f'; scontrol -o show node n3 | grep -o 'Partitions.*'
+        id=$(submit -N4 --wrap=true); squeue -h -j $id -o %R; scancel $id""")) == lines("""
+n3 1
+n3 1
+n2 4
+n2 n3 1(x2)
+n1 n2 n3 4(x3)
+PARTITION AVAIL  TIMELIMIT  NODES  STATE NODELIST
+batch*       up   infinite      3   idle n[1-3]
+debug        up   infinite      3   idle n[1-3]
+short        up   infinite      1   idle n3
+n3 4 8192 0/4/0/4 fast,big
+Partitions=debug,short,batch
+sbatch: warning: the job waits until the cluster has enough agents of that size
+(Resources)""")
+
+
+def test_what_has_no_effect_is_named(slurm):
+    assert lines(slurm.shell(r"""
+        printf '#!/bin/sh\n#SBATCH --mail-type=END\nsrun --mem=1 true\n#SBATCH -n2\n' | sbatch -Q -W -o out; cat out
+        printf '#!/bin/sh\n\n#SBATCH --licenses=x\n' | sbatch; sacctmgr add user x 2>/dev/null; echo $?
+        sacctmgr -n -s list user x format=account%256 && sshare -U --format Account%256 --noheader""")) == [
+            "sbatch: warning: --mail-type has no effect in Meseta",
+            "sbatch: warning: the #SBATCH in line 4 is only a comment, because a command comes before it",
+            "srun: warning: --mem has no effect on a step, which shares all of its job",
+            "sbatch: error: #SBATCH in line 3: unrecognized option '--licenses=x'", "1"]
+
+
+def test_a_job_requeues_itself_and_submits_another(slurm):
+    assert lines(slurm.shell(r"""
+        cat > job.sh <<'END'
+#!/bin/sh
+echo attempt ${SLURM_RESTART_COUNT-0}
+[ -n "$SLURM_RESTART_COUNT" ] || { scontrol requeue $SLURM_JOB_ID; exec sleep 1000; }
+sbatch -Q -W -o inner --wrap='echo ${SLURM_ARRAY_TASK_ID-none} ${SLURM_RESTART_COUNT-none}'
+END
+        { head -c 300000 /dev/zero | tr '\0' '#'; echo; } >> job.sh
+        sbatch -Q -W --export=NONE -a 4 -o out job.sh; grep attempt out; cat inner
+        id=$(submit -H --no-requeue -J mine --wrap=true); scontrol requeue $id 2>/dev/null; echo $?
+        scancel --me -n mine -t PD; states $id | cut -c1-9""")) == ["attempt 0", "attempt 1", "none none", "1", "CANCELLED"]
+
+
+def test_the_signal_before_the_limit_and_the_grace_after_it(slurm):
+    """A limit is at least a minute. So this submits the definition of a held job again, with two seconds."""
+    folder, number = slurm.shell("""pwd; submit -H -t 1 --signal=B:USR1@59 -o out --wrap='
+        trap "echo warned" USR1; trap "sleep 0.3; echo saved; exit" TERM; echo ready; while :; do sleep 1000 & wait; done'""").split()
+    definition = slurm.service.get("/v1/runs/%s?embed=definition" % number)["definition"]
+    assert definition["run"]["maxCompletionTime"] == 60
+    definition["run"]["maxCompletionTime"] = round(4 * PATIENCE)
+    again = slurm.service.ask("POST", "/v1/runs", {**definition, "hold": False}).json()["number"]
+    output = slurm.shell("scancel %s; ended %d; states %d; sed 's/.* DUE/DUE/' %s/out" % (number, again, again, folder))
+    assert lines(output) == ["TIMEOUT|0:0", "ready", "warned", "DUE TO TIME LIMIT ***", "saved"]
+
+
+def test_a_killed_srun_takes_its_tasks_along_and_a_stranger_starts_none(slurm):
+    folder, number = slurm.shell(r"""pwd; id=$(submit -N2 -o out --wrap='env -0 > variables
+        srun sh -c "echo \$\$ >> tasks; exec sleep 1000" & echo $! > srun; wait; srun echo again; touch done; exec sleep 1000')
+        await '[ $(wc -l < tasks) = 2 -a -s srun ]'; echo $id""").split()
+
+    def read(name):
+        with open(os.path.join(folder, name), encoding="utf-8") as file:
+            return file.read()
+
+    variables = dict(pair.split("=", 1) for pair in read("variables").split("\0") if pair)
+    assert "2" in slurm.shell("srun -l --overlap printenv SLURM_NNODES", **variables)
+    output = slurm.shell("srun --overlap touch %s/entered" % folder, **{**variables, "MESOS_SLURM_KEY": "0" * 32})
+    assert "permission denied" in output and not os.path.exists(folder + "/entered")
+    os.kill(int(read("srun")), signal.SIGKILL)
+    wait_for(lambda: os.path.exists(folder + "/done") and not any(is_running(int(pid)) for pid in read("tasks").split()), what="its tasks")
+    assert read("out").count("again") == 2
+    assert slurm.shell("scancel -s KILL %s; ended %s; states %s | cut -c1-9" % (number, number, number)) == "CANCELLED\n"
+
+
+def test_srun_gives_a_terminal(slurm):
+    ours, theirs = pty.openpty()
+    termios.tcsetwinsize(theirs, (33, 77))
+    process = subprocess.Popen(["srun", "--pty", "sh", "-c", "stty size; read line; echo got $line; exit 3"], stdin=theirs, stdout=theirs,
+                               stderr=theirs, env=slurm.environment, cwd=slurm.cluster.directory)
+    slurm.cluster.others.append(process)
+    seen = bytearray()
+
+    def has_shown(text):
+        seen.extend(os.read(ours, 4096) if select.select([ours], [], [], 0)[0] else b"")
+        return text in seen
+
+    wait_for(lambda: has_shown(b"33 77"), 30, "the size")
+    os.write(ours, b"this\r")
+    wait_for(lambda: has_shown(b"got this"), what="the answer")
+    assert process.wait(30 * PATIENCE) == 3 and termios.tcgetattr(theirs)[3] & termios.ECHO
+    os.close(ours)
+    os.close(theirs)
+
+
+def test_an_interrupted_srun_withdraws_its_job(slurm):
+    assert slurm.shell("""srun -Q -H -J held true 2>/dev/null & await 'squeue -h -n held | grep PD'
+        kill $!; wait; sacct -nXP --name held -o State | cut -c1-9""") == "CANCELLED\n"
+
+
+def test_a_login_and_a_service_that_is_away(cluster):
+    user = pwd.getpwuid(os.getuid()).pw_name
+    slurm = SlurmCluster(cluster, 1, login=user + ":secret")
+    assert slurm.shell("sbatch -Q --wrap=true 2>/dev/null; echo $?", MARATHON_HTTP_CREDENTIALS=user + ":wrong") == "1\n"
+    number = slurm.shell("submit -H --export=NONE -o %s --wrap='squeue -h -o %%T'" % cluster.path("out")).strip()
+    slurm.service.kill()
+    assert lines(slurm.shell("squeue; echo $?"))[::2] == ["slurm_load_jobs error: Unable to contact slurm controller (connect failure)", "1"]
+    slurm.service.launch()
+    assert slurm.shell("scontrol release %s; ended %s; cat %s" % (number, number, cluster.path("out"))) == "RUNNING\n"
+
+
+@pytest.mark.root
+@pytest.mark.parametrize("kind", ["mpich", "openmpi"])
+def test_mpi_on_four_nodes(cluster, kind):
+    slurm = SlurmCluster(cluster, 4, are_apart=True)
+    output = slurm.shell("""mpicc.%s -o program %s/mpi_program.c; cat > job.sh <<'END'
+#!/bin/bash
+#SBATCH -N 4 -n %d -o job.out
+export OMPI_ALLOW_RUN_AS_ROOT=1 OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1 OMPI_MCA_mpi_yield_when_idle=1 UCX_TLS=self,sm
+export OMPI_MCA_oob_tcp_if_include=lo OMPI_MCA_btl_tcp_if_include=lo OMPI_MCA_btl=self,tcp OMPI_MCA_pml=ob1
+export OMPI_MCA_hwloc_base_binding_policy=none PRTE_MCA_hwloc_default_binding_policy=none
+srun ./program sum | grep sum
+mpirun.%s sh -c 'hostname; exec ./program sum' | grep -v rank | sort | uniq -c
+srun -N2 -n2 ./program status 1 5 >/dev/null 2>&1; echo $?
+END
+        sbatch -Q -W job.sh; cat job.out""" % (kind, HERE, 16, kind), 120)
+    assert [line.strip() for line in lines(output)] == ["sum 120 ring 120", "4 n1", "4 n2", "4 n3", "4 n4", "1 sum 120 ring 120", "5"]
