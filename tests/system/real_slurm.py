@@ -5,11 +5,10 @@ import glob
 import os
 import socket
 import subprocess
-import sys
 
 from harness import find_port, wait_for
 
-ROOT = os.environ.get("MESETA_SLURM") or os.path.join(sys.prefix, "real-slurm")
+ROOT = os.path.realpath(os.path.join(os.path.dirname(__file__), "..", "..", ".venv-slurm", "real-slurm"))
 
 SHARED = """
 AuthType=auth/munge

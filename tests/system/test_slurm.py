@@ -13,6 +13,7 @@ import termios
 import pytest
 
 import harness
+import netns
 from harness import PATIENCE, is_running, wait_for
 from real_slurm import RealSlurm
 from slurm_cluster import CPUS, MEMORY, SlurmCluster, run_shell
@@ -101,12 +102,13 @@ END
 
 
 def test_the_signal_before_the_limit_and_the_grace_after_it(slurm):
-    """A limit is at least a minute. So this submits the definition of a held job again, with two seconds."""
-    folder, number = slurm.shell("""pwd; submit -H -t 1 --signal=B:USR1@59 -o out --wrap='
-        trap "echo warned" USR1; trap "sleep 0.3; echo saved; exit" TERM; echo ready; while :; do sleep 1000 & wait; done'""").split()
+    """A limit is at least a minute. So this submits the definition of a held job again, with a few seconds."""
+    folder, number = slurm.shell("""pwd; submit -H -t 1 --signal=B:USR1@%d -o out --wrap='
+        trap "echo warned" USR1; trap "sleep 0.3; echo saved; exit" TERM; echo ready; while :; do sleep 1000 & wait; done'"""
+                                 % (60 - round(2 * PATIENCE))).split()
     definition = slurm.service.get("/v1/runs/%s?embed=definition" % number)["definition"]
     assert definition["run"]["maxCompletionTime"] == 60
-    definition["run"]["maxCompletionTime"] = round(4 * PATIENCE)
+    definition["run"]["maxCompletionTime"] = round(5 * PATIENCE)
     again = slurm.service.ask("POST", "/v1/runs", {**definition, "hold": False}).json()["number"]
     output = slurm.shell("scancel %s; ended %d; states %d; sed 's/.* DUE/DUE/' %s/out" % (number, again, again, folder))
     assert lines(output) == ["TIMEOUT|0:0", "ready", "warned", "DUE TO TIME LIMIT ***", "saved"]
@@ -168,10 +170,11 @@ def test_a_login_and_a_service_that_is_away(cluster):
 
 
 @pytest.mark.root
+@pytest.mark.skipif(not netns.is_possible(), reason="needs network namespaces")
 @pytest.mark.parametrize("kind", ["mpich", "openmpi"])
 def test_mpi_on_four_nodes(cluster, kind):
-    slurm = SlurmCluster(cluster, 4, are_apart=True)
-    output = slurm.shell("""mpicc.%s -o program %s/mpi_program.c; cat > job.sh <<'END'
+    with netns.Network():
+        output = SlurmCluster(cluster, 4, are_apart=True).shell("""mpicc.%s -o program %s/mpi_program.c; cat > job.sh <<'END'
 #!/bin/bash
 #SBATCH -N 4 -n %d -o job.out
 export OMPI_ALLOW_RUN_AS_ROOT=1 OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1 OMPI_MCA_mpi_yield_when_idle=1 UCX_TLS=self,sm

@@ -308,18 +308,18 @@ static bool take_signals(struct node *node, int fd)
     return is_ending;
 }
 
-static int64_t now_s(void)
+static int64_t now_ms(void)
 {
     struct timespec now;
     clock_gettime(CLOCK_MONOTONIC, &now);
-    return now.tv_sec;
+    return now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
 static void serve(struct node *node, int signals, int listener)
 {
     AUTO_BUF struct buf polls = BUF_INIT;
     int warning = (int)words_get_number(&node->order, "signal");
-    int64_t warning_time = now_s() + words_get_number(&node->order, "signal_after");
+    int64_t warning_time = now_ms() + 1000 * words_get_number(&node->order, "signal_after");
     bool is_ending = false, has_script = words_get(&node->order, "script") != NULL;
     // Steps get their grace period. When a script ends by itself, its steps end with it.
     while (!(node->is_over || (is_ending && node->rank > 0)) ||
@@ -340,7 +340,7 @@ static void serve(struct node *node, int signals, int listener)
             close(fd);
         else if (fd >= 0)
             node_steps_add(node, fd, false);
-        if (warning != 0 && now_s() >= warning_time) {
+        if (warning != 0 && now_ms() >= warning_time) {
             send_signal(node, words_get_number(&node->order, "signal_to"), warning);
             warning = 0;
         }

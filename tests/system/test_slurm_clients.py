@@ -1,0 +1,54 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Programs that speak to Slurm, from PyPI and unmodified, on three agents. What each does is in slurm_clients/."""
+
+import os
+
+import pytest
+
+import harness
+import netns
+from slurm_cluster import SlurmCluster
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+PROGRAMS = os.path.join(os.path.dirname(os.path.dirname(HERE)), ".venv-slurm", "bin")
+
+# The command, and what it prints.
+CLIENTS = {
+    "submitit": ("python $FROM/with_submitit.py", "[1, 4, 9] True resumed\n[0, 1, 2] ['n1', 'n2', 'n3']\nCANCELLED\n"),
+    "snakemake": ("cp $FROM/Snakefile . && snakemake --executor slurm --jobs 2 --slurm-array-jobs=part --scheduler greedy "
+                  "--slurm-init-seconds-before-status-checks=1 --seconds-between-status-checks=1 --default-resources slurm_account=main "
+                  ">&2 && cat sum.txt", "0 batch 2\n1 batch 2\n"),
+    "dask-jobqueue": ("python $FROM/with_dask.py", "10 2\n"),
+    "batchspawner": ("python $FROM/with_batchspawner.py", "0 kernels\nstopped\n"),
+    "parsl": ("python $FROM/with_parsl.py", "(42, '2') ['RUNNING']\n"),
+    "toil": ("python $FROM/with_toil.py file:jobs --batchSystem=slurm --workDir=$PWD --coordinationDir=$PWD --batchLogsDir=$PWD "
+             "--retryCount=0 --statePollingWait=1", "(42, True)\n"),
+    "ipyparallel": ("python $FROM/with_ipyparallel.py | tail -n 1", "['0', '1']\n"),
+    "pysqa": ("python $FROM/with_pysqa.py", "['running', 'pending']\nNone\n"),
+    "psij": ("python $FROM/with_psij.py", "['COMPLETED', 'FAILED', 'CANCELED'] ['n1', 'n2', 'n3']\n"),
+    "qtoolkit": ("python $FROM/with_qtoolkit.py", "[('qtoolkit', 102400, 1200)]\nSUCCESSFUL\nFAILED\n"),
+}
+
+pytestmark = [pytest.mark.root, pytest.mark.skipif(not netns.is_possible(), reason="needs network namespaces")]
+
+
+@pytest.fixture(scope="module", name="shared")
+def make_cluster():
+    """In a network of its own, because some clients listen on all addresses or on fixed ports."""
+    assert os.path.exists(PROGRAMS), "`make .venv-slurm/.ready` fetches the clients"
+    with netns.Network():
+        yield from harness.run_cluster()
+
+
+@pytest.fixture(scope="module", name="slurm")
+def start_slurm(shared):
+    return SlurmCluster(shared, are_apart=True)
+
+
+@pytest.mark.parametrize("client", CLIENTS)
+def test_client(slurm, client):
+    command, expected = CLIENTS[client]
+    output = slurm.shell("""{ %s; } 2>client.log || tail -n 40 *.log
+        await '[ -z "$(squeue -h -t PD,R)" ]'""" % command, 120, PATH=PROGRAMS + ":" + slurm.environment["PATH"],
+                         FROM=os.path.join(HERE, "slurm_clients"), TOIL_HISTORY="0", OPENBLAS_NUM_THREADS="1")
+    assert output == expected
