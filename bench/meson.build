@@ -16,6 +16,7 @@ endforeach
 foreach name, target : program_targets
   bench_needs += target
 endforeach
+bench_needs += slurm_commands # for bench_arrays.py
 bench_needs += libmesos # for bench_jvm.py
 # All that `make bench` runs, without the tests: linking those takes long in a build that optimizes when it links.
 alias_target('benchmarks', bench_needs)

@@ -239,6 +239,16 @@ def test_a_service_that_was_off_stays_off(debian):
     assert debian.check("ls /etc/systemd/system/multi-user.target.wants | grep mesos").split() == ["mesos-slave.service"]
 
 
+def test_slurms_commands_come_with_a_package_of_their_own(debian, package):
+    install(debian)
+    assert debian.run("command -v sbatch")[0] != 0
+    folder, name = os.path.split(package)
+    debian.put(os.path.join(folder, name.replace("meseta_", "meseta-slurm_")), "/root/slurm.deb")
+    debian.check("dpkg -i slurm.deb")
+    assert debian.check("scontrol show hostnames 'n[1-2]'").split() == ["n1", "n2"]
+    assert "slurm-client" in debian.check("dpkg-query -W -f '${Conflicts}' meseta-slurm")
+
+
 def test_marathons_own_package_stays(debian):
     """The masters of many a cluster have the package `marathon`, too."""
     debian.check("""

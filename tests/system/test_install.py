@@ -42,6 +42,8 @@ def test_the_prefix_holds_all(prefix):
                  "share/man/man1/mesos.1.gz", "share/man/man8/mesos-slave.8.gz", "share/man/man3/mesos_scheduler.3.gz",
                  "share/bash-completion/completions/mesos", "share/doc/meseta/docs/install.md"):
         assert (prefix / path).is_file(), path
+    assert run(prefix / "libexec/mesos/slurm/sbatch", "-V").startswith("slurm ") and not (prefix / "bin/sbatch").exists()
+    assert (prefix / "libexec/mesos/mesos-slurm-node").is_file()
     assert os.access(prefix / "share/meseta/secrets-from-files", os.X_OK)
     pc, = prefix.glob("lib*/**/mesos.pc")
     assert [line for line in pc.read_text().splitlines() if line.startswith("prefix=")] == ["prefix=/opt/meseta"]

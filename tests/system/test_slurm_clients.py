@@ -17,7 +17,7 @@ CLIENTS = {
     "submitit": ("python $FROM/with_submitit.py", "[1, 4, 9] True resumed\n[0, 1, 2] ['n1', 'n2', 'n3']\nCANCELLED\n"),
     "snakemake": ("cp $FROM/Snakefile . && snakemake --executor slurm --jobs 2 --slurm-array-jobs=part --scheduler greedy "
                   "--slurm-init-seconds-before-status-checks=1 --seconds-between-status-checks=1 --default-resources slurm_account=main "
-                  ">&2 && cat sum.txt", "0 batch 2\n1 batch 2\n"),
+                  ">&2 && cat sum.txt", "0 on n in 2\n1 on n in 2\n"),
     "dask-jobqueue": ("python $FROM/with_dask.py", "10 2\n"),
     "batchspawner": ("python $FROM/with_batchspawner.py", "0 kernels\nstopped\n"),
     "parsl": ("python $FROM/with_parsl.py", "(42, '2') ['RUNNING']\n"),

@@ -152,6 +152,8 @@ static bool is_wanted(const struct walk *w, const struct slurm_job *job)
     for (size_t i = 0; i < q->ids.count && !has_id; i++) {
         const struct slurm_id *id = &w->ids[i];
         struct slurm_indices indices;
+        if (id->step != NULL && strcmp(id->step, "batch") != 0)
+            continue; // the service knows no steps of srun
         has_id = id->indices == NULL ? id->number == job->number ||
                                            id->number == json_tree_integer(job->element, "number")
                                      : id->number == job->number &&

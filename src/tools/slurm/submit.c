@@ -357,10 +357,11 @@ static int put_master(struct job *job, struct error *err)
         r = cli_master_call(cli, MASTER_CALL(GET_MASTER), &answer, err);
     const Mesos__V1__MasterInfo *info =
         r == 0 && answer->get_master != NULL ? answer->get_master->master_info : NULL;
-    if (info != NULL && info->address != NULL && info->address->ip != NULL) {
-        words_remove(&job->variables, "MESOS_MASTER");
-        words_putf(&job->variables, "MESOS_MASTER=%s:%d", info->address->ip, info->address->port);
-    }
+    // An agent's own setting is better than the default, because it knows all masters.
+    if (info != NULL && info->address != NULL && info->address->ip != NULL)
+        words_putf(&job->variables, "%s=%s:%d",
+                   strcmp(cli->master_source, "the default") == 0 ? SLURM_MASTER : "MESOS_MASTER",
+                   info->address->ip, info->address->port);
     return r;
 }
 
