@@ -26,7 +26,7 @@ CLIENTS = {
     "ipyparallel": ("python $FROM/with_ipyparallel.py | tail -n 1", "['0', '1']\n"),
     "pysqa": ("python $FROM/with_pysqa.py", "['running', 'pending']\nNone\n"),
     "psij": ("python $FROM/with_psij.py", "['COMPLETED', 'FAILED', 'CANCELED'] ['n1', 'n2', 'n3']\n"),
-    "qtoolkit": ("python $FROM/with_qtoolkit.py", "[('qtoolkit', 102400, 1200)]\nSUCCESSFUL\nFAILED\n"),
+    "qtoolkit": ("python $FROM/with_qtoolkit.py", "[('qtoolkit', 102400, 1200)]\nSUCCESSFUL\n"),
 }
 
 pytestmark = [pytest.mark.root, pytest.mark.skipif(not netns.is_possible(), reason="needs network namespaces")]

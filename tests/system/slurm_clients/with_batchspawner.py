@@ -34,10 +34,10 @@ def configure(c):
                         authenticator_class="null", services=[{"name": "test", "api_token": TOKEN}],
                         load_roles=[{"name": "test", "scopes": ["admin:users", "admin:servers", "access:servers"], "services": ["test"]}])
     c.Proxy.should_start = False
-    c.Spawner.update(args=["--allow-root"], start_timeout=600, http_timeout=600, environment={"MESOS_MASTER": os.environ["MESOS_MASTER"]})
+    c.Spawner.update(args=["--allow-root"], start_timeout=600, http_timeout=600,
+                     environment={name: os.environ[name] for name in ("PATH", "MESOS_MASTER")})
     c.SlurmSpawner.update(exec_prefix="", req_partition="debug", req_runtime="0:20:00", req_memory="1G", req_nprocs="1",
-                          req_homedir=os.getcwd(), req_prologue="export HOME=$PWD PATH=" + os.environ["PATH"],
-                          state_exechost_exp="127.0.0.1")
+                          req_homedir=os.getcwd(), req_prologue="export HOME=$PWD", state_exechost_exp="127.0.0.1")
 
 
 def ask(method, url):

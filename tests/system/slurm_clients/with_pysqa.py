@@ -12,7 +12,7 @@ first = queue.submit_job(memory_max=1, run_time_max=1200, command="touch up; unt
 second = queue.submit_job(dependency_list=[str(first)], command="true", **common)
 while not os.path.exists("up"):
     time.sleep(0.1)
-print(queue.get_status_of_my_jobs().query("jobname == 'pysqa'").status.tolist())
+print(queue.get_status_of_jobs([first, second]))
 queue.delete_job(process_id=second)
 open("go", "w", encoding="utf-8").close()
 while queue.get_status_of_job(process_id=first) is not None:

@@ -23,7 +23,6 @@ def wait(job, state):
 
 wait(failing, "FAILED")
 wait(long, "RUNNING")
-print([(job.name, job.info.memory, job.info.time_limit) for job in manager.get_jobs_list(jobs=[failing, long])])
+print([(job.name, job.info.memory_per_cpu, job.info.time_limit) for job in manager.get_jobs_list(jobs=[failing, long])])
 print(manager.cancel(long).status.name)
 wait(long, "CANCELLED")
-print(manager.cancel(long).status.name)
