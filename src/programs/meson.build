@@ -120,6 +120,7 @@ programs += {
 }
 programs += {
   'mesos-http-check': {'sources': files('mesos_http_check.c'), 'dependencies': [curl_dep], 'install_dir': helper_dir},
+  'mesos-tcp-connect': {'sources': files('mesos_tcp_connect.c'), 'dependencies': [], 'install_dir': helper_dir},
 }
 programs += {
   'mesos-agent': {'sources': files('mesos_agent.c', 'daemon_main.c', 'first_process.c'), 'dependencies': [agentd_dep], 'install_dir': get_option('sbindir')},

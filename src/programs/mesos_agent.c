@@ -28,8 +28,11 @@ static void on_signal(void *ctx, int signal)
 
 static int run(struct env *env, struct daemon_flags *flags, struct error *err)
 {
+    const struct agent_flags *all = CONTAINER_OF(flags, struct agent_flags, daemon);
+    if (all->give_back || all->dry_run)
+        return agent_daemon_hand_over(env, all, err);
     struct agent_daemon *daemon = NULL;
-    int r = agent_daemon_new(env, CONTAINER_OF(flags, struct agent_flags, daemon), &daemon, err);
+    int r = agent_daemon_new(env, all, &daemon, err);
     if (r == 0) {
         env_watch_turns(env);
         env_on_end_signal(env, SIGTERM, on_signal, daemon);

@@ -26,6 +26,7 @@ fuzz_targets = {
   'member_names': [replica_dep],
   'old_agent': [libprocess_dep],
   'old_registry': [masterd_dep],
+  'mesos_files': [agentd_dep],
   'operations': [model_dep],
   'package': [package_dep],
   'patterns': [allocator_dep],

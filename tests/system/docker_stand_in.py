@@ -67,7 +67,11 @@ class Engine:
             json.dump(state, file)
         os.rename(self.path(name) + ".new", self.path(name))
 
-    def inspect(self, kind, name):
+    def inspect(self, kind, name, *more):
+        if kind == "--format":
+            for one in more:
+                print(self.read(one)["Pid"], "/" + one)
+            return
         if kind == "--type=image":
             if "hang" in name:
                 time.sleep(1000)

@@ -4,7 +4,7 @@
 //
 //   - An agent that asks for no passwords takes every call.
 //   - With --authenticate_http_executors, and on the token socket, only the executor's token
-//   counts.
+//     counts. Drivers that were taken over from Apache Mesos have none, and are judged as below.
 //   - Any other agent also takes calls without a token, since pymesos, libmesos' drivers and
 //     executors of earlier releases may send none. It judges such a call by its socket. Such a
 //     call never replaces a connected executor, and never speaks for one that uses its token.
@@ -220,6 +220,11 @@ bool executor_caller_check(struct agent_daemon *d, struct http_request *r,
     const char *framework_id = call->framework_id->value, *id = call->executor_id->value;
     struct agent_executor *e = agent_find_executor(d->agent, framework_id, id);
     const char *token = find_token(d, r, e);
+    if (token == NULL && e != NULL && api_principal(r)->executor == NULL && needs_token &&
+        agent_drivers_is_foreign(d, e->container_id)) {
+        needs_token = false;
+        is_locked = true;
+    }
     if (token == NULL && needs_token) {
         http_respond_text(r, 403, "The token is another executor's than '%s' of framework %s", id,
                           framework_id);

@@ -281,9 +281,9 @@ static void on_link_open(void *ctx, const char *local_ip, const char *master, ui
     struct agent_daemon *d = daemon_cast(ctx);
     api_router_add_master(d->router, master, master_port);
     if (!d->is_address_known && *local_ip != '\0') {
-        d->local_ip = arena_strdup(d->arena, local_ip);
+        d->local_ip = agent_takeover_find_ip(d, local_ip);
         if (d->flags->daemon.hostname == NULL && d->flags->daemon.hostname_lookup)
-            d->name_lookup = env_find_name(d->env, local_ip, on_name, d);
+            d->name_lookup = env_find_name(d->env, d->local_ip, on_name, d);
         else
             on_name(d, d->flags->daemon.hostname);
         return;
@@ -354,7 +354,8 @@ static const char *make_absolute(const struct agent_daemon *d, const char *path)
 static int set_paths(struct agent_daemon *d, struct error *err)
 {
     const struct agent_flags *f = d->flags;
-    int r = path_make_directories(f->container.work_dir, 0755, err);
+    int r =
+        f->give_back || f->dry_run ? 0 : path_make_directories(f->container.work_dir, 0755, err);
     if (r < 0)
         return error_wrap(err, r, "Failed to create the work directory '%s'",
                           f->container.work_dir);
@@ -423,6 +424,7 @@ static int set_gate(struct agent_daemon *d, struct error *err)
         .env = d->env,
         .find_principal = agent_driver_principal,
         .needs_token = agent_sockets_need_token,
+        .is_judged_later = agent_drivers_may_be_foreign,
         .ctx = d,
         .tokens = &d->tokens,
         .credentials = d->flags->daemon.credentials,
@@ -549,6 +551,14 @@ static int start_link(struct agent_daemon *d, struct error *err)
                          d->link, &d->login, err);
 }
 
+int agent_daemon_hand_over(struct env *env, const struct agent_flags *flags, struct error *err)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct agent_daemon d = {.magic = DAEMON_MAGIC, .env = env, .flags = flags, .arena = arena};
+    int r = set_paths(&d, err);
+    return r < 0 ? r : flags->give_back ? agent_give_back(&d, err) : agent_takeover_report(&d, err);
+}
+
 int agent_daemon_new(struct env *env, const struct agent_flags *flags,
                      struct agent_daemon **ret_daemon, struct error *err)
 {
@@ -570,7 +580,7 @@ int agent_daemon_new(struct env *env, const struct agent_flags *flags,
     d->disk_timer.run = on_disk_due;
     int r = set_paths(d, err);
     if (r == 0)
-        r = agent_predecessor_check(d, err);
+        r = agent_takeover_check(d, err);
     if (r == 0)
         r = agent_identity_find(d, err);
     if (r == 0)
@@ -587,6 +597,8 @@ int agent_daemon_new(struct env *env, const struct agent_flags *flags,
         attach_log(d);
         r = start_link(d, err);
     }
+    if (r == 0)
+        r = agent_takeover_run(d, err);
     if (r == 0)
         r = agent_recovery_run(d, err);
     if (r < 0) {

@@ -97,6 +97,8 @@ void agent_oversubscribe_free(struct agent_daemon *daemon);
 // ---- daemon.c ----
 int agent_daemon_new(struct env *env, const struct agent_flags *flags,
                      struct agent_daemon **ret_daemon, struct error *err);
+// Carries out --give_back or --dry_run, in place of a daemon.
+int agent_daemon_hand_over(struct env *env, const struct agent_flags *flags, struct error *err);
 // Call env_free next, before the loop runs again: threads may still hold results for the daemon.
 struct agent_daemon *agent_daemon_free(struct agent_daemon *daemon);
 // SIGUSR1: unregisters, shuts the executors down, then stops the loop. A second call destroys the
@@ -257,6 +259,18 @@ void agent_held_drop(struct agent_daemon *daemon); // the connection is gone
 // -EBUSY: tasks of an Apache Mesos agent still run in this agent's directories. Changes nothing.
 int agent_predecessor_check(const struct agent_daemon *daemon, struct error *err);
 
+// ---- takeover.c, give_back.c (handover.h) ----
+// Call before anything is changed. -EBUSY: what Apache Mesos has left here cannot be taken over.
+int agent_takeover_check(struct agent_daemon *daemon, struct error *err);
+// Takes it over, if there is something. Call with the port and the runtime directory held.
+int agent_takeover_run(struct agent_daemon *daemon, struct error *err);
+// The address for an agent without --ip, in the daemon's arena: that of the Mesos agent that it has
+// taken over, or else `local_ip`. The master takes an agent with another address for a copy.
+const char *agent_takeover_find_ip(struct agent_daemon *daemon, const char *local_ip);
+// These two print a report. The daemon needs only its flags and paths.
+int agent_takeover_report(struct agent_daemon *daemon, struct error *err);
+int agent_give_back(struct agent_daemon *daemon, struct error *err);
+
 // ---- recovery.c ----
 // Call before the loop runs, as the first use of the new core and containerizer.
 int agent_recovery_run(struct agent_daemon *daemon, struct error *err);
@@ -341,6 +355,9 @@ void agent_drivers_new(struct agent_daemon *daemon);
 void agent_drivers_free(struct agent_daemon *daemon); // after the server, before the core
 void agent_drivers_add_routes(struct agent_daemon *daemon);
 const char *agent_driver_principal(void *ctx, const struct http_request *r); // of api_gate_options
+bool agent_drivers_may_be_foreign(void *ctx, const struct http_request *r);  // likewise
+// Whether it is a driver that Apache Mesos started. Mesos asks no driver for a token.
+bool agent_drivers_is_foreign(const struct agent_daemon *daemon, const char *container_id);
 bool agent_drivers_has(const struct agent_daemon *daemon, const char *container_id); // a kept one
 void agent_drivers_forget(struct agent_daemon *daemon, const char *container_id);    // it has ended
 // Call for each checkpoint record before agent_recover; false means that the record is the core's.

@@ -29,6 +29,7 @@ struct agent_drivers {
     struct libprocess_out *out;
     struct map by_address; // driver_key() -> struct driver
     struct map kept;       // ids of containers with a checkpointed driver -> its driver_key()
+    struct map foreign;    // those of these ids whose container Apache Mesos started
     struct list former;    // former_driver.link, from the recovery until they are asked
 };
 
@@ -144,9 +145,15 @@ bool agent_drivers_has(const struct agent_daemon *d, const char *container_id)
     return map_has(&d->drivers->kept, container_id);
 }
 
+bool agent_drivers_is_foreign(const struct agent_daemon *d, const char *container_id)
+{
+    return map_has(&d->drivers->foreign, container_id);
+}
+
 void agent_drivers_forget(struct agent_daemon *d, const char *container_id)
 {
     AUTO_FREE char *key = map_remove(&d->drivers->kept, container_id);
+    map_remove(&d->drivers->foreign, container_id);
     if (key != NULL)
         keep(d, container_id, NULL);
 }
@@ -175,6 +182,8 @@ bool agent_drivers_recover(struct agent_daemon *d, const struct agent_record *re
         log_warning("Leaving out the record '%s': %s", record->key, err.text);
     mem_free(map_put(&d->drivers->kept, former->container_id,
                      driver_key(&former->route.to, former->ip)));
+    if (containerizer_is_foreign(d->containerizer, former->container_id))
+        map_put(&d->drivers->foreign, former->container_id, d);
     return true;
 }
 
@@ -335,6 +344,13 @@ static void begin(struct agent_daemon *d, struct http_request *r,
 
 // ---- messages ----
 
+// caller.c refuses the request unless it comes from such a driver.
+bool agent_drivers_may_be_foreign(void *ctx, const struct http_request *r)
+{
+    const struct agent_daemon *d = ctx;
+    return d->drivers->foreign.count > 0 && strstr(http_path(r), "/mesos.internal.") != NULL;
+}
+
 const char *agent_driver_principal(void *ctx, const struct http_request *r)
 {
     (void)ctx;
@@ -434,5 +450,6 @@ void agent_drivers_free(struct agent_daemon *d)
     }
     map_free(&drivers->by_address);
     map_free(&drivers->kept);
+    map_free(&drivers->foreign);
     mem_free(drivers);
 }

@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/timer.h"
+#include "base/variables.h"
 #include "container/isolation.h"
 
 #define NAMED(member, name, ...) FLAG_ROW(struct agent_flags, member, name, NULL, __VA_ARGS__)
@@ -180,6 +181,13 @@ static const struct flag rows[] = {
     ROW(strict, FLAG_BOOL, "true", 0,
         "Whether checkpoints that cannot be understood keep the agent from starting. Otherwise "
         "they are left out. Likewise for settings that would lock out a running executor."),
+    ROW(give_back, FLAG_BOOL, "false", 0,
+        "Do not start, but hand this stopped agent and its running tasks to Apache Mesos' agent, "
+        "which you then start with the same flags (docs/migration.md). Needs no --master. Taking "
+        "over from Mesos' agent needs no flag."),
+    ROW(dry_run, FLAG_BOOL, "false", 0,
+        "Do not start, and change nothing. Print what taking over from Apache Mesos' agent, or "
+        "--give_back, would take, what would end, and what blocks it. The agent may still run."),
     ROW(reconfiguration_policy, FLAG_TEXT, "equal", 0,
         "What may have changed since the former agent, so that its id and tasks are taken over: "
         "equal (nothing) or additive (more resources and attributes, and a first domain)."),
@@ -512,6 +520,11 @@ int agent_flags_parse(struct agent_flags *flags, int argc, char *const argv[],
                       char *const environment[], struct error *err)
 {
     AUTO_FREE bool *given = NULL;
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    static char *const no_master[] = {(char *)"MESOS_MASTER=none", NULL};
+    for (int i = 1; i < argc; i++)
+        if (strcmp(argv[i], "--give_back") == 0 || strcmp(argv[i], "--give_back=true") == 0)
+            environment = variables_merge(arena, no_master, environment);
     int r = daemon_flags_parse(tables, &flags->daemon, sizeof(*flags), argc, argv, environment,
                                &given, err);
     if (r != 0)

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Keeps the agent from starting in the directories of an Apache Mesos agent whose tasks still run.
-// It cannot take them over: it would kill them as orphans, or remove their networks and sandboxes.
+// Keeps the agent from starting beside running tasks of an Apache Mesos agent that it cannot take
+// over (takeover.c): their records are in another work directory, or this one has checkpoints of
+// its own. It would kill them as orphans, or remove their networks and sandboxes.
 //
 // Mesos leaves the directories <work_dir>/meta/slaves/AGENT and <runtime_dir>/containers/CONTAINER.
 // This agent makes neither; its run files are plain files. A task is alive if a process has one of
@@ -98,22 +99,17 @@ int agent_predecessor_check(const struct agent_daemon *d, struct error *err)
     long pid = ids.count > 0 && !has_own_tasks ? find_process(&ids) : 0;
     map_free(&ids);
     if (pid != 0) {
-        log_error("An agent of Apache Mesos has used --work_dir=%s or --runtime_dir=%s, and its "
-                  "tasks still run. This agent cannot take them over, and would harm them. Either "
-                  "start Mesos' agent again and drain it, or end its tasks, or give this agent a "
-                  "--work_dir and a --runtime_dir of its own (docs/migration.md)",
-                  d->work_dir, d->runtime_dir);
+        log_error(
+            "An agent of Apache Mesos has used --work_dir=%s or --runtime_dir=%s, and its "
+            "tasks still run. This agent takes them over only in that agent's --work_dir, and "
+            "only if meta/agent.db is not there. Otherwise start Mesos' agent again and "
+            "drain it, or end its tasks, or give this agent a --work_dir and a --runtime_dir "
+            "of its own (docs/migration.md)",
+            d->work_dir, d->runtime_dir);
         return error_set(err, -EBUSY,
                          "Tasks of an Apache Mesos agent still run here, for example process %ld. "
                          "Nothing was changed",
                          pid);
-    }
-    AUTO_FREE char *database = mem_printf("%s/meta/agent.db", d->work_dir);
-    if (access(database, F_OK) != 0 && access(slaves, F_OK) == 0) {
-        log_warning("%s holds the state of an agent of Apache Mesos, which is not taken over: this "
-                    "is a new agent, without that one's id, reservations and persistent volumes. "
-                    "Better give --work_dir an empty directory",
-                    slaves);
     }
     return 0;
 }

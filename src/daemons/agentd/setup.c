@@ -43,6 +43,12 @@ static bool flag_names(const char *text, ProtobufCMessage *const *list, size_t c
     return list == NULL && text_names(text, name);
 }
 
+// takeover.c asks before there is a containerizer.
+static size_t count_gpus(const struct agent_daemon *d)
+{
+    return d->containerizer != NULL ? containerizer_gpu_count(d->containerizer) : 0;
+}
+
 // Adds the machine's own amount, in the default role, for each resource that --resources does not
 // name.
 static int add_machine(const struct agent_daemon *d, struct resources *total, struct error *err)
@@ -74,7 +80,7 @@ static int add_machine(const struct agent_daemon *d, struct resources *total, st
             buf_putc(&missing, ';');
         }
     }
-    size_t gpus = containerizer_gpu_count(d->containerizer);
+    size_t gpus = count_gpus(d);
     if (gpus > 0 && !flag_names(text, messages, count, "gpus"))
         buf_printf(&missing, "gpus:%zu;", gpus);
     if (missing.size == 0)
@@ -108,8 +114,9 @@ static int set_resources(struct agent_daemon *d, Mesos__V1__AgentInfo *info, str
     int r = resources_parse(text, d->flags->default_role, &total, err);
     if (r == 0)
         r = add_machine(d, total, err);
-    size_t gpus = containerizer_gpu_count(d->containerizer);
-    if (r == 0 && containerizer_isolates(d->containerizer, "gpu/nvidia") &&
+    size_t gpus = count_gpus(d);
+    if (r == 0 && d->containerizer != NULL &&
+        containerizer_isolates(d->containerizer, "gpu/nvidia") &&
         resources_scalar(total, "gpus") > (int64_t)gpus * 1000) {
         r = error_set(err, -EINVAL, "there are only %zu gpus that containers may have", gpus);
     }

@@ -219,7 +219,8 @@ static const char *judge(struct agent_daemon *d, const struct habits *h, struct 
     const struct agent_flags *f = d->flags;
     if (h->follows != NULL)
         return NULL;
-    if (h->token == NULL && f->authenticate_http_executors)
+    if (h->token == NULL && f->authenticate_http_executors &&
+        !agent_drivers_is_foreign(d, h->executor->container_id))
         return "it shows no token, and --authenticate_http_executors is set";
     if (h->token == NULL && f->daemon.authenticate_http_readwrite &&
         h->executor->info->type == MESOS__V1__EXECUTOR_INFO__TYPE__DEFAULT)

@@ -50,6 +50,9 @@ struct api_gate_options {
     const char *(*find_principal)(void *ctx, const struct http_request *r);
     // Whether only an executor's token counts for this request, in any realm. May be NULL.
     bool (*needs_token)(void *ctx, const struct http_request *r);
+    // Whether a request without a token may enter the closed realm of executors, because its
+    // handler checks where it comes from. May be NULL.
+    bool (*is_judged_later)(void *ctx, const struct http_request *r);
     void *ctx;
 };
 // Call it before the router serves. Fails if a file is unreadable, or a closed realm has no

@@ -48,6 +48,7 @@ struct login {
     void *ctx;
     const char *(*find_principal)(void *ctx, const struct http_request *r);
     bool (*needs_token)(void *ctx, const struct http_request *r);
+    bool (*is_judged_later)(void *ctx, const struct http_request *r);
     void *find_ctx;
     struct audit *audit;
     struct list users; // user.link, also those that are gone
@@ -157,6 +158,7 @@ int login_new(const struct api_gate_options *options, const struct acls *acls, s
     login->ctx = ctx;
     login->find_principal = options->find_principal;
     login->needs_token = options->needs_token;
+    login->is_judged_later = options->is_judged_later;
     login->find_ctx = options->ctx;
     login->audit = audit;
     list_init(&login->users);
@@ -425,6 +427,9 @@ bool login_check(struct login *login, struct http_request *r, enum api_realm rea
     bool takes_tokens =
         login->tokens != NULL && (realm == API_REALM_EXECUTOR || realm == API_REALM_READWRITE);
     if (takes_tokens && take_token(login, r, ret_principal))
+        return true;
+    if (realm == API_REALM_EXECUTOR && login->is_judged_later != NULL &&
+        login->is_judged_later(login->find_ctx, r))
         return true;
     if (take_principal(login, r, realm, ret_principal))
         return true;

@@ -27,14 +27,13 @@
 #include "container/network/networks.h"
 #include "container/order.h"
 #include "container/process.h"
+#include "container/run_file.h"
 #include "container/session.h"
 #include "container/user.h"
 #include "env/program.h"
 
 #define CONTAINERIZER_MAGIC UINT32_C(0x434f4e5a)
 #define CONTAINER_MAGIC UINT32_C(0x434f4e54)
-
-enum { CONTAINER_SECCOMP_NAME_MAX = 255 };
 
 struct docker_engine;
 
@@ -156,6 +155,8 @@ struct container {
     int64_t step_delay_ns;
     int64_t destroy_since;                 // monotonic
     bool is_supervised;                    // has a supervisor and a file, see container_recover.c
+    bool is_foreign;                       // Apache Mesos started it
+    bool is_inherited;                     // Mesos has left things of it, see inherited.h
     bool is_swept;                         // its supervisor reported that no process is left
     bool is_orphan;                        // left by an earlier agent; its end is not reported
     bool is_killed;                        // it was sent SIGKILL
@@ -362,6 +363,21 @@ pid_t container_inner_pid(const struct container *container);
 void container_read_end(struct container *container);
 // Whether the container keeps running after containerizer_free.
 bool container_is_left(const struct container *container);
+
+// ---- inherited.c ----
+// Call for a recovered container. Finds out whether Apache Mesos has left something of it.
+void container_inherit(struct container *container, bool is_foreign);
+// Sets has_mounts and has_root of a running foreign container.
+void container_look_at_foreign(struct container *container);
+// Removes what Mesos has left of it, once no process is left. 1: not done yet, call it again.
+int container_release_inherited(struct container *container);
+// Whether a container with that id would take the folder of Mesos' roots for its own.
+bool containerizer_is_inherited_name(const struct containerizer *c, const char *id);
+// Destroys the containers that are not in the list, and of which Mesos has left something.
+void containerizer_sweep_inherited(struct containerizer *c);
+// Mesos' executor of a command task stays outside the task's image. Returns the task's process
+// if it has an image, and else `executor`.
+pid_t inherited_find_task(pid_t executor);
 
 // ---- containerizer.c ----
 // Adds a container to the list, without starting it.

@@ -183,6 +183,8 @@ static void on_step(struct timer *timer, struct instant now)
         (void)kill(container->pid, SIGKILL);
     else if (code == 0)
         code = ISOLATE(container, release, &err);
+    if (code == 0 && container->is_inherited)
+        code = container_release_inherited(container);
     if (code == 0 && container->child == NULL &&
         (container->io == NULL || container_io_is_saved(container->io))) {
         container_finish(container);

@@ -1,15 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Containers that outlive their agent. Each has a run file, <runtime_dir>/containers/<id>. Its
-// supervisor (ORDER_SUPERVISE in order.h) locks the file while it lives, and writes its own pid and
-// later the exit status there. The supervisor inherits the lock from the agent by the fork, so
-// there is no gap. A held lock means that the supervisor lives under that pid. A free lock means
-// that it has ended, even if the pid has been reused.
+// Containers that outlive their agent: making their run files (run_file.h), and finding the
+// containers again by them.
 
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -30,12 +26,7 @@
 #include "container/docker/engine.h"
 #include "container/isolators/isolator.h"
 
-enum {
-    FILE_SIZE_MAX = 1024,
-    USER_SIZE_MAX = 257,
-    PID_TRIES_MAX = 2000,  // 1 ms each; a helper writes its pid right after it starts
-    LOCK_TRIES_MAX = 1000, // 1 ms each; the previous agent may be about to exit
-};
+enum { LOCK_TRIES_MAX = 1000 }; // 1 ms each; the previous agent may be about to exit
 
 static char *run_path(const struct containerizer *c, const char *id)
 {
@@ -80,86 +71,25 @@ int container_open_run_file(struct container *container, int *ret_fd, struct err
     return 0;
 }
 
-// ---- the run file ----
-
-struct run_file {
-    bool exists;
-    bool is_sound; // every line is valid
-    bool is_alive; // the lock is held
-    pid_t pid;     // 0: not written
-    pid_t inner;   // 0: not written
-    bool has_status;
-    int status;
-    bool is_gone; // no process was left when the supervisor ended
-    bool has_seccomp;
-    char seccomp[CONTAINER_SECCOMP_NAME_MAX + 1];
-    // For nested and standalone containers only.
-    bool is_standalone;
-    char user[USER_SIZE_MAX]; // "": the agent's own
-    bool is_session;
-    bool has_tty, has_mounts;
-    bool owns_limits;
-    struct container_limits limits;
-};
-
-// Parses a line that holds a number. A line without its newline does not count.
-static bool parse_line(const char **at, long *ret_number)
-{
-    char *end;
-    long number = strtol(*at, &end, 10);
-    if (end == *at || *end != '\n')
-        return false;
-    *at = end + 1;
-    *ret_number = number;
-    return true;
-}
-
-// The first letters of the lines that are not plain numbers.
-enum run_mark {
-    RUN_USER = 'u',
-    RUN_SESSION = 's',
-    RUN_LIMITS = 'l',
-    RUN_STANDALONE = 'a',
-    RUN_TTY = 't',
-    RUN_SECCOMP = 'f',
-    RUN_MOUNTS = 'm'
-};
-
-// Writes what only the run file remembers of a standalone or nested container.
-static void put_identity(const struct container *container, struct buf *head)
-{
-    if (container->spec->is_standalone)
-        buf_printf(head, "%c\n", RUN_STANDALONE);
-    if (container->spec->user != NULL)
-        buf_printf(head, "%c%s\n", RUN_USER, container->spec->user);
-    if (container->spec->is_session)
-        buf_printf(head, "%c\n", RUN_SESSION);
-    if (!container->shares_limits) {
-        const struct container_limits *limits = &container->spec->limits;
-        buf_printf(head, "%c%" PRId64 " %" PRIu64 " %" PRId64 " %" PRIu64 " %d", RUN_LIMITS,
-                   limits->cpus, limits->mem_bytes, limits->cpus_max, limits->mem_max_bytes,
-                   limits->has_revocable_cpus);
-#define PUT_LIMIT(type, name, value) buf_printf(head, " %" PRIu64, (uint64_t)limits->name);
-        CONTAINER_LIMITS(PUT_LIMIT)
-        buf_putc(head, '\n');
-    }
-}
-
 int container_write_head(const struct container *container, int fd, struct error *err)
 {
-    AUTO_BUF struct buf head = BUF_INIT;
-    if (container->has_tty)
-        buf_printf(&head, "%c\n", RUN_TTY);
-    if (container->has_mounts)
-        buf_printf(&head, "%c\n", RUN_MOUNTS);
-    if (container->parent != NULL || container->spec->is_standalone)
-        put_identity(container, &head);
-    if (head.size > FILE_SIZE_MAX / 2) {
-        return error_set(err, -ENAMETOOLONG, "The name of user '%s' is too long",
-                         container->spec->user);
+    const struct container_spec *spec = container->spec;
+    struct run_file file = {.has_tty = container->has_tty, .has_mounts = container->has_mounts};
+    // Only the run file remembers these of a standalone or nested container.
+    if (container->parent != NULL || spec->is_standalone) {
+        if (spec->user != NULL && strlen(spec->user) >= sizeof(file.user))
+            return error_set(err, -ENAMETOOLONG, "The name of user '%s' is too long", spec->user);
+        snprintf(file.user, sizeof(file.user), "%s", spec->user != NULL ? spec->user : "");
+        file.is_standalone = spec->is_standalone;
+        file.is_session = spec->is_session;
+        file.owns_limits = !container->shares_limits;
+        file.limits = spec->limits;
     }
-    if (container->seccomp_name != NULL && !container->spec->is_session)
-        buf_printf(&head, "%c%s\n", RUN_SECCOMP, container->seccomp_name);
+    file.has_seccomp = container->seccomp_name != NULL && !spec->is_session;
+    if (file.has_seccomp)
+        snprintf(file.seccomp, sizeof(file.seccomp), "%s", container->seccomp_name);
+    AUTO_BUF struct buf head = BUF_INIT;
+    run_file_put_head(&file, &head);
     ssize_t written = head.size > 0 ? write(fd, head.data, head.size) : 0;
     if (written != (ssize_t)head.size) {
         return error_errno(err, written < 0 ? -errno : -ENOSPC,
@@ -168,110 +98,9 @@ int container_write_head(const struct container *container, int fd, struct error
     return 0;
 }
 
-// A line of an earlier release has fewer numbers; the missing ones are 0.
-static void read_limits(struct container_limits *limits, const char *text, size_t size)
-{
-    AUTO_FREE char *line = mem_strndup(text, size);
-    char *at = line;
-    limits->cpus = strtoll(at, &at, 10);
-    limits->mem_bytes = strtoull(at, &at, 10);
-    limits->cpus_max = strtoll(at, &at, 10);
-    limits->mem_max_bytes = strtoull(at, &at, 10);
-    limits->has_revocable_cpus = strtol(at, &at, 10) != 0;
-#define READ_LIMIT(type, name, value) limits->name = (type)strtoull(at, &at, 10);
-    CONTAINER_LIMITS(READ_LIMIT)
-}
-
-// Returns false for an unknown letter.
-static bool read_mark(const char *line, size_t size, struct run_file *file)
-{
-    switch (line[0]) {
-    case RUN_USER:
-        snprintf(file->user, sizeof(file->user), "%.*s", (int)(size - 1), line + 1);
-        break;
-    case RUN_STANDALONE:
-        file->is_standalone = true;
-        break;
-    case RUN_SECCOMP:
-        snprintf(file->seccomp, sizeof(file->seccomp), "%.*s", (int)(size - 1), line + 1);
-        file->has_seccomp = true;
-        break;
-    case RUN_TTY:
-        file->has_tty = true;
-        break;
-    case RUN_MOUNTS:
-        file->has_mounts = true;
-        break;
-    case RUN_SESSION:
-        file->is_session = true;
-        break;
-    case RUN_LIMITS:
-        read_limits(&file->limits, line + 1, size - 1);
-        file->owns_limits = true;
-        break;
-    case ORDER_RUN_INNER:
-        file->inner = (pid_t)strtol(line + 1, NULL, 10);
-        break;
-    case ORDER_RUN_GONE:
-        file->is_gone = true;
-        break;
-    default:
-        return false;
-    }
-    return true;
-}
-
-static void read_lines(int fd, struct run_file *file)
-{
-    char text[FILE_SIZE_MAX];
-    ssize_t size = pread(fd, text, sizeof(text) - 1, 0);
-    text[size > 0 ? size : 0] = '\0';
-    const char *at = text;
-    const char *end;
-    bool knows_marks = true;
-    file->is_sound = false;
-    while ((end = strchr(at, '\n')) != NULL) {
-        long number;
-        if (*at >= 'a' && *at <= 'z') {
-            knows_marks = read_mark(at, (size_t)(end - at), file) && knows_marks;
-            at = end + 1;
-        } else if (!parse_line(&at, &number)) {
-            return;
-        } else if (file->pid == 0) {
-            file->pid = (pid_t)number;
-        } else {
-            file->has_status = true;
-            file->status = (int)number;
-        }
-    }
-    file->is_sound = knows_marks && size >= 0 && at == text + size;
-}
-
 static void read_run_file(const struct containerizer *c, const char *id, struct run_file *ret)
 {
-    *ret = (struct run_file){0};
-    AUTO_FREE char *path = run_path(c, id);
-    AUTO_CLOSE int fd = open(path, O_RDWR | O_CLOEXEC);
-    if (fd < 0)
-        return;
-    ret->exists = true;
-    for (int i = 0; i < PID_TRIES_MAX; i++) {
-        ret->is_alive = flock(fd, LOCK_EX | LOCK_NB) < 0 && errno == EWOULDBLOCK;
-        read_lines(fd, ret);
-        if (!ret->is_alive || ret->pid > 0)
-            return;
-        usleep(1000);
-    }
-}
-
-// Returns a pidfd of the supervisor, or -1 if it has ended meanwhile.
-static int open_supervisor(const struct containerizer *c, const char *id, pid_t pid)
-{
-    AUTO_CLOSE int pidfd = (int)syscall(SYS_pidfd_open, pid, 0);
-    struct run_file again;
-    read_run_file(c, id, &again);
-    // If the lock is still held, the supervisor was alive at pidfd_open, so the pid was its own.
-    return pidfd >= 0 && again.is_alive && again.pid == pid ? TAKE_FD(pidfd) : -1;
+    run_file_read(c->containers_dir, id, ret);
 }
 
 // ---- taking over ----
@@ -303,7 +132,17 @@ pid_t container_inner_pid(const struct container *container)
     struct run_file file;
     read_run_file(container->owner, container->id, &file);
     // Once the process has ended, its pid may be reused.
-    return file.is_alive && file.pid == container->pid && !file.has_status ? file.inner : 0;
+    if (!file.is_alive || file.pid != container->pid || file.has_status)
+        return 0;
+    return file.is_foreign && container->spec->is_command_task ? inherited_find_task(file.inner)
+                                                               : file.inner;
+}
+
+bool containerizer_is_foreign(const struct containerizer *c, const char *container_id)
+{
+    struct run_file file;
+    read_run_file(c, container_id, &file);
+    return file.is_foreign;
 }
 
 pid_t containerizer_find_survivor(const struct containerizer *c, const char *container_id)
@@ -400,6 +239,8 @@ static void find_root(struct container *container)
     AUTO_FREE char *place = c->images != NULL ? images_place(c->images, container->id) : NULL;
     char path[64], directory[PATH_MAX];
     container->has_root = place != NULL && image_use_has_root(place);
+    if (container->is_foreign)
+        container_look_at_foreign(container);
     pid_t pid = container->has_root ? container_inner_pid(container) : 0;
     if (pid <= 0)
         return;
@@ -419,7 +260,8 @@ static void go_on_or_end(struct container *container, bool is_rebooted)
     container->has_mounts = file.has_mounts;
     if (file.has_seccomp)
         container->seccomp_name = arena_strdup(container->spec->arena, file.seccomp);
-    int pidfd = file.is_alive && file.pid > 0 ? open_supervisor(c, id, file.pid) : -1;
+    container_inherit(container, file.is_foreign);
+    int pidfd = run_file_open_process(c->containers_dir, id, &file);
     find_processes(container, pidfd >= 0 ? file.pid : 0);
     if (pidfd >= 0) {
         log_info("Container %s is still running (pid %d)", id, (int)file.pid);
@@ -486,11 +328,14 @@ bool containerizer_finds_running(const char *runtime_dir)
     DIR *dir = opendir(folder);
     for (struct dirent *entry; dir != NULL && !file.is_alive && (entry = readdir(dir)) != NULL;) {
         AUTO_CLOSE int fd = openat(dirfd(dir), entry->d_name, O_RDWR | O_NONBLOCK | O_CLOEXEC);
-        if (fd < 0 || flock(fd, LOCK_SH | LOCK_NB) == 0)
+        if (fd < 0)
             continue;
         file = (struct run_file){0};
-        read_lines(fd, &file);
-        file.is_alive = is_supervisor(file.pid);
+        run_file_parse(fd, &file);
+        if (file.is_foreign)
+            run_file_read(folder, entry->d_name, &file);
+        else
+            file.is_alive = flock(fd, LOCK_SH | LOCK_NB) < 0 && is_supervisor(file.pid);
     }
     if (dir != NULL)
         closedir(dir);
@@ -501,7 +346,7 @@ bool containerizer_finds_running(const char *runtime_dir)
 // directory, such as a daemon's locked pid file, are left alone.
 static void recover_orphan(struct containerizer *c, const char *id, const struct run_file *file)
 {
-    if (!file->is_sound || (file->is_alive && !is_supervisor(file->pid))) {
+    if (!file->is_sound || (file->is_alive && !file->is_foreign && !is_supervisor(file->pid))) {
         log_warning("'%s/%s' is no container's, and is left alone", c->containers_dir, id);
         return;
     }

@@ -153,6 +153,7 @@ static void destroy_orphans(struct containerizer *c)
 
 void containerizer_sweep(struct containerizer *c)
 {
+    containerizer_sweep_inherited(c);
     if (c->driver != NULL)
         destroy_orphans(c);
     for (const struct isolator *const *at = c->isolation.isolators; *at != NULL; at++)
@@ -370,6 +371,8 @@ static int check(const struct containerizer *c, const struct container_spec *spe
     const char *id = spec->id;
     if (strchr(id, '.') != NULL ? !container_is_nested_id(id) : !is_id_sound(id))
         return error_set(err, -EINVAL, "Invalid container id '%s'", id);
+    if (containerizer_is_inherited_name(c, id))
+        return error_set(err, -EINVAL, "Apache Mesos has left files under the name '%s'", id);
     if (map_has(&c->containers, id))
         return error_set(err, -EEXIST, "Container %s already exists", id);
     return spec->command->value != NULL || container_image_of(spec->info) != NULL

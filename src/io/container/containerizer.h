@@ -207,6 +207,8 @@ pid_t containerizer_pid(const struct containerizer *c, const char *container_id)
 // The first process of a container that an earlier agent left running, or 0. Works before
 // containerizer_recover, and changes nothing.
 pid_t containerizer_find_survivor(const struct containerizer *c, const char *container_id);
+// Whether Apache Mesos started the container. Also works before containerizer_recover.
+bool containerizer_is_foreign(const struct containerizer *c, const char *container_id);
 // --default_container_info, or NULL.
 const Mesos__V1__ContainerInfo *containerizer_default_info(const struct containerizer *c);
 

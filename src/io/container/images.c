@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "base/settings.h"
 #include "base/text.h"
+#include "container/inherited.h"
 #include "env/program.h"
 #include "model/contact.h"
 #include "wire/wire.h"
@@ -637,7 +638,7 @@ void images_sweep(struct images *images, const struct map *containers)
     struct map found = MAP_INIT; // list first: renamed places stay here for a while
     for (struct dirent *entry; (entry = readdir(dir)) != NULL;)
         if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0 &&
-            !map_has(containers, entry->d_name))
+            strcmp(entry->d_name, INHERITED_ROOTS) != 0 && !map_has(containers, entry->d_name))
             map_put(&found, entry->d_name, NULL);
     closedir(dir);
     MAP_FOREACH (&found, place) {

@@ -2,13 +2,16 @@
 
 #include "container/process.h"
 
+#include <dirent.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/buf.h"
 #include "base/fd.h"
+#include "base/mem.h"
 
 enum {
     ENVIRONMENT_STEP = 16 * 1024,
@@ -46,4 +49,42 @@ bool process_has_variable(pid_t pid, const char *text, bool is_start)
         at += length + 1;
     }
     return false;
+}
+
+bool process_find_birth(pid_t pid, char ret_birth[PROCESS_BIRTH_SIZE])
+{
+    AUTO_FREE char *path = mem_printf("/proc/%d/stat", (int)pid);
+    AUTO_FREE char *stat = NULL, *boot = NULL;
+    char state, ticks[21];
+    if (file_read(path, ENVIRONMENT_STEP, &stat, NULL, NULL) < 0)
+        return false;
+    const char *rest = strrchr(stat, ')'); // the name may hold anything
+    if (rest == NULL ||
+        sscanf(rest,
+               ") %c %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %20s",
+               &state, ticks) != 2 ||
+        state == 'Z' || state == 'X')
+        return false;
+    (void)file_read("/proc/sys/kernel/random/boot_id", 128, &boot, NULL, NULL);
+    snprintf(ret_birth, PROCESS_BIRTH_SIZE, "%s %.36s", ticks, boot != NULL ? boot : "");
+    return true;
+}
+
+size_t process_list_children(pid_t pid, pid_t *ret_children, size_t room)
+{
+    AUTO_FREE char *folder = mem_printf("/proc/%d/task", (int)pid);
+    DIR *threads = opendir(folder);
+    size_t count = 0;
+    for (struct dirent *thread; threads != NULL && (thread = readdir(threads)) != NULL;) {
+        AUTO_FREE char *path = mem_printf("%s/%s/children", folder, thread->d_name);
+        AUTO_FREE char *text = NULL;
+        if (file_read(path, ENVIRONMENT_SIZE_MAX, &text, NULL, NULL) < 0)
+            continue;
+        long child;
+        for (char *at = text; count < room && (child = strtol(at, &at, 10)) > 0;)
+            ret_children[count++] = (pid_t)child;
+    }
+    if (threads != NULL)
+        closedir(threads);
+    return count;
 }

@@ -47,7 +47,9 @@ static void on_wait_answer(void *ctx, struct agent_call *call,
 {
     struct pod_task *task = CHECK_CAST(pod_task, POD_TASK_MAGIC, ctx);
     CHECK(call == task->wait);
-    if (answer->status == 200 || answer->status == 404) {
+    // While it starts, Apache Mesos' agent answers every request with 404.
+    if (answer->status == 200 ||
+        (answer->status == 404 && executor_is_subscribed(task->pod->client))) {
         ended(task, answer); // frees the call with the task
         return;
     }

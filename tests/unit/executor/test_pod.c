@@ -416,6 +416,24 @@ static void test_agent_comes_back(void **state)
     assert_int_equal(fake_agent_wait_stop(&w->agent), EXIT_SUCCESS);
 }
 
+// Apache Mesos' agent knows no path at all while it starts.
+static void test_a_starting_agent_ends_no_task(void **state)
+{
+    struct world *w = start(state, "");
+    run_task(w, TASK("a", ""));
+    struct fake_call wait = fake_agent_take(&w->agent, WAIT, "a");
+    fake_agent_cut(&w->agent);
+    struct fake_call subscribe =
+        fake_agent_take_executor(&w->agent, MESOS__V1__EXECUTOR__CALL__TYPE__SUBSCRIBE);
+    fake_agent_refuse(&wait, 404, "");
+    wait = fake_agent_take(&w->agent, WAIT, "a");
+    fake_agent_refuse(&subscribe, 404, "");
+    fake_agent_subscribe(&w->agent, "");
+    fake_agent_answer(&wait, ENDED("\"exit_status\":0"));
+    expect(w, "a", STATE(FINISHED), "Command exited with status 0");
+    assert_int_equal(fake_agent_wait_stop(&w->agent), EXIT_SUCCESS);
+}
+
 // An agent that is about to recover says 503, or does not know the path yet: patience.
 static void test_agent_asks_for_patience(void **state)
 {
@@ -560,6 +578,7 @@ int main(void)
         TEST(test_completion_time),
         TEST(test_lost_answers_are_asked_for_again),
         TEST(test_agent_comes_back),
+        TEST(test_a_starting_agent_ends_no_task),
         TEST(test_agent_asks_for_patience),
         TEST(test_agent_refuses),
         TEST(test_no_return_without_checkpoint),

@@ -250,6 +250,7 @@ struct docker_engine *docker_engine_free(struct docker_engine *engine)
     }
     map_free(&engine->removals);
     docker_call_cancel(engine->sweep_call);
+    docker_call_cancel(engine->pids_call);
     lookup_cancel(&engine->sandboxes);
     mem_free(engine->listed);
     env_timer_cancel(engine->owner->env, &engine->sweep_timer);

@@ -24,7 +24,8 @@ struct docker_engine {
     struct docker_call *sweep_call;
     struct timer sweep_timer;
     bool has_swept;
-    bool is_ending; // the agent is exiting, so no callback will run
+    struct docker_call *pids_call; // asks for the pids of containers that Apache Mesos started
+    bool is_ending;                // the agent is exiting, so no callback will run
 };
 
 char *docker_run_path(const struct docker_engine *engine, const char *container_id);

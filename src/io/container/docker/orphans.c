@@ -8,6 +8,7 @@
 #include <dirent.h>
 #include <string.h>
 
+#include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -159,8 +160,51 @@ static void on_sweep_due(struct timer *timer, struct instant now)
     sweep(CONTAINER_OF(timer, struct docker_engine, sweep_timer));
 }
 
+// ---- containers that Apache Mesos started ----
+
+// The answer has a line for each container that the engine knows, even if it lacks others.
+static void on_pids(void *ctx, const struct docker_answer *answer)
+{
+    struct docker_engine *engine = ctx;
+    engine->pids_call = NULL;
+    if (!answer->is_done)
+        log_warning("Some Docker containers have no statistics: %s", answer->why.text);
+    AUTO_FREE char *lines = mem_strndup(answer->size > 0 ? answer->output : "", answer->size);
+    for (char *rest = lines, *line; (line = strsep(&rest, "\n")) != NULL;) {
+        const char *text = strsep(&line, " ");
+        const char *name = line != NULL ? strstr(line, DOCKER_NAME_PREFIX) : NULL;
+        const char *id = name != NULL ? name + strlen(DOCKER_NAME_PREFIX) : "";
+        AUTO_FREE char *path = docker_run_path(engine, id);
+        pid_t pid;
+        if (map_has(&engine->owner->containers, id) && docker_read_pid(engine, id, &pid))
+            (void)file_write(path, text, strlen(text), NULL);
+    }
+}
+
+// Mesos' executor does not write its container's pid to the run file.
+static void ask_pids(struct docker_engine *engine)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    const char **words = arena_calloc(arena, engine->owner->containers.count + 4, sizeof(*words));
+    size_t count = 0;
+    words[count++] = "inspect";
+    words[count++] = "--format";
+    words[count++] = "{{.State.Pid}} {{.Name}}";
+    MAP_FOREACH (&engine->owner->containers, entry) {
+        const struct container *container = entry->value;
+        pid_t pid;
+        if (container->is_foreign && docker_read_pid(engine, container->id, &pid) && pid == 0)
+            words[count++] = arena_printf(arena, DOCKER_NAME_PREFIX "%s", container->id);
+    }
+    struct error err;
+    if (count > 3 && docker_call_start(engine->owner->env, &engine->place, words, PATIENCE_NS,
+                                       on_pids, engine, &engine->pids_call, &err) != 0)
+        log_warning("Some Docker containers have no statistics: %s", err.text);
+}
+
 void docker_engine_recover(struct docker_engine *engine)
 {
+    ask_pids(engine);
     if (!engine->owner->options.docker_kill_orphans)
         return;
     DIR *dir = opendir(engine->runs_dir);

@@ -514,6 +514,15 @@ static void keep_claims(struct kept *kept)
 }
 
 // Moves everything that is not kept to staging/, which is quicker than deleting it.
+// Apache Mesos keeps its layers in the same folder. They stay while its list of images does:
+// containers that it started may use them, and it fails if a listed one is missing.
+static bool is_mesos_layer(const struct image_store *store, const char *name, struct arena *arena)
+{
+    return access(arena_printf(arena, "%s/storedImages", store->path), F_OK) == 0 &&
+           (strchr(name, ':') != NULL ||
+            access(arena_printf(arena, "%s/layers/%s/json", store->path, name), F_OK) == 0);
+}
+
 static void take_others(const struct image_store *store, const char *folder, const struct map *kept,
                         int *result, struct error *err)
 {
@@ -522,7 +531,8 @@ static void take_others(const struct image_store *store, const char *folder, con
     for (struct dirent *entry; dir != NULL && (entry = readdir(dir)) != NULL;) {
         AUTO_ARENA struct arena *arena = arena_new(0, 0);
         if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0 ||
-            map_has(kept, entry->d_name)) {
+            map_has(kept, entry->d_name) ||
+            (strcmp(folder, "layers") == 0 && is_mesos_layer(store, entry->d_name, arena))) {
             continue;
         }
         AUTO_FREE char *one = mem_printf("%s/%s", path, entry->d_name);

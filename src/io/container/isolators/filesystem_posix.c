@@ -9,6 +9,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <string.h>
+#include <sys/mount.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -36,6 +37,14 @@ static bool is_link_to(int fd, const char *name, const char *target)
            memcmp(text, target, (size_t)size) == 0;
 }
 
+// Apache Mesos mounts volumes in the sandbox, also in the agent's own mount namespace.
+static bool is_mounted(int fd, const char *name)
+{
+    struct statx there;
+    return statx(fd, name, AT_SYMLINK_NOFOLLOW | AT_STATX_DONT_SYNC, 0, &there) == 0 &&
+           (there.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
+}
+
 bool container_mounts_volume(const struct container *container,
                              const struct container_volume *volume)
 {
@@ -55,7 +64,8 @@ int container_link_volume(int sandbox_fd, const struct container_volume *volume,
     code = container_make_way(sandbox_fd, volume->target, false, &fd, &name, err);
     if (code < 0)
         return error_wrap(err, code, "Failed to prepare the mount point '%s'", volume->target);
-    if (symlinkat(volume->source, fd, name) < 0 && !is_link_to(fd, name, volume->source)) {
+    if (symlinkat(volume->source, fd, name) < 0 && !is_link_to(fd, name, volume->source) &&
+        !is_mounted(fd, name)) {
         return error_errno(err, -errno, "Failed to symlink persistent volume from '%s' to '%s'",
                            volume->source, volume->target);
     }
@@ -67,10 +77,13 @@ void container_unlink_volume(int sandbox_fd, const struct container_volume *volu
 {
     AUTO_CLOSE int fd = -1;
     const char *name;
-    if (container_make_way(sandbox_fd, volume->target, false, &fd, &name, NULL) == 0 &&
-        is_link_to(fd, name, volume->source)) {
+    if (container_make_way(sandbox_fd, volume->target, false, &fd, &name, NULL) < 0)
+        return;
+    AUTO_FREE char *path = mem_printf("/proc/self/fd/%d/%s", fd, name);
+    if (is_link_to(fd, name, volume->source))
         unlinkat(fd, name, 0);
-    }
+    else if (is_mounted(fd, name) && umount2(path, MNT_DETACH | UMOUNT_NOFOLLOW) == 0)
+        unlinkat(fd, name, AT_REMOVEDIR);
 }
 
 static int prepare(struct container *container, int sandbox_fd, struct error *err)
