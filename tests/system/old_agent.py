@@ -49,6 +49,10 @@ class Agent(old_wire.Process):
         self.id = AGENT_ID
         super().__init__("slave(1)", **options)
 
+    def _read_message(self, file):
+        """Executors of an agent that had its port before are turned away."""
+        return b"/api/" not in file.peek(1)[:20] and super()._read_message(file)
+
     def take(self, sender, short, message):
         if short == "PingSlaveMessage" and message["connected"] and self.answers_pings:
             self.say("PongSlaveMessage")

@@ -15,7 +15,7 @@ import pytest
 import official
 import old_agent
 import zookeeper
-from harness import find_port, get, login_headers, post, wait_for
+from harness import PATIENCE, find_port, get, login_headers, post, wait_for, wait_for_text
 from old_agent import AGENT_ID
 from test_election import is_leader, start_master, wait_leader
 from test_mesos_masters import ensemble, place, port_of  # noqa: F401 (fixtures)
@@ -184,7 +184,11 @@ class Mesos(http.server.ThreadingHTTPServer):
 
 
 def join(cluster, place, **flags):
-    return start_master(cluster, place, join_mesos=True, zk_session_timeout="10secs", **flags)
+    return start_master(cluster, place, join_mesos=True, **{"zk_session_timeout": "10secs", **flags})
+
+
+def wait_saved(master, text):
+    wait_for_text(os.path.join(master.flags["work_dir"], "mesos_registry"), text)
 
 
 def wait_standing(master, place):
@@ -202,10 +206,8 @@ def test_it_stands_only_with_a_copy_and_keeps_it_across_a_restart(cluster, place
     move = wait_move(master, "ready", candidates=[{"address": "127.0.0.1:%d" % mesos.server_port, "kind": "mesos"},
                                                   {"address": master.address, "kind": "meseta"}])
     assert move["leader"] == move["candidates"][0] and (move["copy"]["master_id"], move["copy"]["agents"]) == (mesos.id, 1)
-    many = [{"id": {"value": "gone-%s" % uuid.uuid4()}, "timestamp": SINCE} for _ in range(2500)]  # for several batches
-    mesos.registry = {**mesos.registry, "gone": {"slaves": many}}
-    path = os.path.join(master.flags["work_dir"], "mesos_registry")
-    wait_for(lambda: os.path.getsize(path) > 100000, what="the newer copy")
+    mesos.registry["weights"][0]["info"]["weight"] = 4.25
+    wait_saved(master, '"weight": 4.25')
     master.stop()
     mesos.leave()
     wait_for(lambda: "leader" not in locked_out.get("/move").json())
@@ -216,7 +218,7 @@ def test_it_stands_only_with_a_copy_and_keeps_it_across_a_restart(cluster, place
     wait_standing(locked_out, place)  # our registry is all that it needs
     master.stop()
     wait_leader([locked_out])
-    assert weights(locked_out) == {"mv": 2.5} and len(locked_out.get(REGISTRY).json()["gone"]["slaves"]) == 2500
+    assert weights(locked_out) == {"mv": 4.25}
 
 
 @needs_zookeeper
@@ -229,8 +231,7 @@ def test_a_second_failover_a_way_back_and_a_second_move(cluster, place, agents):
     second.stop()  # it keeps its copy, and misses the import
     agent = agents(first)
     mesos.registry["slaves"]["slaves"][0]["info"]["port"] = agent.port
-    with open(os.path.join(first.flags["work_dir"], "mesos_registry"), "rb") as before:
-        wait_for(lambda: os.fstat(before.fileno()).st_nlink == 0 or b": %d" % agent.port in before.read(), what="the newer copy")
+    wait_saved(first, '"port": %d' % agent.port)
     mesos.leave()
     wait_move(first, "leading")
     agent.wait_recall()
@@ -258,3 +259,19 @@ def test_a_second_failover_a_way_back_and_a_second_move(cluster, place, agents):
     second.restart()
     wait_move(second, "leading")
     assert weights(second) == {"mv": 3}
+
+
+@needs_zookeeper
+def test_a_leader_that_ends_in_the_midst_of_its_import(cluster, place):
+    registry = make_registry()
+    registry["gone"] = {"slaves": [{"id": {"value": "gone-%d" % i}, "timestamp": SINCE} for i in range(2500)]}  # several batches
+    mesos = Mesos(place, registry)
+    first = join(cluster, place, zk_session_timeout="%dsecs" % (4 * PATIENCE))
+    wait_standing(first, place)
+    second = join(cluster, place)
+    wait_standing(second, place)
+    mesos.leave()
+    wait_for(lambda: "Calling back" in first.read_log(), 20, "the import to begin")
+    first.kill()
+    assert wait_move(second, "leading")["imported"]["master_id"] == mesos.id
+    assert weights(second) == {"mv": 2.5} and len(second.get(REGISTRY).json()["gone"]["slaves"]) == 2500
