@@ -100,6 +100,16 @@ int cli_app_service(struct cli *cli, const struct address **ret_service, struct 
     return r;
 }
 
+// The same variable configures the service's login.
+void cli_app_log_in(struct cli *cli, struct cli_request *request)
+{
+    const char *login = getenv("MARATHON_HTTP_CREDENTIALS");
+    const char *colon = login != NULL ? strchr(login, ':') : NULL;
+    request->principal =
+        colon != NULL ? arena_strndup(cli->arena, login, (size_t)(colon - login)) : NULL;
+    request->secret = colon != NULL ? colon + 1 : NULL;
+}
+
 int cli_app_ask(struct cli *cli, const char *method, const char *target, const char *body,
                 struct json_tree **ret_json, struct error *err)
 {
@@ -108,21 +118,16 @@ int cli_app_ask(struct cli *cli, const char *method, const char *target, const c
     int r = cli_app_service(cli, &address, err);
     if (r != 0)
         return r;
-    // The same variable that configures the service's login.
-    const char *login = getenv("MARATHON_HTTP_CREDENTIALS");
-    const char *colon = login != NULL ? strchr(login, ':') : NULL;
-    const struct cli_request request = {
+    struct cli_request request = {
         .method = method,
         .address = address,
         .target = target,
         .content_type = "application/json",
         .accept = "application/json",
-        .principal =
-            colon != NULL ? arena_strndup(cli->arena, login, (size_t)(colon - login)) : NULL,
-        .secret = colon != NULL ? colon + 1 : NULL,
         .body = body,
         .body_size = body != NULL ? strlen(body) : 0,
     };
+    cli_app_log_in(cli, &request);
     r = cli_http_ask(cli, &request, &answer, err);
     if (r < 0) {
         service = (struct address){0}; // it may have moved to another machine

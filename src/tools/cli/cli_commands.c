@@ -13,7 +13,8 @@ const struct cli_flag cli_global_flags[] = {
     {'m', "master", "MASTER",
      "The master's address: HOST[:PORT], a comma-separated list of these, or "
      "zk://HOST:PORT,.../PATH. Default: $MESOS_MASTER, then the configuration file, then "
-     "localhost:5050 if a master listens there, then the daemons' files such as /etc/mesos/zk.",
+     "localhost:5050 if a master listens there, then the daemons' files such as "
+     "/etc/mesos/masters.",
      NULL, CLI_TEXT},
     {'o', "output", "FORMAT", "The output format: table, or json for scripts.", "table json",
      CLI_CHOICE},
@@ -139,6 +140,8 @@ const struct cli_group cli_groups[] = {
     {"weight", cli_weight_commands, "Manage the weights that set each role's fair share."},
     {"maintenance", cli_maintenance_commands,
      "Schedule maintenance, take machines down, and bring them back."},
+    {"group", cli_group_commands,
+     "Show and change the members of a group of masters, and make backups."},
     {"offer", cli_offer_commands, "Inspect the outstanding offers."},
     {"auth", cli_auth_commands, "Check what the rules of --acls allow."},
     {"image", cli_image_commands, "Manage container images on an agent or in a local store."},

@@ -17,12 +17,15 @@
 
 enum { FILE_SIZE_MAX = 64 * 1024 };
 
+static const char LIST[] = "";
+
 // The first that has a value counts. A file of a flag wins over a variable, as for the daemons.
 static const struct {
     const char *file;
-    const char *variable; // NULL: the file holds only the value
+    const char *variable; // NULL: the file holds only the value; LIST: a value on each line
 } places[] = {
     {"mesos-agent/master", NULL},       {"mesos-slave/master", NULL},
+    {"mesos-master/masters", LIST},     {"mesos/masters", LIST},
     {"default/mesos-agent", "MASTER="}, {"default/mesos-slave", "MASTER="},
     {"mesos-master/zk", NULL},          {"default/mesos-master", "ZK="},
     {"mesos-marathon/master", NULL},    {"default/mesos-marathon", "MASTER="},
@@ -48,6 +51,14 @@ static const char *find_variable(char *script, const char *variable)
     return value[0] != '\0' ? value : NULL;
 }
 
+static const char *join_lines(struct arena *arena, char *text)
+{
+    const char *list = NULL;
+    for (const char *line; (line = settings_next(&text, "")) != NULL;)
+        list = list != NULL ? arena_printf(arena, "%s,%s", list, line) : line;
+    return list;
+}
+
 static const char *read_value(struct arena *arena, const char *path, const char *variable)
 {
     AUTO_FREE char *content = NULL;
@@ -55,8 +66,10 @@ static const char *read_value(struct arena *arena, const char *path, const char 
     if (r == -ENOENT || r == -ENOTDIR)
         return NULL;
     if (r < 0) // whoever uses this value reads the file again, and reports why that fails
-        return variable == NULL ? arena_printf(arena, "file://%s", path) : NULL;
+        return variable == NULL || variable == LIST ? arena_printf(arena, "file://%s", path) : NULL;
     char *text = arena_strdup(arena, content);
+    if (variable == LIST)
+        return join_lines(arena, text);
     return variable != NULL ? find_variable(text, variable) : settings_next(&text, "");
 }
 

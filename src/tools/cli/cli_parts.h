@@ -30,7 +30,8 @@ int cli_task_logs_of(struct cli *cli, const Mesos__V1__Task *task, struct error 
 // ---- services (cli_apps.c) ----
 
 int cli_app_service(struct cli *cli, const struct address **ret_service, struct error *err);
-const char *cli_app_state(const struct json_tree *app); // "running"
+void cli_app_log_in(struct cli *cli, struct cli_request *request); // sets its principal and secret
+const char *cli_app_state(const struct json_tree *app);            // "running"
 // Sends one request to mesos-marathon. `ret_json` may be NULL. An error carries the service's text;
 // 404 becomes CLI_ERROR_NOT_FOUND.
 int cli_app_ask(struct cli *cli, const char *method, const char *target, const char *body,

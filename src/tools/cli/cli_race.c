@@ -21,6 +21,7 @@ struct runner {
     CURL *curl;
     const char *target;
     bool is_running;
+    bool has_answered;
     bool has_failed; // its last request got no master's answer
     bool is_plain;   // it speaks no TLS, and a downgrade is allowed
     int64_t ended_at;
@@ -89,6 +90,7 @@ static bool finish(struct race *race, size_t i, CURLcode code)
         leader_view_parse(runner->body.data, runner->body.size, &view, NULL);
     runner->ended_at = (int64_t)uv_hrtime();
     runner->has_failed = view.self[0] == '\0';
+    runner->has_answered = !runner->has_failed;
     if (code != CURLE_OK)
         cli_curl_error(code, runner->text, address, &runner->trouble);
     else
@@ -145,9 +147,12 @@ int cli_race(const struct master_list *masters, int64_t wait_ns, struct address 
     int leader = -1;
     while (leader < 0 && !have_all_failed(race) && (int64_t)uv_hrtime() < deadline)
         leader = step(race);
+    *ret_leader = (struct address){0};
     for (size_t i = 0; i < race->masters.count && race->runners[i].curl != NULL; i++) {
         struct runner *runner = &race->runners[i];
         buf_printf(&why, "%s%s", i > 0 ? "; " : "", runner->trouble.text);
+        if (runner->has_answered && ret_leader->port == 0)
+            *ret_leader = race->masters.items[i];
         curl_multi_remove_handle(race->multi, runner->curl);
         curl_easy_cleanup(runner->curl);
         buf_free(&runner->body);

@@ -10,5 +10,6 @@
 // Parses cli->master, which is no zk:// URL, and sets TLS up for it (cli_master.c).
 int cli_master_list(struct cli *cli, struct master_list *ret_list, struct error *err);
 // Waits up to `wait_ns` for one of the masters to lead. It gives up earlier if none can be reached.
+// After an error, `ret_leader` is another master that has answered, or has the port 0.
 int cli_race(const struct master_list *masters, int64_t wait_ns, struct address *ret_leader,
              struct error *err);

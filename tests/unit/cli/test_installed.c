@@ -31,6 +31,8 @@ static void test_the_order_of_files(void **state)
         {"default", "mesos-slave", "MASTER=\"$(cat /etc/mesos/zk)\"\n", "zk://a:2181,b:2181/mesos"},
         {"mesos-master", "zk", "zk://c/mesos", "zk://c/mesos"},
         {"default", "mesos-slave", "MASTER=d\nexport MASTER='e:1' # new\n#MASTER=f\n", "e:1"},
+        {"mesos", "masters", "# none\n", "e:1"},
+        {"mesos", "masters", "# ours\nm1,m2\r\nm3:5051 # new\n", "m1,m2,m3:5051"},
         {"mesos-slave", "master", "g:1\n", "g:1"},
         {"mesos-agent", "master", "", "g:1"},
         {"mesos-agent", "master", "[::1]:5050\n", "[::1]:5050"},

@@ -1,0 +1,298 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The `mesos group` commands: the members of a group of masters, or of mesos-marathon. Both have
+// the same endpoints below /members.
+
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/fd.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "cli/cli_commands.h"
+#include "cli/cli_parts.h"
+#include "cli/cli_race.h"
+#include "net/tls.h"
+#include "replica/election.h"
+
+#define STATUS_WAIT_NS (2 * NS_PER_S)  // for a leader, before another member's view is shown
+#define CHANGE_WAIT_NS (10 * NS_PER_S) // the same, before a change is given up
+
+enum { REDIRECTS_MAX = 5, SERVICE_PORT = 8080 };
+
+static bool is_service(const struct cli *cli)
+{
+    bool takes_service = strcmp(cli->command->name, "group recover") != 0;
+    return cli_has_flag(cli, "marathon") || (takes_service && cli_has_flag(cli, "service"));
+}
+
+// Finds the leader, or else any member that answers.
+static int find_member(struct cli *cli, int64_t wait_ns, struct address *ret_member,
+                       struct error *err)
+{
+    const struct address *service;
+    struct master_list list;
+    struct cli_answer answer;
+    int r;
+    if (is_service(cli)) {
+        r = cli_app_service(cli, &service, err);
+        *ret_member = *service;
+    } else if (election_is_url(cli->master)) {
+        r = cli_master_get(cli, "/version", &answer, err);
+        *ret_member = cli->leader;
+    } else if ((r = cli_master_list(cli, &list, err)) == 0) {
+        *ret_member = list.items[0];
+        if (list.count > 1 && cli_race(&list, wait_ns, ret_member, err) < 0 &&
+            ret_member->port == 0)
+            r = cli_wrap(err, CLI_ERROR_UNREACHABLE, "Cannot reach any master");
+    }
+    return r;
+}
+
+// Sends a GET, or with `form` a POST, and follows redirects.
+static int ask(struct cli *cli, const struct address *member, const char *target, const char *form,
+               struct cli_answer *ret_answer, struct error *err)
+{
+    struct address at = *member;
+    char name[ADDRESS_TEXT_SIZE];
+    struct cli_request request = {
+        .method = form != NULL ? "POST" : "GET",
+        .address = &at,
+        .target = target,
+        .content_type = form != NULL ? "application/x-www-form-urlencoded" : NULL,
+        .principal = cli->config.principal,
+        .secret = cli->config.secret,
+        .body = form,
+        .body_size = form != NULL ? strlen(form) : 0,
+    };
+    if (is_service(cli))
+        cli_app_log_in(cli, &request);
+    for (int i = 0;; i++) {
+        int r = cli_http_ask(cli, &request, ret_answer, err);
+        if (r != 0)
+            return r;
+        if (ret_answer->status != 307 || i == REDIRECTS_MAX || ret_answer->location == NULL ||
+            address_parse_location(ret_answer->location, &at, NULL) < 0)
+            return cli_http_check(ret_answer, address_text(&at, name), err);
+    }
+}
+
+static int ask_view(struct cli *cli, const struct address *member, const char *target,
+                    const char *form, struct json_tree **ret_view, struct error *err)
+{
+    struct cli_answer answer;
+    int r = ask(cli, member, target, form, &answer, err);
+    if (r == 0 && json_tree_read(cli->arena, answer.body, answer.size, ret_view, err) != 0)
+        return cli_wrap(err, CLI_ERROR_FAILED, "The member's answer cannot be read");
+    return r;
+}
+
+// ---- showing ----
+
+static void put_members(struct cli *cli, const struct json_tree *view)
+{
+    static const struct cli_column columns[] = {{"MEMBER", CLI_COLUMN_TEXT},
+                                                {"ROLE", CLI_COLUMN_TEXT},
+                                                {"STATE", CLI_COLUMN_STATE},
+                                                {"INDEX", CLI_COLUMN_NUMBER},
+                                                {"PROBLEM", CLI_COLUMN_TEXT}};
+    struct cli_table *table = cli_table_new(cli, columns, ARRAY_COUNT(columns));
+    JSON_TREE_FOREACH (json_tree_get(view, "members"), one) {
+        cli_table_add(table, json_tree_text(one, "name"));
+        cli_table_add(table, json_tree_text(one, "role"));
+        cli_table_add(table, json_tree_is_true(one, "reachable") ? "reachable" : "unreachable");
+        cli_table_addf(table, "%lld", (long long)json_tree_integer(one, "match_index"));
+        cli_table_add(table, json_tree_text(one, "problem"));
+    }
+    cli_table_print(table);
+}
+
+// Says how many more members may fail.
+static void put_margin(const struct json_tree *view)
+{
+    int voters = 0, answering = 0;
+    JSON_TREE_FOREACH (json_tree_get(view, "members"), one) {
+        bool votes = strcmp(json_tree_text(one, "role"), "joining") != 0;
+        voters += votes;
+        answering += votes && json_tree_is_true(one, "reachable");
+    }
+    int margin = answering - (voters / 2 + 1);
+    if (margin > 0)
+        cli_print("\n%d of %d voters answer. The group survives the loss of %d.\n", answering,
+                  voters, margin);
+    else
+        cli_print("\n%d of %d voters answer. The group stops if one of them fails.\n", answering,
+                  voters);
+}
+
+static void put_view(struct cli *cli, const struct json_tree *view)
+{
+    if (cli->output == CLI_JSON) {
+        cli_app_put_json(cli, view);
+        return;
+    }
+    put_members(cli, view);
+    if (json_tree_is_true(view, "has_quorum"))
+        put_margin(view);
+}
+
+static int run_status(struct cli *cli, struct error *err)
+{
+    struct address member;
+    struct json_tree *view, *better;
+    int r = find_member(cli, STATUS_WAIT_NS, &member, err);
+    if (r == 0)
+        r = ask_view(cli, &member, "/members", NULL, &view, err);
+    if (r != 0)
+        return r;
+    // The leader hears from everybody.
+    const char *leader = json_tree_text(view, "leader");
+    if (strcmp(leader, json_tree_text(view, "name")) != 0 &&
+        address_parse(leader, member.port, &member, NULL) == 0 &&
+        ask_view(cli, &member, "/members", NULL, &better, NULL) == 0)
+        view = better;
+    put_view(cli, view);
+    if (json_tree_is_true(view, "has_quorum"))
+        return 0;
+    const char *why = json_tree_text(view, "obstacle");
+    return error_set(err, CLI_ERROR_UNREACHABLE, "No member serves, as %s sees it: %s",
+                     cli_clean(cli->arena, json_tree_text(view, "name")),
+                     why[0] != '\0' ? cli_clean(cli->arena, why) : "it waits for a majority");
+}
+
+// ---- changing ----
+
+// The command's first word is the field `member`, and its second the field `with`.
+static int run_change(struct cli *cli, struct error *err)
+{
+    AUTO_BUF struct buf form = BUF_INIT;
+    struct address member;
+    struct json_tree *view;
+    for (size_t i = 0; i < cli->word_count; i++) {
+        buf_puts(&form, i == 0 ? "member=" : "&with=");
+        text_percent_encode(&form, cli->words[i]);
+    }
+    const char *target = arena_printf(cli->arena, "/members/%s", cli_command_word(cli->command));
+    int r = find_member(cli, CHANGE_WAIT_NS, &member, err);
+    if (r == 0)
+        r = ask_view(cli, &member, target, form.data, &view, err);
+    if (r != 0)
+        return r;
+    put_view(cli, view);
+    JSON_TREE_FOREACH (json_tree_get(view, "members"), one)
+        if (cli->output == CLI_TABLE && strcmp(json_tree_text(one, "role"), "joining") == 0)
+            cli_print("%s gets its vote once it runs and has caught up.\n",
+                      cli_clean(cli->arena, json_tree_text(one, "name")));
+    return 0;
+}
+
+static int run_recover(struct cli *cli, struct error *err)
+{
+    struct address member;
+    struct json_tree *view;
+    int r = is_service(cli) ? address_parse(cli->words[0], SERVICE_PORT, &member, err)
+                            : address_parse_master(cli->words[0], &member, err);
+    if (r != 0 || tls_start_client(environ, member.is_tls, err) < 0)
+        return cli_wrap(err, CLI_ERROR_USAGE, "MEMBER");
+    r = cli_confirm(cli, err,
+                    "Found a new group from %s alone? Changes that it lacks are lost, and the "
+                    "other members may return only with empty disks.",
+                    cli->words[0]);
+    if (r == 0)
+        r = ask_view(cli, &member, "/members/recover", "", &view, err);
+    if (r == 0)
+        put_view(cli, view);
+    return r;
+}
+
+static int run_backup(struct cli *cli, struct error *err)
+{
+    static const char magic[] = "SQLite format 3";
+    const char *path = cli->words[0];
+    struct address member;
+    struct cli_answer answer;
+    int r = find_member(cli, CHANGE_WAIT_NS, &member, err);
+    if (r == 0)
+        r = ask(cli, &member, is_service(cli) ? "/members/backup" : "/registry/backup", NULL,
+                &answer, err);
+    if (r != 0)
+        return r;
+    if (answer.size < sizeof(magic) || memcmp(answer.body, magic, sizeof(magic)) != 0)
+        return error_set(err, CLI_ERROR_FAILED, "The answer is no SQLite file");
+    if (file_replace(path, answer.body, answer.size, 0600, err) < 0)
+        return cli_wrap(err, CLI_ERROR_FAILED, "Cannot save the backup");
+    cli_done(cli, "file", path, "saved", "Saved %s to %s", cli_text_bytes(cli->arena, answer.size),
+             path);
+    return 0;
+}
+
+// ---- the commands ----
+
+#define MARATHON                                                                                   \
+    {0, "marathon", NULL, "Use the group of mesos-marathon, not that of the masters.", NULL, 0}
+#define SERVICE                                                                                    \
+    {'s', "service", "HOST[:PORT]", "The same, at this member's address.", NULL, CLI_TEXT}
+
+const struct cli_command cli_group_commands[] = {
+    {.name = "group status",
+     .summary = "Show the members, who leads, and how many may fail.",
+     .help =
+         "INDEX is the last entry of the log that a member has. If no member leads, the command "
+         "shows one member's view, says what is in the way, and exits with status 3.",
+     .flags = {MARATHON, SERVICE},
+     .examples = {{"group status", "the masters"}, {"group status --marathon", "mesos-marathon"}},
+     .has_output = true,
+     .run = run_status},
+    {.name = "group add",
+     .summary = "Add a member.",
+     .help = "MEMBER is HOST[:PORT]. Start it before or after this command, with an empty "
+             "--work_dir and a list that has itself and the other members. It gets its vote once "
+             "it has caught up.",
+     .words = {ONE("MEMBER", CLI_TEXT)},
+     .flags = {MARATHON, SERVICE},
+     .examples = {{"group add m4", "a fourth master"}},
+     .has_output = true,
+     .run = run_change},
+    {.name = "group remove",
+     .summary = "Remove a member.",
+     .help = "A leader hands over first. The command is refused if the members that answer would "
+             "not be a majority afterwards. Stop the member's process when it is done.",
+     .words = {ONE("MEMBER", CLI_TEXT)},
+     .flags = {MARATHON, SERVICE},
+     .examples = {{"group remove m4", "back to three"}},
+     .has_output = true,
+     .run = run_change},
+    {.name = "group replace",
+     .summary = "Put a new member in the place of another.",
+     .help = "Start NEW as for `group add`. A machine that returns under its old name needs no "
+             "command, even with an empty disk.",
+     .words = {ONE("OLD", CLI_TEXT), ONE("NEW", CLI_TEXT)},
+     .flags = {MARATHON, SERVICE},
+     .examples = {{"group replace m3 m4", "m3 is lost, and m4 is a new machine"}},
+     .has_output = true,
+     .run = run_change},
+    {.name = "group recover",
+     .summary = "Go on from the last member, when a majority is lost for good.",
+     .help =
+         "MEMBER founds a new group from its own disk, and leads it alone. Changes that had not "
+         "reached it are lost. The other members join when they start with empty disks. The "
+         "command is refused while a majority answers.",
+     .words = {ONE("MEMBER", CLI_TEXT)},
+     .flags = {MARATHON, YES},
+     .examples = {{"group recover m1", "m2 and m3 are lost, with their disks"}},
+     .has_output = true,
+     .run = run_recover},
+    {.name = "group backup",
+     .summary = "Save the registry, or the state of mesos-marathon, to a file.",
+     .help = "This also works for a master or service that runs alone. To restore the file, copy "
+             "it into one member's empty --work_dir as registry.db or marathon.db, and start all "
+             "members with empty disks.",
+     .words = {ONE("FILE", CLI_FILE)},
+     .flags = {MARATHON, SERVICE},
+     .examples = {{"group backup registry.db", "the masters' registry"},
+                  {"group backup --marathon marathon.db", "all apps, pods and jobs"}},
+     .has_output = true,
+     .run = run_backup},
+    {0},
+};
