@@ -82,7 +82,7 @@ class ZooKeeper:
     """An ensemble. close() ends it and removes its files. `machines`: where each node is to run (netns.Machine);
     or for one node what its command begins with, and where its data is to be."""
 
-    def __init__(self, count=1, machines=None, prefix=(), data=None):
+    def __init__(self, count=1, machines=None, prefix=(), data=None, settings=()):
         self.directory = tempfile.mkdtemp(prefix="meseta-zk-")
         self.nodes = []
         if machines:
@@ -94,7 +94,7 @@ class ZooKeeper:
             os.makedirs(os.path.join(directory, "data"))
             lines = ["tickTime=500", "dataDir=" + (data or os.path.join(directory, "data")), "clientPort=%d" % port,
                      "clientPortAddress=" + host, "admin.enableServer=false", "4lw.commands.whitelist=*",
-                     "maxClientCnxns=0"]
+                     "maxClientCnxns=0", *settings]
             if len(places) > 1:
                 lines += ["initLimit=20", "syncLimit=5"]
                 lines += ["server.%d=%s:%d:%d" % (n, h, a, b) for n, (h, _, a, b) in enumerate(places, 1)]

@@ -163,6 +163,7 @@ struct group_status {
     size_t key_count;
     size_t byte_count; // of keys and values
     bool is_removed;   // the leader does not list this member
+    bool has_founded;  // this process has founded the group, from its `founding`
     size_t member_count;
     struct group_member members[GROUP_MEMBERS_MAX + 1]; // one more during a replacement
 };

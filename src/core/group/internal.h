@@ -202,6 +202,7 @@ struct group {
     // On disk: these numbers, the state up to entry `base`, and the entries after it.
     uint64_t id, group_id, term, vote;
     bool has_founding;
+    bool has_founded; // since this start
     uint64_t base, base_term;
     struct roster base_roster;
     struct shared_bytes **entries;

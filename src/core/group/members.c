@@ -181,6 +181,7 @@ void group_members_found(struct group *g)
     g->group_id = group_draw_id(g);
     g->term = 1;
     g->has_founding = false;
+    g->has_founded = true;
     g->hello_at = g->stand_at = g->clock;
     group_log_reset(g, state, 1, 1, &roster);
     group_log_save_vote(g);
@@ -346,6 +347,7 @@ void group_status(const struct group *g, struct group_status *ret_status)
         .key_count = g->state->records.count,
         .byte_count = g->state->byte_count,
         .is_removed = g->is_removed,
+        .has_founded = g->has_founded,
     };
     const struct roster *roster = g->group_id != 0 ? &g->roster : &g->listed;
     for (size_t i = 0; i < roster->count; i++) {

@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "base/text_file.h"
 #include "marathond/asker.h"
+#include "marathond/pieces.h"
 
 #define ROW(member, type, text, options, help)                                                     \
     FLAG_ROW(struct marathon_flags, member, #member, NULL, type, text, options, help)
@@ -29,6 +30,9 @@ static const struct flag rows[] = {
         "members. "
         "They show it to each other. Required if any login is. A path, or file:// and a path. "
         "SIGHUP reads it anew."),
+    ROW(leave_group, FLAG_BOOL, "false", 0,
+        "Not in Marathon. Moves the state out of a stopped group: from this member's --work_dir "
+        "into marathon.db there, or with --zk into ZooKeeper. It does nothing once that is done."),
     ROW(election_timeout, FLAG_DURATION, "10secs", 0,
         "Not in Marathon. With --peers: how long the leader may be silent before the others elect "
         "another. They do not wait for this if its connections close. It must be longer than a new "
@@ -271,7 +275,7 @@ static int check(struct marathon_flags *f, struct error *err)
         return error_set(err, -EINVAL,
                          "State has to be kept somewhere: give --work_dir=DIRECTORY to a service "
                          "that runs alone, or --zk=zk://HOST:2181/marathon to several");
-    if (f->work_dir != NULL && f->zk != NULL && f->peers == NULL)
+    if (f->work_dir != NULL && f->zk != NULL && f->peers == NULL && !f->leave_group)
         return error_set(err, -EINVAL, "Give one of --work_dir and --zk: state is in one place");
     if (f->http_credentials != NULL && strchr(f->http_credentials, ':') == NULL)
         return error_set(err, -EINVAL, "Flag 'http_credentials' must be user:password");
@@ -450,6 +454,8 @@ struct replica_options marathon_flags_place(const struct marathon_flags *f)
         .needs_credential = f->http_credentials != NULL || f->http_users != NULL,
         .is_plain = !f->disable_http && !f->serves_tls,
         .election_timeout_ns = f->election_timeout,
+        .leaves_group = f->leave_group,
+        .apply_large = pieces_apply_one,
     };
 }
 

@@ -20,6 +20,7 @@ struct marathon_flags {
     char *zk;       // NULL: no ZooKeeper
     char *peers;    // NULL: no group
     char *group_credential;
+    bool leave_group;
     int64_t election_timeout; // ns
     char *http_address;
     int64_t http_port;

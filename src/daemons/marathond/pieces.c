@@ -157,6 +157,14 @@ void pieces_apply(struct pieces *p, const struct marathon_item *items, size_t co
     mem_free(e.items);
 }
 
+void pieces_apply_one(struct store *store, const struct store_item *item)
+{
+    struct pieces p = {.store = store};
+    const struct marathon_item one = {.key = item->key, .value = item->value, .size = item->size};
+    pieces_apply(&p, &one, 1, NULL, NULL);
+    pieces_free(&p);
+}
+
 // ---- reading ----
 
 // The stored entries. Both maps: key -> struct store_item.

@@ -22,4 +22,7 @@ void pieces_apply(struct pieces *p, const struct marathon_item *items, size_t co
 int pieces_read(struct pieces *p, struct arena *arena, const struct store_item *stored,
                 size_t count, struct marathon_item **ret_items, size_t *ret_count,
                 struct error *err);
+// Writes one value under a key that has none, outside any change. Nothing reports when it is
+// durable.
+void pieces_apply_one(struct store *store, const struct store_item *item);
 void pieces_free(struct pieces *p);

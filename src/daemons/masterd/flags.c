@@ -40,7 +40,8 @@ static const struct flag rows[] = {
     ROW(zk, FLAG_TEXT, NULL, FLAG_URL | FLAG_OWN_FILE,
         "Where masters elect their leader: zk://host1:port1,host2:port2,.../path, "
         "zk://user:password@host:port/path, or file:// and the path of a file that has it. Not "
-        "given, nor --masters: this master is the only one."),
+        "given, nor --masters: this master is the only one. With --masters, the group takes over "
+        "the registry that is there, and then only announces its leader there."),
     ROW(join_mesos, FLAG_BOOL, "false", 0,
         "Not in Mesos. With --zk: stand for election beside masters of Apache Mesos, to take their "
         "cluster over. This master first copies their leader's registry, and keeps the copy up to "
@@ -61,6 +62,9 @@ static const struct flag rows[] = {
         "members. "
         "They show it to each other. Required if any login is. A path, or file:// and a path. "
         "SIGHUP reads it anew."),
+    ROW(leave_group, FLAG_BOOL, "false", 0,
+        "Not in Mesos. Moves the registry out of a stopped group: from this member's group.db into "
+        "registry.db, or with --zk into ZooKeeper. It does nothing if there is no group.db."),
     ROW(election_timeout, FLAG_DURATION, "2secs", 0,
         "Not in Mesos. With --masters: how long the leader may be silent before the others elect "
         "another. They do not wait for this if its connections close."),

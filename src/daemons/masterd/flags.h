@@ -24,6 +24,7 @@ struct master_flags {
     char *zk;      // NULL: no ZooKeeper
     char *masters; // NULL: no group
     char *group_credential;
+    bool leave_group;
     int64_t election_timeout;
     char *cluster;
     char *roles;

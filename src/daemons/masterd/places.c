@@ -57,6 +57,7 @@ static struct replica_options describe(const struct master_flags *f)
         .credential = f->group_credential,
         .needs_credential = has_logins(f),
         .election_timeout_ns = f->election_timeout,
+        .leaves_group = f->leave_group,
     };
 }
 
@@ -92,7 +93,8 @@ static void warn_of_mesos_log(const char *work_dir)
 {
     AUTO_FREE char *path = mem_printf("%s/registry.db", work_dir);
     AUTO_FREE char *log = mem_printf("%s/replicated_log", work_dir);
-    if (access(path, F_OK) != 0 && access(log, F_OK) == 0)
+    AUTO_FREE char *group = mem_printf("%s/group.db", work_dir);
+    if (access(path, F_OK) != 0 && access(group, F_OK) != 0 && access(log, F_OK) == 0)
         log_warning("%s is the registry of a master of Apache Mesos, which is not taken over: give "
                     "its content in --mesos_registry, or set weights, quotas and the maintenance "
                     "schedule anew",
@@ -103,7 +105,7 @@ int master_place_open(struct env *env, const struct master_flags *flags,
                       struct replica **ret_replica, struct error *err)
 {
     struct replica_options options = describe(flags);
-    if (!options.is_in_memory && options.zk == NULL && options.members == NULL &&
+    if (!options.is_in_memory && (options.zk == NULL || options.members != NULL) &&
         flags->mesos_registry == NULL)
         warn_of_mesos_log(flags->work_dir);
     return replica_open(env, &options, ret_replica, err);

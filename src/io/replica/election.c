@@ -69,6 +69,7 @@ struct election {
     bool is_self;     // the leader's znode is ours
     bool is_pending;  // an answer is awaited
     bool list_wanted;
+    bool depose_wanted;
     bool failed;
     bool joins_mesos, may_stand; // see election_set_standing()
     bool leader_is_mesos;
@@ -226,6 +227,7 @@ static void tell(struct election *e, const char *name, const Mesos__V1__MasterIn
     mem_free(e->lowest_name);
     e->lowest_name = copy;
     e->is_self = is_self;
+    e->depose_wanted = false;
     env_timer_cancel(e->env, &e->renewal);
     env_timer_cancel(e->env, &e->lease);
     if (is_self && e->zk != NULL) {
@@ -433,13 +435,30 @@ static void candidate_is_deleted(int rc, const void *data)
         try_later(e, rc, "withdraw from the election");
 }
 
-static void withdraw(struct election *e, const char *name)
+static void delete_candidate(struct election *e, const char *name)
 {
     AUTO_FREE char *path = mem_printf("%s/%s", e->url.path, name);
     zoo_op_t op;
     zoo_delete_op_init(&op, path, -1);
-    mem_free(TAKE_PTR(e->own_name));
     asked(e, zoo_amulti(zk_handle(e->zk), 1, &op, &e->withdrawn, candidate_is_deleted, e));
+}
+
+static void withdraw(struct election *e, const char *name)
+{
+    delete_candidate(e, name);
+    mem_free(TAKE_PTR(e->own_name));
+}
+
+static void depose(struct election *e)
+{
+    e->depose_wanted = false;
+    delete_candidate(e, e->lowest_name);
+}
+
+void election_depose(struct election *e)
+{
+    e->depose_wanted = true;
+    touch(e);
 }
 
 // Logs it when the first master of Apache Mesos has come, or the last one has gone.
@@ -662,6 +681,8 @@ static void advance(struct election *e)
         make_path(e);
     else if (e->candidate != NULL && e->own_name == NULL && e->on_mesos_master == NULL)
         contend(e);
+    else if (e->depose_wanted)
+        depose(e);
     else if (e->list_wanted)
         list(e);
     else if (e->on_mesos_master != NULL)

@@ -69,6 +69,9 @@ bool election_stands(const struct election *election);
 bool election_leader_is_mesos(const struct election *election);
 int64_t election_leader_term(const struct election *election);
 
+// Deletes the znode of the leader that was just reported, because it is known to lead no more.
+void election_depose(struct election *election);
+
 // Appends the path of the znode by which the candidate leads. False when it does not lead, or
 // leads without ZooKeeper.
 bool election_put_znode(const struct election *election, struct buf *out);

@@ -36,6 +36,8 @@ struct member {
     const struct member_name *self;
     struct buf list_text;
     int64_t election_timeout_ns;
+    const struct store_item *founding;
+    size_t founding_count;
     struct buf info; // the candidate, encoded
     struct election_callbacks callbacks;
     void *ctx;
@@ -438,6 +440,7 @@ static int make_group(struct member *m, const struct store_item *items, size_t c
     for (size_t i = 0; i < m->list.count; i++)
         names[i] = m->list.names[i].text;
     AUTO_FREE struct group_item *disk = member_items_for_group(items, count);
+    AUTO_FREE struct group_item *founding = member_items_for_group(m->founding, m->founding_count);
     const struct group_options options = {
         .address = m->self->text,
         .members = names,
@@ -447,6 +450,8 @@ static int make_group(struct member *m, const struct store_item *items, size_t c
         .seed = env_random_u64(),
         .disk = disk,
         .disk_count = count,
+        .founding = founding,
+        .founding_count = m->founding_count,
         .tuning.election_timeout_ns = m->election_timeout_ns,
     };
     return group_new(&options, &effects, m, clock_now(), &m->group, err);
@@ -460,6 +465,12 @@ static void on_log_read(void *ctx, int result, const struct store_item *items, s
     if (result < 0 || make_group(m, items, count, &own) < 0)
         fail(m, "Failed to read the group's log", result < 0 ? err : &own);
     touch(m);
+}
+
+void member_set_founding(struct member *m, const struct store_item *items, size_t count)
+{
+    m->founding = items;
+    m->founding_count = count;
 }
 
 void member_start(struct member *m, const Mesos__V1__MasterInfo *candidate,

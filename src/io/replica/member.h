@@ -19,6 +19,8 @@ struct member;
 // `ret_store`, and frees it before the member.
 int member_open(struct env *env, const struct replica_options *options, struct store *log,
                 struct member **ret_member, struct store **ret_store, struct error *err);
+// Before member_start: see group_options.founding. The items must stay until a leader is known.
+void member_set_founding(struct member *member, const struct store_item *items, size_t count);
 void member_start(struct member *member, const Mesos__V1__MasterInfo *candidate,
                   const struct election_callbacks *callbacks, void *ctx);
 void member_stop(struct member *member);

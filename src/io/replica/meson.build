@@ -22,6 +22,6 @@ own_login_dep = declare_dependency(link_with: login_lib, include_directories: in
 # What only masters and services need.
 replica_deps = [election_dep, store_dep, own_login_dep, net_dep, group_dep]
 replica_lib = static_library('meseta-replica',
-  files('member.c', 'member_links.c', 'member_names.c', 'member_store.c', 'replica.c', 'zookeeper.c'),
+  files('announce.c', 'member.c', 'member_links.c', 'member_names.c', 'member_store.c', 'replica.c', 'transfer.c', 'transfer_files.c', 'zookeeper.c'),
   include_directories: inc, dependencies: replica_deps)
 replica_dep = declare_dependency(link_with: replica_lib, include_directories: inc, dependencies: replica_deps)

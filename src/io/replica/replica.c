@@ -12,8 +12,10 @@
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "replica/announce.h"
 #include "replica/member.h"
 #include "replica/store_zookeeper.h"
+#include "replica/transfer.h"
 #include "store/store_threaded.h"
 
 struct replica {
@@ -21,8 +23,13 @@ struct replica {
     struct replica_options options;
     const struct place *place;
     struct store *store;
-    struct member *member;     // in a group
-    struct election *election; // elsewhere, once it has started
+    struct member *member;       // in a group
+    struct election *election;   // elsewhere, once it has started
+    struct announcer *announcer; // in a group with ZooKeeper
+    struct transfer *transfer;
+    struct election_callbacks callbacks;
+    void *ctx;
+    void (*on_mesos_master)(void *ctx);
 };
 
 // ---- the places ----
@@ -144,7 +151,16 @@ int replica_open(struct env *env, const struct replica_options *options,
                              : options->is_in_memory  ? MEMORY
                              : options->zk != NULL    ? ZOOKEEPER
                                                       : ALONE];
-    int r = replica->place->open(replica, err);
+    struct transfer_items items;
+    int r = transfer_prepare(options, &items, err);
+    if (items.arena != NULL)
+        replica->options.must_exist = false;
+    if (r == 0)
+        r = replica->place->open(replica, err);
+    replica->transfer = transfer_new(env, &replica->options, replica->store, &items);
+    if (r == 0 && replica->member != NULL && options->zk != NULL)
+        r = announcer_new(env, replica, &replica->options, transfer_note_announced,
+                          replica->transfer, &replica->announcer, err);
     if (r < 0)
         replica_free(replica);
     else
@@ -152,22 +168,55 @@ int replica_open(struct env *env, const struct replica_options *options,
     return r;
 }
 
+static void on_leader(void *ctx, const Mesos__V1__MasterInfo *leader, bool is_self)
+{
+    struct replica *replica = ctx;
+    struct group_status status = {0};
+    if (replica->member != NULL)
+        member_status(replica->member, &status);
+    if (leader != NULL)
+        transfer_note_leader(replica->transfer, is_self, status.has_founded);
+    if (replica->announcer != NULL)
+        announcer_note_leader(replica->announcer, leader, is_self);
+    replica->callbacks.on_leader(replica->ctx, leader, is_self);
+}
+
+static void on_failed(void *ctx, const struct error *why)
+{
+    struct replica *replica = ctx;
+    replica->callbacks.on_failed(replica->ctx, why);
+}
+
+static void on_mesos_master(void *ctx)
+{
+    struct replica *replica = ctx;
+    replica->on_mesos_master(replica->ctx);
+}
+
 int replica_start(struct replica *replica, const struct election_options *election,
                   const struct election_callbacks *callbacks, void *ctx, struct error *err)
 {
+    static const struct election_callbacks own = {on_leader, on_failed};
+    replica->callbacks = *callbacks;
+    replica->ctx = ctx;
     if (replica->member != NULL) {
-        member_start(replica->member, election->candidate, callbacks, ctx);
+        const struct transfer_items *first = transfer_founding(replica->transfer);
+        member_set_founding(replica->member, first->items, first->count);
+        member_start(replica->member, election->candidate, &own, replica);
         return 0;
     }
     struct election_options options = *election;
     options.url = replica->options.zk;
     options.session_timeout_ns = replica->options.zk_session_timeout_ns;
-    return election_new(replica->env, &options, callbacks, ctx, &replica->election, err);
+    replica->on_mesos_master = election->on_mesos_master;
+    options.on_mesos_master = election->on_mesos_master != NULL ? on_mesos_master : NULL;
+    return election_new(replica->env, &options, &own, replica, &replica->election, err);
 }
 
 void replica_stop(struct replica *replica)
 {
     replica->election = election_free(replica->election);
+    replica->announcer = announcer_free(replica->announcer);
     if (replica->member != NULL)
         member_stop(replica->member);
 }
@@ -177,6 +226,7 @@ struct replica *replica_free(struct replica *replica)
     if (replica == NULL)
         return NULL;
     replica_stop(replica);
+    transfer_free(replica->transfer);
     store_free(replica->store);
     member_free(replica->member);
     mem_free(replica);
@@ -204,7 +254,7 @@ void replica_load(struct replica *replica, store_loaded_fn *loaded, void *ctx)
     AUTO_BUF struct buf znode = BUF_INIT;
     if (replica->election != NULL && election_put_znode(replica->election, &znode))
         store_set_leader(replica->store, znode.data);
-    store_load(replica->store, loaded, ctx);
+    transfer_load(replica->transfer, loaded, ctx);
 }
 
 struct store *replica_store(struct replica *replica)

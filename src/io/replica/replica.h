@@ -48,6 +48,10 @@ struct replica_options {
     bool needs_credential;  // the daemon requires logins of others
     bool is_plain;          // the members' ports speak no TLS, whatever the process's settings say
     int64_t election_timeout_ns;
+
+    bool leaves_group; // takes what a stopped member's log holds to the place above (transfer.h)
+    // For that: writes a value that may be too large for ZooKeeper. NULL: there are none.
+    void (*apply_large)(struct store *store, const struct store_item *item);
 };
 
 // Checks the options of a group. It touches nothing, so a parser of flags can call it.

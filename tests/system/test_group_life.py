@@ -1,0 +1,367 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The life of a group, as docs/groups.md tells it: clients that follow the leader, `mesos group`, backups, and moves into a group
+and out of it. A task runs through each story, and must be the same process at its end."""
+
+import glob
+import http.client
+import json
+import os
+import shutil
+import signal
+import subprocess
+
+import pytest
+
+import cli as command_line
+import zookeeper
+from group import CALM, Masters, Services
+from harness import BIN, PATIENCE, is_running, wait_for, wait_for_text
+from marathon_service import Marathon
+
+needs_zookeeper = pytest.mark.skipif(not zookeeper.is_installed(), reason="needs zookeeper and java")
+
+
+@pytest.fixture(scope="module")
+def ensemble():
+    servers = zookeeper.ZooKeeper(settings=["maxSessionTimeout=600000"])
+    yield servers
+    servers.close()
+
+
+def read_pid(path):
+    wait_for_text(path, "\n", 30)
+    with open(path, encoding="ascii") as file:
+        return int(file.read())
+
+
+class Task:
+    """An agent, and on it a task of mesos-execute. Both have `master` as their --master."""
+
+    def __init__(self, cluster, master):
+        self.cluster = cluster
+        self.agent = cluster.start_agent(wait=False, master_flag=master, registration_backoff_factor="50ms")
+        self.execute = cluster.popen([os.path.join(BIN, "mesos-execute"), "--master=" + master, "--name=long", "--checkpoint",
+                                      "--command=echo $$ >%s; exec sleep 600" % cluster.path("pid")],
+                                     stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        self.pid = read_pid(cluster.path("pid"))
+
+    def check(self, find_leader):
+        """The agent and the framework are at the leader, which knows the task."""
+        def is_back():
+            try:
+                answer = find_leader().get("/state")
+            except (OSError, http.client.HTTPException):
+                return False
+            state = answer.json() if answer.status == 200 else {"slaves": [], "frameworks": []}
+            return [agent["active"] for agent in state["slaves"]] == [True] and \
+                [(f["connected"], [task["state"] for task in f["tasks"]]) for f in state["frameworks"]] == [(True, ["TASK_RUNNING"])]
+        wait_for(is_back, 30, "the agent and the framework")
+        assert is_running(self.pid) and self.execute.poll() is None
+
+
+def insist(cli, words):
+    """On a busy machine, a leader may lack its majority for a moment."""
+    def attempt():
+        done = cli.run(words)
+        assert done.returncode in (command_line.DONE, command_line.UNREACHABLE), done.stderr
+        return done.returncode == command_line.DONE and done.stdout.decode()
+    return wait_for(attempt, 30, "`mesos %s` to succeed" % words)
+
+
+def start_again(member, **flags):
+    member.flags.update(flags)
+    member.restart()
+
+
+def wipe(member):
+    member.kill()
+    shutil.rmtree(member.flags["work_dir"])
+
+
+def refuses(member, text, **flags):
+    """With these flags it ends, and says why. Afterwards it has its former flags."""
+    former = member.flags
+    member.flags = {**former, **flags}
+    member.start()
+    assert member.process.wait(30 * PATIENCE) == 1 and text in member.read_log(), member.read_log()
+    member.flags = former
+
+
+def read_weights(master):
+    def ask():
+        answer = master.get("/weights")
+        return answer if answer.status == 200 else None
+    return {row["role"]: row["weight"] for row in wait_for(ask, 30, "the weights").json()}
+
+
+def files_of(member):
+    return sorted(os.path.basename(path) for path in glob.glob(member.flags["work_dir"] + "/*.db*")
+                  if not path.endswith(("-wal", "-shm")) and "usage" not in os.path.basename(path))
+
+
+# ---- finding the leader ----
+
+def test_clients_follow_a_leader_that_is_killed_or_paused(cluster):
+    group = Masters(cluster)
+    first = group.wait_whole()
+    task = Task(cluster, first.address)  # they know only the one that dies
+    task.check(group.wait_leader)
+    first.kill()
+    task.check(group.wait_leader)
+    first.restart()
+    paused = group.wait_whole()
+    paused.send_signal(signal.SIGSTOP)
+    try:
+        task.check(lambda: group.wait_leader(group.others(paused)))
+        cli = command_line.Cli(cluster, paused.address + "," + group.list)
+        wait_for(lambda: cli.run("task list -q").stdout == b"long\n", 30, "mesos to find the leader")
+    finally:
+        paused.send_signal(signal.SIGCONT)
+    group.wait_whole()
+    task.check(group.wait_leader)
+
+
+@needs_zookeeper
+def test_the_leader_is_announced_and_needs_no_zookeeper(cluster, ensemble):
+    def announced():
+        with ensemble.client() as client:
+            return {name: json.loads(client.get("/announced/" + name)[0])["port"] for name in client.children("/announced")}
+
+    proxy = zookeeper.Proxy(ensemble.nodes[0].port)
+    try:
+        # A session outlasts this test, so only the successor can remove the killed leader's znode.
+        group = Masters(cluster, zk="zk://127.0.0.1:%d/announced" % proxy.port, zk_session_timeout="10mins", election_timeout=CALM)
+        first = group.wait_whole()
+        task = Task(cluster, ensemble.url("/announced"))
+        first.kill()
+        task.check(group.wait_leader)
+        second = group.wait_leader()
+        assert list(announced().values()) == [second.flags["port"]]
+    finally:
+        proxy.close()
+    first.restart()
+    group.wait_whole().kill()
+    group.set_weight("later", 2)
+
+
+# ---- members ----
+
+def test_members_are_replaced_added_and_removed(cluster):
+    group = Masters(cluster, election_timeout=CALM)
+    group.wait_whole()
+    cli = command_line.Cli(cluster, group.list)
+    group.set_weight("kept", 3)
+    task = Task(cluster, group.list)
+    rows = [line.split() for line in insist(cli, "group status").splitlines()[1:4]]
+    assert sorted(row[1] for row in rows) == ["leader", "voter", "voter"] and {row[0] for row in rows} == set(group.list.split(","))
+    wait_for(lambda: "survives the loss of 1" in insist(cli, "group status"), what="all to answer")
+
+    lost = group.others(group.wait_leader())[0]
+    wipe(lost)
+    new = group.start_newcomer()
+    assert new.address in cli(["group", "replace", lost.address, new.address])
+    group.members = group.others(lost) + [new]
+    group.wait_whole()
+
+    fourth = group.start_newcomer()
+    assert len(cli.json(["group", "add", fourth.address])["members"]) == 4
+    group.members.append(fourth)
+    for _ in range(2):  # the first members go, so the agent's list has only dead ones
+        group.wait_whole()
+        old = group.members[0]
+        command_line.Cli(cluster, group.list)(["group", "remove", old.address])
+        group.members.remove(old)
+        task.check(group.wait_leader)
+        old.stop()
+    group.wait_whole()
+    task.check(group.wait_leader)
+    assert group.weights() == {"kept": 3}
+    cli = command_line.Cli(cluster, group.list)
+    assert "stops if one of them fails" in insist(cli, "group status")
+    cli.fails("group remove 127.0.0.1:1", command_line.FAILED, "127.0.0.1:1")
+    cli.fails(["group", "add", "a b&with=c"], command_line.FAILED, "Parameter 'member'")
+
+
+def test_an_empty_disk_two_lost_members_and_a_restore(cluster):
+    group = Masters(cluster, election_timeout="3secs")
+    group.wait_whole()
+    cli = command_line.Cli(cluster, group.list)
+    task = Task(cluster, group.list)
+    group.set_weight("saved", 2)
+    backup = cluster.path("backup")
+    insist(cli, ["group", "backup", backup])
+    assert os.stat(backup).st_mode & 0o777 == 0o600
+    group.set_weight("later", 3)
+
+    last = group.members[0]
+    wipe(last)
+    last.restart()
+    group.wait_whole()
+    cli.fails(["group", "recover", last.address], command_line.USAGE, "--yes")
+    cli.fails(["group", "recover", last.address, "--yes"], command_line.FAILED, "status 409")
+    for member in group.others(last):
+        wipe(member)
+    wait_for(lambda: "1 of 3 voters" in group.status(last).get("obstacle", ""), 30, "the loss to be noticed")
+    done = cli.run("group status")
+    assert done.returncode == command_line.UNREACHABLE and b"recover" in done.stderr and b"unreachable" in done.stdout
+    cli(["group", "recover", last.address, "--yes"])
+    task.check(group.wait_leader)
+    for member in group.others(last):
+        member.restart()
+    group.wait_whole()
+    assert group.weights() == {"saved": 2, "later": 3}
+
+    for member in group.members:
+        wipe(member)
+    os.mkdir(group.members[2].flags["work_dir"])
+    shutil.copy(backup, os.path.join(group.members[2].flags["work_dir"], "registry.db"))
+    for member in group.members:
+        member.restart()
+    task.check(group.wait_leader)
+    assert group.weights() == {"saved": 2}
+
+
+# ---- moves ----
+
+def make_group(cluster, olds, **flags):
+    """Restarts these masters as members, together with new ones."""
+    places = [{"port": old.flags["port"], "work_dir": old.flags["work_dir"]} for old in olds]
+    for old in olds:
+        old.stop()
+    return Masters(cluster, places + [{}] * (3 - len(olds)), election_timeout=CALM, **flags)
+
+
+def stop_all(group):
+    """Returns the leader, which stops last."""
+    leader = group.wait_whole()
+    for member in group.others(leader) + [leader]:
+        member.process.terminate()
+        member.process.wait()
+    return leader
+
+
+def test_one_master_becomes_a_group_and_back(cluster):
+    alone = cluster.start_master(registry="replicated_log")
+    task = Task(cluster, alone.address)
+    cli = command_line.Cli(cluster, alone)
+    cli("weight set before 2")
+    cli.fails("group status", command_line.NOT_FOUND, "--masters")
+    group = make_group(cluster, [alone])
+    task.check(group.wait_leader)
+    group.set_weight("within", 3)
+    wait_for_text(group.members[0].log_path, "Moved the registry from registry.db into the group")
+    wait_for(lambda: files_of(alone) == ["group.db", "registry.db.old"], what="the file to be set aside")
+
+    group.wait_whole()
+    group.members[0].kill()  # so that another master than the first one is left
+    group.wait_leader()
+    group.members[0].restart()
+    last = stop_all(group)
+    refuses(last, "start with --leave_group", masters=None)
+    refuses(last, "exclude each other", leave_group=True)
+    start_again(last, masters=None, leave_group=True)
+    task.check(lambda: last)
+    assert read_weights(last) == {"before": 2, "within": 3} and files_of(last) == ["group.db.old", "registry.db"]
+    command_line.Cli(cluster, last)("weight set after 4")
+    last.stop()
+    last.restart()  # the flag stays, and does nothing
+    assert read_weights(last) == {"before": 2, "within": 3, "after": 4}
+
+
+def test_a_file_that_the_group_does_not_take_is_named(cluster):
+    group = Masters(cluster, election_timeout=CALM)
+    group.set_weight("old", 2)
+    late = group.others(group.wait_whole())[0]
+    insist(command_line.Cli(cluster, group.list), ["group", "backup", cluster.path("backup")])
+    group.set_weight("new", 3)
+    wipe(late)
+    os.mkdir(late.flags["work_dir"])
+    shutil.copy(cluster.path("backup"), os.path.join(late.flags["work_dir"], "registry.db"))
+    late.restart()
+    wait_for_text(late.log_path, "registry.db is not used")
+    assert group.weights() == {"old": 2, "new": 3}
+
+
+@needs_zookeeper
+def test_masters_leave_zookeeper_and_return(cluster, ensemble):
+    url = ensemble.url("/moved")
+    flags = {"registry": "replicated_log", "zk": url, "quorum": 1, "zk_session_timeout": "10secs"}
+    old = cluster.start_master(**flags)
+    read_weights(old)
+    standby = cluster.start_master(**flags)
+    task = Task(cluster, url)
+    standby.stop()
+    refuses(standby, "Keep --zk beside --masters", zk=None, masters="%s,%s" % (old.address, standby.address))
+
+    # The group waits for a master that still serves, and gets its last write.
+    group = make_group(cluster, [standby], zk=url)
+    wait_for(lambda: any("no member of this group" in member.read_log() for member in group.members), 30, "the group to wait")
+    command_line.Cli(cluster, old)("weight set before 2")
+    old.stop()
+    task.check(group.wait_leader)
+    group.set_weight("within", 3)
+
+    last = stop_all(group)
+    refuses(old, "it was moved into a group")
+    refuses(last, "start with --leave_group", masters=None, quorum=1)
+    other = cluster.start_master(**{**flags, "zk": ensemble.url("/other")})
+    read_weights(other)
+    command_line.Cli(cluster, other)("weight set other 5")
+    other.stop()
+    refuses(last, "does not overwrite", masters=None, quorum=1, leave_group=True, zk=ensemble.url("/other"))
+
+    start_again(last, masters=None, quorum=1, leave_group=True)
+    task.check(lambda: last)
+    command_line.Cli(cluster, last)("weight set after 4")
+    second = group.others(last)[0]
+    start_again(second, masters=None, quorum=1, leave_group=True)
+    wait_for(lambda: "group.db" not in files_of(second), what="the stale copy to be set aside")
+    last.stop()
+    task.check(lambda: second)
+    assert read_weights(second) == {"before": 2, "within": 3, "after": 4}
+
+
+# ---- mesos-marathon ----
+
+def launch(service, **flags):
+    service.flags = {name: value for name, value in {**service.flags, **flags}.items() if value is not None}
+    return service.launch()
+
+
+@pytest.mark.parametrize("place", ["file", pytest.param("zookeeper", marks=needs_zookeeper)])
+def test_a_service_becomes_a_group_and_back(cluster, master, agent, place, request):
+    zk = request.getfixturevalue("ensemble").url("/service") if place == "zookeeper" else None
+    first = Marathon(cluster, master, "service-0", zk=zk, **({"work_dir": None} if zk else {})).start()
+    first.change("POST", "/v2/apps", {"id": "/long", "cpus": 0.1, "mem": 32,
+                                      "cmd": "echo $$ >%s; exec sleep 600" % cluster.path("pid")}, 201)
+    pid, tasks = read_pid(cluster.path("pid")), first.get("/v2/tasks")["tasks"]
+    first.process.terminate()
+    first.process.wait()
+
+    def check(get):
+        wait_for(lambda: [f["connected"] for f in master.state()["frameworks"]] == [True], what="the same framework")
+        assert [task["id"] for task in get("/v2/tasks")["tasks"]] == [tasks[0]["id"]] and is_running(pid)
+
+    group = Services(cluster, master, zk=zk, election_timeout=CALM)
+    group.wait_whole()
+    check(lambda path: group.ask("GET", path).json())
+    large = {"id": "/large", "cmd": "true", "instances": 0, "labels": {"text": "x" * 1200000}}  # more than ZooKeeper takes at once
+    assert group.ask("PUT", "/v2/apps/large", large).status in (200, 201)
+    cli = command_line.Cli(cluster, master)
+    assert len(json.loads(insist(cli, "group status --marathon -o json"))["members"]) == 3
+    follower = group.others(group.wait_leader())[0]
+    insist(cli, ["group", "backup", "--service=" + follower.address, cluster.path("backup")])
+    cli(["group", "remove", "--service=" + follower.address, follower.address])
+    follower.kill()
+    group.members.remove(follower)
+
+    last = stop_all(group)
+    launch(last, peers=None, leave_group="true")
+    wait_for(last.serves, 30, "the service")
+    check(last.get)
+    assert last.get("/v2/apps/large")["app"]["labels"] == large["labels"]
+    if zk is None:  # the backup is the state of a service that runs alone
+        last.kill()
+        os.mkdir(cluster.path("restored"))
+        shutil.copy(cluster.path("backup"), cluster.path("restored", "marathon.db"))
+        check(Marathon(cluster, master, "restored").start().get)
