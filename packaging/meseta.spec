@@ -30,6 +30,7 @@ cp -a %{_topdir}/tree/. %{buildroot}
 
 # No daemon is started or enabled, and an upgrade stops none.
 %post
+[ -e /etc/mesos/zk ] || install -m 644 /dev/null /etc/mesos/zk
 ldconfig || :
 [ ! -d /run/systemd/system ] || systemctl daemon-reload || :
 
@@ -47,6 +48,8 @@ ldconfig || :
 %config(noreplace) /etc/default/*
 %config(noreplace) /etc/logrotate.d/*
 %config(noreplace) /etc/mesos*
+# It has no content of ours, so that an upgrade never takes a cluster off its ZooKeeper.
+%ghost %config(noreplace) %attr(644,root,root) /etc/mesos/zk
 /usr/bin/*
 /usr/sbin/*
 /usr/include/mesos

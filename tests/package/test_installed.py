@@ -16,7 +16,7 @@ pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
 
 PAGE = os.path.join(ROOT, "docs", "tutorial.md")
 TRANSLATION = os.path.join(ROOT, "docs", "tutorial.pt.md")
-DEBIAN_PACKAGES = ["curl", "python3-venv", "python3-http-parser"]
+DEBIAN_PACKAGES = ["curl", "zookeeperd", "python3-venv", "python3-http-parser"]
 PYTHON_PACKAGES = ["pymesos==0.3.15", "addict", "kazoo", "six"]
 SECONDS_UNTIL_SHOWN = 30
 
@@ -82,7 +82,7 @@ def run_step(debian, commands, shown):
         if status == 0 and missing is None:
             return
         # What asks only may be asked again, as a reader would who was too quick.
-        if not commands.startswith(("curl ", "grep ")) or time.monotonic() > deadline:
+        if not commands.startswith(("curl ", "grep ", "mesos group status")) or time.monotonic() > deadline:
             logs = debian.run("tail -n 30 /var/log/mesos/*.INFO")[1]
             raise AssertionError("%s\nended with %d, and showed:\n%s\nmissing: %s\n%s" %
                                  (commands, status, output, missing, logs))
@@ -90,7 +90,7 @@ def run_step(debian, commands, shown):
 
 
 def test_the_tutorial_without_zookeeper(debian):
-    steps = read_steps(PAGE, "single")
+    steps = read_steps(PAGE, "group")
     assert len(steps) > 10
     for commands, shown in steps:
         run_step(debian, commands, shown)
@@ -102,9 +102,9 @@ def test_the_tutorial_with_zookeeper(debian):
 
 
 def test_the_steps_of_guides_for_apache_mesos(debian):
-    """They install one package, and then expect ZooKeeper's files and its service."""
+    """They expect ZooKeeper's files and its service."""
     debian.check("""
-apt-get install -y ./meseta_*.deb curl
+apt-get install -y ./meseta_*.deb zookeeperd curl
 echo zk://127.0.0.1:2181/mesos > /etc/mesos/zk
 echo 1 > /etc/zookeeper/conf/myid
 echo server.1=127.0.0.1:2888:3888 >> /etc/zookeeper/conf/zoo.cfg
@@ -179,7 +179,7 @@ def test_the_life_of_the_package(debian):
     assert debian.check("dpkg-query -W -f '${Conffiles}' meseta").split()[0::2] == [
         "/etc/default/mesos", "/etc/default/mesos-marathon", "/etc/default/mesos-master", "/etc/default/mesos-slave",
         "/etc/init.d/mesos-marathon", "/etc/init.d/mesos-master", "/etc/init.d/mesos-slave", "/etc/logrotate.d/mesos", "/etc/mesos-master/quorum", "/etc/mesos-master/work_dir",
-        "/etc/mesos-slave/work_dir", "/etc/mesos/zk"]
+        "/etc/mesos-slave/work_dir", "/etc/mesos/masters"]
     assert "missing" not in debian.check("dpkg --verify meseta; ldd /usr/lib/libmesos.so /usr/sbin/mesos-master /usr/bin/mesos-execute"
                                            " /usr/lib/*/libmesos.so.1")
     assert "libmesos.so.1" in debian.check("ldconfig -p")

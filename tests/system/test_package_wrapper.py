@@ -119,6 +119,9 @@ def test_services_have_their_state_in_zookeeper_or_a_folder(etc):
     etc.write("etc/mesos/zk", "zk://u:p@a:2181,b:2181/mesos\n")
     assert etc.arguments("marathon") == ["--http_port=8081", "--log_dir=/var/log/mesos", "--master=zk://u:p@a:2181,b:2181/mesos",
                                          "--zk=zk://u:p@a:2181,b:2181/mesos-marathon"]
+    etc.write("etc/mesos-marathon/peers", "s1,s2,s3\n")
+    assert {"--peers=s1,s2,s3", "--work_dir=%s/var/lib/mesos-marathon" % etc.root} <= set(etc.arguments("marathon"))
+    etc.remove("etc/mesos-marathon/peers")
     etc.write("etc/mesos/zk", "10.0.0.1:5050\n")
     assert etc.arguments("marathon") == ["--http_port=8081", "--log_dir=/var/log/mesos", "--master=10.0.0.1:5050",
                                          "--work_dir=%s/var/lib/mesos-marathon" % etc.root]
@@ -320,13 +323,25 @@ def test_the_package_s_own_settings(etc):
         with open(path, encoding="utf-8") as file:
             text = file.read()
         etc.write("etc/default/" + name, text.replace("/etc/mesos/zk", etc.root + "/etc/mesos/zk"))
+    # A new installation needs no ZooKeeper.
+    etc.write("etc/mesos/zk", "")
+    assert etc.arguments("master") == ["--log_dir=/var/log/mesos", "--port=5050", "--quorum=1", "--work_dir=/var/lib/mesos"]
+    assert "--master=localhost:5050" in etc.arguments("slave")
+    # An upgraded one keeps its own.
+    etc.write("etc/mesos/zk", "zk://localhost:2181/mesos\n")
     told = etc.run("master")
     assert told["arguments"] == ["--log_dir=/var/log/mesos", "--port=5050", "--quorum=1", "--work_dir=/var/lib/mesos",
                                  "--zk=zk://localhost:2181/mesos"]
     assert told["files"] == 8192
     assert etc.arguments("slave") == ["--log_dir=/var/log/mesos", "--master=zk://localhost:2181/mesos",
                                       "--work_dir=/var/lib/mesos"]
-    # A single master, without ZooKeeper.
+    # A group, which is announced there.
+    etc.write("etc/mesos/masters", "# ours\r\nm1, m2,\r\nm3:5055 # new\r\n")
+    assert {"--masters=m1,m2,m3:5055", "--zk=zk://localhost:2181/mesos"} <= set(etc.arguments("master"))
+    assert "--master=m1,m2,m3:5055" in etc.arguments("slave")
+    etc.write("etc/mesos/masters", "m1\n")
+    assert "--master=m1:5050" in etc.arguments("slave")
+    # A file of the flag wins.
     etc.write("etc/mesos/zk", "")
     etc.write("etc/mesos-slave/master", "localhost:5050\n")
     assert "--zk" not in " ".join(etc.arguments("master"))
