@@ -232,6 +232,28 @@ def test_a_job(marathon, pages):
     page.wait_text("all is well", "document.querySelector('.reader')")
 
 
+def test_an_array(marathon, pages):
+    page = pages(marathon, "/#/runs")
+    page.wait_text("No run yet")
+    command = "echo element $MESOS_JOB_INDEX; test $MESOS_JOB_INDEX = 1 && exec sleep 300; exit 3"
+    run = {"name": "<b>fit</b>", "array": "0-1", "run": {"cmd": command, "cpus": 0.1, "mem": 16}}
+    assert marathon.ask("POST", "/v1/runs", run).status == 201
+    page.wait_text("1 / 2", "document.querySelector('#runs')", timeout=30)
+    assert page.rows("#runs")[0][:2] == ["1", "<b>fit</b>"]
+    looks.check_barriers(page)
+    page.run("document.querySelector('#runs a.row-link').click()")
+    page.wait_text("Exit code 3", "document.querySelector('#elements')")
+    looks.check_barriers(page)
+    looks.keep(page, "services-run")
+    press(page, "Stop")
+    press(page, "Stop it", "dialog[open]")
+    page.wait_text("Cancelled", "document.querySelector('#elements')", timeout=30)
+    page.run("document.querySelector('#elements a[href*=browse]').click()")
+    page.wait("[...document.querySelectorAll('a.row-link')].some((a) => a.innerText == 'stdout')")
+    page.run("[...document.querySelectorAll('a.row-link')].find((a) => a.innerText == 'stdout').click()")
+    page.wait_text("element 0", "document.querySelector('.reader')")
+
+
 def test_a_pod(marathon, pages):
     page = pages(marathon, "/#/pods")
     page.wait_text("No pod yet")

@@ -97,6 +97,7 @@ struct batch {
     struct indices indices;
     uint32_t nodes, max_running;
     int64_t delay_ms; // before a retry
+    bool is_picky;    // it has several nodes, or constraints that count its own tasks
     bool needs_any, is_singleton, waits_for_ever, yields, ends_with_first;
     size_t condition_count;
     struct condition *conditions; // the first `each_count` have `is_each`
@@ -136,6 +137,8 @@ struct batches {
     struct map notes;        // text -> struct note
     struct map yielding;     // kind -> any value: another role's guarantee comes first
     size_t yield_count;      // active batches with `yields`
+    size_t picky_count;      // queued batches with `is_picky`
+    bool has_claim;          // the last round had one
     size_t active_size, ended_size, active_elements;
     struct list touched;
     struct buf chores;  // struct chore
@@ -197,7 +200,10 @@ void batch_drop_app(struct batch *b);
 
 // ---- batch_wait.c ----
 bool batches_wait(const struct marathon *m); // whether an element waits for offers
-void batch_link(struct batch *b);            // to its parents and namesakes, while it is active
+// The master offers what a task has freed, and that is enough for most batches. Returns whether one
+// that waits needs to see the other agents, too.
+bool batches_need_all_offers(const struct marathon *m);
+void batch_link(struct batch *b); // to its parents and namesakes, while it is active
 void batch_unlink(struct batch *b);
 void batch_refresh(struct batch *b, uint32_t position); // decides whether the element is ready
 void batch_tell_followers(struct batch *b, uint32_t position); // that the element has changed

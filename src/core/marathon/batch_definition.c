@@ -204,21 +204,23 @@ static Marathon__Submission *load(struct arena *arena, const struct json_tree *r
 }
 
 // A constraint that counts the batch's own tasks gives the batch a kind of its own.
-static char *find_kind(const struct batch *b, const Marathon__Submission *given)
+static void set_kind(struct batch *b, const Marathon__Submission *given)
 {
     const Marathon__Run *run = given->run;
     AUTO_BUF struct buf kind = BUF_INIT;
     buf_printf(&kind, "%s %lld %lld %lld %lld %lld %u %d", b->role, (long long)b->cpus,
                (long long)b->mem, (long long)b->gpus, (long long)scalar_from_double(run->disk),
                (long long)given->ports, b->nodes, b->yields);
+    b->is_picky = b->nodes > 1;
     WIRE_FOREACH (run->placement, constraints, one) {
         bool is_plain = strcmp(one->op, "EQ") == 0 || strcmp(one->op, "IS") == 0 ||
                         text_ends_with(one->op, "LIKE");
+        b->is_picky = b->is_picky || !is_plain;
         buf_printf(&kind, " %llu %zu:%s %s %s\n", is_plain ? 0 : (unsigned long long)b->number,
                    strlen(one->attribute), one->attribute, one->op,
                    one->value != NULL ? one->value : "");
     }
-    return mem_strdup(kind.data);
+    b->kind = mem_strdup(kind.data);
 }
 
 static void add_conditions(struct batch *b, const Marathon__Submission *given, bool is_each)
@@ -281,7 +283,7 @@ struct batch *batch_new(struct marathon *m, uint64_t number, const char *stored,
     list_init(&b->element_followers);
     add_conditions(b, given, true);
     add_conditions(b, given, false);
-    b->kind = find_kind(b, given);
+    set_kind(b, given);
     b->shown = batch_show_fixed(b, given);
     return b;
 }

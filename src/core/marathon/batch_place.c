@@ -235,37 +235,46 @@ static bool claim(struct round *r, struct batch *b)
 
 // ---- a round ----
 
-static struct batch *head_after(const struct batches *all, uint64_t number)
+static struct tree_node *head_after(const struct batches *all, uint64_t number)
 {
-    struct batch *found = NULL;
+    struct tree_node *found = NULL;
     for (struct tree_node *at = all->heads.root; at != NULL;) {
-        struct batch *b = CONTAINER_OF(at, struct batch, in_heads);
-        found = b->number > number ? b : found;
-        at = b->number > number ? at->left : at->right;
+        bool is_later = CONTAINER_OF(at, struct batch, in_heads)->number > number;
+        found = is_later ? at : found;
+        at = is_later ? at->left : at->right;
     }
     return found;
 }
 
 void batches_place(struct marathon *m)
 {
-    if (!batches_wait(m))
-        return;
+    struct batches *all = m->batches;
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     struct round r = {.marathon = m, .arena = arena};
-    find_most(&r);
-    for (struct batch *b = head_after(m->batches, 0); b != NULL && m->launch_room > 0;
-         b = head_after(m->batches, b->number)) {
-        if (b->yields && map_has(&m->batches->yielding, b->kind))
+    bool had_claim = all->has_claim;
+    if (batches_wait(m))
+        find_most(&r);
+    all->has_claim = had_claim && batches_wait(m) && r.most.cpus == 0;
+    // Every task needs some CPU, so a round on a full cluster ends at once.
+    for (struct tree_node *node = all->heads.first;
+         node != NULL && m->launch_room > 0 && r.most.cpus > 0;) {
+        struct batch *b = CONTAINER_OF(node, struct batch, in_heads);
+        node = node->next;
+        if (b->yields && map_has(&all->yielding, b->kind))
             continue;
         if (has_room(&r.most, b) && place(b) > 0) {
             b->stuck_since = 0;
-            batch_review(b); // the next one of its queue may become a head
+            batch_review(b);
+            node = head_after(all, b->number); // the next one of its queue may have become a head
             find_most(&r);
         } else if (b->stuck_since == 0) {
             b->stuck_since = m->now.mono;
-        } else if (m->now.mono - b->stuck_since >= STUCK_NS && r.claim_tries < CLAIM_TRIES_MAX) {
-            r.claim_tries = claim(&r, b) ? CLAIM_TRIES_MAX : r.claim_tries + 1;
+        } else if (m->now.mono - b->stuck_since >= STUCK_NS && !all->has_claim &&
+                   r.claim_tries++ < CLAIM_TRIES_MAX) {
+            all->has_claim = claim(&r, b);
         }
     }
+    if (had_claim && !all->has_claim)
+        m->wants_revival = true; // for the agents that were claimed
     map_free(&r.sites);
 }

@@ -60,6 +60,8 @@ static void set_queued(struct batch *b, bool is_queued)
     struct batches *all = b->marathon->batches;
     if (b->in_queue.is_in == is_queued)
         return;
+    if (b->is_picky)
+        all->picky_count = is_queued ? all->picky_count + 1 : all->picky_count - 1;
     if (is_queued)
         join(&all->queues, b->kind, &b->in_queue, compare_queued);
     if (b->in_queue.previous == NULL) { // it becomes the head, or has been
@@ -81,6 +83,11 @@ static void set_queued(struct batch *b, bool is_queued)
 bool batches_wait(const struct marathon *m)
 {
     return m->batches->heads.count > 0;
+}
+
+bool batches_need_all_offers(const struct marathon *m)
+{
+    return m->batches->picky_count > 0 || m->batches->has_claim;
 }
 
 // ---- conditions ----

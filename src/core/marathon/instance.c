@@ -138,7 +138,7 @@ void instance_remove(struct marathon *m, struct instance *i)
     marathon_keep(m, "instance", i->id);
     marathon_touch(m, app);
     // A waiting app may fit into the freed room. One revival serves any number of removals.
-    m->wants_revival = m->wants_revival || batches_wait(m);
+    m->wants_revival = m->wants_revival || batches_need_all_offers(m);
     for (struct list *at = m->waiting.next; at != &m->waiting && !m->wants_revival; at = at->next)
         m->wants_revival = !daemon_is_complete(LIST_ENTRY(at, struct app, waiting));
     reservation_leave(i);

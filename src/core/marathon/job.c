@@ -49,6 +49,7 @@ void job_free(struct job *job)
     map_remove(&m->jobs, job->id);
     marathon_keep(m, "job", job->id);
     map_free(&job->done);
+    map_free(&job->runs);
     arena_free(job->arena);
     mem_free(job->id);
     mem_free(job);

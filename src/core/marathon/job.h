@@ -40,6 +40,7 @@ struct job {
     struct map done; // the parents that have succeeded since its last start
     struct list active;
     struct list ended; // the newest first
+    struct map runs;   // id -> struct run, active or ended
     size_t active_count;
     uint64_t successes, failures, failures_in_row;
     int64_t last_success, last_failure; // ms; 0: never

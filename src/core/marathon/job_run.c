@@ -28,6 +28,7 @@ static struct run *run_new(struct job *job, const char *id)
     run->job = job;
     run->timer.run = on_limit;
     list_init(&run->in_job);
+    map_put(&job->runs, id, run);
     return run;
 }
 
@@ -64,6 +65,7 @@ void run_free(struct run *run)
     keep(run);
     timer_cancel(&m->timers, &run->timer);
     list_remove(&run->in_job);
+    map_remove(&run->job->runs, run->id);
     for (size_t i = 0; i < run->task_count; i++) {
         mem_free(run->tasks[i].id);
         mem_free(run->tasks[i].state);
@@ -161,13 +163,7 @@ struct run *run_restore(struct job *job, const char *id, const Marathon__App *ap
 
 struct run *run_find(const struct job *job, const char *id)
 {
-    LIST_FOREACH ((struct list *)&job->active, struct run, in_job, run)
-        if (strcmp(run->id, id) == 0)
-            return run;
-    LIST_FOREACH ((struct list *)&job->ended, struct run, in_job, ended)
-        if (strcmp(ended->id, id) == 0)
-            return ended;
-    return NULL;
+    return map_get(&job->runs, id);
 }
 
 const struct instance *run_instance(const struct run *run)

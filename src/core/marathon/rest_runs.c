@@ -166,6 +166,7 @@ struct query {
     struct map users, names;
     unsigned states;
     uint64_t since, until, from;
+    uint64_t last; // only so many of the newest runs; 0: all
     uint64_t room; // rows
     uint64_t next; // the number at which the answer stopped; 0: it is complete
     bool with_elements, with_definition;
@@ -204,7 +205,8 @@ static bool read_query(struct rest_call *c, struct query *q)
         q->with_definition = q->with_definition || strcmp(word->text, "definition") == 0;
     }
     if (!read_number(c, "since", &q->since) || !read_number(c, "until", &q->until) ||
-        !read_number(c, "from", &q->from) || !read_number(c, "limit", &q->room))
+        !read_number(c, "from", &q->from) || !read_number(c, "last", &q->last) ||
+        !read_number(c, "limit", &q->room))
         return false;
     if (q->room < 1 || q->room > ROWS_MAX) {
         marathon_answer_error(c->answer, 400, "'limit' must be from 1 to %d", ROWS_MAX);
@@ -327,6 +329,11 @@ static bool put_named(struct query *q, const struct json_tree *ids)
 static void put_all(struct query *q)
 {
     bool is_active = (q->states & ~(unsigned)ACTIVE_STATES) == 0;
+    const struct tree_node *oldest = q->last > 0 ? q->call->marathon->batches->all.last : NULL;
+    for (uint64_t i = 1; i < q->last && oldest != NULL; i++)
+        oldest = oldest->previous;
+    if (oldest != NULL && CONTAINER_OF(oldest, struct batch, in_all)->number > q->from)
+        q->from = CONTAINER_OF(oldest, struct batch, in_all)->number;
     for (struct tree_node *node = batches_seek(q->call->marathon->batches, is_active, q->from);
          node != NULL && q->next == 0; node = node->next) {
         struct batch *b = is_active ? CONTAINER_OF(node, struct batch, in_active)

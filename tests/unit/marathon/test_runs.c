@@ -552,6 +552,7 @@ static void test_query(void **state)
     assert_string_equal(ask(&w, "embed=elements&id=3,1,1"), "1:1,2,3,4,5");
     assert_string_equal(ask(&w, "id=2&state=running"), "");
     assert_string_equal(ask(&w, "state=active"), "1 7");
+    assert_string_equal(ask(&w, "last=2&limit=1"), "6 7");
     assert_string_equal(ask(&w, "user=bob&user=eve"), "6");
     assert_string_equal(ask(&w, "name=a,b"), "1");
     assert_string_equal(ask(&w, arena_printf(w.arena, "since=%lld", between)), "1 7");

@@ -153,6 +153,7 @@ function touch(topics) {
 
 function hear({ data }) {
   const ids = idsOf(JSON.parse(data));
+  if (ids[0]?.startsWith('/Run/')) return; // an array has thousands of events, and its page needs none
   if (ids.length === 0) isAllChanged = true;
   for (const id of ids) changed.add(id);
   touch([...ids, 'apps', 'deployments', 'queue']);

@@ -10,6 +10,7 @@ import File from '../pages/file.js';
 import { appHref, appOfTask, instanceHref, isPods, podHref, shortTask } from './bits.js';
 import { store } from './data.js';
 import { jobHref } from './jobs.js';
+import { runHref } from './runs.js';
 import { keyOf, keyOfJob } from './use.js';
 
 export default function Files({ params, query }) {
@@ -20,7 +21,8 @@ export default function Files({ params, query }) {
   // A job's task is named like an app's: by the job's id, and then the run's.
   const { data: jobs } = useLive(apps && task && !isApp && !isPods(task) ? '/v1/jobs' : null);
   const job = jobs?.find((one) => keyOfJob(one.id) === keyOf(owner).replace(/_[^_]*$/, ''));
-  const head = isPods(task) ? [[t('Pods'), href('/pods')], [owner, podHref(owner)]]
+  const run = /^Run\.(\d+)\./.exec(task)?.[1];
+  const head = run ? [[t('Runs'), href('/runs')], [run, runHref(run)]] : isPods(task) ? [[t('Pods'), href('/pods')], [owner, podHref(owner)]]
     : job ? [[t('Jobs'), href('/jobs')], [job.id, jobHref(job.id)]]
       : [[t('Apps'), href('/')], ...(isApp ? [[owner, appHref(owner)], [shortTask(task), instanceHref(task)]] : [])];
   const isFile = location.hash.split('?')[0].endsWith('/file');
