@@ -25,8 +25,9 @@ def run_array(cluster, count, kills, cpus):
     chance = random.Random(seed)
     print("MESETA_SEED=%d" % seed)
     master = cluster.start_master(registry="replicated_log")
-    # A slow machine must not look like a dead executor.
-    agents = [cluster.start_agent(resources="cpus:%d;mem:4096" % cpus, executor_reregistration_timeout="15secs") for _ in range(2)]
+    # A slow machine must not look like a dead executor, and the sandboxes must not fill its disk.
+    agents = [cluster.start_agent(resources="cpus:%d;mem:4096" % cpus, executor_reregistration_timeout="15secs", gc_delay="30secs")
+              for _ in range(2)]
     service = Marathon(cluster, master).start()
     memory, processor, began = read_status(service.process.pid)[0], 0, time.monotonic()
     # The shell's own commands start no process, so this costs what `true` does.

@@ -58,7 +58,8 @@ struct element {
     struct note *message; // why it ended, or who cancelled it; or NULL
     int64_t started_at, ended_at; // ms; 0: not yet
     uint32_t launches;            // part of its tasks' ids
-    uint32_t attempt, failures;
+    uint32_t attempt;
+    uint16_t failures; // since it was submitted or requeued
     uint8_t state;
     uint8_t fate; // while COMPLETING: the state that follows
     uint8_t flags, exit_code, signal;

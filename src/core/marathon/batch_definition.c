@@ -14,6 +14,7 @@ enum {
     CONDITIONS_MAX = 1000,
     EACH_MAX = 16, // each costs a pass over the elements
     FILES_MAX = 100,
+    RETRIES_MAX = 10000,
     NAME_SIZE_MAX = 1024,
     WORD_SIZE_MAX = 127 * 1024, // Linux refuses an argument or a variable of 128 kB
 };
@@ -47,8 +48,9 @@ static bool describes_task(const char *name, bool has_ports)
         "MESOS_JOB_",          "MESOS_TASK_",        "MESOS_SANDBOX",   "MESOS_DIRECTORY",
         "MESOS_EXECUTOR_",     "MESOS_FRAMEWORK_ID", "MESOS_SLAVE_",    "MESOS_AGENT_",
         "MESOS_CHECKPOINT",    "MESOS_CONTAINER_",   "MESOS_RECOVERY_", "MESOS_SUBSCRIPTION_",
-        "MESOS_HTTP_COMMAND_", "MESOS_ALLOCATION_",  "MESOS_START_ON",  "MARATHON_APP_",
-        "LIBPROCESS_IP",       "LIBPROCESS_PORT"};
+        "MESOS_HTTP_COMMAND_", "MESOS_ALLOCATION_",  "MESOS_START_ON",  "MESOS_DOMAIN_SOCKET",
+        "MARATHON_APP_",       "MESETA_IMAGE_",      "LIBPROCESS_IP",   "LIBPROCESS_PORT",
+    };
     for (size_t i = 0; i < ARRAY_COUNT(prefixes); i++)
         if (text_starts_with(name, prefixes[i]))
             return true;
@@ -176,6 +178,8 @@ bool batch_check(struct marathon *m, struct problems *p, Marathon__Submission *g
                            "run waits as long as it takes");
     shape_complete(p->arena, &shape_submission, given);
     given->run->has_max_launch_delay = false;
+    if (given->run->restart->retries > RETRIES_MAX)
+        problem_add_member(p, NULL, "run/restart/retries", "must be at most %d", RETRIES_MAX);
     if (given->role == NULL)
         given->role = TEXT(m->options.role);
     if (validate_role(given->role, &err) < 0)

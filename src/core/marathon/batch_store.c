@@ -28,12 +28,28 @@ enum column {
     COLUMN_LAUNCHES,
     COLUMN_ATTEMPT,
     COLUMN_FAILURES,
-    COLUMN_STARTED,
-    COLUMN_ENDED,
-    COLUMN_PLACE, // this and the next count `texts` from 1; 0: none
+    COLUMN_STARTED, // from the submission on: see pack_time
+    COLUMN_ENDED,   // from the start on, if there is one
+    COLUMN_PLACE,   // this and the next count `texts` from 1; 0: none
     COLUMN_MESSAGE,
     COLUMNS,
 };
+
+// A difference is shorter than a time. 0 stays 0, which means none.
+static int64_t pack_time(int64_t ms, int64_t base)
+{
+    return ms == 0 ? 0 : ms - base + (ms >= base);
+}
+
+static int64_t unpack_time(int64_t packed, int64_t base)
+{
+    return packed == 0 ? 0 : base + packed - (packed > 0);
+}
+
+static int64_t base_of_end(const struct batch *b, const struct element *e)
+{
+    return e->started_at != 0 ? e->started_at : b->submitted_at;
+}
 
 // ---- writing ----
 
@@ -108,9 +124,11 @@ static char *store_page(const struct batch *b, uint32_t page)
     for (uint32_t at = page * PAGE_ELEMENTS; at / PAGE_ELEMENTS == page && at < b->indices.count;
          at++) {
         const struct element *e = batch_element(b, at);
-        int64_t row[COLUMNS] = {open[COLUMN_REPEAT], e->state,      e->fate,     e->flags,
-                                e->exit_code,        e->signal,     e->launches, e->attempt,
-                                e->failures,         e->started_at, e->ended_at};
+        int64_t row[COLUMNS] = {open[COLUMN_REPEAT], e->state,  e->fate,     e->flags,
+                                e->exit_code,        e->signal, e->launches, e->attempt,
+                                e->failures};
+        row[COLUMN_STARTED] = pack_time(e->started_at, b->submitted_at);
+        row[COLUMN_ENDED] = pack_time(e->ended_at, base_of_end(b, e));
         row[COLUMN_PLACE] = number_note(&notes, e->place);
         row[COLUMN_MESSAGE] = number_note(&notes, e->message);
         if (open[COLUMN_REPEAT] > 0 && memcmp(row, open, sizeof(row)) != 0) {
@@ -172,9 +190,9 @@ static void read_element(struct batch *b, uint32_t position, const int64_t row[C
     e->signal = (uint8_t)row[COLUMN_SIGNAL];
     e->launches = (uint32_t)row[COLUMN_LAUNCHES];
     e->attempt = (uint32_t)row[COLUMN_ATTEMPT];
-    e->failures = (uint32_t)row[COLUMN_FAILURES];
-    e->started_at = row[COLUMN_STARTED];
-    e->ended_at = row[COLUMN_ENDED];
+    e->failures = (uint16_t)row[COLUMN_FAILURES];
+    e->started_at = unpack_time(row[COLUMN_STARTED], b->submitted_at);
+    e->ended_at = unpack_time(row[COLUMN_ENDED], base_of_end(b, e));
     batch_set_note(b, &e->place, text_at(texts, row[COLUMN_PLACE]));
     batch_set_note(b, &e->message, text_at(texts, row[COLUMN_MESSAGE]));
     b->begun_count += (e->flags & ELEMENT_HAS_BEGUN) != 0;
