@@ -116,12 +116,12 @@ class Masters(Group):
 class Services(Group):
     """`each()` returns flags that differ between the services."""
 
-    def __init__(self, cluster, master, count=3, each=dict, **flags):
+    def __init__(self, cluster, master, count=3, each=dict, environment=None, **flags):
         super().__init__(flags.get("http_credentials"))
         self.members = [Marathon(cluster, master, "service-%d" % n, **flags, **each()) for n in range(count)]
         for service in self.members:
             service.flags["peers"] = self.list
-            service.launch()
+            service.launch(environment)
 
     def is_ready(self, member):
         answer = self.try_one(member, "GET", "/v2/deployments")

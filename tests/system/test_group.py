@@ -13,7 +13,7 @@ import subprocess
 import pytest
 
 from group import CALM, Masters, Services, find_ports
-from harness import BIN, PATIENCE, login_headers, request, wait_for
+from harness import BIN, PATIENCE, login_headers, request, wait_for, wait_for_text
 from marathon_service import Marathon, find_dns_port
 from test_marathon_names import ask as ask_dns, texts
 from test_package_contact import LOGIN, Pair
@@ -117,7 +117,7 @@ def test_passwords_and_tls(cluster, certificates, speak_tls):
     masters = Masters(cluster, [{}, {}, {"group_credential": wrong}], login="agent:word", election_timeout=CALM,
                       environment=certificates.settings(VERIFY_SERVER_CERT="true", VERIFY_IPADD="true"),
                       credentials=write(cluster, "logins", "agent word"), authenticate_agents=True,
-                      authenticate_http_readwrite=True, group_credential=secret)
+                      authenticate_http_readwrite=True, group_credential=secret, audit_log=cluster.path("audit"))
     first, _, third = masters.members
     wait_for(lambda: "%s: it needs another --group_credential" % third.address in masters.status(first).get("obstacle", ""), 30, "the reason")
     shutil.copy(secret, wrong)
@@ -127,6 +127,7 @@ def test_passwords_and_tls(cluster, certificates, speak_tls):
     for login, status in (None, 401), ("agent:word", 401), ("members:other", 401), ("members:s3cret", 101):
         assert first.get("/members/link", headers=UPGRADE, login=login).status == status
     assert first.post("/members/remove", "member=" + third.address, login=None).status == 401
+    wait_for_text(cluster.path("audit"), "it lacks the login of --group_credential")
     assert "s3cret" not in first.read_log() + first.get("/flags").text
 
 
@@ -243,6 +244,13 @@ def test_three_services(cluster, master, agent):
     third.kill()
     (last,) = services.others(second, third)
     wait_for(lambda: "No service leads: " in last.ask("GET", "/v2/apps").text, 30, "the last one's complaint")
+
+
+def test_services_with_tls(cluster, certificates, speak_tls):
+    environment = certificates.settings(VERIFY_SERVER_CERT="true", VERIFY_IPADD="true")
+    speak_tls()
+    services = Services(cluster, cluster.start_master(environment=environment), 2, environment=environment, http_tls="required")
+    assert services.others(services.wait_whole())[0].get("/v2/apps") == {"apps": []}
 
 
 def test_only_a_writer_gets_a_backup(cluster, master):

@@ -11,10 +11,13 @@
 #include "replica/master_list.h"
 #include "replica/member.h"
 
+#define REFUSAL_NS NS_PER_S // as for other logins, a wrong secret is answered late
+
 struct api_members {
     struct api_members_options options;
     struct member *member; // NULL: the daemon is in no group
     // Lists of struct waiter.
+    struct list refused;    // for their timers
     struct list held;       // for the lease, or the next leader
     struct list changes;    // for the core's answer
     struct list recoveries; // for this member to lead
@@ -28,6 +31,7 @@ struct waiter {
     struct list link;
     struct api_members *members;
     struct http_request *request;
+    struct timer timer;
     struct member_name added, removed; // of a change; "" if there is none
 };
 
@@ -47,6 +51,7 @@ static struct http_request *take_first(struct list *list)
         return NULL;
     struct waiter *w = LIST_ENTRY(list->next, struct waiter, link);
     list_remove(&w->link);
+    env_timer_cancel(w->members->options.env, &w->timer);
     http_on_abort(w->request, NULL, NULL);
     return w->request;
 }
@@ -270,9 +275,17 @@ static void recover(void *ctx, struct http_request *r)
 
 // ---- links ----
 
+static void refuse(struct timer *timer, struct instant now)
+{
+    (void)now;
+    static const struct http_header challenge = {"WWW-Authenticate", "Basic realm=\"members\""};
+    struct waiter *w = CONTAINER_OF(timer, struct waiter, timer);
+    list_remove(&w->link);
+    http_respond(w->request, 401, NULL, NULL, 0, &challenge, 1);
+}
+
 static void accept_link(void *ctx, struct http_request *r)
 {
-    static const struct http_header challenge = {"WWW-Authenticate", "Basic realm=\"members\""};
     struct api_members *m = ctx;
     if (!require_group(m, r))
         return;
@@ -281,8 +294,13 @@ static void accept_link(void *ctx, struct http_request *r)
         member_links_accept(links, r);
         return;
     }
-    api_audit(r, NULL, "it has not the login of --group_credential");
-    http_respond(r, 401, NULL, NULL, 0, &challenge, 1);
+    char peer[TRANSPORT_NAME_SIZE];
+    http_peer(r, peer);
+    log_warning("Refused %s as a member: it lacks the login of --group_credential", peer);
+    api_audit(r, NULL, "it lacks the login of --group_credential");
+    struct waiter *w = wait_in(m, &m->refused, r);
+    w->timer.run = refuse;
+    env_timer_set(m->options.env, &w->timer, REFUSAL_NS);
 }
 
 // ---- backups ----
@@ -364,6 +382,7 @@ struct api_members *api_members_new(const struct api_members_options *options)
     struct api_members *m = mem_zalloc(sizeof(*m));
     m->options = *options;
     m->member = replica_member(options->replica);
+    list_init(&m->refused);
     list_init(&m->held);
     list_init(&m->changes);
     list_init(&m->recoveries);
@@ -379,7 +398,8 @@ struct api_members *api_members_free(struct api_members *m)
 {
     if (m == NULL)
         return NULL;
-    struct list *lists[] = {&m->held, &m->changes, &m->recoveries, &m->readers, &m->later};
+    struct list *lists[] = {&m->refused,    &m->held,    &m->changes,
+                            &m->recoveries, &m->readers, &m->later};
     for (size_t i = 0; i < ARRAY_COUNT(lists); i++)
         for (struct http_request *r; (r = take_first(lists[i])) != NULL;)
             http_respond_text(r, 503, "This process is ending");

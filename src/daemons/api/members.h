@@ -11,6 +11,7 @@
 struct api_members;
 
 struct api_members_options {
+    struct env *env;
     struct api_router *router;
     struct replica *replica;
     const char *flag;      // that makes a group, for messages: "--masters"

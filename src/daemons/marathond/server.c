@@ -453,7 +453,8 @@ static int listen_for_requests(struct marathon_server *server, struct error *err
     bool has_login = flags->http_credentials != NULL || flags->http_users != NULL;
     gate.is_closed[API_REALM_READONLY] = gate.is_closed[API_REALM_READWRITE] = has_login;
     gate.credentials = flags->http_users;
-    server->members = api_members_new(&(struct api_members_options){.router = server->router,
+    server->members = api_members_new(&(struct api_members_options){.env = server->env,
+                                                                    .router = server->router,
                                                                     .replica = server->replica,
                                                                     .flag = "--peers",
                                                                     .file_name = "marathon.db",

@@ -238,7 +238,8 @@ static void touch(void *ctx)
 
 void master_registry_add_members(struct master_server *server)
 {
-    server->members = api_members_new(&(struct api_members_options){.router = server->router,
+    server->members = api_members_new(&(struct api_members_options){.env = server->env,
+                                                                    .router = server->router,
                                                                     .replica = server->replica,
                                                                     .flag = "--masters",
                                                                     .file_name = "registry.db",

@@ -200,7 +200,7 @@ static void on_leader(void *ctx, const struct group_leader *leader)
 
 bool member_must_wait(struct member *m)
 {
-    if (m->reign != LEADS || m->is_leaving)
+    if (m->reign != LEADS || m->is_leaving || m->group == NULL)
         return m->reign != STANDBY;
     if (group_has_lease(m->group, clock_now()))
         return false;
