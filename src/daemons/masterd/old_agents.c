@@ -240,9 +240,10 @@ static void ask(struct old_agent *o, Meseta__Link__ToMaster *message)
 static void on_connect(void *ctx)
 {
     struct old_agent *o = CHECK_CAST(old_agent, OLD_AGENT_MAGIC, ctx);
-    AUTO_ARENA struct arena *arena = TAKE_PTR(o->arena);
+    struct arena *arena = TAKE_PTR(o->arena);
     if (!o->server->failed)
         ask(o, TAKE_PTR(o->request));
+    arena_free(arena);
 }
 
 static void on_broken(void *ctx, const char *why, bool is_slow)

@@ -153,8 +153,9 @@ static int load(struct master_standby *s, struct error *err)
     ProtobufCMessage *message;
     size_t size;
     int r = file_read(s->path, WIRE_SIZE_MAX, &data, &size, err);
-    if (r == 0)
-        r = wire_decode_own(&meseta__old__copy__descriptor, arena, data, size, NULL, &message, err);
+    if (r < 0)
+        return r;
+    r = wire_decode_own(&meseta__old__copy__descriptor, arena, data, size, NULL, &message, err);
     if (r < 0)
         return r;
     const Meseta__Old__Copy *copy = (Meseta__Old__Copy *)message;
@@ -352,7 +353,7 @@ static int read_credential(const char *flag, char **ret_header, struct error *er
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     AUTO_FREE char *text = NULL;
-    struct credential credential;
+    struct credential credential = {0};
     const char *path = text_starts_with(flag, "file://") ? flag + strlen("file://") : flag;
     int r = text_file_read(path, CREDENTIAL_SIZE_MAX, &text, err);
     if (r == 0)
