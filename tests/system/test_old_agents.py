@@ -15,6 +15,7 @@ import old_agent
 import old_wire
 from harness import BIN, make_task, wait_for
 from old_agent import AGENT_ID, FRAMEWORK_ID, LIFE, REGISTER, REREGISTER, captured
+from protobuf_client import ProtobufScheduler
 
 FRAMEWORK = {name: value for name, value in captured(6)["framework"].items() if name != "id"}
 EMPTY = {"tasks": [], "executor_infos": [], "frameworks": [], "checkpointed_resources": []}
@@ -87,13 +88,13 @@ class Replay:
         self.operator_call = None
 
     def subscribe(self, **more):
-        scheduler = self.cluster.scheduler(self.master, **FRAMEWORK, **more)
+        scheduler = self.cluster.scheduler(self.master, client=ProtobufScheduler, **FRAMEWORK, **more)
         scheduler.acknowledges = False
         scheduler.call("SUPPRESS")
         return scheduler
 
     def accept(self, resources, operation):
-        """The master must fill the roles in, since an agent of Mesos aborts without them."""
+        """The master must fill the roles in, since an agent of Mesos aborts without them. It passes protobuf on to ours as it came."""
         role = resources[0]["allocation_info"]["role"]
         self.scheduler.call("REVIVE", roles=[role])
         offer = self.scheduler.take_offer(lambda o: o["allocation_info"]["role"] == role and (
