@@ -123,12 +123,12 @@ programs += {
   'mesos-tcp-connect': {'sources': files('mesos_tcp_connect.c'), 'dependencies': [], 'install_dir': helper_dir},
 }
 programs += {
-  'mesos-agent': {'sources': files('mesos_agent.c', 'daemon_main.c', 'first_process.c'), 'dependencies': [agentd_dep], 'install_dir': get_option('sbindir')},
+  'mesos-agent': {'sources': files('mesos_agent.c', 'daemon_main.c', 'flag_check.c', 'first_process.c'), 'dependencies': [agentd_dep], 'install_dir': get_option('sbindir')},
 }
 program_aliases += {'mesos-slave': 'mesos-agent'}
 programs += {
   'mesos-master': {
-    'sources': files('mesos_master.c', 'daemon_main.c', 'first_process.c'),
+    'sources': files('mesos_master.c', 'daemon_main.c', 'flag_check.c', 'first_process.c'),
     'dependencies': [dashboard_dep],
     'install_dir': get_option('sbindir'),
   },

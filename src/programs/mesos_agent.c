@@ -9,12 +9,15 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "agentd/daemon.h"
 #include "base/buf.h"
 #include "base/log.h"
+#include "container/isolation.h"
 #include "daemon_main.h"
+#include "flag_check.h"
 
 static void on_signal(void *ctx, int signal)
 {
@@ -44,8 +47,28 @@ static int run(struct env *env, struct daemon_flags *flags, struct error *err)
     return r;
 }
 
+static int check_flags(int argc, char *const argv[], struct error *err)
+{
+    struct agent_flags flags = {0};
+    struct isolation isolation;
+    int r = agent_flags_parse(&flags, argc, argv, (char *const[]){NULL}, err);
+    if (r != 0)
+        return r;
+    r = isolation_parse(flags.container.isolation, &isolation, err);
+    if (r == 0)
+        r = isolation_check_promises(&flags.container, &isolation, err);
+    if (r == 0 && flags.modules != NULL)
+        r = agent_modules_check_shown(flags.modules, err);
+    agent_flags_free(&flags);
+    return r;
+}
+
 int main(int argc, char *argv[])
 {
+    if (argc == 2 && strcmp(argv[1], FLAG_CHECK_ARGUMENT) == 0) {
+        static const char *const required[] = {"--work_dir=/", "--master=localhost:5050", NULL};
+        return flag_check_main(check_flags, required);
+    }
     struct agent_flags flags = {0};
     struct error err = {0};
     int r = agent_flags_parse(&flags, argc, argv, environ, &err);

@@ -17,6 +17,7 @@
 #include "base/text.h"
 #include "daemon_main.h"
 #include "dashboard/dashboard.h"
+#include "flag_check.h"
 #include "masterd/flags.h"
 #include "masterd/places.h"
 #include "masterd/server.h"
@@ -272,8 +273,19 @@ static int run(struct env *env, struct daemon_flags *daemon, struct error *err)
     return r;
 }
 
+static int check_flags(int argc, char *const argv[], struct error *err)
+{
+    struct master_flags flags = {0};
+    int r = master_flags_parse(&flags, argc, argv, (char *const[]){NULL}, err);
+    if (r == 0)
+        master_flags_free(&flags);
+    return r;
+}
+
 int main(int argc, char *argv[])
 {
+    if (argc == 2 && strcmp(argv[1], FLAG_CHECK_ARGUMENT) == 0)
+        return flag_check_main(check_flags, (const char *const[]){"--work_dir=/", NULL});
     struct master_flags flags = {0};
     struct error err = {0};
     daemon_keep_command(argc, argv);

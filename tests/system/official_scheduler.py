@@ -110,7 +110,7 @@ IS_IMPLICIT = sys.argv[2] == "true"
 
 
 def main():
-    info = mesos_pb2.FrameworkInfo(user="root", name="official", failover_timeout=60.0)
+    info = mesos_pb2.FrameworkInfo(user="root", name="official", failover_timeout=60.0, checkpoint="CHECKPOINT" in os.environ)
     if len(sys.argv) > 3:
         info.id.value = sys.argv[3]
     framework = Framework()

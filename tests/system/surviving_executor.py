@@ -5,6 +5,7 @@ not acknowledged, as the v1 executor API wants it.
 
 A task's data are JSON: {"evidence": directory, "delay": seconds, "end": state}; without "end" it runs until it is
 killed. Into the directory go a line of <task>.start when it starts and <task>.end before its end is told.
+With {"evidence": directory, "run": arguments}, the task is that program.
 
 It uses the plain port and sends no token, unless its arguments say "token", "socket" or "tls". It reads all that once.
 """
@@ -15,6 +16,7 @@ import json
 import os
 import socket
 import ssl
+import subprocess
 import sys
 import threading
 import time
@@ -61,10 +63,10 @@ def call(kind, **body):
     connection.close()
 
 
-def update(task_id, state):
+def update(task_id, state, message="as it was told"):
     """Kept until it is acknowledged; when the agent is not there, SUBSCRIBE tells it later."""
     status = {"task_id": {"value": task_id}, "state": state, "source": "SOURCE_EXECUTOR", "timestamp": time.time(),
-              "uuid": base64.b64encode(uuid.uuid4().bytes).decode(), "message": "as it was told"}
+              "uuid": base64.b64encode(uuid.uuid4().bytes).decode(), "message": message}
     with lock:
         updates[status["uuid"]] = {"status": status}
         try:
@@ -82,6 +84,11 @@ def end(task_id, data, state):
     update(task_id, state)
 
 
+def run(task_id, arguments):
+    status = subprocess.call(arguments)
+    update(task_id, "TASK_FAILED" if status else "TASK_FINISHED", "Command exited with status %d" % status)
+
+
 def launch(task):
     task_id = task["task_id"]["value"]
     data = orders[task_id] = json.loads(base64.b64decode(task["data"]))
@@ -89,6 +96,8 @@ def launch(task):
         tasks[task_id] = task
     note(task_id, data, "start")
     update(task_id, "TASK_RUNNING")
+    if "run" in data:
+        threading.Thread(target=run, args=(task_id, data["run"])).start()
     if "end" in data:
         threading.Timer(data["delay"], end, (task_id, data, data["end"])).start()
 
@@ -116,9 +125,12 @@ def subscribe():
         connection.request("POST", "/api/v1/executor", json.dumps(body), HEADERS)
         response = connection.getresponse()
     if response.status != 200:
-        return response.status == 503
+        return response.status in (404, 503)  # Mesos' agent listens before it has its routes
     while True:
-        length = response.readline()
+        try:
+            length = response.readline()
+        except (OSError, http.client.HTTPException):
+            return True
         if not length:
             return True
         if not handle(json.loads(response.read(int(length)))):

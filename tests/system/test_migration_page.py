@@ -1,12 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""docs/migration.md: its commands that ask an old master, as they stand there, and its table of clients."""
+"""docs/migration.md: its commands exist. docs/differences.md: its table of clients."""
 
-import http.server
 import json
 import os
 import re
 import subprocess
-import threading
 
 import harness
 
@@ -16,50 +14,18 @@ def read(*path):
         return file.read()
 
 
-PAGE = read("docs", "migration.md")
-# What masters of Apache Mesos 1.11 answer, of that which matters here.
-TASKS = [{"name": "plain", "resources": {"gpus": 0.0}},
-         {"name": "contained", "resources": {"gpus": 0.0}, "container": {"type": "MESOS", "network_infos": [{}]}},
-         {"name": "docker", "resources": {"gpus": 0.0}, "container": {"type": "DOCKER", "docker": {"image": "a"}}},
-         {"name": "unified", "resources": {"gpus": 0.0}, "container": {"type": "MESOS", "mesos": {"image": {"type": "DOCKER"}}}},
-         {"name": "trainer", "resources": {"gpus": 2.0}, "container": {"network_infos": [{"name": "net"}]}},
-         {"name": "keeper", "resources": {"gpus": 0.0}, "container": {"volumes": [{"source": {"type": "SANDBOX_PATH"}},
-                                                                                  {"source": {"type": "CSI_VOLUME"}}]}}]
+def read_help(*words):
+    return subprocess.run([os.path.join(harness.BIN, words[0]), *words[1:], "--help"], capture_output=True, text=True, check=True).stdout
 
 
-def ask(address):
-    """What the page's first block of commands prints about that master."""
-    block = re.search(r"\n\n((?:    .*\n)+)", PAGE)[1]
-    assert "http://master:5050" in block
-    result = subprocess.run(["sh", "-eu", "-c", block.replace("http://master:5050", "http://" + address)],
-                            stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, timeout=60, check=False)
-    assert (result.returncode, result.stderr) == (0, "")
-    return result.stdout.splitlines()
-
-
-class OldMaster(http.server.BaseHTTPRequestHandler):
-    def do_GET(self):
-        self.send_response(200)
-        self.end_headers()
-        self.wfile.write(json.dumps({"tasks": TASKS * 2}).encode())
-
-    def log_message(self, *_):
-        pass
-
-
-def test_what_keeps_a_cluster_is_named():
-    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), OldMaster) as server:
-        threading.Thread(target=server.serve_forever, daemon=True).start()
-        try:
-            assert ask("127.0.0.1:%d" % server.server_port) == [
-                "task keeper: uses CSI volumes"]
-        finally:
-            server.shutdown()
-
-
-def test_what_runs_here_may_move(master, scheduler):
-    scheduler.run("true")
-    assert ask(master.address) == []
+def test_the_page_has_ten_commands_and_only_flags_that_exist():
+    page = read("docs", "migration.md")
+    assert re.findall(r"^\| (\d+) \|", page, re.M) == [str(number) for number in range(1, 11)]
+    helps = {"mesos move": read_help("mesos", "move"), "mesos-agent": read_help("mesos-agent"), "mesos-master": read_help("mesos-master")}
+    used = [(program, flag) for program, rest in re.findall(r"(mesos move|mesos-agent|mesos-master)((?: --[\w=-]+)+)", page)
+            for flag in re.findall(r"--([\w-]+)", rest)]
+    assert {program for program, _ in used} == set(helps)
+    assert [(program, flag) for program, flag in used if not re.search(r"--(\[no-\])?%s\b" % flag, helps[program])] == []
 
 
 def test_clients_have_the_versions_that_are_tried():
@@ -67,7 +33,8 @@ def test_clients_have_the_versions_that_are_tried():
     packages += read("tests", "system", "fetch-official")
     installed = dict(re.findall(r"([\w-]+)==([\w.]+)", packages))
     installed.update(json.loads(read("tests", "system", "node", "package.json"))["dependencies"])
-    table = PAGE[PAGE.index("| client |"):]
+    page = read("docs", "differences.md")
+    table = page[page.index("| client |"):]
     shown = dict(re.findall(r"([\w-]+) (\d+\.\d+\.\d+)", table))
     assert shown.pop("mesos-go")  # Debian's, whichever it has
     assert shown.items() <= installed.items()

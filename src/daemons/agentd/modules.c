@@ -60,3 +60,18 @@ int agent_modules_read(struct agent_daemon *d, const char *name, agent_parameter
         r = walk((const void *)message, name, take, ctx, err);
     return r < 0 ? error_wrap(err, r, "Flag 'modules'") : 0;
 }
+
+int agent_modules_check_shown(const char *text, struct error *err)
+{
+    static const char start[] = "modules {\n    name: \""; // in the text format of protobuf
+    AUTO_BUF struct buf names = BUF_INIT;
+    while ((text = strstr(text, start)) != NULL) {
+        text += strlen(start);
+        AUTO_FREE char *name = mem_strndup(text, strcspn(text, "\""));
+        if (!is_built_in(name))
+            buf_printf(&names, "%s'%s'", names.size > 0 ? ", " : "", name);
+    }
+    return names.size == 0
+               ? 0
+               : error_set(err, -ENOTSUP, "These modules cannot be loaded: %s", names.data);
+}

@@ -85,6 +85,11 @@ void election_put_obstacle(const struct election *election, struct buf *out);
 int election_find(const char *url, int64_t wait_ns, char ret_host[256], uint16_t *ret_port,
                   struct error *err);
 
+// Likewise: visits "host:port" of each candidate in the order of election, the leader first.
+int election_list(const char *url, int64_t wait_ns,
+                  void (*visit)(void *ctx, const char *address, bool is_mesos), void *ctx,
+                  struct error *err);
+
 // Whether `text` (of --master or --zk) is a ZooKeeper URL, or a file that holds one.
 bool election_is_url(const char *text);
 // Where to reach a master: its address as ip and port. False when the message has none.

@@ -11,7 +11,7 @@ zk_lib = static_library('meseta-zk', files('zk.c', 'zk_servers.c', 'zk_url.c'), 
   dependencies: [env_dep, zookeeper_lib_dep])
 zk_dep = declare_dependency(link_with: zk_lib, include_directories: inc, dependencies: [env_dep, zookeeper_lib_dep])
 
-election_lib = static_library('meseta-election', files('election.c', 'find.c', 'list_watch.c', 'master_list.c', 'peers.c', 'leader_watch.c'), include_directories: inc,
+election_lib = static_library('meseta-election', files('election.c', 'find.c', 'list_watch.c', 'master_list.c', 'list.c', 'peers.c', 'leader_watch.c'), include_directories: inc,
   dependencies: [net_dep, wire_dep, zk_dep])
 election_dep = declare_dependency(link_with: election_lib, include_directories: inc, dependencies: [net_dep, wire_dep, zk_dep])
 

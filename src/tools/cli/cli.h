@@ -203,6 +203,11 @@ struct cli_answer {
 // Sends one request. The response is in the arena. CLI_ERROR_UNREACHABLE if none came.
 int cli_http_ask(struct cli *cli, const struct cli_request *request, struct cli_answer *ret_answer,
                  struct error *err);
+// Sends requests, 64 at a time, and gives each 45 seconds. `answer` is NULL if none came, and is
+// valid only during the call. Once `on_answer` returns false, no further request is started.
+typedef bool cli_answer_fn(void *ctx, size_t index, const struct cli_answer *answer);
+void cli_http_ask_many(const struct cli_request *requests, size_t count, cli_answer_fn *on_answer,
+                       void *ctx);
 // Turns a response's status into an error, or 0 for 200 and 202. The text starts with `who`.
 int cli_http_check(const struct cli_answer *answer, const char *who, struct error *err);
 

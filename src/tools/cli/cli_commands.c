@@ -85,6 +85,38 @@ static const struct cli_command single_commands[] = {
                   {"log-level 2 --agent=S3", "on one agent"}},
      .has_output = true,
      .run = cli_log_level},
+    {.name = "move",
+     .summary = "Guide a running cluster from Apache Mesos to Meseta, or back.",
+     .help = "The command says which tasks would end, which flags must change, and what the next "
+             "step is. It compares the cluster with its record of the last run, and reports tasks "
+             "and agents that were lost since. The exit status is 0 if it is safe to go on. Only "
+             "--restore changes the cluster. AGENT is an id, a host name or HOST:PORT, and limits "
+             "the agents' step to these. With -q, the command prints the hosts of the next step.",
+     .words = {MANY("AGENT", CLI_AGENT, true)},
+     .flags = {{'b', "back", NULL, "Move from Meseta to Apache Mesos.", NULL, 0},
+               {'w', "wait", NULL,
+                "Watch until the step that the last run named has proceeded, or each AGENT has "
+                "moved, and the cluster has settled.",
+                NULL, 0},
+               {0, "timeout", "DURATION", "Stop watching after this time. Default: 10mins.", NULL,
+                0},
+               {0, "restore", NULL,
+                "Send the new leader the quotas, weights, maintenance, drains and gone agents of "
+                "the former leader.",
+                NULL, 0},
+               {0, "accept", NULL, "Accept what was lost or differs, and record the cluster anew.",
+                NULL, 0},
+               {0, "record", "FILE", "Keep the record here. Default: ~/.mesos/move.json.", NULL,
+                CLI_FILE},
+               {0, "save-registry", "FILE",
+                "Save the leader's registry, for a master's --mesos_registry.", NULL, CLI_FILE}},
+     .examples = {{"move", "check the cluster, and show the next step"},
+                  {"move --wait", "watch that step, and show the one after it"},
+                  {"move --wait node7", "wait until the agent on node7 is Meseta's"},
+                  {"move --back", "show the next step of the way back"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = cli_move},
     {.name = "config",
      .summary = "Show or change the configuration of this program.",
      .help =

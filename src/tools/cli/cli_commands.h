@@ -45,6 +45,7 @@ int cli_usage(struct cli *cli, struct error *err);
 int cli_events(struct cli *cli, struct error *err);
 int cli_flags(struct cli *cli, struct error *err);
 int cli_log_level(struct cli *cli, struct error *err);
+int cli_move(struct cli *cli, struct error *err);
 int cli_config_run(struct cli *cli, struct error *err);
 int cli_completion(struct cli *cli, struct error *err);
 int cli_help(struct cli *cli, struct error *err);

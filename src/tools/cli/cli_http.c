@@ -159,12 +159,11 @@ static void set_body(CURL *curl, const struct cli_request *request)
     curl_easy_setopt(curl, CURLOPT_POSTFIELDS, request->body != NULL ? request->body : "");
 }
 
-int cli_http_ask(struct cli *cli, const struct cli_request *request, struct cli_answer *ret_answer,
-                 struct error *err)
+// Sets all options of a request. The caller frees the headers when it has ended.
+static struct curl_slist *prepare(struct taking *taking)
 {
-    CURL *curl = cli->http->curl;
-    struct taking taking = {.request = request, .curl = curl};
-    char text[CURL_ERROR_SIZE] = "";
+    CURL *curl = taking->curl;
+    const struct cli_request *request = taking->request;
     curl_easy_reset(curl); // keeps its connections
     cli_curl_set_url(curl, request->address, request->target);
     cli_curl_set_user(curl, request->principal, request->secret);
@@ -174,18 +173,33 @@ int cli_http_ask(struct cli *cli, const struct cli_request *request, struct cli_
         headers = cli_curl_header(headers, "Content-Type", request->content_type);
     headers = cli_curl_header(headers, "Accept", request->accept != NULL ? request->accept : "*/*");
     curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
-    curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, text);
     curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, take_data);
-    curl_easy_setopt(curl, CURLOPT_WRITEDATA, &taking);
+    curl_easy_setopt(curl, CURLOPT_WRITEDATA, taking);
     if (request->on_data == NULL)
         curl_easy_setopt(curl, CURLOPT_ACCEPT_ENCODING, "gzip");
     curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT_MS,
                      (long)(request->connect_ms != 0 ? request->connect_ms : CONNECT_MS));
     curl_easy_setopt(curl, CURLOPT_LOW_SPEED_LIMIT, 1L);
     curl_easy_setopt(curl, CURLOPT_LOW_SPEED_TIME, (long)SILENCE_S);
+    return headers;
+}
+
+static bool may_downgrade(CURLcode code, const struct address *address)
+{
+    return code == CURLE_SSL_CONNECT_ERROR && !is_plain(address) &&
+           tls_client_settings()->support_downgrade;
+}
+
+int cli_http_ask(struct cli *cli, const struct cli_request *request, struct cli_answer *ret_answer,
+                 struct error *err)
+{
+    CURL *curl = cli->http->curl;
+    struct taking taking = {.request = request, .curl = curl};
+    char text[CURL_ERROR_SIZE] = "";
+    struct curl_slist *headers = prepare(&taking);
+    curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, text);
     CURLcode code = curl_easy_perform(curl);
-    if (code == CURLE_SSL_CONNECT_ERROR && !is_plain(request->address) &&
-        tls_client_settings()->support_downgrade) {
+    if (may_downgrade(code, request->address)) {
         plain_one = *request->address;
         cli_curl_set_url(curl, request->address, request->target);
         code = curl_easy_perform(curl);
@@ -213,6 +227,84 @@ int cli_http_ask(struct cli *cli, const struct cli_request *request, struct cli_
                                        : taking.result;
     }
     return code == CURLE_OK ? 0 : cli_curl_error(code, text, request->address, err);
+}
+
+// ---- many requests ----
+
+enum { AT_ONCE_MAX = 64, ONE_OF_MANY_S = 45 };
+
+struct slot {
+    struct taking taking; // its request is NULL while the slot is free
+    struct curl_slist *headers;
+    size_t index;
+};
+
+static void start_slot(CURLM *multi, struct slot *slot, const struct cli_request *request)
+{
+    CURL *curl = slot->taking.curl != NULL ? slot->taking.curl : curl_easy_init();
+    CHECK(curl != NULL);
+    slot->taking = (struct taking){.request = request, .curl = curl};
+    slot->headers = prepare(&slot->taking);
+    curl_easy_setopt(curl, CURLOPT_PRIVATE, slot);
+    curl_easy_setopt(curl, CURLOPT_FORBID_REUSE, 1L);
+    curl_easy_setopt(curl, CURLOPT_TIMEOUT, (long)ONE_OF_MANY_S);
+    CHECK(curl_multi_add_handle(multi, curl) == CURLM_OK);
+}
+
+// Returns false if `on_answer` wants no more requests.
+static bool end_slot(CURLM *multi, struct slot *slot, CURLcode code, cli_answer_fn *on_answer,
+                     void *ctx)
+{
+    struct taking *taking = &slot->taking;
+    struct address plain = *taking->request->address;
+    curl_multi_remove_handle(multi, taking->curl);
+    if (may_downgrade(code, &plain)) {
+        plain.is_plain = true;
+        cli_curl_set_url(taking->curl, &plain, taking->request->target);
+        CHECK(curl_multi_add_handle(multi, taking->curl) == CURLM_OK);
+        return true;
+    }
+    const struct cli_answer answer = {.status = cli_curl_status(taking->curl),
+                                      .body = taking->body.size > 0 ? taking->body.data : "",
+                                      .size = taking->body.size};
+    bool goes_on = on_answer(ctx, slot->index, code == CURLE_OK ? &answer : NULL);
+    buf_free(&taking->body);
+    curl_slist_free_all(slot->headers);
+    taking->request = NULL;
+    return goes_on;
+}
+
+void cli_http_ask_many(const struct cli_request *requests, size_t count, cli_answer_fn *on_answer,
+                       void *ctx)
+{
+    struct slot slots[AT_ONCE_MAX] = {0};
+    CURLM *multi = curl_multi_init();
+    CHECK(multi != NULL);
+    size_t next = 0;
+    for (;;) {
+        bool is_busy = false;
+        for (struct slot *slot = slots; slot < slots + AT_ONCE_MAX; slot++) {
+            if (slot->taking.request == NULL && next < count) {
+                slot->index = next;
+                start_slot(multi, slot, &requests[next++]);
+            }
+            is_busy |= slot->taking.request != NULL;
+        }
+        if (!is_busy)
+            break;
+        int running, queued;
+        curl_multi_poll(multi, NULL, 0, 1000, NULL);
+        curl_multi_perform(multi, &running);
+        for (CURLMsg *done; (done = curl_multi_info_read(multi, &queued)) != NULL;) {
+            char *slot;
+            curl_easy_getinfo(done->easy_handle, CURLINFO_PRIVATE, &slot);
+            if (!end_slot(multi, (struct slot *)(void *)slot, done->data.result, on_answer, ctx))
+                count = next;
+        }
+    }
+    for (size_t i = 0; i < AT_ONCE_MAX; i++)
+        curl_easy_cleanup(slots[i].taking.curl);
+    curl_multi_cleanup(multi);
 }
 
 int cli_http_check(const struct cli_answer *answer, const char *who, struct error *err)

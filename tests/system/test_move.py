@@ -1,0 +1,380 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`mesos move`. Apache Mesos is here a server with its recorded answers (mesos_answers.json); Meseta is the real programs."""
+
+import base64
+import copy
+import http.server
+import json
+import os
+import ssl
+import threading
+
+import pytest
+
+import cli
+import harness
+import raw_protobuf
+import zookeeper
+from harness import find_port, make_task
+from test_election import start_master
+from test_mesos_masters import INFO, ensemble, place  # noqa: F401
+
+with open(os.path.join(os.path.dirname(__file__), "mesos_answers.json"), encoding="utf-8") as answers_file:
+    ANSWERS = json.load(answers_file)
+REGISTRY = "/registrar(1)/registry"
+GET_MASTER, GET_FRAMEWORKS, GET_TASKS = "17", "11", "13"
+NAME = "127.0.0.1:5051"  # of the recorded agent
+
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+
+    def do_GET(self):
+        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        if self.server.login and self.headers.get("Authorization") != harness.login_headers(self.server.login)["Authorization"]:
+            status, answer = 401, b""
+        else:
+            status, answer = self.server.answer(self.path.partition("?")[0], body, self.headers)
+        self.send_response(status)
+        self.send_header("Content-Length", str(len(answer)))
+        self.end_headers()
+        self.wfile.write(answer)
+
+    do_POST = do_GET
+
+    def log_message(self, *_):
+        pass
+
+
+class Recorded(http.server.ThreadingHTTPServer):
+    """A master or an agent of Apache Mesos. With `behind`, a master of ours answers all but /flags and /move in its name."""
+
+    request_queue_size = 256
+
+    def __init__(self, kind, login=None, certificates=None):
+        super().__init__(("127.0.0.1", 0), Handler)
+        if certificates:
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+            context.load_cert_chain(certificates.path("good.crt"), certificates.path("good.key"))
+            self.socket = context.wrap_socket(self.socket, server_side=True, do_handshake_on_connect=False)
+        self.address = "127.0.0.1:%d" % self.server_port
+        self.pages = copy.deepcopy(ANSWERS[kind])
+        self.calls = {number: base64.b64decode(text) for number, text in ANSWERS["calls"].items()}
+        self.flags = self.pages["/flags"]["flags"]
+        self.login = login
+        self.behind = None
+        threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
+
+    def answer(self, path, body, headers):
+        if self.behind and path not in ("/flags", "/move"):
+            kept = {name: headers[name] for name in ("Content-Type", "Accept") if name in headers}
+            response = self.behind.request("POST" if body else "GET", path, body or None, headers=kept)
+            return response.status, response.body
+        if path == "/api/v1":
+            return 200, self.calls[str(body[1])]
+        return (200, json.dumps(self.pages[path]).encode()) if path in self.pages else (404, b"")
+
+    def set_agents(self, *changes):
+        """One agent for each dictionary of what differs from the recorded one. The first keeps its id and its tasks."""
+        model = ANSWERS["master"]["/slaves"]["slaves"][0]
+        self.pages["/slaves"]["slaves"] = [{**model, **({"id": "S%d" % number} if number else {}), **change}
+                                           for number, change in enumerate(changes)]
+
+
+@pytest.fixture
+def serve():
+    servers = []
+
+    def start(kind, **options):
+        servers.append(Recorded(kind, **options))
+        return servers[-1]
+    yield start
+    for server in servers:
+        server.shutdown()
+        server.server_close()
+
+
+def at(address, **more):
+    return {"pid": "slave(1)@" + address, **more}
+
+
+def look(mesos, words="", status=cli.DONE):
+    report = json.loads(mesos("move -o json " + words, status))
+    assert report["safe"] == (status == cli.DONE)
+    return report
+
+
+def found(report, level):
+    """text -> subjects"""
+    return {one["text"]: one["subjects"] for one in report["findings"] if one["level"] == level}
+
+
+def subjects(report, level, text=""):
+    return sorted(name for said, names in found(report, level).items() if text in said for name in names)
+
+
+def run_task(scheduler, name, command="sleep 1000"):
+    scheduler.launch(scheduler.take_offer(), [make_task(command, task_id=name)], refuse_seconds=0)
+    scheduler.wait_update(name, "TASK_RUNNING")
+
+
+# ---- what a cluster of Mesos needs ----
+
+def test_a_plain_cluster_may_go_on(cluster, serve):
+    master, agent = serve("master"), serve("agent")
+    master.set_agents(at(agent.address))
+    mesos = cli.Cli(cluster, master.address)
+    report = look(mesos, "--save-registry=" + cluster.path("saved"))
+    assert (report["step"], report["targets"], report["tasks"], report["mesos_agents"]) == ("switch", ["127.0.0.1:5050"], 2, 1)
+    assert [(one["level"], one["subjects"]) for one in report["findings"]] == [
+        ("ends", ["task fragile-task on " + NAME]), ("needs", ["frameworks on Apache's libmesos"])]
+    with open(cluster.path("saved"), encoding="utf-8") as file:
+        assert json.load(file) == master.pages[REGISTRY]
+    text = mesos("move")
+    assert "Of 2 at the last look, 2 still run" in text and "--mesos_registry=FILE" in text and text.endswith("It is safe to go on.\n")
+    assert mesos("move -q") == "127.0.0.1\n"
+    assert "was not done in time" in mesos("move --wait --timeout=0secs", cli.FAILED)
+
+
+def test_flags_isolators_and_modules_that_we_lack_are_named(cluster, serve):
+    master, plain, odd = serve("master"), serve("agent"), serve("agent")
+    master.flags.update(hooks="my_hook", authenticators="kerberos")
+    odd.flags.update(isolation="disk/du,volume/csi,cgroups/mem,network/port_mapping", enforce_container_disk_quota="true",
+                     seccomp_profile_name="default.json", launcher_dir="/opt/mesos", a_flag_of_a_fork="1", modules=(
+                         'libraries {\n  name: "lib"\n  modules {\n    name: "com_example_Isolator"\n  }\n'
+                         '  modules {\n    name: "org_apache_mesos_FixedResourceEstimator"\n  }\n}\n'))
+    master.set_agents(at(plain.address), at(odd.address, hostname="odd"))
+    needs = found(look(cli.Cli(cluster, master.address)), "needs")
+    of_master = [text for text, names in needs.items() if names == ["127.0.0.1:5050"]]
+    of_agent = [text for text, names in needs.items() if names == ["odd:5051"]]
+    assert len(needs) == len(of_master) + len(of_agent) + 1
+    for texts, words in (of_master, ["--hooks", "--authenticators"]), (of_agent, [
+            "volume/csi", "network/port_mapping", "seccomp_profile_name", "launcher_dir", "a_flag_of_a_fork",
+            "loaded: 'com_example_Isolator'"]):
+        assert len(texts) == len(words) and all(any(word in text for text in texts) for word in words), texts
+    assert "FixedResourceEstimator" not in str(needs)
+
+
+def test_agents_that_we_cannot_serve_stop_the_move(cluster, serve):
+    master, agent = serve("master"), serve("agent")
+    provided = [{"name": "disk", "provider_id": {"value": "p"}}]
+    master.set_agents(at(agent.address), at(agent.address, hostname="old", version="1.4.3", capabilities=["MULTI_ROLE"]),
+                      at(agent.address, hostname="storage", used_resources_full=provided),
+                      at(agent.address, hostname="unused", reserved_resources_full={"r": provided}),
+                      at(agent.address, hostname="older", version="1.9.0"))
+    mesos = cli.Cli(cluster, master.address)
+    report = look(mesos, status=cli.FAILED)
+    assert (subjects(report, "blocks", "1.6 or later"), subjects(report, "blocks", "tasks use")) == (["old:5051"], ["storage:5051"])
+    assert subjects(report, "blocks", "cannot move") == ["unused:5051"]
+    assert subjects(report, "note", "runs Mesos 1.9.0") == ["older:5051"]
+    assert mesos("move -q", cli.FAILED) == ""
+
+
+def test_many_agents_with_passwords_and_tls_and_some_unreachable(cluster, serve, certificates):
+    master = serve("master", login="op:one", certificates=certificates)
+    agent, locked = (serve("agent", login=login, certificates=certificates) for login in ("node:two", "node:other"))
+    agent.flags["hooks"] = "my_hook"
+    dead = "127.0.0.1:%d" % find_port()
+    master.set_agents(*[at(agent.address, hostname="a%d" % n) for n in range(70)], at(locked.address, hostname="locked"),
+                      *[at(dead, hostname="d%d" % n) for n in range(9929)])
+    master.pages[REGISTRY]["unreachable"] = {"slaves": [{"id": {"value": "far"}, "timestamp": {"nanoseconds": 1}}]}
+    mesos = cli.Cli(cluster, master.address, **certificates.client())
+    mesos.fails("move", cli.DENIED, "401")
+    for setting in "master.principal op", "master.secret one", "agent.principal node", "agent.secret two":
+        mesos("config " + setting)
+    report = look(mesos)
+    assert report["mesos_agents"] == 10000 and len(subjects(report, "needs", "--hooks")) == 70
+    assert subjects(report, "note", "denied") == ["locked:5051"] and subjects(report, "note", "is unreachable") == ["far"]
+    assert len(subjects(report, "note", "flags not checked")) == 9930 and subjects(report, "note", "not asked")
+
+
+def test_an_agent_whose_task_cannot_be_taken_over_is_left_out(cluster, serve):
+    master, agent = serve("master"), serve("agent")
+    master.flags["log_format"] = "text"  # so it is Meseta's
+    master.pages["/move"] = {}
+    master.calls[GET_TASKS] = master.calls[GET_TASKS].replace(b"cpus", b"gpus")
+    master.set_agents(at(agent.address, kind="mesos"), at(agent.address, hostname="b", kind="mesos"),
+                      at(agent.address, hostname="$(c)", kind="mesos"), at(agent.address, hostname="d"))
+    mesos = cli.Cli(cluster, master.address)
+    report = look(mesos)
+    assert (report["step"], report["targets"]) == ("agents", ["b:5051", "$(c):5051"])
+    assert subjects(report, "blocks", "GPUs") == ["task steady-task on " + NAME]
+    assert mesos("move -q") == "b\n"
+    look(mesos, "--wait " + NAME, cli.FAILED)
+    assert subjects(look(mesos, "typo", cli.FAILED), "waits") == ["typo"]
+
+    watcher = mesos.popen(cluster, "move --wait b")
+    assert watcher.stderr.readline().startswith(b"Waiting: Replace the agents")
+    master.pages["/slaves"]["slaves"][1]["active"] = False
+    assert watcher.stderr.readline() == b"Waiting: b:5051: the agent has not come back\n"
+    master.pages["/slaves"]["slaves"][1].update(kind=None, active=True)
+    assert b"2 of Mesos, 2 of Meseta" in watcher.communicate()[0] and watcher.returncode == cli.DONE
+
+
+# ---- between two steps ----
+
+def test_an_agent_that_stays_away_or_has_a_new_id_is_noticed(cluster, serve):
+    master, agent = serve("master"), serve("agent")
+    master.set_agents(at(agent.address), at(agent.address, hostname="b"), at(agent.address, hostname="c"))
+    mesos = cli.Cli(cluster, master.address)
+    look(mesos)
+    master.set_agents(at(agent.address), at(agent.address, hostname="b", active=False), at(agent.address, hostname="c", id="new"))
+    for _ in range(2):  # the record stays
+        report = look(mesos, status=cli.FAILED)
+        assert (subjects(report, "waits"), subjects(report, "lost", "new id")) == (["b:5051"], ["c:5051"])
+    assert subjects(look(mesos, "--accept"), "note") == ["b:5051"]
+    look(mesos)
+
+
+@pytest.mark.parametrize("state, loss", [("TASK_FINISHED", None), ("TASK_RUNNING", "its agent says 'running'"), (None, "has vanished")])
+def test_the_agent_is_asked_for_a_task_that_a_new_leader_lacks(cluster, serve, state, loss):
+    master, agent = serve("master"), serve("agent")
+    master.set_agents(at(agent.address))
+    mesos = cli.Cli(cluster, master.address)
+    look(mesos)
+    leader = master.pages[REGISTRY]["master"]["info"]["id"]
+    master.calls[GET_MASTER] = master.calls[GET_MASTER].replace(leader.encode(), leader[::-1].encode())
+    master.calls[GET_TASKS] = master.calls[GET_TASKS].replace(b"steady-task", b"second-task")
+    tasks = [{"id": "steady-task", "framework_id": leader + "-0000", "state": state}] if state else []
+    agent.pages["/state"] = {"frameworks": [{"completed_executors": [{"completed_tasks": tasks}]}]}
+    report = look(mesos, status=cli.FAILED if loss else cli.DONE)
+    assert (report["kept_tasks"], report["ended_tasks"]) == (1, 0 if loss else 1)
+    assert subjects(report, "lost", loss or "") == (["task steady-task on " + NAME] if loss else [])
+
+
+def test_a_lost_task_is_told_from_one_that_ended(cluster, master, agent):
+    scheduler = cluster.scheduler(master, checkpoint=True)
+    for name in "stays", "killed", "lost":
+        run_task(scheduler, name, "echo $PPID >%s; sleep 1000" % cluster.path(name))
+    run_task(scheduler, "fails", "until [ -e %s ]; do sleep 0.1; done; exit 3" % cluster.path("go"))
+    mesos = cli.Cli(cluster, master)
+    assert (look(mesos)["step"], look(mesos, "--back")["step"]) == ("done", "agents")
+    scheduler.kill("killed")
+    harness.wait_for_text(cluster.path("lost"), "\n")
+    with open(cluster.path("lost"), encoding="ascii") as file, open(cluster.path("go"), "w", encoding="ascii"):
+        os.kill(int(file.read()), 9)  # its executor
+    for name in "killed", "lost", "fails":
+        scheduler.wait_end(name)
+    report = look(mesos, "--back --wait", cli.FAILED)
+    assert (report["kept_tasks"], report["ended_tasks"]) == (1, 2)
+    assert subjects(report, "lost", "its state is 'failed'") == ["task lost on " + agent.address]
+    assert look(mesos, "--back --accept")["tasks"] == 1
+
+
+def test_a_record_that_does_not_fit_is_refused(cluster, serve, master):
+    other = serve("master")
+    other.set_agents()
+    look(cli.Cli(cluster, other.address))
+    mesos = cli.Cli(cluster, master)
+    mesos.fails("move", cli.USAGE, "is the record of another cluster, " + other.address)
+    mesos.fails("move --record=" + master.log_path, cli.USAGE, "is no record")
+    mesos.fails("move --accept --restore", cli.USAGE, "--accept drops")
+    mesos.fails("move --timeout=1secs", cli.USAGE, "needs --wait")
+    look(mesos, "--record=" + cluster.path("second"))
+
+
+# ---- the masters' steps ----
+
+def join_as_mesos(place, master):
+    info = {**INFO, "hostname": "127.0.0.1", "port": master.server_port, "pid": "master@" + master.address,
+            "address": {"hostname": "127.0.0.1", "ip": "127.0.0.1", "port": master.server_port}}
+    master.flags.update(zk=place.url(), quorum="2")
+    master.pages.update({REGISTRY: {"master": {"info": info}, "weights": [{"info": {"role": "a", "weight": 2}}]},
+                         "/metrics/snapshot": {"registrar/log/recovered": 1}})
+    master.calls[GET_MASTER] = raw_protobuf.encode([(1, 15), (16, [(1, [(1, info["id"]), (2, info["ip"]), (3, info["port"]),
+                                                                      (5, "127.0.0.1")])])])
+    master.calls[GET_TASKS] = master.calls[GET_FRAMEWORKS] = raw_protobuf.encode([(1, 1), (11, []), (13, [])])
+    master.set_agents()
+    return place.join(info=info)
+
+
+@pytest.mark.skipif(not zookeeper.is_installed(), reason="needs zookeeper and java")
+def test_the_masters_change_in_their_election_and_change_back(cluster, serve, place):
+    theirs = [serve("master") for _ in range(3)]
+    seats = [join_as_mesos(place, master) for master in theirs]
+    mesos = cli.Cli(cluster, place.url())
+
+    def expect(words, step, *targets):
+        report = look(mesos, words)
+        assert (report["step"], report["targets"]) == (step, [target.address for target in targets]), report
+
+    expect("", "join", theirs[2])
+    seats[2].leave()
+    ours = start_master(cluster, place, join_mesos=True, zk_session_timeout="10secs")
+    expect("--wait", "line_up", theirs[1])
+    seats[1].leave()
+    assert subjects(look(mesos, status=cli.FAILED), "waits", "needs 2 masters, and has 1") == [theirs[0].address]
+    seats[1] = join_as_mesos(place, theirs[1])
+    expect("--wait", "switch", theirs[0])
+    seats[0].leave()
+    expect("--wait", "masters", theirs[1])
+    seats[1].leave()
+    expect("--wait", "done")
+
+    expect("--back", "join")
+    join_as_mesos(place, theirs[0])
+    expect("--back --wait", "join")
+    join_as_mesos(place, theirs[1])
+    theirs[1].pages["/metrics/snapshot"]["registrar/log/recovered"] = 0
+    assert subjects(look(mesos, "--back", cli.FAILED), "waits", "replicated log") == [theirs[1].address]
+    theirs[1].pages["/metrics/snapshot"]["registrar/log/recovered"] = 1
+    expect("--back --wait", "switch", ours)
+    ours.stop()
+    expect("--back --wait", "done")
+
+
+# ---- the registry on the way back ----
+
+def test_what_changed_under_our_master_is_told_to_mesos(cluster, serve):
+    """The second master of ours stands for Mesos' master, with the registry that this had before the move."""
+    ours, old, front = cluster.start_master(), cluster.start_master(), serve("master")
+    agents = [cluster.start_agent(ours), cluster.start_agent(ours), cluster.start_agent(ours)]
+    ids = [agent.state()["id"] for agent in agents]
+    for master, commands in (old, ["quota set dropped --limit=cpus:1", "quota set a --limit=cpus:2", "weight set dropped 4",
+                                   "maintenance schedule --start=1hrs node1/10.0.0.1 node2/10.0.0.2",
+                                   "maintenance start -y node1/10.0.0.1"]), (ours, [
+            "quota set a --guarantee=cpus:2 --limit=cpus:3 --force", "quota set b --guarantee=cpus:1 --force", "weight set a 2.5",
+            "maintenance schedule --start=2hrs node2/10.0.0.2 node3/10.0.0.3", "maintenance start -y node3/10.0.0.3",
+            "agent deactivate " + ids[0], "agent drain --grace=90secs " + ids[1]]):
+        for words in commands:
+            cli.Cli(cluster, master)(words)
+    front.behind = ours
+    front.flags["log_format"] = "text"  # so it is Meseta's
+    front.pages["/move"] = {}
+    mesos = cli.Cli(cluster, front.address)
+    look(mesos, "--back")
+    wanted = ours.get(REGISTRY).json()
+
+    for agent in agents:
+        agent.stop()
+        agent.flags["master"] = old.address
+        agent.restart()
+        cluster.wait_registered(agent, old)
+    front.behind = old
+    del front.flags["log_format"], front.pages["/move"]
+    report = look(mesos, "--back --wait")
+    assert report["step"] == "restore" and len(subjects(report, "differs")) == 10, report
+    assert look(mesos, "--back --restore")["step"] == "done"
+    now = old.get(REGISTRY).json()
+    assert (now["schedules"], sorted(map(str, now["quota_configs"]))) == (wanted["schedules"], sorted(map(str, wanted["quota_configs"])))
+    assert sorted(map(str, now["machines"]["machines"])) == sorted(map(str, wanted["machines"]["machines"]))
+    assert {one["info"]["role"]: one["info"]["weight"] for one in now["weights"] if one["info"]["weight"] != 1} == {"a": 2.5}
+    states = {one["info"]["id"]["value"]: (one["deactivated"], one.get("drain_info", {}).get("config")) for one in now["slaves"]["slaves"]}
+    assert states == {ids[0]: (True, None), ids[1]: (True, {"mark_gone": False, "max_grace_period": {"nanoseconds": 90 * 10**9}}),
+                      ids[2]: (False, None)}
+
+
+def test_an_agent_that_mesos_would_shut_down_blocks_the_way_back(cluster, serve):
+    master = serve("master")  # its registry says that node9 is down
+    master.set_agents(at("127.0.0.1:%d" % find_port(), hostname="node8"))
+    mesos = cli.Cli(cluster, master.address)
+    look(mesos)
+    master.flags["log_format"] = "text"
+    master.pages["/move"] = {}
+    master.pages[REGISTRY]["machines"] = {}
+    master.set_agents(*[at("127.0.0.1:%d" % find_port(), hostname=name, kind="mesos") for name in ("node8", "node9")])
+    assert subjects(look(mesos), "differs") == ["the maintenance of machine node9/"]
+    look(mesos, "--accept")
+    report = look(mesos, "--back", cli.FAILED)
+    assert subjects(report, "blocks", "its machine is down") == subjects(report, "note", "missing in Mesos' registry") == ["node9:5051"]
