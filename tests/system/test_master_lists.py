@@ -17,7 +17,7 @@ from harness import BIN, PATIENCE, find_port, get, wait_for
 
 
 class Mock(http.server.ThreadingHTTPServer):
-    """Says who leads, and takes agents' connections. With `is_foreign` it has only /redirect, like a master of Apache Mesos."""
+    """Says who leads, and takes agents' connections. With `is_foreign` it lacks /meseta/leader, like a master of Apache Mesos."""
 
     def __init__(self, name, is_foreign=False):
         super().__init__(("127.0.0.1", 0), Handler)
@@ -25,13 +25,16 @@ class Mock(http.server.ThreadingHTTPServer):
         self.changed = threading.Condition()
         self.leader, self.masters, self.version = None, [], 0
         self.links = self.open_links = self.answers = 0
-        self.is_closed = False
+        self.told, self.is_closed = None, False  # the version of its last answer
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
 
     def say(self, leader, masters=None):
         with self.changed:
             self.leader, self.masters, self.version = leader, masters or self.masters, self.version + 1
             self.changed.notify_all()
+
+    def wait_told(self):
+        wait_for(lambda: self.told == self.version, what=self.name + " to be asked")
 
     def handle_error(self, *_):
         pass  # clients hang up
@@ -61,12 +64,14 @@ class Handler(http.server.BaseHTTPRequestHandler):
             finally:
                 with mock.changed:
                     mock.open_links -= 1
-        elif url.path == "/redirect":
+        elif url.path == "/maintenance/schedule" and mock.leader is mock:
+            self.answer(200, b"{}")
+        elif url.path in ("/redirect", "/maintenance/schedule"):
             self.answer(307, Location="//" + mock.leader.address) if mock.leader else self.answer(503)
         elif url.path == "/meseta/leader" and not mock.is_foreign:
             with mock.changed:
                 mock.changed.wait_for(lambda: url.query != "seen=%d" % mock.version or mock.is_closed)
-                mock.answers += 1
+                mock.answers, mock.told = mock.answers + 1, mock.version
                 view = {"self": mock.name, "leader": mock.leader.name if mock.leader else "", "tag": str(mock.version),
                         "masters": [m.address for m in mock.masters]}
             self.answer(200, json.dumps(view).encode())
@@ -117,13 +122,12 @@ def test_an_agent_leaves_a_leader_that_the_others_have_replaced(cluster, mocks, 
     cluster.start_agent(wait=False, master_flag=",".join(useless + [c.address, b.address, a.address]))
     wait_at(a, b, c)
     c.say(b)  # hearsay: b does not serve yet
-    wait_for(lambda: c.answers >= 2, what="the rumour to spread")
-    answers = a.answers
+    c.wait_told()
     assert b.links == 0
     b.say(b)  # a goes on claiming the lead, as a paused master does when it wakes up
     wait_at(b, a, c)
     a.say(a)
-    wait_for(lambda: a.answers > answers, what="the former leader to be heard")
+    a.wait_told()
     c.say(c)
     wait_at(c, a, b)
     assert (a.links, b.links, c.links) == (1, 1, 1)
@@ -132,11 +136,13 @@ def test_an_agent_leaves_a_leader_that_the_others_have_replaced(cluster, mocks, 
 def test_an_agent_learns_masters_that_its_flag_lacks(cluster, mocks):
     a, b = mocks("ab")
     late, = mocks("l")
-    late.say(a)
+    late.say(a, [a, b, late])
     cluster.start_agent(wait=False, master_flag=a.address)
     wait_at(a)
+    b.wait_told()
+    a.say(a, [a, b, late])
     b.say(a, [a, b, late])
-    wait_for(lambda: late.answers > 0, what="the new member to be asked")
+    late.wait_told()
     late.say(late, [late])
     wait_at(late, a, b)
     assert (a.links, b.links) == (1, 0)

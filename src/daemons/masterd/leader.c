@@ -15,6 +15,9 @@
 #include "replica/master_list.h"
 
 #define CHECK_NS NS_PER_S // how often the masters are listed, and old requests answered
+// The loss of a leader is told only after this time. A successor usually comes first, and each
+// client then needs one answer in place of two.
+#define QUIET_NS (3 * NS_PER_S)
 
 // Anybody may ask, so waiting requests must leave room for other connections. Clients above the
 // limit get their answer at once, and poll.
@@ -31,6 +34,7 @@ struct waiter {
 struct leader_board {
     struct master_server *server;
     uint64_t version; // counts the answer's changes
+    int64_t quiet_until;
     char tag[40];
     char *state;         // the id of the leader and the masters, to notice a change
     char *answer;        // JSON
@@ -90,6 +94,7 @@ void master_leader_update(struct master_server *server)
     mem_free(b->state);
     b->state = buf_take(&state);
     b->header = masters.count > 0 && leader == self ? b->state : NULL;
+    b->quiet_until = leader[0] == '\0' ? env_now(server->env).mono + QUIET_NS : 0;
     write_answer(b, self, leader, &masters);
     env_in_background(server->env, &b->release);
 }
@@ -120,7 +125,8 @@ static void release(struct env_hook *hook, struct instant now)
     struct leader_board *b = CONTAINER_OF(hook, struct leader_board, release);
     for (unsigned i = 0; !list_is_empty(&b->waiters); i++) {
         struct waiter *waiter = LIST_ENTRY(b->waiters.next, struct waiter, link);
-        if (waiter->version == b->version && now.mono - waiter->since < LEADER_HOLD_NS)
+        bool has_news = waiter->version != b->version && now.mono >= b->quiet_until;
+        if (!has_news && now.mono - waiter->since < LEADER_HOLD_NS)
             return;
         if (i == ANSWERS_PER_TURN) {
             env_in_background(b->server->env, hook);

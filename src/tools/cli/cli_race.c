@@ -16,6 +16,9 @@
 #include "net/tls.h"
 
 #define AGAIN_NS (100 * NS_PER_MS) // between two requests to one master
+// For masters without LEADER_PATH. A standby redirects it, so a leader is recognized under any
+// name.
+#define FOREIGN_PATH "/maintenance/schedule"
 
 struct runner {
     CURL *curl;
@@ -81,9 +84,12 @@ static bool finish(struct race *race, size_t i, CURLcode code)
         return false;
     }
     if (code == CURLE_OK && !is_foreign && (status == 401 || status == 403 || status == 404)) {
-        runner->target = "/redirect";
+        runner->target = FOREIGN_PATH;
         return false;
     }
+    // The body may be too long for take_body. One that wants a login redirects the real request.
+    if (is_foreign && (status == 200 || status == 401 || status == 403))
+        return true;
     if (code == CURLE_OK && is_foreign && (status == 307 || status == 503))
         leader_view_from_redirect(address, location, &view);
     else if (code == CURLE_OK && status == 200)
@@ -101,7 +107,7 @@ static bool finish(struct race *race, size_t i, CURLcode code)
                                            : "names a leader that does not answer");
     for (size_t k = 0; k < view.masters.count; k++)
         master_list_add(&race->masters, &view.masters.items[k]);
-    return leader_view_leads(&view);
+    return !is_foreign && leader_view_leads(&view);
 }
 
 // Runs the requests for a moment. Returns the leader's index, or -1.
