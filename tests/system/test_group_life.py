@@ -121,6 +121,18 @@ def test_clients_follow_a_leader_that_is_killed_or_paused(cluster):
     task.check(group.wait_leader)
 
 
+def test_a_package_is_told_all_masters(cluster):
+    group = Masters(cluster, election_timeout=CALM)
+    standby = group.others(group.wait_whole())[0]
+    cluster.start_agent(wait=False, master_flag=group.list)
+    service = Marathon(cluster, standby).start()
+    service.change("POST", "/v2/apps", {"id": "/p/a", "cpus": 0.1, "mem": 32, "labels": {"MESOS_PACKAGE_GROUP": "/p"},
+                                        "cmd": "echo $MARATHON_MESOS_MASTER >%s; exec sleep 600" % cluster.path("told")}, 201)
+    wait_for_text(cluster.path("told"), "\n")
+    with open(cluster.path("told"), encoding="ascii") as file:
+        assert set(file.read().strip().split(",")) == set(group.list.split(","))
+
+
 @needs_zookeeper
 def test_the_leader_is_announced_and_needs_no_zookeeper(cluster, ensemble):
     def announced():

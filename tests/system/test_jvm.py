@@ -14,6 +14,7 @@ import pytest
 
 import java
 import zookeeper
+from group import CALM, Masters
 from harness import BUILD, PATIENCE, find_port, wait_for
 
 pytestmark = [
@@ -273,6 +274,19 @@ def test_the_leader_of_an_election(cluster, programs):
         framework.end()
     finally:
         ensemble.close()
+
+
+def test_the_leader_of_a_group(cluster, programs):
+    group = Masters(cluster, election_timeout=CALM)
+    leader = group.wait_whole()
+    framework = java.Framework(cluster, programs, group.list)
+    framework.call("start")
+    assert framework.wait("registered", 60).split()[2] == str(leader.flags["port"])
+    leader.kill()
+    framework.wait("disconnected")
+    assert int(framework.wait("reregistered", 60).split()[1]) in [other.flags["port"] for other in group.others(leader)]
+    framework.call("stop")
+    framework.end()
 
 
 class Refusing(http.server.BaseHTTPRequestHandler):

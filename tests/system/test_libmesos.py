@@ -145,6 +145,10 @@ def test_commands_run_and_failed_ones_run_again(cluster, master, agent, framewor
     assert ended["name"] == "example" and ended["checkpoint"]
 
 
+def test_a_list_of_masters(cluster, master, agent, framework):
+    assert "is TASK_FINISHED" in finish(start(cluster, framework, "127.0.0.1:%d,%s" % (find_port(), master.address), "true", "1"))
+
+
 def test_an_executor_of_ones_own(cluster, master, agent, framework, executor):
     output = finish(start(cluster, framework, master.address, "echo $PPID >> %s" % cluster.path("parents"), "4", executor))
     assert output.count("is TASK_FINISHED: exited with status 0") == 4

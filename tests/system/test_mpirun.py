@@ -14,7 +14,7 @@ import time
 import pytest
 
 import netns
-from harness import BIN, PATIENCE, Cluster, is_running, wait_for
+from harness import BIN, PATIENCE, Cluster, find_port, is_running, wait_for
 
 MPIRUN = os.path.join(BIN, "mesos-mpirun")
 SOURCE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "mpi_program.c")
@@ -114,6 +114,12 @@ def test_sum_and_ring_on_three_agents(cluster, master, agents, program):
     # Open MPI says so when a launcher begins sooner than it expects.
     assert re.sub(r"^.* plm:[rs]sh: Warning: setpgid.*\n", "", err, flags=re.M) == ""
     wait_idle(master)
+
+
+def test_a_list_of_masters(cluster, master, agent, any_program):
+    masters = "--master=127.0.0.1:%d,%s" % (find_port(), master.address)
+    status, _, err = finish(cluster.popen([MPIRUN, masters, "-n", "2", any_program], stdout=subprocess.PIPE, stderr=subprocess.PIPE))
+    assert status == 0, err
 
 
 def test_copied_program(cluster, master, agents, program):
