@@ -142,7 +142,7 @@ static const struct peer *find_existing_group(const struct group *g)
 {
     for (size_t i = 0; i < g->peer_count; i++) {
         const struct peer *peer = g->peers[i];
-        if (group_peer_is_near(g, peer) && peer->group_id != 0 &&
+        if (peer->group_id != 0 && group_peer_is_near(g, peer) &&
             (peer->lists_us || group_seat_at(&g->listed, peer->address) != NULL))
             return peer;
     }
