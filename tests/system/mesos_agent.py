@@ -205,8 +205,8 @@ class MesosAgent:
                 for folder, folders, files in os.walk(self.directory) for name in folders + files}
 
     def would_start(self):
-        """Whether Mesos' agent would start here. It refuses if this link leads nowhere."""
-        return os.path.exists(self.work_dir + "/meta/slaves/latest")
+        """Whether Mesos' agent would start here. It refuses if one of these is a link that leads nowhere."""
+        return all(os.path.exists(self.work_dir + "/meta/" + name) for name in ("slaves/latest", "resources/resources_and_operations.state"))
 
     # ---- our agent ----
 

@@ -9,8 +9,10 @@ import hmac
 import itertools
 import json
 import os
+import shutil
 import signal
 import socket
+import struct
 import subprocess
 
 import pytest
@@ -81,6 +83,7 @@ def test_all_goes_on(master, mesos):
     agent = mesos.take_over()
     assert find_running(master) == sorted(TASKS) and mesos.all_run()
     assert not mesos.would_start() and not os.path.exists(mesos.meta)
+    assert [os.path.exists(path) for path in glob.glob(mesos.work_dir + "/meta/resources/*")] == [False]  # stops it without `latest`
 
     # Only what was not acknowledged is told.
     def find_updates():
@@ -171,6 +174,15 @@ def test_after_a_reboot_and_while_draining(mesos):
     assert state["id"] == AGENT_ID and "drain_config" in state and state["reserved_resources"]["mv"]["disk"] == 128
 
 
+def test_without_ip_it_has_the_address_of_mesos(master, mesos):
+    """The master would take an agent with another address for a copy."""
+    mesos.restart_with("http-exec", MESOS_SLAVE_PID="slave(1)@127.0.0.2:%d" % mesos.flags["port"])
+    for name in *mesos.drivers, "pod-p1":
+        mesos.end(name)
+    mesos.take_over(ip=None)
+    assert master.state()["slaves"][0]["pid"] == "slave(1)@127.0.0.2:%d" % mesos.flags["port"]
+
+
 def test_executors_that_must_show_tokens(cluster, master, mesos):
     """Mesos asks no driver for one."""
     def make_token(executor_id):
@@ -228,6 +240,47 @@ def test_cgroups_and_mounts(cluster, mesos):
     scheduler.wait_end("o1")
     assert not leftovers.find_mounts_below(mesos.directory) and not any(map(os.path.exists, groups.values()))
     assert not glob.glob(mesos.work_dir + "/provisioner/containers/*") and read(volume + "/file") == "kept"
+
+
+def test_a_volume_that_mesos_has_mounted(mesos):
+    """It stays when another task of the executor starts, and goes with its own task."""
+    task, = read_messages(mesos.run_of("v1") + "/tasks/v1/task.info")
+    mesos.end("v1")
+    shutil.rmtree(mesos.folder_of("v1"))
+    change_message(mesos.run_of("old-o1") + "/tasks/o1/task.info", _7=[resource for resource in task[7] if b"vol1" in resource][0])
+    executor = mesos.folder_of("old-o1") + "/executor.info"
+    change_message(executor, _5=[(1, "mem"), (2, 0), (3, b"\x09" + struct.pack("<d", 32)), (11, [(1, "mv")])], _7=[(3, "x")])
+    point = mesos.sandboxes["old-o1"] + "/data"
+    os.mkdir(point)
+    if subprocess.run(["mount", "--bind", mesos.work_dir + "/volumes/roles/mv/vol1", point], check=False).returncode != 0:
+        pytest.skip("needs to mount")
+    scheduler = mesos.make_scheduler()
+    scheduler.call("SUPPRESS", roles=["*"])
+    mesos.take_over()
+    offer = take_cpus(scheduler)
+    info = {**name_executor("old-o1"), "type": "CUSTOM", "command": {"value": "x"}, "resources": [harness.scalar("mem", 32)]}
+    task = make_task(task_id="o2", executor=info)
+    other = [r for r in offer["resources"] if r["name"] == "disk" and r.get("reservations")][0]
+    other["disk"] = {"persistence": {"id": "vol2", "principal": "p"}, "volume": {"container_path": "more", "mode": "RW"}}
+    task["resources"].append(other)
+    scheduler.accept([offer], [{"type": "CREATE", "create": {"volumes": [other]}},
+                               {"type": "LAUNCH", "launch": {"task_infos": [{**task, "agent_id": offer["agent_id"]}]}}])
+    mesos.drivers["old-o1"].wait("RunTaskMessage")
+    assert read(point + "/file") == "kept" and os.path.isdir(mesos.sandboxes["old-o1"] + "/more")
+    mesos.drivers["old-o1"].tell("o1", "TASK_FINISHED")
+    wait_for(lambda: not os.path.exists(point), what="the volume to leave the sandbox")
+    assert read(mesos.work_dir + "/volumes/roles/mv/vol1/file") == "kept"
+
+
+def test_a_prune_leaves_the_layers_of_mesos(cluster):
+    def prune():
+        subprocess.run([harness.BIN + "/mesos-image", "prune", "--docker_store_dir=" + cluster.path("store")], check=True)
+        return sorted(os.listdir(cluster.path("store", "layers")))
+    for name in "layers/sha256:1/rootfs/file", "layers/2/json", "layers/3/file", "storedImages":
+        write(cluster.path("store", name), "")
+    assert prune() == ["2", "sha256:1"]
+    os.unlink(cluster.path("store", "storedImages"))
+    assert prune() == []
 
 
 def test_a_network(cluster, mesos):

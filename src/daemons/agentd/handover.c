@@ -20,9 +20,6 @@
 #include "base/text.h"
 #include "container/inherited.h"
 
-// Follows the agent's id in the link. It tells an operator who looks there what to do.
-#define FENCE " is with Meseta: run mesos-agent --give_back"
-
 struct handover handover_make(const char *work_dir, const char *runtime_dir, bool is_strict)
 {
     return (struct handover){.arena = arena_new(0, 0),
@@ -121,14 +118,14 @@ static char *read_latest(struct handover *h)
 
 bool handover_is_fenced(struct handover *h)
 {
-    return text_ends_with(read_latest(h), FENCE);
+    return text_ends_with(read_latest(h), HANDOVER_FENCE);
 }
 
 const char *handover_find_agent(struct handover *h)
 {
     char *id = read_latest(h);
-    if (text_ends_with(id, FENCE))
-        id[strlen(id) - strlen(FENCE)] = '\0';
+    if (text_ends_with(id, HANDOVER_FENCE))
+        id[strlen(id) - strlen(HANDOVER_FENCE)] = '\0';
     const char *folder = HANDOVER_PATH(h, h->work_dir, "meta/slaves", id);
     return id[0] != '\0' && handover_exists(HANDOVER_PATH(h, folder, "slave.info")) ? folder : NULL;
 }
@@ -144,7 +141,7 @@ int handover_set_fence(struct handover *h, const char *agent_id, bool is_up, str
     if (r < 0)
         return r;
     (void)unlink(beside);
-    if (symlink(arena_printf(h->arena, "%s%s", agent_id, is_up ? FENCE : ""), beside) < 0)
+    if (symlink(arena_printf(h->arena, "%s%s", agent_id, is_up ? HANDOVER_FENCE : ""), beside) < 0)
         return error_errno(err, -errno, "Failed to create '%s'", beside);
     return handover_commit(beside, latest, err);
 }

@@ -28,6 +28,8 @@
 #include "proto/mesos_files.pb-c.h"
 
 #define HANDOVER_ASIDE "set_aside"
+// Follows the agent's id in the fence. It tells an operator who looks there what to do.
+#define HANDOVER_FENCE " is with Meseta: run mesos-agent --give_back"
 enum { HANDOVER_NO_PID = 1 << 22 }; // stands for a process that has ended; all pids are below it
 
 // One run of either direction. All texts and messages are in the arena.

@@ -461,7 +461,16 @@ static int settle(struct agent_daemon *d, struct handover *h, struct error *err)
     for (char **name = handover_list(h, slaves); r == 0 && *name != NULL; name++)
         if (strcmp(*name, "latest") != 0)
             r = discard(d, HANDOVER_PATH(h, slaves, *name), err);
-    return r < 0 ? r : discard(d, HANDOVER_PATH(h, h->work_dir, "meta/resources"), err);
+    // A second link that leads nowhere: at the fence, Mesos' agent advises to remove `latest`.
+    const char *resources = HANDOVER_PATH(h, h->work_dir, "meta/resources");
+    const char *state = HANDOVER_PATH(h, resources, "resources_and_operations.state");
+    struct stat there;
+    if (r < 0 || (lstat(state, &there) == 0 && S_ISLNK(there.st_mode)) ||
+        (r = discard(d, resources, err)) < 0)
+        return r;
+    if (mkdir(resources, 0755) < 0 || symlink("this agent" HANDOVER_FENCE, state) < 0)
+        log_warning("Failed to create '%s': %s", state, strerror(errno));
+    return 0;
 }
 
 // ---- the calls ----
@@ -476,7 +485,7 @@ static bool is_due(struct handover *h)
 {
     return !handover_exists(handover_store_path(h)) &&
            (handover_find_agent(h) != NULL ||
-            handover_list(h, HANDOVER_PATH(h, h->work_dir, "meta/resources"))[0] != NULL);
+            handover_exists(HANDOVER_PATH(h, h->work_dir, "meta/resources/resources.info")));
 }
 
 // Logs the lines of the report that begin with `word`.
