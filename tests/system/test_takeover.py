@@ -14,6 +14,7 @@ import signal
 import socket
 import struct
 import subprocess
+import time
 
 import pytest
 
@@ -22,8 +23,8 @@ import harness
 import leftovers
 import pods
 from harness import PATIENCE, make_task, wait_for
-from mesos_agent import (AGENT_ID, FRAMEWORK_ID, NESTED, TASKS, Driver, MesosAgent, change_message, name_executor, read, read_messages,
-                         write)
+from mesos_agent import (AGENT_ID, FIRST, FRAMEWORK_ID, HELPER, NESTED, TASKS, Driver, MesosAgent, change_message, name_executor, read,
+                         read_messages, write)
 
 pytestmark = pytest.mark.root
 
@@ -162,6 +163,26 @@ def test_what_ended_meanwhile(master, mesos):
     assert [scheduler.wait_end(task_id)["state"] for task_id in ("o1", "c1")] == ["TASK_FAILED"] * 2
     assert mesos.processes["loose"].wait(10 * PATIENCE) == -signal.SIGKILL
     assert find_running(master) == ["h1", "p1-a", "p1-b", "v1"] and stranger.poll() is None
+
+
+def test_a_container_that_is_just_starting(cluster, mesos):
+    """Mesos' helper has yet to open its file `status`."""
+    mesos.end("p1-a")
+    folder, gate = mesos.folders["p1-a"], cluster.path("gate")
+    os.unlink(folder + "/status")
+    os.mkfifo(gate)
+    mesos.processes["p1-a"] = cluster.popen(["sh", "-c", 'read x <>"$0"; ' + HELPER, gate, folder + "/status", FIRST],
+                                            cwd=mesos.sandboxes["p1-a"], start_new_session=True)
+    write(folder + "/pid", mesos.processes["p1-a"].pid)
+    agent = mesos.make_agent().start()
+    wait_for(lambda: os.path.exists(mesos.work_dir + "/meta/executor_key"), what="the agent to get near its move")
+    time.sleep(0.5)  # the fault: the helper is slow
+    write(gate, "\n")
+    wait_for(lambda: mesos.is_waiting("p1-a"), what="the task's process")
+    agent.wait_serving().stop()
+    mesos.take_over()
+    mesos.end("p1-a", 3)
+    assert wait_nested(agent, mesos.nested_id("p1-a")) == 3 << 8
 
 
 def test_after_a_reboot_and_while_draining(mesos):
@@ -365,6 +386,8 @@ def test_what_blocks_is_named_and_nothing_changes(cluster, mesos):
     expect_refusal("port 1 instead of", "--port=1")
     expect_refusal("the executors know their agent at 127.0.0.1, not at 127.0.0.2", "--ip=127.0.0.2")
     expect_refusal("has no directory in this --runtime_dir", "--runtime_dir=" + cluster.path("other"))
+    mesos.restart_with("http-exec", MESOS_SUBSCRIPTION_BACKOFF_MAX="15secs")
+    expect_refusal("set --executor_reregistration_timeout=15secs", "--executor_reregistration_timeout=10secs")
     write(cluster.path("helpers", "mesos-io-switchboard"), "")
     expect_refusal("has Mesos' programs", "--launcher_dir=" + cluster.path("helpers"))
     change_message(mesos.folders["c1"] + "/config", _13=[(1, "gpus"), (2, 0)])

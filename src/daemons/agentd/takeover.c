@@ -32,10 +32,13 @@
 
 #define ADDRESS_FILE "inherited.ip" // in the runtime directory
 
+enum { HELPER_WAIT_US = 10 * 1000, HELPER_WAITS_MAX = 1500 }; // for all helpers together
+
 struct takeover {
     struct handover h;
     struct agent_daemon *daemon;
     bool is_rebooted, is_new_agent;
+    unsigned waits_left;
     const char *ip;       // of Mesos' agent, as its executors know it; or NULL
     struct map run_files; // container id -> struct run_file, of those that need a new one
 };
@@ -82,6 +85,20 @@ static bool is_docker(const struct mesos_container *container)
     return info != NULL && info->type == MESOS__V1__CONTAINER_INFO__TYPE__DOCKER;
 }
 
+// Mesos' helper stays as the parent of the container's first process. Until it has started that, it
+// needs its runtime directory by path, so the survey before the move waits for it.
+static pid_t find_first(struct takeover *t, pid_t helper)
+{
+    pid_t first = helper;
+    char birth[PROCESS_BIRTH_SIZE];
+    while (process_list_children(helper, &first, 1) == 0 && t->waits_left > 0 &&
+           process_find_birth(helper, birth)) {
+        t->waits_left--;
+        usleep(HELPER_WAIT_US);
+    }
+    return first;
+}
+
 static void find_process(struct takeover *t, const struct mesos_container *container,
                          struct run_file *file)
 {
@@ -93,9 +110,8 @@ static void find_process(struct takeover *t, const struct mesos_container *conta
                      is_meant(container, file->pid, file->birth);
     if (!file->is_alive)
         file->birth[0] = '\0';
-    // Mesos' helper stays as the parent of the container's first process.
-    else if (is_docker(container) || process_list_children(file->pid, &file->inner, 1) == 0)
-        file->inner = file->pid;
+    else
+        file->inner = is_docker(container) ? file->pid : find_first(t, file->pid);
     const Meseta__MesosFiles__Termination *end =
         has_ended ? mesos_files_read_one(h, HANDOVER_PATH(h, container->folder, "termination"),
                                          &meseta__mesos_files__termination__descriptor)
@@ -159,7 +175,16 @@ static void judge_environment(struct takeover *t, const struct mesos_container *
 {
     struct handover *h = &t->h;
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    const char *agent = variables_get(process_read_variables(pid, arena), "MESOS_SLAVE_PID");
+    char **variables = process_read_variables(pid, arena);
+    const char *agent = variables_get(variables, "MESOS_SLAVE_PID");
+    const char *pause = variables_get(variables, "MESOS_SUBSCRIPTION_BACKOFF_MAX");
+    int64_t pause_ns;
+    if (pause != NULL && text_parse_duration(pause, &pause_ns, NULL) == 0 &&
+        pause_ns > t->daemon->flags->core.executor_reregistration_timeout_ns &&
+        !map_has(&h->records, HANDOVER_PATH(h, "driver", container->id))) {
+        handover_say(h, "blocks", "%s may come back too late: set %s=%s",
+                     name_container(h, container), "--executor_reregistration_timeout", pause);
+    }
     struct libprocess_address address;
     if (t->ip == NULL && agent != NULL && libprocess_address_parse(agent, &address, NULL) == 0)
         t->ip = arena_strdup(h->arena, address.ip);
@@ -331,7 +356,7 @@ static void survey(struct takeover *t)
         handover_say(h, "blocks", "%s", err.text);
         return;
     }
-    if (h->self != NULL)
+    if (h->self != NULL && h->self->info != NULL)
         keep_self(h, now);
     rehearse(t, now);
 }
@@ -541,6 +566,7 @@ int agent_takeover_run(struct agent_daemon *d, struct error *err)
         return is_taken ? settle(d, h, err) : 0;
     }
     // Survey again: only since this agent has the port can Mesos' agent not have run.
+    t.waits_left = HELPER_WAITS_MAX;
     int r = survey_or_refuse(&t, err);
     if (r < 0)
         return r;
