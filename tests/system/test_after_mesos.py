@@ -11,7 +11,7 @@ import pytest
 import leftovers
 from harness import PATIENCE, make_task
 
-AGENT_ID = "7c3f9f4e-51d2-4a58-9b35-0d0c52abac04-S0"
+AGENT_ID = "%s-S0" % uuid.uuid4()  # the agent looks at all processes, also those of tests that run beside this one
 
 
 class Mesos:

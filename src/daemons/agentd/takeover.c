@@ -554,7 +554,15 @@ int agent_takeover_check(struct agent_daemon *d, struct error *err)
     int r = (is_ours ? handover_is_fenced(&t.h) : handover_find_agent(&t.h) != NULL)
                 ? 0
                 : agent_predecessor_check(d, err);
-    return r == 0 && is_due(&t.h) ? survey_or_refuse(&t, err) : r;
+    if (r == 0 && is_due(&t.h))
+        return survey_or_refuse(&t, err);
+    const char *slaves = HANDOVER_PATH(&t.h, d->work_dir, "meta/slaves");
+    if (r == 0 && !is_ours && handover_exists(slaves) && !handover_is_fenced(&t.h)) {
+        log_warning("%s holds the state of an agent of Apache Mesos, which is not taken over: it "
+                    "names no latest agent. This is a new agent",
+                    slaves);
+    }
+    return r;
 }
 
 int agent_takeover_run(struct agent_daemon *d, struct error *err)
