@@ -190,12 +190,13 @@ static void on_leader(void *ctx, const struct group_leader *leader)
         }
         return;
     }
-    AUTO_ARENA struct arena *former = m->leader_arena;
+    struct arena *former = m->leader_arena;
     m->leader_arena = arena_new(1024, 0);
     note_leader(m, leader, m->leader_arena);
     if (is_self)
         m->reign = LEADS;
     tell_leader(m, is_self);
+    arena_free(former);
 }
 
 bool member_must_wait(struct member *m)
