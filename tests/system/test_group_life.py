@@ -68,6 +68,17 @@ def insist(cli, words):
     return wait_for(attempt, 30, "`mesos %s` to succeed" % words)
 
 
+def remove(cli, address, *flags):
+    """If an answer is lost in a handover, the next attempt is told that there is no such member."""
+    statuses = []
+
+    def attempt():
+        statuses.append(cli.run(["group", "remove", *flags, address]).returncode)
+        assert statuses[0] in (command_line.DONE, command_line.UNREACHABLE)
+        return statuses[-1] != command_line.UNREACHABLE
+    wait_for(attempt, 30, "the removal")
+
+
 def start_again(member, **flags):
     member.flags.update(flags)
     member.restart()
@@ -171,17 +182,17 @@ def test_members_are_replaced_added_and_removed(cluster):
     lost = group.others(group.wait_leader())[0]
     wipe(lost)
     new = group.start_newcomer()
-    assert new.address in cli(["group", "replace", lost.address, new.address])
+    assert new.address in insist(cli, ["group", "replace", lost.address, new.address])
     group.members = group.others(lost) + [new]
     group.wait_whole()
 
     fourth = group.start_newcomer()
-    assert len(cli.json(["group", "add", fourth.address])["members"]) == 4
+    assert len(json.loads(insist(cli, ["group", "add", fourth.address, "-o", "json"]))["members"]) == 4
     group.members.append(fourth)
     for _ in range(2):  # the first members go, so the agent's list has only dead ones
         group.wait_whole()
         old = group.members[0]
-        command_line.Cli(cluster, group.list)(["group", "remove", old.address])
+        remove(command_line.Cli(cluster, group.list), old.address)
         group.members.remove(old)
         task.check(group.wait_leader)
         old.stop()
@@ -340,9 +351,16 @@ def launch(service, **flags):
     return service.launch()
 
 
-@pytest.mark.parametrize("place", ["file", pytest.param("zookeeper", marks=needs_zookeeper)])
-def test_a_service_becomes_a_group_and_back(cluster, master, agent, place, request):
-    zk = request.getfixturevalue("ensemble").url("/service") if place == "zookeeper" else None
+def test_a_service_becomes_a_group_and_back(cluster, master, agent):
+    move_service(cluster, master, None)
+
+
+@needs_zookeeper
+def test_a_service_leaves_zookeeper_and_returns(cluster, master, agent, ensemble):
+    move_service(cluster, master, ensemble.url("/service"))
+
+
+def move_service(cluster, master, zk):
     first = Marathon(cluster, master, "service-0", zk=zk, **({"work_dir": None} if zk else {})).start()
     first.change("POST", "/v2/apps", {"id": "/long", "cpus": 0.1, "mem": 32,
                                       "cmd": "echo $$ >%s; exec sleep 600" % cluster.path("pid")}, 201)
@@ -363,7 +381,7 @@ def test_a_service_becomes_a_group_and_back(cluster, master, agent, place, reque
     assert len(json.loads(insist(cli, "group status --marathon -o json"))["members"]) == 3
     follower = group.others(group.wait_leader())[0]
     insist(cli, ["group", "backup", "--service=" + follower.address, cluster.path("backup")])
-    cli(["group", "remove", "--service=" + follower.address, follower.address])
+    remove(cli, follower.address, "--service=" + follower.address)
     follower.kill()
     group.members.remove(follower)
 

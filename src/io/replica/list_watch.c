@@ -126,6 +126,9 @@ static void take_view(struct entry *e, const struct leader_view *view)
         memcpy(w->leader, view->leader, sizeof(w->leader));
     if (!e->is_foreign && (strcmp(view->leader, w->leader) == 0 || (is_rival && names_another)))
         w->members = view->masters;
+    // One that knows no leader may still know the master that has become it.
+    for (size_t i = 0; view->leader[0] == '\0' && i < view->masters.count; i++)
+        master_list_add(&w->members, &view->masters.items[i]);
     if (takes_over) {
         env_timer_cancel(w->env, &w->complaint);
         w->on_leader(w->ctx, &e->address);
