@@ -14,6 +14,7 @@ import glob
 import json
 import os
 import shutil
+import signal
 import struct
 import subprocess
 import tarfile
@@ -193,9 +194,10 @@ class MesosAgent:
         self.start_executor(task_id, True)
 
     def end(self, name, status=0):
-        """Lets that container's first process exit."""
-        write(self.sandboxes[name] + "/end", "%d\n" % status)
-        self.processes[name].wait(10 * harness.PATIENCE)
+        """Lets that container's first process exit, unless the agent has killed it."""
+        with open(self.sandboxes[name] + "/end", "r+b", buffering=0) as pipe:
+            pipe.write(b"%d\n" % status)
+            self.processes[name].wait(10 * harness.PATIENCE)
 
     def all_run(self):
         return all(process.poll() is None for process in self.processes.values())
@@ -229,7 +231,9 @@ class MesosAgent:
 
     def take_over(self, headers=None, **flags):
         """Starts our agent, lets the executors come back, and waits until it has registered."""
-        agent = self.make_agent(**flags).restart()
+        agent = self.make_agent(**flags)
+        harness.wait_for(lambda: not self.cluster.find_registration(agent, self.master), what="the master to miss the former agent")
+        agent.restart()
         for executor_id in "http-exec", "pod-p1":
             if self.processes[executor_id].poll() is None:
                 self.subscribe(executor_id, (headers or {}).get(executor_id, {}))
@@ -254,9 +258,9 @@ class MesosAgent:
         return {"value": NESTED[task_id], "parent": {"value": self.container_of("pod-p1")}}
 
     def close(self):
-        for name, process in self.processes.items():
+        for process in self.processes.values():
             if process.poll() is None:
-                self.end(name)
+                os.killpg(process.pid, signal.SIGKILL)
         for one in *self.drivers.values(), *self.streams.values():
             one.close()
         for path in glob.glob(self.work_dir + "/slaves/*/frameworks/*/executors/*/runs/*"):

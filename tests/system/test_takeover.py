@@ -314,10 +314,10 @@ def test_a_network(cluster, mesos):
     os.chmod(cluster.path("cni", "plugin"), 0o755)
     scheduler = mesos.make_scheduler()
     mesos.take_over(network_cni_config_dir=cluster.path("cni"), network_cni_plugins_dir=cluster.path("cni"))
+    assert not os.path.exists(cluster.path("called"))
     mesos.drivers["c1"].tell("c1", "TASK_FINISHED")
     network, = scheduler.wait_end("c1")["container_status"]["network_infos"]
     assert (network["name"], network["ip_addresses"][0]["ip_address"]) == ("net", "192.0.2.9")
-    assert not os.path.exists(cluster.path("called"))
     mesos.end("c1")
     wait_for(lambda: not os.path.exists(folder), what="the network's folder to go")
     assert read(cluster.path("called")).split() == ["DEL", mesos.container_of("c1"), "eth0"]
