@@ -144,6 +144,7 @@ def test_many_drivers(master, mesos, count):
         mesos.add_command(task_id)
     mesos.take_over(resources="cpus:80;mem:40960;disk:4096;ports:[31000-32000]", reconfiguration_policy="additive")
     assert find_running(master) == sorted([*TASKS, *more])
+    mesos.agent.kill()  # without cgroups it would search /proc for each container that ends
 
 
 def test_what_ended_meanwhile(master, mesos):
