@@ -142,7 +142,7 @@ $(CLIENTS): $(VENV)/.ready tests/clients.txt tests/dcos.txt
 # The clients of Slurm's commands want other versions than those above, so they have an environment of their own.
 $(SLURM)/.ready: tests/slurm-clients.txt
 	/usr/bin/python3 -m venv $(SLURM)
-	$(call fetch,the clients of Slurm from PyPI,$(PIP:$(PYTHON)=$(SLURM)/bin/python) --no-deps --no-compile -r $<)
+	$(call fetch,the clients of Slurm from PyPI,tests/system/fetch-pinned $(SLURM) $<)
 	touch $@
 
 # What our commands are compared with. Debian's Slurm is only unpacked.

@@ -11,12 +11,12 @@ from marathon_service import Marathon
 
 CPUS, MEMORY = 4, 8192  # of each node
 
-# What all scripts may use.
+# What all scripts may use. Slurm's accounting calls a job "allocation" until it has its details.
 PRELUDE = r"""
 exec 2>&1
 submit() { sbatch --parsable "$@"; }
 await() { until eval "$1" >/dev/null 2>&1; do sleep 0.1; done; }
-ended() { await "[ -z \"\$(squeue -h -j $1,$1)\" ] && sacct -nXP -j $1 -o End | grep -q T"; }
+ended() { await "[ -z \"\$(squeue -h -j $1,$1)\" ] && sacct -nXP -j $1 -o JobName,End | grep -v ^allocation | grep -q '|2'"; }
 states() { sacct -nXP -j $1 -o State,ExitCode; }
 """
 
