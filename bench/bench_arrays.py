@@ -103,9 +103,13 @@ def time_meseta(world, options, system):
 
 
 def time_slurm(world, options, _):
+    """Its `sbatch --wait` looks only every half minute, so the time ends with the last element's record."""
     settings = SLURM_SETTINGS.format(count=options.count + 1, jobs=options.count + 10000)
     with RealSlurm(str(world.path / "slurm"), options.nodes, options.slots, 8192, settings) as slurm:
-        return measure(make_sbatch(options.count), slurm.environment, world, options.count)
+        began = time.time()
+        _, busy = measure(make_sbatch(options.count), slurm.environment, world, options.count)
+        ends = run(["sacct", "-anXP", "-S", "now-7days", "-o", "End"], {**slurm.environment, "SLURM_TIME_FORMAT": "%s"}, world)
+        return max(map(int, ends.split())) - began, busy
 
 
 def time_hyperqueue(world, options, _):

@@ -58,6 +58,7 @@ def test_partitions_features_and_hosts_choose_the_agents(slurm):
     assert lines(slurm.shell("""
         where() { sbatch -Q -W -o out "$@" --wrap='echo $(scontrol show hostnames | sort) $SLURM_JOB_CPUS_PER_NODE'; cat out; }
         where -p short; where -C 'fast&big|small'; where -w n2 --exclusive; where -N2 -x n1; where -n 12
+        sbatch -Q -W -o out -w n1 --mem=0 --wrap='echo $SLURM_MEM_PER_NODE'; cat out
         await '[ "$(sinfo -h -p batch -o %t)" = idle ]'
         sinfo; sinfo -h -N -n n3 -p short -o '%N %c %m %C %f'; scontrol -o show node n3 | grep -o 'Partitions.*'
         id=$(submit -N4 --wrap=true); squeue -h -j $id -o %R; scancel $id""")) == lines("""
@@ -66,6 +67,7 @@ n3 1
 n2 4
 n2 n3 1(x2)
 n1 n2 n3 4(x3)
+8192
 PARTITION AVAIL  TIMELIMIT  NODES  STATE NODELIST
 batch*       up   infinite      3   idle n[1-3]
 debug        up   infinite      3   idle n[1-3]
@@ -124,7 +126,7 @@ def test_a_killed_srun_takes_its_tasks_along_and_a_stranger_starts_none(slurm):
             return file.read()
 
     variables = dict(pair.split("=", 1) for pair in read("variables").split("\0") if pair)
-    assert "2" in slurm.shell("srun -l --overlap printenv SLURM_NNODES", **variables)
+    assert slurm.shell("srun --overlap printenv SLURM_NNODES", **variables) == "2\n2\n"
     output = slurm.shell("srun --overlap touch %s/entered" % folder, **{**variables, "MESOS_SLURM_KEY": "0" * 32})
     assert "permission denied" in output and not os.path.exists(folder + "/entered")
     os.kill(int(read("srun")), signal.SIGKILL)
@@ -165,7 +167,7 @@ def test_a_login_and_a_service_that_is_away(cluster):
     number = slurm.shell("submit -H --export=NONE -o %s --wrap='squeue -h -o %%T'" % cluster.path("out")).strip()
     slurm.service.kill()
     assert lines(slurm.shell("squeue; echo $?"))[::2] == ["slurm_load_jobs error: Unable to contact slurm controller (connect failure)", "1"]
-    slurm.service.launch()
+    slurm.service.start()
     assert slurm.shell("scontrol release %s; ended %s; cat %s" % (number, number, cluster.path("out"))) == "RUNNING\n"
 
 

@@ -85,7 +85,7 @@ int slurm_act(struct slurm *s, const struct slurm_id *id, const char *action,
                       body, &answer, err);
     if (r == CLI_ERROR_NOT_FOUND)
         return error_set(err, r, "Invalid job id specified");
-    return r < 0 ? r : (int)json_tree_integer(answer, "changed");
+    return r != 0 ? r : (int)json_tree_integer(answer, "changed");
 }
 
 // ---- queries ----

@@ -156,9 +156,10 @@ static int listen_for_srun(struct node *node, struct words *addresses, struct er
         return error_set(err, -EINVAL, "The addresses of the job's nodes are missing");
     for (size_t i = 0; i < node->count; i++)
         words_addf(addresses, "%s %s", ips.items[i], ports.items[i]);
-    int fd = slurm_listen(addresses->items[node->rank], err);
+    const char *port = ports.items[node->rank];
+    int fd = slurm_listen(arena_printf(node->arena, "%s %s", ips.items[node->rank], port), err);
     if (fd == -EADDRNOTAVAIL) // the agent advertises an address that is translated
-        fd = slurm_listen(arena_printf(node->arena, "0.0.0.0 %s", ports.items[node->rank]), err);
+        fd = slurm_listen(arena_printf(node->arena, "0.0.0.0 %s", port), err);
     return fd;
 }
 
