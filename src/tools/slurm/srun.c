@@ -273,6 +273,8 @@ static int become_mpiexec(struct step *step, const struct mpirun_mpi *mpi, struc
         words_putf(&v, "PATH=%s", words_get(&s->environment, "PATH"));
     if (step->needs.limit > 0)
         words_putf(&v, "MPIEXEC_TIMEOUT=%" PRId64, step->needs.limit);
+    if (slurm_has(&s->options, "pty"))
+        slurm_say(s, "warning: --pty has no effect on an MPI program");
     words_addf(&args, "%s", mpi->mpiexec);
     if (slurm_has(&s->options, "label"))
         words_add(&args, is_mpich ? "-prepend-pattern" : "--tag-output");

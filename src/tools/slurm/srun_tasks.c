@@ -288,6 +288,12 @@ static void start_part(const struct tasks *t, size_t index, size_t first,
 static int start(struct tasks *t, const struct slurm_needs *needs, const struct words *order,
                  struct error *err)
 {
+    const char *input = slurm_option(&t->s->options, "input");
+    if (input != NULL && t->count > 1 &&
+        (strstr(input, "%t") != NULL || strstr(input, "%n") != NULL || strstr(input, "%N") != NULL))
+        return error_set(
+            err, -EINVAL,
+            "--input: all tasks read the same file, so %%t, %%n and %%N are not possible");
     int flags = slurm_output_flags(t->s, needs);
     for (size_t i = 0, at = 0; i < t->part_count; i++) {
         start_part(t, i, at, order);
