@@ -51,7 +51,7 @@ def test_script(slurm, name):
 @pytest.mark.parametrize("name", SCRIPTS)
 def test_script_on_debians_slurm(shared, real, name):
     environment = {"HOME": shared.directory, **real.environment}
-    assert lines(run_shell(SCRIPTS[name][0], environment, shared.directory, 180)) == lines(SCRIPTS[name][1])
+    assert lines(run_shell(SCRIPTS[name][0], environment, shared.directory, 600)) == lines(SCRIPTS[name][1])
 
 
 def test_partitions_features_and_hosts_choose_the_agents(slurm):

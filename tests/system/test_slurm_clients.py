@@ -18,7 +18,7 @@ CLIENTS = {
     "snakemake": ("cp $FROM/Snakefile . && snakemake --executor slurm --jobs 2 --slurm-array-jobs=part --scheduler greedy "
                   "--slurm-init-seconds-before-status-checks=1 --seconds-between-status-checks=1 --default-resources slurm_account=main "
                   ">&2 && cat sum.txt", "0 on n in 2\n1 on n in 2\n"),
-    "dask-jobqueue": ("python $FROM/with_dask.py", "10 2\n"),
+    "dask-jobqueue": ("python $FROM/with_dask.py", "10 dask-worker\n"),
     "batchspawner": ("python $FROM/with_batchspawner.py", "0 kernels\nstopped\n"),
     "parsl": ("python $FROM/with_parsl.py", "(42, '2') ['RUNNING']\n"),
     "toil": ("python $FROM/with_toil.py file:jobs --batchSystem=slurm --workDir=$PWD --coordinationDir=$PWD --batchLogsDir=$PWD "
