@@ -89,6 +89,12 @@ def test_what_has_no_effect_is_named(slurm):
             "sbatch: error: #SBATCH in line 3: unrecognized option '--licenses=x'", "1"]
 
 
+def test_an_arrays_raw_number_runs_until_all_elements_have_ended(slurm):
+    assert slurm.shell("""id=$(submit -H -a 1-2 --wrap=true); raw() { sacct -nXP -j $id -o JobIDRaw,State | sed -n "s/^$id|//p"; }
+        scontrol release ${id}_1; ended ${id}_1; states ${id}_1; raw
+        scontrol release ${id}_2; ended $id; raw""").split() == ["COMPLETED|0:0", "RUNNING", "COMPLETED"]
+
+
 def test_a_job_requeues_itself_and_submits_another(slurm):
     assert lines(slurm.shell(r"""
         cat > job.sh <<'END'

@@ -71,14 +71,28 @@ static void print_header(struct listing *l)
     cli_write(text.data, text.size);
 }
 
+static bool has_column(const struct listing *l, enum slurm_what what)
+{
+    for (size_t i = 0; i < l->columns.count; i++)
+        if (l->columns.items[i].field->what == (int)what)
+            return true;
+    return false;
+}
+
 static int on_job(void *ctx, const struct slurm_job *job, struct error *err)
 {
     (void)err;
     struct listing *l = ctx;
-    struct slurm_job step = *job;
+    struct slurm_job own = *job, step = *job;
     step.is_step = true;
     print_header(l);
-    slurm_print_line(&l->columns, slurm_job_value, job);
+    // With only raw numbers, the line with an array's number reads as the whole array. Snakemake
+    // takes its end for that of all elements.
+    if (job->number == json_tree_integer(job->element, "number") && !slurm_is_active(job->state) &&
+        slurm_is_active(json_tree_text(job->run, "state")) && has_column(l, JOB_NUMBER) &&
+        !has_column(l, JOB_ID))
+        own.state = "RUNNING";
+    slurm_print_line(&l->columns, slurm_job_value, &own);
     if (l->has_steps && job->started != 0)
         slurm_print_line(&l->columns, slurm_job_value, &step);
     return 0;
