@@ -40,6 +40,9 @@ class Ticks:
     def row(self, task):
         return Row(*struct.unpack_from("4q", self.rows, 32 * task.index))
 
+    def forget_pauses(self, task):
+        struct.pack_into("q", self.rows, 32 * task.index + 16, 0)
+
     def end(self, task, status):
         struct.pack_into("q", self.rows, 32 * task.index + 24, 1 + status)
 

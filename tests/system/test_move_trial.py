@@ -2,7 +2,7 @@
 """A cluster of Apache Mesos' own programs moves to Meseta and back, as docs/migration.md says, while its tasks run.
 
 It runs only if MESETA_MESOS names a folder with the programs of Mesos 1.11: mesos-master, mesos-agent and their helpers.
-MESETA_MOVE_TASKS is the number of tasks (default 24; 1,000 need 6 GB). It needs root, ZooKeeper, Docker, the CNI plugins and
+MESETA_MOVE_TASKS is the number of tasks (default 24; 1,000 need 6 GB and ten minutes). It needs root, ZooKeeper, Docker, the CNI plugins and
 Apache's libmesos (fetch-official). With `pytest -s` it prints what `mesos move` says, and the figures.
 """
 
@@ -237,6 +237,9 @@ def test_a_cluster_moves_and_moves_back(trial):
     for words in "quota set a --limit=cpus:3", "quota set b --limit=mem:64", "weight set a 2":
         mesos(words)
     settings = read_settings(mesos)
+    print("== Before the move, while Mesos started the tasks, the longest pause was %.2f s" % trial.longest_pause())
+    for task in trial.tasks:
+        trial.ticks.forget_pauses(task)
 
     assert trial.move(back=False) == ["join", "line_up", "switch", "masters", "agents", "agents", "agents", "done"]
     assert trial.read_agent_ids() == trial.agent_ids and read_settings(mesos) == settings
