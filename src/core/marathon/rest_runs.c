@@ -502,7 +502,7 @@ void rest_runs(struct rest_call *c)
         rest_refuse_method(c, "GET, HEAD");
     else if (!rest_is(c, "POST"))
         rest_refuse_method(c, verb == VERBS ? "GET, HEAD, POST" : "POST");
-    else if (verb == VERBS)
+    else if (span.batch == NULL)
         submit(c);
     else
         act(c, &span, verb);
