@@ -226,7 +226,7 @@ struct replica *replica_free(struct replica *replica)
     if (replica == NULL)
         return NULL;
     replica_stop(replica);
-    transfer_free(replica->transfer);
+    transfer_end(replica->transfer);
     store_free(replica->store);
     member_free(replica->member);
     mem_free(replica);

@@ -332,7 +332,7 @@ struct transfer *transfer_new(struct env *env, const struct replica_options *opt
     return t;
 }
 
-struct transfer *transfer_free(struct transfer *t)
+struct transfer *transfer_end(struct transfer *t)
 {
     if (t == NULL)
         return NULL;

@@ -44,7 +44,7 @@ struct transfer;
 struct transfer *transfer_new(struct env *env, const struct replica_options *options,
                               struct store *store, struct transfer_items *items);
 // NULL is fine; returns NULL. The store must not be flushed afterwards.
-struct transfer *transfer_free(struct transfer *transfer);
+struct transfer *transfer_end(struct transfer *transfer);
 // What may found a group. It is valid until a leader is known.
 const struct transfer_items *transfer_founding(const struct transfer *transfer);
 // Takes each leader that the place reports. `has_founded`: see struct group_status.
