@@ -25,7 +25,7 @@ class Mock(http.server.ThreadingHTTPServer):
         self.changed = threading.Condition()
         self.leader, self.masters, self.version = None, [], 0
         self.links = self.open_links = self.answers = 0
-        self.told, self.is_closed = None, False  # the version of its last answer
+        self.told, self.is_closed = None, False  # the version that the client has shown to know
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
 
     def say(self, leader, masters=None):
@@ -70,8 +70,10 @@ class Handler(http.server.BaseHTTPRequestHandler):
             self.answer(307, Location="//" + mock.leader.address) if mock.leader else self.answer(503)
         elif url.path == "/meseta/leader" and not mock.is_foreign:
             with mock.changed:
+                if url.query == "seen=%d" % mock.version:
+                    mock.told = mock.version
                 mock.changed.wait_for(lambda: url.query != "seen=%d" % mock.version or mock.is_closed)
-                mock.answers, mock.told = mock.answers + 1, mock.version
+                mock.answers += 1
                 view = {"self": mock.name, "leader": mock.leader.name if mock.leader else "", "tag": str(mock.version),
                         "masters": [m.address for m in mock.masters]}
             self.answer(200, json.dumps(view).encode())
