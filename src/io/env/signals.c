@@ -4,8 +4,10 @@
 // on a dead disk, and then runs no handler. So a separate thread receives the signal that ends the
 // program. It passes the signal to the loop, and exits the process if the loop does not.
 
+#include <poll.h>
 #include <signal.h>
 #include <stdatomic.h>
+#include <sys/signalfd.h>
 #include <unistd.h>
 
 #include "base/check.h"
@@ -98,13 +100,14 @@ bool env_is_ending(void)
     return is_ending;
 }
 
+static int watch_fds[ENV_SIGNAL_COUNT]; // signalfds that nobody reads
+
+// Leaves the signal pending. So it still ends a daemon that is just executing itself anew.
 static void *end_in_any_case(void *ctx)
 {
     int number = (int)(intptr_t)ctx;
-    sigset_t wanted;
-    sigemptyset(&wanted);
-    sigaddset(&wanted, number);
-    CHECK(sigwait(&wanted, &number) == 0);
+    while (poll(&(struct pollfd){.fd = watch_fds[number], .events = POLLIN}, 1, -1) <= 0) {
+    }
     is_ending = true;
     to_loop[number].sa_handler(number);
     sleep(END_PATIENCE_S);
@@ -119,18 +122,21 @@ void env_on_end_signal(struct env *env, int number, void (*run)(void *ctx, int s
 {
     env_on_signal(env, number, run, ctx);
     CHECK(sigaction(number, NULL, &to_loop[number]) == 0);
-    pthread_t thread;
-    if (env_thread_new(&thread, end_in_any_case, (void *)(intptr_t)number) != 0)
-        return; // no thread: only the loop handles the signal
-    pthread_detach(thread);
     sigset_t taken;
     sigemptyset(&taken);
     sigaddset(&taken, number);
+    watch_fds[number] = signalfd(-1, &taken, SFD_CLOEXEC);
+    pthread_t thread;
+    if (watch_fds[number] < 0 ||
+        env_thread_new(&thread, end_in_any_case, (void *)(intptr_t)number) != 0)
+        return; // no thread: only the loop handles the signal
+    pthread_detach(thread);
     CHECK(pthread_sigmask(SIG_BLOCK, &taken, NULL) == 0);
 }
 
 // Closing a libuv signal handle restores the default action, which could kill the program during
-// its last steps. So these signals are ignored from here on.
+// its last steps. So these signals are ignored from here on, unless they are blocked: that would
+// drop a pending one.
 void env_signals_close(struct env *env)
 {
     sigset_t ours, before;
@@ -145,7 +151,7 @@ void env_signals_close(struct env *env)
     while (uv_run(&env->loop, UV_RUN_NOWAIT) != 0) {
     }
     for (int i = 1; i < ENV_SIGNAL_COUNT; i++)
-        if (env->signals[i] != NULL)
+        if (env->signals[i] != NULL && !sigismember(&before, i))
             signal(i, SIG_IGN);
     CHECK(sigprocmask(SIG_SETMASK, &before, NULL) == 0);
 }

@@ -219,6 +219,27 @@ static void test_signal(void **state)
     assert_int_equal(count, 1);
 }
 
+// A daemon that executes itself anew must find the signal again.
+static void test_an_end_signal_stays_pending(void **state)
+{
+    (void)state;
+    pid_t pid = fork();
+    if (pid == 0) {
+        int count = 0;
+        sigset_t pending;
+        if (env_new(&env, NULL) < 0)
+            _exit(2);
+        env_on_end_signal(env, SIGUSR1, run_signal, &count);
+        kill(getpid(), SIGUSR1);
+        env_run(env);
+        env_free(env);
+        _exit(count == 1 && sigpending(&pending) == 0 && sigismember(&pending, SIGUSR1) ? 0 : 1);
+    }
+    int status;
+    assert_int_equal(waitpid(pid, &status, 0), pid);
+    assert_int_equal(status, 0);
+}
+
 static void on_pipe(int number)
 {
     (void)number;
@@ -771,6 +792,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_background, setup, teardown),
         cmocka_unit_test_setup_teardown(test_slow_timers, setup, teardown),
         cmocka_unit_test_setup_teardown(test_signal, setup, teardown),
+        cmocka_unit_test(test_an_end_signal_stays_pending),
         cmocka_unit_test_setup_teardown(test_reload, setup, teardown),
         cmocka_unit_test_setup_teardown(test_random, setup, teardown),
         cmocka_unit_test_setup_teardown(test_spawn, setup, teardown),
