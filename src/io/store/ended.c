@@ -164,10 +164,11 @@ static void insert(struct file *f, const struct ended_task *tasks, size_t count)
         in.last = tasks[i].ended_ms > in.last ? tasks[i].ended_ms : in.last;
     bool has_lost = ask(f, "SELECT 1 FROM ended INDEXED BY lost WHERE outcome = 2", 0);
     int64_t ids[ENDED_TEXT_COUNT] = {0};
-    for (const struct ended_task *t = tasks; t < tasks + count && f->code == 0; t++) {
+    for (size_t i = 0; i < count && f->code == 0; i++) {
+        const struct ended_task *t = &tasks[i];
         int at = 1;
         for (size_t k = 0; k < ENDED_TEXT_COUNT; k++) {
-            if (t == tasks || t->texts[k] != t[-1].texts[k])
+            if (i == 0 || t->texts[k] != tasks[i - 1].texts[k])
                 ids[k] = intern(f, &in, t->texts[k]);
             sqlite3_bind_int64(add, at++, ids[k]);
         }
