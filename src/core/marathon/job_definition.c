@@ -185,7 +185,8 @@ void job_check_container(struct problems *p, const Marathon__Run *run)
             problem_add_member(p, PLACE_ITEM(NULL, "run/volumes", one_index),
                                one->persistent != NULL ? "persistent" : "external",
                                "is for apps: jobs have volumes of the host");
-    WIRE_FOREACH (run->docker, parameters, one)
+    const Marathon__JobDocker *docker = WIRE_GET(run, docker);
+    WIRE_FOREACH (docker, parameters, one)
         if (strcmp(one->key, "name") == 0)
             problem_add_member(p, NULL, "run/docker/parameters",
                                "cannot have 'name': Mesos names containers itself");
