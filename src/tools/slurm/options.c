@@ -196,15 +196,6 @@ struct words slurm_option_list(const struct slurm_options *o, const char *name)
     return words_split(o->values.arena, slurm_option(o, name), ',');
 }
 
-int slurm_option_number(const struct slurm_options *o, const char *name, int64_t *number,
-                        struct error *err)
-{
-    const char *text = slurm_option(o, name);
-    return text == NULL || (slurm_parse_number(text, number) && *number > 0)
-               ? 0
-               : slurm_option_refuse(o, name, err);
-}
-
 int slurm_option_refuse(const struct slurm_options *o, const char *name, struct error *err)
 {
     return error_set(err, -EINVAL, "Invalid --%s specification: %s", name, slurm_option(o, name));

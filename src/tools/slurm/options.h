@@ -48,9 +48,6 @@ void slurm_options_read_variables(struct slurm_options *o, const struct words *e
 const char *slurm_option(const struct slurm_options *o, const char *name); // NULL if not given
 bool slurm_has(const struct slurm_options *o, const char *name);
 struct words slurm_option_list(const struct slurm_options *o, const char *name);
-// Reads a number above 0, and leaves `*number` as it is without the option.
-int slurm_option_number(const struct slurm_options *o, const char *name, int64_t *number,
-                        struct error *err);
 // Returns -EINVAL with "Invalid --NAME specification: VALUE".
 int slurm_option_refuse(const struct slurm_options *o, const char *name, struct error *err);
 void slurm_options_put_help(const struct slurm_options *o, struct buf *out);
