@@ -16,6 +16,7 @@ SPARK := $(VENV)/.spark
 HADOOP := tests/system/hadoop/lib/.ready
 OFFICIAL := $(VENV)/.official
 SLURM := .venv-slurm
+KUBERNETES := build-kubernetes/.ready
 JNI := /usr/lib/jvm/default-java/include/jni.h
 PYTHON := $(VENV)/bin/python
 PIP := $(PYTHON) -m pip install --quiet --quiet --disable-pip-version-check
@@ -71,7 +72,7 @@ test: PARTS ?= quick
 test-all: PARTS ?= all
 test test-all: prepared
 	@$(MAKE) -s all
-	@$(if $(filter all rest system system-rest system-asan,$(PARTS)),$(MAKE) -s $(CLIENTS) $(NODE) $(JARS) $(SPARK) $(OFFICIAL) $(SLURM)/.ready)
+	@$(if $(filter all rest system system-rest system-asan,$(PARTS)),$(MAKE) -s $(CLIENTS) $(NODE) $(JARS) $(SPARK) $(OFFICIAL) $(SLURM)/.ready $(KUBERNETES))
 	@$(if $(filter all rest web,$(PARTS)),$(MAKE) -s $(WEB))
 	@/usr/bin/python3 tests/run $(PARTS)
 
@@ -81,7 +82,7 @@ test-package: $(VENV)/.ready
 	MESETA_PARTS="$(PARTS)" /usr/bin/python3 tests/run package
 
 # The long versions of system tests: hundreds of crashes, full disks, partitions. MESETA_SOAK_SECONDS (3600) says how long.
-soak: all $(VENV)/.ready $(JARS) $(SPARK) $(HADOOP) $(SLURM)/.peers
+soak: all $(VENV)/.ready $(JARS) $(SPARK) $(HADOOP) $(SLURM)/.peers $(KUBERNETES)
 	/usr/bin/python3 tests/run soak
 
 lint: all
@@ -150,6 +151,10 @@ $(SLURM)/.peers: tests/system/fetch-slurm $(VENV)/.ready
 	$(call fetch,Slurm from Debian,tests/system/fetch-slurm $(SLURM)/real-slurm)
 	$(call fetch,HyperQueue from PyPI,$(PIP) --upgrade --target $(SLURM)/hyperqueue hyperqueue==0.27.0)
 	touch $@
+
+# Not where micromamba is missing: the script says so, and leaves no mark.
+$(KUBERNETES): tests/system/fetch-kubernetes
+	$(call fetch,Kubernetes and etcd from conda-forge,$< $(@D))
 
 # mesos-framework, the second client.
 $(NODE): tests/system/node/package.json tests/system/node/package-lock.json
