@@ -204,8 +204,12 @@ struct pattern *pattern_free(struct pattern *pattern)
 bool pattern_is_match(const struct pattern *pattern, const char *text)
 {
     size_t size = strlen(text);
-    // A result of 0 is a match too: `data` had no room for all alternatives.
-    return size <= TEXT_MAX &&
-           pcre2_dfa_match(pattern->code, (PCRE2_SPTR)text, size, 0, 0, pattern->data,
-                           pattern->context, pattern->workspace, pattern->workspace_count) >= 0;
+    if (size > TEXT_MAX)
+        return false;
+    // A result of 0 is a match too: `data` had room only for the longest one.
+    if (pcre2_dfa_match(pattern->code, (PCRE2_SPTR)text, size, 0, 0, pattern->data,
+                        pattern->context, pattern->workspace, pattern->workspace_count) < 0)
+        return false;
+    // For this matcher, PCRE2_ENDANCHORED only means that the scan has reached the end.
+    return pcre2_get_ovector_pointer(pattern->data)[1] == size;
 }
