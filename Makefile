@@ -120,12 +120,12 @@ sim:
 	MARATHON_SEED=$(FIRST) MARATHON_SEEDS=$(SEEDS) build-sim/tests/unit/marathon/test_marathon_users
 
 clean:
-	rm -rf $(BUILD) build-asan build-gcc build-fuzz build-release build-sim build-deb build-dist build-released
+	rm -rf $(BUILD) build-asan build-gcc build-fuzz build-release build-sim build-deb build-dist build-released build-machines
 
 $(BUILD)/build.ninja:
 	@command -v meson >/dev/null || { echo "meson is missing. './dev all' installs all that the build needs." >&2; exit 1; }
 	@# -g1 is enough for backtraces, and builds a sixth faster.
-	@meson setup $(BUILD) -Ddebug=false -Dc_args=-g1 -Dwerror=$(WERROR) || { echo "If a package is missing: './dev all' installs all that the build needs." >&2; exit 1; }
+	@meson setup $(BUILD) -Ddebug=false -Dc_args=-g1 -Dwerror=$(WERROR) $(OPTIONS) || { echo "If a package is missing: './dev all' installs all that the build needs." >&2; exit 1; }
 
 # pymesos and a few others come from PyPI; all else that Python needs is Debian's.
 $(VENV)/.ready: tests/requirements.txt

@@ -13,6 +13,7 @@
 #include <stdint.h>
 
 #include "api/gate.h"
+#include "api/version.h"
 #include "base/buf.h"
 #include "base/flags.h"
 #include "base/timer.h"
@@ -22,7 +23,6 @@
 
 // Clients compare Mesos' version, so we report that one, and our own beside it.
 #define MESOS_VERSION "1.11.0"
-#define MESETA_VERSION "0.1.0"
 // What --version prints.
 #define VERSION_LINE "mesos " MESOS_VERSION " (Meseta " MESETA_VERSION ")\n"
 

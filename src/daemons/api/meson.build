@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
+configure_file(output: 'version.h', configuration: {'MESETA_VERSION': '"@0@"'.format(meson.project_version())})
 api_sources = files(
   'audit.c', 'common.c', 'daemon_flags.c', 'files.c', 'gate.c', 'help.c', 'login.c', 'metrics.c', 'negotiate.c', 'origin.c', 'prometheus.c',
   'prometheus_rows.c', 'relay.c', 'rope.c', 'router.c', 'timing.c', 'v0_json.c', 'v0_texts.c', 'v1_calls.c',
