@@ -1,0 +1,33 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The fixture `lab`. A daemon that has crashed on one of its machines fails the test."""
+
+import os
+import sys
+
+import pytest
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+sys.path[:0] = [HERE]
+sys.path.append(os.path.join(os.path.dirname(HERE), "system"))
+
+from lab import Lab  # noqa: E402
+
+
+@pytest.fixture
+def lab():
+    if os.geteuid() != 0:
+        pytest.skip("needs root")
+    with Lab() as opened:
+        yield opened
+        crashes = opened.find_crashes()
+    assert not crashes, "A daemon has crashed:\n" + "\n".join(crashes)
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_makereport(item):
+    """Shows the end of each machine's journal beside a failure."""
+    report = (yield).get_result()
+    if report.failed and report.when == "call" and "lab" in item.funcargs:
+        for machine in item.funcargs["lab"].machines:
+            if machine.pid:
+                report.sections.append(("journal of " + machine.name, "\n".join(machine.read_logs().splitlines()[-120:])))

@@ -1,0 +1,211 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What test machines are made of: a disk for each Debian release, Meseta's packages, and a shelf of other packages.
+
+All of it is made on first use, and kept in build-machines/. Only this file uses the machine's own network.
+A disk is one ext4 image, so a checkout never holds device files or files of other users.
+"""
+
+import contextlib
+import fcntl
+import functools
+import glob
+import hashlib
+import os
+import platform
+import shutil
+import subprocess
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+ROOT = os.path.dirname(os.path.dirname(HERE))
+BUILD = os.environ.get("MESETA_BUILD", os.path.join(ROOT, "build"))
+OWN = os.path.join(ROOT, "build-machines")  # what follows from this checkout
+SHARED = os.environ.get("MESETA_DISKS", OWN)  # what several checkouts can share
+RELEASES = ["bookworm", "trixie"]
+LAST_RELEASE = "a35fbe7d"
+MIRROR = os.environ.get("MIRROR", "http://deb.debian.org")
+
+# A server as Debian's installer leaves it, less its kernel and boot loader.
+STANDARD = ("systemd systemd-sysv dbus dbus-user-session libpam-systemd openssh-server openssh-client sudo iproute2 procps curl "
+            "python3 ca-certificates tzdata")
+# These would change the kernel that the machine shares with its host, or wait for devices that it lacks.
+MASKED = ("systemd-sysctl.service systemd-binfmt.service systemd-modules-load.service systemd-pstore.service console-getty.service "
+          "systemd-random-seed.service systemd-remount-fs.service systemd-journald-audit.socket getty-static.service getty@.service "
+          "sys-kernel-config.mount sys-kernel-debug.mount sys-kernel-tracing.mount sys-fs-fuse-connections.mount dev-hugepages.mount "
+          "proc-sys-fs-binfmt_misc.automount proc-sys-fs-binfmt_misc.mount apt-daily.timer apt-daily-upgrade.timer e2scrub_all.timer "
+          "e2scrub_reap.service fstrim.timer")
+
+MAKE_DISK = r"""
+truncate -s 4G "$DISK"
+mkfs.ext4 -q -E lazy_itable_init=0 "$DISK"
+mount -o loop,discard,nobarrier "$DISK" /mnt
+debootstrap --variant=minbase "$RELEASE" /mnt "$MIRROR/debian"
+cd /mnt
+echo force-unsafe-io >etc/dpkg/dpkg.cfg.d/fast
+printf '#!/bin/sh\nexit 101\n' >usr/sbin/policy-rc.d
+chmod 755 usr/sbin/policy-rc.d
+mount -t proc proc proc
+chroot . apt-get -q install -y --no-install-recommends $STANDARD
+chroot . useradd --create-home --shell /bin/bash --groups sudo ann
+chroot . useradd --create-home --shell /bin/bash bob
+chroot . systemctl mask $MASKED
+echo 'ann ALL=(ALL) NOPASSWD: ALL' >etc/sudoers.d/ann
+printf '[Journal]\nReadKMsg=no\nAudit=no\n' >etc/systemd/journald.conf
+printf 'StrictHostKeyChecking no\nUserKnownHostsFile /dev/null\nLogLevel ERROR\n' >etc/ssh/ssh_config.d/lab.conf
+printf '[global]\nno-index = true\nfind-links = /srv/debian/wheels\n' >etc/pip.conf
+echo 'deb [trusted=yes] file:/srv/debian ./' >etc/apt/sources.list
+echo 'debconf debconf/frontend select Noninteractive' | chroot . debconf-set-selections
+rm -rf usr/sbin/policy-rc.d var/cache/apt/archives/*.deb var/cache/apt/*.bin var/lib/apt/lists/* var/lib/dbus/machine-id
+: >etc/machine-id
+: >etc/fstab
+mkdir srv/debian srv/meseta
+sync -f .
+fstrim .
+"""
+
+# Runs $INSIDE in a writable copy of a disk, with Debian's mirror as its source. $OUT is at /out, and the checkout at /source.
+WITH_MIRROR = r"""
+mount -o loop,nobarrier "$DISK" /mnt
+mkdir -p /mnt/out /mnt/source
+mount --bind "$OUT" /mnt/out
+mount --bind -o ro "$ROOT" /mnt/source
+mount -t proc proc /mnt/proc
+mount --rbind /dev /mnt/dev
+for file in /etc/resolv.conf /etc/ssl/certs/ca-certificates.crt; do cp --remove-destination $file /mnt$file; done
+echo "deb $MIRROR/debian $RELEASE main" >/mnt/etc/apt/sources.list
+printf '#!/bin/sh\nexit 101\n' >/mnt/usr/sbin/policy-rc.d
+chmod 755 /mnt/usr/sbin/policy-rc.d
+env -u TMPDIR PATH=/usr/sbin:/usr/bin:/sbin:/bin chroot /mnt sh -ec "$INSIDE"
+"""
+
+
+def run(*command, **variables):
+    result = subprocess.run(command, env={**os.environ, "DEBIAN_FRONTEND": "noninteractive", "LC_ALL": "C.UTF-8", **variables}, cwd=ROOT,
+                            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace",
+                            check=False)
+    assert result.returncode == 0, "%s\n%s" % (" ".join(command), result.stdout[-6000:])
+    return result.stdout
+
+
+def run_apart(script, **variables):
+    """Runs a script whose mounts and processes end with it."""
+    run("unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-ec", script, MIRROR=MIRROR, ROOT=ROOT, **variables)
+
+
+def digest(*things):
+    return hashlib.sha256(repr(things).encode()).hexdigest()[:12]
+
+
+@contextlib.contextmanager
+def locked(path):
+    os.makedirs(os.path.dirname(path), exist_ok=True)
+    with open(path + ".lock", "w", encoding="utf-8") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        yield
+
+
+def keep(path, make):
+    """Returns `path`. If it is missing, `make` creates it under another name first."""
+    with locked(path):
+        if not os.path.exists(path):
+            run("rm", "-rf", path + ".part")
+            make(path + ".part")
+            os.rename(path + ".part", path)
+    return path
+
+
+def read_own_release():
+    return platform.freedesktop_os_release().get("VERSION_CODENAME")
+
+
+@functools.cache
+def make_disk(release):
+    def make(part):
+        run_apart(MAKE_DISK, DISK=part, RELEASE=release, STANDARD=STANDARD, MASKED=MASKED)
+    return keep(os.path.join(SHARED, "%s-%s.img" % (release, digest(MAKE_DISK, STANDARD, MASKED))), make)
+
+
+def describe_sources():
+    """Changes whenever a program, or another file of the packages, has changed."""
+    files = glob.glob(os.path.join(BUILD, "bin", "mesos*"))
+    for folder in "packaging", "catalogue", "docs":
+        files += glob.glob(os.path.join(ROOT, folder, "**"), recursive=True)
+    return digest([(path, os.stat(path).st_mtime_ns) for path in sorted(files) if os.path.isfile(path)])
+
+
+def build_elsewhere(release, folder):
+    """Builds the packages in another Debian than this one. They are not optimized, which saves two thirds of the time."""
+    builder = keep(os.path.join(OWN, release + "-builder.img"), lambda part: run("cp", "--sparse=always", make_disk(release), part))
+    os.makedirs(folder)
+    run_apart(WITH_MIRROR, DISK=builder, RELEASE=release, OUT=folder, INSIDE="""
+        cd /source
+        command -v dpkg-shlibdeps >/dev/null || { apt-get -q update; apt-get -q install -y --no-install-recommends dpkg-dev; }
+        ./dev installed BUILD=/build OPTIONS=--buildtype=plain WERROR=true
+        packaging/build-deb --from=/build --to=/tmp/packages
+        cp /tmp/packages/*.deb /tmp/packages/Packages* /out""")
+
+
+@functools.cache
+def make_packages(release):
+    """The folder with this checkout's packages for a release. It is a repository for apt."""
+    def make(part):
+        for former in glob.glob(os.path.join(OWN, "packages-%s-*" % release)):
+            if os.path.isdir(former):
+                shutil.rmtree(former)
+        if release == read_own_release():
+            run("packaging/build-deb", "--from=" + BUILD, "--to=" + part)
+        else:
+            build_elsewhere(release, part)
+    return keep(os.path.join(OWN, "packages-%s-%s" % (release, describe_sources())), make)
+
+
+def find_package(folder):
+    (path,) = glob.glob(os.path.join(folder, "meseta_*.deb"))
+    return path
+
+
+@functools.cache
+def make_released_package():
+    """The package of the last release, for this machine's Debian. Its own script builds it, but does not optimize."""
+    def make(part):
+        run("sh", "-ec", """
+            mkdir -p "$PART/source"
+            git -c safe.directory='*' archive "$COMMIT" | tar -x -C "$PART/source"
+            cd "$PART/source"
+            sed -i 's/-Db_lto=true/--buildtype=plain/; s/ -D_FORTIFY_SOURCE=2//; s/-Zxz/-Znone/' packaging/build-deb
+            mv "$(SOURCE_DATE_EPOCH=$(stat -c %Y meson.build) packaging/build-deb)" "$PART"
+            cd "$PART"
+            rm -r source""", PART=part, COMMIT=LAST_RELEASE)
+    return find_package(keep(os.path.join(SHARED, "released-%s-%s" % (LAST_RELEASE, read_own_release())), make))
+
+
+@functools.cache
+def make_shelf(release):
+    """A repository with what shelf.txt lists, and with what Meseta's package needs."""
+    with open(os.path.join(HERE, "shelf.txt"), encoding="utf-8") as file:
+        names = [line.strip() for line in file if line.strip() and not line.startswith("#")]
+    wheels = [name.removeprefix("pip:") for name in names if name.startswith("pip:")]
+    needs = run("dpkg-deb", "--field", find_package(make_packages(release)), "Depends").strip()
+    needs = ", ".join([needs] + [name for name in names if not name.startswith("pip:")])
+
+    def make(part):
+        os.makedirs(part)
+        disk = os.path.join(part, "disk")
+        run("cp", "--sparse=always", make_disk(release), disk)
+        run_apart(WITH_MIRROR, DISK=disk, RELEASE=release, OUT=part, NEEDS=needs, INSIDE="""
+            apt-get -q update
+            apt-get -q satisfy -y --download-only "$NEEDS"
+            cp /var/cache/apt/archives/*.deb /out""")
+        os.unlink(disk)
+        # apt would read the "%3a" of an epoch as a colon.
+        run("sh", "-ec", """cd "$PART"; for file in *%*; do [ ! -e "$file" ] || mv "$file" "$(echo "$file" | tr % _)"; done
+            apt-ftparchive packages . >Packages; apt-ftparchive release . >../"${PART##*/}.Release"; mv ../"${PART##*/}.Release" Release""",
+            PART=part)
+        run(os.path.join(ROOT, ".venv/bin/pip"), "wheel", "--quiet", "--disable-pip-version-check", "--no-deps", "--wheel-dir",
+            os.path.join(part, "wheels"), *wheels)
+    return keep(os.path.join(SHARED, "shelf-%s-%s" % (release, digest(needs, wheels, os.path.basename(make_disk(release))))), make)
+
+
+if __name__ == "__main__":
+    for name in RELEASES:
+        make_shelf(name)
+    make_released_package()
