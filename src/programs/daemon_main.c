@@ -7,10 +7,12 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include "api/api.h"
 #include "base/log.h"
+#include "env/service.h"
 #include "first_process.h"
 #include "replica/replica.h"
 
@@ -75,8 +77,21 @@ static int restart(struct error *err)
     env_log_flush();
     if (env_is_ending())
         return 0;
+    service_restore_variables();
     execvp(command.path, command.arguments);
     return error_errno(err, errno, "Failed to start %s again", command.path);
+}
+
+void daemon_raise_file_limit(void)
+{
+    struct rlimit files;
+    if (getrlimit(RLIMIT_NOFILE, &files) == 0)
+        (void)setrlimit(RLIMIT_NOFILE, &(struct rlimit){files.rlim_max, files.rlim_max});
+}
+
+static const char *error_priority(void)
+{
+    return service_wants_priorities() ? "<3>" : "";
 }
 
 int daemon_main(const struct daemon_program *program, int parsed, struct error *err,
@@ -92,8 +107,9 @@ int daemon_main(const struct daemon_program *program, int parsed, struct error *
         fputs(VERSION_LINE, stdout);
         return EXIT_SUCCESS;
     }
+    service_take_variables();
     if (parsed < 0) {
-        fprintf(stderr, "%s\n\nSee '%s --help'\n", err->text, program->name);
+        fprintf(stderr, "%s%s\n\nSee '%s --help'\n", error_priority(), err->text, program->name);
         return EXIT_FAILURE;
     }
     flags_hide_secrets(program->tables, program->table_count, argc, argv);
@@ -101,7 +117,7 @@ int daemon_main(const struct daemon_program *program, int parsed, struct error *
     if (r == REPLICA_RESTART)
         r = restart(err);
     if (r < 0 && env_log_flush())
-        fprintf(stderr, "%s: %s\n", program->name, err->text);
+        fprintf(stderr, "%s%s: %s\n", error_priority(), program->name, err->text);
     flags_free(program->tables, program->table_count, flags);
     return r == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }

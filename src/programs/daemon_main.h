@@ -19,6 +19,8 @@ struct daemon_program {
 
 // For a daemon that may start again. Call it first, since parsing flags overwrites their secrets.
 void daemon_keep_command(int argc, char *const argv[]);
+// Raises the soft limit on open files to the hard one. Not for the agent: tasks inherit its limit.
+void daemon_raise_file_limit(void);
 // Runs the daemon and returns its exit status. main() parses the flags first, and passes the result
 // as `parsed`: a FLAGS_... value or an error.
 int daemon_main(const struct daemon_program *program, int parsed, struct error *err,

@@ -41,7 +41,7 @@ static int run(struct env *env, struct daemon_flags *flags, struct error *err)
         env_on_end_signal(env, SIGTERM, on_signal, daemon);
         env_on_end_signal(env, SIGINT, on_signal, daemon);
         env_on_signal(env, SIGUSR1, on_signal, daemon);
-        r = env_run(env);
+        r = service_run(env, agent_daemon_describe, daemon);
     }
     agent_daemon_free(daemon);
     return r;

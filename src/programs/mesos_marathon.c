@@ -29,7 +29,7 @@ static int serve(struct env *env, const struct marathon_flags *flags, struct rep
     env_watch_turns(env);
     env_on_end_signal(env, SIGTERM, on_signal, replica);
     env_on_end_signal(env, SIGINT, on_signal, replica);
-    r = replica_exit_status(replica, env_run(env));
+    r = replica_exit_status(replica, service_run(env, marathon_server_describe, server));
     marathon_server_free(server);
     return r;
 }
@@ -39,6 +39,7 @@ static int run(struct env *env, struct daemon_flags *daemon, struct error *err)
     const struct marathon_flags *flags = CONTAINER_OF(daemon, struct marathon_flags, daemon);
     struct replica_options options = marathon_flags_place(flags);
     struct replica *replica = NULL;
+    daemon_raise_file_limit();
     int r = replica_open(env, &options, &replica, err);
     if (r == 0)
         r = serve(env, flags, replica, err);

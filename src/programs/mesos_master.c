@@ -249,7 +249,7 @@ static int serve(struct env *env, const struct master_flags *flags, struct repli
         env_watch_turns(env);
         env_on_end_signal(env, SIGTERM, on_signal, replica);
         env_on_end_signal(env, SIGINT, on_signal, replica);
-        r = replica_exit_status(replica, env_run(env));
+        r = replica_exit_status(replica, service_run(env, master_server_describe, server));
     }
     whitelist_free(whitelist);
     master_server_free(server);
@@ -260,6 +260,7 @@ static int run(struct env *env, struct daemon_flags *daemon, struct error *err)
 {
     struct master_flags *flags = CONTAINER_OF(daemon, struct master_flags, daemon);
     env_expect_large_heap(env);
+    daemon_raise_file_limit();
     AUTO_FREE char *role_text = mem_strdup(flags->roles != NULL ? flags->roles : "");
     struct name_list roles = split(role_text);
     struct replica *replica = NULL;

@@ -4,6 +4,7 @@
 import json
 import os
 import pty
+import resource
 import shutil
 import socket
 import stat
@@ -263,7 +264,7 @@ def test_output_goes_to_the_logger(etc, role, tag):
     told = etc.run(role)  # the loggers end before communicate() does: they hold the pipes
     assert (etc.stdout, etc.stderr) == ("", "")
     with open(etc.logged, encoding="utf-8") as file:
-        assert sorted(file.read().splitlines()) == ["-p user.err -t %s[%d] a line to stderr" % (tag, told["pid"]),
+        assert sorted(file.read().splitlines()) == ["--prio-prefix -p user.err -t %s[%d] a line to stderr" % (tag, told["pid"]),
                                                     "-p user.info -t %s[%d] a line to stdout" % (tag, told["pid"])]
     assert told["arguments"] == []
 
@@ -332,7 +333,7 @@ def test_the_package_s_own_settings(etc):
     told = etc.run("master")
     assert told["arguments"] == ["--log_dir=/var/log/mesos", "--port=5050", "--quorum=1", "--work_dir=/var/lib/mesos",
                                  "--zk=zk://localhost:2181/mesos"]
-    assert told["files"] == 8192
+    assert told["files"] >= 8192
     assert etc.arguments("slave") == ["--log_dir=/var/log/mesos", "--master=zk://localhost:2181/mesos",
                                       "--work_dir=/var/lib/mesos"]
     # A group, which is announced there.
@@ -356,3 +357,24 @@ def test_scripts_parse(tmp_path):
                         *(("sh", os.path.join(ROOT, "packaging/debian", name)) for name in ("preinst", "postinst", "prerm", "postrm"))):
         subprocess.run([shell, "-n", path], check=True, stdin=subprocess.DEVNULL)
     assert os.stat(WRAPPER).st_mode & stat.S_IXUSR
+
+
+def test_another_program(etc):
+    etc.write_script("usr/lib/other", PROGRAM % etc.told)
+    process = etc.start("--program=%s/usr/lib/other" % etc.root, "slave")
+    assert process.communicate(timeout=20)[0] == "a line to stdout\n"
+    with open(etc.told, encoding="utf-8") as file:
+        assert json.load(file)["name"] == etc.root + "/usr/lib/other"
+
+
+def test_the_packaged_limit_on_files_is_for_tasks(etc):
+    with open(os.path.join(ROOT, "packaging/etc/default/mesos"), encoding="utf-8") as file:
+        etc.write("etc/default/mesos", file.read())
+    etc.write_script("usr/sbin/mesos-master", "#!/bin/bash\nulimit -Hn\n")
+    hard = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    if hard <= 8192:
+        pytest.skip("needs a hard limit above 8192 open files")
+    assert int(etc.start("master").communicate(timeout=20)[0]) >= hard
+    assert etc.run("slave")["files"] == 8192
+    etc.write("etc/default/mesos-master", 'ULIMIT="-n 8192"\n')
+    assert etc.start("master").communicate(timeout=20)[0] == "8192\n"

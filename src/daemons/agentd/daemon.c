@@ -332,6 +332,29 @@ void agent_daemon_leave(struct agent_daemon *d, const char *message)
     agent_daemon_touch(d);
 }
 
+enum service_state agent_daemon_describe(void *ctx, struct buf *out)
+{
+    const struct agent_daemon *d = daemon_cast(ctx);
+    const struct agent *agent = d->agent;
+    if (agent->state == AGENT_TERMINATING) {
+        buf_puts(out, "Ending its executors");
+        return SERVICE_WAITS;
+    }
+    if (agent->is_recovering) {
+        buf_puts(out, "Waiting for its executors");
+        return SERVICE_PREPARES;
+    }
+    if (agent->state != AGENT_REGISTERED) {
+        bool is_connected = agent_link_connection(d->link) != 0;
+        buf_puts(out, is_connected ? "Registering" : "Waiting for a master");
+        return is_connected ? SERVICE_PREPARES : SERVICE_WAITS;
+    }
+    buf_printf(out, "Registered as %s", agent->info->hostname);
+    if (agent->obstacle != NULL)
+        buf_printf(out, ", and taking no tasks: %s", agent->obstacle);
+    return SERVICE_SERVES;
+}
+
 // ---- making ----
 
 static char *absolute_path(const char *path)

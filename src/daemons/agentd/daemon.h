@@ -14,6 +14,7 @@
 #include "api/api.h"
 #include "container/containerizer.h"
 #include "env/env.h"
+#include "env/service.h"
 #include "net/http.h"
 #include "wire/json.h"
 
@@ -99,6 +100,7 @@ void agent_oversubscribe_free(struct agent_daemon *daemon);
 // ---- daemon.c ----
 int agent_daemon_new(struct env *env, const struct agent_flags *flags,
                      struct agent_daemon **ret_daemon, struct error *err);
+enum service_state agent_daemon_describe(void *ctx, struct buf *out); // for service_run
 // Carries out --give_back or --dry_run, in place of a daemon.
 int agent_daemon_hand_over(struct env *env, const struct agent_flags *flags, struct error *err);
 // Call env_free next, before the loop runs again: threads may still hold results for the daemon.

@@ -598,3 +598,27 @@ uint16_t marathon_server_port(const struct marathon_server *server)
 {
     return http_server_port(server->http != NULL ? server->http : server->https);
 }
+
+enum service_state marathon_server_describe(void *ctx, struct buf *out)
+{
+    const struct marathon_server *server = ctx;
+    if (!server->leads && server->leader == NULL) {
+        buf_puts(out, "Waiting for a leader: ");
+        replica_put_obstacle(server->replica, out);
+        return SERVICE_WAITS;
+    }
+    if (!server->leads) {
+        buf_printf(out, "Standing by for %s", server->leader->id);
+        return SERVICE_SERVES;
+    }
+    if (!server->recovered) {
+        buf_puts(out, "Reading the state");
+        return SERVICE_PREPARES;
+    }
+    if (server->is_lost || server->master_name[0] == '\0') {
+        buf_puts(out, "Leading, and waiting for a master");
+        return SERVICE_WAITS;
+    }
+    buf_puts(out, "Leading");
+    return SERVICE_SERVES;
+}

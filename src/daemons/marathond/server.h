@@ -6,6 +6,7 @@
 #pragma once
 
 #include "env/env.h"
+#include "env/service.h"
 #include "marathond/flags.h"
 
 struct marathon_server;
@@ -18,3 +19,4 @@ int marathon_server_new(struct env *env, const struct marathon_flags *flags,
 // NULL is fine; returns NULL.
 struct marathon_server *marathon_server_free(struct marathon_server *server);
 uint16_t marathon_server_port(const struct marathon_server *server);
+enum service_state marathon_server_describe(void *server, struct buf *out); // for service_run

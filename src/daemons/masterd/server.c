@@ -661,3 +661,19 @@ void master_server_set_whitelist(struct master_server *server, const char *const
     master_set_whitelist(server->core, hosts, count);
     master_server_touch(server);
 }
+
+enum service_state master_server_describe(void *ctx, struct buf *out)
+{
+    const struct master_server *server = ctx;
+    if (server->leads) {
+        buf_puts(out, server->recovered ? "Leading" : "Reading the registry");
+        return server->recovered ? SERVICE_SERVES : SERVICE_PREPARES;
+    }
+    if (server->leader == NULL) {
+        buf_puts(out, "Waiting for a leader: ");
+        replica_put_obstacle(server->replica, out);
+        return SERVICE_WAITS;
+    }
+    buf_printf(out, "Standing by for %s", server->leader->pid);
+    return SERVICE_SERVES;
+}

@@ -12,6 +12,7 @@
 
 #include "api/api.h"
 #include "env/env.h"
+#include "env/service.h"
 #include "master/master.h"
 #include "replica/replica.h"
 
@@ -73,3 +74,4 @@ void master_server_set_whitelist(struct master_server *server, const char *const
                                  size_t count);
 struct master *master_server_core(struct master_server *server);
 uint16_t master_server_port(const struct master_server *server);
+enum service_state master_server_describe(void *server, struct buf *out); // for service_run

@@ -8,7 +8,8 @@
 // can cause floods, so each place in the code writes at most LINES_A_SECOND.
 //
 // In a daemon, standard error and the files each have a queue and a thread (line_queue.h). So one
-// that hangs holds up neither the loop nor the other.
+// that hangs holds up neither the loop nor the other. For the journal and the system log, a line
+// on standard error begins with its priority, which they take off.
 
 #include <dirent.h>
 #include <errno.h>
@@ -30,9 +31,11 @@
 #include "base/text.h"
 #include "env/env.h"
 #include "env/line_queue.h"
+#include "env/service.h"
 
 // Each start makes new files; the newest LOGS_KEPT of each severity are kept.
 enum { SEVERITY_COUNT = 3, LOG_LINE_SIZE = 8192, LOG_NAME_SIZE = 256, LOGS_KEPT = 100 };
+enum { PRIORITY_SIZE = 3 }; // of "<6>"
 enum { LINES_A_SECOND = 1000, PLACES_COUNTED = 256, QUEUE_SIZE = 1 << 20 };
 
 static const char *const severity_names[SEVERITY_COUNT] = {"INFO", "WARNING", "ERROR"};
@@ -61,6 +64,13 @@ static struct {
 static int severity_of(enum log_level level)
 {
     return level >= LOG_LEVEL_ERROR ? 2 : level == LOG_LEVEL_WARNING ? 1 : 0;
+}
+
+// As in syslog(3).
+static const char *priority_of(enum log_level level)
+{
+    static const char *const priorities[] = {"<7>", "<6>", "<4>", "<3>"};
+    return priorities[level];
 }
 
 // Returns false if the write failed. A full disk or a closed pipe must not stop the daemon.
@@ -220,6 +230,8 @@ static bool tell_loss(int fd, int severity, struct loss *loss)
         size = put_text(line, level, "log_file.c", __LINE__, text, strlen(text));
     bool is_told =
         (!atomic_load(&loss->is_cut) || write_whole(fd, "\n", 1, loss)) &&
+        (fd != STDERR_FILENO || !service_wants_priorities() ||
+         write_whole(fd, priority_of(level), PRIORITY_SIZE, loss)) &&
         write_whole(fd, json.size > 0 ? json.data : line, json.size > 0 ? json.size : size, loss);
     if (!is_told)
         atomic_fetch_add(&loss->line_count, count);
@@ -273,12 +285,16 @@ static void on_files_dropped(void *ctx, const unsigned counts[LINE_QUEUE_KINDS])
         tell_dropped(log_file.fds[i], i, &log_file.lost[i], counts);
 }
 
+// `line` begins with its priority.
 static void write_line(int severity, const char *line, size_t size)
 {
+    size_t cut = service_wants_priorities() ? 0 : PRIORITY_SIZE;
     if (log_file.to_stderr != NULL)
-        line_queue_add(log_file.to_stderr, (unsigned)severity, line, size);
+        line_queue_add(log_file.to_stderr, (unsigned)severity, line + cut, size - cut);
     else if (!log_file.quiet)
-        write_to_stderr(NULL, (unsigned)severity, line, size);
+        write_to_stderr(NULL, (unsigned)severity, line + cut, size - cut);
+    line += PRIORITY_SIZE;
+    size -= PRIORITY_SIZE;
     if (log_file.to_files != NULL)
         line_queue_add(log_file.to_files, (unsigned)severity, line, size);
     else if (log_file.has_files)
@@ -324,12 +340,15 @@ static void sink(void *ctx, enum log_level level, const char *file, int line, co
     }
     if (log_file.is_json) {
         struct buf out AUTO_BUF = BUF_INIT;
+        buf_puts(&out, priority_of(level));
         put_json(&out, level, name_of(file), line, text);
         write_line(severity_of(level), out.data, out.size);
         return;
     }
-    char out[LOG_LINE_SIZE];
-    write_line(severity_of(level), out, put_text(out, level, file, line, text, size));
+    char out[PRIORITY_SIZE + LOG_LINE_SIZE];
+    memcpy(out, priority_of(level), PRIORITY_SIZE);
+    size = put_text(out + PRIORITY_SIZE, level, file, line, text, size);
+    write_line(severity_of(level), out, PRIORITY_SIZE + size);
 }
 
 static int open_path(const char *path)

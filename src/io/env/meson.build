@@ -13,6 +13,7 @@ env_lib = static_library('meseta-env', files(
     'machine.c',
     'names.c',
     'program.c',
+    'service.c',
     'signals.c',
     'work.c',
   ), include_directories: inc, dependencies: [base_dep, uv_dep])

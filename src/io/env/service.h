@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A daemon as a service of systemd: it says when it is ready and what it is doing, as sd_notify(3)
+// describes. Without NOTIFY_SOCKET nothing is sent. There is one such state for the whole process.
+
+#pragma once
+
+#include <stdbool.h>
+
+#include "base/buf.h"
+#include "env/env.h"
+
+// Takes systemd's variables out of the environment, so that no child inherits them. Call it before
+// the first thread starts.
+void service_take_variables(void);
+// Puts them back, for a process that is about to execute itself anew.
+void service_restore_variables(void);
+// Whether lines on standard error must begin with their priority, such as "<6>". That is so for
+// the journal, and when mesos-init-wrapper has set MESETA_LOG_PRIORITIES.
+bool service_wants_priorities(void);
+
+// systemd is told "ready" at SERVICE_SERVES, or when the daemon has had its time to get there. So
+// commands work right after a start, and a start does not hang while other machines are away.
+enum service_state {
+    SERVICE_WAITS,    // for other daemons, which may not come: 5 s
+    SERVICE_PREPARES, // and lacks only time: 30 s
+    SERVICE_SERVES,
+};
+// Appends one line for `systemctl status`.
+typedef enum service_state service_describe_fn(void *ctx, struct buf *out);
+
+// env_run, during which systemd is kept up to date.
+int service_run(struct env *env, service_describe_fn *describe, void *ctx);
