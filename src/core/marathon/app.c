@@ -16,6 +16,8 @@ static void on_delay_over(struct timer *timer, struct instant now)
     app->marathon->now = now;
     app->marathon->wants_revival = true;
     marathon_touch(app->marathon, app);
+    if (app_is_delayed(app)) // app_wake has set an earlier time
+        app_wake(app, app->delayed_until);
 }
 
 struct app *app_find(const struct marathon *m, const char *id)
@@ -221,6 +223,12 @@ void app_reset_delay(struct app *app)
     timer_cancel(&app->marathon->timers, &app->timer);
     app->marathon->wants_revival = true;
     marathon_touch(app->marathon, app);
+}
+
+void app_wake(struct app *app, int64_t deadline)
+{
+    if (!timer_is_set(&app->timer) || deadline < app->timer.deadline)
+        timer_set(&app->marathon->timers, &app->timer, deadline);
 }
 
 void app_delay(struct app *app)

@@ -191,6 +191,8 @@ struct app {
     int64_t lacking_at; // when an agent without an instance last had too little room; 0: never
     // Monotonic: until when it waits for inherited volumes (inherit.c); 0: it has not waited yet.
     int64_t volumes_due_at;
+    int64_t crowded_since; // monotonic: since when only its old instances are in the way; or 0
+    char *undone; // what the service has undone or held back since the last change; NULL: nothing
 };
 
 struct group {
@@ -250,6 +252,7 @@ struct deployment {
     size_t held_count; // entries that still set something
     bool is_gated;     // it waits for an app that another deployment has taken
     bool is_stuck;     // its automatic rollback is refused, which has been logged
+    bool is_restore;   // it brings apps back from a backup, so no time-out rolls it back
     bool is_old;       // an earlier release has stored it, and it is not converted yet
     size_t step_count;
     struct step *steps;
@@ -279,6 +282,8 @@ struct marathon {
     struct map instances;    // id -> struct instance
     struct map deployments;  // id -> struct deployment
     struct map reservations; // id -> struct reservation
+    struct map freed;        // id of a reservation that was given up -> when, in ms
+    struct map strays;       // id of a reservation that is not stored -> any value: it was logged
     struct map jobs;         // id -> struct job
     struct map run_apps;     // id -> struct app, of runs that are active
     struct batches *batches; // the submitted runs
@@ -386,6 +391,11 @@ Marathon__App *app_parse(const char *text, struct arena *arena);
 // Parses that version as app_store wrote it. Returns NULL if it is not kept.
 struct json_tree *app_read_version(const struct app *app, int64_t version, struct arena *arena);
 void app_set_instances(struct app *app, size_t count); // in place: no new version, no deployment
+// Logs what the service has done by itself, and shows it as a warning of the app.
+void app_note_undone(struct app *app, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+// Settles the app again by that monotonic time, and asks for offers then.
+void app_wake(struct app *app, int64_t deadline);
 struct task_failure {
     const char *task_id, *state, *message, *host, *agent_id;
     int64_t version;
@@ -463,6 +473,8 @@ void instance_kill_again(struct marathon *m, struct instance *i); // only if a k
 // Returns whether the instance counts towards the app's `instances`.
 bool instance_is_alive(const struct instance *i);
 bool instance_is_ready(const struct instance *i); // runs, and is healthy
+// Returns how long a new instance still has to run until it counts in a replacement.
+int64_t instance_trial_left_ms(struct instance *i);
 bool instance_is_outdated(const struct instance *i);
 // Returns whether it has a definition that came after the app's former one, and was given up.
 bool instance_is_abandoned(const struct instance *i);
@@ -642,6 +654,7 @@ struct change {
     const struct json_tree *dependencies; // as the request has them; or NULL
     const struct json_tree *unknown;      // the request's unknown fields, as in struct problems
     bool is_written; // by a user; otherwise the definition came from the service
+    bool is_copy;    // the definition is one that a service has shown, as a backup has it
     bool is_restart; // restart even if nothing changed
     bool is_scaling; // the request is about the number of instances alone
     // These are set by plan.c.

@@ -79,6 +79,7 @@ struct marathon_options {
     int64_t history_age_ns;      // how long ended runs are kept
     uint64_t history_size;       // how many bytes of them
     uint64_t seed;
+    int64_t trial_ns; // the default of upgradeStrategy.minReadySeconds
 };
 void marathon_options_init(struct marathon_options *options); // sets the flags' defaults
 

@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "marathon/batch.h"
 #include "marathon/inherit.h"
+#include "marathon/neighbours.h"
 #include "marathon/offers.h"
 #include "marathon/pod.h"
 #include "marathon/reservation.h"
@@ -610,13 +611,19 @@ static void place_anywhere(struct placing *p, size_t *room)
     }
 }
 
-void placing_begin(struct placing *p, struct app *app)
+static void begin_without_old(struct placing *p, struct app *app)
 {
     *p = (struct placing){.marathon = app->marathon, .app = app};
     p->tallies = mem_calloc(app->spec.constraint_count + 1, sizeof(*p->tallies));
     for (size_t i = 0; i < app->spec.constraint_count; i++)
         p->may_allow_again |= app->spec.constraints[i].op == CONSTRAINT_GROUP_BY;
     count_others(p);
+}
+
+void placing_begin(struct placing *p, struct app *app)
+{
+    begin_without_old(p, app);
+    p->has_old = neighbours_count_old(app, p->tallies);
 }
 
 void placing_end(struct placing *p)
@@ -626,16 +633,36 @@ void placing_end(struct placing *p)
     mem_free(p->tallies);
 }
 
+static void place_waiting(struct placing *p, size_t *room)
+{
+    if (p->app->spec.volume_count > 0)
+        place_at_home(p, room);
+    else
+        place_anywhere(p, room);
+}
+
+// Call when instances found no agent. Looks whether only old instances were in their way.
+static size_t place_beside_old(struct app *app, size_t *room)
+{
+    struct placing p;
+    begin_without_old(&p, app);
+    if (neighbours_may_share(app))
+        place_waiting(&p, room);
+    else if (placing_choose(&p) != NULL)
+        neighbours_note_crowded(app);
+    placing_end(&p);
+    return p.looks;
+}
+
 static size_t place(struct app *app, size_t *room)
 {
     struct placing p;
+    size_t before = *room;
     placing_begin(&p, app);
-    if (app->spec.volume_count > 0)
-        place_at_home(&p, room);
-    else
-        place_anywhere(&p, room);
+    place_waiting(&p, room);
     placing_end(&p);
-    return p.looks;
+    bool is_stuck = p.has_old && *room == before && has_room(&p, *room);
+    return p.looks + (is_stuck ? place_beside_old(app, room) : 0);
 }
 
 // During a change in steps, some instances get the former definition. Returns how many offers were

@@ -40,6 +40,7 @@ struct placing {
     struct app *app;
     struct tally *tallies; // one per constraint
     bool may_allow_again;  // GROUP_BY may later allow an agent that it has refused
+    bool has_old;          // the tallies count instances that are outdated or stopping
     bool is_refused;       // a launch was too large, and the next would be too
     size_t looks;
 };

@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "marathon/inherit.h"
 #include "marathon/internal.h"
+#include "marathon/neighbours.h"
 
 // ---- which instances to kill first ----
 
@@ -207,8 +208,8 @@ static void replace(struct marathon *m, struct app *app)
     size_t rest = wanted - target;
     size_t low = (size_t)ceil((double)wanted * app->spec.minimum_health);
     size_t high = (size_t)floor((double)wanted * (1 + app->spec.maximum_over));
-    // The new instance can use a volume only after the old one has ended.
-    if (app->spec.ends_first && low >= high && low > 0)
+    // The new instance can use a volume, or the only agent, only after the old one has ended.
+    if ((app->spec.ends_first || neighbours_must_end_first(app)) && low >= high && low > 0)
         low = high - 1;
     struct mix mix = mix_of(app, target, rest);
     if (rest > 0) { // drop surplus waiting instances that would get the former definition
@@ -261,6 +262,7 @@ void app_settle(struct marathon *m, struct app *app)
         return;
     }
     inherit_settle(m, app);
+    neighbours_settle(app);
     if (app->is_removed || app->plan == PLAN_STOP) {
         stop_some(m, app, SIZE_MAX, is_any);
         return;

@@ -352,6 +352,17 @@ static void take_call(struct world *w, const Mesos__V1__Scheduler__Call *call)
     }
 }
 
+static void add_rack(Mesos__V1__Offer *offer, char *name, struct arena *arena)
+{
+    Mesos__V1__Attribute *rack = WIRE_NEW(arena, Mesos__V1__Attribute, mesos__v1__attribute);
+    rack->name = arena_strdup(arena, "rack");
+    rack->type = MESOS__V1__VALUE__TYPE__TEXT;
+    rack->text = WIRE_NEW(arena, Mesos__V1__Value__Text, mesos__v1__value__text);
+    rack->text->value = name;
+    offer->attributes = arena_calloc(arena, 1, sizeof(*offer->attributes));
+    offer->attributes[offer->n_attributes++] = rack;
+}
+
 static void offer(struct world *w)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
@@ -376,6 +387,8 @@ static void offer(struct world *w)
         one->agent_id = WIRE_NEW(arena, Mesos__V1__AgentID, mesos__v1__agent_id);
         one->agent_id->value = agent->name;
         one->hostname = agent->name;
+        if (w->has_racks)
+            add_rack(one, agent->name, arena);
         one->allocation_info = WIRE_NEW(arena, Mesos__V1__Resource__AllocationInfo,
                                         mesos__v1__resource__allocation_info);
         one->allocation_info->role = arena_strdup(arena, role);

@@ -80,6 +80,7 @@ struct world {
     unsigned group_count;
     bool wants_offers;
     bool is_connected;
+    bool has_racks;         // each agent has its name as the attribute "rack"
     bool holds_tasks;       // launched ones do not start
     int probe_status;       // what tasks answer to readiness checks, and when they are measured
     const char *probe_body; // likewise
