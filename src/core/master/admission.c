@@ -270,6 +270,7 @@ static void take_over(struct master *m, struct master_channel *channel,
     bool was_recovered = map_has(&m->recovered, id);
     bool was_unreachable = map_has(&m->unreachable, id);
     master_recovered_remove(m, id);
+    master_unreachable_report_missing(m, message);
     master_unreachable_remove(m, id);
     struct agent *a = master_agent_add(m, message->agent, id, total);
     a->reregistered = m->now.wall;

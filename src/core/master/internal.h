@@ -420,6 +420,9 @@ void master_agent_take_over(struct agent *a, Meseta__Link__ToMaster__Reregister 
                             bool was_unreachable, bool was_recovered);
 // The instance number of the executor at `index`, or 0 if it is unknown.
 uint64_t master_named_instance(const Meseta__Link__FrameworkOnAgent *on_agent, size_t index);
+// Reports the end of each task that an unreachable agent returns without.
+void master_unreachable_report_missing(struct master *m,
+                                       Meseta__Link__ToMaster__Reregister *message);
 // For an agent that stayed in m->agents while it was disconnected.
 void master_agent_return(struct agent *a, Meseta__Link__ToMaster__Reregister *message);
 

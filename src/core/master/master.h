@@ -110,8 +110,9 @@ struct master_ops {
     void (*answer)(void *ctx, void *waiter, int status, const char *text);
     // Reports a change for the operator event stream. May be NULL. See master_notify_tasks().
     void (*notice)(void *ctx, const struct master_notice *notice);
-    // The master is done with a task: its end was acknowledged, or it is unreachable and will be
-    // forgotten. A task that was taken for lost and returns is reported again. May be NULL.
+    // A task has ended, and no later master may hear of it: its end was acknowledged, its agent may
+    // forget it or has, or it is unreachable and will be forgotten. A task that was taken for lost
+    // is reported again with its real end. May be NULL.
     void (*task_ended)(void *ctx, const struct task *task, const char *hostname);
     // During a snapshot (see records.h): `record` is about to change or be freed.
     void (*before_change)(void *ctx, enum master_record kind, void *record);

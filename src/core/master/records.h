@@ -45,9 +45,10 @@ enum { TASK_STATUSES_INLINE = 2 };
 
 struct task {
     uint32_t magic;
-    uint8_t place;   // enum task_place
-    bool holds;      // its resources are counted as used
-    bool has_update; // an update that needs an acknowledgement was forwarded
+    uint8_t place;    // enum task_place
+    bool holds;       // its resources are counted as used
+    bool has_update;  // an update that needs an acknowledgement was forwarded
+    bool is_reported; // ops->task_ended has its end already
     Mesos__V1__TaskState state;
     Mesos__V1__TaskState update_state; // of the newest forwarded update
     uint8_t update_uuid[UUID_SIZE];

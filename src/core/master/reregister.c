@@ -227,6 +227,18 @@ static void finish_missing(struct agent *a, const struct map *named)
     }
 }
 
+// The agent's answer may reach only a later master, which knows nothing of the task. So the task is
+// reported as lost now. If the answer comes here, it replaces that report.
+static void report_as_lost(struct task *t)
+{
+    // The start tells both reports from those of an earlier task with the same id.
+    if (t->started == 0)
+        t->started = (double)t->framework->master->now.wall / (double)NS_PER_S;
+    struct task lost = *t;
+    lost.state = STATE(LOST);
+    master_task_report_end(&lost, t->agent->info->hostname);
+}
+
 static void ask_about_missing(struct agent *a, const struct map *named)
 {
     struct arena *arena = a->master->scratch;
@@ -238,12 +250,30 @@ static void ask_about_missing(struct agent *a, const struct map *named)
         const char **missing = arena_calloc(arena, use->holders + 1, sizeof(*missing));
         size_t count = 0;
         LIST_FOREACH (&a->tasks, struct task, by_agent, t) {
-            if (t->framework == f && !map_has(named, pair(arena, f->id, t->id)))
-                missing[count++] = t->id;
+            if (t->framework != f || map_has(named, pair(arena, f->id, t->id)))
+                continue;
+            missing[count++] = t->id;
+            report_as_lost(t);
         }
         if (count > 0)
             ask_about(a, f, missing, count);
     }
+}
+
+void master_unreachable_report_missing(struct master *m,
+                                       Meseta__Link__ToMaster__Reregister *message)
+{
+    const struct unreachable_agent *u = map_get(&m->unreachable, message->agent->info->id->value);
+    if (u == NULL)
+        return;
+    struct map tasks = MAP_INIT, executors = MAP_INIT;
+    name_all(m->scratch, message, &tasks, &executors);
+    LIST_FOREACH (&u->tasks, struct task, by_agent, t) {
+        if (!map_has(&tasks, pair(m->scratch, t->framework->id, t->id)))
+            master_task_report_end(t, NULL);
+    }
+    map_free(&tasks);
+    map_free(&executors);
 }
 
 static bool has_same_attributes(const Mesos__V1__AgentInfo *x, const Mesos__V1__AgentInfo *y)

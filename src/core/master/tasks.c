@@ -295,7 +295,7 @@ static void leave_agent(struct task *t)
 void master_task_report_end(const struct task *t, const char *hostname)
 {
     const struct master *m = t->framework->master;
-    if (m->ops->task_ended == NULL)
+    if (m->ops->task_ended == NULL || t->is_reported)
         return;
     if (hostname == NULL) {
         const struct unreachable_agent *u = map_get(&m->unreachable, t->agent_id);
@@ -379,6 +379,20 @@ static void forward_update(struct framework *f, struct task *t, Mesos__V1__TaskS
     master_framework_send_update(f, status);
 }
 
+// An end is normally reported when it is acknowledged. Until then the agent keeps it, and tells a
+// new master. But without checkpoints an agent forgets it at a restart, so the master that passes
+// it on must report it.
+static void report_volatile_end(struct task *t, const Mesos__V1__TaskStatus *status)
+{
+    const Mesos__V1__FrameworkInfo *info = t->framework->info;
+    if (!task_state_is_terminal(status->state) || !task_state_is_terminal(t->state))
+        return;
+    if (info->has_checkpoint && info->checkpoint)
+        return;
+    master_task_report_end(t, t->agent->info->hostname);
+    t->is_reported = true;
+}
+
 // Whether the agent reports that it never started the task.
 static bool is_refusal(const struct task *t, const Mesos__V1__TaskStatus *status)
 {
@@ -437,6 +451,8 @@ void master_agent_status_update(struct agent *a, Meseta__Link__ToMaster__StatusU
     master_task_update(t, status, latest);
     if (task_state_is_terminal(t->state))
         master_orders_task_ended(t);
+    if (forwarded)
+        report_volatile_end(t, status);
     if (is_refused)
         allocator_avoid(m->allocator, f->id, a->id, t->resources, m->now);
     // An update without a uuid is never acknowledged.

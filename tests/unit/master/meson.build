@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-foreach name : ['accept', 'life', 'large', 'launch', 'limits', 'group', 'maintenance', 'metrics', 'operator', 'quota', 'races', 'random', 'removal', 'operations',
+foreach name : ['accept', 'ended', 'life', 'large', 'launch', 'limits', 'group', 'maintenance', 'metrics', 'operator', 'quota', 'races', 'random', 'removal', 'operations',
                 'operations_random', 'orders', 'overload', 'shares']
   test('master-' + name,
     executable('test_master_' + name,

@@ -132,7 +132,16 @@ static void note(void *ctx, const struct master_notice *notice)
     w->task_notices += notice->task != NULL;
 }
 
+static void note_end(void *ctx, const struct task *task, const char *hostname)
+{
+    struct world *w = ctx;
+    (void)hostname;
+    w->ended_count++;
+    w->ended_state = task->state;
+}
+
 static const struct master_ops ops = {
+    .task_ended = note_end,
     .before_change = before_change,
     .send_event = send_event,
     .close_subscriber = close_subscriber,

@@ -50,7 +50,9 @@ struct world {
     struct master *master;
     struct instant now;
     struct arena *arena;
-    size_t task_notices; // of ops.notice
+    size_t task_notices;              // of ops.notice
+    size_t ended_count;               // calls of ops.task_ended
+    Mesos__V1__TaskState ended_state; // in the last one
     uint64_t tokens[256];
     size_t token_count;
     struct end *ends[64]; // those that were ever sent something
