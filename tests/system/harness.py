@@ -19,6 +19,7 @@ import threading
 import time
 import uuid
 
+import crashes
 import leftovers
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -642,12 +643,10 @@ class Cluster:
             if process.poll() is None:
                 process.kill()
             process.wait()
-        for daemon in self.masters + self.agents:
-            log = daemon.read_log()
-            for mark in ("CHECK(", "ERROR: AddressSanitizer", "ERROR: LeakSanitizer", "runtime error:"):
-                if mark in log:
-                    self.complaints.append("%s logged '%s':\n%s" % (daemon.name, mark, log[-3000:]))
         self._find_leftovers()
+        crashes.search_folder(self.directory)  # now that no mount there can hang
+        if not crashes.is_watched():  # a script, without pytest
+            self.complaints += crashes.take()
         shutil.rmtree(self.directory, ignore_errors=True)
         if os.path.exists(self.directory):
             self.complaints.append("files left in %s" % self.directory)

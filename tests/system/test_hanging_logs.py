@@ -60,6 +60,7 @@ def test_standard_error_that_nobody_reads(cluster):
 
 
 @pytest.mark.skipif("asan" in BIN, reason="the sanitizer reports a crash itself")
+@pytest.mark.provokes_crash("SIGABRT ended", "SIGSEGV ended")
 @pytest.mark.parametrize("number", [signal.SIGABRT, signal.SIGSEGV, signal.SIGTERM])
 def test_the_last_lines_arrive(cluster, disks, number):
     """They are still in the queue when the end comes."""

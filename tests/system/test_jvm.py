@@ -417,6 +417,7 @@ def test_the_v1_api(cluster, master, agent, programs, version, is_old):
     framework.end()
 
 
+@pytest.mark.provokes_crash("SIGABRT ended")
 def test_an_exception_of_the_v1_api_ends_the_process(cluster, master, programs):
     framework = java.Framework(cluster, programs, master.address, implicit=False, program="V1Framework")
     framework.wait("SUBSCRIBED")
