@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
@@ -14,6 +15,7 @@
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/fd.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "env/env_internal.h"
 
@@ -31,6 +33,7 @@ struct stream {
 struct program {
     struct env *env; // NULL in program_run
     struct env_child *child;
+    char name[32]; // of its file, for the log
     pid_t pid;
     int pidfd; // in program_run only
     struct stream output, errors;
@@ -142,6 +145,16 @@ void program_result_free(struct program_result *result)
     mem_free(result->errors);
 }
 
+// A caller may try again, or pass the failure on to a task. The operator must still learn of it.
+static void log_crash(const struct program *p, int status)
+{
+    static const int crashes[] = {SIGABRT, SIGSEGV, SIGBUS, SIGILL, SIGFPE};
+    for (size_t i = 0; i < ARRAY_COUNT(crashes); i++)
+        if (WIFSIGNALED(status) && WTERMSIG(status) == crashes[i])
+            log_error("Program %s crashed with signal %d (process %d)", p->name, crashes[i],
+                      (int)p->pid);
+}
+
 // `status` is negative if the program is still running: it has timed out or printed too much.
 static void take_result(struct program *p, int status, struct program_result *result)
 {
@@ -151,6 +164,8 @@ static void take_result(struct program *p, int status, struct program_result *re
                                    : PROGRAM_SUCCEEDED;
     if (status < 0)
         (void)kill(-p->pid, SIGKILL);
+    else
+        log_crash(p, status);
     result->status = status < 0 ? SIGKILL : status;
     result->output_size = p->output.text.size;
     result->output = buf_take(&p->output.text);
@@ -193,6 +208,8 @@ static struct program *spawn(struct env *env, const struct program_order *order,
         .end_signal = env == NULL ? SIGKILL : 0,
     };
     CHECK(child.fd_count <= FDS_MAX);
+    const char *slash = strrchr(child.file, '/');
+    snprintf(p->name, sizeof(p->name), "%s", slash != NULL ? slash + 1 : child.file);
     AUTO_CLOSE int input = -1;
     int output = -1, errors = -1;
     int r = order->input != NULL ? program_open_memory(order->input, order->input_size, &input, err)
