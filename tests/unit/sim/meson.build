@@ -5,6 +5,10 @@ sanitized = get_option('b_sanitize') != 'none'
 test('sim-seeds', program_targets['mesos-sim'], suite: 'unit', timeout: 600,
   args: ['--first=1', sanitized ? '--seeds=20' : '--seeds=40'])
 test('sim-more-seeds', program_targets['mesos-sim'], suite: 'long', timeout: 600, args: ['--first=41', '--seeds=160'])
+# Seeds that once failed. The part `sim` of tests/run adds some that follow from the commit.
+foreach seed : [552, 605, 911, 924, 936, 1046, 1123, 1214, 1295, 1341, 1436, 1456, 1468, 1584, 1658, 1790]
+  test('sim-seed-@0@'.format(seed), program_targets['mesos-sim'], suite: 'long', timeout: 600, args: ['--seed=@0@'.format(seed)])
+endforeach
 test('sim-replay', program_targets['mesos-sim'], suite: 'unit', timeout: 600,
   args: ['--first=2001', sanitized ? '--seeds=2' : '--seeds=10', '--replay'])
 test('sim-groups', program_targets['mesos-sim'], suite: 'unit', timeout: 600,
