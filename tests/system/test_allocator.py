@@ -340,6 +340,8 @@ def test_the_operator_api_tells_why_as_well(cluster):
         for x, y in zip(a["not_offered"], b["not_offered"]):
             assert y.pop("text").startswith("the framework declined what is free there")
             x.pop("text")  # it has the seconds that are left
+            for key in "filtered_until", "filtered_until_last":  # each answer turns them into wall time anew
+                assert y.pop(key) == pytest.approx(x.pop(key), abs=1)
     assert told == wanted
     media = "application/x-protobuf"
     call = raw_protobuf.encode([(1, 10001), (10001, [(1, [(1, scheduler.framework_id)])])])
