@@ -11,6 +11,25 @@ bind=${BIND:-$ip}
 name=$(echo "$HOST" | tr '[:upper:]' '[:lower:]')
 first_service=${SERVICE_CIDR%.*}.1
 mkdir -p keys
+# The tasks of one machine meet here. Its node locks `node` while it lives, and `ending` while it moves its pods.
+locks=/run/meseta-kubernetes
+
+# Sets `now` to the address of an app of this group, or to nothing. A signal ends it at once.
+look_up() {
+    find_address "$1" 1 >found &
+    now=
+    ! wait $! || now=$(cat found)
+}
+
+# Sets `address`, or ends the task if it is told to end meanwhile.
+await_app() {
+    until look_up "$1" && [ -n "$now" ]; do
+        [ ! -e ending ] || exit 0
+        echo "Waiting for $1" >&2
+        pause 2
+    done
+    address=$now
+}
 
 find_program() {
     for place in "$BINARIES" "$PWD" "$PWD"/etcd-*; do

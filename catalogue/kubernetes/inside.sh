@@ -2,7 +2,8 @@
 # first, which is this shell. The usual folders are private ones: what is mounted and written there goes with the node.
 set -eu
 mount --make-rshared /
-mkdir -p node/run
+mkdir -p node
+umask 022 # containers inherit it, and so do their root folders. Only root can enter `node`.
 cat /run/systemd/resolve/resolv.conf 2>/dev/null >node/resolv.conf || cat /etc/resolv.conf >node/resolv.conf
 names=$(readlink -f /etc/resolv.conf)
 for place in /run /var/lib/kubelet /var/lib/cni /var/log/pods /var/log/containers; do
@@ -52,7 +53,7 @@ cat >/run/containerd/cni.template <<END_OF_FILE
   "name": "kubernetes",
   "plugins": [
     {
-      "type": "bridge", "bridge": "kube0", "isGateway": true, "ipMasq": true, "hairpinMode": true,
+      "type": "bridge", "bridge": "kube0", "isGateway": true, "hairpinMode": true,
       "ipam": {"type": "host-local", "ranges": [[{"subnet": "{{.PodCIDR}}"}]], "routes": [{"dst": "0.0.0.0/0"}]}
     },
     {"type": "portmap", "capabilities": {"portMappings": true}}
@@ -92,84 +93,183 @@ cat >node/kubelet.json <<END_OF_FILE
 }
 END_OF_FILE
 
-is_alive() {
-    [ -n "$1" ] && kill -0 "$1" 2>/dev/null
+ask() {
+    "$KUBECTL" --kubeconfig=drain.conf --cache-dir=cache "$@"
+}
+
+# The node ends as if it were told to, but its task fails with these words.
+give_up() {
+    [ -e ending ] || printf '%s\n' "$*" | tee mesos-failure.txt >&2
+    : >ending
+}
+
+# ---- the programs ----
+
+# restart NAME PID WORD...: starts a program again, or for the first time if PID is empty. One that cannot start ends the node.
+restart() {
+    title=$1 old=$2
+    shift 2
+    clock=$(cut -d . -f 1 /proc/uptime) failures=0
+    if [ -n "$old" ]; then
+        status=0
+        wait "$old" || status=$?
+        read -r since failures <"node/$title.started"
+        failures=$((clock - since < 30 ? failures + 1 : 0))
+        [ $failures -lt 3 ] || give_up "$(describe_end "$title" $status)"
+    fi
+    echo "$clock $failures" >"node/$title.started"
+    start "$title" "$@"
 }
 
 # What has ended starts again; the pods go on meanwhile.
 keep_running() {
     if ! is_alive "$containerd"; then
         rm -f /run/containerd/containerd.sock
-        containerd --config /run/containerd/config.toml &
+        restart containerd "$containerd" containerd --config /run/containerd/config.toml
         containerd=$!
     fi
     [ -S /run/containerd/containerd.sock ] || return 0
     if ! is_alive "$kubelet"; then
-        "$KUBELET" --config=node/kubelet.json --kubeconfig=node.conf --root-dir=/var/lib/kubelet \
-            --hostname-override="$NAME" --node-ip="$IP" &
+        restart kubelet "$kubelet" "$KUBELET" --config=node/kubelet.json --kubeconfig=node.conf --root-dir=/var/lib/kubelet \
+            --hostname-override="$NAME" --node-ip="$IP"
         kubelet=$!
     fi
-    if ! is_alive "$proxy"; then
-        "$PROXY" --kubeconfig=proxy.conf --hostname-override="$NAME" --cluster-cidr="$POD_CIDR" \
+    if ! is_alive "$proxy"; then # conntrack is the whole machine's: it stays as it is
+        restart kube-proxy "$proxy" "$PROXY" --kubeconfig=proxy.conf --hostname-override="$NAME" --cluster-cidr="$POD_CIDR" \
             --conntrack-max-per-core=0 --conntrack-tcp-timeout-established=0 --conntrack-tcp-timeout-close-wait=0 \
-            --healthz-bind-address= --metrics-bind-address= & # conntrack is the whole machine's: it stays as it is
+            --healthz-bind-address= --metrics-bind-address=
         proxy=$!
     fi
 }
 
-end() {
-    ! is_alive "$1" || kill "$1"
-    wait "$1" || true
+end_clients() {
+    end "$watcher"
+    end "$kubelet"
+    end "$proxy"
+    watcher='' kubelet='' proxy=''
 }
 
-ask() {
-    "$KUBECTL" --kubeconfig=drain.conf "$@"
+# ---- the network ----
+
+# Calls a function for each rule. Pods keep their addresses among themselves, and pass a firewall that forwards nothing, as Docker's.
+for_rules() {
+    "$1" nat POSTROUTING -s "$POD_CIDR" ! -d "$POD_CIDR" -j MASQUERADE
+    "$1" filter FORWARD -s "$POD_CIDR" -j ACCEPT
+    "$1" filter FORWARD -d "$POD_CIDR" -j ACCEPT
 }
 
-# The ways to the pods of other nodes. 99 marks them as ours.
-set_routes() {
-    ask get nodes --request-timeout=10s -o go-template='{{range .items}}{{.metadata.name}} {{.spec.podCIDR}}{{range .status.addresses}}{{if eq .type "InternalIP"}} {{.address}}{{end}}{{end}}{{"\n"}}{{end}}' \
-        >node/routes.new || return 0
-    ! cmp -s node/routes node/routes.new || return 0
-    ip route flush proto 99
-    while read -r other range at _; do
-        [ "$other" = "$NAME" ] || [ -z "$at" ] || ip route replace "$range" via "$at" proto 99 || true
-    done <node/routes.new
-    mv node/routes.new node/routes
+rule() { # ACTION TABLE WORD...
+    action=$1 table=$2
+    shift 2
+    iptables -w -t "$table" "$action" "$@" -m comment --comment meseta-kubernetes
 }
 
-drain() {
-    ask get --raw=/readyz --request-timeout=10s >/dev/null || return 0
-    echo "The node is to end: its pods move" >&2
-    ask drain "$NAME" --ignore-daemonsets --delete-emptydir-data --force --timeout="$((DRAIN_SECONDS / 2))s" || true
-    ask taint node "$NAME" mesos-task=ends:NoExecute --overwrite --request-timeout=10s || return 0 # for those of DaemonSets
-    for _ in $(seq 15); do
-        [ -n "$(ctr -a /run/containerd/containerd.sock -n k8s.io tasks ls -q)" ] || break
-        sleep 1
+add_rule() {
+    rule -C "$@" 2>/dev/null || said=$(rule -A "$@" 2>&1) || give_up "iptables on $HOST: $(printf '%s\n' "$said" | head -n 1)"
+}
+
+remove_rule() {
+    rule -D "$@" || true
+}
+
+# "NAME RANGE ADDRESS", or less while a node has no range.
+NODE_LINE='{{.metadata.name}}{{if .spec.podCIDR}} {{.spec.podCIDR}}{{range .status.addresses}}{{if eq .type "InternalIP"}} {{.address}}{{end}}{{end}}{{end}}{{"\n"}}'
+
+# A kubelet does not register a second time.
+on_deleted() {
+    [ ! -e node/registered ] || give_up "The node $NAME was deleted in Kubernetes"
+}
+
+# Keeps the routes to the pods of other nodes; 99 marks them as ours. A pod of a new node gets requests within seconds.
+apply_events() {
+    while read -r event other range at _; do
+        if [ "$other" = "$NAME" ]; then
+            : >node/registered
+            [ "$event" != DELETED ] || on_deleted
+        elif [ -n "$at" ] && [ "$event" = DELETED ]; then
+            ip route delete "$range" via "$at" proto 99 || true
+        elif [ -n "$at" ]; then
+            ip route replace "$range" via "$at" proto 99 || true
+        fi
     done
 }
 
-containerd=
-kubelet=
-proxy=
+# A new watch begins with all nodes that there are. Only the list tells which have gone since the last one.
+keep_watching() {
+    ! is_alive "$watcher" || return 0
+    [ $((round % 3)) -eq 0 ] || return 0
+    ask get nodes --request-timeout=10s -o go-template="{{range .items}}$NODE_LINE{{end}}" >node/nodes || return 0
+    cut -d ' ' -f 1 node/nodes | grep -qFx "$NAME" || on_deleted
+    ip route show proto 99 | while read -r range _ at _; do
+        cut -d ' ' -f 2,3 node/nodes | grep -qFx "$range $at" || ip route delete "$range" proto 99 || true
+    done
+    rm -f node/events
+    mkfifo node/events
+    apply_events <node/events &
+    router=$!
+    "$KUBECTL" --kubeconfig=drain.conf --cache-dir=cache get nodes --watch --output-watch-events --request-timeout=10m \
+        -o go-template="{{.type}} {{with .object}}$NODE_LINE{{end}}" >node/events &
+    watcher=$!
+}
+
+# ---- the end ----
+
+has_containers() {
+    [ -n "$(ctr -a /run/containerd/containerd.sock -n k8s.io tasks ls -q)" ]
+}
+
+# Servers on this agent may end with this node. A pod that starts after that gets no requests.
+has_starting_pods() {
+    [ -n "$(ask get pods --all-namespaces --field-selector="status.phase=Pending,spec.nodeName!=,spec.nodeName!=$NAME" -o name --request-timeout=5s)" ]
+}
+
+# wait_while SECONDS COMMAND
+wait_while() {
+    limit=$(($(cut -d . -f 1 /proc/uptime) + $1))
+    while "$2" && [ "$(cut -d . -f 1 /proc/uptime)" -lt $limit ]; do sleep 1; done
+}
+
+# Disruption budgets hold until a minute is left, or half of a short time. The other steps share that rest.
+drain() {
+    for try in 1 2 3; do
+        ! known=$(ask get node "$NAME" --ignore-not-found -o name --request-timeout=10s) || break
+        [ $try -lt 3 ] || return 0
+        sleep 2
+    done
+    [ -n "$known" ] || return 0
+    echo "The node is to end: its pods move" >&2
+    seconds=${DRAIN_SECONDS%.*}
+    rest=$((seconds < 120 ? seconds / 2 : 60))
+    ask drain "$NAME" --ignore-daemonsets --delete-emptydir-data --force --timeout="$((seconds - rest))s" || true
+    ask taint node "$NAME" mesos-task=ends:NoExecute --overwrite --request-timeout=10s || return 0 # for those of DaemonSets
+    wait_while $((rest / 3)) has_containers
+    wait_while $((rest / 3)) has_starting_pods
+}
+
+tend() {
+    if [ -e moved ]; then
+        rm moved
+        end_clients
+    fi
+    keep_running
+    keep_watching
+    round=$((round + 1))
+    pause 1
+}
+
+containerd='' kubelet='' proxy='' watcher='' router=''
 round=0
 ip link delete kube0 2>/dev/null || true # of a node that was killed
 modprobe br_netfilter 2>/dev/null || true
-while [ ! -e ending ]; do
-    if [ -e moved ]; then
-        rm moved
-        end "$kubelet"
-        end "$proxy"
-    fi
-    keep_running
-    [ $((round % 15)) -ne 5 ] || set_routes
-    round=$((round + 1))
-    sleep 2 &
-    wait $! || true
-done
-drain
-end "$kubelet"
-end "$proxy"
+for_rules add_rule
+while [ ! -e ending ]; do tend; done
+drain &
+drainer=$!
+while is_alive $drainer; do tend; done
+end_clients
+end "$router"
 "$PROXY" --cleanup || true
+for_rules remove_rule
 ip route flush proto 99
 ip link delete kube0 2>/dev/null || true
+[ ! -e mesos-failure.txt ]

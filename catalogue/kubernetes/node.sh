@@ -1,10 +1,16 @@
 # A node. This part has its certificates, knows where the apiserver is, and hears when the task is to end;
 # inside.sh, in namespaces of its own, runs what makes the node.
 [ "$(id -u)" -eq 0 ] || fail "A node has to run as root"
-needs containerd ctr runc ip iptables unshare
+needs containerd ctr runc ip iptables unshare flock
 KUBELET=$(find_program kubelet)
 PROXY=$(find_program kube-proxy)
 KUBECTL=$(find_program kubectl)
+
+# Two nodes on a machine would share their name, their bridge and their rules.
+(umask 022 && mkdir -p $locks && : >>$locks/ending)
+exec 8<$locks/ending 9>>$locks/node
+flock -w 3 9 || fail "Another node of Kubernetes runs on the machine of the agent $HOST"
+
 make_authority cluster
 sign cluster node "/O=system:nodes/CN=system:node:$name"
 sign cluster proxy /CN=system:kube-proxy
@@ -52,27 +58,48 @@ remove_groups() {
     done
 }
 
-rm -f ending moved
-trap 'touch ending' TERM
-address=$(await_address apiserver 1)
+follow_apiserver() {
+    look_up apiserver
+    [ -n "$now" ] && [ "$now" != "$address" ] || return 0
+    echo "The apiserver has moved to $now" >&2
+    address=$now
+    put_all_access
+    touch moved
+}
+
+delete_node() {
+    "$KUBECTL" --kubeconfig=drain.conf --cache-dir=cache delete node "$name" --ignore-not-found --wait=false --request-timeout=10s
+}
+
+# A node that was killed has left its entry, which may be closed for new pods.
+delete_earlier_node() {
+    for _ in $(seq 10); do
+        [ ! -e ending ] || exit 0
+        ! said=$(delete_node 2>&1) || return 0
+        pause 2
+        follow_apiserver
+    done
+    fail "The agent $HOST cannot use the apiserver at $address: $(printf '%s\n' "$said" | tail -n 1)"
+}
+
+rm -f ending
+trap ': >ending; flock -s -w 1 8 || true' TERM
+trap remove_groups EXIT
+await_app apiserver
 put_all_access
+delete_earlier_node
+rm -f moved
 export KUBELET PROXY KUBECTL GROUP="$group" NAME="$name" IP="$ip" LISTEN="$bind"
-unshare --mount --pid --fork --kill-child --mount-proc sh -c "$INSIDE" &
+unshare --mount --pid --fork --kill-child --mount-proc sh -c "$INSIDE" 8<&- 9>&- &
 inside=$!
-while kill -0 $inside 2>/dev/null; do
-    sleep 5 &
-    wait $! || true
-    now=$(find_address apiserver 1) || now=
-    if [ -n "$now" ] && [ "$now" != "$address" ]; then
-        echo "The apiserver has moved to $now" >&2
-        address=$now
-        put_all_access
-        touch moved
-    fi
+round=0
+while is_alive $inside; do
+    pause 1
+    round=$((round + 1))
+    [ $((round % 5)) -ne 0 ] || follow_apiserver
 done
 status=0
 wait $inside || status=$?
 # Also where it was killed: so Kubernetes starts its pods elsewhere at once.
-"$KUBECTL" --kubeconfig=drain.conf delete node "$name" --ignore-not-found --request-timeout=10s || true
-remove_groups
+delete_node || true
 exit $status

@@ -12,6 +12,7 @@ apiserver)
     make_authority store
     make_authority cluster
     make_common_key accounts
+    openssl pkey -in keys/accounts.key -pubout -out keys/accounts.pub # it finds no public key in the private one's file
     sign store store-client /CN=apiserver
     sign cluster server /CN=kube-apiserver
     sign cluster kubelet-client /O=system:masters/CN=kube-apiserver-kubelet-client
@@ -48,7 +49,7 @@ run_apiserver() {
         --kubelet-certificate-authority=keys/cluster.crt --kubelet-client-certificate=keys/kubelet-client.crt \
         --kubelet-client-key=keys/kubelet-client.key --kubelet-preferred-address-types=InternalIP,Hostname \
         --service-account-issuer=https://kubernetes.default.svc.cluster.local \
-        --service-account-key-file=keys/accounts.key --service-account-signing-key-file=keys/accounts.key \
+        --service-account-key-file=keys/accounts.pub --service-account-signing-key-file=keys/accounts.key \
         --service-cluster-ip-range="$SERVICE_CIDR" --authorization-mode=Node,RBAC \
         --enable-admission-plugins=NodeRestriction --allow-privileged=true $FLAGS
 }
@@ -56,7 +57,8 @@ run_apiserver() {
 run_controller_manager() {
     exec "$program" --kubeconfig=client.conf --authentication-kubeconfig=client.conf --authorization-kubeconfig=client.conf \
         --bind-address="$bind" --secure-port="$PORT_HTTPS" --tls-cert-file=keys/server.crt --tls-private-key-file=keys/server.key \
-        --leader-elect=false --use-service-account-credentials=true --service-account-private-key-file=keys/accounts.key \
+        --client-ca-file=keys/cluster.crt --authentication-skip-lookup=true \
+        --leader-elect=true --use-service-account-credentials=true --service-account-private-key-file=keys/accounts.key \
         --root-ca-file=keys/cluster.crt --cluster-signing-cert-file=keys/cluster.crt --cluster-signing-key-file=keys/cluster.key \
         --allocate-node-cidrs=true --cluster-cidr="$POD_CIDR" --service-cluster-ip-range="$SERVICE_CIDR"
 }
@@ -64,32 +66,47 @@ run_controller_manager() {
 run_scheduler() {
     exec "$program" --kubeconfig=client.conf --authentication-kubeconfig=client.conf --authorization-kubeconfig=client.conf \
         --bind-address="$bind" --secure-port="$PORT_HTTPS" --tls-cert-file=keys/server.crt --tls-private-key-file=keys/server.key \
-        --leader-elect=false
+        --client-ca-file=keys/cluster.crt --authentication-skip-lookup=true --leader-elect=true
 }
 
-server=
-trap 'is_over=1; [ -z "$server" ] || kill "$server" 2>/dev/null || true' TERM
-is_over=
+# When an agent is drained or shut down, all its tasks are told at once. Its node still needs the servers, to move its pods.
+await_node() {
+    [ -e $locks/ending ] || return 0
+    sleep 3 # for the node to hear of it
+    ! flock -n $locks/ending true || return 0
+    echo "Waiting for the node of this agent to end" >&2
+    flock $locks/ending true || true
+    sleep 2 # for the other nodes to hear of it
+}
+
+rm -f ending
+trap ': >ending' TERM
 address=
-[ -z "$needs" ] || address=$(await_address "$needs" 1)
-while [ -z "$is_over" ]; do
-    [ "$needs" != apiserver ] || put_access client "$address" >client.conf
-    case $PART in
-    controller-manager) run_controller_manager & ;;
-    *) "run_$PART" & ;;
-    esac
-    server=$!
-    has_moved=
-    while [ -z "$has_moved" ] && kill -0 "$server" 2>/dev/null; do
-        sleep 5 &
-        wait $! || true
-        [ -z "$is_over" ] || break
-        now=
-        [ -z "$needs" ] || now=$(find_address "$needs" 1) || now=
-        [ -z "$now" ] || [ "$now" = "$address" ] || has_moved=1
-    done
-    [ -z "$has_moved" ] || { echo "$needs has moved to $now" >&2; address=$now; kill "$server" || true; }
-    status=0
-    wait "$server" || status=$?
-    [ -n "$has_moved" ] || exit $status
+[ -z "$needs" ] || await_app "$needs"
+title=$(basename "$program")
+server=
+round=0
+while [ ! -e ending ]; do
+    if [ -z "$server" ]; then
+        [ "$needs" != apiserver ] || put_access client "$address" >client.conf
+        start "$title" "run_$(echo "$PART" | tr - _)"
+        server=$!
+    fi
+    pause 1
+    if ! is_alive "$server"; then
+        status=0
+        wait "$server" || status=$?
+        fail "$(describe_end "$title" $status)"
+    fi
+    round=$((round + 1))
+    now=
+    [ -z "$needs" ] || [ $((round % 5)) -ne 0 ] || look_up "$needs"
+    if [ -n "$now" ] && [ "$now" != "$address" ]; then
+        echo "$needs has moved to $now" >&2
+        address=$now
+        end "$server"
+        server=
+    fi
 done
+await_node
+end "$server"

@@ -23,7 +23,7 @@ CONFIGURATION = """
 version: 0.1
 log: {level: error}
 storage: {filesystem: {rootdirectory: %s}, delete: {enabled: true}}
-http: {addr: "127.0.0.1:%d"}
+http: {addr: "%s"}
 """
 
 
@@ -74,13 +74,13 @@ def unpacked_digest(layer):
 class Registry:
     """docker-registry on a port of its own, without any login."""
 
-    def __init__(self, directory):
+    def __init__(self, directory, ip="127.0.0.1"):
         self.port = harness.find_port()
-        self.address = "127.0.0.1:%d" % self.port
+        self.address = "%s:%d" % (ip, self.port)
         os.makedirs(directory)
         path = os.path.join(directory, "registry.yml")
         with open(path, "w", encoding="utf-8") as file:
-            file.write(CONFIGURATION % (os.path.join(directory, "blobs"), self.port))
+            file.write(CONFIGURATION % (os.path.join(directory, "blobs"), self.address))
         with open(os.path.join(directory, "log"), "w", encoding="utf-8") as log:
             self.process = subprocess.Popen(["docker-registry", "serve", path], stdout=log, stderr=log)
         harness.wait_for(self.serves, 30, "the registry")

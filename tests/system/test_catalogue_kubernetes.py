@@ -1,220 +1,256 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The catalogue's Kubernetes on three agents: nodes come and go, their pods move, and nothing is left of them.
-
-With stand-ins for its servers (kubernetes/stand_in.py), but the real containerd, runc and kubectl. Where KUBERNETES_BIN names
-a folder with the official programs, those run as well.
-"""
+"""The catalogue's Kubernetes with its real programs. One story on two machines, since each start of it is costly."""
 
 import contextlib
-import json
+import glob
 import os
-import re
-import shutil
+import pathlib
 import signal
 import subprocess
 
 import pytest
 
-import cli
 import harness
+import kubernetes_service
 import leftovers
 import netns
-from harness import PATIENCE, wait_for
+import released
+from harness import wait_for
+from kubernetes_service import HOME, ask_web, find_processes, wait_slowly
 from marathon_service import Marathon
 
-STAND_IN = os.path.join(harness.ROOT, "tests/system/kubernetes/stand_in.py")
-SERVERS = ("etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet", "kube-proxy")
-MISSING = [tool for tool in ("containerd", "ctr", "runc", "kubectl", "openssl", "curl", "iptables") if not shutil.which(tool)]
-PLACES = ("/var/lib/kubelet", "/var/lib/cni", "/var/log/pods", "/var/log/containers")
-OFFICIAL = os.environ.get("KUBERNETES_BIN", "")
+RELEASE = "a35fbe7d"  # its package does not start
+CONTAINERD, KUBELET, NODE, POD = r"containerd --config", r"\S+/kubelet ", r"unshare --mount --pid", r"httpd "
+SETTINGS = ("vm/overcommit_memory", "kernel/panic", "kernel/panic_on_oops", "net/netfilter/nf_conntrack_max")
 
-pytestmark = [
-    pytest.mark.root,
-    pytest.mark.skipif(bool(MISSING), reason="needs " + ", ".join(MISSING)),
-    pytest.mark.skipif(not netns.is_possible(), reason="needs network namespaces"),
-    pytest.mark.skipif(not leftovers.has_cgroups(), reason="needs control groups"),
-]
+pytestmark = kubernetes_service.MARKS
 
 
-@contextlib.contextmanager
-def usual_places():
-    """Nodes make folders in their usual places, to mount their own there. Those that were not there go in the end."""
-    new = [place for place in PLACES if not os.path.exists(place)]
-    try:
-        yield
-    finally:
-        for place in filter(os.path.exists, new):
-            os.rmdir(place)  # empty, or it fails
+class World:
+    """The servers all run on the machine `a`. Each machine has room for two nodes."""
 
+    def __init__(self, network, cluster):
+        self.network, self.cluster = network, cluster
+        self.master = cluster.start_master(ip=HOME, hostname=HOME)
+        self.marathon = Marathon(cluster, self.master, mesos_role="eng", mesos_authentication_principal="marathon", http_address="0.0.0.0",
+                                 hostname=HOME).start()
+        self.images = kubernetes_service.start_registry(cluster)
+        self.kubernetes = kubernetes_service.Kubernetes(cluster, self.master, self.images)
+        self.machines, self.agents = {}, {}
+        self.a, self.b = self.add_machine(), None
 
-def make_binaries(cluster):
-    """A folder with stand-ins for the servers."""
-    binaries = cluster.path("binaries")
-    os.mkdir(binaries)
-    for name in SERVERS:
-        os.symlink(STAND_IN, os.path.join(binaries, name))
-    return binaries
+    def add_machine(self):
+        machine = self.network.add()
+        self.machines[machine.ip] = machine
+        self.agents[machine.ip] = kubernetes_service.start_agent(
+            self.cluster, self.master, machine, self.images, cgroups_root="%s-%d" % (self.cluster.cgroups_root, len(self.agents)),
+            resources="cpus:6;mem:10000;disk:4096;ports:[31000-31099]")
+        return machine.ip
+
+    def on(self, host, *words):
+        return subprocess.run([*self.machines[host].prefix, *words], capture_output=True, text=True, check=True).stdout
+
+    def failure(self, app):
+        return self.marathon.get("/v2/apps/kubernetes/" + app)["app"].get("lastTaskFailure", {}).get("message", "")
+
+    def await_failure(self, app, words):
+        wait_slowly(lambda: words in self.failure(app), 120, "%s to fail with %r" % (app, words))
+
+    def nodes(self):
+        """The tasks that are healthy: id -> host."""
+        return {task["id"]: task["host"] for task in self.marathon.tasks("kubernetes/nodes")
+                if task["state"] == "TASK_RUNNING" and any(one["alive"] for one in task.get("healthCheckResults", []))}
+
+    def find_cgroups(self):
+        return [path for agent in self.agents.values() for path in leftovers.find_cgroups(agent.flags["cgroups_root"])]
+
+    def print_logs(self):
+        with contextlib.suppress(OSError, subprocess.SubprocessError):
+            print(self.kubernetes.run("get", "nodes,pods,events", "-o", "wide", "--request-timeout=5s").stdout)
+        for path in sorted(glob.glob(self.cluster.path("agent-*/work/slaves/*/frameworks/*/executors/*/runs/latest/stderr"))):
+            print("==", path, *pathlib.Path(path).read_text(errors="replace").splitlines()[-25:], sep="\n")
+        print(self.marathon.read_log())
 
 
 @pytest.fixture
 def world():
-    """A cluster of three machines, with mesos-marathon beside its master."""
-    with usual_places(), netns.Network() as network:
-        cluster = harness.Cluster()
-        here = netns.SUBNET + "1"
-        master = cluster.start_master(ip=here, hostname=here)
-        for _ in range(3):
-            machine = network.add()
-            cluster.start_agent(master, ip=machine.ip, hostname=machine.ip, prefix=machine.prefix, launcher="linux",
-                                isolation="cgroups/cpu,cgroups/mem", resources="cpus:4;mem:8192;disk:4096;ports:[31000-31099]")
-        marathon = Marathon(cluster, master, mesos_role="eng", mesos_authentication_principal="marathon", http_address="0.0.0.0", hostname=here).start()
+    with netns.Network() as network:
+        cluster, one = harness.Cluster(), None
         try:
-            yield cluster, master, marathon
+            one = World(network, cluster)
+            yield one
         finally:
-            print(marathon.read_log())
-            marathon.ask("DELETE", "/v2/groups/kubernetes?force=true")  # after a failure: nodes take their time
-            wait_for(lambda: not marathon.get("/v2/apps")["apps"] and not marathon.get("/v2/deployments"), 90, "all to end")
+            if one is not None and one.marathon.get("/v2/apps")["apps"]:  # after a failure
+                one.print_logs()
+                for agent in one.agents.values():
+                    agent.kill_machine()
             complaints = cluster.close()
+            for path in one.find_cgroups() if one is not None else []:
+                leftovers.remove_cgroup(path)
     assert not complaints, "\n".join(complaints)
 
 
-class Kubernetes:
-    """What a user of the installed system does."""
-
-    def __init__(self, world, binaries, *options):
-        cluster, master, self.marathon = world
-        self.cluster = cluster
-        self.mesos = cli.Cli(cluster, master)
-        result = self.mesos.run(["package", "install", "kubernetes", "--set=binaries=" + binaries, "--set=disk=64", "--set=server_cpus=0.2", "--set=drain_seconds=120",
-                                 "--set=node_cpus=1", *options], timeout=240)
-        assert result.returncode == 0, result.stderr.decode()
-        self.config = cluster.path("kubeconfig")
-        command = re.search(r"\n +\(umask 077; (mesos task files .*) >kubeconfig\)\n", result.stdout.decode()).group(1)
-        with open(self.config, "wb") as file:
-            subprocess.run(["sh", "-c", command], env={**self.mesos.environment, "PATH": harness.BIN + ":" + os.environ["PATH"]}, stdout=file, check=True)
-
-    def ask(self, *words):
-        result = subprocess.run(["kubectl", "--kubeconfig=" + self.config, "--cache-dir=" + self.cluster.path("cache"), *words], stdin=subprocess.DEVNULL,
-                                stdout=subprocess.PIPE, stderr=subprocess.PIPE, timeout=60 * PATIENCE, check=False)
-        assert result.returncode == 0, result.stderr.decode()
-        return result.stdout.decode()
-
-    def nodes(self):
-        return sorted(one["metadata"]["name"] for one in json.loads(self.ask("get", "nodes", "-o", "json"))["items"])
-
-    def pods(self):
-        """name -> node, once all run."""
-        items = json.loads(self.ask("get", "pods", "-o", "json"))["items"]
-        assert not [one for one in items if one["status"]["phase"] == "Failed"]
-        is_ready = len(items) == 3 and all(one["status"]["phase"] == "Running" and "deletionTimestamp" not in one["metadata"] for one in items)
-        return {one["metadata"]["name"]: one["spec"]["nodeName"] for one in items} if is_ready else None
-
-    def scale(self, count):
-        result = self.mesos.run("app scale /kubernetes/nodes %d --wait" % count, timeout=180)
-        assert result.returncode == 0, result.stderr.decode()
-
-    def uninstall(self):
-        result = self.mesos.run("package uninstall kubernetes --with-data --yes", timeout=180)
-        assert result.returncode == 0, result.stderr.decode()
+def read_settings():
+    return [path.read_text() for path in (pathlib.Path("/proc/sys", name) for name in SETTINGS) if path.exists()]
 
 
-def find_pod_groups(cluster):
-    """The control groups of all processes that are a pod's."""
-    found = []
-    for pid in leftovers.find_descendants():
-        try:
-            with open("/proc/%d/cgroup" % pid, encoding="ascii") as file:
-                found += [line for line in file.read().splitlines() if "/kubepods/" in line]
-        except OSError:
-            pass
-    return found
+def update_from_the_release(world):
+    """Its installation hangs. An update with a wrong flag hangs too, and says why. The next one runs."""
+    kubernetes, folder = world.kubernetes, world.cluster.path("released")
+    archive = released.git("archive", "--format=tar", RELEASE, "catalogue")
+    assert archive.returncode == 0, archive.stderr
+    os.mkdir(folder)
+    subprocess.run(["tar", "-x", "-C", folder], input=archive.stdout, check=True)
+    kubernetes.package("install", "kubernetes", "--catalogue=%s/catalogue" % folder, "--no-wait", "--set=nodes=2", *kubernetes.options)
+    world.await_failure("apiserver", "status 1")
+
+    with open(world.cluster.path("update"), "wb") as said:
+        words = kubernetes.mesos.command("package update kubernetes --force --set=apiserver_flags=--colour=red")
+        world.cluster.popen(words, env=kubernetes.mesos.environment, stdout=said, stderr=said)
+    line = "kube-apiserver on %s ended with status 1. Its last line: Error: unknown flag: --colour" % world.a
+    harness.wait_for_text(said.name, line, 120)
+
+    kubernetes.package("update", "kubernetes", "--force", "--no-wait", "--set=apiserver_flags=")
+    wait_slowly(lambda: world.marathon.tasks("kubernetes/nodes"), 300, "the first node")
+    world.b = world.add_machine()
+    kubernetes.log_in(kubernetes.package("update", "kubernetes"))
+    wait_slowly(lambda: kubernetes.nodes() == [world.a, world.b], 120, "two nodes")
 
 
-CONTAINERD, KUBELET, NODE, POD = r"containerd --config", r"python3 \S+/kubelet ", r"unshare --mount", r"/bin/sh -c trap 'exit 0' TERM; while"
+def start_nodes_that_fail(world):
+    """Copies of the nodes' app: one beside a node, and one on a third machine with an address that is not its own."""
+    app = world.marathon.get("/v2/apps/kubernetes/nodes")["app"]
+    third = world.add_machine()
+    for name, host, bind in (("beside", world.b, ""), ("astray", third, netns.SUBNET + "200")):
+        copy = {key: app[key] for key in ("cmd", "user", "cpus", "mem", "labels", "taskKillGracePeriodSeconds")}
+        copy.update(id="/kubernetes/" + name, env={**app["env"], "BIND": bind}, constraints=[["hostname", "IS", host]], backoffSeconds=300,
+                    portDefinitions=[{"port": 0, "name": port["name"]} for port in app["portDefinitions"]])
+        answer = world.marathon.ask("POST", "/v2/apps", copy)
+        assert answer.status == 201, answer.text
+    return third
 
 
-def find(pattern):
-    """The processes whose command line begins so; without what they have just forked."""
-    processes = leftovers.read_processes()
-    found = {pid for pid, command in leftovers.find_descendants().items() if pid in processes and re.match(pattern, command)}
-    return sorted(pid for pid in found if processes[pid][0] not in found)
+def they_say_why(world, third):
+    world.await_failure("beside", "Another node of Kubernetes runs on the machine of the agent " + world.b)
+    world.await_failure("astray", "kubelet on %s ended with status 1. Its last line: " % third)
+    for name in ("beside", "astray"):
+        world.marathon.change("DELETE", "/v2/apps/kubernetes/%s?force=true" % name)
+    world.kubernetes.mesos(["agent", "deactivate", world.agents[third].state()["id"]])
 
 
-def test_nodes_come_and_go(world):
-    cluster, master, marathon = world
-    binaries = make_binaries(cluster)
-    with open("/proc/sys/kernel/panic_on_oops", encoding="ascii") as file:
-        setting = file.read()
-    kubernetes = Kubernetes(world, binaries, "--set=nodes=2")
-    assert len(kubernetes.nodes()) == 2
-    first = wait_for(kubernetes.pods, 60, "the pods")
-    assert set(first.values()) == set(kubernetes.nodes())
-    groups = find_pod_groups(cluster)
-    assert groups and all("/%s/" % cluster.cgroups_root in line for line in groups)  # they count as the task's
+def a_pod_answers_another(world):
+    """Through a service, from the other node, past a firewall. Neither pod is root, and the client keeps its address."""
+    kubernetes = world.kubernetes
+    kubernetes.start_web(2)
+    pods = {node: name for name, node in kubernetes.await_pods().items()}
+    server, client = pods[world.a], pods[world.b]
+    service = kubernetes.items("services")["web"]["spec"]["clusterIP"]
 
-    # What makes a node ends, and starts again; the pods know nothing of it.
-    before, killed = find(POD), [find(CONTAINERD)[0], find(KUBELET)[0]]
-    for pid in killed:
-        os.kill(pid, signal.SIGKILL)
-    wait_for(lambda: len(find(CONTAINERD)) == len(find(KUBELET)) == 2 and not set(killed) & {*find(CONTAINERD), *find(KUBELET)}, 60, "both to be back")
-    assert find(POD) == before
-    # A whole node is killed: its pods end with it, and another one takes its place.
-    before = find(NODE)
-    os.kill(before[0], signal.SIGKILL)
-    wait_for(lambda: len(find(NODE)) == 2 and find(NODE) != before, 60, "the node to be replaced")
-    first = wait_for(lambda: (pods := kubernetes.pods()) and len(find(POD)) == 3 and pods, 60, "as many pods as before")
+    def ask():
+        answer = kubernetes.run("exec", client, "--", "busybox", "timeout", "10", "busybox", "wget", "-qO-", service + "/cgi-bin/who")
+        return answer.stdout.split()[:1] == [server] and answer.stdout.split()
 
-    kubernetes.scale(3)
-    assert len(kubernetes.nodes()) == 3
-    kubernetes.scale(1)
-    node, = kubernetes.nodes()
-    moved = wait_for(kubernetes.pods, 60, "the pods to move")
-    assert set(moved.values()) == {node}
-    assert {name for name, place in first.items() if place == node} <= set(moved)  # those that were there stayed
-    with open("/proc/sys/kernel/panic_on_oops", encoding="ascii") as file:
-        assert file.read() == setting
-
-    kubernetes.uninstall()
-    assert marathon.get("/v2/apps")["apps"] == []
-    assert not find_pod_groups(cluster) and not leftovers.find_cgroups(cluster.cgroups_root + "/kubepods")
-    assert not [line for line in leftovers.find_descendants().values() if "containerd" in line or STAND_IN in line or binaries in line]
+    assert wait_slowly(ask, 90, "an answer from the other node") == [server, kubernetes.items("pods")[client]["status"]["podIP"]]
+    wait_for(lambda: ask_web(world.b) == server, 60, "an answer to a client outside")
+    for agent in world.agents[world.a], world.agents[world.b]:
+        groups = [line for pid in find_processes(POD, agent) for line in leftovers.read_proc(pid, "cgroup").decode().splitlines()]
+        groups = [line for line in groups if "/kubepods/" in line]
+        assert groups and all("/%s/" % agent.flags["cgroups_root"] in line for line in groups)  # they count as the task's
 
 
-def make_keys(directory, **variables):
-    """Runs what all parts do first."""
-    os.mkdir(directory)
-    known = {"PATH": os.environ["PATH"], "MESOS_AGENT_ENDPOINT": "127.0.0.1:5051", "HOST": "Host", "SERVICE_CIDR": "10.96.0.0/16", "BINARIES": ""}
-    with open(os.path.join(harness.ROOT, "catalogue/kubernetes/common.sh"), encoding="utf-8") as file:
-        script = ". '%s/catalogue/service.sh'\n" % harness.ROOT + file.read() + "make_authority cluster; sign cluster server /CN=server; make_common_key accounts"
-    return subprocess.run(["sh", "-c", script], cwd=directory, env={**known, **variables}, stdout=subprocess.PIPE, stderr=subprocess.PIPE, check=False)
+def only_one_server_leads(world):
+    leases = world.kubernetes.items("leases", "--namespace=kube-system")
+    assert leases["kube-controller-manager"]["spec"]["holderIdentity"] and leases["kube-scheduler"]["spec"]["holderIdentity"]
 
 
-def test_who_has_the_key_is_trusted(tmp_path):
-    """Each part makes its certificates alone."""
-    key, other = "0123456789abcdef" * 4, "fedcba9876543210" * 4
-    for name, variables in (("a", {"KEY": key}), ("b", {"KEY": other, "SECRET": key}), ("c", {"KEY": other})):
-        result = make_keys(tmp_path / name, **variables)
-        assert result.returncode == 0, result.stderr
-    for name, is_trusted in (("a", True), ("b", True), ("c", False)):
-        result = subprocess.run(["openssl", "verify", "-CAfile", tmp_path / "a/keys/cluster.crt", "-verify_hostname", "host",
-                                 tmp_path / name / "keys/server.crt"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, check=False)
-        assert (result.returncode == 0) == is_trusted
-    accounts = [(tmp_path / name / "keys/accounts.key").read_text() for name in "abc"]
-    assert accounts[0] == accounts[1] != accounts[2] and accounts[0] != (tmp_path / "a/keys/cluster.key").read_text()
-    result = make_keys(tmp_path / "d", KEY="short")
-    assert result.returncode == 1 and b"32 letters" in result.stderr
+def routes_follow_the_nodes(world):
+    """Asking every half minute would be too late for the second change."""
+    def count_routes():
+        return sum("10.244.200.0/24 via " + HOME in world.on(host, "ip", "route") for host in (world.a, world.b))
+
+    world.kubernetes.ask("create", "-f", "-", given={
+        "apiVersion": "v1", "kind": "Node", "metadata": {"name": "new"}, "spec": {"podCIDR": "10.244.200.0/24"},
+        "status": {"addresses": [{"type": "InternalIP", "address": HOME}]}})
+    wait_slowly(lambda: count_routes() == 2, 20, "the routes to a new node")
+    world.kubernetes.ask("delete", "node", "new")
+    wait_slowly(lambda: count_routes() == 0, 20, "the routes to go")
 
 
-@pytest.mark.skipif(not OFFICIAL, reason="KUBERNETES_BIN names no folder with the official programs")
-def test_the_official_programs(world):
-    """A node of the real system gets ready, and goes."""
-    kubernetes = Kubernetes(world, OFFICIAL)
+def pods_outlive_the_programs(world):
+    agent = world.agents[world.b]
 
-    def is_ready():
-        items = json.loads(kubernetes.ask("get", "nodes", "-o", "json"))["items"]
-        return items and all(one["status"] == "True" for item in items for one in item["status"]["conditions"] if one["type"] == "Ready")
+    def find_programs():
+        return {*find_processes(CONTAINERD, agent), *find_processes(KUBELET, agent)}
 
-    wait_for(is_ready, 120, "the node")
-    kubernetes.scale(0)
-    wait_for(lambda: not kubernetes.nodes(), 60, "the node to go")
-    kubernetes.uninstall()
+    pods, killed = find_processes(POD, agent), find_programs()
+    assert len(pods) == 1 and len(killed) == 2
+    leftovers.kill_all(killed)
+    wait_slowly(lambda: len(find_programs() - killed) == 2, 60, "both to be back")
+    name = next(name for name, node in world.kubernetes.await_pods().items() if node == world.b)
+    wait_slowly(lambda: world.kubernetes.run("exec", name, "--", "true").returncode == 0, 90, "the kubelet to serve")
+    assert find_processes(POD, agent) == pods
+
+
+def lost_nodes_are_replaced(world):
+    """One task dies without a word while its node is closed, as in a power cut during a drain. The other's node is deleted."""
+    kubernetes, before = world.kubernetes, world.nodes()
+    kubernetes.ask("cordon", world.a)
+    [node] = find_processes(NODE, world.agents[world.a])
+    os.kill(leftovers.read_processes()[node][0], signal.SIGKILL)
+    world.await_failure("nodes", "Killed")
+    kubernetes.ask("delete", "node", world.b)
+    world.await_failure("nodes", "The node %s was deleted in Kubernetes" % world.b)
+    wait_slowly(lambda: len(world.nodes().keys() - before.keys()) == 2, 180, "two new tasks")
+    wait_slowly(lambda: kubernetes.nodes() == [world.a, world.b], 120, "both nodes to take pods")
+    wait_slowly(lambda: sum(len(find_processes(POD, agent)) for agent in world.agents.values()) == 2, 180, "as many pods as before")
+
+
+def an_update_starts_no_node_beside_another(world):
+    kubernetes, before, failure = world.kubernetes, world.nodes(), world.failure("nodes")
+    kubernetes.package("update", "kubernetes", "--set=node_mem=2000")
+    assert world.failure("nodes") == failure
+    assert sorted(world.nodes().values()) == [world.a, world.b] and not world.nodes().keys() & before.keys()
+    wait_slowly(lambda: kubernetes.nodes() == [world.a, world.b], 120, "both nodes to take pods")
+    pods = kubernetes.await_pods()
+    if len(set(pods.values())) == 1:
+        kubernetes.ask("delete", "pod", min(pods))
+
+
+def the_servers_outlast_their_node(world):
+    """Their agent is drained. Its pod moves, and the service has both pods, though no apiserver is left."""
+    kubernetes, agent = world.kubernetes, world.agents[world.a]
+    pods = {node: name for name, node in kubernetes.await_pods().items()}
+    address = kubernetes.items("pods")[pods[world.a]]["status"]["podIP"]
+    wait_slowly(lambda: address + ":8080" in world.on(world.b, "iptables-save"), 60, "the pod to be in its service")
+    kubernetes.mesos(["agent", "drain", agent.state()["id"]])
+    wait_slowly(lambda: not find_processes(r"\S+/(etcd|kube\S+) ", agent), 240, "the agent to be drained")
+    wait_slowly(lambda: address + ":8080" not in world.on(world.b, "iptables-save"), 30, "the pod to leave its service")
+    answers = set()
+    wait_for(lambda: answers.add(ask_web(world.b)) or len(answers) > 1, 60, "two pods to answer")
+    assert pods[world.b] in answers and None not in answers and pods[world.a] not in answers  # the one that was there has stayed
+
+
+def nothing_is_left(world):
+    """The last node ends although its apiserver has gone."""
+    world.kubernetes.uninstall()
+    assert world.marathon.get("/v2/apps")["apps"] == []
+    for host, agent in world.agents.items():
+        assert not find_processes(r"containerd|\S+/(containerd|kube|etcd)|httpd", agent)
+        assert "10.244." not in world.on(host, "sh", "-c", "iptables-save; ip route; ip address")
+    wait_slowly(lambda: not [one for path in world.find_cgroups() for one in glob.glob(path + "/*/")], 20, "the control groups to go")
+
+
+def test_a_cluster_from_its_start_to_its_end(world):
+    settings = read_settings()
+    update_from_the_release(world)
+    third = start_nodes_that_fail(world)
+    a_pod_answers_another(world)
+    only_one_server_leads(world)
+    routes_follow_the_nodes(world)
+    pods_outlive_the_programs(world)
+    they_say_why(world, third)
+    lost_nodes_are_replaced(world)
+    an_update_starts_no_node_beside_another(world)
+    the_servers_outlast_their_node(world)
+    nothing_is_left(world)
+    assert read_settings() == settings

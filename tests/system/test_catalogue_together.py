@@ -1,12 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """One cluster with everything on it at once: HDFS and YARN, Kubernetes, two kinds of MPI, Spark, and a web service. Then a
 machine dies under all of them.
-
-Where KUBERNETES_BIN names a folder with the official programs of Kubernetes, those run, and its pods answer over HTTP. Elsewhere its
-servers are the stand-ins of test_catalogue_kubernetes.py, whose pods only run.
 """
 
-import json
 import os
 import re
 import shutil
@@ -16,15 +12,14 @@ import pytest
 
 import books
 import harness
-import imaged
+import kubernetes_service
 import leftovers
 import netns
-import registry
-import test_catalogue_kubernetes as kubernetes
 import test_mpirun as mpirun
 import test_spark as spark
 from hadoop_service import MARKS, TEXT, Hadoop, end_job, read_lost
 from harness import PATIENCE, get, wait_for
+from kubernetes_service import wait_slowly
 from marathon_service import Marathon
 
 HOME = netns.SUBNET + "1"  # where the master is, and whoever submits jobs
@@ -34,15 +29,9 @@ WEB = {
     "id": "/web", "cmd": "echo I am $MESOS_TASK_ID >index.html; exec python3 -m http.server $PORT0", "cpus": 0.1, "mem": 64, "instances": 3,
     "constraints": [["hostname", "UNIQUE"]], "healthChecks": [{"protocol": "MESOS_HTTP", "path": "/", "intervalSeconds": 5}],
 }
-POD = "docker.io/meseta/pod:1"
-DEPLOYMENT = {
-    "apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "web"},
-    "spec": {"replicas": 3, "selector": {"matchLabels": {"app": "web"}}, "template": {"metadata": {"labels": {"app": "web"}}, "spec": {"containers": [
-        {"name": "web", "image": POD, "imagePullPolicy": "Never", "command": ["httpd", "-f", "-p", "8080", "-h", "/"]}]}}},
-}
 
 pytestmark = [
-    *MARKS, *kubernetes.pytestmark, *spark.pytestmark,
+    *MARKS, *kubernetes_service.MARKS, *spark.pytestmark,
     pytest.mark.skipif(not all(shutil.which("mpicc." + kind) for kind in mpirun.KINDS), reason="needs MPICH and Open MPI"),
 ]
 
@@ -57,25 +46,22 @@ class World:
         self.master = self.cluster.start_master(ip=HOME, hostname=HOME, agent_ping_timeout="5secs", max_agent_ping_timeouts=4)
         self.marathon = Marathon(self.cluster, self.master, mesos_role="eng", mesos_authentication_principal="marathon", http_address="0.0.0.0",
                                  hostname=HOME).start()
+        self.images = kubernetes_service.start_registry(self.cluster)
 
     def install(self):
         for _ in range(MACHINES - 1):
             self.add_machine()
         self.hadoop = Hadoop(self.cluster, self.master, datanodes=MACHINES - 1)
         self.hadoop.put_texts(MAPS)
-        self.kubernetes = kubernetes.Kubernetes(
-            (self.cluster, self.master, self.marathon), kubernetes.OFFICIAL or kubernetes.make_binaries(self.cluster),
-            "--set=nodes=%d" % (MACHINES - 1), "--set=pause_image=" + POD)
+        self.kubernetes = kubernetes = kubernetes_service.Kubernetes(self.cluster, self.master, self.images)
+        kubernetes.log_in(kubernetes.package("install", "kubernetes", "--set=nodes=%d" % (MACHINES - 1), *kubernetes.options))
         servers = self.find_tasks()
         self.last = self.add_machine()
         self.hadoop.update(datanodes=MACHINES)
-        self.kubernetes.scale(MACHINES)
+        kubernetes.package("scale", "kubernetes", str(MACHINES))
         assert servers <= self.find_tasks()  # they run on
-        self.load_image()
-        if kubernetes.OFFICIAL:
-            with open(self.cluster.path("deployment.json"), "w", encoding="utf-8") as file:
-                json.dump(DEPLOYMENT, file)
-            self.kubernetes.ask("apply", "-f", file.name)
+        wait_slowly(lambda: len(kubernetes.nodes()) == MACHINES, 120, "the nodes")
+        kubernetes.start_web(MACHINES)
         self.marathon.change("POST", "/v2/apps", WEB, status=201)
         self.programs = {kind: self.cluster.path("program-" + kind) for kind in mpirun.KINDS}
         for kind, path in self.programs.items():
@@ -83,17 +69,9 @@ class World:
 
     def add_machine(self):
         machine = self.network.add()
-        self.agents[machine.ip] = self.cluster.start_agent(
-            self.master, ip=machine.ip, hostname=machine.ip, prefix=machine.prefix, launcher="linux", isolation="cgroups/cpu,cgroups/mem",
-            resources="cpus:16;mem:12000;disk:4096;ports:[31000-31199]")
+        self.agents[machine.ip] = kubernetes_service.start_agent(self.cluster, self.master, machine, self.images,
+                                                                 resources="cpus:16;mem:12000;disk:4096;ports:[31000-31199]")
         return machine.ip
-
-    def load_image(self):
-        """Brings what pods are made of to each node, as there is no registry."""
-        registry.save(self.cluster.directory, "pod", [imaged.make_base()], tags=[POD], Cmd=["/bin/sleep", "1000000"])
-        for pid in kubernetes.find(kubernetes.CONTAINERD):
-            subprocess.run(["nsenter", "--mount", "--target=%d" % pid, "ctr", "-a", "/run/containerd/containerd.sock", "-n", "k8s.io", "images", "import",
-                            self.cluster.path("pod.tar")], check=True, timeout=60 * PATIENCE)
 
     def find_tasks(self):
         return {task["id"] for task in self.marathon.get("/v2/tasks")["tasks"]}
@@ -116,7 +94,7 @@ class World:
 
 @pytest.fixture(scope="module", name="world")
 def make_world():
-    with netns.Network() as network, kubernetes.usual_places():
+    with netns.Network() as network:
         world = World(network)
         try:
             world.install()
@@ -170,7 +148,7 @@ class Jobs:
 def test_all_at_once(world):
     jobs = Jobs(world, "first")
     assert sorted(world.read_web()) == sorted(world.agents)
-    pods = wait_for(world.kubernetes.pods, 60, "the pods")
+    pods = world.kubernetes.await_pods()
     assert sorted(pods.values()) == sorted(world.agents)
     jobs.go()
     for job in jobs.mpi.values():
@@ -182,10 +160,9 @@ def test_all_at_once(world):
     books.wait_agreed(world.master, world.cluster.agents)
 
 
-@pytest.mark.skipif(not kubernetes.OFFICIAL, reason="whether pods answer over HTTP: KUBERNETES_BIN names no folder with the official programs")
 def test_pods_answer(world):
-    for name in wait_for(world.kubernetes.pods, 60, "the pods"):
-        assert world.kubernetes.ask("get", "--raw", "/api/v1/namespaces/default/pods/%s:8080/proxy/of-the-image" % name) == "yes"
+    pods, answers = world.kubernetes.await_pods(), set()
+    wait_for(lambda: answers.add(kubernetes_service.ask_web(world.last)) or answers >= set(pods), 60, "each pod to answer")
 
 
 def test_a_machine_dies_under_all(world):
@@ -206,9 +183,8 @@ def test_a_machine_dies_under_all(world):
     new = world.add_machine()
     wait_for(lambda: new in (world.read_web() or []), 60, "the web service to be whole again")
     world.kubernetes.ask("delete", "node", world.last)
-    wait_for(lambda: new in world.kubernetes.nodes(), 120, "a node there")
-    pods = wait_for(world.kubernetes.pods, 60, "the pods to move")
-    assert world.last not in pods.values()
+    wait_slowly(lambda: new in world.kubernetes.nodes(), 120, "a node there")
+    wait_slowly(lambda: world.last not in world.kubernetes.await_pods().values(), 180, "the pods to move")
 
     # The old one comes back, with the data that it had.
     world.network.heal()
