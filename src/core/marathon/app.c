@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
+#include <stdarg.h>
 #include <string.h>
 
 #include "base/check.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "marathon/internal.h"
@@ -89,6 +91,7 @@ void app_free(struct app *app)
     mem_free(app->failure);
     mem_free(app->earlier_failures);
     mem_free(app->unknown);
+    mem_free(app->undone);
     mem_free(app->id);
     mem_free(app);
 }
@@ -208,6 +211,24 @@ void app_note_failure(struct app *app, const struct task_failure *failure)
     mem_free(app->failure);
     app->failure = buf_take(&text);
     marathon_keep(app->marathon, "failure", app->id);
+}
+
+void app_note_undone(struct app *app, const char *format, ...)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    char time[TIME_TEXT_SIZE];
+    va_list args;
+    va_start(args, format);
+    buf_vprintf(&text, format, args);
+    va_end(args);
+    log_warning("%s: %s", app->id, text.data);
+    char *former = app->undone;
+    app->undone = former != NULL
+                      ? mem_printf("%.1000s; %s", former, text.data)
+                      : mem_printf("at %s, %s", marathon_time(marathon_now_ms(app->marathon), time),
+                                   text.data);
+    mem_free(former);
+    marathon_keep(app->marathon, "app", app->id);
 }
 
 // ---- back-off ----

@@ -220,6 +220,9 @@ int batch_compare_heads(const struct tree_node *x, const struct tree_node *y);
 const char *batch_instance_id(const struct batch *b, uint32_t position, uint32_t rank,
                               struct arena *arena);
 // Returns the element's instance of the lowest rank, or NULL.
+bool batch_has_launched(const struct marathon *m, const char *task_id); // a run that is stored has
+// Makes sure that no new run gets the number of this task from a lost state. Ignores other tasks.
+void batches_skip_numbers(struct marathon *m, const char *task_id);
 struct instance *batch_instance(const struct batch *b, uint32_t position);
 void batch_note_launch(struct instance *first); // also for a stored one
 void batch_note_state(struct instance *i);

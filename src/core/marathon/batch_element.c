@@ -34,6 +34,49 @@ const char *batch_instance_id(const struct batch *b, uint32_t position, uint32_t
                         (unsigned)(b->submitted_at & 0xffffff));
 }
 
+struct named_task {
+    uint64_t number, index, time;
+};
+
+// Parses the id of a task or an instance, as batch_instance_id begins it.
+static bool parse_id(const char *id, struct named_task *ret_task)
+{
+    uint64_t parts[4];
+    if (!text_starts_with(id, BATCH_TASK_PREFIX))
+        return false;
+    const char *at = id + strlen(BATCH_TASK_PREFIX);
+    for (size_t i = 0; i < ARRAY_COUNT(parts); i++) {
+        char *end;
+        parts[i] = strtoull(at, &end, i == 3 ? 16 : 10);
+        if (end == at || *end != '.' || parts[i] > INT64_MAX / 2)
+            return false;
+        at = end + 1;
+    }
+    *ret_task = (struct named_task){.number = parts[0], .index = parts[1], .time = parts[3]};
+    return true;
+}
+
+bool batch_has_launched(const struct marathon *m, const char *task_id)
+{
+    struct named_task task;
+    const struct batch *b = parse_id(task_id, &task) ? batch_find(m, task.number) : NULL;
+    return b != NULL && b->number == task.number &&
+           (uint64_t)(b->submitted_at & 0xffffff) == task.time;
+}
+
+void batches_skip_numbers(struct marathon *m, const char *task_id)
+{
+    struct named_task task;
+    if (!parse_id(task_id, &task))
+        return;
+    // An element's position in its array is at most its index.
+    uint64_t last = task.number + (task.index < INDICES_COUNT_MAX ? task.index : INDICES_COUNT_MAX);
+    if (last <= m->batches->last_number)
+        return;
+    m->batches->last_number = last;
+    marathon_keep(m, "batches", "");
+}
+
 struct instance *batch_instance(const struct batch *b, uint32_t position)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);

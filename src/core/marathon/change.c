@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/mem.h"
 #include "marathon/id.h"
+#include "marathon/inherit.h"
 #include "marathon/internal.h"
 #include "marathon/reservation.h"
 
@@ -185,8 +186,10 @@ static void make_change(struct marathon *m, struct deployment *d, struct change 
         .sets_number = change->sets_number,
         .before = was_there && app->former != NULL ? app_store_whole(app) : TAKE_PTR(before),
     };
-    if (app != NULL)
+    if (app != NULL) {
         make_way(m, app, change);
+        mem_free(TAKE_PTR(app->undone));
+    }
     marathon_keep(m, "app", change->id);
     if (change->definition != NULL) {
         define(m, d, change);
@@ -195,6 +198,21 @@ static void make_change(struct marathon *m, struct deployment *d, struct change 
     CHECK(app != NULL); // otherwise the type would be PLAN_NONE
     app->is_removed = true;
     steps_set_former(app, NULL, 0);
+}
+
+// Returns whether the change brings back an app that existed before the state was lost.
+static bool is_restore(const struct marathon *m, const struct change_set *set)
+{
+    for (size_t i = 0; i < set->count; i++) {
+        const struct change *change = &set->changes[i];
+        if (change->definition == NULL || app_find(m, change->id) != NULL)
+            continue;
+        if (inherit_has_tasks(m, change->id))
+            return true;
+        if (change->is_copy && (set->groups != NULL || set->count > 1))
+            return true; // a single copy is more likely the model of a new app
+    }
+    return false;
 }
 
 bool marathon_change(struct marathon *m, struct change_set *set, struct marathon_answer *answer)
@@ -223,6 +241,7 @@ bool marathon_change(struct marathon *m, struct change_set *set, struct marathon
     struct deployment *d = deployment_new(m, id, set->count);
     d->version = marathon_next_version(m);
     d->is_return = set->undone != NULL;
+    d->is_restore = !d->is_return && is_restore(m, set);
     if (d->is_return)
         deployment_cancel(m, TAKE_PTR(set->undone));
     for (size_t i = 0; i < set->count; i++)
@@ -243,6 +262,13 @@ bool marathon_change(struct marathon *m, struct change_set *set, struct marathon
 
 // ---- rolling a deployment back ----
 
+// Returns whether removing the app, as a rollback would, destroys data.
+static bool must_stay(const struct marathon *m, const struct changed_app *changed)
+{
+    const struct app *app = app_find(m, changed->id);
+    return changed->before == NULL && app != NULL && reservation_holds_data(app);
+}
+
 // Returns the change that restores what the entry sets, and nothing else.
 static struct change undo(const struct marathon *m, const struct changed_app *changed,
                           struct arena *arena)
@@ -252,6 +278,12 @@ static struct change undo(const struct marathon *m, const struct changed_app *ch
     struct change change = {.id = arena_strdup(arena, changed->id)};
     change.definition =
         stored != NULL ? definition_load(arena, json_tree_get(stored, "definition")) : NULL;
+    if (must_stay(m, changed)) {
+        change.definition = definition_copy(arena, app->definition);
+        change.is_scaling = true;
+        plan_set_number(change.definition, 0, arena);
+        return change;
+    }
     if (change.definition == NULL)
         return change; // the app was new, so it is removed
     if (changed->sets_definition || app == NULL) {
@@ -268,20 +300,50 @@ static struct change undo(const struct marathon *m, const struct changed_app *ch
     return change;
 }
 
+// Tells what a rollback did to an app. `reason` is NULL if a user has asked for it.
+static void report(struct marathon *m, const char *id, const char *deployment, const char *reason,
+                   bool has_stayed)
+{
+    struct app *app = map_get(&m->apps, id);
+    if (app == NULL)
+        return;
+    if (reason != NULL)
+        app_note_undone(app, "deployment %s was rolled back%s: %s", deployment,
+                        app->is_removed ? ", which deletes this new app" : "", reason);
+    if (has_stayed)
+        app_note_undone(app, "the rollback has kept this new app for the data in its volumes. "
+                             "Scale it up to use them, or delete it to destroy them");
+}
+
 bool deployment_revert(struct marathon *m, struct deployment *d, struct marathon_answer *answer)
 {
+    if (d->is_restore && m->inheritance != NULL) {
+        marathon_answer_error(answer, 409,
+                              "Deployment '%s' restores apps after a loss of the state, and a "
+                              "rollback would delete them. Stop it with ?force=true, or change or "
+                              "delete single apps",
+                              d->id);
+        return false;
+    }
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     struct group_changes groups = {0};
     struct change_set set = {
         .arena = arena, .groups = &groups.replaced, .is_forced = true, .undone = d};
+    const char *id = arena_strdup(arena, d->id), *reason = d->reason; // the change frees `d`
+    bool *stays = arena_calloc(arena, d->changed_count + 1, sizeof(*stays));
     set.changes = arena_calloc(arena, d->changed_count + 1, sizeof(*set.changes));
-    for (size_t i = 0; i < d->changed_count; i++)
-        if (changed_is_held(&d->changed[i]))
-            set.changes[set.count++] = undo(m, &d->changed[i], arena);
+    for (size_t i = 0; i < d->changed_count; i++) {
+        if (!changed_is_held(&d->changed[i]))
+            continue;
+        stays[set.count] = must_stay(m, &d->changed[i]);
+        set.changes[set.count++] = undo(m, &d->changed[i], arena);
+    }
     history_find_groups(m, d->version, arena, &groups);
     bool is_done = marathon_change(m, &set, answer);
     if (is_done)
         group_take_back(m, &groups);
+    for (size_t i = 0; is_done && i < set.count; i++)
+        report(m, set.changes[i].id, id, reason, stays[i]);
     map_free(&groups.replaced);
     map_free(&groups.created);
     return is_done;

@@ -125,6 +125,14 @@ void deployment_cancel(struct marathon *m, struct deployment *d)
     end(m, d, "deployment_failed");
 }
 
+void deployment_note_inherited(struct app *app)
+{
+    if (app->change == NULL || app->change->before != NULL || app->change->deployment->is_restore)
+        return;
+    app->change->deployment->is_restore = true;
+    marathon_keep(app->marathon, "deployment", app->change->deployment->id);
+}
+
 void deployment_leave(struct marathon *m, struct changed_app *changed)
 {
     struct deployment *d = changed->deployment;

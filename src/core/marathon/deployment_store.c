@@ -2,7 +2,7 @@
 //
 // The stored form of a deployment:
 //
-//   {"version", "current", "return",
+//   {"version", "current", "return", "restore",
 //    "changed": [{"id", "pod", "definition", "number", "before"}],
 //    "steps": [[{"action", "app" or "left", "pod", "done", "part", "paused", "begun"}]]}
 //
@@ -20,6 +20,8 @@ char *deployment_store(const struct deployment *d)
     JSON_KEY_U64(&w, "current", d->current);
     if (d->is_return)
         JSON_KEY_BOOL(&w, "return", true);
+    if (d->is_restore)
+        JSON_KEY_BOOL(&w, "restore", true);
     DOC_OPEN_ARRAY(&w, "changed");
     for (size_t i = 0; i < d->changed_count; i++) {
         if (!changed_is_held(&d->changed[i]))
@@ -115,6 +117,7 @@ void deployment_read(struct marathon *m, const char *id, const struct json_tree 
     d->version = json_tree_integer(json, "version");
     d->current = (size_t)json_tree_integer(json, "current");
     d->is_return = json_tree_is_true(json, "return");
+    d->is_restore = json_tree_is_true(json, "restore");
     d->steps = mem_calloc(steps->count + 1, sizeof(*d->steps));
     JSON_TREE_FOREACH (steps, one) {
         struct step *step = &d->steps[d->step_count++];

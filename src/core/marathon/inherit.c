@@ -13,6 +13,8 @@
 #define ANSWER_NS (2 * NS_PER_S)   // launches wait this long for the first reconciliation
 #define VOLUME_NS (30 * NS_PER_S)  // an app waits this long for offers of its former volumes
 
+#define RUNS BATCH_TASK_PREFIX // stands for an app's id, for the tasks of all submitted runs
+
 enum { MISSED_MAX = 6 }; // a task is gone after this many reconciliations without it
 
 struct inherited_task {
@@ -132,11 +134,40 @@ static struct map *tasks_of(const struct marathon *m, const char *app_id)
     return tasks != NULL && tasks->count > 0 ? tasks : NULL;
 }
 
+bool inherit_has_tasks(const struct marathon *m, const char *app_id)
+{
+    return tasks_of(m, app_id) != NULL;
+}
+
 static void touch(struct marathon *m, const char *app_id)
 {
     struct app *app = map_get(&m->apps, app_id);
-    if (app != NULL)
-        marathon_touch(m, app);
+    if (app == NULL)
+        return;
+    deployment_note_inherited(app);
+    marathon_touch(m, app);
+}
+
+// Returns the key of an inherited task's owner: its app's id, or RUNS. Returns NULL for a task that
+// this state has launched.
+static const char *find_owner(const struct marathon *m, const char *task_id, struct arena *arena)
+{
+    const char *instance_id;
+    if (text_starts_with(task_id, BATCH_TASK_PREFIX))
+        return batch_has_launched(m, task_id) ? NULL : RUNS;
+    const char *app_id = id_of_task(arena, task_id, &instance_id);
+    return app_id != NULL && !map_has(&m->instances, instance_id) ? app_id : NULL;
+}
+
+static void warn_of_owner(const struct marathon *m, const char *owner)
+{
+    if (strcmp(owner, RUNS) == 0)
+        log_warning("Submitted runs have tasks from before the state was lost; they keep running "
+                    "until they end, but are not listed");
+    else if (app_find(m, owner) == NULL)
+        log_warning("'%s' is not defined, but has tasks from before the state was lost; they "
+                    "keep running until it is defined again",
+                    owner);
 }
 
 static void forget(struct marathon *m, const char *app_id, const char *task_id)
@@ -186,10 +217,10 @@ bool inherit_take_status(struct marathon *m, const Mesos__V1__TaskStatus *status
     if (in == NULL || !in->has_tasks)
         return false;
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    const char *task_id = status->task_id->value, *instance_id;
-    const char *app_id = id_of_task(arena, task_id, &instance_id);
-    if (app_id == NULL || map_has(&m->instances, instance_id))
+    const char *task_id = status->task_id->value, *app_id = find_owner(m, task_id, arena);
+    if (app_id == NULL)
         return false;
+    batches_skip_numbers(m, task_id);
     if (status->agent_id == NULL || (status->state != MESOS__V1__TASK_STATE__TASK_STAGING &&
                                      status->state != MESOS__V1__TASK_STATE__TASK_STARTING &&
                                      status->state != MESOS__V1__TASK_STATE__TASK_RUNNING &&
@@ -201,10 +232,7 @@ bool inherit_take_status(struct marathon *m, const Mesos__V1__TaskStatus *status
     if (tasks == NULL) {
         tasks = mem_zalloc(sizeof(*tasks));
         map_put(&in->apps, app_id, tasks);
-        if (app_find(m, app_id) == NULL)
-            log_warning("'%s' is not defined, but has tasks from before the state was lost; they "
-                        "keep running until it is defined again",
-                        app_id);
+        warn_of_owner(m, app_id);
     }
     struct inherited_task *task = map_get(tasks, task_id);
     if (task == NULL) {
@@ -222,8 +250,7 @@ bool inherit_take_status(struct marathon *m, const Mesos__V1__TaskStatus *status
 void inherit_kill(struct marathon *m, const char *task_id)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    const char *instance_id;
-    struct map *tasks = tasks_of(m, id_of_task(arena, task_id, &instance_id));
+    struct map *tasks = tasks_of(m, find_owner(m, task_id, arena));
     struct inherited_task *task = tasks != NULL ? map_get(tasks, task_id) : NULL;
     if (task != NULL)
         end_task(m, task_id, task);

@@ -2,7 +2,8 @@
 //
 // A service that has lost its state takes its former framework over (marathon_take_over), and
 // inherits tasks that it knows nothing about. An inherited task keeps running until an app with its
-// id is defined. The app's instances then replace such tasks, a few at a time.
+// id is defined. The app's instances then replace such tasks, a few at a time. Tasks of
+// submitted runs go on until they end.
 
 #pragma once
 
@@ -20,6 +21,7 @@ bool inherit_reconcile(struct marathon *m);
 // ---- tasks ----
 // Takes the status of a task that belongs to no instance. Returns whether the task is inherited.
 bool inherit_take_status(struct marathon *m, const Mesos__V1__TaskStatus *status);
+bool inherit_has_tasks(const struct marathon *m, const char *app_id);
 void inherit_kill(struct marathon *m, const char *task_id); // does nothing for other tasks
 // Kills as many of the app's inherited tasks as its minimum health allows.
 void inherit_settle(struct marathon *m, struct app *app);

@@ -282,7 +282,7 @@ struct marathon {
     struct map instances;    // id -> struct instance
     struct map deployments;  // id -> struct deployment
     struct map reservations; // id -> struct reservation
-    struct map freed;        // id of a reservation that was given up -> when, in ms
+    struct map freed;        // id of a reservation that was given up -> when (freed.c)
     struct map strays;       // id of a reservation that is not stored -> any value: it was logged
     struct map jobs;         // id -> struct job
     struct map run_apps;     // id -> struct app, of runs that are active
@@ -689,6 +689,8 @@ void deployment_touch(struct marathon *m, struct changed_app *changed); // its a
 void deployment_advance(struct marathon *m, struct deployment *d);      // may free it
 // Takes an app off the list, for a forced change. May free the deployment.
 void deployment_leave(struct marathon *m, struct changed_app *changed);
+// Call when the app gets tasks or volumes from before a loss of the state.
+void deployment_note_inherited(struct app *app);
 void deployment_cancel(struct marathon *m, struct deployment *d); // without a rollback
 bool changed_is_held(
     const struct changed_app *changed); // false for NULL, or after the app has left

@@ -104,6 +104,8 @@ struct marathon *marathon_free(struct marathon *m)
     MAP_FOREACH (&m->reservations, entry)
         reservation_free(entry->value);
     map_free(&m->reservations);
+    map_free(&m->freed);
+    map_free(&m->strays);
     history_free(m);
     inherit_free(m);
     names_free(m);

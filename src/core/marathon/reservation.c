@@ -6,8 +6,10 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "marathon/freed.h"
 #include "marathon/id.h"
 #include "model/value.h"
 
@@ -86,6 +88,7 @@ static void on_timer(struct timer *timer, struct instant now)
     struct reservation *r = CONTAINER_OF(timer, struct reservation, timer);
     r->marathon->now = now;
     if (r->app == NULL) {
+        freed_add(r->marathon, r->id);
         reservation_free(r); // it was freed, or its agent is gone
     } else {
         marathon_touch(r->marathon, r->app);
@@ -140,6 +143,27 @@ void reservation_wipe(struct instance *i)
 {
     if (i->reservation != NULL)
         give_up(i->reservation);
+}
+
+void reservation_abandon(struct instance *i)
+{
+    if (i->reservation == NULL)
+        return;
+    if (!i->reservation->is_used) {
+        give_up(i->reservation);
+        return;
+    }
+    app_note_undone(i->app, "the agent %s was marked as gone, so its instance gets new volumes",
+                    i->reservation->agent_id);
+    reservation_free(i->reservation);
+}
+
+bool reservation_holds_data(const struct app *app)
+{
+    LIST_FOREACH ((struct list *)&app->reservations, struct reservation, in_app, r)
+        if (r->is_used)
+            return true;
+    return false;
 }
 
 void reservation_wipe_all(struct app *app)
@@ -455,8 +479,9 @@ void reservation_make(struct instance *i, const Mesos__V1__Offer *offer,
         m->reserver = mem_strdup(m->framework_id);
         marathon_keep(m, "reserver", "");
     }
-    // The instance's id is still taken if its former reservation waits to be freed.
-    const char *id = map_has(&m->reservations, i->id) ? instance_draw_id(i->app, arena) : i->id;
+    // An instance that has had a task or a reservation may have left one with its id on some agent.
+    bool is_taken = i->incarnation > 0 || map_has(&m->reservations, i->id) || freed_has(m, i->id);
+    const char *id = is_taken ? instance_draw_id(i->app, arena) : i->id;
     struct reservation *r = new_reservation(m, id);
     r->app = i->app;
     r->holder = i;
@@ -554,10 +579,12 @@ void reservation_take_status(struct marathon *m, const Mesos__V1__OperationStatu
     }
     marathon_touch(m, r->app);
     m->wants_revival = true;
-    if (text_ends_with(id, RESERVE_MARK))
+    if (text_ends_with(id, RESERVE_MARK)) {
+        freed_add(m, r->id);
         reservation_free(r); // there is nothing to free on the agent
-    else
+    } else {
         give_up(r);
+    }
 }
 
 // ---- freeing ----
@@ -602,8 +629,8 @@ static const Mesos__V1__Resource *find_volume(const struct marathon *m,
     return NULL;
 }
 
-// Gives a reservation from before a loss of the state back to its app, if the app is defined again
-// and the volumes match.
+// Gives a reservation that the state does not know back to its app, if the app is defined and the
+// volumes match.
 static void inherit(struct marathon *m, const Mesos__V1__Offer *offer, const char *label,
                     struct arena *arena)
 {
@@ -631,19 +658,29 @@ static void inherit(struct marathon *m, const Mesos__V1__Offer *offer, const cha
     }
     list_prepend(&app->reservations, &r->in_app);
     reservation_use(r);
+    if (m->inheritance != NULL)
+        deployment_note_inherited(app);
+    log_info("'%s' has its volumes on %s back", app->id, offer->hostname);
 }
 
 static bool is_kept(struct marathon *m, const Mesos__V1__Offer *offer, const char *label,
                     struct arena *arena)
 {
     struct reservation *r = map_get(&m->reservations, label);
-    if (r == NULL && m->inheritance != NULL) { // it may hold data
-        inherit(m, offer, label, arena);
-        return true;
-    }
-    if (r != NULL && r->app == NULL) // wait and see whether it is offered again
+    if (r != NULL && r->app == NULL) { // wait and see whether it is offered again
         timer_set(&m->timers, &r->timer, time_add(m->now.mono, FREED_NS));
-    return r != NULL && r->app != NULL && strcmp(r->agent_id, offer->agent_id->value) == 0;
+        return false;
+    }
+    if (r != NULL)
+        return true;
+    if (freed_has(m, label))
+        return false;
+    inherit(m, offer, label, arena); // the state was lost, or is an older copy
+    if (!map_has(&m->reservations, label) && map_put(&m->strays, label, m) == NULL)
+        log_warning("The reservation %s on %s may hold data, and no app claims it. It is kept "
+                    "until its app is defined again, or until you destroy it at the master",
+                    label, offer->hostname);
+    return true;
 }
 
 size_t reservation_sweep(struct marathon *m, const Mesos__V1__Offer *offer, struct arena *arena,

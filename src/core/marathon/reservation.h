@@ -9,9 +9,9 @@
 //   (none) <─DESTROY, UNRESERVE─ FREEING <───────────────┘
 //
 // Invariant: a reservation is stored before the master hears of it, and is deleted only after it is
-// gone. An offered reservation that has this service's labels but is not stored is freed. So a
-// crash between any two steps leaks nothing. After a loss of the state (inherit.h), it is kept for
-// its app instead.
+// gone. Its id is remembered beyond that (freed.h), so a crash between any two steps leaks nothing.
+// Only a reservation that was given up is destroyed. One that the state does not know is kept for
+// its app, because the state may have been lost (inherit.h) or be an older copy.
 
 #pragma once
 
@@ -49,7 +49,10 @@ void reservation_use(struct reservation *r); // call when a task is launched on 
 void reservation_leave(struct instance *i);
 void reservation_wipe(struct instance *i); // frees its reservation once its task has ended
 void reservation_wipe_all(struct app *app);
-void reservation_free(struct reservation *r); // only forgets it; tells the master nothing
+// Lets the instance go elsewhere, and destroys nothing: the machine may return with its volumes.
+void reservation_abandon(struct instance *i);
+bool reservation_holds_data(const struct app *app); // some task was launched on its volumes
+void reservation_free(struct reservation *r);       // only forgets it; tells the master nothing
 // Call when a deleted app is created again before it is gone. Its old reservations are given up,
 // unless the new definition needs the same resources.
 void reservation_wipe_unfit(struct app *app, const Marathon__App *definition);

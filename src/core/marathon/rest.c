@@ -316,7 +316,8 @@ bool rest_read_app(struct rest_call *c, struct rest_update *update, struct chang
     ret_change->id = ret_change->definition->id;
     ret_change->dependencies = json_tree_get(update->given, "dependencies");
     ret_change->unknown = problems.unknown;
-    ret_change->is_written = !json_tree_has(update->given, "version");
+    ret_change->is_copy = json_tree_has(update->given, "version");
+    ret_change->is_written = !ret_change->is_copy;
     if (definition_mode(ret_change->definition) == NETWORK_HOST && has_mappings)
         rest_warn(c, "%s: 'portMappings' are dropped, because the app is in the host's network",
                   ret_change->id);

@@ -11,6 +11,7 @@
 #include "marathon/id.h"
 #include "marathon/internal.h"
 #include "marathon/pod.h"
+#include "marathon/reservation.h"
 #include "marathon/rest.h"
 
 // ---- reading ----
@@ -471,6 +472,23 @@ static bool roll_back(struct wish *wish, const char *time)
     return true;
 }
 
+// An earlier state of a group lacks the apps that came later. That is no wish to destroy their
+// data. Returns false after it has set an error response.
+static bool spares_volumes(const struct wish *wish)
+{
+    for (size_t i = 0; i < wish->count; i++) {
+        const struct app *app = app_find(wish->call->marathon, wish->changes[i].id);
+        if (wish->changes[i].definition != NULL || app == NULL || !reservation_holds_data(app))
+            continue;
+        marathon_answer_error(wish->call->answer, 422,
+                              "That version of the group lacks '%s', whose persistent volumes "
+                              "would be destroyed. Delete it first, or send a group that has it",
+                              app->id);
+        return false;
+    }
+    return true;
+}
+
 static bool read_wish(struct wish *wish, struct json_tree *given, const char *id)
 {
     struct place root = {0};
@@ -478,11 +496,11 @@ static bool read_wish(struct wish *wish, struct json_tree *given, const char *id
         return scale(wish, id, json_tree_number(given, "scaleBy"));
     if (json_tree_get(given, "version")->type == JSON_TREE_TEXT &&
         given->count == 1U + (json_tree_get(given, "id")->type == JSON_TREE_TEXT))
-        return roll_back(wish, json_tree_text(given, "version"));
+        return roll_back(wish, json_tree_text(given, "version")) && spares_volumes(wish);
     if (!read_group(wish, id, given, &root))
         return false;
     remove_rest(wish);
-    return true;
+    return !json_tree_has(given, "version") || spares_volumes(wish);
 }
 
 // Takes {"enforceRole": true or false} for a top-level group.

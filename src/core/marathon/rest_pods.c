@@ -23,6 +23,7 @@ bool rest_read_pod(struct rest_call *c, struct rest_update *update, struct chang
     *ret_change =
         (struct change){.definition = pod_read(&problems, &m->rules, given, &order, update->place),
                         .is_written = !json_tree_has(given, "version")};
+    ret_change->is_copy = !ret_change->is_written;
     ret_change->unknown = problems.unknown;
     const char *id = ret_change->id = WIRE_GET(ret_change->definition, id);
     warn_of_unknown(c, id != NULL ? id : "pod", problems.unknown);
@@ -77,6 +78,8 @@ static void look(struct rest_call *c)
         rest_show_version(c, pod);
     if (text_is_equal(c->verb, "status"))
         warn_of_kept_unknown(c, pod);
+    if (text_is_equal(c->verb, "status") && pod->undone != NULL)
+        rest_warn(c, "%s: %s", pod->id, pod->undone);
 }
 
 // ---- changing ----

@@ -3,6 +3,7 @@
 // Task status updates and reconciliation. An update is acknowledged in the step that stores its
 // effect.
 
+#include "base/log.h"
 #include "base/mem.h"
 #include "marathon/batch.h"
 #include "marathon/check.h"
@@ -76,10 +77,13 @@ static void end_unknown(struct marathon *m, const Mesos__V1__TaskStatus *status)
         return;
     if (task_state_is_terminal(status->state) && status->state != TASK(UNKNOWN))
         event_unknown_end(m, status->task_id->value, end_condition(status->state));
-    if (status->state == TASK(STAGING) || status->state == TASK(STARTING) ||
-        status->state == TASK(RUNNING))
-        marathon_kill_task(m, status->task_id->value,
-                           status->agent_id != NULL ? status->agent_id->value : NULL);
+    if (status->state != TASK(STAGING) && status->state != TASK(STARTING) &&
+        status->state != TASK(RUNNING))
+        return;
+    log_info("Killing task %s: it was given up, or is newer than the stored state",
+             status->task_id->value);
+    marathon_kill_task(m, status->task_id->value,
+                       status->agent_id != NULL ? status->agent_id->value : NULL);
 }
 
 // ---- the end of a task ----
@@ -132,7 +136,7 @@ static void end_task(struct marathon *m, struct instance *i, const Mesos__V1__Ta
     }
     event_instance_changed(m, i, end_condition(status->state));
     if (status->state == TASK(GONE_BY_OPERATOR))
-        reservation_wipe(i); // its agent will not come back
+        reservation_abandon(i);
     // A daemon's instance is removed with its agent.
     bool is_gone = i->app->spec.is_daemon &&
                    (status->state == TASK(GONE) || status->state == TASK(GONE_BY_OPERATOR));

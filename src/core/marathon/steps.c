@@ -6,7 +6,7 @@
 //
 // The former definition and the current step belong to the app. So they outlast a deployment that
 // is stopped or replaced, and a rollback restores them. A step that times out rolls the deployment
-// back.
+// back, unless that is a restore.
 
 #include <string.h>
 
@@ -251,19 +251,22 @@ static int64_t find_end(const struct marathon *m, struct plan_action *action)
     return action->begun_at + action->limit_ms;
 }
 
-static void take_back(struct marathon *m, struct deployment *d)
+static void take_back(struct marathon *m, struct deployment *d, struct app *late)
 {
     struct marathon_answer answer = {0};
     AUTO_FREE char *id = mem_strdup(d->id);
     d->reason = "A step took longer than upgradeStrategy.timeoutSeconds";
+    if (!d->is_stuck)
+        log_warning("'%s' is not ready within its upgradeStrategy.timeoutSeconds", late->id);
     deployment_revert(m, d, &answer);
     if (map_has(&m->deployments, id)) {
         // The rollback was refused, for example because it would drop a volume. Try again later.
         struct step *step = &d->steps[d->current];
         if (!d->is_stuck)
-            log_warning("Deployment %s took longer than upgradeStrategy.timeoutSeconds, but cannot "
-                        "be rolled back: %s",
-                        id, answer.body.data);
+            app_note_undone(late,
+                            "deployment %s took longer than upgradeStrategy.timeoutSeconds, but "
+                            "cannot be rolled back: %s",
+                            id, answer.body.data);
         d->is_stuck = true;
         d->reason = NULL;
         for (size_t i = 0; i < step->count; i++)
@@ -283,11 +286,20 @@ static void on_timer(struct timer *timer, struct instant now)
         struct plan_action *action = &step->actions[i];
         if (find_end(m, action) > marathon_now_ms(m))
             continue;
-        if (action->paused_at == 0) {
-            take_back(m, d);
+        struct app *app = map_get(&m->apps, action->app_id);
+        if (action->paused_at != 0) {
+            go_on(m, d, action);
+        } else if (d->is_restore) {
+            action->limit_ms = 0;
+            mem_free(TAKE_PTR(app->undone)); // each start of the service comes here again
+            app_note_undone(app,
+                            "it was not ready within upgradeStrategy.timeoutSeconds. Deployment %s "
+                            "restores a backup, so it is not rolled back, and waits for the app",
+                            d->id);
+        } else {
+            take_back(m, d, app);
             return;
         }
-        go_on(m, d, action);
     }
     steps_watch(m, d);
 }

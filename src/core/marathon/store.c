@@ -6,11 +6,13 @@
 //   framework                 the framework's id
 //   app/ID                    {"definition", "version", "scaled", "configured", "removed"};
 //                             during a change in steps also "former", in the same form, and "part";
-//                             "unknown": the unknown fields of its last request
+//                             "unknown": the unknown fields of its last request;
+//                             "undone": what the service has undone since
 //   version/ID/MILLISECONDS   the app as it was then; "scaling": only its number was new
 //   group/ID                  {"dependencies", "version"}
 //   instance/ID               its state and its task
 //   reservation/ID            an instance's reserved resources and persistent volumes
+//   freed/ID                  {"at"}: that reservation was given up, and may be destroyed
 //   reserver                  the framework id in the labels of reservations
 //   inheritance               {"tasks"}: the framework was taken over after a loss of the state
 //   deployment/ID             deployment_store.c
@@ -31,6 +33,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "marathon/batch.h"
+#include "marathon/freed.h"
 #include "marathon/inherit.h"
 #include "marathon/pod.h"
 #include "marathon/reservation.h"
@@ -63,6 +66,12 @@ char *app_store_whole(const struct app *app)
         buf_printf(&whole, ",\"former\":%s,\"part\":%zu", app->former->text, app->former->part);
     if (app->unknown != NULL)
         buf_printf(&whole, ",\"unknown\":%s", app->unknown);
+    if (app->undone != NULL) {
+        struct json_writer w;
+        buf_puts(&whole, ",\"undone\":");
+        json_begin(&w, &whole);
+        json_string(&w, app->undone);
+    }
     buf_putc(&whole, '}');
     return buf_take(&whole);
 }
@@ -147,6 +156,8 @@ static char *value_of(const struct marathon *m, const char *key)
         const struct reservation *r = map_get(&m->reservations, rest + 1);
         return r != NULL ? reservation_store(r) : NULL;
     }
+    if (text_starts_with(key, "freed/"))
+        return freed_store(m, rest + 1);
     if (strcmp(key, "subscribers") == 0)
         return subscribers_store(m);
     if (strcmp(key, "inheritance") == 0)
@@ -211,6 +222,8 @@ static int read_app(struct marathon *m, const char *id, const struct json_tree *
     app->is_removed = json_tree_is_true(json, "removed");
     mem_free(app->unknown);
     app->unknown = doc_print(json_tree_get(json, "unknown"));
+    mem_free(app->undone);
+    app->undone = mem_strdup(doc_filled(json_tree_text(json, "undone")));
     steps_read_former(app, json);
     note_version(m, app->version);
     return 0;
@@ -304,11 +317,11 @@ static void read_group(struct marathon *m, const char *id, const struct json_tre
 }
 
 // The order of loading: an app comes before the objects that refer to it.
-static const char *const kinds[] = {"format",    "framework",    "app/",        "version/",
-                                    "failure/",  "group/",       "job/",        "run/",
-                                    "instance/", "reservation/", "reserver",    "deployment/",
-                                    "past/",     "subscribers",  "inheritance", "earlier/",
-                                    "batches",   "batch/",       "batch-page/", "batch-task/"};
+static const char *const kinds[] = {
+    "format",      "framework",   "app/",        "version/",     "failure/", "group/",
+    "job/",        "run/",        "instance/",   "reservation/", "reserver", "deployment/",
+    "past/",       "subscribers", "inheritance", "earlier/",     "batches",  "batch/",
+    "batch-page/", "batch-task/", "freed/"};
 
 static int read_json(struct marathon *m, const struct marathon_item *item,
                      const struct json_tree *json, struct error *err)
@@ -338,6 +351,8 @@ static int read_json(struct marathon *m, const struct marathon_item *item,
         read_group(m, rest, json);
     } else if (text_starts_with(key, "reservation/")) {
         reservation_restore(m, rest + 1, json);
+    } else if (text_starts_with(key, "freed/")) {
+        freed_read(m, rest + 1, json);
     } else if (text_starts_with(key, "deployment/")) {
         note_version(m, json_tree_integer(json, "version"));
         deployment_read(m, rest + 1, json);

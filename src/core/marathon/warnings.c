@@ -148,6 +148,8 @@ void warn_of_app(struct rest_call *c, const struct app *app)
 {
     const Marathon__Container *container = app->definition->container;
     const Marathon__Docker *docker = WIRE_GET(container, docker);
+    if (app->undone != NULL)
+        rest_warn(c, "%s: %s", app->id, app->undone);
     WIRE_FOREACH (docker, parameters, one)
         warn_of_parameter(c, app, one->key);
     WIRE_FOREACH (container, volumes, one)
