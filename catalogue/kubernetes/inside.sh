@@ -50,7 +50,7 @@ END_OF_FILE
 cat >/run/containerd/cni.template <<END_OF_FILE
 {
   "cniVersion": "0.4.0",
-  "name": "kubernetes",
+  "name": "meseta-kubernetes",
   "plugins": [
     {
       "type": "bridge", "bridge": "kube0", "isGateway": true, "hairpinMode": true,
@@ -172,6 +172,17 @@ remove_rule() {
     rule -D "$@" || true
 }
 
+# Pods that end with their node leave the rules for their host ports. Those would catch the requests for later pods.
+remove_host_ports() {
+    iptables -w -t nat -S 2>/dev/null | grep '^-A CNI-HOSTPORT-DNAT .*name: \\"meseta-kubernetes\\"' >node/ports || return 0
+    {
+        echo '*nat'
+        sed 's/^-A/-D/' node/ports
+        awk '!seen[$NF]++ { print "-F", $NF; print "-X", $NF }' node/ports
+        echo COMMIT
+    } | iptables-restore -w --noflush || true
+}
+
 # "NAME RANGE ADDRESS", or less while a node has no range.
 NODE_LINE='{{.metadata.name}}{{if .spec.podCIDR}} {{.spec.podCIDR}}{{range .status.addresses}}{{if eq .type "InternalIP"}} {{.address}}{{end}}{{end}}{{end}}{{"\n"}}'
 
@@ -261,6 +272,7 @@ containerd='' kubelet='' proxy='' watcher='' router=''
 round=0
 ip link delete kube0 2>/dev/null || true # of a node that was killed
 modprobe br_netfilter 2>/dev/null || true
+remove_host_ports
 for_rules add_rule
 while [ ! -e ending ]; do tend; done
 drain &
@@ -269,6 +281,7 @@ while is_alive $drainer; do tend; done
 end_clients
 end "$router"
 "$PROXY" --cleanup || true
+remove_host_ports
 for_rules remove_rule
 ip route flush proto 99
 ip link delete kube0 2>/dev/null || true

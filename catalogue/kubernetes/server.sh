@@ -76,7 +76,7 @@ await_node() {
     ! flock -n $locks/ending true || return 0
     echo "Waiting for the node of this agent to end" >&2
     flock $locks/ending true || true
-    sleep 2 # for the other nodes to hear of it
+    sleep 5 # for the other nodes to hear of the moved pods
 }
 
 rm -f ending

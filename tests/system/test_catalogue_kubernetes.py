@@ -216,6 +216,14 @@ def an_update_starts_no_node_beside_another(world):
         kubernetes.ask("delete", "pod", min(pods))
 
 
+def open_a_host_port(world):
+    """Nobody will ask this pod to end, so its rules are the node's to remove."""
+    container = {"name": "a", "image": world.images.address + "/pause:1", "ports": [{"containerPort": 80, "hostPort": 8081}]}
+    world.kubernetes.ask("create", "--namespace=kube-system", "-f", "-", given={
+        "apiVersion": "v1", "kind": "Pod", "metadata": {"name": "port"}, "spec": {"nodeName": world.b, "containers": [container]}})
+    wait_slowly(lambda: "--dport 8081" in world.on(world.b, "iptables-save"), 60, "the pod's port")
+
+
 def the_servers_outlast_their_node(world):
     """Their agent is drained. Its pod moves, and the service has both pods, though no apiserver is left."""
     kubernetes, agent = world.kubernetes, world.agents[world.a]
@@ -243,14 +251,15 @@ def nothing_is_left(world):
 def test_a_cluster_from_its_start_to_its_end(world):
     settings = read_settings()
     update_from_the_release(world)
-    third = start_nodes_that_fail(world)
     a_pod_answers_another(world)
+    third = start_nodes_that_fail(world)
     only_one_server_leads(world)
     routes_follow_the_nodes(world)
     pods_outlive_the_programs(world)
     they_say_why(world, third)
     lost_nodes_are_replaced(world)
     an_update_starts_no_node_beside_another(world)
+    open_a_host_port(world)
     the_servers_outlast_their_node(world)
     nothing_is_left(world)
     assert read_settings() == settings
