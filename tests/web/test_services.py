@@ -59,9 +59,12 @@ def test_a_new_app_by_form(marathon, pages):
     fill(page, "#field-instances", "2")
     assert definition(page)["id"] == "Bad_name" and definition(page)["instances"] == 2
     page.expected = ["422"]
+    # The focus moves in the step that marks the field, and not a frame later.
+    page.run("""new MutationObserver(() => { window.focused ??= document.activeElement.id; })
+        .observe(document.querySelector('#field-id'), {attributeFilter: ['aria-invalid']})""")
     press(page, "See what will change")
     page.wait("document.querySelector('#field-id').getAttribute('aria-invalid') == 'true'")
-    assert page.text("#field-id-problem") != "" and page.run("document.activeElement.id") == "field-id"
+    assert page.text("#field-id-problem") != "" and page.run("window.focused") == page.run("document.activeElement.id") == "field-id"
     looks.check_barriers(page)
     looks.keep(page, "services-new-refused")
     # The other way round: the form follows what is written as JSON.

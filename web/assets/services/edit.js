@@ -2,7 +2,7 @@
 //
 // An app's definition, as a form and as JSON at once. Before anything is changed, what will be different is shown, and the
 // steps that this takes. `version` in the address: begin with that former definition.
-import { html, useEffect, useRef, useState, useStore } from '../lib.js';
+import { html, useEffect, useLayoutEffect, useRef, useState, useStore } from '../lib.js';
 import { useLive } from '../data.js';
 import { reader } from '../live.js';
 import { go, href, useDraft } from '../router.js';
@@ -76,7 +76,7 @@ function Editor({ id, before, first, isChanging }) {
   useEffect(() => {
     if (plan) review.current?.scrollIntoView({ block: 'nearest' });
   }, [plan]);
-  useEffect(() => {
+  useLayoutEffect(() => {
     if (error?.details?.length) document.querySelector('.edit [aria-invalid="true"]')?.focus();
   }, [error]);
   const form = { value, set: (path, next) => replace(put(value, path, next)), replace, details: error?.details ?? [], shown: new Set() };
