@@ -137,15 +137,17 @@ def test_history_and_roles_tell_what_is_held(cluster, master, agent):
 
 @pytest.mark.soak
 def test_ten_thousand_agents(cluster, master, swarm, pages):
-    """10,000 agents and 100,000 tasks: the home page is usable within two seconds; open, it costs less than 1 % of a core."""
+    """10,000 agents and 100,000 tasks: the home page is usable within two seconds; open, it costs less than 1 % of a core.
+    The first round of measuring is eight times as fast as the others, and has a limit of its own."""
     def cpu():
         with open("/proc/%d/stat" % master.pid, encoding="utf-8") as file:
             fields = file.read().rpartition(")")[2].split()
         return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
+    span = 30  # the master pings all agents every 15 s, and both spans must hold as many of those bursts
     swarm(10000, 100000)
     began = cpu()
-    time.sleep(20)
+    time.sleep(span)
     without = cpu() - began
     clock = time.monotonic()
     page = pages(master)
@@ -153,10 +155,17 @@ def test_ten_thousand_agents(cluster, master, swarm, pages):
     looks.settle(page)
     usable = time.monotonic() - clock
     began = cpu()
-    time.sleep(20)
-    share = (cpu() - began - without) / 20
-    print("usable after %.2f s; open it costs %.2f %% of a core" % (usable, 100 * share))
-    assert usable < 2 * PATIENCE and share < 0.01
+    sums = [0, 0]
+    while not 0 < sums[-1] <= sums[-2]:  # the sum grows until the first round has asked each agent
+        sums.append(ask(master, "usage?measure=true").get("measured", {}).get("mem", 0))
+        assert time.monotonic() - clock < 60 * PATIENCE, "the first round of measuring does not end"
+        time.sleep(1)
+    first_round = cpu() - began
+    began = cpu()
+    time.sleep(span)
+    share = (cpu() - began - without) / span
+    print("usable after %.2f s; the first round costs %.2f s; open it costs %.2f %% of a core" % (usable, first_round, 100 * share))
+    assert usable < 2 * PATIENCE and first_round < 0.5 and share < 0.01
     took = [ask(master, "tasks?search=%s" % text)["took_us"] for text in ("swarm-9999", "none-has-this", "99999")]
     print("search: %s us" % took)
     assert max(took) < 200000 * PATIENCE

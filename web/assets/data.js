@@ -12,6 +12,9 @@ const GAP_MIN_MS = 1000;
 const GAP_PER_TOOK = 250; // at most 1/250 of the master's time
 /** How often measured use is asked for; nothing tells when it changes. */
 export const MEASURE_MS = 3000;
+// A large cluster is measured more slowly, so a costly table asks less often. The master stops measuring after 15 s without a request.
+const POLL_PER_TOOK = 1000;
+const POLL_MAX_MS = 12000;
 const QUICK_RUNS = 3; // the first requests follow each other sooner, since they start the measuring
 
 /** An answer that is none: `status` 0 when nobody answered. `message` can be shown. */
@@ -129,10 +132,11 @@ export class Refresher {
     this.seen = versions;
     this.isDue = false;
     if (this.every) {
+      const gap = Math.max(this.every, Math.min(POLL_MAX_MS, (POLL_PER_TOOK * took) / 1000));
       this.poll = setTimeout(() => {
         this.isDue = true;
         this.check();
-      }, ++this.runs <= QUICK_RUNS ? GAP_MIN_MS : this.every);
+      }, ++this.runs <= QUICK_RUNS ? GAP_MIN_MS : gap);
     }
     this.notBefore = performance.now() + Math.max(failed ? 3000 : GAP_MIN_MS, (GAP_PER_TOOK * took) / 1000);
     this.check();
