@@ -4,7 +4,8 @@
 // executors down within their grace period, and exits; a second SIGUSR1 kills them at once. On
 // SIGTERM and SIGINT it exits at once, as for an upgrade: executors of checkpointing frameworks
 // keep running, and the next agent recovers them. SIGHUP reopens the logs, and rereads the TLS
-// files, credentials and ACLs.
+// files, credentials and ACLs. On SIGUSR2, and on SIGTERM at the machine's shutdown, it ends its
+// tasks, tells the master, and exits with its id kept.
 
 #include <signal.h>
 #include <stdio.h>
@@ -21,12 +22,14 @@
 
 static void on_signal(void *ctx, int signal)
 {
-    if (signal == SIGUSR1) {
+    if (signal == SIGUSR1)
         agent_daemon_shutdown(ctx, "Received SIGUSR1 signal");
-    } else {
-        agent_daemon_leave(ctx, signal == SIGTERM ? "Received SIGTERM signal"
-                                                  : "Received SIGINT signal");
-    }
+    else if (signal == SIGUSR2)
+        agent_daemon_close(ctx, "The agent is being switched off (SIGUSR2)");
+    else if (signal == SIGTERM)
+        agent_daemon_terminate(ctx);
+    else
+        agent_daemon_leave(ctx, "Received SIGINT signal");
 }
 
 static int run(struct env *env, struct daemon_flags *flags, struct error *err)
@@ -41,6 +44,7 @@ static int run(struct env *env, struct daemon_flags *flags, struct error *err)
         env_on_end_signal(env, SIGTERM, on_signal, daemon);
         env_on_end_signal(env, SIGINT, on_signal, daemon);
         env_on_signal(env, SIGUSR1, on_signal, daemon);
+        env_on_signal(env, SIGUSR2, on_signal, daemon);
         r = service_run(env, agent_daemon_describe, daemon);
     }
     agent_daemon_free(daemon);

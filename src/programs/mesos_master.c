@@ -27,28 +27,29 @@
 
 // ---- who we are ----
 
-// The address to advertise: the one in the flags, else that of the host's name, else 127.0.0.1. In
-// a group, the host's name is the one by which the others know it: `member`.
-static void find_ip(struct env *env, const struct master_flags *flags, const char *member,
-                    char ret_ip[INET_ADDRSTRLEN])
+// The address to advertise: the one in the flags, else that of the host's name, else the machine's.
+// In a group, the host's name is the one by which the others know it.
+static struct own_address find_address(const struct master_flags *flags, struct replica *replica)
 {
     const char *given =
         flags->daemon.advertise_ip != NULL ? flags->daemon.advertise_ip : flags->daemon.ip;
-    char name[256];
-    snprintf(ret_ip, INET_ADDRSTRLEN, "127.0.0.1");
-    if (given != NULL && strcmp(given, "0.0.0.0") != 0)
-        snprintf(ret_ip, INET_ADDRSTRLEN, "%s", given);
-    else if (member != NULL || gethostname(name, sizeof(name)) == 0)
-        env_wait_for_ip(env, member != NULL ? member : name, ret_ip);
+    if (given == NULL || strcmp(given, "0.0.0.0") == 0)
+        return replica_find_address(replica, replica_own_host(replica));
+    struct own_address address = {0};
+    snprintf(address.ip, sizeof(address.ip), "%s", given);
+    return address;
 }
 
 static void find_hostname(struct env *env, const struct master_flags *flags, const char *member,
-                          const char *ip, char ret_name[NI_MAXHOST])
+                          const struct own_address *address, char ret_name[NI_MAXHOST])
 {
     const char *given = flags->daemon.hostname != NULL ? flags->daemon.hostname : member;
-    snprintf(ret_name, NI_MAXHOST, "%s", given != NULL ? given : ip);
-    if (given == NULL && flags->daemon.hostname_lookup)
-        env_wait_for_name(env, ip, ret_name);
+    snprintf(ret_name, NI_MAXHOST, "%s", given != NULL ? given : address->ip);
+    if (given != NULL || !flags->daemon.hostname_lookup)
+        return;
+    // On Debian only 127.0.1.1 may have the machine's name. 127.0.0.1 is called localhost.
+    bool is_named = address->named_ip[0] != '\0' && strcmp(address->named_ip, "127.0.0.1") != 0;
+    env_wait_for_name(env, is_named ? address->named_ip : address->ip, ret_name);
 }
 
 // ---- roles and weights ----
@@ -182,9 +183,10 @@ static int read_rate_limits(const struct master_flags *flags, struct arena *aren
 static int serve(struct env *env, const struct master_flags *flags, struct replica *replica,
                  const struct name_list *roles, struct error *err)
 {
-    char ip[INET_ADDRSTRLEN], hostname[NI_MAXHOST];
-    find_ip(env, flags, replica_own_host(replica), ip);
-    find_hostname(env, flags, replica_own_host(replica), ip, hostname);
+    const struct own_address address = find_address(flags, replica);
+    const char *ip = address.ip;
+    char hostname[NI_MAXHOST];
+    find_hostname(env, flags, replica_own_host(replica), &address, hostname);
     struct master_server_options options = {
         .env = env,
         .replica = replica,

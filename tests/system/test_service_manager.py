@@ -109,7 +109,8 @@ def test_only_lines_for_the_journal_have_priorities(cluster, log_format, start):
 
 
 def test_children_get_no_variable_of_systemd(cluster, master):
-    variables = {"NOTIFY_SOCKET": cluster.path("nobody"), "JOURNAL_STREAM": "1:1", "INVOCATION_ID": "0" * 32, "MESETA_LOG_PRIORITIES": "yes"}
+    variables = {"NOTIFY_SOCKET": cluster.path("nobody"), "JOURNAL_STREAM": "1:1", "INVOCATION_ID": "0" * 32,
+                 "MESETA_LOG_PRIORITIES": "yes"}
     cluster.start_agent(wait=False, environment=variables, ip=None, ip_discovery_command=f"env >{cluster.path('helper')}; echo 127.0.0.1")
     assert cluster.scheduler().run(f"env >{cluster.path('task')}")[1]["state"] == "TASK_FINISHED"
     for name in "helper", "task":

@@ -82,6 +82,7 @@ struct agent *agent_free(struct agent *agent)
     resources_free(agent->oversubscribed);
     mem_free(agent->obstacle);
     mem_free(agent->ip);
+    mem_free(agent->kept_ip);
     mem_free(agent->pid);
     arena_free(agent->master_arena);
     arena_free(agent->info_arena);
@@ -132,6 +133,21 @@ void agent_set_address(struct agent *agent, const char *ip, const char *hostname
         mem_printf("slave(1)@%s%s%s:%d", is_v6 ? "[" : "", ip, is_v6 ? "]" : "", agent->info->port);
     if (hostname != NULL)
         agent->info->hostname = arena_strdup(agent->info_arena, hostname);
+}
+
+void agent_keep_address(struct agent *agent)
+{
+    if (text_is_equal(agent->kept_ip, agent->ip))
+        return;
+    mem_free(agent->kept_ip);
+    agent->kept_ip = mem_strdup(agent->ip);
+    // A name that came with the address is no change of the configuration.
+    if (agent->first_info != NULL) {
+        wire_unpin(&agent->first_info->base);
+        agent->first_info->hostname = arena_strdup(agent->arena, agent->info->hostname);
+    }
+    if (agent->info->id != NULL)
+        agent_checkpoint_self(agent);
 }
 
 void agent_set_obstacle(struct agent *agent, const char *text)

@@ -118,6 +118,8 @@ void agent_run_timers(struct agent *agent, struct instant now);
 
 // Sets the agent's address, if it was not known at the start (no --ip). Call before it registers.
 void agent_set_address(struct agent *agent, const char *ip, const char *hostname);
+// Stores the present address and host name. The next process finds them in `kept_ip` and `info`.
+void agent_keep_address(struct agent *agent);
 
 // ---- recovery ----
 
@@ -216,5 +218,8 @@ size_t agent_preempt_revocable(struct agent *agent);
 // ---- the end ----
 // Unregisters, shuts the executors down, and then calls on_shut_down.
 void agent_shutdown(struct agent *agent, const char *message, struct instant now);
+// Ends all tasks with their kill policies, reports that to the master, and then calls on_shut_down.
+// The agent keeps its id. `why` is shown as the reason why it takes no tasks.
+void agent_close(struct agent *agent, const char *why, struct instant now);
 // Destroys all containers, without a grace period.
 void agent_destroy_containers(struct agent *agent);

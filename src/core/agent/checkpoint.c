@@ -55,6 +55,7 @@ void agent_checkpoint_self(struct agent *agent)
     message.info = agent->info;
     message.boot_id = (char *)agent->options.boot_id;
     message.drain = agent->drain;
+    message.ip = agent->kept_ip;
     message.first_info = agent->first_info;
     put(agent, agent->info->id != NULL ? &message.base : NULL, "agent");
 }

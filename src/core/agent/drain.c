@@ -127,13 +127,14 @@ void agent_drain_free(struct agent *agent)
 void agent_drain_mark_status(const struct agent_framework *framework, Mesos__V1__TaskStatus *status)
 {
     const Mesos__V1__DrainConfig *drain = framework->agent->drain;
-    if (drain == NULL || (status->state != MESOS__V1__TASK_STATE__TASK_KILLING &&
-                          status->state != MESOS__V1__TASK_STATE__TASK_KILLED)) {
+    if (drain == NULL && framework->agent->closing.why == NULL)
         return;
-    }
+    if (status->state != MESOS__V1__TASK_STATE__TASK_KILLING &&
+        status->state != MESOS__V1__TASK_STATE__TASK_KILLED)
+        return;
     status->has_reason = true;
     status->reason = MESOS__V1__TASK_STATUS__REASON__REASON_AGENT_DRAINING;
-    if (drain->has_mark_gone && drain->mark_gone &&
+    if (drain != NULL && drain->has_mark_gone && drain->mark_gone &&
         status->state == MESOS__V1__TASK_STATE__TASK_KILLED &&
         agent_framework_is_partition_aware(framework)) {
         status->state = MESOS__V1__TASK_STATE__TASK_GONE_BY_OPERATOR;

@@ -299,6 +299,8 @@ void agent_container_launched(struct agent *agent, const char *container_id, pid
     if (executor == NULL)
         return;
     executor->pid = pid;
+    if (agent->is_cleanup)
+        return; // its tasks run already, so it gets its SHUTDOWN and its grace period
     if (executor->state == EXECUTOR_TERMINATING) {
         log_warning("Killing executor '%s' of framework %s because it is terminating", executor->id,
                     executor->framework->id);

@@ -136,7 +136,7 @@ bool agent_executor_launch_again(struct agent_executor *executor, struct instant
     struct agent *agent = executor->framework->agent;
     if (!executor->is_recovering || executor->state != EXECUTOR_REGISTERING ||
         executor->framework->is_terminating || agent->drain != NULL || agent->is_cleanup ||
-        agent->state == AGENT_TERMINATING || has_begun(executor)) {
+        agent->closing.why != NULL || agent->state == AGENT_TERMINATING || has_begun(executor)) {
         return false;
     }
     agent_gc_schedule(agent, executor->directory, now);
@@ -234,6 +234,10 @@ static const char *find_obstacle(const struct run *run, const struct agent_frame
     if (run->agent->obstacle != NULL && executor == NULL) {
         *ret_reason = MESOS__V1__TASK_STATUS__REASON__REASON_CONTAINER_LAUNCH_FAILED;
         return run->agent->obstacle;
+    }
+    if (run->agent->closing.why != NULL) {
+        *ret_reason = MESOS__V1__TASK_STATUS__REASON__REASON_AGENT_DRAINING;
+        return run->agent->closing.why;
     }
     if (run->agent->drain != NULL) {
         *ret_reason = MESOS__V1__TASK_STATUS__REASON__REASON_AGENT_DRAINING;

@@ -335,6 +335,7 @@ static int take_over(struct loading *l, const Meseta__Checkpoint__Agent *self, s
     const Mesos__V1__AgentInfo *first = self->first_info != NULL ? self->first_info : self->info;
     if (!wire_is_equal(&first->base, &agent->info->base))
         agent->first_info = WIRE_COPY(agent->arena, Mesos__V1__AgentInfo, first);
+    agent->kept_ip = mem_strdup(self->ip);
     if (self->drain != NULL)
         agent_drain_recover(agent, self->drain, now);
     agent->is_loading = true;

@@ -46,6 +46,8 @@ void agent_send(struct agent *agent, const Meseta__Link__ToMaster *message)
 // agent.
 static const char *find_obstacle(const struct agent *agent)
 {
+    if (agent->closing.why != NULL)
+        return agent->closing.why;
     return agent->obstacle != NULL ? agent->obstacle
            : agent->drain != NULL  ? "The agent is draining"
                                    : NULL;

@@ -172,6 +172,14 @@ struct agent_gc {
     int64_t age_max_ns; // how old a sandbox may get at the current disk usage
 };
 
+// The end of all tasks, for a machine that shuts down (closing.c). Times are monotonic.
+struct agent_closing {
+    const char *why; // NULL: it has not begun
+    int64_t began;
+    int64_t patient_until; // for acknowledgements
+    struct timer look;
+};
+
 struct agent {
     uint32_t magic;
     struct arena *arena;          // owns options' texts
@@ -186,6 +194,7 @@ struct agent {
     Mesos__V1__AgentInfo *info;       // `id` is NULL until registered
     Mesos__V1__AgentInfo *first_info; // when it got its id, in `arena`; NULL: the same
     char *ip;
+    char *kept_ip;                    // in the checkpoint; NULL: none
     char *pid;                        // "slave(1)@ip:port"
     struct resources *oversubscribed; // revocable; NULL: there is no estimator
     struct resources *total;          // with dynamic reservations and volumes
@@ -225,6 +234,7 @@ struct agent {
     struct map containers; // id -> struct agent_executor, until it is gone
     struct map streams;    // framework id -> struct stream_group (streams.c)
     struct agent_gc gc;
+    struct agent_closing closing;
 
     size_t task_states[AGENT_TASK_STATES]; // live tasks by state
     size_t executor_states[EXECUTOR_STATES];

@@ -18,6 +18,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "env/machine.h"
+#include "env/program.h"
 #include "replica/own_login.h"
 #include "wire/wire.h"
 
@@ -262,34 +263,12 @@ static void on_volumes_updated(void *ctx, const char *container_id)
     agent_daemon_touch(d);
 }
 
-static void on_name(void *ctx, const char *name)
-{
-    struct agent_daemon *d = daemon_cast(ctx);
-    d->name_lookup = NULL;
-    d->is_address_known = true;
-    agent_set_address(d->agent, d->local_ip, name != NULL ? name : d->local_ip);
-    agent_survivors_note_ip(d);
-    if (name != NULL)
-        api_router_add_name(d->router, name);
-    agent_link_opened(d->agent, env_now(d->env));
-    agent_daemon_touch(d);
-}
-
 // The core is told of the link only once the agent's own address and host name are known.
 static void on_link_open(void *ctx, const char *local_ip, const char *master, uint16_t master_port)
 {
     struct agent_daemon *d = daemon_cast(ctx);
     api_router_add_master(d->router, master, master_port);
-    if (!d->is_address_known && *local_ip != '\0') {
-        d->local_ip = agent_takeover_find_ip(d, local_ip);
-        if (d->flags->daemon.hostname == NULL && d->flags->daemon.hostname_lookup)
-            d->name_lookup = env_find_name(d->env, d->local_ip, on_name, d);
-        else
-            on_name(d, d->flags->daemon.hostname);
-        return;
-    }
-    agent_link_opened(d->agent, env_now(d->env));
-    agent_daemon_touch(d);
+    agent_address_link_opened(d, local_ip, master_port);
 }
 
 static void on_link_message(void *ctx, const Meseta__Link__ToAgent *message)
@@ -305,7 +284,7 @@ static void on_link_message(void *ctx, const Meseta__Link__ToAgent *message)
 static void on_link_close(void *ctx)
 {
     struct agent_daemon *d = daemon_cast(ctx);
-    env_lookup_forget(TAKE_PTR(d->name_lookup));
+    agent_address_forget(d);
     agent_held_drop(d);
     agent_link_closed(d->agent, env_now(d->env));
     agent_daemon_touch(d);
@@ -338,6 +317,10 @@ enum service_state agent_daemon_describe(void *ctx, struct buf *out)
     const struct agent *agent = d->agent;
     if (agent->state == AGENT_TERMINATING) {
         buf_puts(out, "Ending its executors");
+        return SERVICE_WAITS;
+    }
+    if (agent->closing.why != NULL) {
+        buf_printf(out, "%s: ending all tasks", agent->closing.why);
         return SERVICE_WAITS;
     }
     if (agent->is_recovering) {
@@ -628,6 +611,7 @@ int agent_daemon_new(struct env *env, const struct agent_flags *flags,
         agent_daemon_free(d);
         return r;
     }
+    agent_address_start(d);
     agent_identity_note(d);
     agent_disks_check(d);
     agent_sandbox_sweep(d);
@@ -649,7 +633,8 @@ struct agent_daemon *agent_daemon_free(struct agent_daemon *d)
     agent_readiness_free(d);
     agent_usage_free(d);
     agent_leftovers_free(d);
-    env_lookup_forget(d->name_lookup);
+    agent_address_forget(d);
+    program_cancel(d->shutdown_question);
     own_login_free(d->login);
     agent_link_free(d->link);
     agent_sockets_close(d);

@@ -53,20 +53,27 @@ struct agent_daemon {
     const char *own_id, *former_id; // as in struct containerizer_options
     bool is_upgraded;               // a release without such ids used the work directory last
     bool is_address_known;
-    const char *local_ip;           // our end of the master link, if no flag gives an IP
-    struct env_lookup *name_lookup; // reverse lookup of local_ip, while it runs
-    struct env_hook hook;           // at the turn's end: timers, a new agent id
-    struct timer core_timer;        // the core's next deadline
+    bool has_survivors; // executors of an earlier process ran at the start
+    // For choosing the address if no flag gives one (address.c).
+    const char *local_ip; // the best so far
+    const char *peers;    // as in env/own_address.h
+    uint16_t master_port;
+    struct own_address_search *address_search; // while it runs
+    struct env_lookup *name_lookup;            // reverse lookup of local_ip, while it runs
+
+    struct env_hook hook;    // at the turn's end: timers, a new agent id
+    struct timer core_timer; // the core's next deadline
     struct timer disk_timer;
-    char *attached_id;          // agent id whose sandboxes are in /files
-    uint64_t trash_mark;        // random; marks the trash names of this process
-    uint64_t trash_count;       // paths moved away so far
-    struct list removals;       // of sandboxes (sandbox.c)
-    struct map volume_removals; // path -> struct volume_removal (volumes.c)
-    struct map volume_makings;  // path -> struct volume_making, for the current message
-    struct list held;           // messages of the master (held.c)
-    struct map held_marks;      // what those messages concern
-    struct timer held_timer;    // limits how long they wait
+    char *attached_id;                 // agent id whose sandboxes are in /files
+    uint64_t trash_mark;               // random; marks the trash names of this process
+    uint64_t trash_count;              // paths moved away so far
+    struct list removals;              // of sandboxes (sandbox.c)
+    struct map volume_removals;        // path -> struct volume_removal (volumes.c)
+    struct map volume_makings;         // path -> struct volume_making, for the current message
+    struct list held;                  // messages of the master (held.c)
+    struct map held_marks;             // what those messages concern
+    struct timer held_timer;           // limits how long they wait
+    struct program *shutdown_question; // while systemctl is asked (ending.c)
     bool is_stopping;
     bool is_leaving; // exits without unregistering; checkpointed executors go on
     struct store *store;
@@ -156,11 +163,27 @@ void agent_contacts_forget(struct agent_daemon *daemon, const char *container_id
 void agent_contacts_sweep(struct agent_daemon *daemon); // removes the files of unknown containers
 void agent_contacts_free(struct agent_daemon *daemon);
 
+// ---- ending.c ----
+// Ends the tasks, tells the master, and stops the loop. The agent keeps its id.
+void agent_daemon_close(struct agent_daemon *daemon, const char *why);
+// For SIGTERM: the same if the machine is shutting down, or else agent_daemon_leave.
+void agent_daemon_terminate(struct agent_daemon *daemon);
+
+// ---- address.c ----
+void agent_address_start(struct agent_daemon *daemon); // after the recovery, before the loop runs
+// Tells the core of the link, once the agent's address and host name are known. `link_ip` is our
+// end of the link.
+void agent_address_link_opened(struct agent_daemon *daemon, const char *link_ip,
+                               uint16_t master_port);
+void agent_address_forget(struct agent_daemon *daemon); // the link has closed
+
 // ---- survivors.c ----
 // Notes how the executor has subscribed. `token` is the valid token that it showed, or NULL.
 void agent_survivors_note(struct agent_daemon *daemon, struct http_request *r,
                           const struct agent_executor *executor, const char *token);
 void agent_survivors_note_ip(const struct agent_daemon *daemon); // call when it becomes known
+// The address that was noted last, or NULL. The caller frees it.
+char *agent_survivors_read_ip(const struct agent_daemon *daemon);
 // Call once the core has recovered, before anything is stored or ended. Makes sure that each
 // running executor can reach this agent; -EBUSY: the agent's settings would lock one out.
 int agent_survivors_admit(struct agent_daemon *daemon, struct error *err);

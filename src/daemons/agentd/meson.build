@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 agentd_sources = files(
+  'address.c', 'ending.c',
   'authorize.c', 'caller.c', 'contacts.c', 'containers.c', 'daemon.c', 'disk.c', 'disks.c', 'domain_socket.c', 'drivers.c', 'effects.c',
   'executor.c', 'flags.c', 'held.c', 'identity.c', 'images.c', 'leftovers.c',
   'give_back.c', 'handover.c', 'keeper.c', 'mesos_read.c', 'mesos_write.c', 'takeover.c',

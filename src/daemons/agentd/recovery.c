@@ -69,7 +69,7 @@ static void on_loaded(void *ctx, int result, const struct store_item *items, siz
         .is_additive = strcmp(d->flags->reconfiguration_policy, "additive") == 0,
         .is_cleanup = strcmp(d->flags->recover, "cleanup") == 0,
         .is_new_agent = access(wish, F_OK) == 0,
-        .takes_hostname = !d->is_address_known,
+        .takes_hostname = !d->is_address_known && d->flags->daemon.hostname == NULL,
     };
     loaded->result =
         agent_recover(d->agent, &recovery, &loaded->is_rebooted, env_now(d->env), &loaded->err);

@@ -98,14 +98,20 @@ void agent_survivors_note_ip(const struct agent_daemon *d)
         log_warning("The next agent will not know this one's address: %s", err.text);
 }
 
+char *agent_survivors_read_ip(const struct agent_daemon *d)
+{
+    AUTO_FREE char *path = ip_path(d);
+    AUTO_FREE char *ip = NULL;
+    size_t size;
+    bool is_read = file_read(path, TRANSPORT_NAME_SIZE, &ip, &size, NULL) == 0 && size > 0;
+    return is_read ? TAKE_PTR(ip) : NULL;
+}
+
 // The master takes an agent with another address for a copy, and has it end all its tasks.
 static bool has_moved(const struct agent_daemon *d)
 {
-    AUTO_FREE char *path = ip_path(d);
-    AUTO_FREE char *former = NULL;
-    size_t size;
-    if (!d->is_address_known || file_read(path, TRANSPORT_NAME_SIZE, &former, &size, NULL) < 0 ||
-        size == 0 || strcmp(former, d->agent->ip) == 0)
+    AUTO_FREE char *former = agent_survivors_read_ip(d);
+    if (!d->is_address_known || former == NULL || strcmp(former, d->agent->ip) == 0)
         return false;
     log_error("No executor could go on: the agent's address was %s, and is %s", former,
               d->agent->ip);
@@ -283,6 +289,7 @@ int agent_survivors_admit(struct agent_daemon *d, struct error *err)
                              .executor = h->executor,
                              .pid = h->pid};
     }
+    d->has_survivors = running > 0;
     if (running > 0 && has_moved(d))
         locked_out = running;
     if (locked_out > 0 && d->flags->strict && !d->agent->is_cleanup)

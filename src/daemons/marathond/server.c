@@ -379,7 +379,6 @@ static void find_names(struct marathon_server *server)
 {
     const struct marathon_flags *flags = server->flags;
     bool has_address = strcmp(flags->http_address, "0.0.0.0") != 0;
-    char ip[INET_ADDRSTRLEN];
     if (flags->hostname != NULL)
         snprintf(server->hostname, sizeof(server->hostname), "%s", flags->hostname);
     else if (replica_own_host(server->replica) != NULL)
@@ -391,11 +390,12 @@ static void find_names(struct marathon_server *server)
         snprintf(server->hostname, sizeof(server->hostname), "%s", flags->http_address);
     else if (gethostname(server->hostname, sizeof(server->hostname) - 1) != 0)
         snprintf(server->hostname, sizeof(server->hostname), "localhost");
-    snprintf(server->ip, sizeof(server->ip), "127.0.0.1");
-    if (has_address)
+    if (has_address) {
         snprintf(server->ip, sizeof(server->ip), "%s", flags->http_address);
-    else if (env_wait_for_ip(server->env, server->hostname, ip))
-        snprintf(server->ip, sizeof(server->ip), "%s", ip);
+        return;
+    }
+    const struct own_address address = replica_find_address(server->replica, server->hostname);
+    snprintf(server->ip, sizeof(server->ip), "%s", address.ip);
 }
 
 // Converts "user:password" to the format of a credentials file.

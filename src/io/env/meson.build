@@ -12,6 +12,7 @@ env_lib = static_library('meseta-env', files(
     'log_file.c',
     'machine.c',
     'names.c',
+    'own_address.c',
     'program.c',
     'service.c',
     'signals.c',

@@ -31,3 +31,6 @@ typedef enum service_state service_describe_fn(void *ctx, struct buf *out);
 
 // env_run, during which systemd is kept up to date.
 int service_run(struct env *env, service_describe_fn *describe, void *ctx);
+
+// Lifts the 15 s of env_on_end_signal, for an end that systemd limits (signals.c).
+void env_allow_slow_end(void);

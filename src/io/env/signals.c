@@ -13,6 +13,7 @@
 #include "base/check.h"
 #include "base/mem.h"
 #include "env/env_internal.h"
+#include "env/service.h"
 #include "env/thread.h"
 
 enum { END_PATIENCE_S = 15 };
@@ -93,7 +94,12 @@ void env_log_flush_at_crash(void)
 
 static struct sigaction to_loop[ENV_SIGNAL_COUNT]; // libuv's handlers
 
-static atomic_bool is_ending;
+static atomic_bool is_ending, may_end_slowly;
+
+void env_allow_slow_end(void)
+{
+    may_end_slowly = true;
+}
 
 bool env_is_ending(void)
 {
@@ -111,6 +117,8 @@ static void *end_in_any_case(void *ctx)
     is_ending = true;
     to_loop[number].sa_handler(number);
     sleep(END_PATIENCE_S);
+    if (may_end_slowly)
+        return NULL;
     static const char text[] =
         "Ending at once: after 15 s the program had not ended by itself. A disk may hang.\n";
     ssize_t written = env_log_flush() ? write(STDERR_FILENO, text, sizeof(text) - 1) : 0;

@@ -16,6 +16,7 @@
 #include "replica/member.h"
 #include "replica/store_zookeeper.h"
 #include "replica/transfer.h"
+#include "replica/zk.h"
 #include "store/store_threaded.h"
 
 struct replica {
@@ -293,6 +294,19 @@ const char *replica_loss(const struct replica *replica)
 const char *replica_own_host(const struct replica *replica)
 {
     return replica->member != NULL ? member_own_name(replica->member)->host : NULL;
+}
+
+struct own_address replica_find_address(const struct replica *replica, const char *name)
+{
+    const struct replica_options *o = &replica->options;
+    struct zk_url url;
+    if (replica->member != NULL)
+        return own_address_wait(replica->env, name, member_first_list(replica->member));
+    if (o->zk == NULL || zk_url_parse(o->zk, &url, NULL) < 0)
+        return own_address_wait(replica->env, name, NULL);
+    const struct own_address address = own_address_wait(replica->env, name, url.servers);
+    zk_url_free(&url);
+    return address;
 }
 
 void replica_put_obstacle(const struct replica *replica, struct buf *out)

@@ -19,6 +19,7 @@
 #include "base/buf.h"
 #include "base/error.h"
 #include "env/env.h"
+#include "env/own_address.h"
 #include "replica/election.h"
 #include "replica/member_names.h"
 #include "store/store.h"
@@ -100,6 +101,8 @@ const char *replica_place_name(const struct replica *replica);
 const char *replica_loss(const struct replica *replica);
 // The host by which the other members know this process. NULL: it is in no group.
 const char *replica_own_host(const struct replica *replica);
+// own_address_wait, with the other members or the ZooKeeper servers as peers. It blocks.
+struct own_address replica_find_address(const struct replica *replica, const char *name);
 // Appends why no leader is known.
 void replica_put_obstacle(const struct replica *replica, struct buf *out);
 // Visits "host:port" of each master that may lead, including this one. Alone, it visits none.

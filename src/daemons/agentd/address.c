@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The address and host name of an agent without --ip. They are chosen when the first link to a
+// master opens, and then stay. The master takes an agent that returns with others for a copy, and
+// has it end its tasks. So the first of these counts:
+//
+//   1. the address of the Apache Mesos agent that this one has taken over
+//   2. the former address, if an executor has outlived the restart
+//   3. the former address, if the machine still has it and it is not loopback
+//   4. our end of the link, if that is not loopback
+//   5. the machine's address (env/own_address.h), if the master beside us listens there too
+//   6. our end of the link: no other machine can reach this master
+
+#include <string.h>
+
+#include "agentd/daemon.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "env/own_address.h"
+#include "replica/master_list.h"
+#include "replica/zk.h"
+
+static void tell_core(struct agent_daemon *d)
+{
+    agent_link_opened(d->agent, env_now(d->env));
+    agent_daemon_touch(d);
+}
+
+static void on_name(void *ctx, const char *name)
+{
+    struct agent_daemon *d = ctx;
+    d->name_lookup = NULL;
+    d->is_address_known = true;
+    agent_set_address(d->agent, d->local_ip, name != NULL ? name : d->local_ip);
+    agent_keep_address(d->agent);
+    agent_survivors_note_ip(d);
+    api_router_add_name(d->router, d->agent->info->hostname);
+    log_info("This agent is %s at %s", d->agent->info->hostname, d->local_ip);
+    tell_core(d);
+}
+
+static void take_ip(struct agent_daemon *d, const char *ip)
+{
+    const struct daemon_flags *flags = &d->flags->daemon;
+    d->local_ip = arena_strdup(d->arena, ip);
+    if (flags->hostname == NULL && text_is_equal(ip, d->agent->kept_ip))
+        on_name(d, d->agent->info->hostname);
+    else if (flags->hostname == NULL && flags->hostname_lookup)
+        d->name_lookup = env_find_name(d->env, d->local_ip, on_name, d);
+    else
+        on_name(d, flags->hostname);
+}
+
+// The address under which the agent's id is known, or NULL. Earlier releases have no checkpoint of
+// it. They left a note in the runtime directory, or only their host name.
+static const char *find_former_ip(struct agent_daemon *d, const char *link_ip)
+{
+    const char *name = d->agent->info->hostname;
+    if (d->agent->info->id == NULL || d->agent->kept_ip != NULL)
+        return d->agent->info->id != NULL ? d->agent->kept_ip : NULL;
+    AUTO_FREE char *noted = agent_survivors_read_ip(d);
+    if (noted != NULL)
+        return arena_strdup(d->arena, noted);
+    if (d->flags->daemon.hostname != NULL)
+        return link_ip;
+    return strcmp(name, "localhost") == 0 || strcmp(name, "127.0.0.1") == 0 ? "127.0.0.1" : NULL;
+}
+
+static void keep_for_executors(struct agent_daemon *d, const char *ip)
+{
+    if (own_address_is_loopback(ip) || !own_address_is_here(ip)) {
+        log_warning("This agent stays at %s for the sake of its running tasks, though other "
+                    "machines may not reach it there. It chooses anew when it starts without "
+                    "tasks: drain it and restart it",
+                    ip);
+    }
+    take_ip(d, ip);
+}
+
+static void on_found(void *ctx, const char *ip)
+{
+    struct agent_daemon *d = ctx;
+    d->address_search = NULL;
+    take_ip(d, ip != NULL && own_address_is_served(ip, d->master_port) ? ip : d->local_ip);
+}
+
+// The masters or the ZooKeeper servers. The caller frees the list.
+static char *list_peers(const char *flag)
+{
+    AUTO_FREE char *copy = mem_strdup(flag);
+    const char *text = text_trim(copy);
+    AUTO_BUF struct buf peers = BUF_INIT;
+    struct master_list masters;
+    struct zk_url url;
+    if (zk_url_parse(text, &url, NULL) == 0) {
+        buf_puts(&peers, url.servers);
+        zk_url_free(&url);
+    } else if (master_list_parse(text, &masters, NULL) == 0) {
+        master_list_put(&masters, &peers);
+    }
+    return buf_take(&peers);
+}
+
+void agent_address_start(struct agent_daemon *d)
+{
+    if (d->is_address_known) {
+        agent_keep_address(d->agent);
+        return;
+    }
+    AUTO_FREE char *peers = list_peers(d->flags->master); // it may read a file
+    d->peers = arena_strdup(d->arena, peers);
+}
+
+void agent_address_link_opened(struct agent_daemon *d, const char *link_ip, uint16_t master_port)
+{
+    if (d->is_address_known || *link_ip == '\0') {
+        tell_core(d);
+        return;
+    }
+    const char *inherited = agent_takeover_find_ip(d, "");
+    const char *former = find_former_ip(d, link_ip);
+    if (*inherited != '\0') {
+        take_ip(d, inherited);
+    } else if (former != NULL && d->has_survivors) {
+        keep_for_executors(d, former);
+    } else if (former != NULL && !own_address_is_loopback(former) && own_address_is_here(former)) {
+        take_ip(d, former);
+    } else if (!own_address_is_loopback(link_ip)) {
+        take_ip(d, link_ip);
+    } else {
+        d->local_ip = arena_strdup(d->arena, link_ip);
+        d->master_port = master_port;
+        d->address_search = own_address_search(d->env, d->peers, on_found, d);
+    }
+}
+
+void agent_address_forget(struct agent_daemon *d)
+{
+    env_lookup_forget(TAKE_PTR(d->name_lookup));
+    own_address_forget(TAKE_PTR(d->address_search));
+}

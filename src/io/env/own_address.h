@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The address by which other machines reach this one. The machine's name does not tell it, because
+// Debian maps that name to 127.0.1.1. The first of these that is not loopback counts:
+//
+//   1. the source of the route to a peer; no packet is sent
+//   2. the address of the machine's name, if an interface has it
+//   3. the address of the interface with the default route
+//   4. the address of the first interface that runs
+//
+// `peers` is a list such as "m1:5050,m2", or NULL. Names get five seconds on a thread; after that
+// only 3 and 4 count.
+
+#pragma once
+
+#include "env/env.h"
+
+bool own_address_is_loopback(const char *ip);
+bool own_address_is_here(const char *ip); // whether an interface has it; true for loopback
+// Whether a program listens on this TCP port at this IPv4 address of the machine.
+bool own_address_is_served(const char *ip, uint16_t port);
+
+// Tries only 3 and 4, which do not block. False: the machine has only loopback.
+bool own_address_guess(char ret_ip[INET_ADDRSTRLEN]);
+
+struct own_address_search;
+typedef void own_address_fn(void *ctx, const char *ip); // NULL: the machine has only loopback
+struct own_address_search *own_address_search(struct env *env, const char *peers,
+                                              own_address_fn *on_found, void *ctx);
+// Cancels a search whose callback has not run yet. Accepts NULL.
+void own_address_forget(struct own_address_search *search);
+
+// What a daemon announces that listens on all addresses.
+struct own_address {
+    char ip[INET_ADDRSTRLEN];       // loopback if the machine has no other
+    char named_ip[INET_ADDRSTRLEN]; // of the name, even if that is loopback; "": it has none
+};
+// Blocks; for use before the loop runs. `name` is what the operator calls this machine, or NULL
+// for its own name. Its address is taken, unless that is loopback only by the name service's say.
+struct own_address own_address_wait(struct env *env, const char *name, const char *peers);
