@@ -11,7 +11,12 @@
 #define FLAG_CHECK_ARGUMENT "--check_mesos_flags"
 
 // Checks a command line, and starts nothing. Returns 0 if it is acceptable.
-typedef int flag_check_fn(int argc, char *const argv[], struct error *err);
+typedef int flag_check_fn(int argc, char *const argv[], char *const environment[],
+                          struct error *err);
 
-// `required` is a NULL-terminated list of arguments that are always passed. Returns an exit status.
+// `required` is a NULL-terminated list of variables that stand in for required flags. Returns an
+// exit status.
 int flag_check_main(flag_check_fn *check, const char *const *required);
+// Call when a daemon cannot start with its flags. If several are refused, prints them all.
+void flag_check_tell_all(flag_check_fn *check, const char *const *required, int argc,
+                         char *const argv[], char *const environment[]);

@@ -51,31 +51,42 @@ static int run(struct env *env, struct daemon_flags *flags, struct error *err)
     return r;
 }
 
-static int check_flags(int argc, char *const argv[], struct error *err)
+// The flags that only the parts of a starting agent would judge.
+static int check_parts(const struct agent_flags *flags, struct error *err)
+{
+    struct isolation isolation;
+    int r = isolation_parse(flags->container.isolation, &isolation, err);
+    if (r == 0)
+        r = isolation_check_promises(&flags->container, &isolation, err);
+    return r < 0 ? r : agent_modules_check(flags, err);
+}
+
+static int check_flags(int argc, char *const argv[], char *const environment[], struct error *err)
 {
     struct agent_flags flags = {0};
-    struct isolation isolation;
-    int r = agent_flags_parse(&flags, argc, argv, (char *const[]){NULL}, err);
+    int r = agent_flags_parse(&flags, argc, argv, environment, err);
     if (r != 0)
         return r;
-    r = isolation_parse(flags.container.isolation, &isolation, err);
-    if (r == 0)
-        r = isolation_check_promises(&flags.container, &isolation, err);
-    if (r == 0 && flags.modules != NULL)
-        r = agent_modules_check_shown(flags.modules, err);
+    r = check_parts(&flags, err);
     agent_flags_free(&flags);
     return r;
 }
 
 int main(int argc, char *argv[])
 {
-    if (argc == 2 && strcmp(argv[1], FLAG_CHECK_ARGUMENT) == 0) {
-        static const char *const required[] = {"--work_dir=/", "--master=localhost:5050", NULL};
+    static const char *const required[] = {"MESOS_WORK_DIR=/", "MESOS_MASTER=localhost:5050", NULL};
+    if (argc == 2 && strcmp(argv[1], FLAG_CHECK_ARGUMENT) == 0)
         return flag_check_main(check_flags, required);
-    }
     struct agent_flags flags = {0};
     struct error err = {0};
     int r = agent_flags_parse(&flags, argc, argv, environ, &err);
+    int verdict = r == 0 && !flags.give_back ? check_parts(&flags, &err) : r;
+    if (verdict < 0)
+        flag_check_tell_all(check_flags, required, argc, argv, environ);
+    if (r == 0 && verdict < 0 && flags.dry_run) {
+        agent_flags_free(&flags);
+        r = verdict;
+    }
     struct daemon_program program = {"mesos-agent", agent_program_name(), .run = run};
     program.table_count = agent_flags_tables(&program.tables);
     return daemon_main(&program, r, &err, &flags.daemon, argc, argv);

@@ -195,8 +195,8 @@ static int serve(struct env *env, const struct master_flags *flags, struct repli
         .advertise_port = (uint16_t)flags->daemon.advertise_port,
         .is_advertised = flags->daemon.advertise_ip != NULL || flags->daemon.advertise_port != 0,
         .trusts_driver_addresses = flags->trust_driver_addresses,
-        .move = {flags->join_mesos, flags->mesos_credential, flags->mesos_registry,
-                 flags->work_dir},
+        .move = {flags->join_mesos, flags->mesos_credential, flags->mesos_registry, flags->work_dir,
+                 strcmp(flags->registry, "in_memory") == 0},
         .cluster = flags->cluster,
         .log_dir = flags->daemon.log_dir,
         .external_log_file = flags->daemon.external_log_file,
@@ -276,10 +276,10 @@ static int run(struct env *env, struct daemon_flags *daemon, struct error *err)
     return r;
 }
 
-static int check_flags(int argc, char *const argv[], struct error *err)
+static int check_flags(int argc, char *const argv[], char *const environment[], struct error *err)
 {
     struct master_flags flags = {0};
-    int r = master_flags_parse(&flags, argc, argv, (char *const[]){NULL}, err);
+    int r = master_flags_parse(&flags, argc, argv, environment, err);
     if (r == 0)
         master_flags_free(&flags);
     return r;
@@ -287,12 +287,15 @@ static int check_flags(int argc, char *const argv[], struct error *err)
 
 int main(int argc, char *argv[])
 {
+    static const char *const required[] = {"MESOS_WORK_DIR=/", NULL};
     if (argc == 2 && strcmp(argv[1], FLAG_CHECK_ARGUMENT) == 0)
-        return flag_check_main(check_flags, (const char *const[]){"--work_dir=/", NULL});
+        return flag_check_main(check_flags, required);
     struct master_flags flags = {0};
     struct error err = {0};
     daemon_keep_command(argc, argv);
     int r = master_flags_parse(&flags, argc, argv, environ, &err);
+    if (r < 0)
+        flag_check_tell_all(check_flags, required, argc, argv, environ);
     struct daemon_program program = {"mesos-master", "mesos-master", .run = run};
     program.table_count = master_flags_tables(&program.tables);
     return daemon_main(&program, r, &err, &flags.daemon, argc, argv);

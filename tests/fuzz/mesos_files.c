@@ -33,6 +33,7 @@ static const char *const names[] = {
     RUN "tasks/t/task.info",
     RUN "tasks/t/task.updates",
     "containers/c/config",
+    "meta/resources/resources_and_operations.target",
 };
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -85,6 +86,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         at = cut != NULL ? cut + strlen(CUT) : end;
     }
     mesos_files_read(&h);
+    (void)mesos_tasks_find_end(arena_strndup(h.arena, (const char *)(end - size), size), h.arena);
     if (h.self != NULL)
         recover(&h);
     return 0;

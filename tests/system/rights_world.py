@@ -232,7 +232,8 @@ class Guard(Row):
     def is_refused(self, world, login, whose):
         before = self.done and self.done(world, whose)
         answer = self.ask(world, login, whose)
-        assert (answer.status, answer.text) == self.refused, (self.name, login, whose, answer.status, answer.text[:500])
+        said = answer.text.partition(" The ACLs must give you")[0]
+        assert (answer.status, said) == self.refused, (self.name, login, whose, answer.status, answer.text[:500])
         assert not self.done or self.done(world, whose) == before, (self.name, login, whose)
 
     def is_done(self, world, login, whose):

@@ -158,7 +158,9 @@ def test_what_ended_meanwhile(master, mesos):
     updates = mesos.run_of("v1") + "/tasks/v1/task.updates"
     write(updates, read(updates, "rb") + b"\xff\0\0\0\x08")
     mesos.start_process("loose", mesos.work_dir + "/slaves/loose", mesos.runtime_dir + "/containers/loose")
-    assert list_lines(mesos.call("--dry_run"), "ends") == ["ends: container loose, which is not checkpointed"]
+    assert list_lines(mesos.call("--dry_run"), "ends") == [
+        "ends: container loose, which is not checkpointed",
+        "ends: task 'o1' of framework %s, whose executor has ended" % FRAMEWORK_ID]
     scheduler = mesos.make_scheduler()
     mesos.take_over()
     assert [scheduler.wait_end(task_id)["state"] for task_id in ("o1", "c1")] == ["TASK_FAILED"] * 2

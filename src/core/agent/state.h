@@ -258,6 +258,9 @@ struct agent_place {
 };
 size_t agent_list_places(const struct agent *agent, struct arena *arena,
                          struct agent_place **ret_places);
+// The directory of a persistent volume in the new form. The text may be in the arena.
+const char *agent_volume_path_in(const char *work_dir, const Mesos__V1__Resource *volume,
+                                 struct arena *arena, bool *ret_is_mount);
 struct container_limits agent_executor_limits(const struct agent_executor *executor);
 // The spec of the executor's container, without the parts that only a launch needs.
 struct container_spec *agent_executor_describe(const struct agent_executor *executor);

@@ -51,23 +51,29 @@ static const char *role_directory(const Mesos__V1__Resource *volume, struct aren
 }
 
 // Relative roots lie below the work directory.
-static const char *disk_root(const struct agent *agent, const char *root, struct arena *arena)
+static const char *disk_root(const char *work_dir, const char *root, struct arena *arena)
 {
     if (root == NULL)
-        return agent->options.work_dir;
-    return root[0] == '/' ? root : arena_printf(arena, "%s/%s", agent->options.work_dir, root);
+        return work_dir;
+    return root[0] == '/' ? root : arena_printf(arena, "%s/%s", work_dir, root);
+}
+
+const char *agent_volume_path_in(const char *work_dir, const Mesos__V1__Resource *volume,
+                                 struct arena *arena, bool *ret_is_mount)
+{
+    const Mesos__V1__Resource__DiskInfo__Source *source = volume->disk->source;
+    *ret_is_mount = source != NULL && source->type == SOURCE(MOUNT);
+    if (*ret_is_mount)
+        return disk_root(work_dir, source->mount != NULL ? source->mount->root : NULL, arena);
+    const char *root = source != NULL && source->path != NULL ? source->path->root : NULL;
+    return arena_printf(arena, "%s/volumes/roles/%s/%s", disk_root(work_dir, root, arena),
+                        role_directory(volume, arena), volume->disk->persistence->id);
 }
 
 const char *agent_volume_path(const struct agent *agent, const Mesos__V1__Resource *volume,
                               struct arena *arena, bool *ret_is_mount)
 {
-    const Mesos__V1__Resource__DiskInfo__Source *source = volume->disk->source;
-    *ret_is_mount = source != NULL && source->type == SOURCE(MOUNT);
-    if (*ret_is_mount)
-        return disk_root(agent, source->mount != NULL ? source->mount->root : NULL, arena);
-    const char *root = source != NULL && source->path != NULL ? source->path->root : NULL;
-    return arena_printf(arena, "%s/volumes/roles/%s/%s", disk_root(agent, root, arena),
-                        role_directory(volume, arena), volume->disk->persistence->id);
+    return agent_volume_path_in(agent->options.work_dir, volume, arena, ret_is_mount);
 }
 
 // Whether one of the resources is a volume at `path`.
@@ -100,11 +106,11 @@ size_t agent_list_places(const struct agent *agent, struct arena *arena,
             place->path = agent_volume_path(agent, all[i], arena, &place->is_mount);
             place->is_volume = true;
         } else if (source != NULL && source->type == SOURCE(MOUNT) && source->mount != NULL) {
-            place->path = disk_root(agent, source->mount->root, arena);
+            place->path = disk_root(agent->options.work_dir, source->mount->root, arena);
             place->is_mount = true;
         } else if (source != NULL && source->type == SOURCE(PATH) && source->path != NULL) {
-            place->path =
-                arena_printf(arena, "%s/volumes", disk_root(agent, source->path->root, arena));
+            place->path = arena_printf(
+                arena, "%s/volumes", disk_root(agent->options.work_dir, source->path->root, arena));
         }
         count += place->path != NULL;
     }

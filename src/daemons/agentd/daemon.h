@@ -97,8 +97,8 @@ typedef int agent_parameter_fn(void *ctx, const char *key, const char *value, st
 // daemon. Fails if the flag names a module that is not built in.
 int agent_modules_read(struct agent_daemon *d, const char *name, agent_parameter_fn *take,
                        void *ctx, struct error *err);
-// Fails if --modules, as Apache Mesos' /flags shows it, names a module that is not built in.
-int agent_modules_check_shown(const char *text, struct error *err);
+// Fails if a flag names a module that is not built in. --modules may be as Mesos' /flags shows it.
+int agent_modules_check(const struct agent_flags *flags, struct error *err);
 
 // ---- oversubscribe.c ----
 int agent_oversubscribe_new(struct agent_daemon *daemon, struct error *err);

@@ -6,8 +6,10 @@
 
 #include "agentd/flags.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <string.h>
+#include <strings.h>
 #include <unistd.h>
 
 #include "base/buf.h"
@@ -338,7 +340,6 @@ static const struct flag rows[] = {
 #define PENDING_NAME(n, name, text, other)                                                         \
     MISSING(n, name, NULL, FLAG_TEXT, text, FLAG_NOT_YET, NULL, other)
 #define PENDING_TEXT(n, name, text) PENDING(n, name, NULL, FLAG_TEXT, text)
-#define PENDING_BOOL(n, name, text) PENDING(n, name, NULL, FLAG_BOOL, text)
 #define PENDING_TIME(n, name, text) PENDING(n, name, NULL, FLAG_DURATION, text)
 
 // A flag that accepts every value and has no effect. It asks for what the agent does anyway, or it
@@ -346,6 +347,8 @@ static const struct flag rows[] = {
 // be one.
 #define IDLE(n, name, type, text, why) MISSING(n, name, NULL, type, text, FLAG_IDLE, why ".", NULL)
 #define NO_APPC "images are those of Docker and OCI"
+#define EMPTY_FOLDER "the folder must be empty, since nothing is loaded from it"
+#define NO_IP6 "tasks on the host's network report only its IPv4 address"
 #define FIRST_REQUEST "the agent logs in with its first request"
 #define SYSTEMD "tasks outlive the agent under systemd and without it"
 
@@ -357,25 +360,30 @@ static const struct flag rows[] = {
             NULL)
 
 static const struct flag missing_rows[] = {
-    PENDING_TEXT(0, "resource_provider_config_dir", NULL),
-    PENDING_TEXT(1, "csi_plugin_config_dir", NULL),
-    PENDING_TEXT(2, "disk_profile_adaptor", NULL),
+    IDLE(0, "resource_provider_config_dir", FLAG_TEXT, NULL, EMPTY_FOLDER),
+    IDLE(1, "csi_plugin_config_dir", FLAG_TEXT, NULL, EMPTY_FOLDER),
+    IDLE(2, "disk_profile_adaptor", FLAG_TEXT, NULL, "there are no resource providers"),
     IDLE(6, "appc_simple_discovery_uri_prefix", FLAG_TEXT, "http://", NO_APPC),
     IDLE(7, "appc_store_dir", FLAG_TEXT, "/tmp/mesos/store/appc", NO_APPC),
-    PENDING_NAME(13, "hadoop_home", NULL, ""),
+    MISSING(13, "hadoop_home", NULL, FLAG_TEXT, NULL, FLAG_REFUSED,
+            "the fetcher cannot download from hdfs:// or s3n://. Leave the flag out if no task has "
+            "such a URI",
+            ""),
     IDLE(16, "authentication_backoff_factor", FLAG_DURATION, "1secs", FIRST_REQUEST),
     IDLE(17, "authentication_timeout_min", FLAG_DURATION, "5secs", FIRST_REQUEST),
     IDLE(18, "authentication_timeout_max", FLAG_DURATION, "1mins", FIRST_REQUEST),
     IDLE(19, "executor_reregistration_retry_interval", FLAG_DURATION, NULL,
          "executors connect by themselves"),
-    PENDING_BOOL(21, "gc_non_executor_container_sandboxes", "false"),
+    IDLE(21, "gc_non_executor_container_sandboxes", FLAG_BOOL, "false",
+         "the sandbox of a nested container is removed with that of its executor"),
     IDLE(26, "cgroups_cpu_enable_pids_and_tids_count", FLAG_BOOL, "false",
          "processes and threads are always counted"),
-    PENDING(30, "agent_subsystems", "slave_subsystems", FLAG_TEXT, NULL),
+    MISSING(30, "agent_subsystems", "slave_subsystems", FLAG_TEXT, NULL, FLAG_IDLE,
+            "the agent stays in the cgroups that it was started in.", NULL),
     IDLE(37, "systemd_enable_support", FLAG_BOOL, "true", SYSTEMD),
     IDLE(38, "systemd_runtime_directory", FLAG_TEXT, "/run/systemd/system", SYSTEMD),
-    PENDING_TEXT(44, "agent_features", NULL),
-    PENDING_TEXT(67, "modules_dir", NULL),
+    IDLE(44, "agent_features", FLAG_TEXT, NULL, "the agent always has all its capabilities"),
+    IDLE(67, "modules_dir", FLAG_TEXT, NULL, EMPTY_FOLDER),
     PENDING_TEXT(68, "authenticatee", "crammd5"),
     PENDING_TEXT(69, "authorizer", "local"),
     PENDING_NAME(70, "http_authenticators", NULL, "basic"),
@@ -383,9 +391,9 @@ static const struct flag missing_rows[] = {
     PENDING_TEXT(82, "master_detector", NULL),
     IDLE(85, "http_command_executor", FLAG_BOOL, "false",
          "the command executor always speaks HTTP"),
-    PENDING_TEXT(86, "ip6", NULL),
-    PENDING_TEXT(89, "ip6_discovery_command", NULL),
-    PENDING_BOOL(90, "memory_profiling", "false"),
+    IDLE(86, "ip6", FLAG_TEXT, NULL, NO_IP6),
+    IDLE(89, "ip6_discovery_command", FLAG_TEXT, NULL, NO_IP6),
+    IDLE(90, "memory_profiling", FLAG_BOOL, "false", "there is no /memory-profiler"),
     IDLE(92, "initialize_driver_logging", FLAG_BOOL, "true", "there is no driver in this program"),
     SHAPING(97, "ephemeral_ports_per_container", FLAG_TEXT, "1024"),
     SHAPING(98, "eth0_name", FLAG_TEXT, NULL),
@@ -458,6 +466,39 @@ static int check_containerizers(struct agent_flags *f, struct error *err)
     return 0;
 }
 
+// Settings often name these folders without using them.
+static int check_unused_folders(const struct agent_flags *f, struct error *err)
+{
+    for (const struct flag *row = missing_rows; row < missing_rows + ARRAY_COUNT(missing_rows);
+         row++) {
+        AUTO_BUF struct buf path = BUF_INIT;
+        if (!text_is_equal(row->help, EMPTY_FOLDER ".") || !flag_put_value(row, f, &path) ||
+            path.size == 0)
+            continue;
+        DIR *folder = opendir(path.data);
+        bool is_empty = folder != NULL;
+        for (const struct dirent *entry; is_empty && (entry = readdir(folder)) != NULL;)
+            is_empty = entry->d_name[0] == '.';
+        if (folder != NULL)
+            closedir(folder);
+        if (!is_empty)
+            return error_set(err, -ENOTSUP,
+                             "--%s is not supported yet, unless it names an empty folder",
+                             row->name);
+    }
+    return 0;
+}
+
+// Mesos takes a list in any case, such as "APPC,DOCKER". A task with an appc image fails by itself.
+static bool names_docker(const char *providers)
+{
+    static const char *const known[] = {"docker", "docker,appc", "appc,docker"};
+    for (size_t i = 0; i < ARRAY_COUNT(known); i++)
+        if (strcasecmp(providers, known[i]) == 0)
+            return true;
+    return false;
+}
+
 static int check_values(struct agent_flags *f, struct error *err)
 {
     if (f->max_event_stream_size < 1024)
@@ -497,7 +538,7 @@ static int check_values(struct agent_flags *f, struct error *err)
                          "Modules of Mesos cannot be loaded",
                          f->container.secret_resolver);
     }
-    if (f->image_providers != NULL && strcmp(f->image_providers, "docker") != 0)
+    if (f->image_providers != NULL && !names_docker(f->image_providers))
         return error_set(err, -EINVAL, "Flag 'image_providers' may only be 'docker'");
     if (f->image_gc_config != NULL && agent_images_check_config(f->image_gc_config, err) < 0)
         return error_wrap(err, -EINVAL, "Flag 'image_gc_config' cannot be used");
@@ -530,6 +571,8 @@ int agent_flags_parse(struct agent_flags *flags, int argc, char *const argv[],
     if (r != 0)
         return r;
     r = check_values(flags, err);
+    if (r == 0)
+        r = check_unused_folders(flags, err);
     if (r < 0)
         agent_flags_free(flags);
     return r;

@@ -251,7 +251,9 @@ static void judge_task(struct giving *g, const Meseta__Checkpoint__Task *task)
         handover_say(h, "gives", "%s", name);
     if (is_ours && ((info->health_check != NULL && info->health_check->http != NULL) ||
                     (info->check != NULL && info->check->http != NULL)))
-        handover_say(h, "notes", "the HTTP checks of %s may need %s/mesos-http-check: keep that",
+        handover_say(h, "notes",
+                     "the HTTP checks of %s need %s/mesos-http-check if an earlier release of "
+                     "Meseta has started it: keep that",
                      name, g->daemon->launcher_dir);
 }
 

@@ -47,12 +47,22 @@ struct handover {
 };
 #define AUTO_HANDOVER __attribute__((cleanup(handover_free)))
 
+// A task whose end is not acknowledged.
+struct mesos_task {
+    Mesos__V1__TaskID *id;
+    Mesos__V1__TaskState state; // of its latest update
+    size_t update_count;
+    struct mesos_task *next;
+};
+
 struct mesos_container {
     const char *id;
     const char *folder;                                // its runtime directory; NULL: it has none
     const char *pid_file;                              // NULL: it has none
     const Meseta__MesosFiles__ContainerConfig *config; // or NULL
     const Meseta__Checkpoint__Executor *executor;      // NULL: it is no checkpointed executor's
+    struct mesos_task *tasks;
+    bool has_registered; // its executor has reached Mesos' agent
     bool has_tcp_check;
 };
 
@@ -91,9 +101,25 @@ const char *handover_find_driven_volume(const Mesos__V1__ContainerInfo *info);
 void mesos_files_read(struct handover *h);
 // Adds a record to `h`, or replaces it. The key must outlive `h`.
 void mesos_files_keep(struct handover *h, const char *key, const ProtobufCMessage *message);
+// Adds the record of an update that is not acknowledged. `number` counts the task's updates from 0.
+void mesos_files_keep_update(struct handover *h, char *framework_id, size_t number,
+                             Mesos__V1__TaskStatus *status);
 // The first message of a file. NULL: it is missing or empty, or unreadable, which is reported.
 void *mesos_files_read_one(struct handover *h, const char *path,
                            const ProtobufCMessageDescriptor *descriptor);
+
+// ---- mesos_tasks.c ----
+// Reports the container's tasks, and adds the end of a command that no agent has heard of.
+struct run_file;
+void mesos_tasks_judge(struct handover *h, const struct mesos_container *container,
+                       const struct run_file *file);
+// The last such end in the log of Mesos' executor, as in "Command exited with status 3"; or NULL.
+const char *mesos_tasks_find_end(const char *log, struct arena *arena);
+
+// ---- dry_run.c ----
+// Blocks unless a master lets this agent in. It runs the loop.
+struct agent_daemon;
+void dry_run_try_master(struct agent_daemon *d, struct handover *h);
 
 // ---- mesos_write.c ----
 // Writes Mesos' files in <work_dir>/meta, except for pids. `records` has all decoded records, in

@@ -19,6 +19,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/state.h"
 #include "agentd/handover.h"
 #include "base/fd.h"
 #include "base/mem.h"
@@ -195,6 +196,19 @@ static struct updates read_updates(struct handover *h, const char *path, struct 
     return u;
 }
 
+void mesos_files_keep_update(struct handover *h, char *framework_id, size_t number,
+                             Mesos__V1__TaskStatus *status)
+{
+    Meseta__Checkpoint__Update update = MESETA__CHECKPOINT__UPDATE__INIT;
+    update.framework_id = framework_id;
+    update.number = number;
+    update.status = status;
+    mesos_files_keep(
+        h,
+        arena_printf(h->arena, "update/%s/%s/%020zu", framework_id, status->task_id->value, number),
+        &update.base);
+}
+
 static void keep_updates(struct handover *h, const Meseta__Checkpoint__Task *task,
                          const struct updates *u)
 {
@@ -212,13 +226,8 @@ static void keep_updates(struct handover *h, const Meseta__Checkpoint__Task *tas
         stream.seen = (ProtobufCBinaryData){count * UUID_SIZE, seen[0]};
         mesos_files_keep(h, HANDOVER_PATH(h, "stream", name), &stream.base);
     }
-    for (size_t i = u->acknowledged; i < u->count; i++) {
-        Meseta__Checkpoint__Update update = MESETA__CHECKPOINT__UPDATE__INIT;
-        update.framework_id = task->framework_id;
-        update.number = i;
-        update.status = u->all[i];
-        mesos_files_keep(h, arena_printf(h->arena, "update/%s/%020zu", name, i), &update.base);
-    }
+    for (size_t i = u->acknowledged; i < u->count; i++)
+        mesos_files_keep_update(h, task->framework_id, i, u->all[i]);
 }
 
 // Mesos keeps only a part of a task's description. A command task's is whole in its container.
@@ -278,9 +287,9 @@ static void read_task(struct handover *h, const char *folder, struct mesos_conta
         container->has_tcp_check |=
             (task->health_check != NULL && task->health_check->tcp != NULL) ||
             (record.info->check != NULL && record.info->check->tcp != NULL);
-        handover_say(h, "takes", "task '%s' of framework %s, %s", task->task_id->value,
-                     record.framework_id,
-                     wire_enum_name(&mesos__v1__task_state__descriptor, state));
+        struct mesos_task *open = arena_zalloc(h->arena, sizeof(*open));
+        *open = (struct mesos_task){task->task_id, state, u.count, container->tasks};
+        container->tasks = open;
     }
     // The id of an ended task may be in use again.
     const char *key = HANDOVER_PATH(h, "task", record.framework_id, task->task_id->value);
@@ -362,6 +371,8 @@ static bool read_executor(struct handover *h, const char *folder,
     struct mesos_container *container = get_container(h, id);
     container->executor = executor;
     container->pid_file = HANDOVER_PATH(h, run, "pids/forked.pid");
+    container->has_registered = handover_exists(HANDOVER_PATH(h, run, "http.marker")) ||
+                                handover_exists(HANDOVER_PATH(h, run, "pids/libprocess.pid"));
     const char *tasks = HANDOVER_PATH(h, run, "tasks");
     for (char **name = handover_list(h, tasks); *name != NULL; name++)
         read_task(h, HANDOVER_PATH(h, tasks, *name), container, executor);
@@ -424,33 +435,81 @@ static void read_operation(struct handover *h, const char *agent, Mesos__V1__Ope
     handover_say(h, "takes", "the unacknowledged status of operation %s", text);
 }
 
-// A file "….target" is a change that Mesos did not complete, and of which it told nobody.
-static void read_resources(struct handover *h, const char *agent)
+// Reads one of Mesos' two forms; the list is that of versions before 1.8. NULL: there is neither.
+static Meseta__MesosFiles__ResourceState *read_state(struct handover *h, const char *whole,
+                                                     const char *list)
 {
     const char *folder = HANDOVER_PATH(h, h->work_dir, "meta/resources");
-    const Meseta__MesosFiles__ResourceState *state =
-        READ_ONE(h, meseta__mesos_files__resource_state, folder, "resources_and_operations.state");
-    Meseta__Checkpoint__Resources record = MESETA__CHECKPOINT__RESOURCES__INIT;
-    AUTO_BUF struct buf listed = BUF_INIT;
-    if (state != NULL) {
-        record.resources = state->resources;
-        record.n_resources = state->n_resources;
-    } else { // before Mesos 1.8
-        AUTO_FILE struct message_file file =
-            file_open(h, HANDOVER_PATH(h, folder, "resources.info"));
+    Meseta__MesosFiles__ResourceState *state =
+        READ_ONE(h, meseta__mesos_files__resource_state, folder, whole);
+    if (state == NULL && handover_exists(HANDOVER_PATH(h, folder, list))) {
+        AUTO_FILE struct message_file file = file_open(h, HANDOVER_PATH(h, folder, list));
+        AUTO_BUF struct buf listed = BUF_INIT;
         for (void *one; (one = file_next(h, &file, &mesos__v1__resource__descriptor, h->arena));)
             buf_append(&listed, (const void *)&one, sizeof(one));
-        record.resources = (void *)listed.data;
-        record.n_resources = listed.size / sizeof(void *);
+        state = WIRE_NEW(h->arena, Meseta__MesosFiles__ResourceState,
+                         meseta__mesos_files__resource_state);
+        state->n_resources = listed.size / sizeof(void *);
+        state->resources = listed.size > 0 ? arena_dup(h->arena, listed.data, listed.size) : NULL;
     }
-    if (record.n_resources > 0 && upgrade(h, folder, record.resources, record.n_resources))
+    return state != NULL && upgrade(h, folder, state->resources, state->n_resources) ? state : NULL;
+}
+
+static const char *find_volume_path(struct handover *h, const Mesos__V1__Resource *resource,
+                                    bool *ret_is_mount)
+{
+    if (resource->disk == NULL || resource->disk->persistence == NULL)
+        return NULL;
+    return agent_volume_path_in(h->work_dir, resource, h->arena, ret_is_mount);
+}
+
+// Marks the volumes that `target` lacks as destroyed. Returns whether there are any.
+static bool doom_volumes(struct handover *h, const Meseta__MesosFiles__ResourceState *state,
+                         const Meseta__MesosFiles__ResourceState *target)
+{
+    bool has_doomed = false, is_mount;
+    for (size_t i = 0; i < state->n_resources; i++) {
+        Meseta__Checkpoint__Doomed doomed = MESETA__CHECKPOINT__DOOMED__INIT;
+        const char *path = find_volume_path(h, state->resources[i], &is_mount);
+        doomed.is_mount = path != NULL && is_mount;
+        for (size_t k = 0; path != NULL && k < target->n_resources; k++)
+            if (text_is_equal(find_volume_path(h, target->resources[k], &is_mount), path))
+                path = NULL;
+        if (path == NULL)
+            continue;
+        doomed.path = arena_strdup(h->arena, path);
+        mesos_files_keep(h, arena_printf(h->arena, "doomed/%s", path), &doomed.base);
+        handover_say(
+            h, "notes",
+            "Mesos has begun to destroy the volume at '%s', and this agent will finish that", path);
+        has_doomed = true;
+    }
+    return has_doomed;
+}
+
+// A file "….target" is a change that Mesos did not complete, and of which it told nobody. It is
+// dropped, unless it destroys a volume: a part of those data may be gone.
+static void read_resources(struct handover *h, const char *agent)
+{
+    const Meseta__MesosFiles__ResourceState *state =
+        read_state(h, "resources_and_operations.state", "resources.info");
+    const Meseta__MesosFiles__ResourceState *target =
+        read_state(h, "resources_and_operations.target", "resources.target");
+    if (state == NULL)
+        return;
+    if (target != NULL && doom_volumes(h, state, target))
+        state = target;
+    Meseta__Checkpoint__Resources record = MESETA__CHECKPOINT__RESOURCES__INIT;
+    record.resources = state->resources;
+    record.n_resources = state->n_resources;
+    if (record.n_resources > 0)
         mesos_files_keep(h, "resources", &record.base);
-    for (size_t i = 0; i < record.n_resources && map_has(&h->records, "resources"); i++) {
+    for (size_t i = 0; i < record.n_resources; i++) {
         AUTO_BUF struct buf text = BUF_INIT;
         resource_put_text(record.resources[i], &text);
         handover_say(h, "takes", "%s", text.data);
     }
-    for (size_t i = 0; state != NULL && h->self != NULL && i < state->n_operations; i++)
+    for (size_t i = 0; h->self != NULL && i < state->n_operations; i++)
         read_operation(h, agent, state->operations[i]);
 }
 

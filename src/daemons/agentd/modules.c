@@ -61,7 +61,7 @@ int agent_modules_read(struct agent_daemon *d, const char *name, agent_parameter
     return r < 0 ? error_wrap(err, r, "Flag 'modules'") : 0;
 }
 
-int agent_modules_check_shown(const char *text, struct error *err)
+static int check_shown(const char *text, struct error *err)
 {
     static const char start[] = "modules {\n    name: \""; // in the text format of protobuf
     AUTO_BUF struct buf names = BUF_INIT;
@@ -74,4 +74,27 @@ int agent_modules_check_shown(const char *text, struct error *err)
     return names.size == 0
                ? 0
                : error_set(err, -ENOTSUP, "These modules cannot be loaded: %s", names.data);
+}
+
+int agent_modules_check(const struct agent_flags *flags, struct error *err)
+{
+    const struct {
+        const char *flag, *given, *known;
+    } users[] = {
+        {"resource_estimator", flags->resource_estimator, AGENT_ESTIMATOR},
+        {"qos_controller", flags->qos_controller, AGENT_CONTROLLER},
+        {"container_logger", flags->container.container_logger, LOGGER_MODULE},
+    };
+    for (size_t i = 0; i < ARRAY_COUNT(users); i++) {
+        if (users[i].given != NULL && strcmp(users[i].given, users[i].known) != 0) {
+            return error_set(err, -ENOTSUP, "--%s may only be %s, since no module can be loaded",
+                             users[i].flag, users[i].known);
+        }
+    }
+    if (flags->modules != NULL &&
+        (flags->modules[0] == '\0' || text_starts_with(flags->modules, "libraries {")))
+        return check_shown(flags->modules, err);
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    return agent_modules_read(&(struct agent_daemon){.flags = flags, .arena = arena}, "", NULL,
+                              NULL, err);
 }

@@ -241,6 +241,7 @@ static void survey_containers(struct takeover *t)
             find_identity(h, container, file);
             map_put(&t->run_files, container->id, file);
         }
+        mesos_tasks_judge(h, container, file);
         if (file->is_alive && !t->is_new_agent)
             judge_container(t, container, file);
     }
@@ -603,6 +604,8 @@ int agent_takeover_report(struct agent_daemon *d, struct error *err)
         handover_say(h, "blocks", "%s", why.text);
     if (handover_find_mesos(h) != 0)
         handover_say(h, "notes", "Mesos' agent still runs, and must be stopped first");
+    if (h->block_count == 0)
+        dry_run_try_master(d, h);
     fputs(h->report.data != NULL ? h->report.data : "", stdout);
     return h->block_count == 0 ? 0 : error_set(err, -EBUSY, "This agent cannot take over");
 }

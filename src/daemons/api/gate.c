@@ -158,6 +158,25 @@ static bool is_about_objects(enum action action)
     return acls_has_objects(action) && !is_view(action) && action != ACTION_GET_ENDPOINT_WITH_PATH;
 }
 
+// The next kind of rules that hides something from `who`, or NULL. ACTION_VIEW_ROLE guards a
+// master's registry, which has no containers.
+static const char *find_hidden(const struct principal *who, enum action action, size_t *position)
+{
+    while (who->acls != NULL && *position < ARRAY_COUNT(views)) {
+        enum action view = views[(*position)++];
+        bool counts = action != ACTION_VIEW_ROLE ||
+                      (view != ACTION_VIEW_CONTAINER && view != ACTION_VIEW_STANDALONE_CONTAINER);
+        if (counts && !acls_allow_all(who->acls, who->name, view))
+            return action_kind(view);
+    }
+    return NULL;
+}
+
+const char *principal_next_hidden(const struct principal *who, size_t *position)
+{
+    return find_hidden(who, ACTION_VIEW_ROLE, position);
+}
+
 // `is_all`: no object is named, so a viewing action must be allowed for all of them.
 static bool may(const struct http_request *r, enum action action, const char *object, bool is_all,
                 struct acls_reason *ret_reason)
@@ -169,10 +188,10 @@ static bool may(const struct http_request *r, enum action action, const char *ob
         return action == ACTION_AS_EXECUTOR || action == ACTION_ANY_PRINCIPAL;
     if (router->judge != NULL)
         return router->judge(router->judge_ctx, who, action, object);
-    if (is_all && is_view(action) && who->acls != NULL) {
-        ret_reason->kind = action_kind(action);
+    if (is_all && is_view(action))
+        ret_reason->kind = find_hidden(who, action, &(size_t){0});
+    if (ret_reason->kind != NULL)
         return false;
-    }
     return acls_allow(router->acls, who->name, action, object, ret_reason);
 }
 
@@ -223,6 +242,9 @@ bool api_pass(struct http_request *r, enum action action)
     note_decision(r, action, object, is_allowed, &reason);
     if (is_allowed)
         http_guard(r, is_later);
+    else if (action == ACTION_VIEW_ROLE && reason.kind != NULL)
+        http_respond_text(r, 403, "403 Forbidden. The ACLs must give you ANY object in %s.",
+                          reason.kind);
     else
         api_forbid(r, action);
     return is_allowed;

@@ -83,6 +83,9 @@ const struct principal *api_principal(const struct http_request *r);
 bool principal_sees(const struct principal *who, enum action action, const char *object);
 // Whether it may see all roles of the resource, or of the operation's resources.
 bool principal_sees_resource(const struct principal *who, const Mesos__V1__Resource *resource);
+// Lists the kinds of rules that hide a part of a master's state from the principal, and then NULL.
+// Start with *position = 0.
+const char *principal_next_hidden(const struct principal *who, size_t *position);
 bool principal_sees_operation(const struct principal *who, const Mesos__V1__Operation *operation);
 
 // Lets the request pass if the client may do the action. Otherwise responds with 403 and returns

@@ -53,7 +53,8 @@ static const struct flag rows[] = {
     ROW(mesos_registry, FLAG_TEXT, NULL, FLAG_OWN_FILE | FLAG_NOT_EMPTY,
         "Not in Mesos. A file with what /registrar(1)/registry of a master of Apache Mesos has "
         "shown. "
-        "It replaces this master's registry, once. A path, or file:// and a path."),
+        "It replaces this master's registry, once. A path, or file:// and a path. 'none' lets this "
+        "master begin with an empty registry although --work_dir has that of Apache Mesos."),
     ROW(masters, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
         "Not in Mesos. All masters of a group, this one too: m1,m2,m3, or with ports m1:5051. They "
         "elect their leader and keep the registry among themselves, without ZooKeeper."),
@@ -222,7 +223,6 @@ static const struct flag rows[] = {
 #define PENDING_NAME(n, name, text, other)                                                         \
     MISSING(n, name, NULL, FLAG_TEXT, text, FLAG_NOT_YET, NULL, other)
 #define PENDING_TEXT(n, name, text) PENDING(n, name, NULL, FLAG_TEXT, text)
-#define PENDING_BOOL(n, name, text) PENDING(n, name, NULL, FLAG_BOOL, text)
 #define PENDING_TIME(n, name, text) PENDING(n, name, NULL, FLAG_DURATION, text)
 
 static const struct flag missing_rows[] = {
@@ -239,7 +239,7 @@ static const struct flag missing_rows[] = {
     PENDING_NAME(30, "http_framework_authenticators", NULL, "basic"),
     REFUSED(32, "master_contender", NO_MODULES),
     REFUSED(33, "master_detector", NO_MODULES),
-    PENDING_BOOL(34, "memory_profiling", "false"),
+    IDLE(34, "memory_profiling", FLAG_BOOL, "false", "there is no /memory-profiler"),
     IDLE(42, "initialize_driver_logging", FLAG_BOOL, "true", "there is no driver in this program"),
 };
 

@@ -21,6 +21,7 @@
 #include "proto/old_registry.pb-c.h"
 #include "wire/wire.h"
 
+#define MOVE_NO_REGISTRY "none"
 #define REFUSAL_SHOWN_NS (5 * 60 * NS_PER_S) // an agent tries again within a minute
 
 enum { BATCH_COUNT_MAX = 1000, BATCH_SIZE_MAX = 256 * 1024 };
@@ -142,6 +143,13 @@ int master_move_recover(struct master_server *server, const struct master_item *
     if (r < 0)
         return error_wrap(err, r, "Cannot read registry entry %s", import_key);
     const Meseta__Old__Import *mark = (Meseta__Old__Import *)message;
+    if (count == 0 && move->copy == NULL && move->guards_mesos_log) {
+        return error_set(
+            err, -ESTALE,
+            "--work_dir has the registry of Apache Mesos: its quotas, weights and agents "
+            "would be lost. Start Mesos' master again and follow docs/migration.md, or "
+            "begin without them: --mesos_registry=" MOVE_NO_REGISTRY);
+    }
     r = decide(move, mark, err);
     if (r < 0)
         return r;
@@ -246,6 +254,19 @@ static void put_agents(struct json_writer *w, const struct master_server *server
     json_array_close(w);
 }
 
+// Tells `mesos move` whether this master would show it the whole cluster as the leader.
+static void put_denials(struct json_writer *w, const struct principal *who)
+{
+    size_t position = 0;
+    if (who->name != NULL)
+        json_key_string(w, "principal", who->name);
+    json_key(w, "denied");
+    json_array_open(w);
+    for (const char *kind; (kind = principal_next_hidden(who, &position)) != NULL;)
+        json_string(w, kind);
+    json_array_close(w);
+}
+
 // Standbys drop their copies when they read "leading".
 static void move_endpoint(void *ctx, struct http_request *r)
 {
@@ -266,6 +287,7 @@ static void move_endpoint(void *ctx, struct http_request *r)
     if (obstacle != NULL)
         json_key_string(&w, "obstacle", obstacle);
     put_election(&w, server);
+    put_denials(&w, api_principal(r));
     if (move->copy != NULL)
         put_copy(&w, move, now);
     if (leads && move->imported_id != NULL) {
@@ -321,7 +343,15 @@ int master_move_open(struct master_server *server, const struct master_move_opti
 {
     if (options->joins)
         return master_standby_open(server, options, err);
-    return options->registry != NULL ? read_saved(server->move, options, err) : 0;
+    if (options->registry != NULL) {
+        bool is_given_up = strcmp(options->registry, MOVE_NO_REGISTRY) == 0;
+        return is_given_up ? 0 : read_saved(server->move, options, err);
+    }
+    if (options->work_dir != NULL && !options->is_in_memory) {
+        AUTO_FREE char *log = mem_printf("%s/replicated_log/CURRENT", options->work_dir);
+        server->move->guards_mesos_log = find_change_ns(log) != 0;
+    }
+    return 0;
 }
 
 void master_move_free(struct master_server *server)

@@ -16,6 +16,7 @@ struct master_move {
     int64_t copy_term;              // see election_leader_term(); 0 if it is from a file
     int64_t copy_ns;                // when it was read; wall clock
     int64_t mesos_ran_ns;           // when Mesos last changed its log in --work_dir; or 0
+    bool guards_mesos_log;          // there is such a log, and nobody has said what becomes of it
     char *imported_id;              // of the master whose registry ours began as; NULL: none
     int64_t imported_ns;            // wall clock
     bool is_importing;              // the import is not durable yet

@@ -34,6 +34,7 @@ struct master_move_options {
     const char *credential; // --mesos_credential
     const char *registry;   // --mesos_registry
     const char *work_dir;
+    bool is_in_memory; // --registry
 };
 
 struct master_server_options {

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // An HTTP probe that runs mesos-http-check. That prints the status of the response, or why there
-// was none.
+// was none. A task may outlive the package with that program, and is then probed from this process.
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/check.h"
 #include "base/mem.h"
@@ -33,6 +34,8 @@ int probe_http_start(struct checker *checker, struct error *err)
     if (checker->place.launcher_dir == NULL)
         return probe_http_here_start(checker, err);
     AUTO_FREE char *file = mem_printf("%s/mesos-http-check", checker->place.launcher_dir);
+    if (access(file, X_OK) != 0)
+        return probe_http_here_start(checker, err);
     const struct program_order order = {
         .arguments = (const char *[]){file, checker->url, NULL},
         PROGRAM_FDS(-1, PROGRAM_OUTPUT, PROGRAM_OUTPUT),

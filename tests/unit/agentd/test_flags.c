@@ -97,7 +97,6 @@ static void test_pending_flags_take_their_default_only(void **state)
     const char *const refused[] = {
         "--modules_dir=x",
         "--hooks=",
-        "--slave_subsystems=cpu",
         // They promise safety.
         "--authenticatee=x",
     };
