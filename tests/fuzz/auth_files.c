@@ -35,7 +35,7 @@ static void check_credentials(const char *text)
 static void check_acls(const char *text, size_t size)
 {
     struct acls *acls;
-    if (acls_parse(text, size, &acls, NULL) < 0)
+    if (acls_parse(text, size, &acls, NULL) < 0 && acls_parse_shown(text, &acls, NULL) < 0)
         return;
     for (int i = 0; i < ACTION_COUNT; i++) {
         struct acls_reason reason;

@@ -128,7 +128,7 @@ def test_a_plain_cluster_may_go_on(cluster, serve):
     report = look(mesos, "--save-registry=" + cluster.path("saved"))
     assert (report["step"], report["targets"], report["tasks"], report["mesos_agents"]) == ("switch", ["127.0.0.1:5050"], 2, 1)
     assert [(one["level"], one["subjects"]) for one in report["findings"]] == [
-        ("ends", ["task fragile-task on " + NAME]), ("needs", ["frameworks on Apache's libmesos"])]
+        ("ends", ["task fragile-task on " + NAME]), ("note", ["frameworks on Apache's libmesos"])]
     with open(cluster.path("saved"), encoding="utf-8") as file:
         assert json.load(file) == master.pages[REGISTRY]
     text = mesos("move")
@@ -145,12 +145,14 @@ def test_flags_isolators_and_modules_that_we_lack_are_named(cluster, serve):
                          'libraries {\n  name: "lib"\n  modules {\n    name: "com_example_Isolator"\n  }\n'
                          '  modules {\n    name: "org_apache_mesos_FixedResourceEstimator"\n  }\n}\n'))
     master.set_agents(at(plain.address), at(odd.address, hostname="odd"))
-    needs = found(look(cli.Cli(cluster, master.address)), "needs")
+    report = look(cli.Cli(cluster, master.address), status=cli.FAILED)
+    needs = found(report, "needs")
+    assert subjects(report, "note", "--launcher_dir") == ["odd:5051"]
     of_master = [text for text, names in needs.items() if names == ["127.0.0.1:5050"]]
     of_agent = [text for text, names in needs.items() if names == ["odd:5051"]]
-    assert len(needs) == len(of_master) + len(of_agent) + 1
+    assert len(needs) == len(of_master) + len(of_agent)
     for texts, words in (of_master, ["--hooks", "--authenticators"]), (of_agent, [
-            "volume/csi", "network/port_mapping", "seccomp_profile_name", "launcher_dir", "a_flag_of_a_fork",
+            "volume/csi", "network/port_mapping", "seccomp_profile_name", "a_flag_of_a_fork",
             "loaded: 'com_example_Isolator'"]):
         assert len(texts) == len(words) and all(any(word in text for text in texts) for word in words), texts
     assert "FixedResourceEstimator" not in str(needs)
@@ -223,7 +225,7 @@ def test_an_agent_that_stays_away_or_has_a_new_id_is_noticed(cluster, serve):
     for _ in range(2):  # the record stays
         report = look(mesos, status=cli.FAILED)
         assert (subjects(report, "waits"), subjects(report, "lost", "new id")) == (["b:5051"], ["c:5051"])
-    assert subjects(look(mesos, "--accept"), "note") == ["b:5051"]
+    assert subjects(look(mesos, "--accept"), "note", "not connected") == ["b:5051"]
     look(mesos)
 
 

@@ -16,6 +16,8 @@ struct acls;
 
 // Parses JSON. Returns -EBADMSG or -EINVAL with a text that names the kind and the rule.
 int acls_parse(const char *text, size_t size, struct acls **ret_acls, struct error *err);
+// The same for the text format of protobuf, in which /flags of Apache Mesos shows them.
+int acls_parse_shown(const char *text, struct acls **ret_acls, struct error *err);
 struct acls *acls_free(struct acls *acls); // NULL is fine; returns NULL
 // The first unknown kind of rules or key of an entity, or NULL. These are ignored, as in Mesos.
 const char *acls_unknown_key(const struct acls *acls);

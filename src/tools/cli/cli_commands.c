@@ -104,7 +104,9 @@ static const struct cli_command single_commands[] = {
                 "Send the new leader the quotas, weights, maintenance, drains and gone agents of "
                 "the former leader.",
                 NULL, 0},
-               {0, "accept", NULL, "Accept what was lost or differs, and record the cluster anew.",
+               {0, "accept", NULL,
+                "Accept what was lost or differs, say that the settings of each `needs` were "
+                "changed, and record the cluster anew.",
                 NULL, 0},
                {0, "record", "FILE", "Keep the record here. Default: ~/.mesos/move.json.", NULL,
                 CLI_FILE},

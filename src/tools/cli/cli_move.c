@@ -63,7 +63,7 @@ static bool is_blocked(const struct move *m)
                 return true;
         }
     }
-    return m->step <= MOVE_SWITCH && m->is_switch_blocked;
+    return m->is_stopped || (m->step <= MOVE_SWITCH && m->is_switch_blocked);
 }
 
 static bool is_safe(const struct move *m)
@@ -212,6 +212,12 @@ static int write_record(const struct move *m, const char *path, struct error *er
         put_agent_ids(m, &w);
     else
         json_tree_put(&w, json_tree_get(m->record, "mesos_agents"));
+    json_key(&w, "guards");
+    json_tree_put(&w, m->guards);
+    open_list(&w, "accepted");
+    MAP_FOREACH (&m->accepted, entry)
+        json_string(&w, entry->key);
+    json_array_close(&w);
     put_members(m, &w);
     json_object_close(&w);
     return file_replace(path, out.data, out.size, 0600, err) == 0
@@ -227,6 +233,7 @@ static void forget(struct move *m)
     map_free(&m->awaited);
     map_free(&m->frameworks);
     map_free(&m->tasks);
+    map_free(&m->accepted);
     for (size_t i = 0; i < MOVE_LEVEL_COUNT; i++)
         map_free(&m->findings[i]);
     arena_reset(m->cli->arena);
@@ -234,6 +241,11 @@ static void forget(struct move *m)
 }
 
 // The record follows only a settled cluster without losses. So a loss is reported until --accept.
+static int keep_record(const struct move *m, const char *path, struct error *err)
+{
+    return has(m, MOVE_LOST) || has(m, MOVE_WAITS) ? 0 : write_record(m, path, err);
+}
+
 static int look(struct move *m, const char *path, struct error *err)
 {
     forget(m);
@@ -253,11 +265,13 @@ static int look(struct move *m, const char *path, struct error *err)
                          "%s is the record of another cluster, %s. Remove it, or use --record",
                          path, json_tree_text(m->record, "given"));
     }
+    JSON_TREE_FOREACH (json_tree_get(m->record, "accepted"), need)
+        map_put(&m->accepted, need->text != NULL ? need->text : "", need);
     move_read_settings(m);
     move_compare_settings(m);
     move_compare_tasks(m);
     move_plan(m);
-    return has(m, MOVE_LOST) || has(m, MOVE_WAITS) ? 0 : write_record(m, path, err);
+    return keep_record(m, path, err);
 }
 
 // ---- the report ----
@@ -290,6 +304,8 @@ static const char *verdict_of(const struct move *m)
         return "Do not go on yet. Watch with --wait, or give up on what is missing with --accept.";
     if (has(m, MOVE_LOST))
         return "Do not go on. Find the cause of the loss, then use --accept.";
+    if (is_blocked(m) && !has(m, MOVE_BLOCKS))
+        return "Do not go on. Change the settings that Meseta will start with, then use --accept.";
     if (is_blocked(m))
         return "Do not go on. Remove what blocks the step first.";
     return m->step == MOVE_DONE ? "The move is complete." : "It is safe to go on.";
@@ -327,7 +343,7 @@ static void print_text(const struct move *m)
         }
     }
     cli_print("\n");
-    if (!has(m, MOVE_WAITS)) {
+    if (!has(m, MOVE_WAITS) && !m->is_stopped) {
         cli_field(cli, m->step == MOVE_DONE ? "Done" : "Next step", m->advice);
         cli_field(cli, "Where", join(cli->arena, m->targets));
     }
@@ -382,6 +398,11 @@ static void print_hosts(const struct move *m)
         fprintf(stderr, "mesos: %s\n", verdict_of(m));
         return;
     }
+    for (size_t level = MOVE_BLOCKS; m->step == MOVE_AGENTS && level < MOVE_NOTE; level++)
+        MAP_FOREACH (&m->findings[level], entry)
+            fprintf(stderr, "mesos: %s: %s: %s\n", level_names[level],
+                    cli_clean(m->cli->arena, join(m->cli->arena, entry->value)),
+                    cli_clean(m->cli->arena, entry->key));
     JSON_TREE_FOREACH (m->targets, target) {
         size_t size = (size_t)(strrchr(target->text, ':') - target->text);
         const char *host = arena_strndup(m->cli->arena, target->text, size);
@@ -481,12 +502,11 @@ static int run(struct move *m, const char *path, struct error *err)
         return cli_wrap(err, CLI_ERROR_FAILED, "--save-registry");
     if (is_late && !has(m, MOVE_WAITS))
         move_find(m, MOVE_WAITS, "the step", "was not done in time: %s", m->advice);
-    if (cli->ids_only) {
-        print_hosts(m);
-    } else {
-        move_check_flags(m);
-        (cli->output == CLI_JSON ? print_json : print_text)(m);
-    }
+    m->accepts_needs = cli_has_flag(cli, "accept");
+    move_check_flags(m);
+    if (m->accepts_needs && (r = keep_record(m, path, err)) < 0)
+        return r;
+    (cli->ids_only ? print_hosts : cli->output == CLI_JSON ? print_json : print_text)(m);
     return is_safe(m) ? CLI_DONE : CLI_FAILED;
 }
 

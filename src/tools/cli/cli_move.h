@@ -20,7 +20,7 @@ enum move_level {
     MOVE_DIFFERS, // a setting of the former leader that this one lacks
     MOVE_BLOCKS,  // stops the masters' steps, or keeps an agent from moving
     MOVE_ENDS,
-    MOVE_NEEDS,
+    MOVE_NEEDS, // like MOVE_BLOCKS, until --accept says that the settings were changed
     MOVE_NOTE,
     MOVE_LEVEL_COUNT
 };
@@ -38,7 +38,8 @@ enum move_step {
 struct move_master {
     const char *name; // "host:port"
     enum move_kind kind;
-    bool stands; // in the election
+    bool stands;                   // in the election
+    const struct json_tree *flags; // NULL: it has not shown them
 };
 
 struct move_agent {
@@ -84,6 +85,10 @@ struct move {
     // ---- the result ----
     struct map findings[MOVE_LEVEL_COUNT]; // by text: an array of its subjects
     bool is_switch_blocked;
+    bool is_stopped; // no step is safe
+    bool accepts_needs;
+    struct map accepted;      // the needs that --accept has settled: "subject text"
+    struct json_tree *guards; // the names of the flags that each new master must have
     enum move_step step;
     struct json_tree *targets; // "host:port" of what the step concerns
     size_t left;               // falls as the step proceeds
@@ -123,7 +128,18 @@ void move_compare_settings(struct move *m);
 int move_restore_settings(struct move *m, struct error *err);
 
 // ---- cli_move_flags.c ----
+// Call it after move_plan. It may block the step, or take agents out of it.
 void move_check_flags(struct move *m);
+// Reports a setting of Mesos' leader that must change before a master of Meseta starts with it.
+void move_need_of_leader(struct move *m, const char *text);
+
+// ---- cli_move_rights.c ----
+// The rule of --acls that gives `principal` all objects of `kind`. NULL or "": it has no name.
+const char *move_rule(const struct move *m, const char *principal, const char *kind);
+void move_check_denials(struct move *m, const char *name, const struct json_tree *status); // /move
+void move_check_mesos_acls(struct move *m);
+void move_check_guards(struct move *m);
 
 // ---- cli_move_plan.c ----
 void move_plan(struct move *m);
+size_t move_count_masters(const struct move *m, enum move_kind kind); // that stand

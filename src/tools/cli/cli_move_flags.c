@@ -3,6 +3,9 @@
 // `mesos move` checks the flags of Mesos' daemons. Meseta's own daemons are the judges: their
 // programs on this machine say what they would refuse (programs/flag_check.h). Agents with equal
 // flags are checked once.
+//
+// A running daemon shows the flags that it was started with, not those in its files. So only the
+// operator can say that a need is met, with --accept.
 
 #include <string.h>
 
@@ -16,7 +19,37 @@
 struct sets {
     struct move *m;
     struct map subjects; // by a set of flags as JSON: an array of the daemons that have it
+    struct map agents;   // by name: struct move_agent; empty while the leader is judged
 };
+
+// Returns whether the need is still open.
+static bool add_need(struct move *m, const char *subject, const char *text)
+{
+    const char *key = arena_printf(m->cli->arena, "%s %s", subject, text);
+    if (m->accepts_needs)
+        map_put(&m->accepted, key, m);
+    bool is_open = !map_has(&m->accepted, key);
+    move_find(m, is_open ? MOVE_NEEDS : MOVE_NOTE, subject, "%s%s",
+              is_open ? "" : "accepted: ", text);
+    return is_open;
+}
+
+void move_need_of_leader(struct move *m, const char *text)
+{
+    // A master of Meseta that stands has got past its flags, and speaks for its own ACLs.
+    if (move_count_masters(m, MOVE_MESETA) == 0)
+        m->is_switch_blocked |= add_need(m, m->leader_name, text);
+}
+
+static void complain(struct sets *sets, const char *subject, const char *complaint)
+{
+    const char *text = arena_printf(sets->m->cli->arena, "other flags: %s", complaint);
+    struct move_agent *agent = map_get(&sets->agents, subject);
+    if (agent != NULL)
+        agent->is_blocked |= add_need(sets->m, subject, text);
+    else
+        move_need_of_leader(sets->m, text);
+}
 
 static bool is_on(const struct json_tree *flags, const char *name)
 {
@@ -94,7 +127,7 @@ static void judge(struct sets *sets, const char *program)
                 continue;
             }
             JSON_TREE_FOREACH (verdict, complaint)
-                move_find(sets->m, MOVE_NEEDS, subject->text, "other flags: %s", complaint->text);
+                complain(sets, subject->text, complaint->text);
         }
         verdict = verdict != NULL ? verdict->next : NULL;
     }
@@ -111,14 +144,26 @@ static void on_agent_flags(void *ctx, struct move_agent *agent, const struct jso
     }
     const struct json_tree *flags = json_tree_get(json, "flags");
     add_set(sets, agent->name, flags);
+    map_put(&sets->agents, agent->name, agent);
     if (strcmp(json_tree_text(flags, "launcher_dir"), "/usr/libexec/mesos") != 0) {
-        move_find(sets->m, MOVE_NEEDS, agent->name,
-                  "other flags: leave out --launcher_dir, if it is set. It names Mesos' helpers");
+        move_find(sets->m, MOVE_NOTE, agent->name,
+                  "leave out --launcher_dir, if it is set. It names Mesos' helpers");
     }
-    if (is_on(flags, "authenticate_http_executors") && !is_on(flags, "http_command_executor")) {
-        move_find(sets->m, MOVE_NEEDS, agent->name,
-                  "other flags: leave out --authenticate_http_executors until Mesos' command "
-                  "tasks have ended. Their executors send no token");
+    if (is_on(flags, "authenticate_http_executors")) {
+        move_find(sets->m, MOVE_NOTE, agent->name,
+                  "running executors go on under --authenticate_http_executors. But new custom "
+                  "executors on Apache's libmesos will be refused, since they send no token");
+    }
+}
+
+static void drop_blocked_targets(struct move *m, const struct map *agents)
+{
+    const struct json_tree *before = m->targets;
+    m->targets = json_tree_new(m->cli->arena, JSON_TREE_ARRAY, NULL);
+    JSON_TREE_FOREACH (before, target) {
+        const struct move_agent *agent = map_get(agents, target->text);
+        if (agent == NULL || !agent->is_blocked)
+            json_tree_add(m->targets, move_text(m, target->text));
     }
 }
 
@@ -130,8 +175,9 @@ void move_check_flags(struct move *m)
     if (m->leader_kind == MOVE_MESOS) {
         add_set(&sets, m->leader_name, m->leader_flags);
         judge(&sets, "mesos-master");
-        if (m->has_election && is_on(m->leader_flags, "authenticate_http_readonly")) {
-            move_find(m, MOVE_NEEDS, m->leader_name,
+        move_check_mesos_acls(m);
+        if (m->step == MOVE_JOIN && is_on(m->leader_flags, "authenticate_http_readonly")) {
+            move_find(m, MOVE_NOTE, m->leader_name,
                       "its registry has a password. Give Meseta's masters --mesos_credential");
         }
     }
@@ -143,5 +189,8 @@ void move_check_flags(struct move *m)
     }
     move_ask_agents(m, &agents, "/flags", on_agent_flags, &sets);
     judge(&sets, "mesos-agent");
+    if (m->step == MOVE_AGENTS)
+        drop_blocked_targets(m, &sets.agents);
+    map_free(&sets.agents);
     map_free(&agents);
 }

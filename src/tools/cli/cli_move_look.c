@@ -89,11 +89,12 @@ static bool has_master(const struct move *m, const char *name)
 static void add_candidate(void *ctx, const char *address, bool is_mesos)
 {
     struct move *m = ctx;
+    address = arena_strdup(m->cli->arena, address);
     if (has_master(m, address))
         move_find(m, MOVE_WAITS, address, "ZooKeeper still has the entry of its former process");
     if (m->master_count < MOVE_MASTERS_MAX) {
-        m->masters[m->master_count++] = (struct move_master){
-            arena_strdup(m->cli->arena, address), is_mesos ? MOVE_MESOS : MOVE_MESETA, true};
+        m->masters[m->master_count++] =
+            (struct move_master){address, is_mesos ? MOVE_MESOS : MOVE_MESETA, true, NULL};
     }
 }
 
@@ -123,17 +124,53 @@ static void take_quorum(struct move *m, const struct json_tree *flags)
         m->quorum = quorum;
 }
 
-static void check_mesos_standby(struct move *m, const char *name)
+static const char *advise_rule(const struct move *m, const char *kind)
 {
-    const struct json_tree *flags, *metrics;
+    return arena_printf(m->cli->arena, "Its --acls need the rule %s",
+                        move_rule(m, m->cli->config.principal, kind));
+}
+
+static bool is_forbidden(int r, const struct error *err)
+{
+    return r == CLI_ERROR_DENIED && strstr(err->text, "status 403") != NULL;
+}
+
+// Returns NULL after a finding. `kind` is the kind of rules that allows the request.
+static const struct json_tree *ask_standby(struct move *m, const char *name, const char *target,
+                                           const char *kind)
+{
+    const struct json_tree *json;
     struct error err;
-    if (ask_master(m, name, "/flags", &flags, &err) != 0 ||
-        ask_master(m, name, "/metrics/snapshot?timeout=2secs", &metrics, &err) != 0) {
+    int r = ask_master(m, name, target, &json, &err);
+    if (r == 0)
+        return json;
+    if (kind != NULL && is_forbidden(r, &err)) {
+        m->is_stopped = true;
+        move_find(m, MOVE_BLOCKS, name, "refuses %s. %s", target, advise_rule(m, kind));
+    } else {
         move_find(m, MOVE_WAITS, name, "stands in the election, but fails: %s", err.text);
-        return;
     }
-    take_quorum(m, json_tree_get(flags, "flags"));
-    if (m->to == MOVE_MESOS && json_tree_has(metrics, "registrar/log/recovered") &&
+    return NULL;
+}
+
+static bool read_standby_flags(struct move *m, struct move_master *master)
+{
+    const struct json_tree *json = ask_standby(m, master->name, "/flags", "view_flags");
+    master->flags = json != NULL ? json_tree_get(json, "flags") : NULL;
+    return json != NULL;
+}
+
+static void check_mesos_standby(struct move *m, struct move_master *master)
+{
+    const char *name = master->name;
+    if (!read_standby_flags(m, master))
+        return;
+    take_quorum(m, master->flags);
+    const struct json_tree *metrics =
+        m->to == MOVE_MESOS
+            ? ask_standby(m, name, "/metrics/snapshot?timeout=2secs", "get_endpoints")
+            : NULL;
+    if (metrics != NULL && json_tree_has(metrics, "registrar/log/recovered") &&
         json_tree_number(metrics, "registrar/log/recovered") < 1) {
         move_find(m, MOVE_WAITS, name,
                   "has not recovered Mesos' replicated log. With empty work directories, that "
@@ -141,13 +178,16 @@ static void check_mesos_standby(struct move *m, const char *name)
     }
 }
 
-static void check_meseta_standby(struct move *m, const struct move_master *master)
+static void check_meseta_standby(struct move *m, struct move_master *master)
 {
-    const struct json_tree *status;
-    struct error err;
-    if (ask_master(m, master->name, "/move", &status, &err) != 0) {
-        move_find(m, MOVE_WAITS, master->name, "stands in the election, but fails: %s", err.text);
-    } else if (m->leader_kind == MOVE_MESOS && m->to == MOVE_MESETA) {
+    const struct json_tree *status = ask_standby(m, master->name, "/move", NULL);
+    if (status == NULL)
+        return;
+    if (m->to == MOVE_MESETA)
+        move_check_denials(m, master->name, status);
+    if (m->to == MOVE_MESETA && json_tree_get(status, "denied")->count == 0)
+        read_standby_flags(m, master);
+    if (m->leader_kind == MOVE_MESOS && m->to == MOVE_MESETA) {
         const char *obstacle = json_tree_text(status, "obstacle");
         if (obstacle[0] != '\0')
             move_find(m, MOVE_WAITS, master->name, "%s", obstacle);
@@ -166,7 +206,7 @@ static void check_outsider(struct move *m, const char *name)
         return;
     // It is remembered, since one of the other kind may take its address.
     struct move_master *master = &m->masters[m->master_count++];
-    *master = (struct move_master){name, MOVE_MESOS, false};
+    *master = (struct move_master){name, MOVE_MESOS, false, NULL};
     if (ask_master(m, name, "/move", &status, &err) != 0 || json_tree_is_true(status, "stands"))
         return;
     master->kind = MOVE_MESETA;
@@ -192,9 +232,10 @@ static int read_election(struct move *m, struct error *err)
     if (m->master_count == 0 || strcmp(m->masters[0].name, m->leader_name) != 0 ||
         m->masters[0].kind != m->leader_kind)
         return error_set(err, CLI_ERROR_UNREACHABLE, "The masters are electing a leader");
+    m->masters[0].flags = m->leader_flags;
     for (size_t i = 1; i < m->master_count; i++)
         if (m->masters[i].kind == MOVE_MESOS)
-            check_mesos_standby(m, m->masters[i].name);
+            check_mesos_standby(m, &m->masters[i]);
         else
             check_meseta_standby(m, &m->masters[i]);
     if (m->leader_kind == MOVE_MESOS)
@@ -203,13 +244,28 @@ static int read_election(struct move *m, struct error *err)
     return 0;
 }
 
+static int refuse_partial_view(const struct move *m, struct error *err)
+{
+    AUTO_BUF struct buf kinds = BUF_INIT;
+    JSON_TREE_FOREACH (json_tree_get(m->leader_status, "denied"), kind)
+        buf_printf(&kinds, "%s%s", kinds.size > 0 ? ", " : "",
+                   kind->text != NULL ? kind->text : "");
+    return error_set(err, CLI_ERROR_DENIED,
+                     "The leader hides a part of the cluster. Its --acls must give you ANY object "
+                     "in %s",
+                     kinds.data);
+}
+
 int move_read_masters(struct move *m, struct error *err)
 {
     const Mesos__V1__MasterInfo *info;
     const struct json_tree *flags;
     int r = find_leader(m, &info, err);
-    if (r == 0)
-        r = get_json(m, "/flags", &flags, err);
+    if (r != 0)
+        return r;
+    r = get_json(m, "/flags", &flags, err);
+    if (is_forbidden(r, err))
+        return error_set(err, r, "The leader refuses /flags. %s", advise_rule(m, "view_flags"));
     if (r != 0)
         return r;
     m->leader_id = info->id;
@@ -221,6 +277,8 @@ int move_read_masters(struct move *m, struct error *err)
     r = get_json(m, "/move", &m->leader_status, err);
     if (r != 0 && r != CLI_ERROR_NOT_FOUND)
         return r;
+    if (json_tree_get(m->leader_status, "denied")->count > 0)
+        return refuse_partial_view(m, err);
     // Only Meseta has this flag. Its earlier releases lack /move.
     m->leader_kind = json_tree_has(m->leader_flags, "log_format") ? MOVE_MESETA : MOVE_MESOS;
     if (r != 0 && m->leader_kind == MOVE_MESETA) {
@@ -232,7 +290,8 @@ int move_read_masters(struct move *m, struct error *err)
     m->has_election = json_tree_has(m->leader_flags, "zk");
     if (m->has_election)
         return read_election(m, err);
-    m->masters[m->master_count++] = (struct move_master){m->leader_name, m->leader_kind, true};
+    m->masters[m->master_count++] =
+        (struct move_master){m->leader_name, m->leader_kind, true, m->leader_flags};
     return 0;
 }
 

@@ -158,12 +158,25 @@ static void compare_frameworks(struct move *m)
 
 // ---- the step ----
 
-static size_t count_masters(const struct move *m, enum move_kind kind)
+size_t move_count_masters(const struct move *m, enum move_kind kind)
 {
     size_t count = 0;
     for (size_t i = 0; i < m->master_count; i++)
         count += m->masters[i].stands && m->masters[i].kind == kind;
     return count;
+}
+
+// A master that nobody meant to start may stand in the election, as on an agent's machine.
+static void find_new_masters(struct move *m)
+{
+    const struct json_tree *recorded = move_recorded(m, "masters");
+    for (size_t i = 0; recorded->count > 0 && i < m->master_count; i++) {
+        bool is_known = false;
+        JSON_TREE_FOREACH (recorded, row)
+            is_known |= strcmp(move_cell(row, 0), m->masters[i].name) == 0;
+        if (!is_known)
+            move_find(m, MOVE_NOTE, m->masters[i].name, "is a new master since the last look");
+    }
 }
 
 // The targets are the old standbys: all of them, or those that stand before any new master.
@@ -191,10 +204,11 @@ static bool plan_agents(struct move *m)
     m->advice = m->to == MOVE_MESETA
                     ? "Replace the agents. On each, `mesos-agent --dry_run` with its flags says "
                       "what can be taken over. Stop Mesos' agent, and start Meseta's with the "
-                      "same flags."
+                      "same flags. With the packages, `mesos-switch-agent meseta` does that."
                     : "Give the agents back. On each, stop Meseta's agent, run `mesos-agent "
                       "--give_back` with its flags, and start Mesos' agent with the same flags and "
-                      "--executor_reregistration_timeout=15secs.";
+                      "--executor_reregistration_timeout=15secs. With the packages, "
+                      "`mesos-switch-agent apache` does that.";
     return left > 0;
 }
 
@@ -205,20 +219,22 @@ static void plan_lone_switch(struct move *m)
                       "Meseta's at its address with --mesos_registry=FILE."
                     : "Stop Meseta's master, and start Mesos' at its address with its old "
                       "work_dir. Its agents may take 75 seconds to notice.";
-    move_find(m, MOVE_NEEDS, "frameworks on Apache's libmesos",
-              "a restart after the switch, since no ZooKeeper tells them of it");
+    move_find(m, MOVE_NOTE, "frameworks on Apache's libmesos",
+              "need a restart after the switch, since no ZooKeeper tells them of it");
 }
 
 static void plan_join(struct move *m)
 {
     m->step = MOVE_JOIN;
-    m->left = MOVE_MASTERS_MAX - count_masters(m, m->to); // the first of Mesos' tells the quorum
+    m->left =
+        MOVE_MASTERS_MAX - move_count_masters(m, m->to); // the first of Mesos' tells the quorum
     if (m->to == MOVE_MESOS) {
         target_standbys(m, false);
         m->advice = "Start a quorum of Mesos' masters with their old flags and work_dir. They may "
                     "take the places of Meseta's standbys.";
-    } else if (count_masters(m, MOVE_MESOS) > m->quorum && m->master_count > 1) {
-        json_tree_add(m->targets, move_text(m, m->masters[count_masters(m, MOVE_MESOS) - 1].name));
+    } else if (move_count_masters(m, MOVE_MESOS) > m->quorum && m->master_count > 1) {
+        json_tree_add(m->targets,
+                      move_text(m, m->masters[move_count_masters(m, MOVE_MESOS) - 1].name));
         m->advice = "Stop one standby of Mesos. Start Meseta's master there with the same flags "
                     "and --join_mesos.";
     } else {
@@ -241,7 +257,7 @@ static void plan_switch(struct move *m)
         move_find(m, MOVE_BLOCKS, m->leader_name,
                   "restart Meseta's masters with --join_mesos, so that they bear Mesos' masters");
     }
-    if (m->has_election && count_masters(m, m->to) < wanted) {
+    if (m->has_election && move_count_masters(m, m->to) < wanted) {
         plan_join(m);
     } else if (m->has_election && (m->left = target_standbys(m, true)) > 0) {
         m->step = MOVE_LINE_UP;
@@ -289,13 +305,15 @@ void move_plan(struct move *m)
     m->targets = json_tree_new(m->cli->arena, JSON_TREE_ARRAY, NULL);
     check_agents(m);
     compare_frameworks(m);
-    size_t count = count_masters(m, MOVE_MESOS);
+    find_new_masters(m);
+    move_check_guards(m);
+    size_t count = move_count_masters(m, MOVE_MESOS);
     if (m->leader_kind == MOVE_MESOS && m->has_election && count < m->quorum) {
         move_find(m, MOVE_WAITS, m->leader_name,
                   "Mesos' replicated log needs %zu masters, and has %zu", m->quorum, count);
     }
     choose_step(m);
-    if (m->has_election && m->leader_kind == m->to && count_masters(m, m->to) == 1 &&
+    if (m->has_election && m->leader_kind == m->to && move_count_masters(m, m->to) == 1 &&
         !json_tree_has(m->leader_flags, "masters"))
         move_find(m, MOVE_NOTE, m->leader_name, "has no standby of its own kind");
 }

@@ -265,6 +265,26 @@ void move_compare_settings(struct move *m)
         find_stale_orders(m);
 }
 
+// The kind of rules that allows a call.
+static const char *find_kind(const char *type)
+{
+    static const char *const kinds[][2] = {
+        {"UPDATE_QUOTA", "update_quotas"},
+        {"UPDATE_WEIGHTS", "update_weights"},
+        {"UPDATE_MAINTENANCE_SCHEDULE", "update_maintenance_schedules"},
+        {"START_MAINTENANCE", "start_maintenances"},
+        {"STOP_MAINTENANCE", "stop_maintenances"},
+        {"MARK_AGENT_GONE", "mark_agents_gone"},
+        {"DEACTIVATE_AGENT", "deactivate_agents"},
+        {"REACTIVATE_AGENT", "reactivate_agents"},
+        {"DRAIN_AGENT", "drain_agents"},
+    };
+    for (size_t i = 0; i < ARRAY_COUNT(kinds); i++)
+        if (strcmp(kinds[i][0], type) == 0)
+            return kinds[i][1];
+    return type;
+}
+
 // Some calls need others first, as a machine must be scheduled before it goes down. So those that
 // fail are sent again for as long as any succeeds.
 int move_restore_settings(struct move *m, struct error *err)
@@ -280,11 +300,14 @@ int move_restore_settings(struct move *m, struct error *err)
                                           .content_type = CONTENT_JSON_NAME,
                                           .body = body,
                                           .body_size = strlen(body)};
-            struct cli_answer answer;
+            struct cli_answer answer = {0};
             struct error why;
             int code = cli_master_ask(m->cli, &request, &answer, &why);
             if (code == 0)
                 map_remove(&calls, entry->key);
+            else if (code == CLI_ERROR_DENIED && answer.status == 403)
+                r = error_set(err, code, "Cannot restore %s: the leader's --acls deny you %s",
+                              entry->key, find_kind(json_tree_text(entry->value, "type")));
             else
                 r = error_set(err, code, "Cannot restore %s: %s", entry->key, why.text);
         }

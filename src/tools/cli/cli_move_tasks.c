@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // `mesos move` finds the tasks that cannot move, and those that were lost since the last look. The
-// record has a row for each task that ran then: framework, task, agent, container.
+// record has a row for each task that ran then: framework, task, agent, container, health.
 
 #include <string.h>
 
@@ -11,6 +11,9 @@
 #include "cli/cli_parts.h"
 #include "model/task_state.h"
 
+#define HEALTHY "healthy"
+#define SICK "sick"
+
 // What the master knows under one id. A framework may use the id of an ended task again.
 struct task {
     const char *framework_id, *id;
@@ -18,6 +21,7 @@ struct task {
     const char *container_id; // of that task; "" if unknown
     const char *loss;         // how a task was lost, or NULL
     bool has_ended;           // a task ended in an ordinary way
+    const char *health;       // the last verdict of its health check: HEALTHY, SICK or ""
 };
 
 static const char *key_of(struct arena *arena, const char *framework_id, const char *id)
@@ -74,10 +78,22 @@ static void check_task(struct move *m, const Mesos__V1__Task *task)
     } else if (obstacle != NULL) {
         agent->is_blocked = true;
         move_find(m, MOVE_BLOCKS, subject, "%s. Its agent cannot move while it runs", obstacle);
+    } else if (task->state == MESOS__V1__TASK_STATE__TASK_STAGING &&
+               m->leader_kind == MOVE_MESETA) {
+        move_find(m, MOVE_ENDS, subject,
+                  "is still starting, and will end if the agent stops before it runs");
     }
 }
 
 // ---- what the master knows ----
+
+static const char *find_health(const Mesos__V1__Task *task)
+{
+    for (size_t i = task->n_statuses; i > 0; i--)
+        if (task->statuses[i - 1]->has_healthy)
+            return task->statuses[i - 1]->healthy ? HEALTHY : SICK;
+    return "";
+}
 
 // Returns NULL if the task's own processes, its limits or its framework ended it.
 static const char *find_loss(struct arena *arena, const Mesos__V1__Task *task)
@@ -122,11 +138,13 @@ static void on_task(void *ctx, enum cli_task_list list, const Mesos__V1__Task *m
     if (list != CLI_TASKS_ACTIVE || task_state_is_terminal(message->state)) {
         task->loss = find_loss(arena, message);
         task->has_ended = task->loss == NULL;
+        task->health = task->agent_id == NULL ? find_health(message) : task->health;
         return;
     }
     const Mesos__V1__ContainerID *container = cli_task_container(message);
     task->agent_id = arena_strdup(arena, message->agent_id->value);
     task->container_id = container != NULL ? arena_strdup(arena, container->value) : "";
+    task->health = find_health(message);
     m->task_count++;
     check_task(m, message);
 }
@@ -147,6 +165,7 @@ void move_put_tasks(const struct move *m, struct json_writer *w)
         json_string(w, task->id);
         json_string(w, task->agent_id);
         json_string(w, task->container_id);
+        json_string(w, task->health);
         json_array_close(w);
     }
 }
@@ -161,12 +180,18 @@ struct comparison {
     struct map to_ask;  // by id: the agents of those
 };
 
+static const char *name_task(const struct move *m, const struct json_tree *row)
+{
+    const struct move_agent *agent = map_get(&m->agents, move_cell(row, 2));
+    return arena_printf(m->cli->arena, "task %s on %s", move_cell(row, 1),
+                        agent != NULL ? agent->name : move_cell(row, 2));
+}
+
 static void report(struct comparison *c, const struct json_tree *row, const char *how)
 {
     struct move *m = c->m;
     const struct move_agent *agent = map_get(&m->agents, move_cell(row, 2));
-    const char *subject = arena_printf(m->cli->arena, "task %s on %s", move_cell(row, 1),
-                                       agent != NULL ? agent->name : move_cell(row, 2));
+    const char *subject = name_task(m, row);
     bool has_moved = agent != NULL &&
                      !text_is_equal(map_get(&c->kinds, agent->id), move_kind_names[agent->kind]);
     if (has_moved && map_has(&c->fragile, move_cell(row, 0)))
@@ -182,6 +207,9 @@ static void compare(struct comparison *c, const struct json_tree *row)
     const char *container_id = move_cell(row, 3);
     const struct task *task = map_get(&m->tasks, key);
     struct move_agent *agent = map_get(&m->agents, move_cell(row, 2));
+    // On an agent that has moved, the helper program of a check may be gone.
+    bool has_sickened = task != NULL && agent != NULL && agent->kind == m->to &&
+                        strcmp(move_cell(row, 4), HEALTHY) == 0 && strcmp(task->health, SICK) == 0;
     if (task == NULL) {
         if (agent == NULL || !agent->is_connected)
             return; // the agent is reported
@@ -196,6 +224,11 @@ static void compare(struct comparison *c, const struct json_tree *row)
                (container_id[0] == '\0' || task->container_id[0] == '\0' ||
                 strcmp(container_id, task->container_id) == 0)) {
         m->kept_count++;
+        if (has_sickened)
+            move_find(m, MOVE_WAITS, name_task(m, row),
+                      "was healthy, and fails its health check now");
+    } else if (has_sickened && task->agent_id == NULL) {
+        report(c, row, "was healthy, and has ended after failing its health check");
     } else if (task->has_ended) {
         m->ended_count++;
     } else {

@@ -15,6 +15,6 @@ command_lib = static_library('meseta-command', files(
     'cli_master.c', 'cli_output.c', 'cli_package_changes.c', 'cli_package_needs.c', 'cli_package_remove.c', 'cli_package_update.c',
     'cli_packages.c', 'cli_pods.c', 'cli_race.c', 'cli_roles.c', 'cli_run_submit.c', 'cli_runs.c', 'cli_sandbox.c', 'cli_task_files.c', 'cli_task_io.c', 'cli_tasks.c',
     'cli_text.c', 'cli_usage.c', 'cli_walk.c',
-    'cli_move.c', 'cli_move_flags.c', 'cli_move_look.c', 'cli_move_plan.c', 'cli_move_settings.c', 'cli_move_tasks.c',
+    'cli_move.c', 'cli_move_flags.c', 'cli_move_look.c', 'cli_move_plan.c', 'cli_move_rights.c', 'cli_move_settings.c', 'cli_move_tasks.c',
   ), include_directories: inc, dependencies: command_deps)
 command_dep = declare_dependency(link_with: command_lib, include_directories: inc, dependencies: command_deps)
