@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "marathon/adopt.h"
 #include "marathon/batch.h"
 #include "marathon/id.h"
 #include "marathon/pod.h"
@@ -226,12 +227,20 @@ bool instance_is_abandoned(const struct instance *i)
 
 void instance_put_task_id(const struct instance *i, struct buf *out)
 {
-    buf_printf(out, "%s." APP_TASK ".%u", i->id, i->incarnation);
+    if (adopt_has_old_id(i))
+        buf_puts(out, i->id);
+    else
+        buf_printf(out, "%s." APP_TASK ".%u", i->id, i->incarnation);
 }
 
 struct instance *instance_of_task(const struct marathon *m, const char *task_id,
                                   uint32_t *ret_incarnation)
 {
+    struct instance *old = adopt_find_old(m, task_id);
+    if (old != NULL) {
+        *ret_incarnation = 0;
+        return old;
+    }
     const char *last = strrchr(task_id, '.');
     const char *name = last != NULL ? memrchr(task_id, '.', (size_t)(last - task_id)) : NULL;
     uint64_t number;

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 marathon_sources = files(
   'doc.c', 'environment.c', 'events.c', 'failures.c', 'freed.c', 'group.c',
-  'app.c', 'autoscale.c', 'change.c', 'check.c', 'constraint.c', 'daemon.c', 'definition.c', 'definition_check.c', 'deployment.c', 'deployment_store.c',
+  'adopt.c', 'app.c', 'autoscale.c', 'change.c', 'check.c', 'constraint.c', 'daemon.c', 'definition.c', 'definition_check.c', 'deployment.c', 'deployment_store.c',
   'health.c', 'history.c', 'id.c', 'inherit.c', 'instance.c', 'marathon.c', 'neighbours.c', 'offers.c', 'old_forms.c', 'plan.c', 'pod_check.c',
   'pod_definition.c', 'pod_launch.c', 'pod_tasks.c', 'readiness.c', 'refusal.c', 'reservation.c', 'rest.c', 'rest_apps.c',
   'rest_groups.c', 'rest_more.c', 'rest_pods.c', 'rest_tasks.c', 'revive.c', 'roles.c', 'rollout.c', 'room.c', 'secret.c', 'selector.c', 'settle.c',

@@ -8,6 +8,7 @@
 
 #include "base/mem.h"
 #include "base/utf8.h"
+#include "marathon/adopt.h"
 #include "marathon/pod.h"
 #include "model/task_state.h"
 
@@ -47,7 +48,10 @@ bool pod_task_is_over(const struct pod_task *task)
 
 void pod_put_task_id(const struct instance *i, const struct pod_task *task, struct buf *out)
 {
-    buf_printf(out, "%s.%s.%u", i->id, task->name, i->incarnation);
+    if (adopt_has_old_id(i))
+        buf_printf(out, "%s.%s", i->id, task->name);
+    else
+        buf_printf(out, "%s.%s.%u", i->id, task->name, i->incarnation);
 }
 
 struct pod_task *pod_find_task(const struct instance *i, const char *task_id)

@@ -274,6 +274,16 @@ static bool is_volume(const Mesos__V1__Resource *resource)
     return resource->disk != NULL && resource->disk->persistence != NULL;
 }
 
+// Marathon has a pod's volume at another path than our launches expect.
+static void correct_path(const struct reservation *r, Mesos__V1__Resource *resource,
+                         struct arena *arena)
+{
+    for (size_t i = 0; is_volume(resource) && resource->disk->volume != NULL && i < r->volume_count;
+         i++)
+        if (strcmp(r->volumes[i].id, resource->disk->persistence->id) == 0)
+            resource->disk->volume->container_path = arena_strdup(arena, r->volumes[i].path);
+}
+
 size_t reservation_find(const struct reservation *r, const Mesos__V1__Offer *offer,
                         struct arena *arena, Mesos__V1__Resource ***ret_resources)
 {
@@ -286,6 +296,7 @@ size_t reservation_find(const struct reservation *r, const Mesos__V1__Offer *off
         if (label == NULL || strcmp(label, r->id) != 0)
             continue;
         found[count] = WIRE_COPY(arena, Mesos__V1__Resource, offer->resources[i]);
+        correct_path(r, found[count], arena);
         found[count++]->allocation_info = NULL; // the master fills it in
         volumes += is_volume(offer->resources[i]);
     }

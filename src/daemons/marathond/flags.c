@@ -90,6 +90,10 @@ static const struct flag rows[] = {
     ROW(take_over_framework, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
         "Not in Marathon. The id of a framework whose state was lost. A service without instances "
         "takes it over with its tasks. Only needed if --zk, --work_dir or --hostname has changed."),
+    ROW(from_marathon, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
+        "Not in Marathon. A folder with groups.json and state.json of a Marathon that was stopped. "
+        "A service without apps takes its place, and keeps its tasks and volumes "
+        "(docs/from-marathon.md)."),
     ROW(mesos_role, FLAG_TEXT, "*", 0,
         "The role whose resources are used, besides the unreserved."),
     ROW(mesos_user, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,

@@ -41,6 +41,7 @@ struct marathon_flags {
     char *hostname;
     char *framework_name;
     char *take_over_framework; // NULL: only one whose state was kept in the same place
+    char *from_marathon;       // NULL: there is none to take over
     char *mesos_role;
     char *mesos_user; // NULL: the user that the service runs as
     char *principal;

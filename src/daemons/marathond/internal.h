@@ -35,29 +35,30 @@ struct marathon_server {
     struct api_members *members;
     const Mesos__V1__MasterInfo *leader; // NULL: none is known
     struct env_hook turn;
-    struct timer timer;        // the core's next deadline
-    struct timer late;         // looks for writes that take too long
-    struct list effects;       // struct effect: collected since the core's last write
-    struct list batches;       // struct batch: writes in flight, in order
-    struct pieces pieces;      // splits large writes for ZooKeeper
-    struct list streams;       // struct event_listener
-    struct timer beat;         // keeps the streams alive
-    struct timer abdicate;     // ends the program, as DELETE /v2/leader asks
-    struct timer logging;      // ends a temporary level set by POST /logging
-    enum log_level log_level;  // the level to restore then
-    struct list forwards;      // struct forward: requests proxied to the leader
-    struct asker *prober;      // probes tasks; NULL until first used
-    struct asker *patient;     // probes the tasks whose last probe timed out
-    struct map silent;         // the ids of those probes
-    struct asker *caller;      // POSTs events to subscribers; NULL until first used
-    struct map subscribers;    // URL -> struct subscriber, with its queue
-    struct list shells;        // struct shell: the open ones
-    struct relays relays;      // sandbox requests that are relayed to the master
-    struct look *look;         // the query about guarantees, while it is in flight
-    struct search *search;     // for the framework of a lost state; NULL: it is over
-    struct name_server *names; // NULL: DNS is off
-    bool is_blind;             // that query fails, which has been logged
-    struct map refused_roles;  // roles that the current master refuses to this framework
+    struct timer timer;             // the core's next deadline
+    struct timer late;              // looks for writes that take too long
+    struct list effects;            // struct effect: collected since the core's last write
+    struct list batches;            // struct batch: writes in flight, in order
+    struct pieces pieces;           // splits large writes for ZooKeeper
+    struct list streams;            // struct event_listener
+    struct timer beat;              // keeps the streams alive
+    struct timer abdicate;          // ends the program, as DELETE /v2/leader asks
+    struct timer logging;           // ends a temporary level set by POST /logging
+    enum log_level log_level;       // the level to restore then
+    struct list forwards;           // struct forward: requests proxied to the leader
+    struct asker *prober;           // probes tasks; NULL until first used
+    struct asker *patient;          // probes the tasks whose last probe timed out
+    struct map silent;              // the ids of those probes
+    struct asker *caller;           // POSTs events to subscribers; NULL until first used
+    struct map subscribers;         // URL -> struct subscriber, with its queue
+    struct list shells;             // struct shell: the open ones
+    struct relays relays;           // sandbox requests that are relayed to the master
+    struct look *look;              // the query about guarantees, while it is in flight
+    struct former_marathon *former; // --from_marathon, until the state is loaded; or NULL
+    struct search *search;          // for the framework of a lost state; NULL: it is over
+    struct name_server *names;      // NULL: DNS is off
+    bool is_blind;                  // that query fails, which has been logged
+    struct map refused_roles;       // roles that the current master refuses to this framework
     bool leads, recovered;
     bool is_lost;           // the master is unreachable, which has been logged
     bool is_displaced;      // another service has our framework id
@@ -129,6 +130,12 @@ void probe_free(struct marathon_server *server);
 // ---- look.c ----
 void look_ask(void *ctx); // for struct marathon_effects
 void look_free(struct marathon_server *server);
+
+// ---- former.c ----
+void former_read(struct marathon_server *server); // call before the loop runs
+int former_adopt(struct marathon_server *server,
+                 struct error *err); // call when the state is loaded
+void former_free(struct marathon_server *server);
 
 // ---- predecessor.c ----
 // A successor recognizes the framework by this label, which says where its state is kept.

@@ -276,6 +276,11 @@ static void on_loaded(void *ctx, int result, const struct store_item *items, siz
         result = pieces_read(&server->pieces, arena, items, count, &whole, &count, &own);
         if (result == 0)
             result = marathon_recover(server->core, whole, count, env_now(server->env), &own);
+        if (result == 0 && former_adopt(server, &own) < 0) {
+            log_error("%s", own.text);
+            server_give_up(server);
+            return;
+        }
         struct marathon_item key;
         if (result == 0 && !packages_find_key(server, whole, count, &key))
             on_apply(server, &key, 1);
@@ -539,6 +544,7 @@ int marathon_server_new(struct env *env, const struct marathon_flags *flags,
     find_names(server);
     server->core = make_core(server);
     zones_load(server->core);
+    former_read(server);
     tls_on_reloaded(framework_update, server); // a label names the certificate
     int r = listen_for_requests(server, err);
     if (r == 0)
@@ -578,6 +584,7 @@ struct marathon_server *marathon_server_free(struct marathon_server *server)
     name_server_free(server);
     look_free(server);
     predecessor_free(server);
+    former_free(server);
     probe_free(server);
     events_free(server);
     callbacks_free(server);

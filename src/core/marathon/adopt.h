@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Takes the place of a Marathon that was stopped: its framework, its apps and pods, their running
+// tasks and their persistent volumes. Nothing is restarted (docs/from-marathon.md).
+//
+// Two answers say what there is. Marathon's /v2/groups has the definitions and the tasks' ports.
+// The master's /state is from after Marathon's end, so it decides which tasks and reservations
+// exist. A task that only the master knows is inherited (inherit.h), and replaced in its turn.
+
+#pragma once
+
+#include "marathon/marathon.h"
+#include "wire/json_tree.h"
+
+struct adoption {
+    struct json_tree *groups;      // Marathon's answer, with tasks; it is changed
+    const struct json_tree *state; // the master's answer
+    const char *name;              // --framework_name
+    const char *framework_id;      // chooses among several of that name; NULL: there is one
+    bool has_checkpoint;           // --checkpoint
+    struct buf problems;           // gets a line for each
+};
+
+// Whether the service has apps, jobs or runs, or has made or taken over reservations.
+bool marathon_has_content(const struct marathon *m);
+// Call after marathon_recover, without content, and before the first step. Returns false if there
+// are problems. The core must then be freed without a step, so that nothing is stored.
+bool marathon_adopt(struct marathon *m, struct adoption *adoption, struct instant now);
+
+// Before version 1.7, Marathon's task ids had no incarnation. Such a task has the incarnation 0.
+// An app's instance then has the id of its task, and a pod's task is "<instance>.<container>".
+struct instance;
+bool adopt_has_old_id(const struct instance *i);
+struct instance *adopt_find_old(const struct marathon *m, const char *task_id); // or NULL
