@@ -28,6 +28,7 @@ GROUPS = set(ENV["GROUP"].replace(",", " ").split())
 PORTS_MAX = 500  # service ports that are open at a time
 POLL_S = 10  # a passed readiness check has no event
 SILENCE_S = 25  # the service sends an empty line every ten seconds
+CHANGE_S = 2  # HAProxy 3 changes an address a moment after its answer
 CHECK = " check inter 2s fall 3 rise 1"
 
 HOST = r"[A-Za-z0-9_.-]{1,253}"
@@ -48,6 +49,9 @@ GUARDS = ("AUTH", "BACKEND_NETWORK_ALLOWED_ACL", "BIND_ADDR", "SSL_CERT")
 
 # One port of an app. `port` is None if it has no service port here; `routes` are "host/path".
 Backend = collections.namedtuple("Backend", "name mode balance is_checked redirects port routes")
+# What HAProxy calls a server. `server` is (ip, port); a slot that is not open is free for another task.
+Slot = collections.namedtuple("Slot", "server is_open is_checked")
+IN_MAINTENANCE, CHECK_ENABLED = 0x01, 0x04  # bits of srv_admin_state and srv_check_state
 
 
 def log(text):
@@ -334,7 +338,7 @@ class Proxy:
     def __init__(self, name, plan, fixed):
         self.name = name
         self.backends = plan.backends
-        self.slots = {backend: sorted(servers) for backend, servers in plan.servers.items()}  # None: a free one
+        self.servers = plan.servers
         routes = sorted(((route, backend.name) for backend in plan.backends for route in backend.routes), reverse=True)
         write(name + ".map", "".join("%s %s\n" % route for route in routes))
         write(name + ".cfg", make_config(name, plan, fixed))
@@ -357,30 +361,59 @@ class Proxy:
             connection.sendall(command.encode() + b"\n")
             return b"".join(iter(lambda: connection.recv(4096), b"")).decode().strip()
 
-    def tell(self, command, success=""):
-        answer = self.ask(command)
-        if not re.fullmatch(success, answer, re.S):
-            raise OSError("HAProxy answers %r to %r" % (answer, command))
+    def read_slots(self):
+        """Returns (backend's name, slot's name) -> Slot. The table names its columns, and each version of HAProxy may add some."""
+        lines = self.ask("show servers state").splitlines()
+        try:
+            titles = lines[1].split()[1:]
+            rows = [dict(zip(titles, line.split())) for line in lines[2:] if line]
+            return {(row["be_name"], row["srv_name"]): Slot((str(ipaddress.ip_address(row["srv_addr"])), int(row["srv_port"])),
+                                                            not int(row["srv_admin_state"]) & IN_MAINTENANCE,
+                                                            bool(int(row["srv_check_state"]) & CHECK_ENABLED)) for row in rows}
+        except (IndexError, KeyError, ValueError):
+            raise OSError("HAProxy's table of servers cannot be read: %r" % lines[:3]) from None
+
+    def change(self, changes):
+        """Takes slot's key -> (commands, Slot that they make). The table says whether they did: the answers differ between versions."""
+        answers = {key: [self.ask(command) for command in commands] for key, (commands, _) in changes.items()}
+        until = time.monotonic() + CHANGE_S
+        while changes:
+            is_late = time.monotonic() > until
+            slots = self.read_slots()
+            changes = {key: change for key, change in changes.items() if slots.get(key) != change[1]}
+            if changes and is_late:
+                key = min(changes)
+                raise OSError("HAProxy has not done %r; it answers %r" % (changes[key][0], answers[key]))
+            time.sleep(0.01 if changes else 0)
 
     def update(self, servers):
-        """Adds before it removes, so that a backend is never empty between the two."""
+        """A slot has its address before it opens. Slots open before others close, so that a backend is never empty between the two."""
+        if servers == self.servers:
+            return
+        self.servers = None  # not known, should this fail
+        slots, filling, opening, closing = collections.defaultdict(dict), {}, {}, {}
+        for (backend, name), slot in self.read_slots().items():
+            slots[backend][name] = slot
         for backend in self.backends:
-            slots, wanted = self.slots[backend.name], servers[backend.name]
-            for server in wanted - set(slots):
-                slot = slots.index(None) if None in slots else len(slots)
-                name = "%s/s%d" % (backend.name, slot)
-                if slot < len(slots):
-                    self.tell("set server %s addr %s port %d" % (name, *server), "(IP changed|no need to change).*")
+            own, wanted = slots[backend.name], servers[backend.name]
+            free = [name for name, slot in own.items() if not slot.is_open]
+            count = len(own)
+            for server in sorted(wanted - {slot.server for slot in own.values() if slot.is_open}):
+                if free:
+                    key = (backend.name, free.pop())
+                    commands = ["set server %s/%s addr %s port %d" % (*key, *server)]
                 else:
-                    self.tell("add server %s %s%s" % (name, join(*server), CHECK if backend.is_checked else ""), "New server registered.")
-                    if backend.is_checked:
-                        self.tell("enable health " + name)
-                self.tell("enable server " + name)
-                slots[slot:slot + 1] = [server]
-            for slot, server in enumerate(slots):
-                if server is not None and server not in wanted:
-                    self.tell("disable server %s/s%d" % (backend.name, slot))
-                    slots[slot] = None
+                    key, count = (backend.name, "s%d" % count), count + 1
+                    commands = ["add server %s/%s %s%s" % (*key, join(*server), CHECK if backend.is_checked else "")]
+                commands += ["enable health %s/%s" % key] if backend.is_checked else []
+                filling[key] = commands, Slot(server, False, backend.is_checked)
+                opening[key] = ["enable server %s/%s" % key], Slot(server, True, backend.is_checked)
+            for name, slot in own.items():
+                if slot.is_open and slot.server not in wanted:
+                    closing[backend.name, name] = ["disable server %s/%s" % (backend.name, name)], slot._replace(is_open=False)
+        for changes in filling, opening, closing:
+            self.change(changes)
+        self.servers = servers
 
 
 def open_fixed_ports():
