@@ -93,6 +93,10 @@ bool master_agent_is_elsewhere(const struct agent *a,
                                const Meseta__Link__AgentDescription *description)
 {
     struct arena *arena = a->master->scratch;
+    // An agent that has left loopback for its machine's real address is no copy.
+    if (a->channel == NULL && text_starts_with(ip_of(arena, a->pid), "127.") &&
+        !text_starts_with(ip_of(arena, description->pid), "127."))
+        return false;
     return !text_is_equal_nocase(a->info->hostname, description->info->hostname) ||
            strcmp(ip_of(arena, a->pid), ip_of(arena, description->pid)) != 0;
 }
