@@ -11,6 +11,7 @@ VENV := .venv
 CLIENTS := $(VENV)/.clients
 NODE := tests/system/node/node_modules/.ready
 WEB := tests/web/node_modules/.ready
+LINTERS := $(VENV)/.linters tests/lint/node_modules/.ready
 JARS := tests/system/jvm/jars/.ready
 SPARK := $(VENV)/.spark
 HADOOP := tests/system/hadoop/lib/.ready
@@ -74,6 +75,7 @@ test test-all: prepared
 	@$(MAKE) -s all
 	@$(if $(filter all rest system system-rest system-asan,$(PARTS)),$(MAKE) -s $(CLIENTS) $(NODE) $(JARS) $(SPARK) $(OFFICIAL) $(SLURM)/.ready $(KUBERNETES))
 	@$(if $(filter all rest web,$(PARTS)),$(MAKE) -s $(WEB))
+	@$(if $(filter all rest lint linters,$(PARTS)),$(MAKE) -s $(LINTERS))
 	@/usr/bin/python3 tests/run $(PARTS)
 
 # The Debian package in a new Debian system, with the commands of docs/tutorial.md; and `./dev demo` and `./dev test` from a
@@ -85,7 +87,7 @@ test-package: $(VENV)/.ready
 soak: all $(VENV)/.ready $(JARS) $(SPARK) $(HADOOP) $(SLURM)/.peers $(KUBERNETES)
 	/usr/bin/python3 tests/run soak
 
-lint: all
+lint: all $(LINTERS)
 	/usr/bin/python3 tests/run lint
 
 # Unit and system tests on programs built with the address and undefined-behaviour sanitizers.
@@ -184,4 +186,12 @@ $(OFFICIAL): $(VENV)/.ready tests/system/fetch-official
 # axe-core, which looks for barriers in the dashboard.
 $(WEB): tests/web/package.json tests/web/package-lock.json
 	$(call fetch,axe-core from the npm registry,cd tests/web && ../npm $(NPM_CI))
+	touch $@
+
+$(VENV)/.linters: $(VENV)/.ready tests/lint/requirements.txt
+	$(call fetch,the linters from PyPI,$(PIP) -r tests/lint/requirements.txt)
+	touch $@
+
+tests/lint/node_modules/.ready: tests/lint/package.json tests/lint/package-lock.json
+	$(call fetch,eslint and tsc from the npm registry,cd tests/lint && ../npm $(NPM_CI))
 	touch $@

@@ -6,6 +6,7 @@ Each check is one test: it prints what it found and is good when it found nothin
 """
 
 import concurrent.futures
+import functools
 import glob
 import json
 import os
@@ -16,6 +17,7 @@ import sys
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
+import linters  # noqa: E402
 import purity  # noqa: E402
 
 # A room may include only rooms that stand before it here, and itself.
@@ -185,6 +187,17 @@ def check_scripts():
     return found
 
 
+def check_version():
+    """The version in meson.build is above that of each release that docs/upgrading.md names by its commit."""
+    def parse(text):
+        return [int(number) for number in re.search(r"^  version: '([\d.]+)'", text, re.M).group(1).split(".")]
+
+    commits = re.findall(r"^\| [\d.]+ \| ([0-9a-f]{8}) \|", read("docs/upgrading.md"), re.M)
+    found = ["release %s has this version already: raise it in meson.build" % commit for commit in commits
+             if parse(linters.git(ROOT, "show", commit + ":meson.build")[0]) >= parse(read("meson.build"))]
+    return found if commits else ["docs/upgrading.md names no release"]
+
+
 CHECKS = {
     "arrows": check_arrows,
     "gate": check_gate,
@@ -196,6 +209,9 @@ CHECKS = {
     "plants": check_plants,
     "scripts": check_scripts,
     "tidy": check_tidy,
+    "version": check_version,
+    "linters-see": linters.check_linters_see,
+    **{name: functools.partial(linters.lint, name) for name in linters.LINTERS},
 }
 
 
