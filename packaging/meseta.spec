@@ -47,6 +47,7 @@ ldconfig || :
 %defattr(-,root,root,-)
 %config(noreplace) /etc/default/*
 %config(noreplace) /etc/logrotate.d/*
+%config(noreplace) /etc/needrestart/conf.d/*
 %config(noreplace) /etc/mesos*
 # It has no content of ours, so that an upgrade never takes a cluster off its ZooKeeper.
 %ghost %config(noreplace) %attr(644,root,root) /etc/mesos/zk
