@@ -26,7 +26,7 @@ BIN = os.path.join(ROOT, "build", "bin")
 NEXT = """
 What to do next:
     ./dev demo --marathon      keep a cluster running, with a web service and the dashboard
-    ./dev all                  build all programs into build/bin; with that on your PATH, follow "Run it" in README.md
+    ./dev all                  build all programs into build/bin; with that on your PATH, follow the first steps in README.md
     ./dev test                 run the short tests
     docs/tutorial.md           install the package, and write a framework in Python"""
 TRY = """Try these in another terminal:

@@ -2,6 +2,7 @@
 """The fixture `lab`. A daemon that has crashed on one of its machines fails the test."""
 
 import os
+import re
 import sys
 
 import pytest
@@ -12,6 +13,12 @@ sys.path.append(os.path.join(os.path.dirname(HERE), "system"))
 
 from lab import Lab  # noqa: E402
 
+NOISE = re.compile(r" (sshd|sshd-session|sudo|systemd-logind|systemd-journald|dbus-daemon|\(systemd\))\[\d+\]: ")
+
+
+def pytest_configure(config):
+    config.pluginmanager.import_plugin("verdicts")
+
 
 @pytest.fixture
 def lab():
@@ -19,8 +26,6 @@ def lab():
         pytest.skip("needs root")
     with Lab() as opened:
         yield opened
-        crashes = opened.find_crashes()
-    assert not crashes, "A daemon has crashed:\n" + "\n".join(crashes)
 
 
 @pytest.hookimpl(hookwrapper=True)
@@ -30,4 +35,5 @@ def pytest_runtest_makereport(item):
     if report.failed and report.when == "call" and "lab" in item.funcargs:
         for machine in item.funcargs["lab"].machines:
             if machine.pid:
-                report.sections.append(("journal of " + machine.name, "\n".join(machine.read_logs().splitlines()[-120:])))
+                lines = [line for line in machine.read_logs().splitlines() if not NOISE.search(line)]
+                report.sections.append(("journal of " + machine.name, "\n".join(lines[-60:])))

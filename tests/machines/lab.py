@@ -4,7 +4,6 @@
 import contextlib
 import fcntl
 import os
-import re
 import shlex
 import shutil
 import signal
@@ -13,6 +12,7 @@ import subprocess
 import tempfile
 import time
 
+import crashes
 import disks
 import leftovers
 import netns
@@ -22,7 +22,7 @@ PATIENCE = 600
 CGROUPS = "/sys/fs/cgroup"
 VERSION_1_TREES = ["cpu", "cpuacct", "memory", "freezer", "pids", "devices", "blkio", "systemd", "unified"]
 EXT4_IOC_SHUTDOWN, WITHOUT_FLUSH = 0x8004587D, 2
-CRASH = re.compile(r"^.*(?:CHECK\(|mesos\S*\.service: Main process exited, code=\w+, status=\d+/(?:ABRT|SEGV|BUS|ILL|FPE)).*$", re.M)
+HOSTS = "127.0.0.1\tlocalhost\n127.0.1.1\t%s\n::1\tlocalhost ip6-localhost ip6-loopback\n"  # as Debian's installer writes it
 
 
 def wait_for(condition, what, timeout=120):
@@ -78,7 +78,7 @@ class Machine:
         """Switches it on. The first command waits until it has booted."""
         for group in self.groups:
             os.mkdir(group)
-        variables = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "DISK": self.disk_path, "PLACE": self.place, "NAME": self.name,
+        variables = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "DISK": self.disk_path, "PLACE": self.place, "MACHINE": self.name,
                      "SHELF": self.shelf, "PACKAGES": self.packages, "TREES": " ".join(VERSION_1_TREES) if self.cgroups == 1 else ""}
         enter = "".join("echo $$ >%s/cgroup.procs; " % shlex.quote(group) for group in self.groups) + 'umask 022; exec "$@"'
         self.process = subprocess.Popen(
@@ -114,6 +114,7 @@ class Machine:
     def power_off(self):
         """A shutdown, as `systemctl poweroff` does it."""
         self.wait_until_up()
+        self.look_for_crashes()
         subprocess.run(["nsenter", "--target=%d" % self.pid, "--mount", "--pid", "systemctl", "poweroff"], capture_output=True, check=False)
         self.wait_until_off()
 
@@ -123,6 +124,7 @@ class Machine:
 
     def cut_power(self):
         """Nothing more reaches the network or the disk. What was not synced is lost."""
+        self.look_for_crashes()
         self.link.run("link set eth0 down")
         root = os.open("/proc/%d/root" % self.pid, os.O_RDONLY)
         try:
@@ -201,6 +203,9 @@ class Machine:
         return subprocess.run(["nsenter", "--target=%d" % self.pid, "--mount", "--pid", "sh", "-c", script], capture_output=True,
                               text=True, errors="replace", check=False).stdout
 
+    def look_for_crashes(self):
+        crashes.search(self.read_logs(), "the journal of " + self.name)
+
 
 class Lab:
     """The machines of one test. While it is open, the test itself is on their bridge."""
@@ -242,7 +247,7 @@ class Lab:
         self.stack.callback(self.remove, machine)
         for each in self.machines:
             others = "".join("%s\t%s\n" % (other.address, other.name) for other in self.machines if other is not each)
-            each.write("/etc/hosts", "127.0.0.1\tlocalhost\n127.0.1.1\t%s\n::1\tlocalhost ip6-localhost ip6-loopback\n%s" % (each.name, others))
+            each.write("/etc/hosts", HOSTS % each.name + others)
         machine.start()
         self.hand_out_key(machine)
         return machine
@@ -259,10 +264,8 @@ class Lab:
     @staticmethod
     def remove(machine):
         if machine.pid:
+            machine.look_for_crashes()
             machine.kill()
         for group in machine.groups:
             leftovers.remove_cgroup(group)
         os.close(machine.disk)
-
-    def find_crashes(self):
-        return ["%s: %s" % (machine.name, line) for machine in self.machines if machine.pid for line in CRASH.findall(machine.read_logs())]

@@ -8,11 +8,11 @@ import subprocess
 import tempfile
 
 import disks
-from lab import PATIENCE
 
 BLOCK = re.compile(r"^( *)```(\S[^\n]*)\n(.*?)^\1```$", re.M | re.S)
 FAILED = "pages.py: failed with status"
-DONE = "pages.py: done"
+STEP_SECONDS = 300
+PLAIN_MARKS = {"on", "as", "fails"}  # all others name a variant
 
 
 @dataclasses.dataclass
@@ -75,10 +75,10 @@ class Shell:
         self.count += 1
         path = "%s/%d" % (self.folder, self.count)
         self.machine.write(path, commands)
-        self.type("set -E; . %s </dev/null >>%s.out 2>&1; echo '%s' >%s.done" % (path, path, DONE, path))
-        status, output = self.machine.run("timeout %d sh -c 'until [ -s %s.done ]; do sleep 0.1; done'; cat %s.out" % (PATIENCE, path, path),
-                                          self.user, PATIENCE + 60)
-        assert status == 0, "%s\ndid not end:\n%s" % (commands, output + self.machine.run("cat %s.out" % path)[1])
+        self.type("set -E; . %s </dev/null >>%s.out 2>&1; : >%s.done" % (path, path, path))
+        status, output = self.machine.run("trap 'cat %s.out' EXIT; timeout %d sh -c 'until [ -e %s.done ]; do sleep 0.1; done'" % (
+            path, STEP_SECONDS, path), self.user)
+        assert status == 0, "%s\ndid not end:\n%s" % (commands, output)
         return output
 
     def close(self):
@@ -92,7 +92,7 @@ class Reader:
 
     def __init__(self, lab, path, user="root", variants=()):
         self.lab, self.path, self.user = lab, path, user
-        self.steps = [step for step in read_steps(path) if set(step.marks) - {"on", "as", "fails"} <= set(variants)]
+        self.steps = [step for step in read_steps(path) if set(step.marks) - PLAIN_MARKS <= set(variants)]
         self.shells = {}
         lab.stack.callback(self.log_out)
 

@@ -64,10 +64,14 @@ def note(text):
 
 # ---- the first task ----
 
+def read_block(page, info):
+    with open(os.path.join(ROOT, page), encoding="utf-8") as file:
+        return re.search(r"^```%s\n(.*?)^```$" % info, file.read(), re.M | re.S).group(1)
+
+
 def follow_the_readme(system, dist, title, architecture=OWN, wrapper=""):
-    """Downloads the archive, and runs the README's first block of commands as one script."""
-    with open(os.path.join(ROOT, "README.md"), encoding="utf-8") as file:
-        commands = re.search(r"^```sh\n(.*?)^```$", file.read(), re.M | re.S).group(1)
+    """Downloads the archive, and runs the commands that unpack it and the README's first steps as one script."""
+    commands = read_block("docs/install.md", "sh archive") + read_block("README.md", "sh")
     if architecture != OWN:
         commands = commands.replace("$(uname -m)", architecture)
     with open(system.path("/first.sh"), "w", encoding="utf-8") as file:

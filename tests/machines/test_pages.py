@@ -1,0 +1,101 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The README and the pages on groups, installing and security, run as printed."""
+
+import os
+import re
+
+import disks
+import pages
+import pytest
+
+# The variants that machines here cannot run: they compile for minutes. tests/package runs them.
+ELSEWHERE = {"README.md": {"clone"}, "docs/install.md": {"clone", "archive", "rpm"}, "docs/groups.md": set(), "docs/security.md": set()}
+on_each_debian = pytest.mark.parametrize("release", disks.RELEASES)
+
+
+@pytest.mark.parametrize("page", ELSEWHERE)
+def test_no_command_hides_from_the_tests(page):
+    assert {mark for step in pages.read_steps(page) for mark in step.marks} - pages.PLAIN_MARKS == ELSEWHERE[page]
+    assert {info.split()[0] for _, _, info, _ in pages.read_blocks(page)} <= {"sh", "text", "json"}
+    with open(os.path.join(disks.ROOT, page), encoding="utf-8") as file:
+        assert re.findall(r"\n\n(    \S.*)", pages.BLOCK.sub("", file.read())) == []
+
+
+def find_leader(machine, user="root", options=""):
+    return re.search(r"^(m\d):5050 +leader", machine.wait("mesos group status " + options, user), re.M).group(1)
+
+
+@on_each_debian
+def test_installing_the_readme_and_groups(lab, release):
+    machines = {name: lab.boot(name, release) for name in ("m1", "m2", "m3", "m4")}
+    installer = pages.Reader(lab, "docs/install.md", user="ann")
+    installer.follow(on=list(machines.values()))
+    follow_the_readme(lab, machines)
+    follow_the_page_on_groups(lab, machines)
+
+
+def follow_the_readme(lab, machines):
+    m1 = machines["m1"]
+    for machine in machines.values():  # all programs in one folder, as in a clone
+        machine.check("mkdir -p build/bin; ln -s /usr/*bin/mesos* build/bin; echo 'PATH=~/build/bin:$PATH' >>.profile", "bob")
+    reader = pages.Reader(lab, "README.md", user="bob")
+    output = reader.follow("A first task and a first service")
+    assert "\nHello, World\n" in output and re.search(r"^/clock +running +2 +2 ", output, re.M), output
+    reader.find_shell(m1, "bob").paste("kill $!; wait $!")
+
+    reader.follow("Three masters")
+    reader.check_all_ran()
+    running = "mesos task list -m m1,m2,m3 | grep -E '^long .* running '"
+    m1.wait(running, "bob")
+    before = [machine.run("pgrep -xf 'sleep 3600'")[1] for machine in machines.values()]
+    leader = find_leader(m1, "bob", "-m m1,m2,m3")
+    machines[leader].check("kill -9 $(pidof mesos-master)", "bob")
+    m1.wait("mesos group status -m m1,m2,m3 | grep ' leader ' | grep -v ^" + leader, "bob")
+    m1.wait(running, "bob")
+    assert any(before) and [machine.run("pgrep -xf 'sleep 3600'")[1] for machine in machines.values()] == before
+    for name in "m1", "m2", "m3":
+        machines[name].check("loginctl kill-user --signal=KILL bob")
+        machines[name].wait("! pgrep -u bob mesos")
+
+
+def follow_the_page_on_groups(lab, machines):
+    m1, m2, m3, m4 = machines.values()
+    reader = pages.Reader(lab, "docs/groups.md")
+    reader.follow("Groups of masters", "Finding the leader", "Members")
+    m1.check("mesos quota set web --limit=cpus:1")
+    has_the_quota = "mesos quota list | grep ^web"
+
+    reader.follow("Backup and restore")
+    m1.wait(has_the_quota)
+
+    m3.cut_power()
+    m1.wait("mesos group status | grep '2 of 3 voters answer'")
+    reader.follow("Replacing a machine")
+    assert m1.check("mesos group status").count(" reachable") == 3
+
+    m2.cut_power()
+    m4.cut_power()
+    m1.wait("mesos group status 2>&1 | grep '1 of 3 voters answer, and a leader needs 2'")
+    reader.follow("When a majority is lost")
+    reader.check_all_ran()
+    m1.wait(has_the_quota)
+
+
+@on_each_debian
+def test_the_page_on_security(lab, release):
+    machine = lab.boot("m1", release)
+    machine.install()
+    reader = pages.Reader(lab, "docs/security.md")
+    reader.follow("Lock a cluster", "Rules")
+    pid = machine.check("pidof mesos-master")
+    reader.follow("Files", "Log in")
+    machine.wait("curl -sf -o /dev/null -u \"$(sed -n 's/^backup /backup:/p' /etc/mesos/credentials)\" localhost:5050/state")
+    assert machine.check("pidof mesos-master") == pid
+    assert machine.run("cat /etc/mesos/*credential*", user="bob")[1].count("Permission denied") == 3
+
+    assert re.search(r"-S0 .* active", reader.follow("Encrypt what travels"), re.I)
+    reader.check_all_ran()
+    assert machine.run("cat /etc/mesos/tls/key.pem", user="bob")[0] != 0
+    for port in 5050, 5051:
+        assert machine.check("curl -s -o /dev/null -w '%%{http_code}' localhost:%d/health" % port) == "426"
+        machine.check("curl -sSf --cacert /etc/mesos/tls/ca.pem https://m1:%d/health" % port)

@@ -1,0 +1,59 @@
+# SPDX-License-Identifier: Apache-2.0
+"""docs/tutorial.md, and the steps of the guides that were written for Apache Mesos, on bare machines."""
+
+import os
+
+import disks
+import pages
+import pytest
+
+PAGE = "docs/tutorial.md"
+
+
+@pytest.mark.parametrize("variant", ["group", "zookeeper"])
+@pytest.mark.parametrize("release", disks.RELEASES)
+def test_the_tutorial(lab, release, variant):
+    machine = lab.boot("debian", release)
+    reader = pages.Reader(lab, PAGE, variants=[variant])
+    reader.follow(*{step.section for step in reader.steps if not step.section.startswith(("9.", "10."))})
+    if variant == "zookeeper":
+        machine.reboot()
+        machine.wait("mesos app list | grep -E '^/web +running +2 +2 '", timeout=300)
+    reader.follow()
+
+
+@pytest.mark.parametrize("release", disks.RELEASES)
+def test_the_steps_of_a_guide_for_apache_mesos(lab, release):
+    """Its reader has sudo, gives the machine's real address, and starts services that run already."""
+    machine = lab.boot("debian", release)
+    machine.put(os.path.join(disks.ROOT, "tests/system/tutorial_framework.py"), "/home/ann/")
+    output = machine.check("""
+        echo 'deb [trusted=yes] file:/srv/meseta ./' | sudo tee /etc/apt/sources.list.d/mesos.list
+        sudo apt-get update
+        sudo apt-get -y install mesos
+        ip=$(hostname -I | cut -d' ' -f1)
+        echo zk://$ip:2181/mesos | sudo tee /etc/mesos/zk
+        cd /etc/zookeeper/conf
+        echo 1 | sudo tee myid
+        echo server.1=$ip:2888:3888 | sudo tee -a zoo.cfg
+        echo 1 | sudo tee /etc/mesos-master/quorum
+        echo $ip | sudo tee /etc/mesos-{master,slave}/{ip,hostname}
+        sudo service zookeeper start
+        sudo service mesos-master start
+        sudo service mesos-slave start
+        cd
+        master=$(mesos-resolve "$(cat /etc/mesos/zk)")
+        curl -sf $master/ | grep -i '<title>'
+        mesos-execute --master=$master --name=cluster-test --command='echo Hello'
+        sudo apt-get -y install python3-venv python3-http-parser
+        python3 -m venv --system-site-packages venv
+        venv/bin/pip install pymesos addict
+        venv/bin/python tutorial_framework.py $master "$(mktemp -d)"
+        """, user="ann")
+    assert "TASK_FINISHED for task 'cluster-test'" in output
+    assert output.count(" is TASK_FINISHED") == 2 and output.count("is TASK_RUNNING at " + machine.address) == 2, output
+    assert machine.check("mesos task logs cluster-test", user="ann").splitlines()[-1] == "Hello"
+
+
+def test_the_translation_has_the_same_commands():
+    assert [block[2:] for block in pages.read_blocks("docs/tutorial.pt.md")] == [block[2:] for block in pages.read_blocks(PAGE)]
