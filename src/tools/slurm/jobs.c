@@ -114,6 +114,8 @@ int slurm_query_make(struct slurm *s, const char *states_option, struct slurm_qu
                                 .names = slurm_option_list(o, "name"),
                                 .partitions = slurm_option_list(o, "partition"),
                                 .accounts = slurm_option_list(o, "account"),
+                                .qoses = slurm_option_list(o, "qos"),
+                                .wckeys = slurm_option_list(o, "wckey"),
                                 .states = {.arena = s->arena}};
     if (slurm_has(o, "me"))
         words_add(&query.users, s->user);
@@ -166,6 +168,8 @@ static bool is_wanted(const struct walk *w, const struct slurm_job *job)
            (allows(&q->states, job->state) ||
             (words_has(&q->states, "active") && slurm_is_active(job->state))) &&
            allows(&q->partitions, slurm_job_value(job, JOB_PARTITION)) &&
+           allows(&q->qoses, slurm_job_value(job, JOB_QOS)) &&
+           allows(&q->wckeys, slurm_job_value(job, JOB_WCKEY)) &&
            allows(&q->accounts, slurm_job_value(job, JOB_ACCOUNT));
 }
 

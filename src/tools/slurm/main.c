@@ -148,6 +148,10 @@ static int run(struct slurm *s, const struct slurm_command *command)
     }
     int r = open_cli(s, &err);
     if (r == 0 && !command->starts_jobs)
+        r = slurm_read_filters(s, command == &slurm_scancel, &err);
+    if (r > 0)
+        return 0;
+    if (r == 0 && !command->starts_jobs)
         r = slurm_check_options(s, &err);
     if (r == 0)
         r = command->run(s, &err);

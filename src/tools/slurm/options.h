@@ -21,7 +21,7 @@ struct slurm_option {
     enum slurm_kind kind;
     const char *help;     // NULL: the option has no effect, and a warning says so
     const char *only;     // the one command that has it, if a table serves two
-    const char *variable; // sbatch reads its default from there
+    const char *variable; // its default comes from there; srun reads none
 };
 
 struct slurm_options {

@@ -161,7 +161,7 @@ static const struct slurm_option options[] = {
     {"allocations", 'X', SLURM_SWITCH, .help = "no lines for the step \"batch\""},
     {"allusers", 'a', SLURM_SWITCH, .help = "the jobs of all users"},
     {"brief", 'b', SLURM_SWITCH, .help = "the columns " FORMAT_BRIEF},
-    {"clusters", 'M', SLURM_LIST, .help = "all, or " SLURM_CLUSTER},
+    {"clusters", 'M', SLURM_LIST, .help = "all, or " SLURM_CLUSTER, .variable = "SLURM_CLUSTERS"},
     {"delimiter", 0, SLURM_VALUE, .help = "what --parsable puts between columns"},
     {"duplicates", 'D', SLURM_SWITCH, .help = NULL},
     {"endtime", 'E', SLURM_VALUE, .help = "only jobs that were submitted by then"},

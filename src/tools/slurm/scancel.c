@@ -102,7 +102,7 @@ static int choose(struct slurm *s, struct words *ids, struct error *err)
     struct slurm_query q;
     int r = slurm_query_make(s, "state", &q, err);
     size_t filters = q.users.count + q.names.count + q.partitions.count + q.accounts.count +
-                     q.hosts.count + q.states.count;
+                     q.hosts.count + q.states.count + q.qoses.count + q.wckeys.count;
     if (r == 0 && filters + ids->count == 0)
         return error_set(err, -EINVAL, "No job identification provided");
     if (r != 0 || filters == 0)
@@ -118,6 +118,15 @@ static int choose(struct slurm *s, struct words *ids, struct error *err)
     return r;
 }
 
+static bool names_others_too(const struct slurm *s)
+{
+    struct words users = slurm_option_users(s, "user");
+    WORDS_FOREACH (&users, user)
+        if (slurm_has(&s->options, "me") && strcmp(user, s->user) != 0)
+            return true;
+    return false;
+}
+
 static int run(struct slurm *s, struct error *err)
 {
     const char *name = slurm_option(&s->options, "signal");
@@ -126,6 +135,10 @@ static int run(struct slurm *s, struct error *err)
         return error_set(err, -EINVAL, "Unknown job signal: %s", name);
     struct slurm_id id;
     struct words ids = words_split(s->arena, words_join(&s->options.words, ","), ',');
+    if (ids.count == 0 && s->options.words.count > 0) // the filters alone would select more
+        return error_set(err, -EINVAL, "Invalid job id '%s'", s->options.words.items[0]);
+    if (names_others_too(s))
+        return error_set(err, -EINVAL, "--me and --user name different users: give one of them");
     WORDS_FOREACH (&ids, word) {
         if (!slurm_parse_id(s->arena, word, &id))
             return error_set(err, -EINVAL, "Invalid job id %s", word);
@@ -143,20 +156,27 @@ static int run(struct slurm *s, struct error *err)
 }
 
 static const struct slurm_option options[] = {
-    {"account", 'A', SLURM_LIST, .help = "only jobs of these accounts"},
-    {"batch", 'b', SLURM_SWITCH, .help = "signal only the script's shell"},
-    {"clusters", 'M', SLURM_LIST, .help = "all, or " SLURM_CLUSTER},
-    {"full", 'f', SLURM_SWITCH, .help = "signal the script, its children and the steps"},
+    {"account", 'A', SLURM_LIST, .help = "only jobs of these accounts",
+     .variable = "SCANCEL_ACCOUNT"},
+    {"batch", 'b', SLURM_SWITCH, .help = "signal only the script's shell",
+     .variable = "SCANCEL_BATCH"},
+    {"clusters", 'M', SLURM_LIST, .help = "all, or " SLURM_CLUSTER, .variable = "SLURM_CLUSTERS"},
+    {"full", 'f', SLURM_SWITCH, .help = "signal the script, its children and the steps",
+     .variable = "SCANCEL_FULL"},
     {"me", 0, SLURM_SWITCH, .help = "only your own jobs"},
-    {"name", 'n', SLURM_LIST, .help = "only jobs with these names"},
+    {"name", 'n', SLURM_LIST, .help = "only jobs with these names", .variable = "SCANCEL_NAME"},
     {"nodelist", 'w', SLURM_LIST, .help = "only jobs on these nodes"},
-    {"partition", 'p', SLURM_LIST, .help = "only jobs in these partitions"},
+    {"partition", 'p', SLURM_LIST, .help = "only jobs in these partitions",
+     .variable = "SCANCEL_PARTITION"},
+    {"qos", 'q', SLURM_LIST, .help = "only jobs with these qualities of service",
+     .variable = "SCANCEL_QOS"},
     {"quiet", 'Q', SLURM_SWITCH,
      .help = "say nothing of jobs that have ended, as without --verbose"},
     {"signal", 's', SLURM_VALUE, .help = "send this signal to the steps instead of cancelling"},
-    {"state", 't', SLURM_LIST, .help = "only jobs in these states"},
-    {"user", 'u', SLURM_LIST, .help = "only jobs of these users"},
-    {"verbose", 'v', SLURM_SWITCH, .help = "name each job"},
+    {"state", 't', SLURM_LIST, .help = "only jobs in these states", .variable = "SCANCEL_STATE"},
+    {"user", 'u', SLURM_LIST, .help = "only jobs of these users", .variable = "SCANCEL_USER"},
+    {"verbose", 'v', SLURM_SWITCH, .help = "name each job", .variable = "SCANCEL_VERBOSE"},
+    {"wckey", 0, SLURM_LIST, .help = "only jobs with these keys", .variable = "SCANCEL_WCKEY"},
     {0},
 };
 const struct slurm_command slurm_scancel = {"scancel", "[JOB ...]", options,

@@ -224,7 +224,7 @@ static int run(struct slurm *s, struct error *err)
 
 static const struct slurm_option options[] = {
     {"all", 'a', SLURM_SWITCH, .help = "all partitions, as always"},
-    {"clusters", 'M', SLURM_LIST, .help = "all, or " SLURM_CLUSTER},
+    {"clusters", 'M', SLURM_LIST, .help = "all, or " SLURM_CLUSTER, .variable = "SLURM_CLUSTERS"},
     {"details", 'd', SLURM_SWITCH, .help = NULL},
     {"oneliner", 'o', SLURM_SWITCH, .help = "one line for each job or node"},
     {0},

@@ -247,7 +247,7 @@ static int run(struct slurm *s, struct error *err)
 
 static const struct slurm_option options[] = {
     {"all", 'a', SLURM_SWITCH, .help = "all partitions, as always"},
-    {"clusters", 'M', SLURM_LIST, .help = "all, or " SLURM_CLUSTER},
+    {"clusters", 'M', SLURM_LIST, .help = "all, or " SLURM_CLUSTER, .variable = "SLURM_CLUSTERS"},
     {"exact", 'e', SLURM_SWITCH, .help = "join only nodes that are alike, as always"},
     {"format", 'o', SLURM_VALUE, .help = "the columns, as in \"%P %c %m\""},
     {"Format", 'O', SLURM_LIST, .help = "the columns, as in Partition,CPUs"},
@@ -255,7 +255,7 @@ static const struct slurm_option options[] = {
     {"Node", 'N', SLURM_SWITCH, .help = "a line for each node"},
     {"nodes", 'n', SLURM_LIST, .help = "only these nodes"},
     {"noheader", 'h', SLURM_SWITCH, .help = "no header"},
-    {"partition", 'p', SLURM_LIST, .help = "only these partitions"},
+    {"partition", 'p', SLURM_LIST, .help = "only these partitions", .variable = "SINFO_PARTITION"},
     {"states", 't', SLURM_LIST, .help = "only nodes in these states"},
     {"summarize", 's', SLURM_SWITCH, .help = "a line for each partition"},
     {0},

@@ -80,11 +80,15 @@ struct slurm_job {
 struct slurm_query {
     struct words ids; // as users write them
     struct words users, names, partitions, accounts, hosts;
+    struct words qoses, wckeys;
     struct words states;  // long names; "active" stands for those that have not ended
     int64_t since, until; // the job had not ended before `since`, and was submitted by `until`
 };
-// Makes a query from those of the options --jobs, --user, --me, --name, --partition, --account and
-// --nodelist that were given, and from the option that `states` names.
+// Adds the filters of a command's variables to its options. Returns 1 after a warning if a filter
+// is empty, since that selects nothing. With `is_strict`, that is an error.
+int slurm_read_filters(struct slurm *s, bool is_strict, struct error *err);
+// Makes a query from those of the options --jobs, --user, --me, --name, --partition, --account,
+// --qos, --wckey and --nodelist that were given, and from the option that `states` names.
 int slurm_query_make(struct slurm *s, const char *states, struct slurm_query *ret_query,
                      struct error *err);
 // Visits the jobs in the order of their numbers. A result other than 0 ends the walk.
