@@ -112,8 +112,8 @@ def test_login_to_a_master_with_tls(cluster, certificates, speak_tls, is_named):
     speak_tls()  # for the cluster's end
 
 
-def test_the_variables_leave_its_port_to_load_balancers(cluster, certificates):
-    """TLS works in every case. Plain requests are refused where somebody asked for that, or where certificates let clients in."""
+def test_a_port_with_tls_refuses_plain_requests(cluster, certificates):
+    """TLS works in every case. Plain requests are served only where somebody asked for that."""
     context = ssl.create_default_context(cafile=certificates.ca)
     context.load_cert_chain(certificates.path("good.crt"), certificates.path("good.key"))
 
@@ -130,7 +130,8 @@ def test_the_variables_leave_its_port_to_load_balancers(cluster, certificates):
             connection.close()
 
     served, refused, strict = (200, "http"), (426, ""), {"REQUIRE_CERT": "true"}
-    for n, (variables, flags, plain) in enumerate([({}, {}, served), ({}, {"http_tls": "required"}, refused),
+    for n, (variables, flags, plain) in enumerate([({}, {}, refused), ({}, {"http_tls": "required"}, refused),
+                                                   ({}, {"http_tls": "optional"}, served), ({"SUPPORT_DOWNGRADE": "true"}, {}, served),
                                                    ({}, {"ssl_enabled": "true"}, refused), (strict, {}, refused),
                                                    (strict, {"http_tls": "optional"}, served)]):
         marathon = Marathon(cluster, None, "m%d" % n, master_flag="127.0.0.1:1", **flags)

@@ -4,7 +4,7 @@ marathon_sources = files(
   'adopt.c', 'app.c', 'autoscale.c', 'change.c', 'check.c', 'constraint.c', 'daemon.c', 'definition.c', 'definition_check.c', 'deployment.c', 'deployment_store.c',
   'health.c', 'history.c', 'id.c', 'inherit.c', 'instance.c', 'marathon.c', 'neighbours.c', 'offers.c', 'old_forms.c', 'plan.c', 'pod_check.c',
   'pod_definition.c', 'pod_launch.c', 'pod_tasks.c', 'readiness.c', 'refusal.c', 'reservation.c', 'rest.c', 'rest_apps.c',
-  'rest_groups.c', 'rest_more.c', 'rest_pods.c', 'rest_tasks.c', 'revive.c', 'roles.c', 'rollout.c', 'room.c', 'secret.c', 'selector.c', 'settle.c',
+  'rest_groups.c', 'rest_more.c', 'rest_pods.c', 'rest_query.c', 'rest_tasks.c', 'revive.c', 'roles.c', 'rollout.c', 'room.c', 'secret.c', 'selector.c', 'settle.c',
   'show.c', 'show_pods.c', 'spec.c', 'status.c', 'steps.c', 'store.c', 'subscribers.c', 'task.c', 'unused.c', 'volume.c', 'warnings.c', 'yield.c')
 # DNS and load balancers
 marathon_sources += files('dns.c', 'endpoints.c', 'names.c', 'names_text.c')

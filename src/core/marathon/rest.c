@@ -161,7 +161,7 @@ struct json_tree *rest_body(struct rest_call *c)
                 ? error_set(&err, -EBADMSG, "A text has a NUL character in it")
                 : json_tree_read(c->arena, c->request->body, c->request->size, &json, &err);
     if (r == 0)
-        return json;
+        return rest_check_body(c, json) ? json : NULL;
     struct json_writer w;
     answer_open(c->answer, 400, &w);
     JSON_KEY_STRING(&w, "message", "Invalid JSON");
@@ -336,7 +336,7 @@ bool rest_change(struct rest_call *c, struct change *changes, size_t count,
         .groups = groups,
         .is_forced = rest_is_set(c, "force", false),
         .keeps_tasks = !rest_is_set(c, "restart", true),
-        .is_dry = rest_is_set(c, "dryRun", false) || rest_is_set(c, "plan", false),
+        .is_dry = rest_is_preview(c),
     };
     if (!marathon_change(c->marathon, &set, c->answer))
         return false;
@@ -441,7 +441,7 @@ void marathon_request(struct marathon *m, const struct marathon_request *request
         if (strncmp(request->path, routes[i].path, size) != 0 ||
             strchr("/:", request->path[size]) == NULL)
             continue;
-        if (routes[i].verbs == NULL || split(&c, &routes[i]))
+        if ((routes[i].verbs == NULL || split(&c, &routes[i])) && rest_check_request(&c))
             routes[i].handler(&c);
         warnings_add_to_answer(&c);
         return;

@@ -64,6 +64,12 @@ void rest_job_queue(struct rest_call *c);
 void rest_runs(struct rest_call *c);
 void rest_chronos(struct rest_call *c);
 
+// ---- rest_query.c ----
+// Each returns false after it has answered 400, for what may narrow a change but would be ignored.
+bool rest_check_request(struct rest_call *c); // call before the handler
+bool rest_check_body(struct rest_call *c, const struct json_tree *body);
+bool rest_is_preview(const struct rest_call *c);
+
 // ---- warnings.c ----
 // These note warnings. An answer gets them in its header Warning, and a successful one as its
 // member "warnings", too.

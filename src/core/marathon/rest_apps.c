@@ -189,6 +189,7 @@ static void restart_or_delete(struct rest_call *c, bool is_restart)
         .changes = &change,
         .count = 1,
         .is_forced = rest_is_set(c, "force", !is_restart),
+        .is_dry = rest_is_preview(c),
     };
     if (marathon_change(c->marathon, &set, c->answer) && !is_restart) {
         struct event e;

@@ -226,6 +226,7 @@ struct wish {
 struct wished_group {
     const char *id;
     const char *dependencies;            // JSON; NULL: unchanged
+    const struct json_tree *given;       // those dependencies as the request has them; or NULL
     bool has_apps, has_pods, has_groups; // that list is given, and others are removed
 };
 
@@ -281,6 +282,7 @@ static bool add_group(struct wish *wish, const char *id, const struct json_tree 
         .id = id,
         .dependencies =
             dependencies->type == JSON_TREE_NULL ? NULL : arena_strdup(arena, text.data),
+        .given = dependencies,
         .has_apps = json_tree_get(given, "apps")->type == JSON_TREE_ARRAY,
         .has_pods = json_tree_get(given, "pods")->type == JSON_TREE_ARRAY,
         .has_groups = json_tree_get(given, "groups")->type == JSON_TREE_ARRAY,
@@ -353,6 +355,42 @@ static bool is_left_out(const struct wish *wish, const char *id)
         id = around;
     }
     return false;
+}
+
+static bool will_exist(const struct wish *wish, const char *id)
+{
+    const struct marathon *m = wish->call->marathon;
+    if (map_has(&wish->kept, id) || map_has(&wish->groups, id))
+        return true;
+    if (app_find(m, id) == NULL)
+        return group_exists(m, id) && !is_left_out(wish, id);
+    for (size_t i = 0; i < wish->count; i++)
+        if (wish->changes[i].definition == NULL && strcmp(wish->changes[i].id, id) == 0)
+            return false;
+    return true;
+}
+
+// If nothing is at a group's dependency "../b/x", it is tried from the group's parent, as an app's
+// is. Call this when all changes are known.
+static void find_dependencies(struct wish *wish, struct wished_group *group)
+{
+    struct arena *arena = wish->call->arena;
+    if (group->dependencies == NULL || group->given == NULL)
+        return;
+    struct json_tree *ids = doc_parse(arena, group->dependencies), *found = doc_list(arena);
+    const struct json_tree *given = group->given->first;
+    for (const struct json_tree *one = ids->first; one != NULL; one = one->next) {
+        const char *other;
+        bool is_other =
+            !will_exist(wish, one->text) &&
+            id_resolve(arena, id_parent(arena, group->id), given->text, &other, NULL) == 0 &&
+            will_exist(wish, other) && !id_is_in(group->id, other);
+        json_tree_add(found, doc_text(arena, is_other ? other : one->text));
+        given = given->next;
+    }
+    AUTO_FREE char *text = doc_print(found);
+    group->dependencies = arena_strdup(arena, text);
+    map_put(&wish->dependencies, group->id, TEXT(group->dependencies));
 }
 
 // Removes the apps and pods that the given lists omit.
@@ -489,17 +527,30 @@ static bool spares_volumes(const struct wish *wish)
     return true;
 }
 
+static bool names_members(const struct json_tree *given)
+{
+    return json_tree_get(given, "apps")->count > 0 || json_tree_get(given, "pods")->count > 0 ||
+           json_tree_get(given, "groups")->count > 0;
+}
+
 static bool read_wish(struct wish *wish, struct json_tree *given, const char *id)
 {
     struct place root = {0};
-    if (json_tree_get(given, "scaleBy")->type == JSON_TREE_NUMBER)
-        return scale(wish, id, json_tree_number(given, "scaleBy"));
+    if (json_tree_get(given, "scaleBy")->type == JSON_TREE_NUMBER) {
+        if (!names_members(given))
+            return scale(wish, id, json_tree_number(given, "scaleBy"));
+        answer_invalid(wish->call->answer, "'scaleBy' scales the whole group: leave out 'apps', "
+                                           "'pods' and 'groups'");
+        return false;
+    }
     if (json_tree_get(given, "version")->type == JSON_TREE_TEXT &&
         given->count == 1U + (json_tree_get(given, "id")->type == JSON_TREE_TEXT))
         return roll_back(wish, json_tree_text(given, "version")) && spares_volumes(wish);
     if (!read_group(wish, id, given, &root))
         return false;
     remove_rest(wish);
+    MAP_FOREACH (&wish->groups, entry)
+        find_dependencies(wish, entry->value);
     return !json_tree_has(given, "version") || spares_volumes(wish);
 }
 
@@ -519,6 +570,15 @@ static void patch_group(struct rest_call *c)
     }
     group_enforce_role(c->marathon, c->id, json_tree_is_true(given, "enforceRole"));
     c->answer->status = 200;
+}
+
+// Returns whether `text` is the absolute id of a group inside the one that the path names.
+static bool is_inside(const struct rest_call *c, const char *text)
+{
+    const char *own;
+    if (text[0] != '/' || id_resolve(c->arena, "/", text, &own, NULL) < 0)
+        return false;
+    return id_is_in(own, c->id) && strcmp(own, c->id) != 0;
 }
 
 static void change_group(struct rest_call *c, bool is_new)
@@ -543,6 +603,13 @@ static void change_group(struct rest_call *c, bool is_new)
         return;
     }
     c->id = id;
+    if (is_inside(c, text)) {
+        marathon_answer_error(c->answer, 422,
+                              "The path names the group '%s', and the body only '%s': send it to "
+                              "/v2/groups%s",
+                              id, text, text);
+        return;
+    }
     if (app_find(c->marathon, id) != NULL && is_new)
         marathon_answer_error(c->answer, 409, "An app with the path %s already exists.", id);
     else if (app_find(c->marathon, id) != NULL)

@@ -51,7 +51,9 @@ static void go_on(struct rest_call *c, struct deployment *d)
 {
     const char *app = rest_query(c, "app");
     struct error err;
-    if (!rest_is(c, "POST")) {
+    if (c->item != NULL) {
+        rest_refuse_path(c);
+    } else if (!rest_is(c, "POST")) {
         rest_refuse_method(c, "POST");
     } else if (app != NULL && id_resolve(c->arena, "/", app, &app, &err) < 0) {
         marathon_answer_error(c->answer, 422, "'app': each part %s", err.text);

@@ -416,6 +416,8 @@ static bool read_action(struct rest_call *c, struct batch *b, struct action *a,
     WIRE_FOREACH (given, states, word)
         if (!add_state(c, word, &a->states))
             return false;
+    if (json_tree_get(body, "states")->type == JSON_TREE_ARRAY && a->states == 0)
+        problem_add_member(&p, NULL, "states", "is empty: leave it out for all states");
     a->states = a->states != 0 ? a->states : ALL_STATES;
     a->text = given->by != NULL ? given->by : c->request->login;
     if ((given->has_hold && a->verb != VERB_REQUEUE) ||

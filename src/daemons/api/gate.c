@@ -285,6 +285,10 @@ static int read_acls(const char *flag, struct acls **ret_acls, struct error *err
     AUTO_FREE char *text = NULL;
     const char *path = text_starts_with(flag, "file://") ? flag + strlen("file://") : flag;
     int r = 0;
+    if (flag[0] == '\0')
+        return error_set(err, -EINVAL,
+                         "Flag 'acls' is empty, so everybody could do everything. Give it rules, "
+                         "or leave it out");
     if (!settings_is_json(flag))
         r = text_file_read(path, FILE_SIZE_MAX, &text, err);
     const char *json = text != NULL ? text : flag;

@@ -47,7 +47,7 @@ static const struct flag rows[] = {
     ROW(http_tls, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
         "Not in Marathon. With TLS turned on, a certificate and no keystore, --http_port speaks "
         "TLS. optional: it takes plain requests too. required: it refuses them. Not given: "
-        "required with --ssl_enabled or where clients need certificates, else optional."),
+        "required, unless --ssl_support_downgrade is on."),
     ROW(https_address, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
         "The address to listen on for HTTPS. Not given: that of --http_address."),
     ROW(https_port, FLAG_INT, "8443", 0, "The port for HTTPS, with --ssl_keystore_path."),
@@ -56,17 +56,17 @@ static const struct flag rows[] = {
         "SIGHUP. Also MESOSPHERE_KEYSTORE_PATH."),
     ROW(ssl_keystore_password, FLAG_TEXT, NULL, FLAG_SECRET,
         "The password of that file. Also MESOSPHERE_KEYSTORE_PASS."),
-    ROW(http_credentials, FLAG_TEXT, NULL, FLAG_NOT_EMPTY | FLAG_SECRET,
+    ROW(http_credentials, FLAG_TEXT, NULL, FLAG_SECRET,
         "user:password, which each request has to bring (HTTP Basic). Also "
         "MESOSPHERE_HTTP_CREDENTIALS."),
-    ROW(http_users, FLAG_TEXT, NULL, FLAG_NOT_EMPTY | FLAG_OWN_FILE,
+    ROW(http_users, FLAG_TEXT, NULL, FLAG_OWN_FILE,
         "Not in Marathon. A file with several users, instead of --http_credentials: a name and a "
         "password in each line. A password may be hashed, as by `openssl passwd -6`. SIGHUP "
         "reloads "
         "the file."),
-    ROW(http_writers, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
+    ROW(http_writers, FLAG_TEXT, NULL, 0,
         "Not in Marathon. The users of --http_users who may change something, separated by commas. "
-        "The others may only read. Not given: all may."),
+        "The others may only read. Empty: nobody may. Not given: all may."),
     ROW(http_submitters, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
         "Not in Marathon. With --http_writers: further users who may submit runs, as the Unix user "
         "with their own name, and change those. Separated by commas, or * for all."),
@@ -370,11 +370,29 @@ static void read_variables(struct marathon_flags *f, char *const environment[])
                 *variables[i].value = mem_strdup(*environment + strlen(variables[i].name));
 }
 
+// An empty value may come from a template that has failed. It must not take the password away.
+static int check_logins(struct marathon_flags *f, char *const environment[], struct error *err)
+{
+    char **const values[] = {&f->http_credentials, &f->http_users};
+    const char *const names[] = {"http_credentials", "http_users"}, *empty = NULL;
+    for (size_t i = 0; i < ARRAY_COUNT(values); i++) {
+        if (!text_is_equal(*values[i], ""))
+            continue;
+        mem_free(TAKE_PTR(*values[i]));
+        empty = names[i];
+    }
+    read_variables(f, environment);
+    if (empty == NULL || f->http_credentials != NULL || f->http_users != NULL)
+        return 0;
+    return error_set(err, -EINVAL,
+                     "Flag '%s' is empty, so nobody would need a password. Give it a value, or "
+                     "leave it out",
+                     empty);
+}
+
 // TLS to the master follows LIBPROCESS_SSL_... and the master's address. With a keystore, HTTPS has
-// its own port. Without one, the only port speaks TLS if there is a certificate.
-//
-// In Marathon the variables are only about the masters, and load balancers send plain requests. So
-// the variables alone do not close the port to those, unless certificates are what lets clients in.
+// its own port. Without one, the only port speaks TLS if there is a certificate. It then refuses
+// plain requests, whose passwords anybody could read, unless a flag allows them.
 static int read_tls(struct marathon_flags *f, bool *given, char *const environment[],
                     struct error *err)
 {
@@ -386,7 +404,6 @@ static int read_tls(struct marathon_flags *f, bool *given, char *const environme
         if (tls_flag_rows[i].offset == offsetof(struct tls_settings, verify_server_cert))
             is_verify = &given[i];
     }
-    bool is_by_flag = *is_enabled;
     if (text_starts_with(f->master, "https://") && !*is_enabled && !tls_is_turned_on(environment)) {
         *is_enabled = tls->enabled = true;
         tls->verify_server_cert = tls->verify_server_cert || !*is_verify;
@@ -405,8 +422,8 @@ static int read_tls(struct marathon_flags *f, bool *given, char *const environme
                          "--http_tls=required needs TLS with a certificate and its key, and "
                          "neither --ssl_keystore_path nor --ssl_support_downgrade");
     }
-    is_required |= f->http_tls == NULL && (is_by_flag || tls->require_client_cert);
-    tls->serves_plain_too = f->serves_tls && !is_required;
+    bool is_optional = text_is_equal(f->http_tls, "optional") || tls->support_downgrade;
+    tls->serves_plain_too = f->serves_tls && is_optional;
     if (f->ssl_keystore_path == NULL)
         return 0;
     tls->serves_only = !tls->enabled;
@@ -487,11 +504,12 @@ int marathon_flags_parse(struct marathon_flags *flags, int argc, char *const arg
     hide_secrets(argc, argv);
     if (r != 0)
         return r;
-    read_variables(flags, environment);
     const bool *missing = given + tables[TABLE_OWN].count + tables[TABLE_LOG].count;
     size_t first_tls =
         tables[TABLE_OWN].count + tables[TABLE_LOG].count + tables[TABLE_MISSING].count;
     r = flags_check_missing(&tables[TABLE_MISSING], sizeof(*flags), flags, missing, err);
+    if (r == 0)
+        r = check_logins(flags, environment, err);
     if (r == 0)
         r = check(flags, err);
     if (r == 0)

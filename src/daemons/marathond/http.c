@@ -346,6 +346,13 @@ static void leader(void *ctx, struct http_request *r)
         http_respond_error(server, r, 404, "There is no leader");
         return;
     }
+    const char *query = strchr(http_raw_target(r), '?');
+    if (is_delete && query != NULL && query[1] != '\0') { // Marathon has ?backup= and ?restore=
+        http_respond_error(server, r, 400,
+                           "This request takes no parameters. For a backup, use `mesos group "
+                           "backup --marathon`. Nothing was changed");
+        return;
+    }
     if (is_delete && !server->leads) {
         forward_request(server, r);
         return;

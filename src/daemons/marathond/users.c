@@ -11,9 +11,10 @@
 
 static bool is_listed(const char *list, const char *name)
 {
-    for (const char *at = list; *at != '\0'; at += strspn(at, ", ")) {
-        size_t size = strcspn(at, ", ");
-        if (size == strlen(name) && strncmp(at, name, size) == 0)
+    static const char between[] = ", \t\r\n";
+    for (const char *at = list; *at != '\0'; at += strspn(at, between)) {
+        size_t size = strcspn(at, between);
+        if (size > 0 && size == strlen(name) && strncmp(at, name, size) == 0)
             return true;
         at += size;
     }

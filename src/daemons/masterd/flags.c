@@ -184,8 +184,7 @@ static const struct flag rows[] = {
              "authenticate_http", FLAG_BOOL, "false", 0,
              "Whether a principal and its secret are needed to change anything, and for the "
              "operator API (HTTP Basic)."),
-    FLAG_ROW(struct master_flags, daemon.acls, "acls", NULL, FLAG_TEXT, NULL,
-             FLAG_OWN_FILE | FLAG_NOT_EMPTY,
+    FLAG_ROW(struct master_flags, daemon.acls, "acls", NULL, FLAG_TEXT, NULL, FLAG_OWN_FILE,
              "Who may do what, as JSON in Mesos' form: {\"permissive\":false,\"run_tasks\":[{"
              "\"principals\":{\"values\":[..]},\"users\":{\"type\":\"ANY\"}}]}; or the path of a "
              "file with it, which SIGHUP reads anew. Not given: everybody may do everything."),

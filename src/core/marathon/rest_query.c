@@ -1,0 +1,215 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Checks the query of a request that changes something, before its handler runs. A parameter that
+// is misspelt or misplaced may have been meant to narrow the request, or to ask for a preview. So
+// such a request is refused. Requests that only read may have any parameter, as in Marathon.
+
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "marathon/rest.h"
+
+// Marathon's clients send these with all kinds of requests. None of them narrows one.
+#define ANYWHERE "force partialUpdate embed _ _timestamp"
+#define CHANGE "plan dryRun restart"
+
+// The first row that fits counts.
+static const struct rule {
+    const char *path;   // its start
+    const char *verb;   // NULL: any
+    const char *method; // likewise
+    const char *names;  // the parameters that the handler obeys
+} rules[] = {
+    {"/v2/apps", "tasks/", NULL, "scale wipe"},
+    {"/v2/apps", "tasks", NULL, "host scale wipe"},
+    {"/v2/apps", "restart", NULL, "plan dryRun"},
+    {"/v2/apps", NULL, NULL, CHANGE},
+    {"/v2/groups", NULL, "PATCH", ""},
+    {"/v2/groups", NULL, NULL, CHANGE},
+    {"/v2/pods", "instances", NULL, "wipe"},
+    {"/v2/pods", NULL, NULL, CHANGE},
+    {"/v2/tasks", NULL, NULL, "scale wipe"},
+    {"/v2/deployments", "continue", NULL, "app"},
+    {"/v2/eventSubscriptions", NULL, NULL, "callbackUrl"},
+    {"/v1/jobs", NULL, "DELETE", "stopCurrentJobRuns"},
+    {"/v0/scheduled-jobs", NULL, "DELETE", "stopCurrentJobRuns"},
+    {"/v1/scheduled-jobs", NULL, "DELETE", "stopCurrentJobRuns"},
+    {"/v1/scheduler/job/", NULL, "PUT", "arguments"},
+    {"/scheduler/job/", NULL, "PUT", "arguments"},
+};
+
+// Returns the request's verb, with a slash if an item follows it. "" stands for none.
+static const char *find_verb(const struct rest_call *c)
+{
+    if (strstr(c->request->path, "::instances") != NULL)
+        return "instances";
+    return c->verb != NULL ? arena_printf(c->arena, "%s%s", c->verb, c->item != NULL ? "/" : "")
+                           : "";
+}
+
+static const char *find_names(const struct rest_call *c)
+{
+    for (const struct rule *rule = rules; rule < rules + ARRAY_COUNT(rules); rule++) {
+        if (!text_starts_with(c->request->path, rule->path))
+            continue;
+        if (rule->verb != NULL && strcmp(rule->verb, find_verb(c)) != 0)
+            continue;
+        if (rule->method == NULL || rest_is(c, rule->method))
+            return rule->names;
+    }
+    return "";
+}
+
+// `list` has words between single spaces.
+static bool is_in(const char *list, const char *name)
+{
+    for (size_t size; *list != '\0'; list += size + (list[size] == ' ')) {
+        size = strcspn(list, " ");
+        if (size == strlen(name) && strncmp(list, name, size) == 0)
+            return true;
+    }
+    return false;
+}
+
+// ---- parameters ----
+
+static bool is_boolean(const char *value)
+{
+    return text_is_equal_nocase(value, "true") || text_is_equal_nocase(value, "false");
+}
+
+// Marathon takes any other word than "true" as false. That stays so where false does less.
+static bool is_harmless_as_false(const struct rest_call *c, const char *name)
+{
+    if (strcmp(name, "force") == 0) // without it, a deployment is rolled back instead of stopped
+        return !text_starts_with(c->request->path, "/v2/deployments");
+    return is_in("scale wipe stopCurrentJobRuns", name);
+}
+
+// Returns why the value cannot be taken, or NULL.
+static const char *check_value(struct rest_call *c, const char *name, const char *value)
+{
+    if (is_in("host app callbackUrl arguments", name) || is_boolean(value))
+        return NULL;
+    if (strpbrk(value, "?;&=") != NULL)
+        return "seems to hold another parameter: put '&' between parameters";
+    if (is_in("embed _ _timestamp", name))
+        return NULL;
+    if (value[0] == '\0' && !is_in(CHANGE, name))
+        return NULL; // a client's unset variable; the default holds
+    if (!is_harmless_as_false(c, name))
+        return "must be true or false";
+    rest_warn(c, "'%s=%.100s' counts as false: only 'true' turns it on", name, value);
+    return NULL;
+}
+
+static bool asks_for_nothing(const char *name, const char *value)
+{
+    if (is_in("plan dryRun", name))
+        return text_is_equal_nocase(value, "false");
+    return strcmp(name, "restart") == 0 && text_is_equal_nocase(value, "true");
+}
+
+// Returns why the parameter cannot be taken, or NULL.
+static const char *check_parameter(struct rest_call *c, const char *names, const char *name,
+                                   const char *value)
+{
+    if (!is_in(names, name) && !is_in(ANYWHERE, name) && !asks_for_nothing(name, value))
+        return names[0] == '\0'
+                   ? "is not for this request, which takes none"
+                   : arena_printf(c->arena, "is not for this request, which takes: %s", names);
+    if (strcmp(name, "embed") != 0 && !text_is_equal(rest_query(c, name), value))
+        return "is given twice, with different values";
+    return check_value(c, name, value);
+}
+
+static bool check_query(struct rest_call *c)
+{
+    enum { PARAMETERS_MAX = 100 }; // each is compared with those before it
+    const char *names = find_names(c), *query = c->request->query != NULL ? c->request->query : "";
+    char *rest = arena_strndup(c->arena, query, strcspn(query, "#"));
+    size_t count = 0;
+    for (char *one; (one = strsep(&rest, "&")) != NULL;) {
+        AUTO_FREE char *name = NULL, *value = NULL;
+        size_t size = strcspn(one, "=");
+        const char *text = one + size + (one[size] == '='), *why;
+        if (++count > PARAMETERS_MAX)
+            why = "is one too many";
+        else if (one[0] == '\0')
+            continue;
+        else if (text_percent_decode(one, size, true, &name) != 0 ||
+                 text_percent_decode(text, strlen(text), true, &value) != 0)
+            why = "has an invalid % escape";
+        else
+            why = check_parameter(c, names, name, value);
+        if (why == NULL)
+            continue;
+        marathon_answer_error(c->answer, 400, "The parameter '%.200s' %s. Nothing was changed", one,
+                              why);
+        return false;
+    }
+    return true;
+}
+
+// ---- a body that no handler reads ----
+
+static bool takes_no_body(const struct rest_call *c)
+{
+    const char *verb = find_verb(c);
+    if (rest_is(c, "DELETE"))
+        return strcmp(verb, "instances") != 0;
+    return is_in("restart continue", verb);
+}
+
+// Marathon's web page repeats `force` in the body.
+static bool says_nothing(const struct rest_call *c)
+{
+    const char *text = arena_strndup(c->arena, c->request->body, c->request->size);
+    struct json_tree *json;
+    if (text[strspn(text, " \t\r\n")] == '\0')
+        return true;
+    if (json_tree_read(c->arena, c->request->body, c->request->size, &json, NULL) < 0)
+        return false;
+    if (json->type == JSON_TREE_OBJECT)
+        return json->count == (size_t)json_tree_has(json, "force");
+    return json->type == JSON_TREE_NULL || (json->type == JSON_TREE_TEXT && json->text[0] == '\0');
+}
+
+bool rest_check_request(struct rest_call *c)
+{
+    if (rest_is_get(c) || rest_is(c, "OPTIONS"))
+        return true;
+    if (!check_query(c))
+        return false;
+    if (c->request->size == 0 || !takes_no_body(c) || says_nothing(c))
+        return true;
+    marathon_answer_error(c->answer, 400,
+                          "This request takes no body: its parameters belong into the query. "
+                          "Nothing was changed");
+    return false;
+}
+
+bool rest_is_preview(const struct rest_call *c)
+{
+    return rest_is_set(c, "dryRun", false) || rest_is_set(c, "plan", false);
+}
+
+bool rest_check_body(struct rest_call *c, const struct json_tree *body)
+{
+    static const char *const previews[] = {"plan", "dryRun", "dry_run", "dry-run"};
+    for (size_t i = 0; body->type == JSON_TREE_OBJECT && i < ARRAY_COUNT(previews); i++) {
+        JSON_TREE_FOREACH (body, one) {
+            if (!text_is_equal_nocase(one->key, previews[i]) ||
+                !(text_is_equal_nocase(one->text != NULL ? one->text : "", "true") ||
+                  text_is_equal(one->text, "1")))
+                continue;
+            marathon_answer_error(c->answer, 400,
+                                  "'%s' in the body asks for no preview: apps, pods and groups "
+                                  "take ?plan=true. Nothing was changed",
+                                  one->key);
+            return false;
+        }
+    }
+    return true;
+}

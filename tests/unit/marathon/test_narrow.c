@@ -1,0 +1,207 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A request that is not fully understood never does more than it was meant to.
+
+#include <stdio.h>
+#include <string.h>
+
+#include "world.h"
+
+struct row {
+    const char *method, *path, *body;
+    int status;
+};
+
+// JSON is written with single quotes here.
+static int ask(struct world *w, const char *method, const char *path, const char *body)
+{
+    char *text = arena_strdup(w->arena, body);
+    for (char *at = text; at != NULL && *at != '\0'; at++)
+        *at = *at == '\'' ? '"' : *at;
+    return world_ask(w, method, path, text);
+}
+
+#define POD "{'id':'/p','containers':[{'name':'c','exec':{'command':{'shell':'x'}}}]}"
+
+// "@" in a path stands for the id of a paused deployment.
+static const char *open_world(struct world *w)
+{
+    world_open(w, 2);
+    assert_int_equal(ask(w, "PUT", "/v2/apps",
+                         "[{'id':'/g/a','cmd':'x','cpus':0.1,'instances':2},"
+                         "{'id':'/c','cmd':'x','cpus':0.1,'instances':2}]"),
+                     200);
+    assert_int_equal(ask(w, "POST", "/v2/pods", POD), 201);
+    assert_int_equal(
+        ask(w, "POST", "/v1/jobs", "{'id':'j','run':{'cmd':'x','cpus':0.1,'mem':32,'disk':0}}"),
+        201);
+    assert_int_equal(ask(w, "POST", "/v1/runs", "{'array':'0-9','hold':true,'run':{'cmd':'x'}}"),
+                     201);
+    world_pass(w, 3);
+    assert_int_equal(
+        ask(w, "PUT", "/v2/apps/c", "{'cmd':'y','upgradeStrategy':{'steps':[{'instances':1}]}}"),
+        200);
+    const char *deployment = arena_strdup(w->arena, w->answer.deployment);
+    world_pass(w, 3);
+    return deployment;
+}
+
+static size_t count_stored_changes(struct world *w, const struct map *before)
+{
+    size_t count = before->count != w->stored.count;
+    MAP_FOREACH (&w->stored, entry)
+        count +=
+            !map_has(before, entry->key) || strcmp(map_get(before, entry->key), entry->value) != 0;
+    return count;
+}
+
+// Returns how many rows have another status, or another effect, than expected.
+static size_t try_rows(const struct row *rows, size_t count, bool changes)
+{
+    size_t wrong = 0;
+    for (const struct row *row = rows; row < rows + count; row++) {
+        struct world w;
+        struct map before = MAP_INIT;
+        const char *deployment = open_world(&w), *mark = strchr(row->path, '@');
+        const char *path = mark == NULL ? row->path
+                                        : arena_printf(w.arena, "%.*s%s%s", (int)(mark - row->path),
+                                                       row->path, deployment, mark + 1);
+        MAP_FOREACH (&w.stored, entry)
+            map_put(&before, entry->key, arena_strdup(w.arena, entry->value));
+        int status = ask(&w, row->method, path, row->body);
+        world_pass(&w, 1);
+        bool has_changed = count_stored_changes(&w, &before) > 0;
+        if (status != row->status || has_changed != changes) {
+            print_error("%s %s: %d, %s\n", row->method, row->path, status,
+                        has_changed ? "changed" : "unchanged");
+            wrong++;
+        }
+        map_free(&before);
+        world_close(&w);
+    }
+    return wrong;
+}
+
+static void test_what_would_be_ignored_is_refused(void **state)
+{
+    (void)state;
+    static const struct row rows[] = {
+        {"PUT", "/v2/groups/g?dryRun=1", "{'apps':[]}", 400},
+        {"PUT", "/v2/groups/g?dryrun=true", "{'apps':[]}", 400},
+        {"PUT", "/v2/groups/g?dry_run=true", "{'apps':[]}", 400},
+        {"PUT", "/v2/groups/g", "{'apps':[],'dryRun':true}", 400},
+        {"PUT", "/v2/groups/g", "{'id':'/g/inner','apps':[]}", 422},
+        {"PUT", "/v2/groups", "{'scaleBy':0,'apps':[{'id':'c'}]}", 422},
+        {"PATCH", "/v2/groups/g?plan=true", "{'enforceRole':true}", 400},
+        {"PUT", "/v2/apps/g/a?plan", "{'cmd':'y'}", 400},
+        {"PUT", "/v2/apps/g/a?plan=yes", "{'cmd':'y'}", 400},
+        {"PUT", "/v2/apps/g/a?plan=false&plan=true", "{'cmd':'y'}", 400},
+        {"PUT", "/v2/apps/g/a?force=true?plan=true", "{'cmd':'y'}", 400},
+        {"PUT", "/v2/apps/g/a?force=true;plan=true", "{'cmd':'y'}", 400},
+        {"PUT", "/v2/apps/g/a?force=true&amp;plan=true", "{'cmd':'y'}", 400},
+        {"PUT", "/v2/apps/g/a?restart=", "{'labels':{'a':'b'}}", 400},
+        {"PUT", "/v2/apps/g/a?partialUpdate=1", "{'cmd':'y'}", 400},
+        {"DELETE", "/v2/apps/g/a?host=a0", NULL, 400},
+        {"DELETE", "/v2/apps/g/a?scale=true", NULL, 400},
+        {"DELETE", "/v2/apps/g/a?wipe=false", NULL, 400},
+        {"DELETE", "/v2/apps/g/a/tasks?hosts=a0", NULL, 400},
+        {"DELETE", "/v2/apps/g/a/tasks?host=a0%", NULL, 400},
+        {"DELETE", "/v2/apps/g/a/tasks?host=a0%00", NULL, 400},
+        {"DELETE", "/v2/apps/g/a/tasks?plan=true", NULL, 400},
+        {"DELETE", "/v2/apps/g/a/tasks", "{'host':'a0'}", 400},
+        {"DELETE", "/v2/apps/g/a/tasks", "host=a0", 400},
+        {"POST", "/v2/apps/g/a/restart?host=a0", NULL, 400},
+        {"DELETE", "/v2/pods/p?instance=x", NULL, 400},
+        {"DELETE", "/v2/pods/p", "['p.instance-1']", 400},
+        {"DELETE", "/v2/deployments/@?plan=true", NULL, 400},
+        {"DELETE", "/v2/deployments/@?force=1", NULL, 400},
+        {"DELETE", "/v2/deployments/@?app=/g/a", NULL, 400},
+        {"POST", "/v2/deployments/@/continue?apps=/g/a", NULL, 400},
+        {"POST", "/v2/deployments/@/continue", "{'app':'/g/a'}", 400},
+        {"POST", "/v2/deployments/@/continue/other", NULL, 404},
+        {"DELETE", "/v1/jobs/j?dryRun=true", NULL, 400},
+        {"POST", "/v1/jobs/j/runs?plan=true", NULL, 400},
+        {"DELETE", "/v1/scheduler/job/j?dryRun=true", NULL, 400},
+        {"POST", "/v1/runs?plan=true", "{'run':{'cmd':'x'}}", 400},
+        {"POST", "/v1/runs/1/actions/cancel?indices=3", NULL, 400},
+        {"POST", "/v1/runs/1/actions/cancel?state=FAILED", NULL, 400},
+        {"POST", "/v1/runs/1/actions/cancel", "{'states':[]}", 422},
+        {"POST", "/v1/runs/1/actions/cancel", "{'indices':''}", 422},
+        {"POST", "/v1/runs/1/actions/cancel", "{'index':3}", 422},
+    };
+    assert_int_equal(try_rows(rows, ARRAY_COUNT(rows), false), 0);
+}
+
+static void test_previews_change_nothing(void **state)
+{
+    (void)state;
+    static const struct row rows[] = {
+        {"DELETE", "/v2/apps/g/a?plan=true", NULL, 200},
+        {"POST", "/v2/apps/g/a/restart?dryRun=True", NULL, 200},
+        {"POST", "/v2/apps?plan=true", "{'id':'/new','cmd':'x'}", 200},
+        {"DELETE", "/v2/groups/g?plan=true", NULL, 200},
+        {"DELETE", "/v2/pods/p?plan=true", NULL, 200},
+        {"GET", "/v2/apps?anything=1", NULL, 200},
+    };
+    assert_int_equal(try_rows(rows, ARRAY_COUNT(rows), false), 0);
+}
+
+static void test_what_clients_of_marathon_send_is_obeyed(void **state)
+{
+    (void)state;
+    static const struct row rows[] = {
+        {"PUT", "/v2/apps/g/a?force=False&partialUpdate=True&", "{'cmd':'y'}", 200},
+        {"PUT", "/v2/apps/g/a?force=", "{'cmd':'y'}", 200},
+        {"PUT", "/v2/apps/g/a?force=undefined&_timestamp=17", "{'cmd':'y'}", 200},
+        {"PUT", "/v2/groups/g?force=true&dryRun=false", "{'id':'/g','apps':[]}", 200},
+        {"PUT", "/v2/groups/g", "{'scaleBy':2,'apps':[],'groups':[]}", 200},
+        {"POST", "/v2/apps/g/a/restart?force=false", "{'force':false}", 200},
+        {"POST", "/v2/apps/g/a/restart", "{}", 200},
+        {"DELETE", "/v2/apps/g/a/tasks?host=a0&scale=False&wipe=False&force=true", NULL, 200},
+        {"DELETE", "/v2/apps/g/a?force=true&restart=false", "null", 200},
+        {"DELETE", "/v2/deployments/@?force=True", NULL, 202},
+        {"DELETE", "/v1/jobs/j?stopCurrentJobRuns=true", NULL, 200},
+        {"PUT", "/v1/scheduler/job/j?arguments=--day=1", NULL, 204},
+    };
+    assert_int_equal(try_rows(rows, ARRAY_COUNT(rows), true), 0);
+}
+
+// ---- a group's relative dependency ----
+
+static const char *depend(const char *cousins)
+{
+    static char found[100];
+    struct world w;
+    world_open(&w, 1);
+    const char *body =
+        arena_printf(w.arena,
+                     "{'groups':[{'id':'c','groups':[{'id':'d','dependencies':['../b/x'],"
+                     "'apps':[{'id':'web','cmd':'x'}]}%s]},"
+                     "{'id':'b','groups':[{'id':'x','apps':[{'id':'db','cmd':'x','cpus':64}]}]}]}",
+                     cousins);
+    assert_int_equal(ask(&w, "PUT", "/v2/groups/a", body), 200);
+    world_pass(&w, 3);
+    assert_int_equal(world_count(&w, "/a/c/d/web"), cousins[0] != '\0'); // or it waits for db
+    const struct json_tree *ids = json_tree_get(world_get(&w, "/v2/groups/a/c/d"), "dependencies");
+    snprintf(found, sizeof(found), "%s", ids->first->text);
+    world_close(&w);
+    return found;
+}
+
+static void test_a_dependency_on_nothing_is_tried_from_the_parent(void **state)
+{
+    (void)state;
+    assert_string_equal(depend(""), "/a/b/x");
+    assert_string_equal(depend(",{'id':'b','groups':[{'id':'x'}]}"), "/a/c/b/x");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_what_would_be_ignored_is_refused),
+        cmocka_unit_test(test_previews_change_nothing),
+        cmocka_unit_test(test_what_clients_of_marathon_send_is_obeyed),
+        cmocka_unit_test(test_a_dependency_on_nothing_is_tried_from_the_parent),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
