@@ -212,6 +212,18 @@ bool instance_is_ready(const struct instance *i)
            i->readiness != READINESS_PENDING && (!i->has_check || i->health == HEALTH_GOOD);
 }
 
+int64_t instance_trial_left_ms(const struct instance *i)
+{
+    const struct marathon *m = i->marathon;
+    if (i->app->plan != PLAN_RESTART || i->started_at == 0 || instance_is_outdated(i))
+        return 0;
+    int64_t age = marathon_now_ms(m) - i->started_at;
+    if (age < 0)
+        return 0; // the clock was set back
+    int64_t trial = rollout_trial_ms(i->app->definition, m->options.trial_ns / NS_PER_MS);
+    return age < trial ? trial - age : 0;
+}
+
 bool instance_is_outdated(const struct instance *i)
 {
     return i->state != INSTANCE_SCHEDULED && i->configured_at != i->app->configured_at;

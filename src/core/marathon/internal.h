@@ -474,7 +474,7 @@ void instance_kill_again(struct marathon *m, struct instance *i); // only if a k
 bool instance_is_alive(const struct instance *i);
 bool instance_is_ready(const struct instance *i); // runs, and is healthy
 // Returns how long a new instance still has to run until it counts in a replacement.
-int64_t instance_trial_left_ms(struct instance *i);
+int64_t instance_trial_left_ms(const struct instance *i);
 bool instance_is_outdated(const struct instance *i);
 // Returns whether it has a definition that came after the app's former one, and was given up.
 bool instance_is_abandoned(const struct instance *i);
@@ -515,7 +515,7 @@ struct census {
     size_t total;              // includes those that are ending
     size_t alive;              // of any definition
     size_t waiting;            // alive, and waiting for an offer
-    size_t ready;              // alive and ready
+    size_t ready;              // alive and ready, and no longer on trial
     size_t old, old_ready;     // alive, with an outdated definition
     size_t fresh, fresh_ready; // alive, with the current definition or waiting for an offer
     size_t abandoned;          // of the old ones

@@ -25,6 +25,7 @@ void marathon_options_init(struct marathon_options *options)
         .launch_timeout_ns = 300 * NS_PER_S,
         .decline_ns = 120 * NS_PER_S,
         .reconcile_ns = 600 * NS_PER_S,
+        .trial_ns = 3 * NS_PER_S,
         .deployments_max = 100,
         .versions_max = 50,
         .user = "root",

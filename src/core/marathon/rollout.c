@@ -43,6 +43,9 @@ void rollout_check(struct problems *p, Marathon__App *app, const struct place *a
             text_is_equal_nocase(one->words[1], "GROUP_BY"))
             problem_add(p, PLACE_ITEM(at, "constraints", one_index),
                         "GROUP_BY is not for an app that runs on every agent");
+    if (rollout_limit_ms(app) > 0 && rollout_trial_ms(app, 0) >= rollout_limit_ms(app))
+        problem_add_member(p, at, "upgradeStrategy/minReadySeconds",
+                           "must be less than timeoutSeconds");
     if (app->autoscale != NULL)
         check_autoscale(p, app, PLACE(at, "autoscale"));
     if (volumes_stay(app) && rollout_is_daemon(app))
@@ -88,4 +91,22 @@ int64_t rollout_wait_ms(const Marathon__App *app, size_t step)
 int64_t rollout_limit_ms(const Marathon__App *app)
 {
     return app->upgrade_strategy->timeout_seconds * 1000;
+}
+
+static bool has_checks(const Marathon__App *app)
+{
+    WIRE_FOREACH (app, containers, container)
+        if (container->health_check != NULL)
+            return true;
+    return app->n_health_checks > 0 || app->n_readiness_checks > 0;
+}
+
+int64_t rollout_trial_ms(const Marathon__App *app, int64_t usual_ms)
+{
+    if (app->upgrade_strategy->has_min_ready_seconds)
+        return app->upgrade_strategy->min_ready_seconds * 1000;
+    if (has_checks(app))
+        return 0;
+    int64_t limit_ms = rollout_limit_ms(app); // it must stay possible to finish in time
+    return limit_ms > 0 && limit_ms / 2 < usual_ms ? limit_ms / 2 : usual_ms;
 }

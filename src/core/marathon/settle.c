@@ -77,7 +77,8 @@ struct census app_census(const struct app *app)
 {
     struct census c = {0};
     LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i) {
-        bool is_alive = instance_is_alive(i), is_ready = instance_is_ready(i);
+        bool is_alive = instance_is_alive(i);
+        bool is_ready = instance_is_ready(i) && instance_trial_left_ms(i) == 0;
         bool is_old = instance_is_outdated(i);
         c.total += i->state != INSTANCE_INACTIVE; // an inactive one has been replaced
         c.ending += i->is_stopping;
@@ -239,6 +240,16 @@ static void replace(struct marathon *m, struct app *app)
         add_some(m, app, least(missing, high - total));
 }
 
+// Nothing happens when a new instance has run long enough, so a timer settles the app then.
+static void watch_trials(struct marathon *m, struct app *app)
+{
+    LIST_FOREACH (&app->instances, struct instance, in_app, i) {
+        int64_t left_ms = instance_trial_left_ms(i);
+        if (left_ms > 0)
+            app_wake(app, m->now.mono + left_ms * NS_PER_MS);
+    }
+}
+
 bool app_waits_for_step(const struct app *app)
 {
     if (app->change != NULL)
@@ -272,8 +283,10 @@ void app_settle(struct marathon *m, struct app *app)
         return;
     if (!app->spec.is_daemon)
         shrink_share(m, app);
-    if (app->plan == PLAN_RESTART)
+    if (app->plan == PLAN_RESTART) {
         stop_some(m, app, SIZE_MAX, is_old_and_away);
+        watch_trials(m, app);
+    }
     if (app->spec.is_daemon)
         daemon_settle(m, app);
     else if (app->plan == PLAN_RESTART)

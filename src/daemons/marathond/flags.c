@@ -122,6 +122,9 @@ static const struct flag rows[] = {
         "are separated by commas."),
     ROW(task_launch_timeout, FLAG_INT, "300000", 0,
         "Milliseconds until a task that has not started is given up."),
+    ROW(min_ready_time, FLAG_DURATION, "3secs", 0,
+        "Not in Marathon. How long a new instance without checks must run before it replaces an "
+        "old one, unless its app has upgradeStrategy.minReadySeconds. Marathon has 0secs."),
     ROW(reconciliation_interval, FLAG_INT, "600000", 0,
         "Milliseconds between two questions after the state of all tasks."),
     ROW(decline_offer_duration, FLAG_INT, "120000", 0,

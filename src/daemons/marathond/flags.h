@@ -54,6 +54,7 @@ struct marathon_flags {
     int64_t local_port_min, local_port_max;
     char *default_network_name;
     char *env_vars_prefix;
+    int64_t min_ready_time;      // ns
     int64_t task_launch_timeout; // ms, like the durations below
     int64_t reconciliation_interval;
     int64_t decline_offer_duration;

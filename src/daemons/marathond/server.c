@@ -509,6 +509,7 @@ static struct marathon *make_core(struct marathon_server *server)
     options.port_min = (int32_t)flags->local_port_min;
     options.port_max = (int32_t)flags->local_port_max;
     options.launch_timeout_ns = flags->task_launch_timeout * NS_PER_MS;
+    options.trial_ns = flags->min_ready_time;
     options.decline_ns = flags->decline_offer_duration * NS_PER_MS;
     options.reconcile_ns = flags->reconciliation_interval * NS_PER_MS;
     options.deployments_max = (size_t)flags->max_running_deployments;

@@ -25,41 +25,77 @@ static int read_version(struct cli *cli, const struct subject *s, const char *ve
     return cli_app_ask(cli, "GET", path.data, NULL, ret_json, err);
 }
 
-// Scaling and restarts make new versions, too. They change only these members.
-static bool is_same(struct cli *cli, const struct json_tree *a, const struct json_tree *b)
+static bool is_equal_without(struct cli *cli, const struct json_tree *a, const struct json_tree *b,
+                             size_t count)
 {
-    static const char *const ignored[] = {"instances", "scaling", "version", "versionInfo"};
+    // Scaling and restarts change only the first four. The others can change without a restart.
+    static const char *const ignored[] = {"instances",
+                                          "scaling",
+                                          "version",
+                                          "versionInfo",
+                                          "labels",
+                                          "autoscale",
+                                          "killSelection",
+                                          "upgradeStrategy",
+                                          "unreachableStrategy",
+                                          "dependencies",
+                                          "backoffSeconds",
+                                          "backoffFactor",
+                                          "maxLaunchDelaySeconds"};
     struct json_tree *x = json_tree_copy(cli->arena, a), *y = json_tree_copy(cli->arena, b);
-    for (size_t i = 0; i < ARRAY_COUNT(ignored); i++) {
+    for (size_t i = 0; i < ARRAY_COUNT(ignored) && i < count; i++) {
         json_tree_remove(x, ignored[i]);
         json_tree_remove(y, ignored[i]);
     }
     return json_tree_is_equal(x, y);
 }
 
+static bool is_same(struct cli *cli, const struct json_tree *a, const struct json_tree *b)
+{
+    return is_equal_without(cli, a, b, 4);
+}
+
+static bool runs_the_same(struct cli *cli, const struct json_tree *a, const struct json_tree *b)
+{
+    return is_equal_without(cli, a, b, SIZE_MAX);
+}
+
 // Reads the current definition. Then finds the version that the user named, or else the newest one
-// that differs.
+// that differs. A change of labels or the like that was undone already is passed over. Otherwise
+// rollbacks would only switch it on and off.
 static int find_version(struct cli *cli, struct subject *s, struct json_tree **ret_json,
                         struct error *err)
 {
-    struct json_tree *json;
+    struct json_tree *json, *found = NULL, *undone = NULL;
     int r = cli_app_ask(cli, "GET", s->versions, NULL, &json, err);
     if (r != 0)
         return r;
     JSON_TREE_FOREACH (s->is_pod ? json : json_tree_get(json, "versions"), one) {
+        struct json_tree *version;
         if (one->type != JSON_TREE_TEXT)
             continue;
-        r = read_version(cli, s, one->text, ret_json, err);
-        if (r != 0 || (s->present != NULL && !is_same(cli, s->present, *ret_json)))
+        r = read_version(cli, s, one->text, &version, err);
+        if (r != 0)
             return r;
         if (s->present == NULL)
-            s->present = *ret_json;
+            s->present = version;
         if (cli->word_count > 1)
             return read_version(cli, s, cli->words[1], ret_json, err);
+        if (is_same(cli, s->present, version)) {
+            undone = undone != NULL ? undone : found;
+            found = NULL;
+            continue;
+        }
+        found = found != NULL ? found : version;
+        if (!runs_the_same(cli, s->present, version))
+            break;
     }
-    return error_set(err, CLI_ERROR_NOT_FOUND,
-                     "The %s has no former version with another definition",
-                     s->is_pod ? "pod" : "app");
+    if (found == NULL && undone == NULL)
+        return error_set(err, CLI_ERROR_NOT_FOUND,
+                         "The %s has no former version with another definition",
+                         s->is_pod ? "pod" : "app");
+    *ret_json = found != NULL ? found : undone;
+    return 0;
 }
 
 int cli_app_rollback(struct cli *cli, struct error *err)
@@ -81,14 +117,17 @@ int cli_app_rollback(struct cli *cli, struct error *err)
         cli_say(cli, "Nothing to roll back: that version has the current definition");
         return 0;
     }
+    const char *done = runs_the_same(cli, s.present, found)
+                           ? "Rolled back only labels or settings; the program stays the same"
+                           : "Rolled back";
     if (s.is_pod) {
         int64_t count = json_tree_integer(json_tree_get(pod, "scaling"), "instances");
         cli_pod_set_instances(cli, found, (uint64_t)count);
-        return cli_pod_put(cli, found, "Rolled back", err);
+        return cli_pod_put(cli, found, done, err);
     }
     struct json_tree *body = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL);
     json_tree_set(body, "version", json_tree_copy(cli->arena, json_tree_get(found, "version")));
     const char *target =
         cli_app_path(cli, "/v2/apps", id, cli_has_flag(cli, "force") ? "?force=true" : "");
-    return cli_app_change(cli, "PUT", target, cli_json_text(cli, body), "Rolled back", err);
+    return cli_app_change(cli, "PUT", target, cli_json_text(cli, body), done, err);
 }

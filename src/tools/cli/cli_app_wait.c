@@ -223,6 +223,7 @@ static int look_at(struct cli *cli, const char *path, const char *version, bool 
         }
         if (order <= 0 || strcmp(configured, version) == 0)
             return 0;
+        cli_app_warn(cli, json); // the service says why it has rolled the change back
     }
     return error_set(err, CLI_ERROR_FAILED,
                      "The change was taken back, or another one took its place");

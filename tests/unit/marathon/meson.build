@@ -4,7 +4,7 @@ test('marathon-definition',
     dependencies: [marathon_dep, cmocka_dep]),
   suite: 'unit')
 foreach name : ['autoscale', 'daemon', 'deployment', 'events', 'fields', 'forms', 'groups', 'health', 'history', 'jobs', 'lists', 'names', 'order', 'pods', 'random', 'runs', 'scaling', 'steps', 'troubles', 'volumes',
-                'narrow', 'restore', 'unique', 'yield']
+                'narrow', 'restore', 'trial', 'unique', 'yield']
   test('marathon-' + name, executable('test_marathon_' + name, 'test_' + name + '.c', 'world.c', dependencies: [marathon_dep, cmocka_dep]),
     suite: 'unit', timeout: 120)
 endforeach

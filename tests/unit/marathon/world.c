@@ -575,6 +575,7 @@ void world_open_as(struct world *w, size_t agents, const char *role, const char 
     w->now = (struct instant){.mono = NS_PER_S, .wall = INT64_C(1700000000) * NS_PER_S};
     w->tasks = mem_calloc(WORLD_TASKS_MAX, sizeof(*w->tasks));
     marathon_options_init(&w->options);
+    w->options.trial_ns = 0; // test_trial.c has it
     w->options.seed = 7;
     w->options.role = role;
     for (size_t i = 0; i < agents; i++)

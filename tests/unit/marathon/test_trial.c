@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A new instance must run for a while before it replaces an old one.
+
+#include <string.h>
+
+#include "world.h"
+
+#define STRATEGY(members) ",\"upgradeStrategy\":{" members "}"
+
+static void begin_update(struct world *w, const char *more)
+{
+    struct marathon_options usual = {0};
+    marathon_options_init(&usual);
+    world_open(w, 3);
+    w->options.trial_ns = usual.trial_ns;
+    world_crash(w);
+    const char *app = arena_printf(w->arena, "{\"cmd\":\"good\",\"cpus\":0.1%s}", more);
+    assert_int_equal(world_ask(w, "PUT", "/v2/apps/web", app), 201);
+    world_pass(w, 2);
+    assert_int_equal(world_get(w, "/v2/deployments")->count, 0);
+    assert_int_equal(world_ask(w, "PUT", "/v2/apps/web", "{\"cmd\":\"new\"}"), 200);
+}
+
+// Each new task crashes within a second. Returns how many good ones are left after a minute.
+static size_t survive(const char *more)
+{
+    struct world w;
+    size_t good = 0;
+    begin_update(&w, more);
+    for (int second = 0; second < 60; second++) {
+        world_pass(&w, 1);
+        good = 0;
+        for (struct world_task *task = w.tasks; task < w.tasks + w.task_count; task++) {
+            bool is_good = strcmp(task->info->command->value, "good") == 0;
+            good += is_good && !task->is_killed;
+            if (!is_good && !task->is_over)
+                world_end_task(&w, task, MESOS__V1__TASK_STATE__TASK_FAILED);
+        }
+    }
+    assert_int_equal(world_get(&w, "/v2/deployments")->count, 1);
+    world_close(&w);
+    return good;
+}
+
+static void test_a_release_that_crashes_is_not_deployed(void **state)
+{
+    (void)state;
+    assert_int_equal(survive(",\"instances\":2"), 2);
+    assert_int_equal(survive(",\"instances\":4" STRATEGY("\"minimumHealthCapacity\":0.5")), 2);
+    assert_int_equal(survive(",\"scheduler\":\"daemon\""), 2);
+}
+
+static unsigned count_seconds(const char *more)
+{
+    struct world w;
+    unsigned turns = 0;
+    begin_update(&w, more);
+    for (; world_get(&w, "/v2/deployments")->count > 0; turns++) {
+        assert_true(turns < 600);
+        world_turn(&w, 1);
+        if (turns == 10)
+            world_crash(&w);
+    }
+    assert_string_equal(world_task(&w, "/web", 0)->info->command->value, "new");
+    world_close(&w);
+    return turns / 10;
+}
+
+static void test_the_app_sets_the_time(void **state)
+{
+    (void)state;
+    assert_int_equal(count_seconds(""), 3);
+    assert_int_equal(count_seconds(STRATEGY("\"minReadySeconds\":0")), 0);
+    assert_int_equal(count_seconds(STRATEGY("\"minReadySeconds\":20")), 20);
+    assert_int_equal(count_seconds(STRATEGY("\"timeoutSeconds\":2")), 1);
+}
+
+static void test_a_trial_must_end_before_the_time_out(void **state)
+{
+    (void)state;
+    struct world w;
+    world_open(&w, 1);
+    const char *app = "{\"cmd\":\"x\"" STRATEGY("\"timeoutSeconds\":9,\"minReadySeconds\":9") "}";
+    assert_int_equal(world_ask(&w, "PUT", "/v2/apps/web", app), 422);
+    world_close(&w);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_release_that_crashes_is_not_deployed),
+        cmocka_unit_test(test_the_app_sets_the_time),
+        cmocka_unit_test(test_a_trial_must_end_before_the_time_out),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
