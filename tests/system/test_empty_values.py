@@ -22,10 +22,10 @@ def start_slurm(shared):
 
 def try_with_two_jobs(slurm, command):
     """Returns the command's status and output, and the names of the jobs that it has left."""
-    output = slurm.shell("""
+    output = slurm.shell(f"""
         one=$(submit -H -J one -A eng --wrap=true); two=$(submit -H -J two --wckey=k --wrap=true)
-        said=$(%s 2>&1); echo "$?|$said|$(squeue -h -o %%j | xargs)"
-        scancel $one $two""" % command)
+        said=$({command} 2>&1); echo "$?|$said|$(squeue -h -o %j | xargs)"
+        scancel $one $two""")
     status, said, left = output.rstrip("\n").split("|")
     return int(status), said, left
 
@@ -46,7 +46,7 @@ def test_scancel_refuses(slurm, command):
     ("SQUEUE_NAMES=two squeue -h -o %i | xargs -r scancel", "one"), ("SQUEUE_USERS=nobody squeue -h -o %i | xargs -r scancel", "one two"),
     ('squeue -h -u "" -o %i 2>/dev/null | xargs -r scancel', "one two"), ("sacct -nX --name= -o JobID 2>/dev/null | xargs -r scancel", "one two")])
 def test_a_filter_is_obeyed(slurm, command, left):
-    assert try_with_two_jobs(slurm, "{ %s; }" % command) == (0, "", left)
+    assert try_with_two_jobs(slurm, "{ " + command + "; }") == (0, "", left)
 
 
 def test_the_command_refuses_empty_words(slurm, shared):
@@ -74,7 +74,7 @@ def test_a_list_of_writers(cluster, master, tmp_path, writers, status):
 @pytest.mark.parametrize("program,flag", [("marathon", "http_users"), ("marathon", "http_credentials"), ("master", "acls")])
 def test_an_empty_flag_opens_no_door(tmp_path, program, flag):
     own = {"marathon": ["--master=127.0.0.1:1", "--http_address=127.0.0.1", "--http_port=0"], "master": ["--ip=127.0.0.1", "--port=0"],
-           "agent": ["--master=127.0.0.1:1", "--ip=127.0.0.1", "--port=0", "--launcher=posix", "--runtime_dir=%s/run" % tmp_path]}
-    done = subprocess.run([os.path.join(BIN, "mesos-" + program), "--work_dir=%s/work" % tmp_path, "--%s=" % flag, *own[program]],
+           "agent": ["--master=127.0.0.1:1", "--ip=127.0.0.1", "--port=0", "--launcher=posix", f"--runtime_dir={tmp_path}/run"]}
+    done = subprocess.run([os.path.join(BIN, "mesos-" + program), f"--work_dir={tmp_path}/work", f"--{flag}=", *own[program]],
                           capture_output=True, text=True, timeout=10 * harness.PATIENCE, check=False)
-    assert done.returncode != 0 and "Flag '%s' is empty" % flag in done.stderr
+    assert done.returncode != 0 and f"Flag '{flag}' is empty" in done.stderr
