@@ -4,9 +4,8 @@
 import os
 import subprocess
 
-import pytest
-
 import harness
+import pytest
 from cli import USAGE, Cli
 from harness import BIN, request
 from marathon_service import Marathon
