@@ -41,9 +41,11 @@ def test_scancel_refuses(slurm, command):
 @pytest.mark.parametrize("command,left", [
     ("SCANCEL_NAME=one scancel --me", "two"), ("SCANCEL_NAME=one scancel --me -n two", "one"), ("SCANCEL_ACCOUNT=eng scancel --me", "two"),
     ("SCANCEL_STATE=RUNNING scancel --me", "one two"), ("SCANCEL_USER=nobody scancel -t PD", "one two"),
-    ("SCANCEL_PARTITION=other scancel $one", "one two"), ("SCANCEL_WCKEY=k scancel --me", "one"), ("SCANCEL_QOS=low scancel --me", "one two"),
+    ("SCANCEL_PARTITION=other scancel $one", "one two"), ("SCANCEL_WCKEY=k scancel --me", "one"),
+    ("SCANCEL_QOS=low scancel --me", "one two"),
     ("SQUEUE_NAMES=two squeue -h -o %i | xargs -r scancel", "one"), ("SQUEUE_USERS=nobody squeue -h -o %i | xargs -r scancel", "one two"),
-    ('squeue -h -u "" -o %i 2>/dev/null | xargs -r scancel', "one two"), ("sacct -nX --name= -o JobID 2>/dev/null | xargs -r scancel", "one two")])
+    ('squeue -h -u "" -o %i 2>/dev/null | xargs -r scancel', "one two"),
+    ("sacct -nX --name= -o JobID 2>/dev/null | xargs -r scancel", "one two")])
 def test_a_filter_is_obeyed(slurm, command, left):
     assert try_with_two_jobs(slurm, "{ " + command + "; }") == (0, "", left)
 
