@@ -20,6 +20,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/cli_parts.h"
+#include "env/own_address.h"
 #include "mpirun/mpirun.h"
 #include "slurm/slurm.h"
 
@@ -380,6 +381,11 @@ static int listen_for_job(struct slurm *s, const char **ret_address, struct erro
         getsockname(probe, at, &size) == 0)
         getnameinfo(at, size, ip, sizeof(ip), NULL, 0, NI_NUMERICHOST);
     freeaddrinfo(found);
+    // Beside the service, its name may lead to loopback. The job may run on another machine.
+    char real[INET_ADDRSTRLEN];
+    if (own_address_is_loopback(ip) && own_address_guess(real) &&
+        own_address_is_served(real, service->port))
+        text_format(ip, sizeof(ip), "%s", real);
     int fd = slurm_listen(arena_printf(s->arena, "%s 0", ip), err);
     if (fd >= 0 && getsockname(fd, at, &size) == 0)
         getnameinfo(at, size, NULL, 0, port, sizeof(port), NI_NUMERICSERV);
