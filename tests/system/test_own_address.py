@@ -7,7 +7,7 @@ import netns
 import pytest
 import zookeeper
 from group import Masters
-from harness import is_running, make_task, wait_for
+from harness import BIN, is_running, make_task, wait_for
 from marathon_service import Marathon
 
 pytestmark = pytest.mark.skipif(not netns.is_possible(), reason="needs network namespaces")
@@ -131,6 +131,17 @@ def test_a_single_master_and_the_agent_beside_it(cluster, hosts):
     assert list_agents(master, 1) == before
 
 
+def test_the_own_name_leads_to_a_master_with_ip(cluster, hosts):
+    """It does not listen at 127.0.1.1."""
+    m1 = hosts[0]
+    m1.add_other_network()
+    master = m1.start_master(ip="10.78.0.2")
+    m1.start_agent("m1:5050")
+    execute = cluster.popen([*m1.prefix, BIN + "/mesos-execute", "--master=m1:5050", "--name=a", "--command=true"])
+    assert execute.wait(60) == 0
+    assert "at slave(1)@10.78.0.2:5051" in master.read_log()
+
+
 def test_loopback_stays_while_tasks_need_it(cluster, hosts):
     m1 = hosts[0]
     master = m1.start_master(ip="127.0.0.1", registry="replicated_log")
@@ -151,7 +162,7 @@ def test_loopback_stays_while_tasks_need_it(cluster, hosts):
     wait_for(lambda: not agent.state()["frameworks"], 30, "the task's end")
     for _ in range(2):
         restart(agent)
-        assert list_agents(master, 1)[0][:2] == (f"slave(1)@{m1.ip}:5051", m1.ip)
+        assert list_agents(master, 1) == [(f"slave(1)@{m1.ip}:5051", m1.ip, before[0][2])]
 
 
 @pytest.mark.skipif(not zookeeper.is_installed(), reason="needs ZooKeeper")

@@ -41,6 +41,22 @@ bool own_address_is_here(const char *ip)
     return is_found;
 }
 
+size_t own_address_list(struct sockaddr_in ret_addresses[], size_t count_max)
+{
+    struct ifaddrs *all;
+    size_t count = 0;
+    if (getifaddrs(&all) != 0)
+        return 0;
+    for (const struct ifaddrs *a = all; a != NULL && count < count_max; a = a->ifa_next) {
+        char ip[INET_ADDRSTRLEN];
+        if (a->ifa_addr != NULL && a->ifa_addr->sa_family == AF_INET &&
+            uv_ip_name(a->ifa_addr, ip, sizeof(ip)) == 0 && !own_address_is_loopback(ip))
+            memcpy(&ret_addresses[count++], a->ifa_addr, sizeof(ret_addresses[0]));
+    }
+    freeifaddrs(all);
+    return count;
+}
+
 bool own_address_is_served(const char *ip, uint16_t port)
 {
     struct sockaddr_in address;

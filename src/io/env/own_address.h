@@ -17,6 +17,8 @@
 
 bool own_address_is_loopback(const char *ip);
 bool own_address_is_here(const char *ip); // whether an interface has it; true for loopback
+// Finds up to `count_max` IPv4 addresses of the machine, without loopback. Returns their number.
+size_t own_address_list(struct sockaddr_in ret_addresses[], size_t count_max);
 // Whether a program listens on this TCP port at this IPv4 address of the machine.
 bool own_address_is_served(const char *ip, uint16_t port);
 

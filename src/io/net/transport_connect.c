@@ -15,16 +15,25 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "env/own_address.h"
 #include "net/tls_context.h"
 #include "net/transport_internal.h"
 
 #define CONNECT_MAX_NS (5 * NS_PER_S)
+
+enum { DEBIAN_OWN_NAME = 0x7f000101, OWN_ADDRESSES_MAX = 8 }; // 127.0.1.1
+
+struct own_addresses {
+    struct addrinfo chain[OWN_ADDRESSES_MAX];
+    struct sockaddr_in addresses[OWN_ADDRESSES_MAX];
+};
 
 // The state of a transport_connect() in progress.
 struct connecting {
     struct env_lookup *lookup; // during the DNS lookup
     uv_connect_t connect;
     struct addrinfo *found;
+    struct own_addresses *own; // tried after those; or NULL
     const struct addrinfo *next;
     struct sockaddr_storage literal; // when the host is an address
     const struct sockaddr *tried;
@@ -50,6 +59,7 @@ void connecting_free(struct connecting *c)
         return;
     if (c->found != NULL)
         freeaddrinfo(c->found);
+    mem_free(c->own);
     mem_free(c->host);
     mem_free(c);
 }
@@ -72,9 +82,28 @@ static void connect_failed(struct transport *t, int code)
     connect_failed_by(t, code, uv_strerror(code));
 }
 
+// Debian maps a machine's own name to 127.0.1.1. A daemon with --ip does not listen there, but at
+// one of the machine's real addresses.
+static void try_own_addresses(struct connecting *c)
+{
+    const struct sockaddr_in *tried = (const struct sockaddr_in *)(const void *)c->tried;
+    if (c->found == NULL || c->tried->sa_family != AF_INET ||
+        ntohl(tried->sin_addr.s_addr) != DEBIAN_OWN_NAME)
+        return;
+    c->own = mem_zalloc(sizeof(*c->own));
+    for (size_t i = own_address_list(c->own->addresses, OWN_ADDRESSES_MAX); i-- > 0;) {
+        c->own->addresses[i].sin_port = htons(c->port);
+        c->own->chain[i].ai_addr = (struct sockaddr *)&c->own->addresses[i];
+        c->own->chain[i].ai_next = c->next != NULL ? &c->own->chain[i + 1] : NULL;
+        c->next = &c->own->chain[i];
+    }
+}
+
 // This address has failed: try the next one, if there is one.
 static void address_failed(struct transport *t, int code)
 {
+    if (t->connecting->next == NULL && code == UV_ECONNREFUSED)
+        try_own_addresses(t->connecting);
     if (t->connecting->next != NULL)
         reopen(t, false);
     else

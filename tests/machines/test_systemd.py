@@ -1,0 +1,151 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The package's services under systemd: start, reload, the journal, a shutdown, an upgrade, and needrestart."""
+
+import json
+
+from harness import Scheduler, make_task, scalar
+
+UNITS = "mesos-master mesos-slave mesos-marathon"
+
+
+def subscribe(machine, **framework):
+    scheduler = Scheduler(machine.address + ":5050", **framework)
+    scheduler.subscribe()
+    return scheduler
+
+
+def start_task(machine, scheduler, name, on_term, **fields):
+    """The task writes its pid to /var/tmp/NAME.pid."""
+    task = make_task(f"trap '{on_term}' TERM; echo $$ >/var/tmp/{name}.pid; while :; do sleep 1 & wait; done", task_id=name, **fields)
+    scheduler.launch(scheduler.take_offer(timeout=60), [task], refuse_seconds=0)
+    scheduler.wait_update(name, "TASK_RUNNING", 60)
+    return int(machine.wait(f"grep . /var/tmp/{name}.pid"))
+
+
+def list_agents(machine):
+    return json.loads(machine.check("curl -sf localhost:5050/slaves"))["slaves"]
+
+
+def read_journal(machine, unit, priority):
+    return machine.check(f"journalctl --sync; journalctl -q -u {unit} -t {unit} -p {priority}..{priority} -o cat")
+
+
+def test_start_reload_and_the_journal(lab):
+    m1 = lab.boot("m1")
+    m1.install()
+    for unit in UNITS.split():
+        m1.check(f"echo 1 >/etc/{unit}/no_such_flag")
+        assert m1.run(f"systemctl start {unit}")[0] == 1
+        assert "no_such_flag" in read_journal(m1, unit, "err")
+        m1.check(f"rm /etc/{unit}/no_such_flag; systemctl stop {unit}")
+
+    # No command waits or is repeated.
+    m1.check("service mesos-master start; curl -sf localhost:5050/maintenance/schedule; service mesos-slave start")
+    assert [agent["pid"] for agent in list_agents(m1)] == [f"slave(1)@{m1.address}:5051"]
+    m1.check("service mesos-marathon start; curl -sf localhost:8080/v2/apps")
+    assert 'Status: "Leading"' in m1.check("systemctl status mesos-master")
+
+    scheduler = subscribe(m1, checkpoint=True)
+    pid = start_task(m1, scheduler, "task", "touch /var/tmp/saved; exit")
+    assert m1.check(f"tr '\\0' '\\n' </proc/{pid}/environ | grep -cE '^(NOTIFY_SOCKET|JOURNAL_STREAM|INVOCATION_ID)=' || :") == "0\n"
+    before = m1.check(f"systemctl show -p MainPID {UNITS}")
+    m1.check(f"systemctl reload {UNITS}")
+    for unit in UNITS.split():
+        m1.wait(f"journalctl -u {unit} -p info..info | grep 'Opened the log files anew'")
+        assert "] " not in read_journal(m1, unit, "err")
+    assert read_journal(m1, "mesos-master", "warning").startswith("W")
+    assert m1.check(f"systemctl show -p MainPID {UNITS}") == before
+    m1.check(f"test $(pgrep -cx logger) = 0; kill -0 {pid}")
+
+    def count_files(process):
+        return m1.check(f"prlimit --nofile --noheadings -o SOFT --pid {process}").strip()
+    assert int(count_files("$(systemctl show -p MainPID --value mesos-master)")) > 10000
+    assert count_files(pid) == "8192"
+
+    m1.check(f"systemctl restart mesos-slave; systemctl stop mesos-master mesos-slave; systemctl start mesos-slave; kill -0 {pid}")
+    assert 'Status: "Waiting for a master"' in m1.check("systemctl status mesos-slave")
+    scheduler.close()
+
+    # The init script, as a machine without systemd calls it.
+    script = "SYSTEMCTL_SKIP_REDIRECT=1 /etc/init.d/mesos-slave"
+    m1.check(f"systemctl stop mesos-slave; {script} start; {script} reload")
+    m1.wait("journalctl -t mesos-slave -p info..info _TRANSPORT=syslog | grep 'Opened the log files anew'")
+    m1.check(f"{script} restart; kill -0 {pid}; RUNLEVEL=6 {script} stop; test -e /var/tmp/saved; test ! -e /proc/{pid}")
+
+
+def test_a_shutdown_ends_tasks_and_tells_the_master(lab):
+    m1, m2 = lab.boot("m1"), lab.boot("m2")
+    m1.install()
+    m2.install()
+    m1.check("systemctl start mesos-master")
+    m2.check("echo m1 >/etc/mesos/masters; systemctl disable mesos-master; systemctl enable --now mesos-slave")
+    agent_id = list_agents(m1)[0]["id"]
+    reserved = {**scalar("disk", 16), "reservations": [{"type": "DYNAMIC", "role": "db"}]}
+    volume = {**reserved, "disk": {"persistence": {"id": "data"}, "volume": {"container_path": "data", "mode": "RW"}}}
+    for path, name, resource in ("reserve", "resources", reserved), ("create-volumes", "volumes", volume):
+        m1.check(f"curl -sS --fail-with-body localhost:5050/{path} -d slaveId={agent_id} -d '{name}={json.dumps([resource])}'")
+    before = list_agents(m1)[0]["reserved_resources_full"]
+
+    scheduler = subscribe(m1, checkpoint=True)
+    start_task(m2, scheduler, "quick", "exit")
+    # It needs longer than an agent takes for any other stop.
+    start_task(m2, scheduler, "slow", "sleep 17; touch /var/tmp/saved; exit", kill_policy={"grace_period": {"nanoseconds": 200 * 10**9}})
+    m2.run("systemctl poweroff")
+    for name in "quick", "slow":
+        status = scheduler.wait_end(name, 60)
+        assert (status["state"], status["reason"]) == ("TASK_KILLED", "REASON_AGENT_DRAINING")
+    m2.wait_until_off()
+
+    m2.start()
+    m2.check("test -e /var/tmp/saved")
+    m1.wait("curl -sf localhost:5050/metrics/snapshot | grep -q 'slaves_active\":1'")
+    assert [(agent["id"], agent["reserved_resources_full"]) for agent in list_agents(m1)] == [(agent_id, before)]
+    scheduler.teardown()
+    scheduler = subscribe(m1)
+    assert scheduler.run("true", 60)[1]["state"] == "TASK_FINISHED"
+    scheduler.close()
+
+
+def test_an_upgrade_under_a_task(lab):
+    m1 = lab.boot("m1")
+    m1.install_released()
+    m1.check("apt-get -q install -y --no-install-recommends needrestart; cp /usr/lib/systemd/system/mesos-slave.service /root/own.service")
+    m1.check(f"echo '# ours' >>/etc/default/mesos; systemctl start {UNITS}")
+    m1.wait("curl -sf localhost:5050/metrics/snapshot | grep -q 'slaves_active\":1'")
+    before = [(agent["id"], agent["hostname"]) for agent in list_agents(m1)]
+    assert before[0][1] == "localhost"
+    scheduler = subscribe(m1, checkpoint=True, failover_timeout=600)
+    pid = start_task(m1, scheduler, "task", "touch /var/tmp/saved; exit")
+
+    def list_outdated():
+        lines = m1.check("needrestart -b -l -r l").splitlines()
+        return sorted(line.split()[1] for line in lines if line.startswith("NEEDRESTART-SVC: mesos"))
+
+    # The old daemons run on under the new units.
+    pids = m1.check(f"systemctl show -p MainPID {UNITS}")
+    m1.check("NEEDRESTART_SUSPEND=1 apt-get -q install -y --no-install-recommends /srv/meseta/meseta_*.deb")
+    m1.check(f"systemctl reload {UNITS}")
+    m1.wait("test $(journalctl | grep -c 'Opened the log files anew') = 3")
+    assert m1.check(f"systemctl show -p MainPID {UNITS}") == pids
+    assert list_outdated() == sorted(unit + ".service" for unit in UNITS.split())
+
+    m1.check(f"systemctl restart mesos-slave; kill -0 {pid}")
+    assert [(agent["id"], agent["hostname"]) for agent in list_agents(m1) if agent["active"]] == before
+    m1.check("systemctl restart mesos-master mesos-marathon")
+    assert int(m1.check("prlimit --nofile --noheadings -o SOFT --pid $(systemctl show -p MainPID --value mesos-master)")) > 10000
+    assert list_outdated() == []
+    m1.check("mv /etc/needrestart/conf.d/meseta.conf /root")
+    assert list_outdated() != []  # so the old executor is still there
+    m1.check("mv /root/meseta.conf /etc/needrestart/conf.d")
+
+    # A site has kept the old unit as its own.
+    m1.check("cp /root/own.service /etc/systemd/system/mesos-slave.service; systemctl daemon-reload; systemctl restart mesos-slave")
+    m1.wait("journalctl -t mesos-slave -p info..info _PID=$(systemctl show -p MainPID --value mesos-slave) | grep Reregistered")
+    m1.check(f"kill -0 {pid}")
+
+    m1.check(f"mesos-init-wrapper end-tasks; test -e /var/tmp/saved; test ! -e /proc/{pid}")
+    assert m1.run("systemctl is-active mesos-slave")[1] == "inactive\n"
+    m1.check("systemctl start mesos-slave")
+    m1.wait(f"curl -sf localhost:5050/slaves | grep -F 'slave(1)@{m1.address}:5051'")
+    assert [agent["id"] for agent in list_agents(m1)] == [before[0][0]]
+    scheduler.close()
