@@ -414,6 +414,7 @@ int main(void)
         fputs("mesos-fetcher is started by mesos-agent only\n", stderr);
         return 2;
     }
+    signal(SIGHUP, SIG_IGN); // a reload may signal the agent's whole systemd unit
     umask(022);
     struct job job = {.sandbox_fd = -1};
     struct order_reader reader;

@@ -5,6 +5,7 @@
 
 #include <curl/curl.h>
 #include <errno.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,6 +17,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "container/image/pull.h"
+#include "container/image_use.h"
 #include "wire/wire.h"
 
 struct options {
@@ -31,7 +33,7 @@ struct options {
 
 static const struct flag rows[] = {
     FLAG_ROW(struct options, docker_store_dir, "docker_store_dir", NULL, FLAG_TEXT,
-             "/tmp/mesos/store/docker", 0, "The store's folder."),
+             IMAGE_STORE_DEFAULT, 0, "The store's folder."),
     FLAG_ROW(struct options, docker_registry, "docker_registry", NULL, FLAG_TEXT,
              "https://registry-1.docker.io", 0,
              "The registry for names without one; or a folder with archives, as 'docker save' "
@@ -212,6 +214,8 @@ int main(int argc, char **argv)
     for (int i = 1; i < argc; i++)
         if (!text_starts_with(argv[i], "--"))
             words[count++] = argv[i];
+    if (r == 0 && options.places != NULL)
+        signal(SIGHUP, SIG_IGN); // a reload may signal the agent's whole systemd unit
     if (r == 0) {
         r = run(&options, words, count, &err);
         if (r == 0 && fflush(stdout) != 0)

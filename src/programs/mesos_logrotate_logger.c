@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-//     mesos-logrotate-logger NAME SIZE LOGROTATE DIRECTIVES
+//     mesos-logrotate-logger NAME SIZE LOGROTATE DIRECTIVES [CGROUP_FILE...]
 //
 // Appends its input to the file NAME in a sandbox, and has logrotate move that file away before it
 // grows beyond SIZE bytes. Descriptor 3 is the sandbox, and the program runs as its owner. Output
-// that cannot be written is dropped, so that a full disk does not stop the container.
+// that cannot be written is dropped, so that a full disk does not stop the container. It first
+// writes "0" to each CGROUP_FILE, and so leaves the agent's systemd unit.
 
 #include <errno.h>
 #include <fcntl.h>
@@ -101,7 +102,9 @@ static bool enter_sandbox(void)
 int main(int argc, char **argv)
 {
     uint64_t size_max = 0;
-    if (argc != 5 || text_parse_u64(argv[2], &size_max, NULL) < 0 || !enter_sandbox()) {
+    for (int i = 5; i < argc; i++)
+        (void)file_write(argv[i], "0", 1, NULL); // else the agent moves it later
+    if (argc < 5 || text_parse_u64(argv[2], &size_max, NULL) < 0 || !enter_sandbox()) {
         fputs("mesos-logrotate-logger is started by mesos-agent only\n", stderr);
         return 2;
     }

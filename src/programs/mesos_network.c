@@ -68,6 +68,7 @@ int main(int argc, char **argv)
         fputs("mesos-network is started by mesos-agent only\n", stderr);
         return 2;
     }
+    signal(SIGHUP, SIG_IGN); // a reload may signal the agent's whole systemd unit
     log_set_sink(say, NULL);
     umask(022); // every user must be able to read the files for /etc
     signal(SIGTERM, on_end);

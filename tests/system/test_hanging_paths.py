@@ -138,7 +138,8 @@ PATHS = {
 OTHERS = {
     "no path": ["allowed_origins", "executor_environment_variables", "firewall_rules", "isolation", "log_format", "registry",
                 "ssl_keystore_password"],
-    "read once, before the loop runs": ["allowed_devices", "image_gc_config", "master", "mesos_credential", "mesos_registry", "zk"],
+    "read once, before the loop runs": ["allowed_devices", "image_gc_config", "master", "mesos_credential", "mesos_registry", "zk",
+                                        "systemd_runtime_directory"],
     "only in a group, and read by the code of the agent's --credential": ["group_credential"],
     "a file system of the kernel": ["cgroups_hierarchy"],
     "a path inside containers": ["sandbox_directory"],

@@ -71,6 +71,10 @@ struct agent_ops {
                           Mesos__V1__NetworkInfo *const **ret_networks, size_t *ret_count);
     // What a container has used, also a nested one that has just ended. May be NULL.
     struct task_use (*find_use)(void *ctx, const char *container_id);
+    // Whether the container has exceeded a limit and is being destroyed for it. May be NULL.
+    bool (*is_over_limit)(void *ctx, const char *container_id);
+    // Whether the kernel has killed a process of the container for lack of memory. May be NULL.
+    bool (*has_oom_kills)(void *ctx, const char *container_id);
     // Sets the volumes that a container sees. Positive: in progress; call again after
     // agent_volumes_updated.
     int (*volumes_update)(void *ctx, const char *container_id,
@@ -195,7 +199,8 @@ void agent_volumes_updated(struct agent *agent, const char *container_id);
 // Reports that one of the calls of ops.volume_remove has finished or failed.
 void agent_volume_moved(struct agent *agent, struct instant now);
 // Reports how full the work directory's file system is, from 0 to 1, every --disk_watch_interval.
-// The fuller it is, the sooner old sandboxes are removed.
+// The fuller it is, the sooner old sandboxes are removed. One call removes only a batch of the
+// oldest. If `gc.has_more` is set afterwards, call it again once they are gone.
 void agent_disk_usage(struct agent *agent, double usage, struct instant now);
 void agent_path_removed(struct agent *agent, bool succeeded);
 // Reports that a path could not be removed. The core calls ops.remove_path again later.

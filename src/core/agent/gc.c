@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Schedules the removal of sandboxes. Every path gets the same --gc_delay, so the schedule is a
-// list ordered by time. When the disk fills, paths above the allowed age are removed at once. At
+// list ordered by time. When the disk fills, paths above the allowed age are removed early, in
+// growing batches and the oldest first. Each batch frees space, which raises the allowed age. At
 // most REMOVING_MAX removals run at a time.
 
 #include "agent/internal.h"
@@ -13,7 +14,7 @@
 
 #define RETRY_NS (60 * NS_PER_S) // least delay of a retry, since --gc_delay may be 0
 
-enum { REMOVING_MAX = 32 };
+enum { REMOVING_MAX = 32, BATCH_MIN = 4, BATCH_MAX = 1024 };
 
 struct gc_entry {
     struct list link;
@@ -101,8 +102,7 @@ void agent_leftover_found(struct agent *agent, const char *path, int64_t age_ns,
     if (map_has(&agent->gc.by_path, path))
         return;
     int64_t age = age_ns < 0 ? 0 : age_ns;
-    int64_t delay = agent->options.gc_delay_ns;
-    int64_t deadline = time_add(now.mono, (age < agent->gc.age_max_ns ? delay : 0) - age);
+    int64_t deadline = time_add(now.mono, agent->options.gc_delay_ns - age);
     // Search from the front: it is usually older than all scheduled paths.
     struct list *next = agent->gc.entries.next;
     while (next != &agent->gc.entries &&
@@ -129,11 +129,21 @@ void agent_disk_usage(struct agent *agent, double usage, struct instant now)
     text_put_duration(&age, agent->gc.age_max_ns);
     log_info("Current disk usage %.2f%%. Max allowed age: %s", 100 * usage, age.data);
     int64_t until = time_add(now.mono, agent->options.gc_delay_ns - agent->gc.age_max_ns);
-    LIST_FOREACH (&agent->gc.entries, struct gc_entry, link, entry) {
+    struct agent_gc *gc = &agent->gc;
+    size_t room = gc->has_more ? 2 * gc->batch : BATCH_MIN;
+    gc->batch = 0;
+    gc->has_more = false;
+    LIST_FOREACH (&gc->entries, struct gc_entry, link, entry) {
         if (entry->deadline > until)
             break;
-        if (entry->deadline > now.mono)
-            entry->deadline = now.mono;
+        if (entry->deadline <= now.mono)
+            continue;
+        if (gc->batch == room || gc->batch == BATCH_MAX) {
+            gc->has_more = true;
+            break;
+        }
+        entry->deadline = now.mono;
+        gc->batch++;
     }
     gc_remove_due(agent, now);
 }
@@ -152,6 +162,7 @@ void agent_path_removed(struct agent *agent, bool succeeded)
 void agent_path_stays(struct agent *agent, const char *path, struct instant now)
 {
     int64_t delay = agent->options.gc_delay_ns;
+    agent->gc.has_more = false; // or a broken disk would be tried without a pause
     // Put it at the end, unless it was scheduled again meanwhile.
     if (!map_has(&agent->gc.by_path, path))
         gc_insert(agent, &agent->gc.entries, path,

@@ -170,6 +170,8 @@ struct agent_gc {
     size_t removing;    // handed to remove_path, not yet reported
     struct timer timer;
     int64_t age_max_ns; // how old a sandbox may get at the current disk usage
+    size_t batch;       // paths that the last report of the usage made due; 0: none
+    bool has_more;      // more were too old, but may stay if that batch frees enough
 };
 
 // The end of all tasks, for a machine that shuts down (closing.c). Times are monotonic.

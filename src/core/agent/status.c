@@ -315,6 +315,35 @@ static void note_use(struct agent_task *task, const struct agent_status *end, st
         task->used = agent->ops.find_use(agent->ctx, agent_container_id_text(id, end->arena));
 }
 
+// An executor sees only that its task has died, and may be quicker than the kernel's news of a
+// limit. The end of the container is then reported instead, with its reason.
+static bool is_overtaken(const struct agent_executor *executor, Mesos__V1__TaskState state)
+{
+    const struct agent *agent = executor->framework->agent;
+    bool has_failed = state == MESOS__V1__TASK_STATE__TASK_FAILED;
+    // A shell may exit with 0 after one of its children was killed.
+    bool is_doubtful = state == MESOS__V1__TASK_STATE__TASK_FINISHED && executor->is_generated;
+    if (agent->ops.is_over_limit == NULL || !(has_failed || is_doubtful))
+        return false;
+    return agent->ops.is_over_limit(agent->ctx, executor->container_id);
+}
+
+// The kernel also kills processes that are within their limits, when the whole machine is short.
+static void explain_failure(const struct agent_executor *executor, struct agent_status *status)
+{
+    const struct agent *agent = executor->framework->agent;
+    Mesos__V1__TaskStatus *s = status->message;
+    if (s->state != MESOS__V1__TASK_STATE__TASK_FAILED || !executor->is_generated)
+        return;
+    if (agent->ops.has_oom_kills == NULL ||
+        !agent->ops.has_oom_kills(agent->ctx, executor->container_id))
+        return;
+    s->message = arena_printf(
+        status->arena,
+        "%s. The kernel has killed a process of the task, because the machine ran out of memory",
+        s->message != NULL ? s->message : "The task has failed");
+}
+
 void agent_status_from_executor(struct agent_executor *executor, const Mesos__V1__TaskStatus *from,
                                 struct task_use used, struct instant now)
 {
@@ -351,7 +380,10 @@ void agent_status_from_executor(struct agent_executor *executor, const Mesos__V1
         return;
     }
     agent->metrics.valid_status_updates++;
+    if (task != NULL && task->stage != TASK_TERMINATED && is_overtaken(executor, from->state))
+        return;
     struct agent_status *status = complete_status(executor, from, now);
+    explain_failure(executor, status);
     if (task != NULL && task->stage != TASK_TERMINATED && task_state_is_terminal(from->state))
         note_use(task, status, used);
     // Forward the update of an unknown task, since the master may know it. An update of a completed

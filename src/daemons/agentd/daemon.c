@@ -63,25 +63,6 @@ static void on_core_due(struct timer *timer, struct instant now)
     agent_daemon_touch(d);
 }
 
-static void on_disk(struct agent_daemon *d, const struct agent_disk *disk)
-{
-    if (disk->error == 0) {
-        double used = (double)(disk->fs.f_blocks - disk->fs.f_bfree);
-        agent_disk_usage(d->agent, used / (double)disk->fs.f_blocks, env_now(d->env));
-    } else {
-        log_error("Failed to get disk usage of '%s': %s", d->work_dir, strerror(disk->error));
-    }
-    env_timer_set(d->env, &d->disk_timer, d->flags->disk_watch_interval);
-    agent_daemon_touch(d);
-}
-
-static void on_disk_due(struct timer *timer, struct instant now)
-{
-    (void)now;
-    struct agent_daemon *d = CONTAINER_OF(timer, struct agent_daemon, disk_timer);
-    agent_disk_look(d, ENV_POOL_DISKS, d->work_dir, on_disk);
-}
-
 // ---- effects of the core ----
 
 static void run_send(struct agent_daemon *d, struct agent_effect *effect, bool is_wanted)
@@ -161,6 +142,16 @@ static bool find_networks(void *ctx, const char *container_id,
                                        ret_count);
 }
 
+static bool is_over_limit(void *ctx, const char *container_id)
+{
+    return containerizer_is_over_limit(daemon_cast(ctx)->containerizer, container_id);
+}
+
+static bool has_oom_kills(void *ctx, const char *container_id)
+{
+    return containerizer_has_oom_kills(daemon_cast(ctx)->containerizer, container_id);
+}
+
 static struct task_use find_use(void *ctx, const char *container_id)
 {
     return containerizer_find_use(daemon_cast(ctx)->containerizer, container_id);
@@ -199,6 +190,8 @@ static const struct agent_ops ops = {
     .volumes_update = volumes_update,
     .find_networks = find_networks,
     .find_use = find_use,
+    .is_over_limit = is_over_limit,
+    .has_oom_kills = has_oom_kills,
     .reconnect = reconnect,
     .on_shut_down = on_shut_down,
     .decided = on_decided,
@@ -391,7 +384,8 @@ static const char *fetcher_cache_directory(const struct agent_daemon *d, const c
     size_t cut = name.size > NAME_SIZE_MAX ? name.size - NAME_SIZE_MAX : 0;
     if (id != NULL)
         buf_printf(&name, ".%s", id);
-    return arena_printf(d->arena, "%s/%s", d->flags->container.fetcher_cache_dir, name.data + cut);
+    const char *folder = make_absolute(d, d->flags->container.fetcher_cache_dir);
+    return arena_printf(d->arena, "%s/%s", folder, name.data + cut);
 }
 
 static int start_containerizer(struct agent_daemon *d, struct error *err)
@@ -491,7 +485,7 @@ static int start_core(struct agent_daemon *d, struct error *err)
     options.work_dir = d->work_dir;
     options.launcher_dir = d->launcher_dir;
     options.switch_user = f->container.switch_user;
-    options.enables_cfs = f->container.cgroups_enable_cfs;
+    options.enables_cfs = containerizer_caps_cpus(d->containerizer);
     options.limits_cpus = containerizer_isolates(d->containerizer, "cgroups/cpu");
     options.limits_mem = containerizer_isolates(d->containerizer, "cgroups/mem");
     options.environment = environment;
@@ -583,7 +577,7 @@ int agent_daemon_new(struct env *env, const struct agent_flags *flags,
     agent_drivers_new(d);
     agent_images_new(d);
     d->core_timer.run = on_core_due;
-    d->disk_timer.run = on_disk_due;
+    d->disk_timer.run = agent_disk_watch;
     int r = set_paths(d, err);
     if (r == 0)
         r = agent_takeover_check(d, err);

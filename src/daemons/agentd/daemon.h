@@ -64,6 +64,7 @@ struct agent_daemon {
     struct env_hook hook;    // at the turn's end: timers, a new agent id
     struct timer core_timer; // the core's next deadline
     struct timer disk_timer;
+    bool is_collecting;                // old sandboxes are being removed in batches (disk.c)
     char *attached_id;                 // agent id whose sandboxes are in /files
     uint64_t trash_mark;               // random; marks the trash names of this process
     uint64_t trash_count;              // paths moved away so far
@@ -210,6 +211,10 @@ struct agent_disk {
 // called.
 void agent_disk_look(struct agent_daemon *daemon, enum env_pool pool, const char *path,
                      void (*tell)(struct agent_daemon *daemon, const struct agent_disk *disk));
+// The used part of the disk's bytes or of its inodes, whichever is greater: from 0 to 1.
+double agent_disk_used(const struct statvfs *fs);
+// Runs `disk_timer`: tells the core how full the work directory's disk is.
+void agent_disk_watch(struct timer *timer, struct instant now);
 
 // ---- disks.c ----
 void agent_disks_check(struct agent_daemon *daemon); // once the core has recovered
@@ -334,6 +339,8 @@ bool agent_effects_hang(struct agent_daemon *daemon);
 
 // ---- readiness.c ----
 void agent_readiness_new(struct agent_daemon *daemon);
+// Whether the disk has too little room for an agent to take tasks again.
+bool agent_readiness_lacks_room(const struct statvfs *fs);
 void agent_readiness_start(struct agent_daemon *daemon); // once the core exists
 void agent_readiness_free(struct agent_daemon *daemon);
 // Call after a failed launch: starts a probe container, to see whether every launch would fail.

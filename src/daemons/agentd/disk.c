@@ -1,11 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Finds out how full a disk is. A thread does that, because the disk may hang.
+// Finds out how full a disk is. A thread does that, because the disk may hang. The usage of
+// the work directory's disk goes to the core, which removes old sandboxes by it.
 
 #include <errno.h>
+#include <string.h>
 
 #include "agentd/daemon.h"
+#include "base/log.h"
 #include "base/mem.h"
+
+#define BATCH_INTERVAL_NS (100 * NS_PER_MS) // between looks while sandboxes are being removed
 
 struct disk_look {
     struct env_work work;
@@ -46,4 +51,47 @@ void agent_disk_look(struct agent_daemon *d, enum env_pool pool, const char *pat
     l->path = mem_strdup(path);
     l->tell = tell;
     env_work_start(d->env, pool, &l->work);
+}
+
+double agent_disk_used(const struct statvfs *fs)
+{
+    double bytes = (double)(fs->f_blocks - fs->f_bfree) / (double)fs->f_blocks;
+    // File systems without a fixed number of inodes report 0.
+    double files =
+        fs->f_files > fs->f_ffree ? (double)(fs->f_files - fs->f_ffree) / (double)fs->f_files : 0;
+    return files > bytes ? files : bytes;
+}
+
+// ---- the work directory's disk ----
+
+// Returns whether another look should follow soon.
+static bool collect(struct agent_daemon *d, const struct statvfs *fs)
+{
+    const struct agent_gc *gc = &d->agent->gc;
+    if (gc->removing > 0) // the usage is about to fall
+        return true;
+    if (d->is_collecting && !gc->has_more)
+        return d->is_collecting = false;
+    double used = agent_readiness_lacks_room(fs) ? 1 : agent_disk_used(fs);
+    agent_disk_usage(d->agent, used, env_now(d->env));
+    d->is_collecting = gc->has_more;
+    return d->is_collecting;
+}
+
+static void on_work_disk(struct agent_daemon *d, const struct agent_disk *disk)
+{
+    if (disk->error != 0)
+        log_error("Failed to get disk usage of '%s': %s", d->work_dir, strerror(disk->error));
+    int64_t delay = d->flags->disk_watch_interval;
+    if (disk->error == 0 && collect(d, &disk->fs) && delay > BATCH_INTERVAL_NS)
+        delay = BATCH_INTERVAL_NS;
+    env_timer_set(d->env, &d->disk_timer, delay);
+    agent_daemon_touch(d);
+}
+
+void agent_disk_watch(struct timer *timer, struct instant now)
+{
+    (void)now;
+    struct agent_daemon *d = CONTAINER_OF(timer, struct agent_daemon, disk_timer);
+    agent_disk_look(d, ENV_POOL_DISKS, d->work_dir, on_work_disk);
 }

@@ -18,6 +18,8 @@
 #include "base/text.h"
 #include "base/timer.h"
 #include "base/variables.h"
+#include "container/default_limits.h"
+#include "container/image_use.h"
 #include "container/isolation.h"
 
 #define NAMED(member, name, ...) FLAG_ROW(struct agent_flags, member, name, NULL, __VA_ARGS__)
@@ -54,9 +56,24 @@ static const struct flag rows[] = {
         "How containers are started: linux (cgroups and namespaces) or posix. Without it: linux "
         "for root."),
     CONTAINER(isolation, FLAG_TEXT, "posix/cpu,posix/mem", 0, isolation_help),
+    CONTAINER(container_limits, FLAG_TEXT, NULL, 0,
+              "What to limit for each container, beside what --isolation says: cpus,mem,pids or "
+              "some of them. The agent "
+              "adds the isolators, and holds containers to their cpus and keeps them out of swap. "
+              "It warns of each limit "
+              "that the machine lacks, and starts without it."),
+    CONTAINER(cgroups_pids_max, FLAG_SIZE, NULL, 0,
+              "How many processes and threads a container may have (with cgroups/pids). Not given: "
+              "15% of the "
+              "machine's with 'pids' in --container_limits, and else any number."),
     CONTAINER(cgroups_hierarchy, FLAG_TEXT, "/sys/fs/cgroup", 0, "Where cgroups are mounted."),
     CONTAINER(cgroups_root, FLAG_TEXT, "mesos", 0,
               "The cgroup beneath which containers get theirs."),
+    CONTAINER(systemd_enable_support, FLAG_BOOL, "true", 0,
+              "Keep tasks out of the agent's systemd unit, in a scope of their own. Only an agent "
+              "of root on a machine with systemd does that."),
+    CONTAINER(systemd_runtime_directory, FLAG_TEXT, "/run/systemd/system", 0,
+              "The folder that exists only where systemd runs."),
     CONTAINER(cgroups_enable_cfs, FLAG_BOOL, "false", 0,
               "Hold containers to their cpus also while others are idle."),
     CONTAINER(
@@ -154,7 +171,8 @@ static const struct flag rows[] = {
               "How long a sandbox stays after its executor ended; shorter as the disk fills."),
     CORE(gc_disk_headroom, FLAG_DOUBLE, "0.1", 0,
          "The part of the disk that is kept free: the age allowed to sandboxes is "
-         "gc_delay * max(0, 1 - gc_disk_headroom - usage)."),
+         "gc_delay * max(0, 1 - gc_disk_headroom - usage). Usage is that of bytes or of inodes, "
+         "whichever is greater."),
     ROW(disk_watch_interval, FLAG_DURATION, "1mins", 0, "How often the disk's usage is looked at."),
     CORE_TIME(registration_backoff_factor, "1secs",
               "The unit of the back-off between tries to register."),
@@ -199,8 +217,9 @@ static const struct flag rows[] = {
         "How many bytes may wait on the stream of events of one executor, or of somebody who reads "
         "a container's output, while the reader stands still. When it is more and nothing was read "
         "for ten seconds, or sixteen times as much, the stream is closed."),
-    CONTAINER(fetcher_cache_dir, FLAG_TEXT, "/tmp/mesos/fetch", 0,
-              "Where fetched files are cached, in one directory per agent."),
+    CONTAINER(fetcher_cache_dir, FLAG_TEXT, NULL, 0,
+              "Where fetched files are cached, in one directory per agent. Without it: in "
+              "work_dir, as fetch."),
     CONTAINER(fetcher_cache_size, FLAG_BYTES, "2GB", 0, "How large that cache may get."),
     CONTAINER_TIME(fetcher_stall_timeout, "1mins", "How long a download may stand still."),
     ROW(resource_estimator, FLAG_TEXT, NULL, 0,
@@ -230,7 +249,7 @@ static const struct flag rows[] = {
     NAMED(daemon.authenticate_http_readwrite, "authenticate_http_readwrite", FLAG_BOOL, "false", 0,
           "Whether a principal and its secret are needed to change anything, and for the "
           "operator API (HTTP Basic)."),
-    NAMED(daemon.acls, "acls", FLAG_TEXT, NULL, FLAG_OWN_FILE | FLAG_NOT_EMPTY,
+    NAMED(daemon.acls, "acls", FLAG_TEXT, NULL, FLAG_OWN_FILE,
           "Who may do what at this agent, as --acls of mesos-master has it."),
     ROW(authenticate_http_executors, FLAG_BOOL, "false", 0,
         "Whether executors must show the token that they got from the agent."),
@@ -264,7 +283,7 @@ static const struct flag rows[] = {
         "Docker's configuration with logins for registries: JSON, or a file with it, which is read "
         "for each pull."),
     CONTAINER(
-        docker_store_dir, FLAG_TEXT, "/tmp/mesos/store/docker", FLAG_NOT_EMPTY,
+        docker_store_dir, FLAG_TEXT, IMAGE_STORE_DEFAULT, FLAG_NOT_EMPTY,
         "Where images are kept. It should survive restarts of the machine; agents may share it."),
     NAMED(container.ignores_image_runtime, "docker_ignore_runtime", FLAG_BOOL, "false", 0,
           "Leave entry point, environment and working directory of images out."),
@@ -350,7 +369,6 @@ static const struct flag rows[] = {
 #define EMPTY_FOLDER "the folder must be empty, since nothing is loaded from it"
 #define NO_IP6 "tasks on the host's network report only its IPv4 address"
 #define FIRST_REQUEST "the agent logs in with its first request"
-#define SYSTEMD "tasks outlive the agent under systemd and without it"
 
 // Flags of Mesos' isolator network/port_mapping.
 #define SHAPING(n, name, type, text)                                                               \
@@ -380,8 +398,6 @@ static const struct flag missing_rows[] = {
          "processes and threads are always counted"),
     MISSING(30, "agent_subsystems", "slave_subsystems", FLAG_TEXT, NULL, FLAG_IDLE,
             "the agent stays in the cgroups that it was started in.", NULL),
-    IDLE(37, "systemd_enable_support", FLAG_BOOL, "true", SYSTEMD),
-    IDLE(38, "systemd_runtime_directory", FLAG_TEXT, "/run/systemd/system", SYSTEMD),
     IDLE(44, "agent_features", FLAG_TEXT, NULL, "the agent always has all its capabilities"),
     IDLE(67, "modules_dir", FLAG_TEXT, NULL, EMPTY_FOLDER),
     PENDING_TEXT(68, "authenticatee", "crammd5"),
@@ -545,6 +561,8 @@ static int check_values(struct agent_flags *f, struct error *err)
     if (f->container.sandbox_directory[0] != '/')
         return error_set(err, -EINVAL, "Flag 'sandbox_directory' must be an absolute path");
     int r = check_containerizers(f, err);
+    if (r == 0)
+        r = default_limits_check(&f->container, err);
     if (r < 0)
         return r;
     if (strcmp(f->recover, "reconnect") != 0 && strcmp(f->recover, "cleanup") != 0)
@@ -570,6 +588,8 @@ int agent_flags_parse(struct agent_flags *flags, int argc, char *const argv[],
                                &given, err);
     if (r != 0)
         return r;
+    if (flags->container.fetcher_cache_dir == NULL)
+        flags->container.fetcher_cache_dir = mem_printf("%s/fetch", flags->container.work_dir);
     r = check_values(flags, err);
     if (r == 0)
         r = check_unused_folders(flags, err);

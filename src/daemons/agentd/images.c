@@ -95,7 +95,7 @@ static void on_disk(struct agent_daemon *d, const struct agent_disk *disk)
         wait_on(images);
         return;
     }
-    double used = (double)(disk->fs.f_blocks - disk->fs.f_bfree) / (double)disk->fs.f_blocks;
+    double used = agent_disk_used(&disk->fs);
     if (used + config->image_disk_headroom <= 1.0) {
         wait_on(images);
         return;

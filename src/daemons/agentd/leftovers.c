@@ -161,10 +161,13 @@ static void hand_over(struct env_hook *hook, struct instant now)
         mem_free(one->path);
     }
     agent_daemon_touch(d);
-    if (l->handed_over < l->count)
+    if (l->handed_over < l->count) {
         env_in_background(d->env, hook);
-    else
-        agent_leftovers_free(d);
+        return;
+    }
+    if (l->count > 0)
+        env_timer_set(d->env, &d->disk_timer, 0); // some may be too old for the disk's usage
+    agent_leftovers_free(d);
 }
 
 static void on_listed(struct env_work *work)

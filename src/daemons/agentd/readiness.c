@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Finds out whether this agent can start tasks. It cannot while its disk is full; then all old
-// sandboxes are removed at once. It also cannot when no container starts at all. So after a failed
-// launch the agent starts a probe container that does nothing, and retries with back-off until that
-// works. Meanwhile the core tells the master, which stops offering the agent.
+// Finds out whether this agent can start tasks. It cannot while its disk is full; then old
+// sandboxes are removed until it has room. It also cannot when no container starts at all. So after
+// a failed launch the agent starts a probe container that does nothing, and retries with back-off
+// until that works. Meanwhile the core tells the master, which stops offering the agent.
 
 #include <string.h>
 
@@ -66,6 +66,11 @@ static const char *find_lack(const struct statvfs *fs, bool was_full)
                : NULL;
 }
 
+bool agent_readiness_lacks_room(const struct statvfs *fs)
+{
+    return find_lack(fs, true) != NULL;
+}
+
 static void start_probe(struct agent_readiness *r);
 
 static void on_look(struct agent_daemon *d, const struct agent_disk *disk)
@@ -78,7 +83,7 @@ static void on_look(struct agent_daemon *d, const struct agent_disk *disk)
     const char *before = r->lack;
     r->lack = find_lack(&disk->fs, before != NULL);
     if (r->lack != NULL && d->agent->gc.by_path.count > 0 && now.mono >= r->next_sweep) {
-        agent_disk_usage(d->agent, 1, now);
+        env_timer_set(d->env, &d->disk_timer, 0);
         r->next_sweep = now.mono + SWEEP_INTERVAL_NS;
     }
     if (r->lack != before) {

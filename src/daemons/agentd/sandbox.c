@@ -2,7 +2,8 @@
 //
 // Removes sandboxes, and attaches them to /files. A path is first moved to the trash, then deleted.
 // The thread that moves paths also creates new sandboxes, so the two cannot race for a parent
-// directory. Trash that is left when the agent exits is swept by the next agent.
+// directory. Trash that is left when the agent exits is swept by the next agent. On a disk that is
+// too full even for the move, that thread deletes the path where it is.
 
 #include <dirent.h>
 #include <errno.h>
@@ -82,22 +83,28 @@ static void sweep(struct removal *removal)
     remove_entries(removal, removal->work_dir, "gc-");
 }
 
-// 0: `path` is the new location, or NULL if there was nothing to move. Negative: it was not moved.
+// 0: `path` is the new location, or NULL if nothing is left to delete. Negative: it was not moved.
 static int move_away(struct removal *removal)
 {
     int r = -EXDEV;
     for (size_t place = 0; r == -EXDEV && place < TRASH_PLACES; place++) {
         const char *trash = removal->trash[place];
-        // The trash folder may have been deleted. If it cannot be created, the move reports the
-        // error.
+        // The trash folder may have been deleted.
         AUTO_FREE char *folder = mem_strndup(trash, (size_t)(strrchr(trash, '/') - trash));
-        (void)path_make_directories(folder, FOLDER_MODE, NULL);
+        r = path_make_directories(folder, FOLDER_MODE, NULL);
+        struct stat from;
+        if (r < 0 && lstat(removal->from, &from) < 0 && errno == ENOENT)
+            return 0;
+        if (r < 0)
+            break;
         r = removal->container_id != NULL
                 ? containerizer_move_sandbox(removal->from, removal->container_id, trash)
                 : path_move(removal->from, trash);
         if (r == 0)
             removal->path = mem_strdup(trash);
     }
+    if ((r == -ENOSPC || r == -EDQUOT) && removal->container_id == NULL)
+        return path_remove_tree(removal->from, &removal->err);
     struct stat there;
     if (r == -ENOENT &&
         (removal->container_id != NULL || (lstat(removal->from, &there) < 0 && errno == ENOENT)))

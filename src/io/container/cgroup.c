@@ -383,7 +383,12 @@ static int make_directory(const struct cgroup *cgroup, const struct cgroup_base 
 {
     const char *leaf = cgroup->driver->ops->leaf;
     AUTO_FREE char *path = mem_printf("%s/%s", base->path, cgroup->id);
-    if (mkdir(path, 0755) < 0)
+    int made = mkdir(path, 0755);
+    if (made < 0 && errno == ENOENT && base != cgroup->driver->bases) { // the first holds the lock
+        cgroup_renew_base(base);
+        made = mkdir(path, 0755);
+    }
+    if (made < 0)
         return error_errno(err, -errno, "Failed to create the cgroup '%s'", path);
     if (sandbox != NULL)
         cgroup_mark_own(cgroup->driver, path, sandbox);

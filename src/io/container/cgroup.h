@@ -61,6 +61,11 @@ bool cgroup_exists(const struct cgroup *cgroup);
 // An agent that died while destroying the container may have left it frozen. Signals do not kill
 // frozen processes.
 void cgroup_thaw(const struct cgroup *cgroup);
+// Moves the container's processes back into the version 1 cgroups that systemd has taken them
+// from, and returns whether there were any. With `remakes_cpu` it also makes missing cgroups for
+// CPUs; the caller then sets their limits. It makes no others, since the container may never have
+// had them, and a new limit on memory could kill it.
+bool cgroup_rejoin(const struct cgroup *cgroup, const char *sandbox, bool remakes_cpu);
 struct cgroup *cgroup_free(struct cgroup *cgroup); // frees the object, not the directories
 
 // Opens the directory for env_spawn.cgroup_fd. Gives -1 if the child must enter the cgroup itself.

@@ -104,6 +104,8 @@ static inline bool cgroup_driver_has(const struct cgroup_driver *driver, int con
 {
     return driver->base_of[controller] >= 0;
 }
+// Makes the base again if it is gone: systemd removes empty cgroups of version 1.
+void cgroup_renew_base(const struct cgroup_base *base);
 // Whether the cgroup has its own directory in that base. One that shares its parent's limits has
 // one only in the freezer's base.
 bool cgroup_has_directory(const struct cgroup *cgroup, size_t base);

@@ -87,6 +87,8 @@ static void take_line(struct cgroup_mounts *mounts, char *line, const char *pref
                 text_starts_with(root, "/..") && cgroup_has_word(options, ",", "nsdelegate");
         }
     } else if (strcmp(type, "cgroup") == 0) {
+        if (cgroup_has_word(options, ",", "name=systemd"))
+            offer(&mounts->systemd, mount, preferred);
         for (int i = 0; i < CGROUP_CONTROLLER_COUNT; i++)
             if (cgroup_has_word(options, ",", cgroup_controller_names[i]))
                 offer(&mounts->v1[i], mount, preferred);
@@ -131,6 +133,7 @@ void cgroup_mounts_free(struct cgroup_mounts *mounts)
 {
     for (int i = 0; i < CGROUP_CONTROLLER_COUNT; i++)
         mem_free(mounts->v1[i]);
+    mem_free(mounts->systemd);
     mem_free(mounts->v2);
     *mounts = (struct cgroup_mounts){0};
 }

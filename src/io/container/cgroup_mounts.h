@@ -8,6 +8,7 @@
 
 struct cgroup_mounts {
     char *v1[CGROUP_CONTROLLER_COUNT]; // mount points; NULL: not mounted
+    char *systemd; // the version 1 hierarchy without controllers in which systemd has its units
     char *v2;
     // The tree extends outside this process's cgroup namespace, and nsdelegate forbids moving
     // there.

@@ -28,6 +28,7 @@
 #include "container/order.h"
 #include "container/process.h"
 #include "container/run_file.h"
+#include "container/scope.h"
 #include "container/session.h"
 #include "container/user.h"
 #include "env/program.h"
@@ -81,6 +82,7 @@ struct container_image {
     bool is_read_only;
     struct image *image; // NULL until it has been pulled
     bool was_removed;    // the cached image of that name was pruned, so pull it again
+    bool is_checked;     // the container's look at the store checks its layers
 };
 
 struct container {
@@ -157,6 +159,7 @@ struct container {
     bool is_supervised;                    // has a supervisor and a file, see container_recover.c
     bool is_foreign;                       // Apache Mesos started it
     bool is_inherited;                     // Mesos has left things of it, see inherited.h
+    bool was_in_unit;                      // the recovery has moved it out of a systemd unit
     bool is_swept;                         // its supervisor reported that no process is left
     bool is_orphan;                        // left by an earlier agent; its end is not reported
     bool is_killed;                        // it was sent SIGKILL
@@ -221,6 +224,7 @@ struct containerizer {
 
     struct cgroup_driver *driver; // NULL: no cgroups; session.h finds the processes
     struct map former_drivers;    // for containers that were started with other flags
+    struct scope *scope;          // NULL: containers stay in the agent's systemd unit, if any
     struct fetcher *fetcher;
     struct lookups *lookups;
     struct images *images;        // NULL: this agent has never had images

@@ -138,15 +138,24 @@ bool container_has_images(struct container *container)
     return true;
 }
 
+// The checks of an image take a fiftieth of the time at most, however many containers start.
+static int64_t trust_ns(int64_t took_ns)
+{
+    return 50 * took_ns < 600 * NS_PER_S ? 50 * took_ns : 600 * NS_PER_S;
+}
+
 static void on_mark(struct lookup *lookup, const void *found, const struct error *err)
 {
     struct container *container = CONTAINER_OF(lookup, struct container, lookup);
-    const struct image_mark *mark = found;
+    const struct images_sight *sight = found;
+    int64_t now = env_now(container->owner->env).mono;
     (void)err;
     container->keeps_images = true;
     for (size_t i = 0; i < container->image_count; i++) {
         struct container_image *one = &container->images[i];
-        if (image_use_is_same(one->image->mark, *mark))
+        if (one->is_checked)
+            one->image->trusted_until = sight->is_damaged ? 0 : now + trust_ns(sight->took_ns);
+        if (image_use_is_same(one->image->mark, sight->mark) && !sight->is_damaged)
             continue;
         container->keeps_images = false;
         container->image = NULL;
@@ -162,14 +171,20 @@ bool container_keeps_images(struct container *container)
     struct error err;
     if (container->image_count == 0 || container->keeps_images)
         return true;
+    AUTO_BUF struct buf layers = BUF_INIT;
     for (size_t i = 0; i < container->image_count; i++) {
-        if (images_note(images, container->id, i, container->images[i].image, &err) < 0) {
+        struct container_image *one = &container->images[i];
+        if (images_note(images, container->id, i, one->image, &err) < 0) {
             container_fail(container, "%s", err.text);
             return false;
         }
+        int64_t now = env_now(container->owner->env).mono;
+        one->is_checked = now >= one->image->trusted_until;
+        if (one->is_checked)
+            buf_printf(&layers, "%s:", one->image->layers);
     }
     container->lookup.on_found = on_mark;
-    images_look(images, container->id, &container->lookup);
+    images_look(images, container->id, layers.size > 0 ? layers.data : "", &container->lookup);
     return false;
 }
 

@@ -17,6 +17,7 @@
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "container/cgroup_driver.h"
 #include "container/container_io.h"
 #include "container/isolators/isolator.h"
 #include "container/order_write.h"
@@ -162,15 +163,31 @@ static void put_environment(const struct container *container, struct buf *order
     }
 }
 
-static int write_order(struct container *container, bool enters, int *ret_fd, struct error *err)
+static bool has_v2_cgroup(const struct container *container)
+{
+    return container->cgroup != NULL && container->cgroup->driver->ops->version == 2;
+}
+
+// `is_placed`: the helper is spawned into its version 2 cgroup, the container's or the scope's.
+static void put_cgroups(const struct container *container, bool is_placed, struct buf *order)
+{
+    const char *files[SCOPE_FILES_MAX];
+    size_t count =
+        scope_list_files(container->owner->scope, !is_placed && !has_v2_cgroup(container), files);
+    for (size_t i = 0; i < count; i++)
+        order_put_text(order, ORDER_CGROUP, files[i]);
+    if (container->cgroup == NULL || (is_placed && has_v2_cgroup(container)))
+        return;
+    const char **paths;
+    count = cgroup_enter_paths(container->cgroup, container->spec->arena, &paths);
+    for (size_t i = 0; i < count; i++)
+        order_put_text(order, ORDER_CGROUP, paths[i]);
+}
+
+static int write_order(struct container *container, bool is_placed, int *ret_fd, struct error *err)
 {
     AUTO_BUF struct buf order = BUF_INIT;
-    if (enters) {
-        const char **paths;
-        size_t count = cgroup_enter_paths(container->cgroup, container->spec->arena, &paths);
-        for (size_t i = 0; i < count; i++)
-            order_put_text(&order, ORDER_CGROUP, paths[i]);
-    }
+    put_cgroups(container, is_placed, &order);
     if (container->is_supervised)
         order_put_number(&order, ORDER_SUPERVISE, goes_on(container) ? 1 : 0);
     int code = ISOLATE(container, enter, &order, err);
@@ -311,9 +328,10 @@ static int start_process(struct container *container, struct error *err)
         (code = cgroup_open_directory(container->cgroup, &cgroup_fd, err)) < 0) {
         return code;
     }
+    if (!has_v2_cgroup(container))
+        cgroup_fd = scope_open_directory(container->owner->scope);
     AUTO_CLOSE int order_fd = -1;
-    bool enters = container->cgroup != NULL && cgroup_fd < 0;
-    if ((code = write_order(container, enters, &order_fd, err)) < 0)
+    if ((code = write_order(container, cgroup_fd >= 0, &order_fd, err)) < 0)
         return code;
     int reply[2];
     if (pipe2(reply, O_CLOEXEC | O_NONBLOCK) < 0)

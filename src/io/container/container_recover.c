@@ -220,6 +220,26 @@ static void find_processes(struct container *container, pid_t supervisor)
         container->session = session_new(supervisor, container->spec->sandbox);
 }
 
+// An earlier release or Apache Mesos has left the container in the agent's unit. There systemd may
+// have taken it out of its cgroups, so that find_processes has missed those.
+static void leave_unit(struct container *container)
+{
+    struct containerizer *c = container->owner;
+    if (c->scope == NULL || container->is_orphan)
+        return;
+    container->was_in_unit = scope_take_in(c->scope, container);
+    container->was_in_unit |= container->parent != NULL && container->parent->was_in_unit;
+    if (c->driver == NULL || container->cgroup == NULL)
+        return;
+    struct cgroup *whole =
+        container_adopt_cgroup(c->driver, container->id, container->shares_limits);
+    if (cgroup_rejoin(whole, container->spec->sandbox, container->was_in_unit)) {
+        container->cgroup = cgroup_free(container->cgroup);
+        find_processes(container, container->pid);
+    }
+    cgroup_free(whole);
+}
+
 // Takes the terminal from the supervisor, which has kept it open.
 static void take_over_terminal(struct container *container, int pidfd)
 {
@@ -265,6 +285,7 @@ static void go_on_or_end(struct container *container, bool is_rebooted)
     find_processes(container, pidfd >= 0 ? file.pid : 0);
     if (pidfd >= 0) {
         log_info("Container %s is still running (pid %d)", id, (int)file.pid);
+        leave_unit(container);
         find_root(container);
         container->state = CONTAINER_RUNNING;
         container_watch(container, &container->supervisor, pidfd, EPOLLIN, on_supervisor_ended);
@@ -391,6 +412,7 @@ void containerizer_recover(struct containerizer *c, struct container_spec *const
         free(files[i]);
     }
     free(files);
+    scope_take_in_helpers(c->scope);
     containerizer_sweep(c);
     if (c->docker != NULL)
         docker_engine_recover(c->docker);

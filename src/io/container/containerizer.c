@@ -15,6 +15,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "container/container.h"
+#include "container/default_limits.h"
 #include "container/docker/engine.h"
 #include "container/isolators/disk.h"
 #include "container/isolators/isolator.h"
@@ -220,12 +221,16 @@ static int prepare(struct containerizer *c, struct error *err)
     c->helper_path = mem_printf("%s/mesos-containerizer", c->options.launcher_dir);
     if (access(c->helper_path, X_OK) < 0)
         return error_errno(err, -errno, "Failed to find the helper '%s'", c->helper_path);
-    if ((code = networks_new(&c->options, &c->networks, err)) < 0 ||
-        (code = make_driver(c, err)) < 0 ||
+    if ((code = networks_new(&c->options, &c->networks, err)) < 0)
+        return code;
+    c->scope = scope_new(c); // first, because systemd may then rearrange cgroups
+    default_limits_choose(c);
+    if ((code = make_driver(c, err)) < 0 ||
         (code = isolation_check_needs(&c->isolation, c->driver != NULL, err)) < 0 ||
         (code = isolation_check_promises(&c->options, &c->isolation, err)) < 0 ||
         (code = container_lock_files(c, err)) < 0)
         return code;
+    default_limits_report(c);
     code = watch_events(c, err);
     const struct isolator *const *at = c->isolation.isolators;
     for (; code == 0 && *at != NULL; at++)
@@ -334,6 +339,7 @@ struct containerizer *containerizer_free(struct containerizer *c)
     }
     fd_close_at(&c->epoll_fd);
     fd_close_at(&c->files_fd);
+    scope_free(c->scope);
     cgroup_driver_free(c->driver);
     cgroup_driver_free_formers(&c->former_drivers);
     volume_gids_stop(c);

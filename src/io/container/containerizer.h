@@ -28,6 +28,10 @@ struct containerizer_options {
     const char *cgroups_root;      // "mesos"
     bool cgroups_enable_cfs;
     bool cgroups_limit_swap;
+    const char *container_limits; // "cpus,mem,pids" or some of them (default_limits.h); or NULL
+    uint64_t cgroups_pids_max;    // by cgroups/pids; 0: none
+    bool systemd_enable_support;  // scope.h
+    const char *systemd_runtime_directory;
     bool revocable_cpu_low_priority; // by cgroups/cpu
     int64_t cgroups_destroy_timeout_ns;
     const char *launcher_dir; // where mesos-containerizer and mesos-fetcher are
@@ -266,7 +270,15 @@ bool containerizer_find_networks(const struct containerizer *c, const char *cont
 // What a container with cgroups of its own has used in all. Also knows a nested one that has ended.
 struct task_use containerizer_find_use(const struct containerizer *c, const char *container_id);
 
-// Whether --isolation names that isolator.
+// Whether the container has exceeded a limit, and is being destroyed for that. It asks the kernel,
+// so it also knows of a kill whose event has not arrived yet.
+bool containerizer_is_over_limit(struct containerizer *c, const char *container_id);
+// Whether the kernel has killed a process of the container for lack of memory, at whatever limit.
+bool containerizer_has_oom_kills(const struct containerizer *c, const char *container_id);
+
+// Whether the requested cpus are a hard limit.
+bool containerizer_caps_cpus(const struct containerizer *c);
+// Whether --isolation names that isolator, or --container_limits has added it.
 bool containerizer_isolates(const struct containerizer *c, const char *isolator);
 
 size_t containerizer_gpu_count(const struct containerizer *c);

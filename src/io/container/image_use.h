@@ -16,6 +16,7 @@
 
 #include "base/error.h"
 
+#define IMAGE_STORE_DEFAULT "/var/lib/mesos/images"
 #define IMAGE_USE_MARK "pruned" // the file's name in the store
 
 struct image_mark {

@@ -7,6 +7,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -15,6 +16,7 @@
 #include "base/mem.h"
 #include "base/settings.h"
 #include "base/text.h"
+#include "container/image_tally.h"
 #include "container/inherited.h"
 #include "env/program.h"
 #include "model/contact.h"
@@ -23,6 +25,7 @@
 enum { PULLS_MAX = 32 }; // concurrent pulls; others are queued
 
 #define PROGRESS_INTERVAL_NS NS_PER_S
+#define FORMER_STORES "/tmp/mesos/store" // of Apache Mesos and earlier releases, by default
 
 struct images {
     struct env *env;
@@ -31,6 +34,7 @@ struct images {
     void (*on_pulled)(void *ctx, int64_t took_ns);
     void *ctx;
     char *base;
+    int former_fd;    // locks FORMER_STORES; or -1
     struct map known; // name -> struct image
     struct map pulls; // name, is_cached and logins -> struct pull
     uint64_t errors;  // places that could not be removed
@@ -107,6 +111,15 @@ static void make_base(const char *base, const char *sandbox_directory)
     (void)path_make_directories(sandbox, 0755, NULL);
 }
 
+// Running containers may still have their images there. systemd-tmpfiles spares a locked folder.
+static int lock_former_stores(void)
+{
+    int fd = open(FORMER_STORES, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (fd >= 0)
+        (void)flock(fd, LOCK_SH | LOCK_NB);
+    return fd;
+}
+
 static void on_progress_due(struct timer *timer, struct instant now);
 static void tell(struct pull *pull, struct image *image, const struct error *err);
 static void take_askers(struct images *images);
@@ -122,6 +135,7 @@ struct images *images_new(struct env *env, const struct containerizer_options *o
     images->env = env;
     images->options = options;
     images->lookups = lookups;
+    images->former_fd = lock_former_stores();
     list_init(&images->copyings);
     images->on_pulled = on_image_pulled;
     images->ctx = ctx;
@@ -178,6 +192,7 @@ struct images *images_free(struct images *images)
         lookup_cancel(&copying->lookup);
         mem_free(copying);
     }
+    fd_close_at(&images->former_fd);
     mem_free(images->base);
     mem_free(images);
     return NULL;
@@ -197,7 +212,19 @@ int images_note(const struct images *images, const char *container_id, size_t in
 
 // ---- the store's notes and mark ----
 
-enum { DETAIL_PLACES, DETAIL_CONTAINER, DETAIL_OWN_ID, DETAIL_FORMER_ID };
+enum { DETAIL_PLACES, DETAIL_CONTAINER, DETAIL_OWN_ID, DETAIL_FORMER_ID, DETAIL_LAYERS };
+
+static void check_layers(const char *store, const char *layers, struct images_sight *sight)
+{
+    uint64_t start = uv_hrtime();
+    AUTO_FREE char *copy = mem_strdup(layers);
+    for (char *rest = copy, *name;
+         !sight->is_damaged && (name = settings_next(&rest, ":")) != NULL;) {
+        AUTO_FREE char *layer = mem_printf("%s/layers/%s", store, name);
+        sight->is_damaged = !image_tally_is_whole(layer);
+    }
+    sight->took_ns = (int64_t)(uv_hrtime() - start);
+}
 
 static void *read_mark(const char *store, uint64_t how, struct error *err)
 {
@@ -213,9 +240,10 @@ static void *read_mark(const char *store, uint64_t how, struct error *err)
     }
     if (*container_id == '\0' && *former_id != '\0')
         image_use_drop_agent(store, former_id);
-    struct image_mark *mark = mem_alloc(sizeof(*mark));
-    *mark = image_use_read_mark(store);
-    return mark;
+    struct images_sight *sight = mem_zalloc(sizeof(*sight));
+    sight->mark = image_use_read_mark(store);
+    check_layers(store, lookup_detail(store, DETAIL_LAYERS), sight);
+    return sight;
 }
 
 // One at a time, so that a store on a dead disk blocks only one thread.
@@ -228,12 +256,17 @@ static const struct lookup_kind mark_lookup = {
     .complaint = "does not answer: its file system hangs. Containers with images wait",
 };
 
-void images_look(struct images *images, const char *container_id, struct lookup *lookup)
+void images_look(struct images *images, const char *container_id, const char *layers,
+                 struct lookup *lookup)
 {
     const struct containerizer_options *o = images->options;
     AUTO_FREE char *places = mem_printf("%s/provisioner", o->work_dir);
-    const char *const details[] = {places, container_id, o->own_id != NULL ? o->own_id : "",
-                                   o->former_id != NULL ? o->former_id : "", NULL};
+    const char *const details[] = {places,
+                                   container_id,
+                                   o->own_id != NULL ? o->own_id : "",
+                                   o->former_id != NULL ? o->former_id : "",
+                                   layers,
+                                   NULL};
     // A new `how` each time: sharing a running lookup could give the mark from before the note.
     lookup_begin_with(images->lookups, &mark_lookup, o->docker_store_dir, details,
                       ++images->look_count, lookup);
@@ -257,7 +290,7 @@ static void copy_notes(struct images *images, const char *container_id)
     copying->lookup.on_found = on_copied;
     list_init(&copying->lookup.link);
     list_append(&images->copyings, &copying->link);
-    images_look(images, container_id, &copying->lookup);
+    images_look(images, container_id, "", &copying->lookup);
 }
 
 // ---- mesos-image's output ----

@@ -24,6 +24,7 @@ struct image {
     const char *layers; // directories in the store's `layers`, colon-separated, top first
     const Meseta__ImageRuntime *runtime;
     struct image_mark mark; // the store's mark at the time of the pull
+    int64_t trusted_until;  // monotonic; afterwards its layers are checked again (image_tally.h)
 };
 struct image *image_hold(struct image *image);
 struct image *image_release(struct image *image); // NULL is fine; returns NULL
@@ -44,7 +45,14 @@ struct image *images_find(const struct images *images, const char *name);
 // as the container (image_use.h).
 int images_note(const struct images *images, const char *container_id, size_t index,
                 const struct image *image, struct error *err);
-void images_look(struct images *images, const char *container_id, struct lookup *lookup);
+// The look also checks `layers`, a list like that of an image, and finds a struct images_sight.
+struct images_sight {
+    struct image_mark mark;
+    bool is_damaged; // one of the layers has lost files
+    int64_t took_ns; // the check of the layers
+};
+void images_look(struct images *images, const char *container_id, const char *layers,
+                 struct lookup *lookup);
 
 // A wait for a pull. The caller owns the struct.
 struct image_wait {

@@ -134,6 +134,15 @@ int isolation_check(struct container *container, struct error *err)
     return code < 0 ? code : ISOLATE(container, check, err);
 }
 
+static void list_enabled(struct isolation *isolation)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < ARRAY_COUNT(table); i++)
+        if (table[i]->is_given || (isolation->named >> i & 1) != 0)
+            isolation->isolators[count++] = table[i];
+    isolation->isolators[count] = NULL;
+}
+
 int isolation_parse(const char *text, struct isolation *ret_isolation, struct error *err)
 {
     struct isolation isolation = {.named = 0};
@@ -152,12 +161,15 @@ int isolation_parse(const char *text, struct isolation *ret_isolation, struct er
         isolation.named |= found;
         isolation.takes_all_cgroups |= strcmp(name, "cgroups/all") == 0;
     }
-    count = 0;
-    for (size_t i = 0; i < ARRAY_COUNT(table); i++)
-        if (table[i]->is_given || (isolation.named >> i & 1) != 0)
-            isolation.isolators[count++] = table[i];
+    list_enabled(&isolation);
     *ret_isolation = isolation;
     return 0;
+}
+
+void isolation_add(struct isolation *isolation, const char *name, const char *replaced)
+{
+    isolation->named = (isolation->named & ~find(replaced)) | find(name);
+    list_enabled(isolation);
 }
 
 uint32_t isolation_controllers(const struct isolation *isolation)

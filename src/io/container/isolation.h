@@ -24,6 +24,8 @@ struct isolation {
 
 // Parses a comma-separated list. Refuses unknown, unsupported and repeated names.
 int isolation_parse(const char *text, struct isolation *ret_isolation, struct error *err);
+// Enables the isolator `name` instead of `replaced`, which may be NULL.
+void isolation_add(struct isolation *isolation, const char *name, const char *replaced);
 // Appends a line for each name that the flag takes: "name: What it does."
 void isolation_put_help(struct buf *out);
 // Whether the flag names this isolator, directly or by an alias.

@@ -163,8 +163,11 @@ int logger_start(const struct container *container, int sandbox_fd, int stream, 
     const char *directives = o.streams[stream].directives;
     AUTO_FREE char *file = mem_printf("%s/" HELPER, c->options.launcher_dir);
     AUTO_FREE char *size_text = mem_printf("%llu", (unsigned long long)size);
-    const char *arguments[] = {HELPER,    stream == 0 ? "stdout" : "stderr",    size_text,
-                               o.program, directives != NULL ? directives : "", NULL};
+    enum { FIXED_COUNT = 5 };
+    const char *arguments[FIXED_COUNT + SCOPE_FILES_MAX + 1] = {
+        HELPER, stream == 0 ? "stdout" : "stderr", size_text, o.program,
+        directives != NULL ? directives : ""};
+    (void)scope_list_files(c->scope, true, arguments + FIXED_COUNT);
     static char path[] = "PATH=" ORDER_PATH_DEFAULT;
     const int fds[] = {read_end, -1, -1, sandbox_fd};
     const struct env_spawn spawn = {

@@ -14,7 +14,7 @@
 #include "env/machine.h"
 #include "wire/json_tree.h"
 
-#define STORE_DEFAULT "/tmp/mesos/store/docker"
+#define STORE_DEFAULT "/var/lib/mesos/images"
 
 // ---- a store on this machine ----
 
@@ -162,7 +162,7 @@ static int run_image_prune(struct cli *cli, struct error *err)
         {                                                                                          \
             0, "store", "DIR",                                                                     \
                 "Use this local image store if --agent is not given. Default: "                    \
-                "/tmp/mesos/store/docker.",                                                        \
+                "/var/lib/mesos/images.",                                                          \
                 NULL, CLI_FILE                                                                     \
         }                                                                                          \
     }

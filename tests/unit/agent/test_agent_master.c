@@ -507,7 +507,14 @@ static void test_very_many_sandboxes(void **state)
         snprintf(path, sizeof(path), "/agent/%d", i);
         agent_leftover_found(f->agent, path, 0, f->now);
     }
+    // The batches grow: 4, 8, 16 and the rest.
+    for (size_t due = 4; due < AT_ONCE; due = 2 * due + 4) {
+        agent_disk_usage(f->agent, 1.0, f->now);
+        assert_int_equal(f->removed_count, due);
+        assert_true(f->agent->gc.has_more);
+    }
     agent_disk_usage(f->agent, 1.0, f->now);
+    assert_false(f->agent->gc.has_more);
     f_advance(f, NS_PER_S);
     assert_int_equal(f->removed_count, AT_ONCE);
     agent_path_removed(f->agent, true);

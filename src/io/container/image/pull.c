@@ -52,6 +52,17 @@ static int pull_config(const struct image_store *store, struct registry *registr
 
 // ---- layers ----
 
+static bool has_layer(const struct image_store *store, const struct image_pull *pull,
+                      const char *digest)
+{
+    bool was_damaged;
+    bool is_there = image_store_has_layer(store, digest, &was_damaged);
+    if (was_damaged)
+        pull->say("The layer %s of '%s' has lost files in the store '%s', and is pulled again",
+                  digest, pull->name, store->path);
+    return is_there;
+}
+
 // A layer that is being unpacked, while the next one arrives.
 struct unpacking {
     const char *staged; // NULL: none
@@ -118,7 +129,7 @@ static int pull_layers(const struct image_store *store, const struct image_pull 
     for (size_t i = 0; i < manifest->n_layers && r == 0; i++) {
         const char *digest = manifest->layers[i]->digest;
         r = image_store_claim(store, digest, err);
-        if (r < 0 || access(image_store_layer(store, digest, arena), F_OK) == 0)
+        if (r < 0 || has_layer(store, pull, digest))
             continue;
         pull->say("Pulling layer %zu of %zu of '%s': %lld bytes", i + 1, manifest->n_layers,
                   pull->name, (long long)manifest->layers[i]->size);
@@ -209,8 +220,9 @@ static int open_part(const char *path, struct arena *arena, int *ret_fd, const c
     return r;
 }
 
-static int take_layer(const struct image_store *store, const char *path, struct arena *arena,
-                      const char **ret_digest, int64_t *size, struct error *err)
+static int take_layer(const struct image_store *store, const struct image_pull *pull,
+                      const char *path, struct arena *arena, const char **ret_digest, int64_t *size,
+                      struct error *err)
 {
     struct unpacking unpacking = {.staged = NULL};
     AUTO_CLOSE int fd = -1;
@@ -220,7 +232,7 @@ static int take_layer(const struct image_store *store, const char *path, struct 
         *size += there.st_size;
     if (r == 0)
         r = image_store_claim(store, *ret_digest, err);
-    if (r < 0 || access(image_store_layer(store, *ret_digest, arena), F_OK) == 0)
+    if (r < 0 || has_layer(store, pull, *ret_digest))
         return r;
     r = unpack(store, TAKE_FD(fd), *ret_digest, arena, &unpacking, err);
     return r < 0 ? r : finish(&unpacking, err);
@@ -252,7 +264,7 @@ static int take_parts(const struct image_store *store, const struct image_pull *
                 ? error_set(err, -EFBIG, "It has more than %d layers", IMAGE_LAYERS_MAX)
                 : take_config(store, image->config, arena, &config, err);
     for (size_t i = 0; i < image->layer_count && r == 0; i++)
-        r = take_layer(store, image->layers[i], arena, &layers[i], &size, err);
+        r = take_layer(store, pull, image->layers[i], arena, &layers[i], &size, err);
     return r < 0 ? r
                  : write_record(store, pull->name, config, layers, image->layer_count, size, arena,
                                 err);

@@ -162,7 +162,8 @@ static int add_layer(const struct image_store *store, const struct plan *plan, c
 {
     const char *place = image_store_layer(store, digest, plan->arena);
     int r = image_store_claim(store, digest, err);
-    if (r < 0 || access(place, F_OK) == 0)
+    bool was_damaged;
+    if (r < 0 || image_store_has_layer(store, digest, &was_damaged))
         return r;
     const char *staged = image_store_stage(store, plan->arena);
     r = make_directories(plan, staged, err);

@@ -20,6 +20,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "container/image/digest.h"
+#include "container/image_tally.h"
 #include "container/image_use.h"
 #include "wire/wire.h"
 
@@ -216,9 +217,29 @@ const char *image_store_stage(const struct image_store *store, struct arena *are
     return arena_printf(arena, "%s/staging/%016llx-%u", store->path, staged_mark, staged_count++);
 }
 
+bool image_store_has_layer(const struct image_store *store, const char *digest,
+                           bool *ret_was_damaged)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    const char *layer = image_store_layer(store, digest, arena);
+    struct stat there;
+    *ret_was_damaged = false;
+    if (stat(layer, &there) < 0)
+        return false;
+    if (image_tally_is_whole(layer))
+        return true;
+    // If this fails, the image is still not used: image_store_read finds the layer damaged.
+    (void)rename(layer, arena_printf(arena, "%s.%llu", layer, (unsigned long long)there.st_ino));
+    *ret_was_damaged = true;
+    return false;
+}
+
 int image_store_put(const char *staged, const char *place, struct error *err)
 {
     AUTO_CLOSE int fd = open(staged, O_RDONLY | O_CLOEXEC);
+    struct stat there;
+    if (fd >= 0 && fstat(fd, &there) == 0 && S_ISDIR(there.st_mode))
+        image_tally_note(staged);
     if (fd < 0 || syncfs(fd) < 0)
         return error_errno(err, -errno, "Failed to write '%s' to disk", staged);
     if (rename(staged, place) == 0)
@@ -315,7 +336,7 @@ static bool is_there(const struct image_store *store, const Meseta__StoredImage 
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     bool is_whole = access(image_store_config(store, image->config, arena), F_OK) == 0;
     for (size_t i = 0; i < image->n_layers && is_whole; i++)
-        is_whole = access(image_store_layer(store, image->layers[i], arena), F_OK) == 0;
+        is_whole = image_tally_is_whole(image_store_layer(store, image->layers[i], arena));
     return is_whole;
 }
 
@@ -530,9 +551,13 @@ static void take_others(const struct image_store *store, const char *folder, con
     DIR *dir = opendir(path);
     for (struct dirent *entry; dir != NULL && (entry = readdir(dir)) != NULL;) {
         AUTO_ARENA struct arena *arena = arena_new(0, 0);
+        bool is_layer = strcmp(folder, "layers") == 0;
+        // A damaged layer stays as long as the one that replaced it.
+        const char *key = is_layer
+                              ? arena_strndup(arena, entry->d_name, strcspn(entry->d_name, "."))
+                              : entry->d_name;
         if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0 ||
-            map_has(kept, entry->d_name) ||
-            (strcmp(folder, "layers") == 0 && is_mesos_layer(store, entry->d_name, arena))) {
+            map_has(kept, key) || (is_layer && is_mesos_layer(store, entry->d_name, arena))) {
             continue;
         }
         AUTO_FREE char *one = mem_printf("%s/%s", path, entry->d_name);

@@ -4,6 +4,7 @@
 // then renamed.
 //
 //   layers/<digest>/    a layer, as layer.h unpacks it
+//   layers/<digest>.<n> one that has lost files (image_tally.h); containers may still use it
 //   configs/<digest>    an image's configuration, as it was downloaded
 //   images/<name>       an image's configuration and layers (StoredImage as JSON); percent-encoded
 //   images/<name>@<id>  the same for an older version that containers may still use
@@ -43,6 +44,10 @@ const char *image_store_layer(const struct image_store *store, const char *diges
                               struct arena *arena);
 const char *image_store_config(const struct image_store *store, const char *digest,
                                struct arena *arena);
+// Whether the layer is there with all its files. One that has lost some is moved aside, so that it
+// can be pulled again; *ret_was_damaged tells that.
+bool image_store_has_layer(const struct image_store *store, const char *digest,
+                           bool *ret_was_damaged);
 // Returns a new path in staging/.
 const char *image_store_stage(const struct image_store *store, struct arena *arena);
 

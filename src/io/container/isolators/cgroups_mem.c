@@ -95,8 +95,12 @@ static void put_reason(const struct cgroup *cgroup, uint64_t used_bytes, struct 
 static int clean(struct container *container, struct error *err)
 {
     (void)err;
-    struct cgroup *cgroup = container->cgroup;
-    if (container->end.has_reason || cgroup == NULL || container->shares_limits ||
+    // A nested container that shares its limits ends for the same reason as their owner.
+    const struct container *holder = container;
+    while (holder->shares_limits && holder->parent != NULL)
+        holder = holder->parent;
+    struct cgroup *cgroup = holder->cgroup;
+    if (container->end.has_reason || cgroup == NULL || holder->shares_limits ||
         !has_run_out(cgroup))
         return 0;
     AUTO_BUF struct buf text = BUF_INIT;
@@ -117,6 +121,31 @@ static void on_event(struct container *container)
         container_unwatch(container, &container->oom);
         container_begin_destroy(container);
     }
+}
+
+bool containerizer_is_over_limit(struct containerizer *c, const char *container_id)
+{
+    struct container *container = map_get(&c->containers, container_id);
+    if (container == NULL)
+        return false;
+    if (container->oom.fd >= 0 && container->cgroup != NULL)
+        on_event(container);
+    return container->state == CONTAINER_DESTROYING && container->end.limited != NULL;
+}
+
+bool containerizer_has_oom_kills(const struct containerizer *c, const char *container_id)
+{
+    const struct container *container = map_get(&c->containers, container_id);
+    const struct cgroup *cgroup = container != NULL ? container->cgroup : NULL;
+    if (cgroup == NULL)
+        return false;
+    // The task's own process is in the leaf. Nested containers have cgroups beside that.
+    const char *file =
+        cgroup->driver->ops->version == 1 ? "memory.oom_control" : "leaf/memory.events";
+    char text[512];
+    uint64_t kills = 0;
+    return cgroup_read_file(cgroup, CGROUP_MEMORY, file, text, sizeof(text)) > 0 &&
+           cgroup_stat_find(text, "oom_kill", &kills) && kills > 0;
 }
 
 static int watch(struct container *container, struct error *err)

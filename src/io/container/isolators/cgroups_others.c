@@ -6,11 +6,6 @@
 #include "container/cgroup_driver.h"
 #include "container/isolators/isolator.h"
 
-const struct isolator isolator_cgroups_pids = {
-    .name = "cgroups/pids",
-    .controllers = CGROUP_BIT(PIDS),
-};
-
 const struct isolator isolator_cgroups_cpuset = {
     .name = "cgroups/cpuset",
     .controllers = CGROUP_BIT(CPUSET),

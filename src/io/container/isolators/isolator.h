@@ -14,7 +14,7 @@
     ROW(namespaces_ipc, "A container has shared memory of its own")                                \
     ROW(cgroups_cpu, "Shares cpus by weight, and enforces cpu limits")                             \
     ROW(cgroups_mem, "Limits memory")                                                              \
-    ROW(cgroups_pids, "Makes a pids cgroup, for limits that you set")                              \
+    ROW(cgroups_pids, "Limits processes and threads to --cgroups_pids_max")                        \
     ROW(cgroups_cpuset, "Makes a cpuset cgroup, for limits that you set")                          \
     ROW(cgroups_blkio, "Measures disk reads and writes")                                           \
     ROW(cgroups_hugetlb, "Makes a hugetlb cgroup, for limits that you set")                        \

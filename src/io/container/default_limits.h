@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// --container_limits: the limits that an agent applies wherever its machine can. An isolator in
+// --isolation is a demand, and the agent refuses to start without it. A limit here is a wish, and
+// the agent only warns. So one setting suits every machine.
+
+#pragma once
+
+#include "base/error.h"
+
+struct containerizer;
+struct containerizer_options;
+
+// Refuses unknown names, and a --cgroups_pids_max that would have no effect.
+int default_limits_check(const struct containerizer_options *options, struct error *err);
+// Adds the isolators and options for those limits that are possible. Call it before the cgroup
+// driver is made.
+void default_limits_choose(struct containerizer *c);
+// Warns if an agent of root limits nothing. Call it once the cgroup driver is made.
+void default_limits_report(const struct containerizer *c);
