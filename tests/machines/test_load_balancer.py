@@ -1,0 +1,55 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The package haproxy with the HAProxy of each Debian: 2.6 and 3.0 answer the same commands in other words."""
+
+import collections
+import http.client
+import json
+import threading
+
+import disks
+import harness
+import pytest
+from lab import wait_for
+from test_catalogue_haproxy import make_app
+
+
+def ask(machine):
+    try:
+        answer = harness.request("GET", machine.address + ":80", "/", headers={"Host": "web.test"}, timeout=120)
+    except (OSError, http.client.HTTPException) as error:
+        return type(error).__name__
+    return answer.text if answer.status == 200 else answer.status
+
+
+@pytest.mark.parametrize("release", disks.RELEASES)
+def test_rolling_restarts_lose_no_request(lab, release):
+    """From the second one on, the new tasks take the places that earlier ones had in HAProxy."""
+    m1 = lab.boot("m1", release=release)
+    m1.install("haproxy")
+    m1.check("systemd-run --unit=local mesos-local --marathon --resources='cpus:4;mem:2048'")
+    m1.wait("mesos app list")
+    counts, is_over = collections.Counter(), threading.Event()
+
+    def deploy(word):
+        m1.write("/root/web.json", json.dumps(make_app("web", instances=2, env={"WORD": word}, VHOST="web.test")))
+        m1.check("mesos app deploy --wait /root/web.json")
+
+    def keep_asking():
+        while not is_over.wait(0.01):
+            counts[ask(m1)] += 1
+
+    deploy("one")
+    m1.check("mesos package install haproxy --set retries=60")  # a busy machine may take long to tell HAProxy
+    client = threading.Thread(target=keep_asking)
+    client.start()
+    try:
+        wait_for(lambda: counts["one"], "the first answer")
+        for word in "two", "three", "four":
+            deploy(word)
+            wait_for(lambda word=word: counts[word], "the answer " + word)
+    finally:
+        is_over.set()
+        client.join()
+    log = m1.check("mesos task logs --stderr haproxy_balancer 2>&1")
+    assert set(counts) == {"one", "two", "three", "four"}, log
+    assert log.count("Serving") == 1, log  # tasks change without a new HAProxy
