@@ -148,7 +148,8 @@ void flag_check_tell_all(flag_check_fn *check, const char *const *required, int 
             !text_starts_with(argv[i], "--version"))
             add_word(t, arena, argv[i]);
     for (char *const *at = environment; *at != NULL; at++)
-        if (text_starts_with(*at, "MESOS_") || text_starts_with(*at, "LIBPROCESS_"))
+        if (text_starts_with(*at, "MESOS_") || text_starts_with(*at, "MARATHON_") ||
+            text_starts_with(*at, "LIBPROCESS_"))
             add_word(t, arena, *at);
     find_refused(t);
     size_t count = 0;

@@ -135,7 +135,7 @@ programs += {
 }
 programs += {
   'mesos-marathon': {
-    'sources': files('mesos_marathon.c', 'daemon_main.c', 'first_process.c'),
+    'sources': files('mesos_marathon.c', 'daemon_main.c', 'flag_check.c', 'first_process.c'),
     'dependencies': [marathond_dep],
     'install_dir': get_option('sbindir'),
   },

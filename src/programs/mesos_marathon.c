@@ -8,7 +8,10 @@
 #include <unistd.h>
 
 #include "base/log.h"
+#include "base/mem.h"
+#include "base/text.h"
 #include "daemon_main.h"
+#include "flag_check.h"
 #include "marathond/server.h"
 
 static void on_signal(void *ctx, int number)
@@ -47,12 +50,50 @@ static int run(struct env *env, struct daemon_flags *daemon, struct error *err)
     return r;
 }
 
+static int check_flags(int argc, char *const argv[], char *const environment[], struct error *err)
+{
+    struct marathon_flags flags = {0};
+    int r = marathon_flags_parse(&flags, argc, argv, environment, err);
+    const struct flag_table *tables;
+    size_t count = marathon_flags_tables(&tables);
+    if (r == 0)
+        flags_free(tables, count, &flags);
+    return r;
+}
+
+static bool is_given(char *const *words, const char *start, const char *variable)
+{
+    for (; *words != NULL; words++)
+        if (text_starts_with(*words, start))
+            return true;
+    return getenv(variable) != NULL;
+}
+
+// Parses the flags, and names all that are refused. Parsing overwrites the secrets in `argv`.
+static int parse(struct marathon_flags *flags, int argc, char *argv[], struct error *err)
+{
+    int count;
+    char **words = marathon_flags_join(argc, argv, &count);
+    int r = marathon_flags_parse(flags, argc, argv, environ, err);
+    bool is_in_zookeeper =
+        is_given(words, "--zk=", "MARATHON_ZK") && !is_given(words, "--peers=", "MARATHON_PEERS");
+    const char *const required[] = {
+        "MARATHON_MASTER=localhost:5050",
+        is_in_zookeeper ? "MARATHON_ZK=zk://localhost:2181/marathon" : "MARATHON_WORK_DIR=/", NULL};
+    if (r < 0)
+        flag_check_tell_all(check_flags, required, count, words, environ);
+    for (int i = 0; i < count; i++)
+        mem_free(words[i]);
+    mem_free(words);
+    return r;
+}
+
 int main(int argc, char *argv[])
 {
     struct marathon_flags flags = {0};
     struct error err = {0};
     daemon_keep_command(argc, argv);
-    int r = marathon_flags_parse(&flags, argc, argv, environ, &err);
+    int r = parse(&flags, argc, argv, &err);
     struct daemon_program program = {"mesos-marathon", "mesos-marathon", .run = run};
     program.table_count = marathon_flags_tables(&program.tables);
     return daemon_main(&program, r, &err, &flags.daemon, argc, argv);

@@ -21,6 +21,7 @@ fuzz_targets = {
   'libprocess': [libprocess_dep],
   'link_frame': [net_dep],
   'marathon': [marathon_dep],
+  'marathon_adopt': [marathon_dep],
   'marathon_pod': [marathon_dep],
   'master_list': [election_dep],
   'member_names': [replica_dep],

@@ -17,7 +17,7 @@ from harness import find_port, make_task, wait_for
 from mesos_agent import FRAMEWORK_ID, read_messages, write
 from test_election import start_master
 from test_mesos_masters import ensemble, place  # noqa: F401
-from test_mesos_registry import refusal_of
+from test_mesos_registry import refusal_of, wait_move
 from test_move import NAME, REGISTRY, at, found, join_as_mesos, look, serve, subjects  # noqa: F401
 from test_takeover import list_lines, make_mesos  # noqa: F401
 
@@ -107,6 +107,27 @@ def test_a_standby_says_what_it_would_hide_and_whom_it_would_let_in(cluster, ser
 
 
 @with_zookeeper
+def test_the_rules_for_the_way_back_are_named_before_our_leader_stops(cluster, serve, place):
+    theirs = serve("master")
+    seat = join_as_mesos(place, theirs)
+    theirs.flags["quorum"] = "1"
+    mesos = cli.Cli(cluster, place.url())
+    look(mesos)
+    ours = start_master(cluster, place, join_mesos=True)
+    look(mesos, "--wait")
+    seat.leave()
+    look(mesos, "--wait")
+    mesos("quota set a --limit=cpus:1")
+    join_as_mesos(place, theirs)
+    shown = "%s {\n  principals {\n    type: ANY\n  }\n  %s {\n    type: ANY\n  }\n}\n"
+    theirs.flags.update(quorum="1", acls="permissive: false\n" + "".join(shown % pair for pair in VIEWS.items()))
+    text, = found(look(mesos, "--back", cli.FAILED), "blocks")
+    assert text.endswith('"update_quotas": [{"principals": {"type": "ANY"}, "roles": {"type": "ANY"}}]')
+    theirs.flags["acls"] += shown % ("update_quotas", "roles")
+    assert look(mesos, "--back")["targets"] == [ours.address]
+
+
+@with_zookeeper
 def test_a_master_with_two_entries_is_named(cluster, serve, place):
     master = serve("master")
     for _ in range(2):
@@ -145,8 +166,10 @@ def test_one_start_names_all_refused_flags(cluster):
     agent = start("mesos-agent", *common, "--master=127.0.0.1:%d" % find_port(), "--gc_delay=soon", "--container_logger=com_example",
                   MESOS_ISOLATION="cgroups/cpu,volume/csi,com_example_Isolator", MESOS_AUTHORIZER="dcos")
     master = start("mesos-master", *common, MESOS_MODULES_DIR="/etc/modules", MESOS_OFFER_TIMEOUT="2mins")
+    service = start("mesos-marathon", "--http_credentials", "ann:secret", "--zk", "zk://127.0.0.1:1/m", "--master", "127.0.0.1:1",
+                    *common[-2:], MARATHON_HTTP_PORT="many")
     for done, names in (agent, ["--gc_delay", "--container_logger", "volume/csi", "com_example_Isolator", "MESOS_AUTHORIZER"]), (
-            master, ["MESOS_MODULES_DIR"]):
+            master, ["MESOS_MODULES_DIR"]), (service, ["MARATHON_HTTP_PORT"]):
         names += ["--hooks", "--of_a_fork"]
         assert done.returncode == 1 and done.stderr.startswith("%d settings are refused" % len(names)), done.stderr
         assert [name for name in names if name not in done.stderr] == []
@@ -165,16 +188,20 @@ def test_harmless_flags_are_taken(cluster):
     assert refusal_of(agent).count("unless it names an empty folder") >= len(folders)
 
 
-def test_a_master_does_not_drop_the_registry_of_mesos(cluster):
+@pytest.mark.parametrize("has_election", [False, pytest.param(True, marks=with_zookeeper)])
+def test_a_master_does_not_drop_the_registry_of_mesos(cluster, request, has_election):
+    election = {"zk": request.getfixturevalue("place").url(), "quorum": 1, "zk_session_timeout": "2secs"} if has_election else {}
     write(cluster.path("work", "replicated_log", "CURRENT"), "MANIFEST-000002\n")
-    master = cluster.start_master(wait=False, registry="replicated_log", work_dir=cluster.path("work"))
+    master = cluster.start_master(wait=False, registry="replicated_log", work_dir=cluster.path("work"), **election)
     assert master.process.wait(10 * harness.PATIENCE) == 1
     assert "quotas, weights and agents would be lost" in refusal_of(master)
     master.flags["mesos_registry"] = "none"
-    cli.Cli(cluster, master.restart())("weight set a 2")
+    wait_move(master.restart(), "leading")
+    cli.Cli(cluster, master)("weight set a 2")
     master.stop()
     master.flags["mesos_registry"] = None
-    assert master.restart().get("/weights").json() == [{"role": "a", "weight": 2}]
+    wait_move(master.restart(), "leading")
+    assert master.get("/weights").json() == [{"role": "a", "weight": 2}]
 
 
 # ---- health ----

@@ -323,6 +323,11 @@ bool acls_allow_any(const struct acls *acls, const char *principal, enum action 
     return is_allowed;
 }
 
+const char *acls_object_key(enum action action)
+{
+    return kinds[action].object != NULL ? kinds[action].object : "objects";
+}
+
 enum action acls_find_kind(const char *kind)
 {
     for (int i = 0; i < ACTION_COUNT; i++)

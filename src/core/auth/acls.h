@@ -56,6 +56,8 @@ enum action acls_find_kind(const char *kind);
 const char *action_name(enum action action);
 // A kind such as "run_tasks", or NULL for an action without rules.
 const char *action_kind(enum action action);
+// The key of the objects in such a rule, as "users"; "objects" for an action without rules.
+const char *acls_object_key(enum action action);
 // Whether the action is read-only.
 bool action_is_look(enum action action);
 // Replaces the rules in place, so that pointers to `acls` stay valid. Frees `with`.

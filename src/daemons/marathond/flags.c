@@ -222,9 +222,8 @@ static const struct flag *find_pair(int argc, char *const argv[], int i)
     return flag != NULL && flag->type != FLAG_BOOL ? flag : NULL;
 }
 
-// Rewrites "--name value", which Marathon accepted, as "--name=value". The caller frees the array
-// and its strings.
-static char **join_values(int argc, char *const argv[], int *ret_argc)
+// Marathon accepted "--name value".
+char **marathon_flags_join(int argc, char *const argv[], int *ret_argc)
 {
     char **joined = mem_calloc((size_t)argc + 1, sizeof(*joined));
     *ret_argc = 0;
@@ -498,7 +497,7 @@ int marathon_flags_parse(struct marathon_flags *flags, int argc, char *const arg
 {
     AUTO_FREE bool *given = NULL;
     int count;
-    char **joined = join_values(argc, argv, &count);
+    char **joined = marathon_flags_join(argc, argv, &count);
     int r = flags_parse(tables, TABLE_COUNT, flags, count, joined, environment, "MARATHON_", &given,
                         err);
     for (int i = 0; i < count; i++)

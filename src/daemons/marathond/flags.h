@@ -79,6 +79,8 @@ struct marathon_flags {
 // Like flags_parse, but also accepts `--name value`. After an error `flags` owns nothing.
 int marathon_flags_parse(struct marathon_flags *flags, int argc, char *const argv[],
                          char *const environment[], struct error *err);
+// Copies the words, with "--name value" as "--name=value". The caller frees them and the list.
+char **marathon_flags_join(int argc, char *const argv[], int *ret_argc);
 size_t marathon_flags_tables(const struct flag_table **ret_tables);
 // What the flags say about the place of the state.
 struct replica_options marathon_flags_place(const struct marathon_flags *flags);

@@ -124,6 +124,8 @@ void move_put_tasks(const struct move *m, struct json_writer *w);
 // ---- cli_move_settings.c ----
 void move_read_settings(struct move *m);
 void move_compare_settings(struct move *m);
+// On the way back: the kinds of rules that --restore will need at Mesos' leader, as keys.
+struct map move_find_restore_kinds(const struct move *m);
 // Sends the leader the calls that undo the differences.
 int move_restore_settings(struct move *m, struct error *err);
 
@@ -138,6 +140,7 @@ void move_need_of_leader(struct move *m, const char *text);
 const char *move_rule(const struct move *m, const char *principal, const char *kind);
 void move_check_denials(struct move *m, const char *name, const struct json_tree *status); // /move
 void move_check_mesos_acls(struct move *m);
+void move_check_way_back(struct move *m); // the ACLs of Mesos' standbys
 void move_check_guards(struct move *m);
 
 // ---- cli_move_plan.c ----

@@ -307,6 +307,8 @@ void move_plan(struct move *m)
     compare_frameworks(m);
     find_new_masters(m);
     move_check_guards(m);
+    if (m->to == MOVE_MESOS && m->leader_kind == MOVE_MESETA)
+        move_check_way_back(m);
     size_t count = move_count_masters(m, MOVE_MESOS);
     if (m->leader_kind == MOVE_MESOS && m->has_election && count < m->quorum) {
         move_find(m, MOVE_WAITS, m->leader_name,

@@ -13,26 +13,21 @@
 
 // ---- what the masters must show ----
 
-static const struct {
-    const char *kind, *object;
-} views[] = {
-    {"view_flags", "flags"},
-    {"view_frameworks", "users"},
-    {"view_tasks", "users"},
-    {"view_executors", "users"},
-    {"view_roles", "roles"},
-    {"get_quotas", "roles"},
-    {"get_maintenance_schedules", "machines"},
-    {"get_maintenance_statuses", "machines"},
+static const char *const views[] = {
+    "view_flags",
+    "view_frameworks",
+    "view_tasks",
+    "view_executors",
+    "view_roles",
+    "get_quotas",
+    "get_maintenance_schedules",
+    "get_maintenance_statuses",
 };
 
 const char *move_rule(const struct move *m, const char *principal, const char *kind)
 {
     struct arena *arena = m->cli->arena;
-    const char *object = "paths"; // of get_endpoints
-    for (size_t i = 0; i < ARRAY_COUNT(views); i++)
-        if (strcmp(views[i].kind, kind) == 0)
-            object = views[i].object;
+    const char *object = acls_object_key(acls_find_kind(kind));
     const char *who = "\"type\": \"ANY\"";
     if (principal != NULL && principal[0] != '\0')
         who =
@@ -58,24 +53,67 @@ void move_check_denials(struct move *m, const char *name, const struct json_tree
     }
 }
 
-void move_check_mesos_acls(struct move *m)
+// Returns NULL after a finding. `*ret_principal` is NULL if that master does not ask who is there.
+static struct acls *read_mesos_acls(struct move *m, const struct move_master *master,
+                                    const char **ret_principal)
 {
     static const char *const realms[] = {"authenticate_http_readonly",
                                          "authenticate_http_readwrite"};
     struct acls *acls;
-    if (acls_parse_shown(json_tree_text(m->leader_flags, "acls"), &acls, NULL) < 0) {
-        move_find(m, MOVE_NOTE, m->leader_name, "its --acls were not checked: they cannot be read");
-        return;
-    }
-    // Mesos asks who is there only in a realm that needs a password. The command uses both.
-    const char *principal = m->cli->config.principal;
-    for (size_t i = 0; i < ARRAY_COUNT(realms); i++)
-        if (strcmp(json_tree_text(m->leader_flags, realms[i]), "true") != 0)
-            principal = NULL;
+    *ret_principal = m->cli->config.principal;
+    for (size_t i = 0; i < ARRAY_COUNT(realms); i++) // the command uses both
+        if (strcmp(json_tree_text(master->flags, realms[i]), "true") != 0)
+            *ret_principal = NULL;
+    if (acls_parse_shown(json_tree_text(master->flags, "acls"), &acls, NULL) == 0)
+        return acls;
+    move_find(m, MOVE_NOTE, master->name, "its --acls were not checked: they cannot be read");
+    return NULL;
+}
+
+void move_check_mesos_acls(struct move *m)
+{
+    const char *principal;
+    struct acls *acls = read_mesos_acls(m, &m->masters[0], &principal);
     for (size_t i = 0; i < ARRAY_COUNT(views); i++)
-        if (!acls_allow_all(acls, principal, acls_find_kind(views[i].kind)))
-            move_need_of_leader(m, ask_for_rule(m, principal, views[i].kind));
+        if (!acls_allow_all(acls, principal, acls_find_kind(views[i])))
+            move_need_of_leader(m, ask_for_rule(m, principal, views[i]));
     acls_free(acls);
+}
+
+static void check_successor(struct move *m, const struct move_master *master,
+                            const struct map *kinds)
+{
+    const char *principal;
+    struct acls *acls = read_mesos_acls(m, master, &principal);
+    if (acls == NULL)
+        return;
+    for (size_t i = 0; i < ARRAY_COUNT(views); i++) {
+        if (acls_allow_all(acls, principal, acls_find_kind(views[i])))
+            continue;
+        m->is_switch_blocked = true;
+        move_find(m, MOVE_BLOCKS, master->name, "%s", ask_for_rule(m, principal, views[i]));
+    }
+    // Changes go through the realm for writing alone.
+    if (strcmp(json_tree_text(master->flags, "authenticate_http_readwrite"), "true") == 0)
+        principal = m->cli->config.principal;
+    MAP_FOREACH (kinds, entry) {
+        if (acls_allow_any(acls, principal, acls_find_kind(entry->key)))
+            continue;
+        m->is_switch_blocked = true;
+        move_find(m, MOVE_BLOCKS, master->name,
+                  "its --acls would refuse --restore. Add the rule %s",
+                  move_rule(m, principal, entry->key));
+    }
+    acls_free(acls);
+}
+
+void move_check_way_back(struct move *m)
+{
+    struct map kinds = move_find_restore_kinds(m);
+    for (size_t i = 1; i < m->master_count; i++)
+        if (m->masters[i].kind == MOVE_MESOS && m->masters[i].flags != NULL)
+            check_successor(m, &m->masters[i], &kinds);
+    map_free(&kinds);
 }
 
 // ---- whom the masters keep out ----

@@ -193,15 +193,13 @@ static struct map index_settings(const struct json_tree *settings)
     return map;
 }
 
-// Returns the calls that make the leader's settings equal the recorded ones, by `what`.
-static struct map find_calls(const struct move *m)
+// Returns the calls that turn the settings `from` into `to`, by `what`.
+static struct map compare(const struct move *m, const struct json_tree *from,
+                          const struct json_tree *to)
 {
     struct map calls = MAP_INIT;
-    const char *owner = json_tree_text(m->record, "settings_of");
-    if (m->accepts || owner[0] == '\0' || strcmp(owner, move_kind_names[m->leader_kind]) == 0)
-        return calls;
-    struct map wanted = index_settings(json_tree_get(m->record, "settings"));
-    struct map present = index_settings(m->settings);
+    struct map wanted = index_settings(to);
+    struct map present = index_settings(from);
     struct map known = MAP_INIT; // a master takes no call about any other agent
     JSON_TREE_FOREACH (agents_in(m, "slaves"), entry)
         map_put(&known, id_of(entry), entry);
@@ -224,6 +222,15 @@ static struct map find_calls(const struct move *m)
     map_free(&present);
     map_free(&known);
     return calls;
+}
+
+// Returns the calls that make the leader's settings equal the recorded ones.
+static struct map find_calls(const struct move *m)
+{
+    const char *owner = json_tree_text(m->record, "settings_of");
+    if (m->accepts || owner[0] == '\0' || strcmp(owner, move_kind_names[m->leader_kind]) == 0)
+        return (struct map)MAP_INIT;
+    return compare(m, m->settings, json_tree_get(m->record, "settings"));
 }
 
 // Mesos' masters act on their old registry as soon as an agent returns, before anybody can tell
@@ -283,6 +290,16 @@ static const char *find_kind(const char *type)
         if (strcmp(kinds[i][0], type) == 0)
             return kinds[i][1];
     return type;
+}
+
+struct map move_find_restore_kinds(const struct move *m)
+{
+    struct map kinds = MAP_INIT;
+    struct map calls = compare(m, json_tree_get(m->record, "mesos_settings"), m->settings);
+    MAP_FOREACH (&calls, entry)
+        map_put(&kinds, find_kind(json_tree_text(entry->value, "type")), entry->value);
+    map_free(&calls);
+    return kinds;
 }
 
 // Some calls need others first, as a machine must be scheduled before it goes down. So those that
