@@ -34,6 +34,7 @@ fuzz_targets = {
   'recordio_feed': [wire_dep],
   'room': [marathon_dep],
   'runs': [marathon_dep],
+  'service_query': [marathon_dep],
   'seccomp': [container_dep],
   'slurm': [slurm_dep],
   'task_texts': [container_dep],
