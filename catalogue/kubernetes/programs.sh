@@ -1,3 +1,4 @@
+# shellcheck shell=sh
 # Starts and ends the programs of a task, and keeps the last line of each.
 
 is_alive() {

@@ -12,11 +12,12 @@ import subprocess
 import tempfile
 import time
 
+import pytest
+
 import crashes
 import disks
 import leftovers
 import netns
-import pytest
 
 PATIENCE = 600
 CGROUPS = "/sys/fs/cgroup"
@@ -53,7 +54,6 @@ class Machine:
         self.lab, self.name, self.release, self.cgroups = lab, name, release, cgroups
         self.shelf, self.packages = disks.make_shelf(release), disks.make_packages(release)
         self.link = lab.network.add()
-        self.link.run("route add default via %s1" % netns.SUBNET)
         self.address = self.link.ip
         self.place = os.path.join(lab.place, name)
         self.groups = [os.path.join(parent, "%s-%s" % (os.path.basename(lab.place), name)) for parent in find_cgroup_parents(cgroups)]
@@ -76,6 +76,7 @@ class Machine:
 
     def start(self):
         """Switches it on. The first command waits until it has booted."""
+        self.link.run("link set eth0 up", "route replace default via %s1" % netns.SUBNET)
         for group in self.groups:
             os.mkdir(group)
         variables = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "DISK": self.disk_path, "PLACE": self.place, "MACHINE": self.name,
@@ -117,6 +118,7 @@ class Machine:
         self.look_for_crashes()
         subprocess.run(["nsenter", "--target=%d" % self.pid, "--mount", "--pid", "systemctl", "poweroff"], capture_output=True, check=False)
         self.wait_until_off()
+        self.link.run("link set eth0 down")
 
     def reboot(self):
         self.power_off()
@@ -133,7 +135,6 @@ class Machine:
             os.close(root)
         self.kill()
         subprocess.run([*self.link.prefix, "ss", "--kill", "--tcp", "state", "all"], capture_output=True, check=False)
-        self.link.run("link set eth0 up", "route add default via %s1" % netns.SUBNET)
 
     def kill(self):
         with contextlib.suppress(ProcessLookupError):

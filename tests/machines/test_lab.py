@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """The test machines themselves, and that a page which lies is noticed."""
 
-import pages
 import pytest
+
+import pages
 
 
 def test_a_reboot_keeps_files_and_a_power_cut_loses_them(lab):

@@ -4,9 +4,10 @@
 import os
 import re
 
+import pytest
+
 import disks
 import pages
-import pytest
 
 # The variants that machines here cannot run: they compile for minutes. tests/package runs them.
 ELSEWHERE = {"README.md": {"clone"}, "docs/install.md": {"clone", "archive", "rpm"}, "docs/groups.md": set(), "docs/security.md": set()}
@@ -76,6 +77,8 @@ def follow_the_page_on_groups(lab, machines):
     m2.cut_power()
     m4.cut_power()
     m1.wait("mesos group status 2>&1 | grep '1 of 3 voters answer, and a leader needs 2'")
+    # A former leader starts anew, and looks for the others for a while. A reader takes longer than that to make sure that they are off.
+    m1.wait(r"""curl -s m1:5050/metrics/snapshot | tr , '\n' | grep -Ec '"master/(elected":0|uptime_secs":([5-9]|[0-9]{2,})\.)' | grep 2""")
     reader.follow("When a majority is lost")
     reader.check_all_ran()
     m1.wait(has_the_quota)

@@ -3,9 +3,10 @@
 
 import os
 
+import pytest
+
 import disks
 import pages
-import pytest
 
 PAGE = "docs/tutorial.md"
 

@@ -303,7 +303,8 @@ static int check_recovery(const struct group *g, struct error *err)
                          voters);
     if (g->clock < g->tuning.election_timeout_ns)
         return error_set(err, -EBUSY,
-                         "This member has just started, and still looks for the others");
+                         "This member has just started, and still looks for the others. "
+                         "Try again in some seconds");
     for (size_t i = 0; i < g->peer_count; i++) {
         const struct peer *peer = g->peers[i];
         if (group_peer_is_near(g, peer) && peer->group_id == g->group_id &&
