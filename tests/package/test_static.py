@@ -160,7 +160,9 @@ def test_the_library_finds_what_it_needs(system, dist):
 def test_the_rpm(system, dist):
     rpm = "/home/jane/" + download(system, dist, "meseta-*.%s.rpm" % OWN)
     # Debian's rpm knows of no installed package, so not of bash either.
-    system.check("rpm --install --nodeps %s; rpm --verify --nodeps meseta" % rpm, user=0)
+    install, enable = read_block("docs/install.md", "sh rpm").replace("sudo ", "").splitlines()
+    system.check("cd /home/jane; %s --nodeps; rpm --verify --nodeps meseta" % install, user=0)
+    system.check("cd /usr/lib/systemd/system; for unit in %s; do ls $unit.service; done" % enable.partition("--now")[2])
     system.check("ls /usr/lib/libmesos.so /usr/lib/systemd/system/mesos-slave.service /usr/share/man/man8/mesos-init-wrapper.8.gz")
     assert "zookeeper" in system.check("mesos package list -q")
     # The units' commands, with the settings in /etc.

@@ -49,6 +49,14 @@ def test_the_prefix_holds_all(prefix):
     assert [line for line in pc.read_text().splitlines() if line.startswith("prefix=")] == ["prefix=/opt/meseta"]
 
 
+def test_a_release_has_its_licence_and_its_version(prefix):
+    assert "Apache License" in (prefix / "share/doc/meseta/LICENSE").read_text()
+    assert "The Meseta authors" in (prefix / "share/doc/meseta/NOTICE").read_text()
+    version = run(os.path.join(ROOT, "packaging/version")).partition("+")[0]
+    assert version != "0.1.0"
+    assert run(prefix / "sbin/mesos-master", "--version") == "mesos 1.11.0 (Meseta %s)\n" % version
+
+
 def test_mesos_finds_the_catalogue_of_its_prefix(prefix, tmp_path):
     catalogue = prefix / "share/mesos/catalogue"
     assert sorted(os.listdir(catalogue)) == sorted(os.listdir(os.path.join(ROOT, "catalogue")))
