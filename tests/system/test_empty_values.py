@@ -4,8 +4,9 @@
 import os
 import subprocess
 
-import harness
 import pytest
+
+import harness
 from cli import USAGE, Cli
 from harness import BIN, request
 from marathon_service import Marathon
@@ -72,7 +73,8 @@ def test_a_list_of_writers(cluster, master, tmp_path, writers, status):
     assert request("POST", marathon.address, "/v2/apps", {"id": "/a", "cmd": "x", "instances": 0}, login="rita:pw").status == status
 
 
-@pytest.mark.parametrize("program,flag", [("marathon", "http_users"), ("marathon", "http_credentials"), ("master", "acls"), ("agent", "acls")])
+@pytest.mark.parametrize("program,flag", [("marathon", "http_users"), ("marathon", "http_credentials"), ("master", "acls"),
+                                          ("agent", "acls")])
 def test_an_empty_flag_opens_no_door(tmp_path, program, flag):
     own = {"marathon": ["--master=127.0.0.1:1", "--http_address=127.0.0.1", "--http_port=0"], "master": ["--ip=127.0.0.1", "--port=0"],
            "agent": ["--master=127.0.0.1:1", "--ip=127.0.0.1", "--port=0", "--launcher=posix", f"--runtime_dir={tmp_path}/run"]}
