@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A new Debian system for a test, with namespaces of its own: nothing that happens in it reaches the machine.
 
-What debootstrap makes is kept in build/new-debian-*, with the archives of the Debian packages and of the Python
+What debootstrap makes is kept in build/new-debian-*, with the archives of the
 packages that the tests install: a system itself has no network but loopback. What it writes is in memory, and gone
 when it ends.
 """
@@ -19,11 +19,8 @@ TIMEOUT = 3600.0
 ENVIRONMENT = {"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root",
                "LANG": "C.UTF-8", "DEBIAN_FRONTEND": "noninteractive"}
 ISOLATED = ["unshare", "--mount", "--propagation", "private"]
-WHEELS = "var/cache/wheels"
 TRUST = "/etc/ssl/certs/ca-certificates.crt"
-# A system without a network: these say so to pip, which then takes what is there.
-ALONE = {"PIP_NO_INDEX": "1", "PIP_FIND_LINKS": "/" + WHEELS}
-# One with the machine's network trusts whom the machine trusts. Java has a store of its own for that, and installing
+# A system with the machine's network trusts whom the machine trusts. Java has a store of its own for that, and installing
 # Java makes a new one.
 JAVA_TRUST = "/etc/ssl/certs/java/cacerts"
 SHARED = {"PIP_CERT": TRUST, "NODE_EXTRA_CA_CERTS": TRUST}
@@ -119,7 +116,7 @@ def make_bare_base(release):
     return make_base(release, fill)
 
 
-def make_package_base(package, debian_packages, python_packages):
+def make_package_base(package, debian_packages):
     """The same of this machine's release, with the archives of all that `package` and the others need."""
     def fill(part):
         run(["cp", "-a", make_bare_base(read_release()), part])
@@ -131,11 +128,9 @@ def make_package_base(package, debian_packages, python_packages):
         for wanted in ["/root/package.deb"] + debian_packages:
             run(inside + ["apt-get", "-q", "install", "-y", "--download-only", wanted])
         os.unlink(os.path.join(part, "root", "package.deb"))
-        run([os.path.join(ROOT, ".venv/bin/pip"), "wheel", "--quiet", "--disable-pip-version-check", "--no-deps",
-             "--wheel-dir", os.path.join(part, WHEELS)] + python_packages)
 
     depends = run(["dpkg-deb", "--field", package, "Depends"])
-    key = hashlib.sha256(repr((depends, debian_packages, python_packages)).encode()).hexdigest()[:12]
+    key = hashlib.sha256(repr((depends, debian_packages)).encode()).hexdigest()[:12]
     return make_base(key, fill)
 
 
@@ -166,7 +161,7 @@ class NewDebian:
 
     def run(self, script, timeout=TIMEOUT, output=subprocess.PIPE, **environment):
         """(exit status, output) of a script for bash -e. `output` may be a file instead."""
-        variables = {**ENVIRONMENT, **(SHARED if self.is_shared else ALONE), **environment}
+        variables = {**ENVIRONMENT, **(SHARED if self.is_shared else {}), **environment}
         result = subprocess.run(
             self.enter + ["/usr/bin/env", "-i", "--chdir=/root"] + ["%s=%s" % pair for pair in variables.items()] +
             ["bash", "-ec", script], stdin=subprocess.DEVNULL, stdout=output, stderr=subprocess.STDOUT,

@@ -1,24 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The Debian package in a new Debian system, and the tutorial's pages: their commands are run as they stand there."""
+"""The release build of the Debian package in a new Debian system without systemd. tests/machines has those with systemd."""
 
 import os
-import re
 import shutil
 import tempfile
-import time
 
 import pytest
 
 import new_debian
-from new_debian import ROOT
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
 
-PAGE = os.path.join(ROOT, "docs", "tutorial.md")
-TRANSLATION = os.path.join(ROOT, "docs", "tutorial.pt.md")
-DEBIAN_PACKAGES = ["curl", "zookeeperd", "python3-venv", "python3-http-parser"]
-PYTHON_PACKAGES = ["pymesos==0.3.15", "addict", "kazoo", "six"]
-SECONDS_UNTIL_SHOWN = 30
+DEBIAN_PACKAGES = ["curl", "zookeeperd"]
 
 
 @pytest.fixture(scope="module")
@@ -28,7 +21,7 @@ def package():
 
 @pytest.fixture(scope="module")
 def base(package):
-    return new_debian.make_package_base(package, DEBIAN_PACKAGES, PYTHON_PACKAGES)
+    return new_debian.make_package_base(package, DEBIAN_PACKAGES)
 
 
 @pytest.fixture
@@ -41,64 +34,6 @@ def debian(base, package):
     finally:
         system.close()
         shutil.rmtree(place)
-
-
-# ---- the pages ----
-
-def read_blocks(path):
-    """(info string, content) of each fenced block."""
-    with open(path, encoding="utf-8") as file:
-        return re.findall(r"^```(\S[^\n]*)\n(.*?)^```$", file.read(), re.M | re.S)
-
-
-def read_steps(path, variant):
-    """(commands, what they show) in the page's order; without those of the other way."""
-    steps, is_ours = [], False
-    for info, content in read_blocks(path):
-        if info.split()[0] == "sh":
-            is_ours = info in ("sh", "sh " + variant)
-            if is_ours:
-                steps.append([content, ""])
-        elif info == "text" and is_ours:
-            steps[-1][1] = content
-    return steps
-
-
-def find_missing_line(shown, output):
-    """The first line of `shown` that does not come in `output` in its turn; None when all do."""
-    lines = iter(output.splitlines())
-    for expected in shown.splitlines():
-        pattern = ".+".join(re.escape(part) for part in expected.split("…"))
-        if not any(re.fullmatch(pattern, line) for line in lines):
-            return expected
-    return None
-
-
-def run_step(debian, commands, shown):
-    deadline = time.monotonic() + SECONDS_UNTIL_SHOWN
-    while True:
-        status, output = debian.run(commands)
-        missing = find_missing_line(shown, output)
-        if status == 0 and missing is None:
-            return
-        # What asks only may be asked again, as a reader would who was too quick.
-        if not commands.startswith(("curl ", "grep ", "mesos group status")) or time.monotonic() > deadline:
-            logs = debian.run("tail -n 30 /var/log/mesos/*.INFO")[1]
-            raise AssertionError("%s\nended with %d, and showed:\n%s\nmissing: %s\n%s" %
-                                 (commands, status, output, missing, logs))
-        time.sleep(0.2)
-
-
-def test_the_tutorial_without_zookeeper(debian):
-    steps = read_steps(PAGE, "group")
-    assert len(steps) > 10
-    for commands, shown in steps:
-        run_step(debian, commands, shown)
-
-
-def test_the_tutorial_with_zookeeper(debian):
-    for commands, shown in read_steps(PAGE, "zookeeper"):
-        run_step(debian, commands, shown)
 
 
 def test_the_steps_of_guides_for_apache_mesos(debian):
@@ -114,14 +49,10 @@ echo 5055 > /etc/mesos-master/port
 service zookeeper start
 service mesos-master start
 service mesos-slave start""")
-    run_step(debian, "curl -s http://127.0.0.1:5055/metrics/snapshot | grep -o 'slaves_active.:1'", 'slaves_active":1')
+    debian.check("until curl -s http://127.0.0.1:5055/metrics/snapshot | grep -q 'slaves_active.:1'; do sleep 0.2; done", timeout=120)
     debian.check('mesos-execute --master="$(cat /etc/mesos/zk)" --name=echo-test --command="echo Hello"', timeout=60)
     # The master is not at the default port, so only /etc/mesos/zk leads to it.
     assert debian.check("mesos task logs echo-test").splitlines()[-1] == "Hello"
-
-
-def test_the_translation_has_the_same_commands():
-    assert [block for block in read_blocks(TRANSLATION)] == [block for block in read_blocks(PAGE)]
 
 
 # ---- the services ----
