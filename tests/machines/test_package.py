@@ -21,6 +21,10 @@ echo 10000 >cpu/mesos/task/cpu.cfs_quota_us
 sleep 1d >/dev/null 2>&1 &
 for group in {systemd,unified}/mesos_executors.slice {cpu,memory}/mesos/task; do echo $! >$group/cgroup.procs; done
 echo $!"""
+BREAKS_ONCE = """#!/bin/sh
+case "$*" in *--remove*/mesos-executor) rm "$0"; exit 1 ;; esac
+exec /usr/bin/dpkg-divert "$@"
+"""
 WEB_TASK = """{"name": "web", "task_id": {"value": "web"}, "agent_id": {"value": ""},
  "resources": [{"name": "cpus", "type": "SCALAR", "scalar": {"value": 0.5}}, {"name": "mem", "type": "SCALAR", "scalar": {"value": 128}}],
  "command": {"value": "exec python3 -m http.server 31999 2>>/var/tmp/checks"},
@@ -33,7 +37,7 @@ def apache(tmp_path_factory):
 
 
 def follow(lab, machine, *sections):
-    return pages.Reader(lab, PAGE).follow(*sections, on=[machine])
+    return pages.Reader(lab, PAGE, variants=["by-hand"]).follow(*sections, on=[machine])
 
 
 def read_boot(machine):
@@ -96,6 +100,9 @@ def test_a_master_with_an_agent_moves_and_moves_back(lab, apache):
     assert read_pid(m1, "mesos-slave") == agent
     check_launches(m1)
 
+    # It breaks off in the middle, and is repeated.
+    m1.write("/usr/sbin/dpkg-divert", BREAKS_ONCE)
+    assert m1.run("chmod +x /usr/sbin/dpkg-divert; mesos-switch-agent meseta")[0] == 1 and read_pid(m1, "mesos-slave") == 0
     m1.check("mesos-switch-agent meseta; mesos-switch-agent meseta; systemctl daemon-reload")
     assert m1.check(limited) == "2\n" and m1.check("dpkg --verify meseta | grep -v ' c /etc/' || true") == ""
     assert "libmesos.so.1" in m1.check("realpath -e /usr/local/lib/libmesos{,-1.11.0}.so /usr/share/java/mesos-1.11.0.jar")
@@ -128,7 +135,9 @@ def test_an_agents_machine_keeps_its_master_off_and_its_settings(lab, apache, wa
     else:
         a1.install()
     assert read_boot(a1) == ["disabled", "enabled"]
-    a1.check("dpkg --purge mesos; dpkg -i /srv/meseta/meseta_*.deb")
+    a1.check("dpkg --purge mesos")
+    assert a1.check("dpkg --verify meseta") == ""
+    a1.check("dpkg -i /srv/meseta/meseta_*.deb")
     assert a1.check("cat /etc/mesos/zk").strip() == ZK
     a1.check("ls -L /usr/local/lib/libmesos.so /usr/lib/systemd/system/mesos-master.service; [ ! -e /etc/mesos-slave/container_limits ]")
     assert read_boot(a1) == ["disabled", "enabled"]
@@ -171,6 +180,20 @@ def test_a_new_installation_and_its_purge(lab):
     m1.check("[ ! -e /proc/%d ]" % task)
     m1.wait("! pgrep -f '[/]mesos-'", timeout=30)
     assert m1.check(LEFTOVERS) == ""
+
+
+def test_a_machine_that_never_had_mesos_goes_to_it(lab, apache):
+    m1 = lab.boot("m1")
+    m1.install()
+    m1.check("echo 127.0.0.1:5050 >/etc/mesos-slave/master; systemctl disable mesos-master; systemctl start mesos-master mesos-slave")
+    start_web_task(m1)
+    m1.put(apache, apache_package.FILE)
+    assert m1.run("mesos-switch-agent apache")[0] == 1
+    follow(lab, m1, "An agent without Apache's programs", "Put Apache's package back")
+    m1.check("systemctl start mesos-slave; apt-get -y purge meseta")
+    assert read_boot(m1) == ["disabled", "enabled"]
+    check_launches(m1)
+    check_health_checks(m1)
 
 
 def test_an_upgrade_from_the_last_release(lab, apache):
