@@ -8,6 +8,7 @@ helpers again and again, and writes "ok" or "failed" to LAUNCHES for each round.
 
 import glob
 import os
+import re
 import shutil
 
 import disks
@@ -68,7 +69,7 @@ SETTINGS = {
 }
 
 
-def list_files(depends):
+def list_files():
     agent = DAEMON % (LAUNCH % (" ".join(HELPERS), LAUNCHES, LAUNCHES))
     return {
         **SETTINGS,
@@ -85,25 +86,26 @@ def list_files(depends):
         "DEBIAN/postinst": "#!/bin/sh\nldconfig 2>/dev/null\nsystemctl enable mesos-master\nsystemctl enable mesos-slave\n",
         "DEBIAN/postrm": '#!/bin/sh\nif [ "$1" = purge ]; then\n    rm -rf /var/log/mesos /etc/mesos\nfi\n',
         "DEBIAN/control": "Package: mesos\nVersion: 1.11.0-2.0.1\nArchitecture: %s\nMaintainer: nobody <nobody@localhost>\nDepends: %s\n"
-                          "Recommends: zookeeperd\nDescription: stand-in\n" % (disks.run("dpkg", "--print-architecture").strip(), depends),
+                          "Recommends: zookeeperd\nDescription: stand-in\n" % (disks.run("dpkg", "--print-architecture").strip(), NEEDED),
     }
 
 
 def copy_programs(programs, tree):
-    """Libraries in ../lib of the programs come along: libmesos to /usr/lib, and the others to /usr/lib/apache-mesos."""
+    """Their libraries come along: libmesos to /usr/lib, and the others to /usr/lib/apache-mesos, where the programs must look."""
     for name in HELPERS:
         shutil.copy(os.path.join(programs, "mesos-" + name), tree + "/usr/libexec/mesos/")
     for source, target in ("master", "master"), ("agent", "agent"), ("agent", "slave"):
         shutil.copy(os.path.join(programs, "mesos-" + source), tree + "/usr/sbin/mesos-" + target)
     os.makedirs(tree + "/usr/lib/apache-mesos")
-    for path in glob.glob(os.path.join(programs, "..", "lib", "lib*.so*")):
-        shutil.copy(path, tree + ("/usr/lib/" if os.path.basename(path).startswith("libmesos") else "/usr/lib/apache-mesos/"))
+    for name, path in set(re.findall(r"(\S+) => (/\S+)", disks.run("ldd", *glob.glob(os.path.join(programs, "mesos-*"))))):
+        if not re.match(r"lib(c|m|dl|rt|pthread|resolv)\.so", name):
+            shutil.copy(path, tree + ("/usr/lib/" if name.startswith("libmesos") else "/usr/lib/apache-mesos/") + name)
 
 
-def build(folder, programs=None, depends=NEEDED):
+def build(folder, programs=None):
     """Returns the path of the package, which is made in `folder`."""
     tree = os.path.join(folder, "apache")
-    for path, text in list_files(depends).items():
+    for path, text in list_files().items():
         path = os.path.join(tree, path)
         os.makedirs(os.path.dirname(path), exist_ok=True)
         with open(path, "w", encoding="utf-8") as file:

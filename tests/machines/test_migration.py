@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """docs/migration.md with apt and systemctl, there and back, under strict ACLs, while a framework keeps launching.
 
-It runs only if MESETA_MESOS names a folder with the programs of Apache Mesos 1.11. Their libraries must be in ../lib, or in Debian's
-packages that shelf.txt lists. With `pytest -s` it prints what the commands show.
+It runs only if MESETA_MESOS names a folder with the programs of Apache Mesos 1.11.
+With `pytest -s` it prints what the commands show.
 """
 
 import json
@@ -18,7 +18,6 @@ from launcher import Launcher
 
 MESOS = os.environ.get("MESETA_MESOS")
 PAGE = "docs/migration.md"
-LIBRARIES = "DEPENDS"
 OPERATOR, FRAMEWORK = ("ops", "ops-secret"), ("framework", "framework-secret")
 OBJECTS = {"flags": "flags", "frameworks": "users", "tasks": "users", "executors": "users", "roles": "roles", "endpoints": "paths",
            "quotas": "roles", "weights": "roles", "schedules": "machines", "statuses": "machines", "agents": "agents"}
@@ -125,7 +124,7 @@ class Story:
 
 
 def test_the_page_there_and_back(lab, tmp_path):
-    story = Story(lab, apache_package.build(str(tmp_path), MESOS, LIBRARIES))
+    story = Story(lab, apache_package.build(str(tmp_path), MESOS))
     story.check()
     story.follow("1. The packages", *lab.machines)
     story.follow("2. Your machine")
