@@ -18,7 +18,8 @@ class Launcher:
 
     def __init__(self, addresses, login):
         self.addresses = addresses
-        self.client = harness.Scheduler(addresses[0], login, name="launcher", principal=login[0], checkpoint=True, failover_timeout=3600)
+        self.client = harness.Scheduler(addresses[0], ":".join(login), name="launcher", principal=login[0], checkpoint=True,
+                                        failover_timeout=3600)
         self.tasks = {}  # host -> ids, in the order of their launches
         self.agents = {}  # host -> agent id
         self.states = {}  # task id -> its last state

@@ -8,6 +8,7 @@ With `pytest -s` it prints what the commands show.
 import json
 import os
 import re
+from concurrent.futures import ThreadPoolExecutor
 
 import apache_package
 import disks
@@ -31,7 +32,9 @@ echo 10mins >registry_fetch_timeout
 touch '?authenticate_http_readonly' '?authenticate_http_readwrite' '?authenticate_http_frameworks'
 echo MESOS_MESOS_CREDENTIAL=file:///etc/mesos/credential >>/etc/default/mesos-master
 systemctl enable --now mesos-master"""
+# A login's manager would keep the cpu controller switched on, which hides what the agent's unit does.
 AGENT = """
+systemctl mask --now user@0.service
 cd /etc/mesos-slave
 echo cgroups/cpu,cgroups/mem >isolation
 echo 'cpus:100;mem:100000;disk:1000' >resources
@@ -69,17 +72,19 @@ class Story:
         self.agents = [self.machines[name] for name in ("m2", "m3", "a1")]
         self.reader = pages.Reader(lab, PAGE)
         self.unread = list(self.reader.steps)
-        self.own.check("apt-get -q update; apt-get -q install -y --no-install-recommends zookeeperd")
+        with ThreadPoolExecutor(5) as pool:
+            zookeeper = pool.submit(self.own.check, "apt-get -q update; apt-get -q install -y --no-install-recommends zookeeperd")
+            list(pool.map(lambda machine: apache_package.install(machine, package), self.machines.values()))
+            zookeeper.result()
         self.own.write("/root/.mesos/config.toml", '[master]\nprincipal = "%s"\nsecret = "%s"\n' % OPERATOR)
         for machine in self.machines.values():
-            self.set_up(machine, package)
+            self.set_up(machine)
         self.launcher = Launcher([master.address + ":5050" for master in self.masters], FRAMEWORK)
         lab.stack.callback(self.launcher.close)
         self.limits = {agent.name: set() for agent in self.agents}
         self.boot = self.read_boot()
 
-    def set_up(self, machine, package):
-        apache_package.install(machine, package)
+    def set_up(self, machine):
         logins = [{"principal": name, "secret": secret} for name, secret in (OPERATOR, FRAMEWORK)]
         for name, content in ("acls", make_acls()), ("credentials", {"credentials": logins}), ("credential", logins[0]):
             machine.write("/etc/mesos/" + name, json.dumps(content))
@@ -95,7 +100,7 @@ class Story:
         assert steps, section
         for machine in machines or [self.own]:
             for step in steps:
-                print("== %s, on %s\n%s" % (section, machine.name, self.reader.run(step, machine)))
+                print("== %s, on %s\n%s" % (section, machine.name, self.reader.run(step, machine)), flush=True)
         self.unread = [step for step in self.unread if step not in steps]
 
     def mesos(self, words):

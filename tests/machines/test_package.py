@@ -11,7 +11,9 @@ UPGRADE = "apt-get install -y --no-install-recommends -o Dpkg::Options::=--force
 LEFTOVERS = "find /etc /usr '(' -name '*meseta*' -o -name '*mesos*' ')' ! -name meseta.list; dpkg-divert --list '*mesos*'"
 ZK = "zk://z1:2181/mesos"
 # As Mesos' agent does it: the process has a slice of its own in systemd's tree, and Mesos' cgroups in the others.
+# A login's manager would keep the cpu controller switched on, which hides what the agent's unit does.
 LIMITED_TASK = """
+systemctl mask --now user@0.service 2>/dev/null
 printf '[Unit]\\nDescription=Mesos Executors Slice\\n' >/run/systemd/system/mesos_executors.slice
 systemctl daemon-reload
 systemctl start mesos_executors.slice
@@ -175,9 +177,9 @@ def test_a_new_installation_and_its_purge(lab):
     assert m1.check("cat /etc/mesos/zk") == "zk://localhost:2181/mesos\n"
     assert read_boot(m1) == ["enabled", "enabled"]
     m1.check("ls /etc/mesos-slave/container_limits; : >/etc/mesos/zk; systemctl start mesos-master mesos-slave")
-    task = start_web_task(m1)
-    m1.check("apt-get -y purge meseta mesos; systemctl stop framework || true")
-    m1.check("[ ! -e /proc/%d ]" % task)
+    m1.check("systemd-run --unit=framework mesos-execute --master=127.0.0.1:5050 --checkpoint --name=t --command='exec sleep 1d'")
+    task = int(m1.wait("pgrep -xf 'sleep 1d'"))
+    m1.check("apt-get -y purge meseta mesos; [ ! -e /proc/%d ]; systemctl stop framework || true" % task)
     m1.wait("! pgrep -f '[/]mesos-'", timeout=30)
     assert m1.check(LEFTOVERS) == ""
 
