@@ -57,6 +57,7 @@ while sleep 0.1; do
     %s
 done
 """
+HELPER = "#!/bin/sh\ncat /usr/lib/libmesos-1.11.0.so /usr/lib/mesos/libextra.so.1\n"
 LAUNCH = "for name in %s; do /usr/libexec/mesos/mesos-$name --ask; done 2>&1 | grep -qvx \"Apache's\" && echo failed >>%s || echo ok >>%s"
 SETTINGS = {
     "etc/default/mesos": 'LOGS=/var/log/mesos\nULIMIT="-n 8192"\n',
@@ -73,12 +74,13 @@ def list_files():
     agent = DAEMON % (LAUNCH % (" ".join(HELPERS), LAUNCHES, LAUNCHES))
     return {
         **SETTINGS,
-        **{"usr/libexec/mesos/mesos-" + name: "#!/bin/sh\ncat /usr/lib/libmesos-1.11.0.so\n" for name in HELPERS},
+        **{"usr/libexec/mesos/mesos-" + name: HELPER for name in HELPERS},
         "usr/sbin/mesos-master": DAEMON % ":",
         "usr/sbin/mesos-agent": agent,
         "usr/sbin/mesos-slave": agent,
         "usr/bin/mesos-init-wrapper": WRAPPER,
         "usr/lib/libmesos-1.11.0.so": "Apache's\n",
+        "usr/lib/mesos/libextra.so.1": "Apache's\n",
         "usr/share/java/mesos-1.11.0.jar": "Apache's\n",
         "lib/systemd/system/mesos-master.service": UNIT % ("master", ""),
         "lib/systemd/system/mesos-slave.service": UNIT % ("slave", "KillMode=process\nCPUAccounting=true\nMemoryAccounting=true"),

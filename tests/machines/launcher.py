@@ -11,6 +11,8 @@ import time
 import harness
 from harness import scalar
 
+PAUSE_S = 3  # between two launches on one agent
+
 
 
 class Launcher:
@@ -24,6 +26,7 @@ class Launcher:
         self.agents = {}  # host -> agent id
         self.states = {}  # task id -> its last state
         self.killed = set()
+        self.next_launch = {}  # host -> time
         self.servers = {}  # host -> the ids of its web servers
         self.servers_wanted = 1  # on each host
         self.faults = []
@@ -80,9 +83,11 @@ class Launcher:
             self.faults.append("%s has a new id" % host)
         names = self.tasks.setdefault(host, [])
         cpus = sum(resource["scalar"]["value"] for resource in offer["resources"] if resource["name"] == "cpus")
-        if cpus < 1 or (names and self.states[names[-1]] in ("TASK_STAGING", "TASK_STARTING")):
+        is_starting = names and self.states[names[-1]] in ("TASK_STAGING", "TASK_STARTING")
+        if cpus < 1 or is_starting or time.monotonic() < self.next_launch.get(host, 0):
             self.client.decline([offer], 1)
             return
+        self.next_launch[host] = time.monotonic() + PAUSE_S
         self.count += 1
         name = "%s-%d" % (host, self.count)
         task = {"task_id": {"value": name}, "name": name, "resources": [scalar("cpus", 0.5), scalar("mem", 128)],
@@ -91,7 +96,7 @@ class Launcher:
         if len(servers) < self.servers_wanted:
             task.update(describe_server(31000 + len(servers)))
             servers.append(name)
-        self.client.launch(offer, [task], refuse_seconds=3)
+        self.client.launch(offer, [task], refuse_seconds=1)
         self.states[name] = "TASK_STAGING"
         names.append(name)
         for former in names[:-1]:
