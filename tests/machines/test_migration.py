@@ -144,7 +144,7 @@ def test_the_page_there_and_back(lab, tmp_path):
     story.follow("Switch all agents")
     story.launcher.add_servers()
     story.check()
-    assert " 3" in story.mesos("quota list")
+    assert "cpus:3" in story.mesos("quota list")
     story.mesos("quota set a --limit=cpus:5")
 
     story.follow("Switch all agents back")
@@ -161,6 +161,6 @@ def test_the_page_there_and_back(lab, tmp_path):
     for machine in story.machines.values():
         machine.check("apt-get -y purge meseta")
     story.check()
-    assert " 5" in story.mesos("quota list") and not story.unread
+    assert "cpus:5" in story.mesos("quota list") and not story.unread
     assert [len(limits) for limits in story.limits.values()] == [2, 2, 2]
     print("== %d launches" % story.launcher.count)

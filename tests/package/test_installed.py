@@ -110,7 +110,7 @@ def test_the_life_of_the_package(debian):
     assert debian.check("dpkg-query -W -f '${Conffiles}' meseta").split()[0::2] == [
         "/etc/default/mesos", "/etc/default/mesos-marathon", "/etc/default/mesos-master", "/etc/default/mesos-slave",
         "/etc/init.d/mesos-marathon", "/etc/init.d/mesos-master", "/etc/init.d/mesos-slave", "/etc/logrotate.d/mesos", "/etc/mesos-master/quorum", "/etc/mesos-master/work_dir",
-        "/etc/mesos-slave/work_dir", "/etc/mesos/masters"]
+        "/etc/mesos-slave/work_dir", "/etc/mesos/masters", "/etc/needrestart/conf.d/meseta.conf"]
     assert "missing" not in debian.check("dpkg --verify meseta; ldd /usr/lib/libmesos.so /usr/sbin/mesos-master /usr/bin/mesos-execute"
                                            " /usr/lib/*/libmesos.so.1")
     assert "libmesos.so.1" in debian.check("ldconfig -p")
