@@ -10,10 +10,11 @@ import os
 import re
 from concurrent.futures import ThreadPoolExecutor
 
+import pytest
+
 import apache_package
 import disks
 import pages
-import pytest
 from lab import wait_for
 from launcher import Launcher
 
@@ -88,7 +89,8 @@ class Story:
         logins = [{"principal": name, "secret": secret} for name, secret in (OPERATOR, FRAMEWORK)]
         for name, content in ("acls", make_acls()), ("credentials", {"credentials": logins}), ("credential", logins[0]):
             machine.write("/etc/mesos/" + name, json.dumps(content))
-        machine.check("""systemctl disable mesos-master mesos-slave; chmod 600 /etc/mesos/credential*; echo zk://z1:2181/mesos >/etc/mesos/zk
+        machine.check("""systemctl disable mesos-master mesos-slave; chmod 600 /etc/mesos/credential*
+            echo zk://z1:2181/mesos >/etc/mesos/zk
             echo %s | tee /etc/mesos-{master,slave}/ip; hostname | tee /etc/mesos-{master,slave}/hostname""" % machine.address)
         machine.check((MASTER if machine in self.masters else "") + (AGENT if machine in self.agents else ""))
 

@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """The Debian packages beside Apache Mesos' package, and their removal. The commands are those of docs/migration.md."""
 
+import pytest
+
 import apache_package
 import pages
-import pytest
 from apache_package import LAUNCHES
 
 PAGE = "docs/migration.md"
