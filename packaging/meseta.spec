@@ -30,11 +30,17 @@ cp -a %{_topdir}/tree/. %{buildroot}
 
 # No daemon is started or enabled, and an upgrade stops none.
 %post
+# Settings and work of Meseta or Apache Mesos may be left from before, or installed without a package.
+if [ "$1" = 1 ] && [ ! -e /etc/mesos/zk ] && [ ! -e /var/lib/mesos/meta ]; then
+    /usr/libexec/mesos/first-settings
+fi
 [ -e /etc/mesos/zk ] || install -m 644 /dev/null /etc/mesos/zk
 ldconfig || :
 [ ! -d /run/systemd/system ] || systemctl daemon-reload || :
+[ ! -d /run/systemd/system ] || systemctl kill --kill-who=main -s HUP systemd-logind.service 2>/dev/null || :
 
 %preun
+[ "$1" != 0 ] || /usr/bin/mesos-init-wrapper end-tasks || :
 if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then
     systemctl disable --now %{services} || :
 fi
@@ -57,6 +63,7 @@ ldconfig || :
 /usr/lib/libmesos.so*
 /usr/lib/meseta
 /usr/lib/systemd/system/*
+/usr/lib/systemd/logind.conf.d/*
 /usr/libexec/mesos
 /usr/share/bash-completion/completions/*
 /usr/share/fish/vendor_completions.d/*

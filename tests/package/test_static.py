@@ -165,6 +165,7 @@ def test_the_rpm(system, dist):
     system.check("cd /usr/lib/systemd/system; for unit in %s; do ls $unit.service; done" % enable.partition("--now")[2])
     system.check("ls /usr/lib/libmesos.so /usr/lib/systemd/system/mesos-slave.service /usr/share/man/man8/mesos-init-wrapper.8.gz")
     assert "zookeeper" in system.check("mesos package list -q")
+    system.check("grep -qx cpus,mem,pids /etc/mesos-slave/container_limits")
     # The units' commands, with the settings in /etc.
     system.check(": >/etc/mesos/zk; echo 127.0.0.1:5050 >/etc/mesos-slave/master; echo posix >/etc/mesos-slave/launcher;"
                  "echo 127.0.0.1 | tee /etc/mesos-master/ip >/etc/mesos-slave/ip", user=0)
