@@ -34,7 +34,8 @@ static int walk(const Mesos__V1__Modules *modules, const char *name, agent_param
                 return error_set(err, -ENOTSUP, "'%s' is not built in, and no module can be loaded",
                                  module->name != NULL ? module->name : "");
             }
-            size_t count = strcmp(module->name, name) == 0 ? module->n_parameters : 0;
+            size_t count =
+                take != NULL && strcmp(module->name, name) == 0 ? module->n_parameters : 0;
             for (size_t n = 0; n < count && r == 0; n++)
                 r = take(ctx, module->parameters[n]->key, module->parameters[n]->value, err);
         }
