@@ -200,9 +200,19 @@ static void make_change(struct marathon *m, struct deployment *d, struct change 
     steps_set_former(app, NULL, 0);
 }
 
+static bool has_release(const struct marathon *m, const struct change_set *set)
+{
+    for (size_t i = 0; i < set->count; i++)
+        if (set->changes[i].type == PLAN_RESTART && app_find(m, set->changes[i].id) != NULL)
+            return true;
+    return false;
+}
+
 // Returns whether the change brings back an app that existed before the state was lost.
 static bool is_restore(const struct marathon *m, const struct change_set *set)
 {
+    if (m->inheritance == NULL && has_release(m, set))
+        return false; // no state is known to be lost, and a bad release must be rolled back
     for (size_t i = 0; i < set->count; i++) {
         const struct change *change = &set->changes[i];
         if (change->definition == NULL || app_find(m, change->id) != NULL)

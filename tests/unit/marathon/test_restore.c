@@ -11,6 +11,7 @@
 #define DB                                                                                         \
     "{'id':'/db','cmd':'x','cpus':1,'container':{'type':'MESOS',"                                  \
     "'volumes':[{'containerPath':'data','mode':'RW','persistent':{'size':100}}]}}"
+#define SHOWN "2026-01-01T00:00:00.000Z"
 #define OTHER "{'id':'/other','cmd':'x','cpus':0.1}"
 #define WEB(cpus) "{'id':'/web','cmd':'x','cpus':" #cpus ",'upgradeStrategy':{'timeoutSeconds':40}}"
 
@@ -120,6 +121,23 @@ static void test_a_restore_from_written_definitions(void **state)
     ask(&w, "PUT", "/v2/apps", "[" OTHER "," WEB(64) "]", 200);
     world_pass(&w, 60);
     assert_int_equal(world_count(&w, "/other"), 1);
+    world_close(&w);
+}
+
+static void test_a_release_beside_a_pasted_app_is_no_restore(void **state)
+{
+    (void)state;
+    struct world w;
+    world_open_as(&w, 1, "eng", AGENT);
+    ask(&w, "POST", "/v2/apps", WEB(1), 201);
+    world_pass(&w, 3);
+    ask(&w, "PUT", "/v2/groups",
+        "{'apps':[" WEB(64) ",{'id':'/new','cmd':'x','cpus':0.1,'version':'" SHOWN "',"
+                            "'versionInfo':{'lastScalingAt':'" SHOWN "'}}]}",
+        200);
+    world_pass(&w, 90);
+    assert_int_equal(world_get(&w, "/v2/deployments")->count, 0);
+    assert_non_null(strstr(show(&w, "/v2/apps/web"), "\"cpus\":1"));
     world_close(&w);
 }
 
@@ -307,6 +325,7 @@ int main(void)
         cmocka_unit_test(test_a_late_app_does_not_roll_a_restore_back),
         cmocka_unit_test(test_a_restore_can_only_be_stopped),
         cmocka_unit_test(test_a_restore_from_written_definitions),
+        cmocka_unit_test(test_a_release_beside_a_pasted_app_is_no_restore),
         cmocka_unit_test(test_runs_outlive_a_lost_state),
         cmocka_unit_test(test_an_older_copy_of_the_state_keeps_newer_volumes),
         cmocka_unit_test(test_a_rollback_keeps_the_volumes_of_a_new_app),
