@@ -117,6 +117,9 @@ def test_an_upgrade_from_the_last_release(lab):
     steps = reader.steps
     for machine in sorted(cluster.machines, key=lambda machine: machine is leader):
         machine.check("echo 'deb [trusted=yes] file:/srv/meseta ./' >/etc/apt/sources.list.d/meseta.list")
+        if machine is leader:  # the limits also hold while the restart waits
+            machine.install()
+            assert machine.check(LOOK) == cluster.tasks[machine]
         reader.steps = list(steps)
         reader.follow(on=[machine])
         assert "0.1.0" not in machine.check("curl -sf localhost:5050/version localhost:5051/version")
