@@ -11,10 +11,9 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/cli_commands.h"
+#include "container/image_use.h"
 #include "env/machine.h"
 #include "wire/json_tree.h"
-
-#define STORE_DEFAULT "/var/lib/mesos/images"
 
 // ---- a store on this machine ----
 
@@ -26,8 +25,8 @@ static int run_helper(struct cli *cli, const char *command, struct error *err)
     size_t count = 0;
     arguments[count++] = "mesos-image";
     arguments[count++] = command;
-    arguments[count++] =
-        arena_printf(cli->arena, "--docker_store_dir=%s", store != NULL ? store : STORE_DEFAULT);
+    arguments[count++] = arena_printf(cli->arena, "--docker_store_dir=%s",
+                                      store != NULL ? store : IMAGE_STORE_DEFAULT);
     if (cli->output == CLI_JSON)
         arguments[count++] = "--show";
     for (size_t i = 0; i < cli->word_count; i++)
