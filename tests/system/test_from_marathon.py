@@ -85,6 +85,16 @@ def test_tasks_and_volumes_stay(cluster, master, agent):
     assert {name: starts[:-1] for name, starts in read_volumes(agent).items()} == volumes
     wait_for(lambda: len(set(list_running(master)) - set(former.task_ids)) == len(list_running(master)) == 6, 30, "six new tasks")
 
+    # Marathon's volumes also return after a loss of the state.
+    backup, volumes = service.get("/v2/groups"), read_volumes(agent)
+    service.kill()
+    wait_for(lambda: not master.state()["frameworks"][0]["connected"], what="the master to miss the service")
+    service = Marathon(cluster, master, name="second", take_over_framework=former.scheduler.framework_id, **FLAGS).start()
+    wait_for(lambda: "takes the framework over" in service.read_log(), 20, "the takeover")
+    assert service.ask("PUT", "/v2/groups", backup).status == 200
+    wait_for(lambda: all(len(read_volumes(agent)[name]) > len(starts) for name, starts in volumes.items()), 25, "tasks on all volumes")
+    assert sorted(read_volumes(agent)) == sorted(volumes)
+
 
 def test_it_takes_all_or_nothing(cluster, master, agent):
     former = FormerMarathon(master.address, cluster.directory)

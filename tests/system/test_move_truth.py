@@ -150,6 +150,7 @@ def test_an_agent_with_a_refused_flag_does_not_move(cluster, serve):
     assert subjects(report, "note", "running executors go on under --authenticate_http_executors") == [NAME]
     assert mesos("move -q") == "127.0.0.1\n"
     assert "Do not go on" in mesos("move odd", cli.FAILED)
+    assert look(mesos, "--accept")["targets"] == [NAME]  # as for a lost task
     look(mesos, "--accept odd")
     assert mesos("move -q") == "127.0.0.1\nodd\n"
     odd.flags["hooks"] = "another"

@@ -109,3 +109,11 @@ const char *id_of_task(struct arena *arena, const char *task_id, const char **re
     *ret_instance_id = arena_strndup(arena, task_id, size + strcspn(task_id + size, "."));
     return app;
 }
+
+const char *id_of_label(struct arena *arena, const char *label)
+{
+    const char *instance_id, *dot = strrchr(label, '.');
+    if (dot != NULL && strstr(label, ".instance-") == NULL)
+        label = arena_printf(arena, "%.*s.instance-", (int)(dot - label), label);
+    return id_of_task(arena, label, &instance_id);
+}

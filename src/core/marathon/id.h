@@ -27,3 +27,6 @@ char *id_reverse(struct arena *arena, const char *id);
 // Returns the app's id for a task's or an instance's id: "/shop/web" for
 // "shop_web.instance-UUID._app.1". Returns NULL if the id has another form.
 const char *id_of_task(struct arena *arena, const char *task_id, const char **ret_instance_id);
+// The same for a reservation's label. Marathon's may be "shop_web.UUID" or
+// "shop_web.marathon-UUID".
+const char *id_of_label(struct arena *arena, const char *label);

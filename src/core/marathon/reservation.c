@@ -626,6 +626,13 @@ static void follow_agent(struct marathon *m, const Mesos__V1__Offer *offer)
     }
 }
 
+// Marathon has a pod's volume at its bare name.
+static bool is_at(const char *offered, const char *path)
+{
+    const char *slash = strrchr(path, '/');
+    return strcmp(offered, path) == 0 || (slash != NULL && strcmp(offered, slash + 1) == 0);
+}
+
 // Returns the offer's volume at `path` of the reservation `label`, or NULL.
 static const Mesos__V1__Resource *find_volume(const struct marathon *m,
                                               const Mesos__V1__Offer *offer, const char *label,
@@ -634,7 +641,7 @@ static const Mesos__V1__Resource *find_volume(const struct marathon *m,
     for (size_t i = 0; i < offer->n_resources; i++) {
         const Mesos__V1__Resource *one = offer->resources[i];
         if (is_volume(one) && text_is_equal(own_label(m, one), label) &&
-            one->disk->volume != NULL && strcmp(one->disk->volume->container_path, path) == 0)
+            one->disk->volume != NULL && is_at(one->disk->volume->container_path, path))
             return one;
     }
     return NULL;
@@ -645,7 +652,7 @@ static const Mesos__V1__Resource *find_volume(const struct marathon *m,
 static void inherit(struct marathon *m, const Mesos__V1__Offer *offer, const char *label,
                     struct arena *arena)
 {
-    const char *instance_id, *app_id = id_of_task(arena, label, &instance_id);
+    const char *app_id = id_of_label(arena, label);
     struct app *app = app_id != NULL ? app_find(m, app_id) : NULL;
     if (app == NULL || app->spec.volume_count == 0)
         return;

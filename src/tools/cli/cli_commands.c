@@ -105,8 +105,8 @@ static const struct cli_command single_commands[] = {
                 "the former leader.",
                 NULL, 0},
                {0, "accept", NULL,
-                "Accept what was lost or differs, say that the settings of each `needs` were "
-                "changed, and record the cluster anew.",
+                "Accept what was lost or differs, and record the cluster anew. It also says that "
+                "the `needs` of the leader, and of each AGENT, are met.",
                 NULL, 0},
                {0, "record", "FILE", "Keep the record here. Default: ~/.mesos/move.json.", NULL,
                 CLI_FILE},

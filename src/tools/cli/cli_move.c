@@ -305,7 +305,8 @@ static const char *verdict_of(const struct move *m)
     if (has(m, MOVE_LOST))
         return "Do not go on. Find the cause of the loss, then use --accept.";
     if (is_blocked(m) && !has(m, MOVE_BLOCKS))
-        return "Do not go on. Change the settings that Meseta will start with, then use --accept.";
+        return "Do not go on. Change the settings that Meseta will start with. Then use --accept, "
+               "for an agent with its host name.";
     if (is_blocked(m))
         return "Do not go on. Remove what blocks the step first.";
     return m->step == MOVE_DONE ? "The move is complete." : "It is safe to go on.";

@@ -5,7 +5,7 @@
 // flags are checked once.
 //
 // A running daemon shows the flags that it was started with, not those in its files. So only the
-// operator can say that a need is met, with --accept.
+// operator can say that a need is met, with --accept. An agent must be named for that.
 
 #include <string.h>
 
@@ -23,10 +23,10 @@ struct sets {
 };
 
 // Returns whether the need is still open.
-static bool add_need(struct move *m, const char *subject, const char *text)
+static bool add_need(struct move *m, const char *subject, const char *text, bool is_meant)
 {
     const char *key = arena_printf(m->cli->arena, "%s %s", subject, text);
-    if (m->accepts_needs)
+    if (m->accepts_needs && is_meant)
         map_put(&m->accepted, key, m);
     bool is_open = !map_has(&m->accepted, key);
     move_find(m, is_open ? MOVE_NEEDS : MOVE_NOTE, subject, "%s%s",
@@ -38,7 +38,7 @@ void move_need_of_leader(struct move *m, const char *text)
 {
     // A master of Meseta that stands has got past its flags, and speaks for its own ACLs.
     if (move_count_masters(m, MOVE_MESETA) == 0)
-        m->is_switch_blocked |= add_need(m, m->leader_name, text);
+        m->is_switch_blocked |= add_need(m, m->leader_name, text, true);
 }
 
 static void complain(struct sets *sets, const char *subject, const char *complaint)
@@ -46,7 +46,7 @@ static void complain(struct sets *sets, const char *subject, const char *complai
     const char *text = arena_printf(sets->m->cli->arena, "other flags: %s", complaint);
     struct move_agent *agent = map_get(&sets->agents, subject);
     if (agent != NULL)
-        agent->is_blocked |= add_need(sets->m, subject, text);
+        agent->is_blocked |= add_need(sets->m, subject, text, sets->m->cli->word_count > 0);
     else
         move_need_of_leader(sets->m, text);
 }
