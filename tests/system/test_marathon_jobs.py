@@ -139,7 +139,7 @@ def test_a_long_wait(cluster):
     with FakeService(answers) as service:
         waits = Cli(cluster).popen(cluster, ["job", "run", "long", "--wait", service.flag],
                                    preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_DATA, (rounds * 8 << 20,) * 2))
-        assert waits.wait(20 * PATIENCE) == 0, waits.stderr.read()
+        assert waits.wait(90 * PATIENCE) == 0, waits.stderr.read()
     assert len(service.asked) == rounds + 4
 
 

@@ -119,6 +119,7 @@ def test_an_app_changes_and_goes_back(marathon, pages):
     page.click("#apply")
     wait_for(lambda: marathon.get("/v2/apps/shop/web")["app"]["env"] == {"COLOUR": "blue"})
     page.wait("location.hash == '#/apps/shop/web'")
+    page.expected = ["404.*/shop/web"]  # a request for the app may be under way
     press(page, "Delete")
     press(page, "Delete this app", "dialog[open]")
     page.wait("location.hash == '#/group/shop'")
@@ -274,6 +275,7 @@ def test_a_pod(marathon, pages):
     page.run("document.querySelectorAll('#instances li')[1].querySelector('.links a').click()")
     page.wait_text("I am two", "document.querySelector('.reader')")
     page.run("location.hash = '#/pods/pair'")
+    page.expected = ["404.*/pair"]  # a request for the pod may be under way
     press(page, "Delete")
     press(page, "Delete this pod", "dialog[open]")
     page.wait_text("No pod yet")
