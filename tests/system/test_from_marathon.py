@@ -7,8 +7,9 @@ import json
 import os
 import uuid
 
-import harness
 import pytest
+
+import harness
 from former_marathon import FLAGS, ROLE, FormerMarathon
 from harness import wait_for
 from marathon_service import Marathon

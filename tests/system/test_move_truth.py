@@ -8,9 +8,10 @@ import struct
 import subprocess
 import sys
 
+import pytest
+
 import cli
 import harness
-import pytest
 import raw_protobuf
 import zookeeper
 from harness import find_port, make_task, wait_for
