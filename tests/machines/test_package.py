@@ -156,6 +156,15 @@ def test_an_agents_machine_keeps_its_master_off_and_its_settings(lab, apache, wa
         check_launches(a1)
 
 
+def test_a_purge_before_apaches_package_is_back(lab, apache):
+    m1 = lab.boot("m1")
+    apache_package.install(m1, apache)
+    m1.check("echo 2 >/etc/mesos-master/quorum; echo /srv >/etc/mesos-master/work_dir; systemctl disable mesos-slave")
+    m1.install()
+    assert "--reinstall" in m1.check("apt-get -y purge meseta")
+    assert m1.check("cat /etc/mesos-master/{quorum,work_dir} /etc/mesos/zk").split() == ["2", "/srv", "zk://localhost:2181/mesos"]
+
+
 def test_a_masters_machine_gets_all_programs_at_once(lab, apache):
     m1 = lab.boot("m1")
     apache_package.install(m1, apache)
