@@ -65,6 +65,7 @@ struct agent_daemon {
     struct timer core_timer; // the core's next deadline
     struct timer disk_timer;
     bool is_collecting;                // old sandboxes are being removed in batches (disk.c)
+    int64_t batch_deadline;            // monotonic; the next batch waits no longer for the last
     char *attached_id;                 // agent id whose sandboxes are in /files
     uint64_t trash_mark;               // random; marks the trash names of this process
     uint64_t trash_count;              // paths moved away so far

@@ -68,12 +68,15 @@ double agent_disk_used(const struct statvfs *fs)
 static bool collect(struct agent_daemon *d, const struct statvfs *fs)
 {
     const struct agent_gc *gc = &d->agent->gc;
-    if (gc->removing > 0) // the usage is about to fall
+    struct instant now = env_now(d->env);
+    // The usage is about to fall. But a removal that hangs must not stop all others.
+    if (d->is_collecting && gc->removing > 0 && now.mono < d->batch_deadline)
         return true;
     if (d->is_collecting && !gc->has_more)
         return d->is_collecting = false;
     double used = agent_readiness_lacks_room(fs) ? 1 : agent_disk_used(fs);
-    agent_disk_usage(d->agent, used, env_now(d->env));
+    agent_disk_usage(d->agent, used, now);
+    d->batch_deadline = time_add(now.mono, d->flags->disk_watch_interval);
     d->is_collecting = gc->has_more;
     return d->is_collecting;
 }
