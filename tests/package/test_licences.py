@@ -27,6 +27,12 @@ def unpack(pattern, folder):
         archive.extractall(folder)
 
 
+@pytest.fixture(scope="module", autouse=True)
+def sources(dist):
+    missing = os.path.join(DIST, OWN, "sources", "MISSING")
+    assert not os.path.exists(missing), "The mirror lacks the sources in %s. Try another MIRROR, or SECURITY=no." % missing
+
+
 def test_each_licence_and_source_is_there(tmp_path):
     unpack(glob.escape(DIST) + "/meseta-*-linux-%s.tar.xz" % OWN, tmp_path)
     unpack(glob.escape(DIST) + "/meseta-*-sources.tar", tmp_path)
