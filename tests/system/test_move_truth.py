@@ -26,6 +26,7 @@ from test_takeover import list_lines, make_mesos  # noqa: F401
 
 ANY = {"type": "ANY"}
 VIEWS = {"view_flags": "flags", "view_frameworks": "users", "view_tasks": "users", "view_executors": "users", "view_roles": "roles",
+         "view_containers": "users", "view_standalone_containers": "users",
          "get_quotas": "roles", "get_maintenance_schedules": "machines", "get_maintenance_statuses": "machines"}
 with_zookeeper = pytest.mark.skipif(not zookeeper.is_installed(), reason="needs zookeeper and java")
 
@@ -50,6 +51,8 @@ def test_the_views_that_a_master_checks_are_enough(cluster):
     master = cluster.start_master(acls=strict(), registry="replicated_log")
     assert look(cli.Cli(cluster, master))["step"] == "done"
     assert master.get("/registry/backup").status == 200
+    closed = cluster.start_master(acls=strict("view_containers"), registry="replicated_log")
+    assert closed.get("/registry/backup").status == 403  # as in earlier releases
 
 
 def test_a_leader_names_the_rule_that_is_missing(cluster):

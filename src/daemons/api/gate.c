@@ -158,23 +158,14 @@ static bool is_about_objects(enum action action)
     return acls_has_objects(action) && !is_view(action) && action != ACTION_GET_ENDPOINT_WITH_PATH;
 }
 
-// The next kind of rules that hides something from `who`, or NULL. ACTION_VIEW_ROLE guards a
-// master's registry, which has no containers.
-static const char *find_hidden(const struct principal *who, enum action action, size_t *position)
+const char *principal_next_hidden(const struct principal *who, size_t *position)
 {
     while (who->acls != NULL && *position < ARRAY_COUNT(views)) {
         enum action view = views[(*position)++];
-        bool counts = action != ACTION_VIEW_ROLE ||
-                      (view != ACTION_VIEW_CONTAINER && view != ACTION_VIEW_STANDALONE_CONTAINER);
-        if (counts && !acls_allow_all(who->acls, who->name, view))
+        if (!acls_allow_all(who->acls, who->name, view))
             return action_kind(view);
     }
     return NULL;
-}
-
-const char *principal_next_hidden(const struct principal *who, size_t *position)
-{
-    return find_hidden(who, ACTION_VIEW_ROLE, position);
 }
 
 // `is_all`: no object is named, so a viewing action must be allowed for all of them.
@@ -189,7 +180,7 @@ static bool may(const struct http_request *r, enum action action, const char *ob
     if (router->judge != NULL)
         return router->judge(router->judge_ctx, who, action, object);
     if (is_all && is_view(action))
-        ret_reason->kind = find_hidden(who, action, &(size_t){0});
+        ret_reason->kind = principal_next_hidden(who, &(size_t){0});
     if (ret_reason->kind != NULL)
         return false;
     return acls_allow(router->acls, who->name, action, object, ret_reason);

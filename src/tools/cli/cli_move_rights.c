@@ -19,6 +19,8 @@ static const char *const views[] = {
     "view_tasks",
     "view_executors",
     "view_roles",
+    "view_containers",
+    "view_standalone_containers",
     "get_quotas",
     "get_maintenance_schedules",
     "get_maintenance_statuses",
