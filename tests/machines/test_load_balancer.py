@@ -6,9 +6,10 @@ import http.client
 import json
 import threading
 
+import pytest
+
 import disks
 import harness
-import pytest
 from lab import wait_for
 from test_catalogue_haproxy import make_app
 

@@ -22,7 +22,8 @@ MESOS = os.environ.get("MESETA_MESOS")
 PAGE = "docs/migration.md"
 OPERATOR, FRAMEWORK = ("ops", "ops-secret"), ("framework", "framework-secret")
 OBJECTS = {"flags": "flags", "frameworks": "users", "tasks": "users", "executors": "users", "roles": "roles", "endpoints": "paths",
-           "quotas": "roles", "weights": "roles", "schedules": "machines", "statuses": "machines", "agents": "agents", "containers": "users"}
+           "quotas": "roles", "weights": "roles", "schedules": "machines", "statuses": "machines", "agents": "agents",
+           "containers": "users"}
 MASTER = """
 cd /etc/mesos-master
 echo 2 >quorum

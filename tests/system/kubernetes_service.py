@@ -8,12 +8,13 @@ import shutil
 import subprocess
 import time
 
+import pytest
+
 import cli
 import harness
 import imaged
 import leftovers
 import netns
-import pytest
 import registry
 from harness import PATIENCE
 

@@ -9,6 +9,7 @@ import signal
 import subprocess
 
 import pytest
+
 from harness import BIN, ROOT, is_running, make_task, scalar, wait_for, wait_for_text
 
 

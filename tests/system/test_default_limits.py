@@ -6,6 +6,7 @@ import signal
 import subprocess
 
 import pytest
+
 from harness import BIN, ROOT, make_task, wait_for, wait_for_text
 
 CGROUPS = "/sys/fs/cgroup"

@@ -6,6 +6,7 @@ import subprocess
 import time
 
 import pytest
+
 from harness import make_task, wait_for
 from test_registry_disk import Disk
 

@@ -6,6 +6,7 @@ import os
 import subprocess
 
 import pytest
+
 import registry as registries
 from harness import BIN, make_task, wait_for
 from imaged import image, make_base, run, start_agent

@@ -3,8 +3,9 @@
 
 import json
 
-import netns
 import pytest
+
+import netns
 import zookeeper
 from group import Masters
 from harness import BIN, is_running, make_task, wait_for

@@ -9,6 +9,7 @@ import sys
 import types
 
 import pytest
+
 from harness import BUILD, PATIENCE, ROOT
 
 pytestmark = pytest.mark.root

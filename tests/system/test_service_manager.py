@@ -13,6 +13,7 @@ import socket
 import subprocess
 
 import pytest
+
 from group import Masters, find_ports
 from harness import BIN, ROOT, find_port, wait_for
 from marathon_service import Marathon

@@ -12,8 +12,9 @@ turns it on in its pytest_configure, with `config.pluginmanager.import_plugin("v
 import json
 import os
 
-import crashes
 import pytest
+
+import crashes
 
 CPU_AT_START = pytest.StashKey()
 HAS_CRASHED = pytest.StashKey()
