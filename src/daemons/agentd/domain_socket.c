@@ -21,6 +21,7 @@
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "env/service.h"
 #include "model/contact.h"
 #include "net/http_origin.h"
 
@@ -58,9 +59,9 @@ static int make_socket(const char *path, int *ret_fd, struct error *err)
 // Counts the sockets from systemd that have this name, or no name. *ret_fd is the first of them.
 static int count_passed(const char *name, int *ret_fd)
 {
-    const char *pid = getenv("LISTEN_PID");
-    const char *count = getenv("LISTEN_FDS");
-    const char *names = getenv("LISTEN_FDNAMES");
+    const char *pid = service_variable("LISTEN_PID");
+    const char *count = service_variable("LISTEN_FDS");
+    const char *names = service_variable("LISTEN_FDNAMES");
     if (pid == NULL || count == NULL || strtol(pid, NULL, 10) != getpid())
         return 0;
     int found = 0;

@@ -65,6 +65,14 @@ void service_take_variables(void)
     wants_priorities = values[LOG_PRIORITIES] != NULL || is_journal(STDERR_FILENO);
 }
 
+const char *service_variable(const char *name)
+{
+    for (size_t i = 0; i < ARRAY_COUNT(names); i++)
+        if (strcmp(names[i], name) == 0)
+            return values[i];
+    return NULL;
+}
+
 void service_restore_variables(void)
 {
     for (size_t i = 0; i < ARRAY_COUNT(names); i++)

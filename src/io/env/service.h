@@ -13,6 +13,8 @@
 // Takes systemd's variables out of the environment, so that no child inherits them. Call it before
 // the first thread starts.
 void service_take_variables(void);
+// One of these as it was at the start, or NULL.
+const char *service_variable(const char *name);
 // Puts them back, for a process that is about to execute itself anew.
 void service_restore_variables(void);
 // Whether lines on standard error must begin with their priority, such as "<6>". That is so for
