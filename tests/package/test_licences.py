@@ -13,7 +13,7 @@ from new_debian import ROOT, run
 
 OWN = os.uname().machine
 DIST = os.environ.get("MESETA_DIST", os.path.join(ROOT, "build-dist"))
-UNDER_THE_LGPL = ["glibc", "libxcrypt", "acl", "nettle", "libseccomp", "raft"]
+UNDER_THE_LGPL = ["glibc", "libxcrypt", "acl", "nettle", "libseccomp"]
 
 
 @pytest.fixture(scope="module", autouse=True)
