@@ -192,6 +192,8 @@ def test_a_new_installation_and_its_purge(lab):
     m1.check("apt-get -y purge meseta mesos; [ ! -e /proc/%d ]; systemctl stop framework || true" % task)
     m1.wait("! pgrep -f '[/]mesos-'", timeout=30)
     assert m1.check(LEFTOVERS) == ""
+    m1.install()
+    m1.check("ls /etc/mesos-slave/container_limits")
 
 
 def test_a_machine_that_never_had_mesos_goes_to_it(lab, apache):

@@ -143,6 +143,7 @@ def test_an_upgrade_under_a_task(lab):
     m1.wait("journalctl -t mesos-slave -p info..info _PID=$(systemctl show -p MainPID --value mesos-slave) | grep Reregistered")
     m1.check(f"kill -0 {pid}")
 
+    assert m1.run("mesos-init-wrapper end-tasks", "ann") == (1, "mesos-init-wrapper: only root can end the agent's tasks.\n")
     m1.check(f"mesos-init-wrapper end-tasks; test -e /var/tmp/saved; test ! -e /proc/{pid}")
     assert m1.run("systemctl is-active mesos-slave")[1] == "inactive\n"
     m1.check("systemctl start mesos-slave")

@@ -245,10 +245,22 @@ def test_what_is_no_flag_is_skipped_and_named(etc):
     for name in ("quorum.dpkg-old", "quorum~", "quorum.bak", ".hidden"):
         etc.write("etc/mesos-master/" + name, "2\n")
     etc.write("etc/mesos-master/attributes/rack", "a\n")
-    os.symlink("/nowhere", os.path.join(etc.root, "etc/mesos-master/roles"))
+    os.symlink("/nowhere", os.path.join(etc.root, "etc/mesos-master/roles.old"))
     assert etc.arguments("master") == ["--quorum=1"]
     for name in ("quorum.dpkg-old", "quorum~", "quorum.bak", "attributes"):
         assert "mesos-init-wrapper: skipped %s/etc/mesos-master/%s: " % (etc.root, name) in etc.stderr
+
+
+@pytest.mark.parametrize("role, path", [
+    ("marathon", "mesos-marathon/http_credentials"), ("slave", "mesos-slave/?authenticate_http_readonly"), ("slave", "mesos-agent"),
+    ("slave", "mesos-slave/resources/cpus"), ("master", "default/mesos"), ("master", "mesos/masters")])
+def test_a_link_to_a_missing_setting_stops_the_start(etc, role, path):
+    link = etc.write("etc/" + path, "")
+    os.unlink(link)
+    os.symlink("/nowhere", link)
+    process = etc.start(role)
+    assert link + " is a link to /nowhere, which is missing" in process.communicate(timeout=20)[1]
+    assert process.returncode == 1 and not os.path.exists(etc.told)
 
 
 def test_a_limit_that_cannot_be_set_stops_nothing(etc):
