@@ -17,6 +17,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "container/default_limits.h"
 #include "env/machine.h"
 #include "env/program.h"
 #include "replica/own_login.h"
@@ -605,6 +606,7 @@ int agent_daemon_new(struct env *env, const struct agent_flags *flags,
         agent_daemon_free(d);
         return r;
     }
+    default_limits_report(d->containerizer);
     agent_address_start(d);
     agent_identity_note(d);
     agent_disks_check(d);

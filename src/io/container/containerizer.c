@@ -230,7 +230,6 @@ static int prepare(struct containerizer *c, struct error *err)
         (code = isolation_check_promises(&c->options, &c->isolation, err)) < 0 ||
         (code = container_lock_files(c, err)) < 0)
         return code;
-    default_limits_report(c);
     code = watch_events(c, err);
     const struct isolator *const *at = c->isolation.isolators;
     for (; code == 0 && *at != NULL; at++)

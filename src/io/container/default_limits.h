@@ -16,5 +16,5 @@ int default_limits_check(const struct containerizer_options *options, struct err
 // Adds the isolators and options for those limits that are possible. Call it before the cgroup
 // driver is made.
 void default_limits_choose(struct containerizer *c);
-// Warns if an agent of root limits nothing. Call it once the cgroup driver is made.
+// Warns if an agent of root limits nothing. Call it once the agent has started.
 void default_limits_report(const struct containerizer *c);
