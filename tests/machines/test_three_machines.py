@@ -52,10 +52,12 @@ class Cluster:
         return labs.wait_for(is_well, "three agents with %d tasks" % count, 300)
 
     def check_nothing_changed(self, but=None):
+        if but is not None:  # the master shows its former tasks until it is back
+            count = len(self.tasks[but].splitlines())
+            labs.wait_for(lambda: len(but.run(LOOK)[1].splitlines()) == count, "new tasks on " + but.name, 300)
+            self.tasks[but] = but.check(LOOK)
         state = self.wait_until_well(sum(len(tasks.splitlines()) for tasks in self.tasks.values()))
         for machine in self.machines:
-            if machine is but:
-                self.tasks[machine] = machine.check(LOOK)
             assert machine.check(LOOK) == self.tasks[machine], machine.name
         return state
 

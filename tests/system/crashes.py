@@ -89,7 +89,7 @@ class WatchedPopen(subprocess.Popen):
 
     def communicate(self, *arguments, **options):
         outputs = super().communicate(*arguments, **options)
-        for output in outputs:
+        for output in () if self.line.startswith("git ") else outputs:  # git prints our sources, which have these texts
             search(output, "the output of " + self.line[:1000])
         return outputs
 

@@ -31,7 +31,7 @@ OWN = {"id", "pid", "start_time", "elected_time", "leader", "leader_info", "log_
        "git_sha", "git_branch", "git_tag", "flags", "port", "registered_time", "reregistered_time", "reregister_time",
        "completed_tasks", "completed_frameworks", "completed_executors", "offers", "offered_resources", "offered_resources_full",
        "master", "timestamp", "unregistered_time", "allocation_info", "estimated_drain_start_time",
-       "estimated_drain_start_time_seconds"}
+       "estimated_drain_start_time_seconds", "meseta_version"}
 
 
 def find_missing(old, new, path=""):
