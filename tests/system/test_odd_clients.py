@@ -177,7 +177,8 @@ def test_more_connections_than_files(cluster):
     scheduler.run("true")
 
 
-def test_downloads_that_nobody_reads(cluster):
+@pytest.mark.parametrize("is_burst", [False, True])
+def test_downloads_that_nobody_reads(cluster, is_burst):
     """A program that forgets its connections, with an answer on each, keeps nobody else out."""
     log = cluster.path("log")
     with open(log, "wb") as file:
@@ -191,9 +192,16 @@ def test_downloads_that_nobody_reads(cluster):
         except OSError:
             return False
     try:
-        for _ in range(250):
-            forgotten.append(connect(master))
-            forgotten[-1].sendall(b"GET /files/download?path=/master/log HTTP/1.1\r\nHost: h\r\n\r\n")
+        if is_burst:  # all are let in before the first one has opened its file
+            forgotten = [connect(master) for _ in range(150)]
+            assert serves()
+        for number in range(len(forgotten) or 250):
+            if not is_burst:
+                forgotten.append(connect(master))
+            forgotten[number].sendall(b"GET /files/download?path=/master/log HTTP/1.1\r\nHost: h\r\n\r\n")
+        for sock in forgotten if is_burst else []:
+            sock.recv(1)
+        wait_for(lambda: len(os.listdir("/proc/%d/fd" % master.pid)) < 198, what="descriptors for the registry and the log")
         wait_for(lambda: all(wait_for(serves, 60, "an answer") for _ in range(5)), what="answers")
         cluster.start_agent(master)
     finally:

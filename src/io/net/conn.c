@@ -610,6 +610,11 @@ size_t conn_queue_size_max(const struct conn *conn)
     return conn->server->options.queue_size_max;
 }
 
+bool conn_may_send_file(const struct conn *conn)
+{
+    return server_may_send_file(conn->server);
+}
+
 void conn_set_file(struct conn *conn, struct file_sender *file)
 {
     conn->server->file_count += file != NULL;

@@ -119,6 +119,7 @@ void conn_break_later(struct conn *conn);
 void conn_keep_open(struct conn *conn);
 // Resumes delivering parts of the body.
 void conn_resume_parts(struct conn *conn);
+bool conn_may_send_file(const struct conn *conn); // whether a descriptor is free for that
 // Registers the sender of http_respond_file(). It runs until it calls conn_answered().
 void conn_set_file(struct conn *conn, struct file_sender *file);
 // The same for a blob, sent as a response or on a stream.

@@ -79,6 +79,8 @@ struct http_server {
 
 // server.c
 void server_release(struct http_server *server);
+// Whether another file may stay open. With no descriptor left, nobody could connect to make room.
+bool server_may_send_file(const struct http_server *server);
 const char *server_date(struct http_server *server);
 int64_t server_phase_limit(const struct http_server *server, enum conn_phase phase);
 void server_watch_phase(struct http_server *server, enum conn_phase phase);

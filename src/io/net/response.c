@@ -332,6 +332,11 @@ void http_respond_file(struct http_request *r, int status, const char *content_t
         return;
     }
     struct conn *conn = r->conn;
+    if (!conn_may_send_file(conn)) {
+        close(fd);
+        http_respond_text(r, 503, "Too many files are open (ulimit -n). Try again later.");
+        return;
+    }
     struct answer a = {
         .status = status,
         .content_type = content_type,

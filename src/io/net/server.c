@@ -18,7 +18,8 @@
 
 enum {
     BACKLOG = 4096,
-    FDS_KEPT = 32, // descriptors reserved for other uses
+    FDS_KEPT = 32,          // descriptors reserved for other uses
+    FDS_KEPT_FOR_FILES = 8, // of those: downloads still work when connections have all the others
 };
 
 #define REFUSALS_TOLD_NS (60 * NS_PER_S) // the least time between two warnings
@@ -96,6 +97,12 @@ const char *server_date(struct http_server *server)
 static bool is_short_of_descriptors(const struct http_server *server)
 {
     return transport_count() + server->file_count + FDS_KEPT > server->fd_limit;
+}
+
+bool server_may_send_file(const struct http_server *server)
+{
+    return transport_count() + server->file_count + FDS_KEPT - FDS_KEPT_FOR_FILES <=
+           server->fd_limit;
 }
 
 // Makes room when no connection is idle. The search is linear, so a failed one isn't repeated at
