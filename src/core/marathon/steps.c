@@ -199,6 +199,7 @@ bool steps_pause(struct marathon *m, struct deployment *d, struct plan_action *a
         return false;
     action->paused_at = marathon_now_ms(m);
     marathon_keep(m, "deployment", d->id);
+    event_deployment(m, "deployment_info", d); // no instance may have changed at this moment
     return true;
 }
 
