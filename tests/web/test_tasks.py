@@ -125,7 +125,8 @@ def test_maintenance(cluster, master, agent, pages):
     assert answer.status == 200, answer.text
     page.wait("document.querySelectorAll('#window-0 tr[data-row]').length === 2")
     assert re.search(r"for 60 min|for 1 h", page.text("#window-0 h2")) and "begins in 2 h" in page.text("#window-0")
-    assert {row[1] for row in page.rows("#window-0")} == {"Draining"}
+    # The machines' states come by a request of their own.
+    wait_for(lambda: {row[1] for row in page.rows("#window-0")} == {"Draining"}, what="both machines to drain")
     assert master.post("/machine/down", json.dumps([{"hostname": "elsewhere", "ip": "10.0.0.2"}])).status == 200
     page.wait_text("Down", "document.querySelector('#window-0')")
     look_at(page, "maintenance")
