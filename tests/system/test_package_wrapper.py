@@ -263,6 +263,24 @@ def test_a_link_to_a_missing_setting_stops_the_start(etc, role, path):
     assert process.returncode == 1 and not os.path.exists(etc.told)
 
 
+@pytest.mark.parametrize("line, complaint", [
+    ("MARATHON_HTTP_CREDENTIALS=ops:a(b", "see its line 2"), ("MARATHON_HTTP_CREDENTIALS=ops:it's", "see its line 2"),
+    ("MARATHON_HTTP_CREDENTIALS=ops:a&nowhere", "not found"), ("MARATHON_HTTP_CREDENTIALS = ops:a", "not found"),
+    (". /nowhere/secrets.env", "reads /nowhere/secrets.env")])
+def test_a_line_that_the_shell_cannot_carry_out_stops_the_start(etc, line, complaint):
+    path = etc.write("etc/default/mesos-marathon", "IP=127.0.0.1\n%s\nLOGS=\n" % line)
+    process = etc.start("marathon")
+    said = process.communicate(timeout=20)[1]
+    assert path in said and complaint in said and "ops:" not in said
+    assert process.returncode == 1 and not os.path.exists(etc.told)
+
+
+def test_lines_that_only_test_something_stop_nothing(etc):
+    other = etc.write("etc/other", "PORT=5055\n[ -f /nowhere ] && IP=1\n")
+    etc.write("etc/default/mesos-master", "ZK=`cat /nowhere`\n[ -f /nowhere ] && . /nowhere\n. %s\n" % other)
+    assert etc.arguments("master") == ["--port=5055"]
+
+
 def test_a_limit_that_cannot_be_set_stops_nothing(etc):
     etc.write("etc/default/mesos", "ULIMIT='-n 1000000000000'\n")
     etc.run("master")
