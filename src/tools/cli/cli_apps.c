@@ -500,7 +500,9 @@ const struct cli_command cli_app_commands[] = {
     {.name = "app deploy",
      .summary = "Create or update apps from a file.",
      .help = "FILE contains JSON: an app, a pod, a list of apps, or a group with its apps. Give a "
-             "dash to read standard input. Omitted fields get their defaults.",
+             "dash to read standard input. Omitted fields get their defaults. A group replaces the "
+             "one that exists: apps that the file lacks are deleted without a question, and so are "
+             "their persistent volumes.",
      .words = {ONE("FILE", CLI_FILE)},
      .flags = {AT_SERVICE,
                FORCE,
