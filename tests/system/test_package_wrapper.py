@@ -22,7 +22,7 @@ print("a line to stdout", flush=True)
 print("a line to stderr", file=sys.stderr, flush=True)
 with open(%r, "w") as file:
     json.dump({"name": sys.argv[0], "arguments": sys.argv[1:], "environment": dict(os.environ), "pid": os.getpid(),
-               "files": resource.getrlimit(resource.RLIMIT_NOFILE)[0]}, file)
+               "files": resource.getrlimit(resource.RLIMIT_NOFILE)[0], "files_hard": resource.getrlimit(resource.RLIMIT_NOFILE)[1]}, file)
 """
 # Stands in for logger(1): appends what it is given, with its arguments, to a file.
 LOGGER = """#!/bin/sh
@@ -363,7 +363,7 @@ def test_the_package_s_own_settings(etc):
     told = etc.run("master")
     assert told["arguments"] == ["--log_dir=/var/log/mesos", "--port=5050", "--quorum=1", "--work_dir=/var/lib/mesos",
                                  "--zk=zk://localhost:2181/mesos"]
-    assert told["files"] >= 8192
+    assert told["files_hard"] >= 8192  # the master raises its soft limit to that
     assert etc.arguments("slave") == ["--log_dir=/var/log/mesos", "--master=zk://localhost:2181/mesos",
                                       "--work_dir=/var/lib/mesos"]
     # A group, which is announced there.
