@@ -138,6 +138,21 @@ static void founding_needs_all_members_and_one_list(void **state)
     assert_string_equal(roles_of(&m[1]), "m0Vm1Vm2V");
 }
 
+// All whom the founder lists answer it, but they expect a fourth member.
+static void a_founder_with_a_shorter_list_founds_nothing(void **state)
+{
+    (void)state;
+    site_init(site, 1, 3, &result);
+    site->founder = 2;
+    m[0].listed = m[1].listed = 0xf;
+    for (size_t i = 0; i < 3; i++)
+        machine_start(&m[i]);
+    run_s(10);
+    for (size_t i = 0; i < 3; i++)
+        assert_int_equal(m[i].group->group_id, 0);
+    assert_obstacle(&m[2], "m0 has another list");
+}
+
 static void a_killed_leader_is_followed_within_a_second(void **state)
 {
     (void)state;
@@ -407,6 +422,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         STORY(founding_needs_all_members_and_one_list),
+        STORY(a_founder_with_a_shorter_list_founds_nothing),
         STORY(a_killed_leader_is_followed_within_a_second),
         STORY(a_short_pause_costs_the_lease_but_not_the_reign),
         STORY(a_hand_over_waits_for_no_timeout),

@@ -262,6 +262,46 @@ static void test_actions(void **state)
     world_close(&w);
 }
 
+static void test_requeue_waits_for_unreachable_task(void **state)
+{
+    struct world w;
+    open_world(&w, 2, state);
+    submit(&w, "", "");
+    turn(&w, 3);
+    world_lose_agent(&w, w.tasks[0].agent);
+    act(&w, "1", "requeue", "");
+    turn(&w, 3);
+    skip_time(&w, 290);
+    EXPECT(&w, 1, "G");
+    assert_int_equal(w.task_count, 1);
+    skip_time(&w, 20); // the agent is given up
+    EXPECT(&w, 1, "R");
+    assert_int_equal(w.task_count, 2);
+    world_close(&w);
+}
+
+// An agent restarts and ends two tasks. Only the one that had not begun may start again.
+static void test_restarted_agent(void **state)
+{
+    struct world w;
+    open_world(&w, 1, state);
+    submit(&w, "", "");
+    turn(&w, 3);
+    w.holds_tasks = true;
+    submit(&w, "", "");
+    world_turn(&w, 3); // a reconciliation would tell the core that the task is staging
+    for (unsigned number = 1; number <= 2; number++) {
+        task_of(&w, number, 0)->reason = REASON(AGENT_RESTARTED);
+        world_end_task(&w, task_of(&w, number, 0), TASK(GONE));
+    }
+    w.holds_tasks = false;
+    turn(&w, 30);
+    EXPECT(&w, 1, "N");
+    EXPECT(&w, 2, "R");
+    assert_int_equal(variable(task_of(&w, 2, 0), "MESOS_JOB_ATTEMPT"), 0);
+    world_close(&w);
+}
+
 // ---- conditions ----
 
 static void test_conditions(void **state)
@@ -394,6 +434,46 @@ static void test_offers_one_by_one(void **state)
     world_close(&w);
 }
 
+static void test_ranks_have_different_agents(void **state)
+{
+    struct world w;
+    open_world(&w, 2, state);
+    strcpy(w.agents[1].name, "a0"); // one agent, whose resources come in two offers
+    submit(&w, "", ",'nodes':2");
+    turn(&w, 60);
+    assert_int_equal(w.task_count, 0);
+    world_add_agent(&w);
+    turn(&w, 60);
+    assert_string_equal(world_variable(task_of(&w, 1, 1), "MESOS_JOB_HOSTS"), "a0,a2");
+    world_close(&w);
+}
+
+static bool appends(const struct world_task *task, int fd)
+{
+    const char *shell = task->info->command->arguments[2];
+    const char *redirection = strstr(shell, fd == 1 ? "exec 1>" : "exec 2>");
+    assert_non_null(redirection);
+    return redirection[strlen("exec 1>")] == '>';
+}
+
+static void test_who_appends_output(void **state)
+{
+    struct world w;
+    open_world(&w, 2, state);
+    submit(&w, "", ",'stdout':'out','stderr':'err','nodes':2");
+    submit(&w, "", ",'stdout':'out','stderr':'err','appendOutput':true");
+    submit(&w, "", ",'stdout':'out','stderr':'err','array':'0-1'");
+    turn(&w, 3);
+    act(&w, "3_0", "requeue", "");
+    turn(&w, 5);
+    for (int fd = 1; fd <= 2; fd++) {
+        assert_true(appends(task_of(&w, 1, 0), fd) && appends(task_of(&w, 1, 1), fd));
+        assert_true(appends(task_of(&w, 2, 0), fd) && appends(task_of(&w, 3, 0), fd));
+        assert_false(appends(task_of(&w, 4, 0), fd));
+    }
+    world_close(&w);
+}
+
 static void test_large_run_gets_its_turn(void **state)
 {
     struct world w;
@@ -510,6 +590,27 @@ static void test_refusals(void **state)
     for (unsigned i = 0; i < 9; i++)
         submit(&w, "", ",'array':'1-1000000','hold':true");
     assert_int_equal(post(&w, "/v1/runs", "{'run':{'cmd':'x'},'array':'1-1000000'}"), 429);
+    world_close(&w);
+}
+
+static void test_what_only_writers_may_name(void **state)
+{
+    static const char *const members[] = {
+        "'volumes':[{'containerPath':'etc','hostPath':'/etc','mode':'RW'}]",
+        "'networks':[{'mode':'container','name':'inner'}]",
+        "'secrets':{'key':{'source':'/db/key'}},'env':{'KEY':{'secret':'key'}}",
+        "'docker':{'image':'debian'}",
+    };
+    struct world w;
+    open_world(&w, 1, state);
+    for (size_t i = 0; i < ARRAY_COUNT(members); i++) {
+        const char *body = arena_printf(w.arena, "{'run':{'cmd':'x',%s}}", members[i]);
+        for (int is_writer = 0; is_writer <= 1; is_writer++) {
+            w.login = is_writer ? NULL : "ann";
+            if (post(&w, "/v1/runs", body) != (is_writer ? 201 : 403))
+                fail_msg("%s: %s", body, w.answer.body.data);
+        }
+    }
     world_close(&w);
 }
 
@@ -702,6 +803,8 @@ int main(void)
         TWICE(test_kinds_of_end),
         TWICE(test_retries),
         TWICE(test_actions),
+        TWICE(test_requeue_waits_for_unreachable_task),
+        TWICE(test_restarted_agent),
         TWICE(test_conditions),
         TWICE(test_element_by_element),
         TWICE(test_singleton),
@@ -710,9 +813,12 @@ int main(void)
         TWICE(test_query),
         TWICE(test_history),
         cmocka_unit_test(test_offers_one_by_one),
+        cmocka_unit_test(test_ranks_have_different_agents),
+        cmocka_unit_test(test_who_appends_output),
         cmocka_unit_test(test_large_run_gets_its_turn),
         cmocka_unit_test(test_yields),
         cmocka_unit_test(test_refusals),
+        cmocka_unit_test(test_what_only_writers_may_name),
         cmocka_unit_test(test_array_is_one_record),
         cmocka_unit_test(test_waiting_runs_cost_no_round),
         cmocka_unit_test(test_exactly_once),
