@@ -15,10 +15,7 @@ CALM = "30secs"
 
 
 def find_ports(count):
-    ports = set()
-    while len(ports) < count:
-        ports.add(find_port())
-    return sorted(ports)
+    return sorted(find_port() for _ in range(count))
 
 
 def process_is_running(member):

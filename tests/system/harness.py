@@ -6,10 +6,12 @@ knows what a test wants to see: that is the tests' part.
 """
 
 import base64
+import errno
 import http.client
 import json
 import os
 import queue
+import random
 import shutil
 import signal
 import socket
@@ -31,12 +33,67 @@ PATIENCE = float(os.environ.get("MESETA_PATIENCE", "4" if "asan" in os.path.base
 TERMINAL = {"TASK_FINISHED", "TASK_FAILED", "TASK_KILLED", "TASK_ERROR", "TASK_LOST", "TASK_DROPPED",
             "TASK_GONE", "TASK_GONE_BY_OPERATOR"}
 
+# A port is free between the moment when a test chooses it and the moment when its daemon listens, and again during each restart.
+# Other tests run meanwhile, in other workers and in other checkouts. So ports come from outside the range that the kernel gives
+# to connections and to bind(0), and each is claimed. A claim is an abstract Unix socket with the port in its name. Like the port,
+# it holds for one network namespace, and ends with its process.
+PORT_BLOCK_SIZE = 100
+SINGLE_PORTS = range(61000, 65000)
+PORT_BLOCKS = range(20100, 29000, PORT_BLOCK_SIZE)  # above Marathon's service ports, and below the ports that agents offer by default
+
+_port_claims = []
+
+
+def _bind(family, kind, address):
+    """The bound socket, or None if the address is in use."""
+    made = socket.socket(family, kind)
+    try:
+        made.bind(address)
+    except OSError as error:
+        made.close()
+        if error.errno != errno.EADDRINUSE:
+            raise
+        return None
+    return made
+
+
+def _is_unused(port):
+    """On all addresses, for TCP and UDP."""
+    for kind in socket.SOCK_STREAM, socket.SOCK_DGRAM:
+        probe = _bind(socket.AF_INET, kind, ("", port))
+        if probe is None:
+            return False
+        probe.close()
+    return True
+
+
+def _claim_ports(firsts, count):
+    for first in random.SystemRandom().sample(firsts, len(firsts)):  # a test may seed the common generator
+        claim = _bind(socket.AF_UNIX, socket.SOCK_STREAM, f"\0meseta-test-port-{first}")
+        if claim is None:
+            continue
+        if all(_is_unused(port) for port in range(first, first + count)):
+            _port_claims.append(claim)
+            return first
+        claim.close()
+    raise AssertionError(f"all ports from {firsts.start} to {firsts.stop - 1} are in use")
+
 
 def find_port():
-    """A port of 127.0.0.1 that nobody uses right now."""
-    with socket.socket() as s:
-        s.bind(("127.0.0.1", 0))
-        return s.getsockname()[1]
+    """A port that nobody uses, and that no other test gets."""
+    return _claim_ports(SINGLE_PORTS, 1)
+
+
+def find_task_ports():
+    """The same for an agent whose tasks listen: a range such as "20100-20199", for its resource `ports`."""
+    first = _claim_ports(PORT_BLOCKS, PORT_BLOCK_SIZE)
+    return f"{first}-{first + PORT_BLOCK_SIZE - 1}"
+
+
+def release_ports():
+    """Ends all claims of this process."""
+    while _port_claims:
+        _port_claims.pop().close()
 
 
 def wait_for(condition, timeout=10.0, what="it"):
@@ -545,7 +602,10 @@ class Daemon:
 class Cluster:
     """The daemons of one test, in a directory of their own. close() ends them and reports what was left."""
 
+    open_ones = set()  # the ports of this process stay claimed until the last one closes
+
     def __init__(self):
+        Cluster.open_ones.add(self)
         self.directory = tempfile.mkdtemp(prefix="meseta-test-")
         os.chmod(self.directory, 0o755)  # tasks of other users go through it
         self.programs = BIN  # the folder of those that are started from now on
@@ -644,6 +704,9 @@ class Cluster:
                 process.kill()
             process.wait()
         self._find_leftovers()
+        Cluster.open_ones.discard(self)
+        if not Cluster.open_ones:
+            release_ports()
         crashes.search_folder(self.directory)  # now that no mount there can hang
         if not crashes.is_watched():  # a script, without pytest
             self.complaints += crashes.take()

@@ -12,17 +12,6 @@ import leftovers
 from harness import BIN, find_port, request, wait_for
 
 
-def find_dns_port():
-    """A port that is free for both UDP and TCP."""
-    while True:
-        with socket.socket(type=socket.SOCK_DGRAM) as udp:
-            try:
-                udp.bind(("127.0.0.1", find_port()))
-                return udp.getsockname()[1]
-            except OSError:
-                continue
-
-
 class Marathon:
     """`prefix`: what its command begins with, to run it elsewhere."""
 

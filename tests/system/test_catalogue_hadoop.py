@@ -2,7 +2,7 @@
 """The catalogue's Hadoop on three agents: words are counted while nodes come, are drained, make room, and die with their agent."""
 
 from hadoop_service import MARKS, OPTIONS, TEXT, Hadoop, end_job, read_lost
-from harness import wait_for
+from harness import find_task_ports, wait_for
 from marathon_service import Marathon
 from test_operator_quota import config, update_quota
 
@@ -14,9 +14,8 @@ pytestmark = MARKS
 def test_words_while_nodes_come_and_go(cluster, master):
     agents = {}
     for n in range(1, 4):  # each a machine of its own, by its name
-        first = 31000 + 100 * n
         agents["127.0.0.%d" % n] = cluster.start_agent(master, ip="127.0.0.%d" % n, hostname="127.0.0.%d" % n,
-                                                       resources="cpus:8;mem:8000;disk:2000;ports:[%d-%d]" % (first, first + 99))
+                                                       resources="cpus:8;mem:8000;disk:2000;ports:[%s]" % find_task_ports())
     marathon = Marathon(cluster, master, mesos_role="eng", mesos_authentication_principal="marathon").start()
     hadoop = Hadoop(cluster, master)
 
@@ -56,8 +55,7 @@ def test_words_while_nodes_come_and_go(cluster, master):
 def test_nodes_go_when_quotas_move(cluster, master):
     """Another role asks for what it was promised, while a job fills the cluster: nodes make room, at last all of them, and no job fails."""
     for n in range(1, 4):  # with room for one node each, beside the servers
-        first = 31000 + 100 * n
-        cluster.start_agent(master, ip="127.0.0.%d" % n, hostname="127.0.0.%d" % n, resources="cpus:1.7;mem:8000;disk:2000;ports:[%d-%d]" % (first, first + 99))
+        cluster.start_agent(master, ip="127.0.0.%d" % n, hostname="127.0.0.%d" % n, resources="cpus:1.7;mem:8000;disk:2000;ports:[%s]" % find_task_ports())
     marathon = Marathon(cluster, master, mesos_role="eng", mesos_authentication_principal="marathon").start()
     web = Marathon(cluster, master, name="web", mesos_role="web", framework_name="web").start()
     hadoop = Hadoop(cluster, master, nodes=0)

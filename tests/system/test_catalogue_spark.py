@@ -12,7 +12,7 @@ import pytest
 import cli
 import harness
 import java
-from harness import BUILD, PATIENCE, wait_for
+from harness import BUILD, PATIENCE, find_task_ports, wait_for
 from marathon_service import Marathon
 from test_spark import HOME, JOB, JOINED, QUICK, listens
 
@@ -25,7 +25,7 @@ pytestmark = [
 def test_a_job_through_the_dispatcher(cluster, master):
     port = harness.find_port()
     # The shuffle service is on each agent that has its port; here they are one machine.
-    for n, ports in ((1, "31100-31199,%d-%d" % (port, port)), (2, "31200-31299")):
+    for n, ports in ((1, "%s,%d-%d" % (find_task_ports(), port, port)), (2, find_task_ports())):
         cluster.start_agent(master, ip="127.0.0.%d" % n, hostname="127.0.0.%d" % n, resources="cpus:4;mem:3000;disk:1024;ports:[%s]" % ports)
     marathon = Marathon(cluster, master).start()
     mesos = cli.Cli(cluster, master, SPARK_LOCAL_DIRS=cluster.directory)

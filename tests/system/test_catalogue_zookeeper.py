@@ -13,7 +13,7 @@ import pytest
 
 import cli
 import zookeeper
-from harness import PATIENCE, wait_for
+from harness import PATIENCE, find_task_ports, wait_for
 from marathon_service import Marathon
 
 pytestmark = pytest.mark.skipif(not zookeeper.is_installed(), reason="needs Debian's packages zookeeper and default-jre-headless")
@@ -28,8 +28,7 @@ SMALL = ["--set=mem=256", "--set=disk=64", "--set=cpus=0.1"]
 @pytest.fixture
 def marathon(cluster, master):
     for n in range(1, 4):  # each a machine of its own, by its name
-        first = 31000 + 100 * n
-        cluster.start_agent(master, ip="127.0.0.%d" % n, hostname="127.0.0.%d" % n, resources="cpus:2;mem:1024;disk:1024;ports:[%d-%d]" % (first, first + 99))
+        cluster.start_agent(master, ip="127.0.0.%d" % n, hostname="127.0.0.%d" % n, resources="cpus:2;mem:1024;disk:1024;ports:[%s]" % find_task_ports())
     one = Marathon(cluster, master, mesos_role="eng", mesos_authentication_principal="marathon", http_credentials=LOGIN).start()
     yield one
     print(one.read_log())  # pytest shows it beside a failure
@@ -89,7 +88,7 @@ def test_a_server_that_moves(cluster, master, marathon):
     servers = install(mesos, FOLDER)
     client(servers[0], "create", "/kept", "words")
     lost = next(task for task in marathon.tasks("zookeeper/server") if task["host"] == "127.0.0.3")
-    cluster.start_agent(master, ip="127.0.0.4", hostname="127.0.0.4", resources="cpus:2;mem:1024;disk:1024;ports:[31500-31599]")
+    cluster.start_agent(master, ip="127.0.0.4", hostname="127.0.0.4", resources="cpus:2;mem:1024;disk:1024;ports:[%s]" % find_task_ports())
     mesos(["agent", "gone", "127.0.0.3", "--yes"])
     marathon.ask("DELETE", "/v2/apps/zookeeper/server/tasks/%s?wipe=true" % lost["id"])
 

@@ -13,8 +13,8 @@ import subprocess
 import pytest
 
 from group import CALM, Masters, Services, find_ports
-from harness import BIN, PATIENCE, login_headers, request, wait_for, wait_for_text
-from marathon_service import Marathon, find_dns_port
+from harness import BIN, PATIENCE, find_port, login_headers, request, wait_for, wait_for_text
+from marathon_service import Marathon
 from test_marathon_names import ask as ask_dns, texts
 from test_package_contact import LOGIN, Pair
 from test_registry_disk import FULL, Disk
@@ -205,7 +205,7 @@ def test_a_full_disk_stops_only_its_member(cluster):
 def test_three_services(cluster, master, agent):
     """Standbys forward requests and DNS queries, and a package's task finds each new leader."""
     pair = Pair(cluster, master)
-    services = Services(cluster, master, each=lambda: {"dns_port": find_dns_port()}, http_credentials=LOGIN,
+    services = Services(cluster, master, each=lambda: {"dns_port": find_port()}, http_credentials=LOGIN,
                         group_credential=write(cluster, "group", "members s3cret"), election_timeout=CALM)
 
     def check(leader):

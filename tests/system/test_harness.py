@@ -133,3 +133,19 @@ def test_offers_in_pieces_are_taken_as_one(scheduler):
     scheduler.take_offer()  # the other half, which stays unanswered
     scheduler.kill(task["name"])
     assert scheduler.take_offer(lambda o: any(r["name"] == "cpus" and r["scalar"]["value"] == 2 for r in o["resources"]))
+
+
+def test_no_other_process_gets_our_ports(untidy):
+    program = "import harness; print(*[harness.find_port() for _ in range(400)], *[harness.find_task_ports() for _ in range(15)])"
+    ours = [str(harness.find_port()) for _ in range(400)] + [harness.find_task_ports() for _ in range(15)]
+    theirs = subprocess.check_output([sys.executable, "-B", "-c", program], cwd=os.path.dirname(harness.__file__), text=True).split()
+    assert len({*ours, *theirs}) == 830
+
+
+def test_a_port_is_not_handed_out_while_it_is_in_use(untidy, monkeypatch):
+    port = harness.find_port()
+    monkeypatch.setattr(harness, "SINGLE_PORTS", range(port, port + 1))
+    with socket.create_server(("127.0.0.2", port)):
+        harness.release_ports()
+        with pytest.raises(AssertionError, match="are in use"):
+            harness.find_port()

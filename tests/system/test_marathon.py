@@ -13,7 +13,7 @@ import pytest
 
 import zookeeper
 from cli import FAILED, NOT_FOUND, USAGE, Cli
-from harness import BIN, find_port, get, open_connection, wait_for
+from harness import BIN, find_port, find_task_ports, get, open_connection, wait_for
 from imaged import make_base, start_agent
 from marathon_service import Marathon
 from registry import Registry
@@ -23,9 +23,9 @@ WEB = {"id": "/web", "cmd": "exec python3 -m http.server --bind 127.0.0.1 $PORT0
 
 @pytest.fixture
 def agents(cluster, master):
-    return [cluster.start_agent(master, resources="cpus:2;mem:1024;disk:1024;ports:[%d-%d]" % (first, first + 99),
+    return [cluster.start_agent(master, resources="cpus:2;mem:1024;disk:1024;ports:[%s]" % find_task_ports(),
                                 attributes="rack:a;slots:3")
-            for first in (31000, 31200)]
+            for _ in range(2)]
 
 
 @pytest.fixture

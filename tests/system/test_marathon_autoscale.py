@@ -3,7 +3,7 @@
 
 import os
 
-from harness import wait_for
+from harness import find_task_ports, wait_for
 from marathon_service import Marathon
 
 # Works until the file `enough` is there, whatever signal comes.
@@ -15,7 +15,7 @@ touch {0}/done-$MESOS_TASK_ID
 
 
 def test_workers_follow_a_queue(cluster, master):
-    cluster.start_agent(master, resources="cpus:2;mem:1024;disk:1024;ports:[31000-31099]")
+    cluster.start_agent(master, resources="cpus:2;mem:1024;disk:1024;ports:[%s]" % find_task_ports())
     marathon = Marathon(cluster, master).start()
     os.mkdir(cluster.path("queue"))
 

@@ -11,7 +11,7 @@ import subprocess
 import pytest
 
 import marathon_clients
-from harness import wait_for
+from harness import find_task_ports, wait_for
 from marathon_service import Marathon
 from marathon_table import ABSENT, find
 
@@ -22,7 +22,7 @@ WEB = {"id": "/shop/web", "cmd": "exec python3 -m http.server --bind 127.0.0.1 $
 
 @pytest.fixture
 def marathon(cluster, master):
-    cluster.start_agent(master, resources="cpus:2;mem:1024;disk:1024;ports:[31000-31099]")
+    cluster.start_agent(master, resources="cpus:2;mem:1024;disk:1024;ports:[%s]" % find_task_ports())
     one = Marathon(cluster, master).start()
     wait_for(lambda: one.get("/v2/info")["frameworkId"], what="the framework")
     yield one

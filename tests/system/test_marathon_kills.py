@@ -10,7 +10,7 @@ import time
 import pytest
 
 import zookeeper
-from harness import wait_for
+from harness import find_task_ports, wait_for
 from marathon_service import Marathon
 
 # Each task has a folder of its own, and holds a lock in it for as long as it lives.
@@ -32,7 +32,7 @@ class World:
             master.wait_serving()
         self.agents = [cluster.start_agent(
             master_flag=ensemble.url(), wait=False, zk_session_timeout="4secs", recovery_timeout="5mins",
-            resources="cpus:4;mem:1024;disk:1024;ports:[%d-%d]" % (first, first + 99)) for first in (31000, 31200)]
+            resources="cpus:4;mem:1024;disk:1024;ports:[%s]" % find_task_ports()) for _ in range(2)]
         self.services = [Marathon(cluster, self.masters[0], "service-%d" % i, work_dir=None, master_flag=ensemble.url(),
                                   zk=ensemble.url("/marathon"), zk_session_timeout=4000, task_launch_timeout=20000,
                                   reconciliation_interval=5000) for i in range(2)]

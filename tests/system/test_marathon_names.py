@@ -11,8 +11,8 @@ import pytest
 
 import marathon_clients
 import zookeeper
-from harness import BIN, PATIENCE, ROOT, request, wait_for
-from marathon_service import Marathon, find_dns_port
+from harness import BIN, PATIENCE, ROOT, find_port, request, wait_for
+from marathon_service import Marathon
 
 pytest.importorskip("dns", reason="needs Debian's package python3-dnspython")
 import dns.flags
@@ -41,7 +41,7 @@ def start_agents(cluster, master):
 def test_names_of_mesos_dns(cluster, master):
     """The names that mesos-dns derives from the master's state have the same answers here."""
     start_agents(cluster, master)
-    port = find_dns_port()
+    port = find_port()
     marathon = Marathon(cluster, master, dns_port=port).start()
     marathon.change("POST", "/v2/apps", WEB, 201)
     addresses, services = marathon_clients.mesos_dns(master)
@@ -65,7 +65,7 @@ def test_names_of_mesos_dns(cluster, master):
     if os.path.exists(DNSMASQ):  # with the line of the page
         with open(os.path.join(ROOT, "docs", "names.md"), encoding="utf-8") as page:
             line = re.search(r"^server=/mesos/", page.read(), re.M).group(0)
-        front = find_dns_port()
+        front = find_port()
         dnsmasq = cluster.popen([DNSMASQ, "--no-daemon", "--conf-file=/dev/null", "--no-resolv", "--no-hosts", "--bind-interfaces",
                                  "--listen-address=127.0.0.1", "--port=%d" % front, "--%s127.0.0.1#%d" % (line, port)], stderr=subprocess.PIPE)
         assert b"started" in dnsmasq.stderr.readline()
@@ -81,7 +81,7 @@ def test_names_of_mesos_dns(cluster, master):
 
 def test_the_protocol(cluster, master):
     cluster.start_agent(master, resources="cpus:1;mem:256;disk:256;ports:[31000-31099]")
-    port = find_dns_port()
+    port = find_port()
     marathon = Marathon(cluster, master, dns_port=port, dns_domain="dc.test", dns_ttl=7, framework_name="My_Apps.prod").start()
     marathon.change("POST", "/v2/apps", {**WEB, "id": "/web", "instances": 1, "portDefinitions": [{}] * 40}, 201)
     name = "_web._tcp.my-apps.prod.dc.test"
@@ -136,9 +136,9 @@ def test_a_standby(cluster, master):
     start_agents(cluster, master)
     ensemble = zookeeper.ZooKeeper()
     try:
-        port = find_dns_port()
+        port = find_port()
         flags = {"work_dir": None, "zk": ensemble.url("/marathon"), "http_credentials": "user:pass:word"}
-        first = Marathon(cluster, master, "first", dns_port=find_dns_port(), **flags).start()
+        first = Marathon(cluster, master, "first", dns_port=find_port(), **flags).start()
         second = Marathon(cluster, master, "second", dns_port=port, **flags).start()
         assert request("POST", first.address, "/dns-query", dns.message.make_query("mesos", "SOA").to_wire()).status == 403
         first.change("POST", "/v2/apps", WEB, 201)

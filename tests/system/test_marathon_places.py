@@ -10,7 +10,7 @@ import pytest
 
 import netns
 import zookeeper
-from harness import wait_for
+from harness import find_task_ports, wait_for
 from marathon_service import Marathon
 
 SLEEP = {"id": "/sleep", "cmd": "sleep 1000", "cpus": 0.1, "mem": 16}
@@ -29,7 +29,7 @@ def with_hosts(cluster, name, lines):
 
 @pytest.mark.root
 def test_an_agent_without_a_known_name(cluster, master):
-    cluster.start_agent(master, hostname="agent.invalid", resources="cpus:1;mem:256;disk:256;ports:[31600-31699]")
+    cluster.start_agent(master, hostname="agent.invalid", resources="cpus:1;mem:256;disk:256;ports:[%s]" % find_task_ports())
     marathon = Marathon(cluster, master, prefix=with_hosts(cluster, "service", "")).start()
     check = {"protocol": "HTTP", "delaySeconds": 0, "intervalSeconds": 1}
     marathon.change("POST", "/v2/apps", {**SLEEP, "cmd": "exec python3 -m http.server --bind 127.0.0.1 $PORT0", "healthChecks": [check]}, 201)

@@ -7,7 +7,7 @@ import os
 import pytest
 
 from cli import FAILED, NOT_FOUND, Cli
-from harness import get, wait_for
+from harness import find_task_ports, get, wait_for
 from marathon_service import Marathon
 
 # One serves the shared directory, the other asks it for what it wrote there, and ends when it finds "stop".
@@ -35,7 +35,7 @@ def make_pod(instances=1, greeting="you"):
 
 @pytest.fixture
 def marathon(cluster, master):
-    cluster.start_agent(master, resources="cpus:4;mem:2048;disk:1024;ports:[31000-31099]")
+    cluster.start_agent(master, resources="cpus:4;mem:2048;disk:1024;ports:[%s]" % find_task_ports())
     one = Marathon(cluster, master).start()
     yield one
     print(one.read_log())  # pytest shows it beside a failure

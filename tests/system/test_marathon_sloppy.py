@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """mesos-marathon checks users' servers, which need not speak HTTP as strictly as the daemons do."""
 
+from harness import find_task_ports
 from marathon_service import Marathon
 
 # Ends its lines with a bare newline, as servers made of `echo` and `nc` do.
@@ -14,7 +15,8 @@ while True:
 """
 
 
-def test_a_response_with_bare_newlines_is_healthy(cluster, master, agent):
+def test_a_response_with_bare_newlines_is_healthy(cluster, master):
+    cluster.start_agent(master, resources="cpus:2;mem:1024;disk:1024;ports:[%s]" % find_task_ports())
     with open(cluster.path("server.py"), "w", encoding="utf-8") as file:
         file.write(SERVER)
     marathon = Marathon(cluster, master).start()

@@ -8,7 +8,7 @@ import subprocess
 import pytest
 
 from cli import FAILED, Cli
-from harness import get, wait_for
+from harness import find_task_ports, get, wait_for
 from marathon_service import Marathon
 
 # Answers 200 until it is asked for /turn; --tls has a certificate.
@@ -34,14 +34,14 @@ QUICK = {"intervalSeconds": 1, "timeoutSeconds": 1, "delaySeconds": 0}
 SLEEP = {"id": "/sleep", "cmd": "sleep 1000", "cpus": 0.1, "mem": 32}
 
 
-def start_agent(cluster, master, first_port):
-    return cluster.start_agent(master, resources="cpus:2;mem:1024;disk:1024;ports:[%d-%d]" % (first_port, first_port + 99))
+def start_agent(cluster, master):
+    return cluster.start_agent(master, resources="cpus:2;mem:1024;disk:1024;ports:[%s]" % find_task_ports())
 
 
 @pytest.fixture
 def marathon(cluster, master):
-    for first_port in (31000, 31200):
-        start_agent(cluster, master, first_port)
+    for _ in range(2):
+        start_agent(cluster, master)
     one = Marathon(cluster, master).start()
     yield one
     print(one.read_log())  # pytest shows it beside a failure
@@ -107,7 +107,7 @@ def test_every_agent(cluster, marathon, master):
         return sorted(agent["id"] for agent in master.state()["slaves"] if agent["active"])
 
     assert places() == agents() and len(agents()) == 2
-    third = start_agent(cluster, master, 31400)
+    third = start_agent(cluster, master)
     wait_for(lambda: len(places()) == 3 and places() == agents(), 20, "the third agent's")
     assert app_of(marathon, "/sleep")["instances"] == 3
     third.stop(signal.SIGUSR1)

@@ -11,8 +11,8 @@ import sys
 import pytest
 
 import official
-from harness import ROOT, wait_for
-from marathon_service import Marathon, find_dns_port
+from harness import ROOT, find_port, wait_for
+from marathon_service import Marathon
 
 DCOS = os.path.join(ROOT, ".venv", "dcos")
 MARATHON_CLI = os.path.join(official.HOME, "marathon-cli")
@@ -50,7 +50,7 @@ for line in iter(sys.stdin.readline, ""):
 @pytest.fixture
 def marathon(cluster, master):
     cluster.start_agent(master, resources="cpus:2;mem:1024;disk:1024;ports:[31000-31099]")
-    one = Marathon(cluster, master, dns_port=find_dns_port()).start()
+    one = Marathon(cluster, master, dns_port=find_port()).start()
     yield one
     print(one.read_log())  # pytest shows it beside a failure
 

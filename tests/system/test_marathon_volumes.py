@@ -8,7 +8,7 @@ import time
 
 import pytest
 
-from harness import ROOT, wait_for
+from harness import ROOT, find_task_ports, wait_for
 from marathon_service import Marathon
 
 APP = {"id": "/db", "cpus": 0.1, "mem": 32, "cmd": "echo $$ > data/pid; echo started >> data/log; exec sleep 1000", "backoffSeconds": 0,
@@ -17,8 +17,8 @@ APP = {"id": "/db", "cpus": 0.1, "mem": 32, "cmd": "echo $$ > data/pid; echo sta
 
 @pytest.fixture
 def agents(cluster, master):
-    return [cluster.start_agent(master, resources="cpus:2;mem:1024;disk:1024;ports:[%d-%d]" % (first, first + 99))
-            for first in (31000, 31200)]
+    return [cluster.start_agent(master, resources="cpus:2;mem:1024;disk:1024;ports:[%s]" % find_task_ports())
+            for _ in range(2)]
 
 
 @pytest.fixture

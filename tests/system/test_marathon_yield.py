@@ -3,7 +3,7 @@
 
 import pytest
 
-from harness import make_task, wait_for
+from harness import find_task_ports, make_task, wait_for
 from marathon_service import Marathon
 from test_operator_quota import config, update_quota
 
@@ -34,7 +34,7 @@ def workers(marathon):
 
 
 def test_room_for_a_guarantee(cluster, master):
-    cluster.start_agent(master, resources="cpus:4.2;mem:1024;disk:1024;ports:[31000-31099]")
+    cluster.start_agent(master, resources="cpus:4.2;mem:1024;disk:1024;ports:[%s]" % find_task_ports())
     marathon = Marathon(cluster, master).start()
     start_workers(cluster, marathon)
     assert update_quota(master, config("eng", {"cpus": 2}))[0] == 200
@@ -69,7 +69,7 @@ def test_a_master_that_does_not_tell(cluster):
     with open(cluster.path("credentials"), "w", encoding="utf-8") as file:
         file.write('{"credentials": [{"principal": "operator", "secret": "s"}]}')
     master = cluster.start_master(login="operator:s", authenticate_http_readonly="true", credentials=cluster.path("credentials"))
-    cluster.start_agent(master, resources="cpus:4.2;mem:1024;disk:1024;ports:[31000-31099]")
+    cluster.start_agent(master, resources="cpus:4.2;mem:1024;disk:1024;ports:[%s]" % find_task_ports())
     marathon = Marathon(cluster, master).start()
     start_workers(cluster, marathon)
     wait_for(lambda: "The master does not tell what roles were promised" in marathon.read_log(), 60, "the log to say so")

@@ -10,7 +10,7 @@ import threading
 import pytest
 
 import netns
-from harness import BIN, make_task, wait_for
+from harness import BIN, find_task_ports, make_task, wait_for
 from marathon_service import Marathon
 
 MB = 1 << 20
@@ -121,7 +121,8 @@ for number in range(1000):
 """
 
 
-def test_a_stopped_service_does_not_fail_a_health_check(cluster, master, agent):
+def test_a_stopped_service_does_not_fail_a_health_check(cluster, master):
+    cluster.start_agent(master, resources="cpus:2;mem:1024;disk:1024;ports:[%s]" % find_task_ports())
     with open(cluster.path("server.py"), "w", encoding="utf-8") as file:
         file.write(SERVER)
     marathon = Marathon(cluster, master).start()

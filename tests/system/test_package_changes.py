@@ -12,7 +12,7 @@ import pytest
 
 import cli
 import harness
-from harness import wait_for
+from harness import find_task_ports, wait_for
 from marathon_service import Marathon
 from test_packages import GROUP, PACKAGE, catalogue, marathon, tasks, write  # noqa: F401 (fixtures)
 
@@ -157,8 +157,8 @@ def install_spark(cluster, master, *words):
 @pytest.mark.skipif(not shutil.which("java"), reason="Spark's scripts look for Java")
 def test_spark_on_agents_of_one_machine(cluster, master):
     port = harness.find_port()
-    for first in (31100, 31200):
-        cluster.start_agent(master, resources="cpus:2;mem:1024;disk:1024;ports:[%d-%d,%d-%d]" % (first, first + 99, port, port))
+    for _ in range(2):
+        cluster.start_agent(master, resources="cpus:2;mem:1024;disk:1024;ports:[%s,%d-%d]" % (find_task_ports(), port, port))
     service = Marathon(cluster, master).start()
     mesos, folder = install_spark(cluster, master, "--set=shuffle_port=%d" % port)
     app = service.get("/v2/apps/spark/shuffle")["app"]
