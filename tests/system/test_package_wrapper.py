@@ -263,6 +263,65 @@ def test_a_link_to_a_missing_setting_stops_the_start(etc, role, path):
     assert process.returncode == 1 and not os.path.exists(etc.told)
 
 
+def refuse(etc, role):
+    process = etc.start(role)
+    said = process.communicate(timeout=20)[1]
+    assert process.returncode == 1 and not os.path.exists(etc.told), said
+    return said
+
+
+@pytest.mark.parametrize("role, path, meant", [
+    ("master", "acls.json", "acls"), ("master", "ACLS", "acls"), ("master", "acls ", "acls"), ("master", "acls/rules", "acls"),
+    ("master", "acls.d/rules", "acls"), ("master", ".acls", "acls"), ("master", "ip.txt", "ip"),
+    ("slave", "--authenticate_http_readonly", "authenticate_http_readonly"), ("slave", "ssl-enabled", "ssl_enabled"),
+    ("marathon", "HTTP_CREDENTIALS", "http_credentials"), ("marathon", "conf/http_credentials", "http_credentials"),
+    ("marathon", "MARATHON_HTTP_USERS", "http_users")])
+def test_a_lock_that_would_be_skipped_stops_the_start(etc, role, path, meant):
+    folder = "etc/mesos-%s/" % role
+    etc.write(folder + path, "true\n")
+    said = refuse(etc, role)
+    assert folder + path.partition("/")[0] in said and "--" + meant in said
+    etc.write("etc/default/mesos-" + role, "%s_%s=true\n" % ("MARATHON" if role == "marathon" else "MESOS", meant.upper()))
+    etc.run(role)
+
+
+def test_a_lock_that_is_no_file_stops_the_start(etc):
+    os.symlink("/dev/null", etc.root + "/etc/mesos-master/acls")
+    assert "--acls" in refuse(etc, "master")
+
+
+def test_what_is_put_aside_or_pointed_to_stops_nothing(etc):
+    for name in "acls.off", "acls.json.bak", "acls~", "ip.disabled", "old/acls", "credentials.json", "README.txt":
+        etc.write("etc/mesos-master/" + name, "x\n")
+    etc.write("etc/mesos-master/group_credential", "file://%s/etc/mesos-master/credentials.json\n" % etc.root)
+    assert len(etc.arguments("master")) == 1
+
+
+@pytest.mark.parametrize("role, name", [("master", "ip"), ("slave", "ip"), ("marathon", "http_address"), ("marathon", "ssl_keystore_path")])
+def test_an_empty_file_opens_no_door(etc, role, name):
+    path = etc.write("etc/mesos-%s/%s" % (role, name), "\n")
+    assert path + " is empty" in refuse(etc, role)
+
+
+def test_a_comment_is_no_part_of_a_new_work_dir(etc):
+    folder = etc.root + "/state # the large disk"
+    etc.write("etc/mesos-master/work_dir", folder + "\n")
+    assert "on a line of its own" in refuse(etc, "master")
+    os.mkdir(folder)  # an earlier release has its state there
+    assert etc.arguments("master") == ["--work_dir=" + folder]
+
+
+@pytest.mark.parametrize("role", ["master", "marathon"])
+def test_a_zookeeper_that_nothing_reads_is_named(etc, role):
+    etc.write("etc/mesos-marathon/?no-logger", "")
+    etc.write("etc/mesos/zk", "zk://h:2181/mesos\n")
+    etc.run(role)
+    assert "nothing sets ZK" in etc.stderr
+    etc.write("etc/default/mesos-" + role, "ZK=\n")
+    etc.run(role)
+    assert "nothing sets ZK" not in etc.stderr
+
+
 @pytest.mark.parametrize("line, complaint", [
     ("MARATHON_HTTP_CREDENTIALS=ops:a(b", "see its line 2"), ("MARATHON_HTTP_CREDENTIALS=ops:it's", "see its line 2"),
     ("MARATHON_HTTP_CREDENTIALS=ops:a&nowhere", "not found"), ("MARATHON_HTTP_CREDENTIALS = ops:a", "not found"),
