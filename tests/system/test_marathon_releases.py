@@ -3,7 +3,7 @@
 
 import json
 
-from cli import FAILED, Cli
+from cli import FAILED, NOT_FOUND, Cli
 from marathon_service import Marathon
 
 WEB = {"id": "/web", "cmd": "sleep 1000", "cpus": 0.1, "mem": 16, "instances": 2}
@@ -31,3 +31,33 @@ def test_rollbacks_get_past_a_change_of_labels(cluster, master):
     assert (app["cmd"], app["labels"]) == ("bad", {})
     assert "the program stays the same" not in cli(rollback)
     assert marathon.get("/v2/apps/web")["app"]["cmd"] == "good"
+
+
+def test_a_group_s_file_destroys_no_volume_without_a_question(cluster, master):
+    marathon, cli = Marathon(cluster, master, mesos_role="shop").start(), Cli(cluster, master)
+    web, cache = ({"id": name, "cmd": "true", "instances": 0} for name in ("web", "cache"))
+    db = {**web, "id": "db", "container": {"type": "MESOS", "volumes": [{"containerPath": "d", "mode": "RW", "persistent": {"size": 9}}]}}
+    log = {"id": "log", "scaling": {"kind": "fixed", "instances": 0}, "volumes": [{"name": "d", "persistent": {"size": 9}}],
+           "containers": [{"name": "c", "exec": {"command": {"shell": "true"}}, "resources": {"cpus": 0.1, "mem": 16}}]}
+
+    def deploy(apps, pods, *more):
+        group = json.dumps({"id": "shop", "apps": apps, "pods": pods}).encode()
+        return cli.run(["app", "deploy", "-", "--wait", "--service=" + marathon.address, *more], input=group)
+
+    def list_ids():
+        return sorted(one["id"] for one in marathon.get("/v2/apps")["apps"] + marathon.get("/v2/pods"))
+
+    assert deploy([web, cache, db], [log]).returncode == 0
+    refused = deploy([web], [])
+    assert refused.returncode != 0 and b"--yes" in refused.stderr
+    assert b"/shop/db" in refused.stderr and b"/shop/log" in refused.stderr
+    assert list_ids() == ["/shop/cache", "/shop/db", "/shop/log", "/shop/web"]
+    done = deploy([web, db], [log])
+    assert done.returncode == 0 and b"/shop/cache" in done.stderr and b"/shop/db" not in done.stderr
+    assert deploy([web], [], "--yes").returncode == 0
+    assert list_ids() == ["/shop/web"]
+
+
+def test_scaling_what_is_not_there(cluster, master):
+    marathon = Marathon(cluster, master).start()
+    Cli(cluster, master).fails(["app", "scale", "wbe", "2", "--service=" + marathon.address], NOT_FOUND, "does not exist")

@@ -14,7 +14,7 @@
 #include "cli/cli_commands.h"
 #include "cli/cli_parts.h"
 
-enum { DEFINITION_SIZE_MAX = 16 * 1024 * 1024, PORT_DEFAULT = 8080 };
+enum { PORT_DEFAULT = 8080 };
 
 // ---- the service ----
 
@@ -382,47 +382,6 @@ int cli_app_read_file(struct cli *cli, size_t size_max, char **ret_text,
     return 0;
 }
 
-static int run_app_deploy(struct cli *cli, struct error *err)
-{
-    AUTO_FREE char *text = NULL;
-    struct json_tree *json;
-    int r = cli_app_read_file(cli, DEFINITION_SIZE_MAX, &text, &json, err);
-    if (r != 0)
-        return r;
-    // The API wraps what it shows: {"app": {...}} and {"apps": [...]}.
-    struct json_tree *inner = json_tree_find(json, json_tree_has(json, "app") ? "app" : "apps");
-    if (inner != NULL && json->count == 1U + json_tree_has(json, "warnings")) {
-        json = inner;
-        mem_free(text);
-        text = mem_strdup(cli_json_text(cli, json));
-    }
-    const char *id = json_tree_text(json, "id");
-    bool is_group = json_tree_get(json, "apps")->type == JSON_TREE_ARRAY ||
-                    json_tree_get(json, "pods")->type == JSON_TREE_ARRAY ||
-                    json_tree_get(json, "groups")->type == JSON_TREE_ARRAY;
-    const char *more =
-        arena_printf(cli->arena, "%s%s", cli_has_flag(cli, "force") ? "&force=true" : "",
-                     cli_has_flag(cli, "no-restart") ? "&restart=false" : "");
-    if (json->type == JSON_TREE_ARRAY)
-        return cli_app_change(cli, "PUT",
-                              arena_printf(cli->arena, "/v2/apps?partialUpdate=false%s", more),
-                              text, "The apps are as the file says", err);
-    if (id[0] == '\0')
-        return error_set(err, CLI_ERROR_USAGE, "%s: it has no id", cli->words[0]);
-    if (is_group)
-        return cli_app_change(cli, "PUT",
-                              arena_printf(cli->arena, "/v2/groups%s%s", more[0] != '\0' ? "?" : "",
-                                           more[0] != '\0' ? more + 1 : ""),
-                              text, "The group is as the file says", err);
-    if (json_tree_get(json, "containers")->type == JSON_TREE_ARRAY &&
-        cli_has_flag(cli, "no-restart"))
-        return error_set(err, CLI_ERROR_USAGE, "--no-restart is not for pods");
-    if (json_tree_get(json, "containers")->type == JSON_TREE_ARRAY)
-        return cli_pod_put(cli, json, "The pod is as the file says", err);
-    const char *target = path_of(cli, id, arena_printf(cli->arena, "?partialUpdate=false%s", more));
-    return cli_app_change(cli, "PUT", target, text, "The app is as the file says", err);
-}
-
 static int run_app_scale(struct cli *cli, struct error *err)
 {
     uint64_t instances;
@@ -436,9 +395,12 @@ static int run_app_scale(struct cli *cli, struct error *err)
         cli_pod_set_instances(cli, pod, instances);
         return cli_pod_put(cli, pod, "Scaled", err);
     }
+    // The PUT would try to create an app that does not exist.
     struct json_tree *shown;
+    r = cli_app_ask(cli, "GET", path_of(cli, cli->words[0], ""), NULL, &shown, err);
+    if (r != 0)
+        return r;
     if (instances > 0 && cli_flag_value(cli, "service") == NULL &&
-        cli_app_ask(cli, "GET", path_of(cli, cli->words[0], ""), NULL, &shown, err) == 0 &&
         json_tree_has(json_tree_get(shown, "app"), "instances")) {
         struct json_tree *app = json_tree_find(shown, "app");
         json_tree_remove(app, "instances"); // it may be 0 so far
@@ -499,20 +461,22 @@ const struct cli_command cli_app_commands[] = {
      .run = run_app_info},
     {.name = "app deploy",
      .summary = "Create or update apps from a file.",
-     .help = "FILE contains JSON: an app, a pod, a list of apps, or a group with its apps. Give a "
-             "dash to read standard input. Omitted fields get their defaults. A group replaces the "
-             "one that exists: apps that the file lacks are deleted without a question, and so are "
-             "their persistent volumes.",
+     .help =
+         "FILE contains JSON: an app, a pod, a list of apps, or a group with its apps. Give a "
+         "dash to read standard input. Omitted fields get their defaults. A group replaces the "
+         "one that exists: apps that the file lacks are deleted. If they have persistent volumes, "
+         "the command asks first.",
      .words = {ONE("FILE", CLI_FILE)},
      .flags = {AT_SERVICE,
                FORCE,
                {0, "no-restart", NULL, "Refuse the change if it would restart running instances.",
                 NULL, 0},
-               UNTIL_DONE},
+               UNTIL_DONE,
+               YES},
      .examples = {{"app deploy web.json --wait", "wait until all instances are running"},
                   {"app deploy web.json --no-restart",
                    "change labels, for example, without a restart"}},
-     .run = run_app_deploy},
+     .run = cli_app_deploy},
     {.name = "app continue",
      .summary = "Continue a deployment that has paused after a step.",
      .help = "The app's upgrade strategy defines the steps. `mesos app info` shows what a "

@@ -14,18 +14,6 @@
 
 // ---- apps ----
 
-static bool has_volumes(const struct json_tree *definition)
-{
-    const struct json_tree *container = json_tree_get(definition, "container");
-    const struct json_tree *lists[] = {json_tree_get(container, "volumes"),
-                                       json_tree_get(definition, "volumes")};
-    for (size_t i = 0; i < ARRAY_COUNT(lists); i++)
-        JSON_TREE_FOREACH (lists[i], volume)
-            if (json_tree_get(volume, "persistent")->type == JSON_TREE_OBJECT)
-                return true;
-    return false;
-}
-
 static int ask_and_wait(struct cli *cli, const char *method, const char *target, const char *body,
                         struct error *err)
 {
@@ -46,7 +34,7 @@ static int take_down(struct cli *cli, const struct json_tree *installed, const c
         r = cli_app_ask(cli, "GET", target, NULL, &json, err);
     if (r != 0)
         return r == CLI_ERROR_NOT_FOUND ? 0 : r; // it is gone already
-    if (has_volumes(pod != NULL ? pod : json_tree_get(json, "app")) != wants_data)
+    if (cli_app_has_volumes(pod != NULL ? pod : json_tree_get(json, "app")) != wants_data)
         return 0;
     const char *method = wants_data ? "PUT" : "DELETE";
     if (pod != NULL) {

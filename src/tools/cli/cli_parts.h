@@ -48,6 +48,11 @@ void cli_app_put_json(struct cli *cli, const struct json_tree *json);
 struct cli_table *cli_app_task_table(struct cli *cli);
 int cli_app_put_waiting(struct cli *cli, const char *id, struct error *err); // from /v2/queue
 
+// ---- files of definitions (cli_app_deploy.c) ----
+
+int cli_app_deploy(struct cli *cli, struct error *err);
+bool cli_app_has_volumes(const struct json_tree *definition); // persistent ones, of an app or a pod
+
 // ---- pods, which are shown among the apps (cli_pods.c) ----
 
 int cli_pod_list(struct cli *cli, struct json_tree **ret_pods, struct error *err);
