@@ -81,3 +81,8 @@ def test_an_empty_flag_opens_no_door(tmp_path, program, flag):
     done = subprocess.run([os.path.join(BIN, "mesos-" + program), f"--work_dir={tmp_path}/work", f"--{flag}=", *own[program]],
                           capture_output=True, text=True, timeout=10 * harness.PATIENCE, check=False)
     assert done.returncode != 0 and f"Flag '{flag}' is empty" in done.stderr
+
+
+def test_an_empty_variable_of_marathon_s_opens_no_door(cluster, master):
+    marathon = Marathon(cluster, master).launch({"MESOSPHERE_HTTP_CREDENTIALS": ""})
+    assert marathon.process.wait(10 * harness.PATIENCE) != 0 and "'MESOSPHERE_HTTP_CREDENTIALS' is empty" in marathon.read_log()

@@ -135,3 +135,12 @@ def test_it_takes_all_or_nothing(cluster, master, agent):
     service = Marathon(cluster, master, from_marathon=cluster.path("saved"), **FLAGS).start()
     wait_for(lambda: service.get("/v2/apps/shop/web")["app"]["tasksHealthy"] == 2 and len(list_running(master)) == 5, 30, "two instances")
     assert set(running) - set(list_running(master)) == {former.task_ids[-1]} and sorted(read_volumes(agent)) == volumes
+
+
+def test_a_wrong_folder_is_named_where_there_are_apps(cluster, master):
+    service = Marathon(cluster, master).start()
+    service.change("POST", "/v2/apps", {"id": "/own", "cmd": "true", "instances": 0}, 201)
+    service.process.terminate()
+    service.process.wait()
+    again = Marathon(cluster, master, from_marathon=cluster.path("nowhere")).start()
+    assert "--from_marathon has no effect" in again.read_log()

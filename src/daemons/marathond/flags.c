@@ -354,8 +354,9 @@ static int read_secret(struct marathon_flags *f, struct error *err)
     return 0;
 }
 
-// Marathon read these variables in addition to MARATHON_....
-static void read_variables(struct marathon_flags *f, char *const environment[])
+// Marathon read these variables in addition to MARATHON_.... Returns whether the one for the
+// password is there, but empty.
+static bool read_variables(struct marathon_flags *f, char *const environment[])
 {
     const struct {
         const char *name;
@@ -365,11 +366,15 @@ static void read_variables(struct marathon_flags *f, char *const environment[])
         {"MESOSPHERE_KEYSTORE_PATH=", &f->ssl_keystore_path},
         {"MESOSPHERE_KEYSTORE_PASS=", &f->ssl_keystore_password},
     };
-    for (; environment != NULL && *environment != NULL; environment++)
+    bool is_empty = false;
+    for (; environment != NULL && *environment != NULL; environment++) {
+        is_empty = is_empty || strcmp(*environment, variables[0].name) == 0;
         for (size_t i = 0; i < ARRAY_COUNT(variables); i++)
             if (*variables[i].value == NULL && text_starts_with(*environment, variables[i].name) &&
                 (*environment)[strlen(variables[i].name)] != '\0')
                 *variables[i].value = mem_strdup(*environment + strlen(variables[i].name));
+    }
+    return is_empty;
 }
 
 // An empty value may come from a template that has failed. It must not take the password away.
@@ -383,7 +388,8 @@ static int check_logins(struct marathon_flags *f, char *const environment[], str
         mem_free(TAKE_PTR(*values[i]));
         empty = names[i];
     }
-    read_variables(f, environment);
+    if (read_variables(f, environment) && empty == NULL)
+        empty = "MESOSPHERE_HTTP_CREDENTIALS";
     if (empty == NULL || f->http_credentials != NULL || f->http_users != NULL)
         return 0;
     return error_set(err, -EINVAL,

@@ -55,6 +55,9 @@ static int adopt(struct marathon_server *server, const struct former_marathon *f
 {
     const struct marathon_flags *flags = server->flags;
     if (marathon_has_content(server->core)) {
+        if (f->failure.code != 0)
+            log_warning("--from_marathon has no effect, since this service has apps already: %s",
+                        f->failure.text);
         if (f->failure.code != 0 || names_framework(f, marathon_framework_id(server->core)))
             return 0; // it was done at an earlier start
         return error_set(err, -EEXIST,
