@@ -344,6 +344,21 @@ def test_masters_leave_zookeeper_and_return(cluster, ensemble):
     assert read_weights(second) == {"before": 2, "within": 3, "after": 4}
 
 
+@needs_zookeeper
+def test_a_second_group_leaves_the_stale_registry_alone(cluster, ensemble):
+    url = ensemble.url("/stale")
+    old = cluster.start_master(registry="replicated_log", zk=url, quorum=1)
+    read_weights(old)
+    command_line.Cli(cluster, old)("weight set before 2")
+    old.stop()
+    first = Masters(cluster, zk=url, election_timeout=CALM)
+    assert first.weights() == {"before": 2}
+    stop_all(first)
+    second = Masters(cluster, zk=url, election_timeout=CALM)
+    assert second.weights() == {}
+    assert any("The one in ZooKeeper is stale" in member.read_log() for member in second.members)
+
+
 # ---- mesos-marathon ----
 
 def launch(service, **flags):

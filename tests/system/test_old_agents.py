@@ -268,6 +268,32 @@ def test_retries_and_new_registrations(cluster, master, agents):
     assert agent.wait("SlaveReregisteredMessage")["reconciliations"][0]["statuses"][0]["task_id"]["value"] == "lost"
 
 
+@pytest.mark.parametrize("name", ["RunTaskMessage", "RunTaskGroupMessage", "ApplyOperationMessage"])
+def test_a_new_registration_waits_for_what_was_sent(cluster, agents, name):
+    master = cluster.start_master(agent_ping_timeout="10mins")
+    agent = agents().reregister(**EMPTY)
+    scheduler = cluster.scheduler(master, checkpoint=True, role="lab")
+    offer = scheduler.wait_offer()
+    agent.answers_pings = False
+    cpu = {"name": "cpus", "type": "SCALAR", "scalar": {"value": 0.1}}
+    mem = {"name": "mem", "type": "SCALAR", "scalar": {"value": 32}}
+    task = {**make_task("true"), "agent_id": offer["agent_id"]}
+    executor = {"type": "DEFAULT", "executor_id": {"value": "pod"}, "framework_id": offer["framework_id"],
+                "resources": [cpu, mem, {**mem, "name": "disk"}]}
+    scheduler.accept([offer], [{
+        "RunTaskMessage": {"type": "LAUNCH", "launch": {"task_infos": [task]}},
+        "RunTaskGroupMessage": {"type": "LAUNCH_GROUP", "launch_group": {"executor": executor, "task_group": {"tasks": [task]}}},
+        "ApplyOperationMessage": {"type": "RESERVE", "reserve": {"resources": [{**cpu, "role": "lab", "reservation": {}}]}},
+    }[name]])
+    agent.wait(name)
+    agent.ask_again(**EMPTY)  # it may have been written before that message arrived
+    agent.wait("PingSlaveMessage")
+    assert master.metrics()["master/messages_reregister_slave"] == 1
+    agent.say("PongSlaveMessage")
+    agent.reregister(**EMPTY)
+    assert master.metrics()["master/messages_reregister_slave"] == 2
+
+
 def test_a_silent_agent_turns_unreachable_and_returns(cluster, agents):
     master = cluster.start_master(agent_ping_timeout="1secs", max_agent_ping_timeouts=1)
     scheduler = return_as_captured(cluster, master)
