@@ -377,6 +377,15 @@ def test_output_stays_on_a_terminal(etc):
     assert not os.path.exists(etc.logged)
 
 
+@pytest.mark.parametrize("variable", ["MESOS_DRY_RUN", "MESOS_GIVE_BACK"])
+def test_a_report_is_shown_without_a_terminal(etc, variable):
+    etc.remove("etc/mesos-slave/?no-logger")
+    etc.make_system_log()
+    etc.run("slave", **{variable: "true"})
+    assert (etc.stdout, etc.stderr) == ("a line to stdout\n", "a line to stderr\n")
+    assert not os.path.exists(etc.logged)
+
+
 def test_output_stays_where_the_file_says_so(etc):
     etc.make_system_log()
     assert etc.arguments("master") == []
