@@ -66,7 +66,7 @@ def follow_the_page_on_groups(lab, machines):
     m1.check("mesos quota set web --limit=cpus:1")
     has_the_quota = "mesos quota list | grep ^web"
 
-    reader.follow("Backup and restore")
+    pages.Reader(lab, "docs/backup.md").follow()
     m1.wait(has_the_quota)
 
     m3.cut_power()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""mesos-marathon loses its state while its tasks run, and is restored as docs/services.md says."""
+"""mesos-marathon loses its state while its tasks run, and is restored as docs/backup.md says."""
 
 import shutil
 
