@@ -253,7 +253,8 @@ def test_what_is_no_flag_is_skipped_and_named(etc):
 
 @pytest.mark.parametrize("role, path", [
     ("marathon", "mesos-marathon/http_credentials"), ("slave", "mesos-slave/?authenticate_http_readonly"), ("slave", "mesos-agent"),
-    ("slave", "mesos-slave/resources/cpus"), ("master", "default/mesos"), ("master", "mesos/masters")])
+    ("slave", "mesos-slave/resources/cpus"), ("slave", "mesos-slave/attributes/os.version"),
+    ("master", "default/mesos"), ("master", "mesos/masters")])
 def test_a_link_to_a_missing_setting_stops_the_start(etc, role, path):
     link = etc.write("etc/" + path, "")
     os.unlink(link)
@@ -325,6 +326,8 @@ def test_a_zookeeper_that_nothing_reads_is_named(etc, role):
 @pytest.mark.parametrize("line, complaint", [
     ("MARATHON_HTTP_CREDENTIALS=ops:a(b", "see its line 2"), ("MARATHON_HTTP_CREDENTIALS=ops:it's", "see its line 2"),
     ("MARATHON_HTTP_CREDENTIALS=ops:a&nowhere", "not found"), ("MARATHON_HTTP_CREDENTIALS = ops:a", "not found"),
+    ("MARATHON_HTTP_CREDENTIALS= ops:a", "not found"), ("export MARATHON_HTTP_CREDENTIALS = a", "export that is refused"),
+    ("D=/nowhere; . $D/secrets", "reads /nowhere/secrets"), (". nowhere.env", "reads nowhere.env"),
     (". /nowhere/secrets.env", "reads /nowhere/secrets.env")])
 def test_a_line_that_the_shell_cannot_carry_out_stops_the_start(etc, line, complaint):
     path = etc.write("etc/default/mesos-marathon", "IP=127.0.0.1\n%s\nLOGS=\n" % line)
