@@ -160,18 +160,31 @@ static struct element *decide(struct batch *b, uint32_t position, enum element_s
     return e;
 }
 
-static bool may_retry(const struct batch *b, const struct element *e)
+static bool is_failure(enum element_state fate)
+{
+    return fate > ELEMENT_COMPLETED && fate != ELEMENT_CANCELLED;
+}
+
+static bool may_retry(const struct batch *b, int64_t failures)
 {
     const Marathon__Restart *restart = b->given->run->restart;
     return strcmp(restart->policy, "ON_FAILURE") == 0 &&
-           (!restart->has_retries || e->failures <= restart->retries);
+           (!restart->has_retries || failures <= restart->retries);
+}
+
+// Returns whether an element that has a fate starts again once its tasks have ended.
+static bool starts_again(const struct batch *b, const struct element *e)
+{
+    if (e->fate == ELEMENT_PENDING)
+        return true;
+    return is_failure(e->fate) && may_retry(b, (int64_t)e->failures + 1);
 }
 
 static void conclude(struct batch *b, uint32_t position)
 {
     struct element *e = batch_change(b, position);
     enum element_state fate = e->state == ELEMENT_RUNNING ? ELEMENT_COMPLETED : e->fate;
-    bool has_failed = fate > ELEMENT_COMPLETED && fate != ELEMENT_CANCELLED;
+    bool has_failed = is_failure(fate);
     e->ended_at = marathon_now_ms(b->marathon);
     e->failures += has_failed;
     if (fate == ELEMENT_COMPLETED) {
@@ -179,7 +192,7 @@ static void conclude(struct batch *b, uint32_t position)
         e->exit_code = e->signal = 0;
     }
     batch_app(b);
-    if (!has_failed || !may_retry(b, e)) {
+    if (!has_failed || !may_retry(b, e->failures)) {
         batch_set_state(b, position, fate);
         return;
     }
@@ -307,7 +320,7 @@ void batch_examine(struct batch *b, uint32_t position)
             set_message(b, decide(b, position, ELEMENT_NODE_FAIL),
                         "Its agent was away for too long");
         // An element does not start again while its former task may well be running.
-        bool may_wait = e->fate == ELEMENT_PENDING && i->state == INSTANCE_UNREACHABLE;
+        bool may_wait = starts_again(b, e) && i->state == INSTANCE_UNREACHABLE;
         away = i->state >= INSTANCE_UNREACHABLE && !may_wait ? i : away;
     }
     if (first == NULL) {

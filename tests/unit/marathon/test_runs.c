@@ -417,6 +417,24 @@ static void test_all_or_none(void **state)
     world_close(&w);
 }
 
+static void test_retry_waits_for_unreachable_rank(void **state)
+{
+    struct world w;
+    open_world(&w, 3, state);
+    submit(&w, ",'restart':{'policy':'ON_FAILURE','retries':1}", ",'nodes':2");
+    for (int attempt = 0; attempt <= 1; attempt++) {
+        turn(&w, 30);
+        struct world_task *ranks = &w.tasks[w.task_count - 2];
+        world_lose_agent(&w, ranks[0].agent);
+        exit_task(&w, &ranks[1], 1);
+        turn(&w, 30);
+        EXPECT(&w, 1, attempt == 0 ? "G" : "F"); // the last attempt need not wait
+        skip_time(&w, 300);
+    }
+    assert_int_equal(w.task_count, 4);
+    world_close(&w);
+}
+
 // The master offers one agent at a time, and has another framework take the declined one.
 static void test_offers_one_by_one(void **state)
 {
@@ -809,6 +827,7 @@ int main(void)
         TWICE(test_element_by_element),
         TWICE(test_singleton),
         TWICE(test_all_or_none),
+        TWICE(test_retry_waits_for_unreachable_rank),
         TWICE(test_role),
         TWICE(test_query),
         TWICE(test_history),
