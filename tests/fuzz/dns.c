@@ -9,7 +9,7 @@
 #include "base/check.h"
 #include "base/mem.h"
 #include "marathon/internal.h"
-#include "marathon/names.h"
+#include "marathon/names/names.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -8,7 +8,7 @@
 
 #include "base/check.h"
 #include "base/mem.h"
-#include "marathon/definition.h"
+#include "marathon/definition/definition.h"
 #include "marathon/internal.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

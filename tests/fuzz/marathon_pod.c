@@ -8,7 +8,7 @@
 
 #include "base/check.h"
 #include "base/mem.h"
-#include "marathon/pod.h"
+#include "marathon/definition/pod.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

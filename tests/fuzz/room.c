@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "marathon/room.h"
+#include "marathon/instances/room.h"
 #include "texts.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

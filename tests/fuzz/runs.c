@@ -3,7 +3,7 @@
 // Any text as a set of indices, an executor's order, a submission and an action. What the service
 // takes looks the same after a restart.
 
-#include "marathon/indices.h"
+#include "marathon/runs/indices.h"
 #include "model/task_order.h"
 #include "service.h"
 

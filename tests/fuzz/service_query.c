@@ -4,7 +4,7 @@
 // refused, or that asks for a preview, deletes nothing.
 
 #include "base/arena.h"
-#include "marathon/batch.h"
+#include "marathon/runs/run.h"
 #include "service.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -9,9 +9,9 @@
 
 #include "base/log.h"
 #include "base/mem.h"
-#include "marathon/id.h"
-#include "marathon/pod.h"
-#include "marathon/reservation.h"
+#include "marathon/definition/id.h"
+#include "marathon/definition/pod.h"
+#include "marathon/instances/reservation.h"
 #include "model/value.h"
 
 struct adopting {

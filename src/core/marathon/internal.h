@@ -20,9 +20,9 @@
 #include "base/map.h"
 #include "base/prng.h"
 #include "base/uuid.h"
+#include "marathon/definition/rollout.h"
+#include "marathon/definition/spec.h"
 #include "marathon/marathon.h"
-#include "marathon/rollout.h"
-#include "marathon/spec.h"
 #include "wire/wire.h"
 
 #define MARATHON_MAGIC UINT32_C(0x4d524148)

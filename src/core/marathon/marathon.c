@@ -11,10 +11,10 @@
 
 #include "base/check.h"
 #include "base/mem.h"
-#include "marathon/batch.h"
-#include "marathon/inherit.h"
-#include "marathon/names.h"
-#include "marathon/reservation.h"
+#include "marathon/instances/inherit.h"
+#include "marathon/instances/reservation.h"
+#include "marathon/names/names.h"
+#include "marathon/runs/run.h"
 
 void marathon_options_init(struct marathon_options *options)
 {

@@ -1,18 +1,23 @@
 # SPDX-License-Identifier: Apache-2.0
-marathon_sources = files(
-  'doc.c', 'environment.c', 'events.c', 'failures.c', 'freed.c', 'group.c',
-  'adopt.c', 'app.c', 'autoscale.c', 'change.c', 'check.c', 'constraint.c', 'daemon.c', 'definition.c', 'definition_check.c', 'deployment.c', 'deployment_store.c',
-  'health.c', 'history.c', 'id.c', 'inherit.c', 'instance.c', 'marathon.c', 'neighbours.c', 'offers.c', 'old_forms.c', 'plan.c', 'pod_check.c',
-  'pod_definition.c', 'pod_launch.c', 'pod_tasks.c', 'readiness.c', 'refusal.c', 'reservation.c', 'rest.c', 'rest_apps.c',
-  'rest_groups.c', 'rest_more.c', 'rest_pods.c', 'rest_query.c', 'rest_tasks.c', 'revive.c', 'roles.c', 'rollout.c', 'room.c', 'secret.c', 'selector.c', 'settle.c',
-  'show.c', 'show_pods.c', 'spec.c', 'status.c', 'steps.c', 'store.c', 'subscribers.c', 'task.c', 'unused.c', 'volume.c', 'warnings.c', 'yield.c')
-# DNS and load balancers
-marathon_sources += files('dns.c', 'endpoints.c', 'names.c', 'names_text.c')
-# Jobs
-marathon_sources += files('cron.c', 'job.c', 'job_chronos.c', 'job_definition.c', 'job_run.c', 'job_show.c', 'job_store.c', 'repetition.c',
-  'rest_chronos.c', 'rest_jobs.c', 'zone.c')
-# Submitted runs and arrays
-marathon_sources += files('batch.c', 'batch_definition.c', 'batch_element.c', 'batch_place.c', 'batch_show.c', 'batch_store.c', 'batch_task.c',
-  'batch_wait.c', 'indices.c', 'rest_runs.c')
+# The rooms in their order (README.md), and then the files that join them.
+marathon_sources = []
+marathon_sources += files('definition/check.c', 'definition/constraint.c', 'definition/definition.c', 'definition/definition_check.c',
+  'definition/doc.c', 'definition/id.c', 'definition/old_forms.c', 'definition/pod_check.c', 'definition/pod_definition.c',
+  'definition/rollout.c', 'definition/secret.c', 'definition/selector.c', 'definition/spec.c', 'definition/volume.c')
+marathon_sources += files('state/rest.c')
+marathon_sources += files('instances/app.c', 'instances/environment.c', 'instances/events.c', 'instances/freed.c', 'instances/health.c',
+  'instances/inherit.c', 'instances/instance.c', 'instances/offers.c', 'instances/pod_launch.c', 'instances/pod_tasks.c',
+  'instances/readiness.c', 'instances/refusal.c', 'instances/reservation.c', 'instances/revive.c', 'instances/room.c', 'instances/status.c',
+  'instances/task.c', 'instances/unused.c', 'instances/yield.c')
+marathon_sources += files('names/dns.c', 'names/names.c', 'names/names_text.c')
+marathon_sources += files('apps/autoscale.c', 'apps/change.c', 'apps/daemon.c', 'apps/deployment.c', 'apps/deployment_store.c',
+  'apps/endpoints.c', 'apps/failures.c', 'apps/group.c', 'apps/history.c', 'apps/neighbours.c', 'apps/plan.c', 'apps/rest_apps.c',
+  'apps/rest_deployments.c', 'apps/rest_groups.c', 'apps/rest_pods.c', 'apps/rest_tasks.c', 'apps/settle.c', 'apps/show.c',
+  'apps/show_pods.c', 'apps/steps.c', 'apps/subscribers.c', 'apps/warnings.c')
+marathon_sources += files('jobs/cron.c', 'jobs/job.c', 'jobs/job_chronos.c', 'jobs/job_definition.c', 'jobs/job_run.c', 'jobs/job_show.c',
+  'jobs/job_store.c', 'jobs/repetition.c', 'jobs/rest_chronos.c', 'jobs/rest_jobs.c', 'jobs/zone.c')
+marathon_sources += files('runs/indices.c', 'runs/rest_runs.c', 'runs/run.c', 'runs/run_definition.c', 'runs/run_element.c',
+  'runs/run_place.c', 'runs/run_show.c', 'runs/run_store.c', 'runs/run_task.c', 'runs/run_wait.c')
+marathon_sources += files('adopt.c', 'marathon.c', 'rest_query.c', 'roles.c', 'store.c')
 marathon_lib = static_library('meseta-marathon', marathon_sources, marathon_shapes[0], include_directories: inc, dependencies: [allocator_dep, model_dep])
 marathon_dep = declare_dependency(link_with: marathon_lib, include_directories: inc, dependencies: [allocator_dep, model_dep])

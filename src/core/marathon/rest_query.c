@@ -8,7 +8,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "marathon/rest.h"
+#include "marathon/state/rest.h"
 
 // Marathon's clients send these with all kinds of requests. None of them narrows one.
 #define ANYWHERE "force partialUpdate embed _ _timestamp"

@@ -8,8 +8,8 @@
 
 #include "base/check.h"
 #include "base/mem.h"
-#include "marathon/batch.h"
-#include "marathon/reservation.h"
+#include "marathon/instances/reservation.h"
+#include "marathon/runs/run.h"
 
 static int compare(const void *left, const void *right)
 {

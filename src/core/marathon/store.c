@@ -21,7 +21,7 @@
 //   failure/ID                the last failure of an app, as the API shows it
 //   earlier/ID                the failures before that one
 //   job/ID, run/ID/RUN        jobs and their runs: job_store.c
-//   batch...                  submitted runs: batch_store.c
+//   batch...                  submitted runs: run_store.c
 //
 // A reader ignores members that it does not know. Missing members have a default.
 
@@ -32,11 +32,11 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "marathon/batch.h"
-#include "marathon/freed.h"
-#include "marathon/inherit.h"
-#include "marathon/pod.h"
-#include "marathon/reservation.h"
+#include "marathon/definition/pod.h"
+#include "marathon/instances/freed.h"
+#include "marathon/instances/inherit.h"
+#include "marathon/instances/reservation.h"
+#include "marathon/runs/run.h"
 
 enum { FORMAT = 1 };
 

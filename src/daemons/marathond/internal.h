@@ -11,7 +11,7 @@
 #include "base/log.h"
 #include "base/map.h"
 #include "client/scheduler.h"
-#include "marathon/doc.h"
+#include "marathon/definition/doc.h"
 #include "marathon/marathon.h"
 #include "marathond/pieces.h"
 #include "marathond/server.h"

@@ -10,7 +10,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "marathon/room.h"
+#include "marathon/instances/room.h"
 #include "marathond/internal.h"
 #include "net/http_client.h"
 

@@ -13,7 +13,7 @@
 #include "auth/credentials.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "marathon/names.h"
+#include "marathon/names/names.h"
 #include "marathond/dns_socket.h"
 #include "marathond/internal.h"
 #include "net/http_client.h"

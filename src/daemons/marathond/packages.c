@@ -20,7 +20,7 @@
 #include "base/check.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "marathon/id.h"
+#include "marathon/definition/id.h"
 #include "marathond/internal.h"
 #include "model/contact.h"
 #include "net/tls.h"

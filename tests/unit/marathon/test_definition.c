@@ -11,8 +11,8 @@
 
 #include "base/mem.h"
 #include "base/text_file.h"
-#include "marathon/definition.h"
-#include "marathon/id.h"
+#include "marathon/definition/definition.h"
+#include "marathon/definition/id.h"
 #include "marathon/internal.h"
 
 static char *text_of(struct arena *arena, const struct json_tree *json)

@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-#include "marathon/doc.h"
+#include "marathon/definition/doc.h"
 
 // The JSON in this file has apostrophes for quotation marks.
 static char *quoted(struct world *w, const char *text)

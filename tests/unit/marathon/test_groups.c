@@ -3,7 +3,7 @@
 // Random changes of groups, apps and pods, with crashes between them: whatever is accepted, each
 // app lies in groups that are there, and none is where a group is.
 
-#include "marathon/id.h"
+#include "marathon/definition/id.h"
 #include "marathon/internal.h"
 #include "world.h"
 

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "marathon/internal.h"
-#include "marathon/names.h"
+#include "marathon/names/names.h"
 #include "world.h"
 
 #define ONE_EACH "'cpus':0.1,'mem':32,'constraints':[['hostname','UNIQUE']]"

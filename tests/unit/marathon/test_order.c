@@ -3,7 +3,7 @@
 // What many apps that change together need of one another: an order, service ports, and that none
 // of it takes longer than it has to.
 
-#include "marathon/constraint.h"
+#include "marathon/definition/constraint.h"
 #include "world.h"
 
 #define APP(id, more) "{\"id\":\"" id "\",\"cmd\":\"x\",\"cpus\":0.1,\"mem\":10" more "}"

@@ -8,7 +8,7 @@
 
 #include "base/prng.h"
 #include "base/text.h"
-#include "marathon/batch.h"
+#include "marathon/runs/run.h"
 #include "world.h"
 
 #define TASK(NAME) MESOS__V1__TASK_STATE__TASK_##NAME

@@ -10,7 +10,7 @@
 #include "../model/allocation.h"
 #include "base/check.h"
 #include "base/text.h"
-#include "marathon/id.h"
+#include "marathon/definition/id.h"
 #include "model/operation.h"
 #include "model/task_state.h"
 #include "model/validate.h"

@@ -15,8 +15,8 @@
 #include "base/arena.h"
 #include "base/map.h"
 #include "base/mem.h"
+#include "marathon/instances/room.h"
 #include "marathon/marathon.h"
-#include "marathon/room.h"
 #include "model/resources.h"
 #include "wire/json_tree.h"
 

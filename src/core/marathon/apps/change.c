@@ -1,0 +1,360 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Turns a request into a deployment. The deployment lists the apps that really change, each with
+// what it was before. Locks, forced changes and rollbacks read only that list.
+
+#include <stdio.h>
+
+#include "base/check.h"
+#include "base/mem.h"
+#include "marathon/definition/id.h"
+#include "marathon/instances/inherit.h"
+#include "marathon/instances/reservation.h"
+#include "marathon/internal.h"
+
+// ---- the steps ----
+
+// Adds a step for the changes of `type`. PLAN_NONE selects scaling and restarts at `depth`.
+static void add_step(struct deployment *d, const struct change_set *set, enum plan_type type,
+                     unsigned depth)
+{
+    struct step step = {.actions = mem_calloc(set->count + 1, sizeof(*step.actions))};
+    size_t entry = 0;
+    for (size_t i = 0; i < set->count; i++) {
+        enum plan_type own = set->changes[i].type;
+        if (own == PLAN_NONE)
+            continue;
+        bool is_here = own == type;
+        if (type == PLAN_NONE) { // a started app has to be scaled as well
+            is_here = own >= PLAN_START && set->changes[i].depth == depth;
+            own = own == PLAN_START ? PLAN_SCALE : own;
+        }
+        if (is_here)
+            step.actions[step.count++] =
+                (struct plan_action){.type = own,
+                                     .app_id = mem_strdup(set->changes[i].id),
+                                     .changed = &d->changed[entry],
+                                     .is_pod = set->changes[i].is_pod};
+        entry++;
+    }
+    if (step.count == 0) {
+        mem_free(step.actions);
+        return;
+    }
+    d->steps = mem_realloc_array(d->steps, d->step_count + 1, sizeof(*d->steps));
+    d->steps[d->step_count++] = step;
+}
+
+static void add_steps(struct deployment *d, const struct change_set *set)
+{
+    unsigned deepest = 0, next;
+    for (size_t i = 0; i < set->count; i++)
+        deepest = set->changes[i].depth > deepest ? set->changes[i].depth : deepest;
+    add_step(d, set, PLAN_STOP, 0);
+    add_step(d, set, PLAN_START, 0);
+    // Skip the depths that no change has.
+    for (unsigned depth = 0; depth <= deepest; depth = next) {
+        add_step(d, set, PLAN_NONE, depth);
+        next = deepest + 1;
+        for (size_t i = 0; i < set->count; i++)
+            if (set->changes[i].depth > depth && set->changes[i].depth < next)
+                next = set->changes[i].depth;
+    }
+}
+
+// Responds with the steps that the change would take.
+static void answer_dry(struct marathon *m, const struct change_set *set,
+                       struct marathon_answer *answer)
+{
+    struct deployment *d = deployment_new(m, "", set->count);
+    struct json_writer w;
+    add_steps(d, set);
+    answer_open(answer, 200, &w);
+    JSON_KEY(&w, "steps");
+    show_steps(d, &w);
+    json_object_close(&w);
+    deployment_free(d);
+}
+
+// ---- conflicts ----
+
+// Returns whether the change takes the app off the list that `changed` is on. A new number and a
+// new definition can be deployed side by side.
+static bool takes(const struct change *change, const struct changed_app *changed)
+{
+    return changed->sets_definition ? change->sets_definition : change->sets_number;
+}
+
+static void answer_locked(const struct map *found, struct marathon_answer *answer)
+{
+    struct json_writer w;
+    answer_open(answer, 409, &w);
+    JSON_KEY_STRING(&w, "message",
+                    "App is locked by one or more deployments. Override with the option "
+                    "'?force=true'. View details at '/v2/deployments/<DEPLOYMENT_ID>'.");
+    DOC_OPEN_ARRAY(&w, "deployments");
+    MAP_FOREACH (found, entry) {
+        json_object_open(&w);
+        JSON_KEY_STRING(&w, "id", entry->key);
+        json_object_close(&w);
+    }
+    json_array_close(&w);
+    json_object_close(&w);
+}
+
+// Returns whether the change may start. If not, it has set an error response.
+static bool check_locks(const struct marathon *m, const struct change_set *set,
+                        struct marathon_answer *answer)
+{
+    struct map found = MAP_INIT; // id of a deployment -> how many apps it would lose
+    size_t others = m->deployments.count - (set->undone != NULL);
+    for (size_t i = 0; i < set->count; i++) {
+        const struct app *app = map_get(&m->apps, set->changes[i].id);
+        if (app == NULL || set->changes[i].type == PLAN_NONE)
+            continue;
+        const struct changed_app *const locks[] = {app->change, app->scaling};
+        for (size_t at = 0; at < ARRAY_COUNT(locks); at++) {
+            if (locks[at] == NULL || locks[at]->deployment == set->undone)
+                continue;
+            const struct deployment *d = locks[at]->deployment;
+            bool is_taken = takes(&set->changes[i], locks[at]);
+            size_t lost = (size_t)(uintptr_t)map_get(&found, d->id) + is_taken;
+            map_put(&found, d->id, (void *)(uintptr_t)lost);
+            others -= is_taken && lost == d->held_count;
+        }
+    }
+    bool is_locked = found.count > 0 && !set->is_forced;
+    bool is_full = others >= m->options.deployments_max;
+    if (is_locked)
+        answer_locked(&found, answer);
+    else if (is_full)
+        marathon_answer_error(answer, 403,
+                              "%zu deployments are running, which is the most that may: wait for "
+                              "some to end",
+                              others);
+    map_free(&found);
+    return !is_locked && !is_full;
+}
+
+// Takes what the change sets away from other deployments. They go on with the rest of their lists.
+static void make_way(struct marathon *m, const struct app *app, const struct change *change)
+{
+    if (app->scaling != NULL && takes(change, app->scaling))
+        deployment_leave(m, app->scaling);
+    if (app->change != NULL && takes(change, app->change)) {
+        deployment_leave(m, app->change);
+    } else if (app->change != NULL) {
+        app->change->sets_number = false;
+        marathon_keep(m, "deployment", app->change->deployment->id);
+    }
+}
+
+// ---- making the change ----
+
+static void define(struct marathon *m, const struct deployment *d, struct change *change)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct app *app = map_get(&m->apps, change->id);
+    app = app != NULL ? app : app_new(m, change->id);
+    bool had_checks = app->health != NULL;
+    if (app->is_removed)
+        reservation_wipe_unfit(app, change->definition);
+    if (change->type == PLAN_RESTART)
+        steps_prepare(app, change, d->is_return);
+    app_define(app, change->definition);
+    app->version = app->scaled_at = d->version;
+    if (change->type != PLAN_SCALE)
+        app->configured_at = change->configured_at != 0 ? change->configured_at : d->version;
+    app_keep_version(app, !change->sets_definition);
+    app_reset_delay(app);
+    if (change->type != PLAN_SCALE)
+        event_checks(m, app, had_checks);
+    group_add(m, id_parent(arena, change->id));
+}
+
+static void make_change(struct marathon *m, struct deployment *d, struct change *change)
+{
+    struct app *app = map_get(&m->apps, change->id);
+    bool was_there = app != NULL && !app->is_removed;
+    AUTO_FREE char *before = was_there ? app_store(app) : NULL;
+    history_note(m, change->id, before, false);
+    d->changed[d->changed_count++] = (struct changed_app){
+        .id = mem_strdup(change->id),
+        .deployment = d,
+        .is_pod = change->is_pod,
+        .sets_definition = change->sets_definition,
+        .sets_number = change->sets_number,
+        .before = was_there && app->former != NULL ? app_store_whole(app) : TAKE_PTR(before),
+    };
+    if (app != NULL) {
+        make_way(m, app, change);
+        mem_free(TAKE_PTR(app->undone));
+    }
+    marathon_keep(m, "app", change->id);
+    if (change->definition != NULL) {
+        define(m, d, change);
+        return;
+    }
+    CHECK(app != NULL); // otherwise the type would be PLAN_NONE
+    app->is_removed = true;
+    steps_set_former(app, NULL, 0);
+}
+
+static bool has_release(const struct marathon *m, const struct change_set *set)
+{
+    for (size_t i = 0; i < set->count; i++)
+        if (set->changes[i].type == PLAN_RESTART && app_find(m, set->changes[i].id) != NULL)
+            return true;
+    return false;
+}
+
+// Returns whether the change brings back an app that existed before the state was lost.
+static bool is_restore(const struct marathon *m, const struct change_set *set)
+{
+    if (m->inheritance == NULL && has_release(m, set))
+        return false; // no state is known to be lost, and a bad release must be rolled back
+    for (size_t i = 0; i < set->count; i++) {
+        const struct change *change = &set->changes[i];
+        if (change->definition == NULL || app_find(m, change->id) != NULL)
+            continue;
+        if (inherit_has_tasks(m, change->id))
+            return true;
+        if (change->is_copy && (set->groups != NULL || set->count > 1))
+            return true; // a single copy is more likely the model of a new app
+    }
+    return false;
+}
+
+bool marathon_change(struct marathon *m, struct change_set *set, struct marathon_answer *answer)
+{
+    struct error err;
+    if (plan_order(m, set, &err) < 0 || plan_count(m, set, &err) < 0) {
+        answer_invalid(answer, err.text);
+        return false;
+    }
+    if (plan_ports(m, set, &err) < 0 || reservation_check_changes(m, set, &err) < 0 ||
+        (set->keeps_tasks && plan_keep_tasks(m, set, &err) < 0)) {
+        marathon_answer_error(answer, 422, "%s", err.text);
+        return false;
+    }
+    plan_daemons(m, set);
+    plan_changes(m, set);
+    if (set->is_dry) {
+        answer_dry(m, set, answer);
+        return false;
+    }
+    if (!check_locks(m, set, answer))
+        return false;
+    char id[UUID_TEXT_SIZE];
+    struct uuid uuid = uuid_random(&m->prng);
+    uuid_text(&uuid, id);
+    struct deployment *d = deployment_new(m, id, set->count);
+    d->version = marathon_next_version(m);
+    d->is_return = set->undone != NULL;
+    d->is_restore = !d->is_return && is_restore(m, set);
+    if (d->is_return)
+        deployment_cancel(m, TAKE_PTR(set->undone));
+    for (size_t i = 0; i < set->count; i++)
+        if (set->changes[i].type != PLAN_NONE)
+            make_change(m, d, &set->changes[i]);
+    if (set->replaces_groups)
+        group_drop_replaced(m);
+    add_steps(d, set);
+    map_put(&m->deployments, d->id, d);
+    marathon_keep(m, "deployment", d->id);
+    snprintf(answer->deployment, sizeof(answer->deployment), "%s", d->id);
+    deployment_answer(d, answer);
+    deployment_start(m, d, false);
+    if (d->step_count == 0)
+        deployment_advance(m, d); // which ends it
+    return true;
+}
+
+// ---- rolling a deployment back ----
+
+// Returns whether removing the app, as a rollback would, destroys data.
+static bool must_stay(const struct marathon *m, const struct changed_app *changed)
+{
+    const struct app *app = app_find(m, changed->id);
+    return changed->before == NULL && app != NULL && reservation_holds_data(app);
+}
+
+// Returns the change that restores what the entry sets, and nothing else.
+static struct change undo(const struct marathon *m, const struct changed_app *changed,
+                          struct arena *arena)
+{
+    const struct app *app = app_find(m, changed->id);
+    struct json_tree *stored = changed->before != NULL ? doc_parse(arena, changed->before) : NULL;
+    struct change change = {.id = arena_strdup(arena, changed->id)};
+    change.definition =
+        stored != NULL ? definition_load(arena, json_tree_get(stored, "definition")) : NULL;
+    if (must_stay(m, changed)) {
+        change.definition = definition_copy(arena, app->definition);
+        change.is_scaling = true;
+        plan_set_number(change.definition, 0, arena);
+        return change;
+    }
+    if (change.definition == NULL)
+        return change; // the app was new, so it is removed
+    if (changed->sets_definition || app == NULL) {
+        change.stored = stored;
+        change.configured_at = json_tree_integer(stored, "configured");
+        if (!changed->sets_number && app != NULL)
+            plan_set_number(change.definition, app->spec.instances, arena);
+        return change;
+    }
+    int64_t count = change.definition->instances;
+    change.definition = definition_copy(arena, app->definition);
+    change.is_scaling = true;
+    plan_set_number(change.definition, count, arena);
+    return change;
+}
+
+// Tells what a rollback did to an app. `reason` is NULL if a user has asked for it.
+static void report(struct marathon *m, const char *id, const char *deployment, const char *reason,
+                   bool has_stayed)
+{
+    struct app *app = map_get(&m->apps, id);
+    if (app == NULL)
+        return;
+    if (reason != NULL)
+        app_note_undone(app, "deployment %s was rolled back%s: %s", deployment,
+                        app->is_removed ? ", which deletes this new app" : "", reason);
+    if (has_stayed)
+        app_note_undone(app, "the rollback has kept this new app for the data in its volumes. "
+                             "Scale it up to use them, or delete it to destroy them");
+}
+
+bool deployment_revert(struct marathon *m, struct deployment *d, struct marathon_answer *answer)
+{
+    if (d->is_restore && m->inheritance != NULL) {
+        marathon_answer_error(answer, 409,
+                              "Deployment '%s' restores apps after a loss of the state, and a "
+                              "rollback would delete them. Stop it with ?force=true, or change or "
+                              "delete single apps",
+                              d->id);
+        return false;
+    }
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct group_changes groups = {0};
+    struct change_set set = {
+        .arena = arena, .groups = &groups.replaced, .is_forced = true, .undone = d};
+    const char *id = arena_strdup(arena, d->id), *reason = d->reason; // the change frees `d`
+    bool *stays = arena_calloc(arena, d->changed_count + 1, sizeof(*stays));
+    set.changes = arena_calloc(arena, d->changed_count + 1, sizeof(*set.changes));
+    for (size_t i = 0; i < d->changed_count; i++) {
+        if (!changed_is_held(&d->changed[i]))
+            continue;
+        stays[set.count] = must_stay(m, &d->changed[i]);
+        set.changes[set.count++] = undo(m, &d->changed[i], arena);
+    }
+    history_find_groups(m, d->version, arena, &groups);
+    bool is_done = marathon_change(m, &set, answer);
+    if (is_done)
+        group_take_back(m, &groups);
+    for (size_t i = 0; is_done && i < set.count; i++)
+        report(m, set.changes[i].id, id, reason, stays[i]);
+    map_free(&groups.replaced);
+    map_free(&groups.created);
+    return is_done;
+}

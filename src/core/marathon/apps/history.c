@@ -1,0 +1,236 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The history of apps and groups. Each change is stored with what it replaced. An earlier state is
+// rebuilt from the current one by undoing the later changes, newest first.
+
+#include <string.h>
+
+#include "base/mem.h"
+#include "marathon/definition/id.h"
+#include "marathon/internal.h"
+
+static void free_past(struct past *past)
+{
+    for (size_t i = 0; i < past->count; i++) {
+        mem_free(past->items[i].id);
+        mem_free(past->items[i].before);
+    }
+    mem_free(past->items);
+}
+
+void history_free(struct marathon *m)
+{
+    for (size_t i = 0; i < m->past_count; i++)
+        free_past(&m->past[i]);
+    mem_free(m->past);
+    map_free(&m->past_groups);
+}
+
+// ---- recording ----
+
+static void keep(struct marathon *m, int64_t version)
+{
+    AUTO_FREE char *key = mem_printf("%lld", (long long)version);
+    marathon_keep(m, "past", key);
+}
+
+static struct past *add(struct marathon *m, int64_t version)
+{
+    if (m->past_count > 0 && m->past[m->past_count - 1].version == version)
+        return &m->past[m->past_count - 1];
+    map_clear(&m->past_groups);
+    m->past = mem_realloc_array(m->past, m->past_count + 1, sizeof(*m->past));
+    m->past[m->past_count++] = (struct past){.version = version};
+    while (m->past_count > m->options.versions_max) {
+        keep(m, m->past[0].version);
+        free_past(&m->past[0]);
+        memmove(m->past, m->past + 1, --m->past_count * sizeof(*m->past));
+    }
+    return &m->past[m->past_count - 1];
+}
+
+static void add_item(struct past *past, const char *id, const char *before, bool is_group)
+{
+    if (past->count == past->capacity) {
+        past->capacity = 2 * past->capacity + 4;
+        past->items = mem_realloc_array(past->items, past->capacity, sizeof(*past->items));
+    }
+    past->items[past->count++] = (struct past_item){
+        .id = mem_strdup(id),
+        .before = mem_strdup(before),
+        .is_group = is_group,
+    };
+}
+
+void history_note(struct marathon *m, const char *id, const char *before, bool is_group)
+{
+    if (!m->is_recovered)
+        return; // loading the state is not a change
+    struct past *past = add(m, m->last_version);
+    if (is_group && map_put(&m->past_groups, id, m) != NULL)
+        return; // this change has recorded the group already
+    add_item(past, id, before, is_group);
+    keep(m, past->version);
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    for (const char *at = id; strcmp(at, "/") != 0; at = id_parent(arena, at)) {
+        struct group *group = map_get(&m->groups, at);
+        if (group == NULL || group->version == m->last_version)
+            continue;
+        group->version = m->last_version;
+        marathon_keep(m, "group", at);
+    }
+}
+
+static void put_items(const struct past *past, bool is_group, struct json_writer *w)
+{
+    json_array_open(w);
+    for (size_t i = 0; i < past->count; i++) {
+        const struct past_item *item = &past->items[i];
+        if (item->is_group != is_group)
+            continue;
+        json_object_open(w);
+        JSON_KEY_STRING(w, "id", item->id);
+        if (item->before != NULL)
+            DOC_KEY_RAW(w, "before", item->before);
+        json_object_close(w);
+    }
+    json_array_close(w);
+}
+
+char *history_store(const struct marathon *m, int64_t version)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    struct json_writer w;
+    size_t at = 0;
+    while (at < m->past_count && m->past[at].version != version)
+        at++;
+    if (at == m->past_count)
+        return NULL;
+    doc_begin(&w, &text);
+    JSON_KEY(&w, "apps");
+    put_items(&m->past[at], false, &w);
+    JSON_KEY(&w, "groups");
+    put_items(&m->past[at], true, &w);
+    json_object_close(&w);
+    return buf_take(&text);
+}
+
+static void read_items(struct past *past, const struct json_tree *list, bool is_group)
+{
+    JSON_TREE_FOREACH (list, one) {
+        AUTO_FREE char *before = doc_print(json_tree_get(one, "before"));
+        add_item(past, json_tree_text(one, "id"), before, is_group);
+    }
+}
+
+void history_read(struct marathon *m, int64_t version, const struct json_tree *json)
+{
+    struct past *past = add(m, version);
+    read_items(past, json_tree_get(json, "apps"), false);
+    read_items(past, json_tree_get(json, "groups"), true);
+    for (size_t i = 0; i < past->count; i++)
+        if (past->items[i].is_group)
+            map_put(&m->past_groups, past->items[i].id, m);
+}
+
+// ---- looking back ----
+
+static bool touches(const struct past *past, const char *group)
+{
+    for (size_t i = 0; i < past->count; i++)
+        if (id_is_in(past->items[i].id, group))
+            return true;
+    return false;
+}
+
+void show_versions(const struct marathon *m, const char *group, int64_t present,
+                   struct json_writer *w)
+{
+    bool has_some = false;
+    json_array_open(w);
+    for (size_t i = m->past_count; i > 0; i--)
+        if (touches(&m->past[i - 1], group)) {
+            doc_put_time(w, m->past[i - 1].version);
+            has_some = true;
+        }
+    if (!has_some)
+        doc_put_time(w, present);
+    json_array_close(w);
+}
+
+static void take_back(const struct past *past, const char *group, struct arena *arena,
+                      struct former_state *state)
+{
+    for (size_t i = 0; i < past->count; i++) {
+        const struct past_item *item = &past->items[i];
+        struct map *map = item->is_group ? &state->groups : &state->apps;
+        if (!id_is_in(item->id, group))
+            continue;
+        if (item->before != NULL)
+            map_put(map, item->id, arena_strdup(arena, item->before));
+        else
+            map_remove(map, item->id);
+    }
+}
+
+bool history_find(const struct marathon *m, const char *group, int64_t version, struct arena *arena,
+                  struct former_state *ret_state)
+{
+    size_t at = m->past_count;
+    while (at > 0 && m->past[at - 1].version != version)
+        at--;
+    if (at == 0 || !touches(&m->past[at - 1], group))
+        return false;
+    *ret_state = (struct former_state){0};
+    MAP_FOREACH (&m->apps, entry) {
+        const struct app *app = entry->value;
+        if (app->is_removed || !id_is_in(app->id, group))
+            continue;
+        AUTO_FREE char *text = app_store(app);
+        map_put(&ret_state->apps, app->id, arena_strdup(arena, text));
+    }
+    MAP_FOREACH (&m->groups, entry)
+        if (id_is_in(entry->key, group))
+            map_put(&ret_state->groups, entry->key,
+                    arena_strdup(arena, ((struct group *)entry->value)->dependencies));
+    for (size_t i = m->past_count; i > at; i--)
+        take_back(&m->past[i - 1], group, arena, ret_state);
+    return true;
+}
+
+// Returns whether an app has taken the place of the group, or of one of its ancestors.
+static bool is_displaced(const struct map *apps, const char *id, struct arena *arena)
+{
+    while (strcmp(id, "/") != 0 && !map_has(apps, id))
+        id = id_parent(arena, id);
+    return strcmp(id, "/") != 0;
+}
+
+void history_find_groups(const struct marathon *m, int64_t version, struct arena *arena,
+                         struct group_changes *changes)
+{
+    struct map apps = MAP_INIT, groups = MAP_INIT; // that later changes have touched
+    for (size_t at = m->past_count; at > 0 && m->past[at - 1].version >= version; at--) {
+        const struct past *past = &m->past[at - 1];
+        for (size_t i = 0; i < past->count; i++) {
+            const struct past_item *item = &past->items[i];
+            if (past->version > version)
+                map_put(item->is_group ? &groups : &apps, item->id, arena);
+            else if (!item->is_group || map_has(&groups, item->id) ||
+                     is_displaced(&apps, item->id, arena))
+                continue;
+            else if (item->before != NULL)
+                map_put(&changes->replaced, item->id, arena_strdup(arena, item->before));
+            else
+                map_put(&changes->created, item->id, arena);
+        }
+    }
+    map_free(&apps);
+    map_free(&groups);
+}
+
+void former_state_free(struct former_state *state)
+{
+    map_free(&state->apps);
+    map_free(&state->groups);
+}

@@ -1,0 +1,314 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Moves an app towards its definition. Each call works out what is missing from the current state
+// alone. So lost messages, dead tasks and restarts of the service need no special handling.
+
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/mem.h"
+#include "marathon/apps/neighbours.h"
+#include "marathon/instances/inherit.h"
+#include "marathon/internal.h"
+
+// ---- which instances to kill first ----
+
+// Lower ranks are killed first: unreachable, then without a task or already being killed, then
+// starting, then unhealthy, then running.
+static int rank(const struct instance *i)
+{
+    return i->state >= INSTANCE_UNREACHABLE                  ? 0
+           : i->state == INSTANCE_SCHEDULED || i->is_killing ? 1
+           : i->state == INSTANCE_RUNNING                    ? (i->health == HEALTH_BAD ? 3 : 4)
+                                                             : 2;
+}
+
+static int compare(const void *left, const void *right)
+{
+    const struct instance *x = *(struct instance *const *)left,
+                          *y = *(struct instance *const *)right;
+    if (instance_is_abandoned(x) != instance_is_abandoned(y))
+        return instance_is_abandoned(x) ? -1 : 1;
+    if (rank(x) != rank(y))
+        return rank(x) - rank(y);
+    if (x->started_at != y->started_at)
+        return (x->started_at > y->started_at) == x->app->spec.kills_oldest ? 1 : -1;
+    return strcmp(x->id, y->id);
+}
+
+void app_end_some(struct marathon *m, struct app *app, size_t count,
+                  bool (*choose)(const struct instance *i), bool for_good)
+{
+    if (count == 0)
+        return;
+    struct instance **list = mem_calloc(app->instance_count + 1, sizeof(*list));
+    size_t found = 0;
+    LIST_FOREACH (&app->instances, struct instance, in_app, i)
+        if (choose(i))
+            list[found++] = i;
+    qsort(list, found, sizeof(struct instance *), compare);
+    for (size_t at = 0; at < found && at < count; at++)
+        instance_kill(m, list[at], for_good);
+    mem_free(list);
+}
+
+static void stop_some(struct marathon *m, struct app *app, size_t count,
+                      bool (*choose)(const struct instance *i))
+{
+    app_end_some(m, app, count, choose, true);
+}
+
+// ---- counting ----
+
+static size_t least(size_t a, size_t b)
+{
+    return a < b ? a : b;
+}
+
+// Uses the counters instead of walking the list, because most apps need no change.
+static size_t count_alive(const struct app *app)
+{
+    return app->instance_count - app->stopping_count - app->inactive_count;
+}
+
+struct census app_census(const struct app *app)
+{
+    struct census c = {0};
+    LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i) {
+        bool is_alive = instance_is_alive(i);
+        bool is_ready = instance_is_ready(i) && instance_trial_left_ms(i) == 0;
+        bool is_old = instance_is_outdated(i);
+        c.total += i->state != INSTANCE_INACTIVE; // an inactive one has been replaced
+        c.ending += i->is_stopping;
+        c.alive += is_alive;
+        c.waiting += i->state == INSTANCE_SCHEDULED && is_alive;
+        c.ready += is_ready;
+        c.old += is_alive && is_old;
+        c.abandoned += is_alive && is_old && instance_is_abandoned(i);
+        c.old_ready += is_ready && is_old;
+        c.fresh += is_alive && !is_old;
+        c.fresh_ready += is_ready && !is_old;
+    }
+    CHECK(c.alive == count_alive(app));
+    return c;
+}
+
+// ---- scaling and upgrades ----
+
+// Adds as many instances as this step allows. Later steps add the rest.
+static void add_some(struct marathon *m, struct app *app, size_t count)
+{
+    for (; count > 0 && m->add_room > 0; count--, m->add_room--)
+        instance_add(m, app);
+    if (count > 0)
+        marathon_touch_later(m, app);
+}
+
+static size_t above(size_t a, size_t b)
+{
+    return a > b ? a - b : 0;
+}
+
+static bool is_fresh(const struct instance *i)
+{
+    return instance_is_alive(i) && !instance_is_outdated(i);
+}
+
+static bool is_launched_fresh(const struct instance *i)
+{
+    return is_fresh(i) && i->state != INSTANCE_SCHEDULED;
+}
+
+// When an app shrinks during a change in steps, its share of the new definition shrinks too.
+static void shrink_share(struct marathon *m, struct app *app)
+{
+    size_t wanted = app->spec.instances;
+    if (app->former == NULL || count_alive(app) <= wanted)
+        return;
+    struct census c = app_census(app);
+    size_t surplus = above(c.fresh - c.waiting, steps_target(app, wanted));
+    stop_some(m, app, least(surplus, c.alive - wanted), is_launched_fresh);
+}
+
+// Instances that are ending count towards the maximum. Otherwise an app that may have only one
+// instance would have two after scaling down and up again, or after a rollback.
+static void scale(struct marathon *m, struct app *app)
+{
+    size_t alive = count_alive(app), wanted = app->spec.instances;
+    size_t most = (size_t)floor((double)wanted * (1 + app->spec.maximum_over));
+    size_t total = app->instance_count - app->inactive_count;
+    if (alive < wanted && total < most)
+        add_some(m, app, least(wanted - alive, most - total));
+    if (alive > wanted)
+        stop_some(m, app, alive - wanted, instance_is_alive);
+}
+
+// Selects outdated instances that are not ready. A running task without a health result since the
+// service started is spared, because it may well be healthy.
+static bool is_old_and_idle(const struct instance *i)
+{
+    return instance_is_alive(i) && instance_is_outdated(i) && !instance_is_ready(i) &&
+           !(i->is_unheard && i->state == INSTANCE_RUNNING);
+}
+
+// Selects outdated, inactive instances. If their agent came back after the change, they would stay
+// outdated.
+static bool is_old_and_away(const struct instance *i)
+{
+    return i->state == INSTANCE_INACTIVE && instance_is_outdated(i);
+}
+
+static bool is_old(const struct instance *i)
+{
+    return instance_is_alive(i) && instance_is_outdated(i);
+}
+
+static bool is_abandoned_and_idle(const struct instance *i)
+{
+    return is_old_and_idle(i) && instance_is_abandoned(i);
+}
+
+static bool is_any(const struct instance *i)
+{
+    return !i->is_stopping;
+}
+
+static bool is_waiting(const struct instance *i)
+{
+    return i->state == INSTANCE_SCHEDULED;
+}
+
+// The number of instances with the current and with the former definition. A waiting instance
+// counts for the definition that it will get. An abandoned one counts for neither.
+struct mix {
+    struct census all;
+    size_t fresh, old;
+};
+
+static struct mix mix_of(const struct app *app, size_t target, size_t rest)
+{
+    struct mix mix = {.all = app_census(app)};
+    size_t launched = mix.all.fresh - mix.all.waiting;
+    size_t as_fresh = rest == 0 ? mix.all.waiting : least(mix.all.waiting, above(target, launched));
+    mix.fresh = launched + as_fresh;
+    mix.old = mix.all.old - mix.all.abandoned + mix.all.waiting - as_fresh;
+    return mix;
+}
+
+// Replaces outdated instances. At least `low` instances stay ready, and at most `high` exist.
+static void replace(struct marathon *m, struct app *app)
+{
+    size_t wanted = app->spec.instances;
+    size_t target = steps_target(app, wanted);
+    if (target < wanted) { // instances that have the new definition keep it
+        struct census c = app_census(app);
+        target = least(wanted, target + above(c.fresh - c.waiting, target));
+    }
+    size_t rest = wanted - target;
+    size_t low = (size_t)ceil((double)wanted * app->spec.minimum_health);
+    size_t high = (size_t)floor((double)wanted * (1 + app->spec.maximum_over));
+    // The new instance can use a volume, or the only agent, only after the old one has ended.
+    if ((app->spec.ends_first || neighbours_must_end_first(app)) && low >= high && low > 0)
+        low = high - 1;
+    struct mix mix = mix_of(app, target, rest);
+    if (rest > 0) { // drop surplus waiting instances that would get the former definition
+        size_t surplus = above(mix.old, rest), waiting = mix.old + mix.all.abandoned - mix.all.old;
+        stop_some(m, app, least(surplus, waiting), is_waiting);
+        mix = mix_of(app, target, rest);
+    }
+    // Outdated instances that are not ready serve nobody, so they go first.
+    stop_some(m, app, mix.all.abandoned, is_abandoned_and_idle);
+    stop_some(m, app, above(mix.old, rest), is_old_and_idle);
+    mix = mix_of(app, target, rest);
+    if (rest == 0 && mix.fresh > wanted) {
+        stop_some(m, app, mix.fresh - wanted, is_fresh);
+        mix = mix_of(app, target, rest);
+    }
+    size_t unwanted = mix.all.abandoned + above(mix.old, rest);
+    if (mix.all.ready > low && mix.all.old_ready > 0 && unwanted > 0) {
+        size_t spare = least(mix.all.ready - low, unwanted);
+        stop_some(m, app, least(spare, mix.all.old_ready), is_old);
+        mix = mix_of(app, target, rest);
+    }
+    // If the limits leave no room to add or to kill, allow one extra instance.
+    if (high <= low && mix.all.old_ready > 0)
+        high = low + 1;
+    size_t missing = above(target, mix.fresh) + above(rest, mix.old), total = mix.all.total;
+    if (total < high)
+        add_some(m, app, least(missing, high - total));
+}
+
+// Nothing happens when a new instance has run long enough, so a timer settles the app then.
+static void watch_trials(struct marathon *m, struct app *app)
+{
+    LIST_FOREACH (&app->instances, struct instance, in_app, i) {
+        int64_t left_ms = instance_trial_left_ms(i);
+        if (left_ms > 0)
+            app_wake(app, m->now.mono + left_ms * NS_PER_MS);
+    }
+}
+
+bool app_waits_for_step(const struct app *app)
+{
+    if (app->change != NULL)
+        return app->plan != PLAN_RESTART && app->plan != PLAN_SCALE;
+    return app->scaling != NULL && app->scaling->action == NULL;
+}
+
+// Returns whether somebody else than the app's waiting deployment decides its number.
+static bool is_scaled_meanwhile(const struct app *app)
+{
+    return app->change != NULL && !app_is_changing(app) && !app->spec.is_daemon &&
+           (app->scaling != NULL ? app->scaling->action != NULL : app->autoscale != NULL);
+}
+
+void app_settle(struct marathon *m, struct app *app)
+{
+    if (app->batch != NULL)
+        return; // batches_settle has its own list
+    if (app->run != NULL) {
+        run_settle(m, app->run);
+        return;
+    }
+    inherit_settle(m, app);
+    neighbours_settle(app);
+    if (app->is_removed || app->plan == PLAN_STOP) {
+        stop_some(m, app, SIZE_MAX, is_any);
+        return;
+    }
+    // While the app waits for its step, its instances only replace tasks that end.
+    if (app_waits_for_step(app) && !is_scaled_meanwhile(app))
+        return;
+    if (!app->spec.is_daemon)
+        shrink_share(m, app);
+    if (app->plan == PLAN_RESTART) {
+        stop_some(m, app, SIZE_MAX, is_old_and_away);
+        watch_trials(m, app);
+    }
+    if (app->spec.is_daemon)
+        daemon_settle(m, app);
+    else if (app->plan == PLAN_RESTART)
+        replace(m, app);
+    else
+        scale(m, app);
+}
+
+bool app_is_settled(const struct app *app, enum plan_type type)
+{
+    struct census c = app_census(app);
+    size_t wanted = app->spec.instances;
+    if (type == PLAN_STOP)
+        return app->instance_count == 0;
+    if (type != PLAN_SCALE && type != PLAN_RESTART)
+        return true;
+    if (app->spec.is_daemon)
+        return daemon_is_settled(app, type);
+    if (type == PLAN_SCALE)
+        return c.alive == wanted && c.ready == wanted && c.ending == 0;
+    // A step does not wait for instances that get the former definition, which may be broken.
+    size_t launched = c.fresh - c.waiting;
+    return launched >= steps_target(app, wanted) && c.fresh_ready == launched &&
+           c.alive <= wanted && c.abandoned == 0 && c.ending == 0;
+}

@@ -1,0 +1,337 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Changes in steps, and their timeouts. Some instances get the new definition; then the deployment
+// pauses for a set time, or until a user resumes it. Meanwhile the other instances restart with the
+// former definition. So do those of an app that waits for its turn in a deployment.
+//
+// The former definition and the current step belong to the app. So they outlast a deployment that
+// is stopped or replaced, and a rollback restores them. A step that times out rolls the deployment
+// back, unless that is a restore.
+
+#include <string.h>
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "marathon/definition/volume.h"
+#include "marathon/internal.h"
+
+#define TRY_AGAIN_MS 10000
+
+// ---- two definitions at a time ----
+
+static void free_former(struct former *former)
+{
+    health_plan_drop(former->health);
+    spec_free(&former->spec);
+    arena_free(former->arena);
+    mem_free(former->text);
+    mem_free(former->role);
+    mem_free(former);
+}
+
+static struct former *new_former(const char *text, const struct json_tree *stored)
+{
+    struct former *former = mem_zalloc(sizeof(*former));
+    former->text = mem_strdup(text);
+    former->version = json_tree_integer(stored, "version");
+    former->configured_at = json_tree_integer(stored, "configured");
+    former->role = mem_strdup(json_tree_text(json_tree_get(stored, "definition"), "role"));
+    return former;
+}
+
+void steps_set_former(struct app *app, const char *text, size_t part)
+{
+    if (text == NULL && app->former == NULL)
+        return;
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    const struct json_tree *stored = text != NULL ? doc_parse(arena, text) : NULL;
+    if (app->former != NULL) {
+        marathon_note_role(app->marathon, app->former->role);
+        free_former(TAKE_PTR(app->former));
+    }
+    if (stored != NULL && json_tree_get(stored, "definition")->type == JSON_TREE_OBJECT) {
+        app->former = new_former(text, stored);
+        app->former->part = part;
+        marathon_note_role(app->marathon, app->former->role);
+    }
+    marathon_keep(app->marathon, "app", app->id);
+}
+
+void steps_read_former(struct app *app, const struct json_tree *stored)
+{
+    AUTO_FREE char *text = doc_print(json_tree_get(stored, "former"));
+    steps_set_former(app, text, (size_t)json_tree_integer(stored, "part"));
+}
+
+static struct former *parse_former(struct former *former)
+{
+    if (former->arena != NULL)
+        return former;
+    former->arena = arena_new(1024, 0);
+    former->definition = app_parse(arena_strdup(former->arena, former->text), former->arena);
+    former->shown = app_show_members(former->arena, former->definition);
+    former->stored = definition_store(former->arena, former->definition);
+    former->health = health_plan_new(former->definition, 0);
+    spec_read(former->arena, former->definition, &former->spec);
+    return former;
+}
+
+#define SWAP(a, b)                                                                                 \
+    do {                                                                                           \
+        __typeof__(a) kept_ = (a);                                                                 \
+        (a) = (b);                                                                                 \
+        (b) = kept_;                                                                               \
+    } while (0)
+
+void steps_swap(struct app *app)
+{
+    struct former *former = parse_former(app->former);
+    former->spec.instances = app->spec.instances;
+    SWAP(app->arena, former->arena);
+    SWAP(app->definition, former->definition);
+    SWAP(app->shown, former->shown);
+    SWAP(app->stored, former->stored);
+    SWAP(app->spec, former->spec);
+    SWAP(app->health, former->health);
+    SWAP(app->version, former->version);
+    SWAP(app->configured_at, former->configured_at);
+}
+
+size_t steps_target(const struct app *app, size_t instances)
+{
+    if (app->former == NULL)
+        return instances;
+    if (app->change != NULL && app->plan == PLAN_NONE)
+        return 0;
+    return rollout_target(app->definition, app->former->part, instances);
+}
+
+size_t steps_room(const struct app *app)
+{
+    size_t launched = 0, target = steps_target(app, app->spec.instances);
+    if (app->former == NULL)
+        return SIZE_MAX;
+    LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i)
+        launched +=
+            i->state != INSTANCE_SCHEDULED && instance_is_alive(i) && !instance_is_outdated(i);
+    return target > launched ? target - launched : 0;
+}
+
+// ---- the parts ----
+
+void steps_prepare(struct app *app, struct change *change, bool is_return)
+{
+    if (is_return) {
+        bool was_in_step =
+            (size_t)json_tree_integer(change->stored, "part") < rollout_count(change->definition);
+        steps_set_former(app, NULL, 0);
+        if (was_in_step)
+            steps_read_former(app, change->stored);
+        return;
+    }
+    if (app->is_removed || change->configured_at != 0)
+        return; // there is no former definition, or the same replacement goes on
+    if (app->spec.volume_count > 0 || volumes_have_persistent(change->definition)) {
+        steps_set_former(app, NULL, 0); // reservations fit only one definition
+    } else if (app->former == NULL) {
+        app->former = mem_alloc(sizeof(*app->former));
+        *app->former = (struct former){.text = app_store(app),
+                                       .version = app->version,
+                                       .configured_at = app->configured_at,
+                                       .role = mem_strdup(app->spec.role)};
+        marathon_keep(app->marathon, "app", app->id);
+    } else if (!change->is_restart &&
+               plan_is_scaling_only(parse_former(app->former)->definition, change->definition)) {
+        change->configured_at = app->former->configured_at; // most instances still have it
+        steps_set_former(app, NULL, 0);
+    } else {
+        app->former->part = 0; // nobody has approved the definition that is being replaced
+    }
+}
+
+void steps_end(struct app *app)
+{
+    if (app->former != NULL && app->former->part >= rollout_count(app->definition))
+        steps_set_former(app, NULL, 0);
+}
+
+// Call when a part begins. If it replaces all instances, no pause follows.
+static void begin_part(struct app *app)
+{
+    if (steps_target(app, app->spec.instances) >= app->spec.instances)
+        steps_set_former(app, NULL, 0);
+    steps_end(app);
+}
+
+void steps_begin(struct marathon *m, struct deployment *d, struct plan_action *action)
+{
+    struct app *app = map_get(&m->apps, action->app_id);
+    bool is_new = action->begun_at == 0;
+    if (is_new)
+        action->begun_at = marathon_now_ms(m);
+    action->limit_ms = !d->is_return ? rollout_limit_ms(app->definition) : 0;
+    if (!is_new || app->change != action->changed || app->former == NULL)
+        return;
+    action->part = app->former->part;
+    if (app->configured_at != d->version)
+        steps_end(app); // an earlier deployment has begun this part
+    else if (app->instance_count == app->stopping_count)
+        steps_set_former(app, NULL, 0); // no instance could keep the former definition
+    else
+        begin_part(app);
+}
+
+// An earlier release may have finished the change, and left the app's record as it was.
+void steps_recover(struct app *app)
+{
+    if (app->former == NULL || app->change != NULL)
+        return;
+    struct census c = app_census(app);
+    if (c.old == 0 && c.fresh - c.waiting > steps_target(app, c.alive) &&
+        c.alive == app->spec.instances)
+        steps_set_former(app, NULL, 0);
+}
+
+bool steps_pause(struct marathon *m, struct deployment *d, struct plan_action *action)
+{
+    const struct app *app = map_get(&m->apps, action->app_id);
+    if (app->former == NULL || action->type != PLAN_RESTART)
+        return false;
+    action->paused_at = marathon_now_ms(m);
+    marathon_keep(m, "deployment", d->id);
+    event_deployment(m, "deployment_info", d); // no instance may have changed at this moment
+    return true;
+}
+
+static void go_on(struct marathon *m, struct deployment *d, struct plan_action *action)
+{
+    struct app *app = map_get(&m->apps, action->app_id);
+    action->paused_at = 0;
+    action->begun_at = marathon_now_ms(m);
+    marathon_keep(m, "deployment", d->id);
+    if (app == NULL)
+        return;
+    if (app->former != NULL)
+        action->part = ++app->former->part;
+    begin_part(app);
+    marathon_keep(m, "app", app->id);
+    marathon_touch(m, app);
+}
+
+size_t steps_continue(struct marathon *m, struct deployment *d, const char *id)
+{
+    size_t count = 0;
+    struct step *step = &d->steps[d->current];
+    for (size_t i = 0; i < step->count; i++) {
+        struct plan_action *action = &step->actions[i];
+        if (action->paused_at == 0 || (id != NULL && strcmp(id, action->app_id) != 0))
+            continue;
+        go_on(m, d, action);
+        count++;
+    }
+    return count;
+}
+
+// ---- time ----
+
+// Returns when the action's pause ends or it times out, in ms. INT64_MAX means never.
+static int64_t find_end(const struct marathon *m, struct plan_action *action)
+{
+    if (action->is_done || (action->paused_at == 0 && action->limit_ms == 0))
+        return INT64_MAX; // the common case
+    const struct app *app = map_get(&m->apps, action->app_id);
+    if (app == NULL || app->is_removed || !changed_is_held(action->changed))
+        return INT64_MAX;
+    // These calls reset times that lie in the future because the clock was set back.
+    marathon_age_ms(m, &action->paused_at);
+    marathon_age_ms(m, &action->begun_at);
+    if (action->paused_at != 0) {
+        int64_t wait = rollout_wait_ms(app->definition, action->part);
+        return wait >= 0 ? action->paused_at + wait : INT64_MAX;
+    }
+    return action->begun_at + action->limit_ms;
+}
+
+static void take_back(struct marathon *m, struct deployment *d, struct app *late)
+{
+    struct marathon_answer answer = {0};
+    AUTO_FREE char *id = mem_strdup(d->id);
+    d->reason = "A step took longer than upgradeStrategy.timeoutSeconds";
+    if (!d->is_stuck)
+        log_warning("'%s' is not ready within its upgradeStrategy.timeoutSeconds", late->id);
+    deployment_revert(m, d, &answer);
+    if (map_has(&m->deployments, id)) {
+        // The rollback was refused, for example because it would drop a volume. Try again later.
+        struct step *step = &d->steps[d->current];
+        if (!d->is_stuck)
+            app_note_undone(late,
+                            "deployment %s took longer than upgradeStrategy.timeoutSeconds, but "
+                            "cannot be rolled back: %s",
+                            id, answer.body.data);
+        d->is_stuck = true;
+        d->reason = NULL;
+        for (size_t i = 0; i < step->count; i++)
+            step->actions[i].begun_at += TRY_AGAIN_MS;
+        steps_watch(m, d);
+    }
+    marathon_answer_free(&answer);
+}
+
+static void on_timer(struct timer *timer, struct instant now)
+{
+    struct deployment *d = CONTAINER_OF(timer, struct deployment, timer);
+    struct marathon *m = d->marathon;
+    struct step *step = &d->steps[d->current];
+    m->now = now;
+    for (size_t i = 0; i < step->count; i++) {
+        struct plan_action *action = &step->actions[i];
+        if (find_end(m, action) > marathon_now_ms(m))
+            continue;
+        struct app *app = map_get(&m->apps, action->app_id);
+        if (action->paused_at != 0) {
+            go_on(m, d, action);
+        } else if (d->is_restore) {
+            action->limit_ms = 0;
+            mem_free(TAKE_PTR(app->undone)); // each start of the service comes here again
+            app_note_undone(app,
+                            "it was not ready within upgradeStrategy.timeoutSeconds. Deployment %s "
+                            "restores a backup, so it is not rolled back, and waits for the app",
+                            d->id);
+        } else {
+            take_back(m, d, app);
+            return;
+        }
+    }
+    steps_watch(m, d);
+}
+
+void steps_watch(struct marathon *m, struct deployment *d)
+{
+    int64_t next = INT64_MAX, now = marathon_now_ms(m);
+    for (size_t i = 0; d->current < d->step_count && i < d->steps[d->current].count; i++) {
+        int64_t end = find_end(m, &d->steps[d->current].actions[i]);
+        next = end < next ? end : next;
+    }
+    d->timer.run = on_timer;
+    if (next == INT64_MAX)
+        timer_cancel(&m->timers, &d->timer);
+    else
+        timer_set(&m->timers, &d->timer,
+                  time_add(m->now.mono, next > now ? (next - now) * NS_PER_MS : 0));
+}
+
+void show_pause(const struct app *app, const struct plan_action *action, struct json_writer *w)
+{
+    if (action->paused_at == 0 || app == NULL)
+        return;
+    int64_t wait = rollout_wait_ms(app->definition, action->part);
+    int64_t left = action->paused_at + wait - marathon_now_ms(app->marathon);
+    DOC_OPEN_OBJECT(w, "pause");
+    JSON_KEY_U64(w, "step", action->part + 1);
+    JSON_KEY_U64(w, "steps", rollout_count(app->definition));
+    JSON_KEY_U64(w, "replaced", steps_target(app, app->spec.instances));
+    JSON_KEY_U64(w, "instances", app->spec.instances);
+    if (wait >= 0)
+        JSON_KEY_I64(w, "secondsLeft", left > 0 ? (left + 999) / 1000 : 0);
+    json_object_close(w);
+}

@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// /v2/eventSubscriptions: the URLs that events are POSTed to. The core stores them, and the shell
+// sends the events.
+
+#include <errno.h>
+#include <string.h>
+
+#include "marathon/internal.h"
+#include "marathon/state/rest.h"
+
+enum { SUBSCRIBERS_MAX = 50, URL_SIZE_MAX = 2048 };
+
+const struct map *marathon_subscribers(const struct marathon *m)
+{
+    return &m->subscribers;
+}
+
+static void put_all(const struct marathon *m, struct json_writer *w)
+{
+    json_array_open(w);
+    MAP_FOREACH (&m->subscribers, entry)
+        json_string(w, entry->key);
+    json_array_close(w);
+}
+
+char *subscribers_store(const struct marathon *m)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    struct json_writer w;
+    if (m->subscribers.count == 0)
+        return NULL;
+    json_begin(&w, &text);
+    put_all(m, &w);
+    return buf_take(&text);
+}
+
+void subscribers_read(struct marathon *m, const struct json_tree *json)
+{
+    JSON_TREE_FOREACH (json, one)
+        if (one->type == JSON_TREE_TEXT)
+            map_put(&m->subscribers, one->text, m);
+}
+
+int marathon_subscribe(struct marathon *m, const char *url, struct instant now, struct error *err)
+{
+    m->now = now;
+    if (map_has(&m->subscribers, url))
+        return 0;
+    if (strlen(url) > URL_SIZE_MAX)
+        return error_set(err, -EINVAL, "'callbackUrl' has more than %d characters", URL_SIZE_MAX);
+    if (m->subscribers.count >= SUBSCRIBERS_MAX)
+        return error_set(err, -ENOSPC,
+                         "Events are sent to %d URLs already, which is the most: end one first",
+                         SUBSCRIBERS_MAX);
+    map_put(&m->subscribers, url, m);
+    marathon_keep(m, "subscribers", "");
+    return 0;
+}
+
+void marathon_unsubscribe(struct marathon *m, const char *url, struct instant now)
+{
+    m->now = now;
+    if (map_remove(&m->subscribers, url) != NULL)
+        marathon_keep(m, "subscribers", "");
+}
+
+static void put_change(const struct rest_call *c, const char *url, struct json_writer *w)
+{
+    JSON_KEY_STRING(w, "clientIp", c->request->client);
+    JSON_KEY_STRING(w, "callbackUrl", url);
+}
+
+// Publishes the event, and responds with the same content.
+static void tell(struct rest_call *c, const char *type, const char *url)
+{
+    struct marathon *m = c->marathon;
+    struct json_writer w;
+    rest_open_object(c, &w);
+    put_change(c, url, &w);
+    JSON_KEY_STRING(&w, "eventType", type);
+    DOC_KEY_TIME(&w, "timestamp", marathon_now_ms(m));
+    json_object_close(&w);
+    if (!m->effects.is_heard(m->ctx))
+        return;
+    struct event e;
+    event_open(m, &e, type);
+    put_change(c, url, &e.w);
+    event_close(&e);
+}
+
+void rest_subscribers(struct rest_call *c)
+{
+    struct marathon *m = c->marathon;
+    const char *url = rest_query(c, "callbackUrl");
+    struct error err;
+    struct json_writer w;
+    bool is_post = rest_is(c, "POST");
+    if (strcmp(c->id, "/") != 0) {
+        rest_refuse_path(c);
+    } else if (rest_is_get(c)) {
+        rest_open_object(c, &w);
+        JSON_KEY(&w, "callbackUrls");
+        put_all(m, &w);
+        json_object_close(&w);
+    } else if (!is_post && !rest_is(c, "DELETE")) {
+        rest_refuse_method(c, "GET, POST, DELETE");
+    } else if (url == NULL || url[0] == '\0') {
+        marathon_answer_error(c->answer, 422, "The query has no 'callbackUrl', as in %s",
+                              "/v2/eventSubscriptions?callbackUrl=http://host:port/path");
+    } else if (is_post && marathon_subscribe(m, url, m->now, &err) < 0) {
+        marathon_answer_error(c->answer, 422, "%s", err.text);
+    } else {
+        if (!is_post)
+            marathon_unsubscribe(m, url, m->now);
+        tell(c, is_post ? "subscribe_event" : "unsubscribe_event", url);
+    }
+}

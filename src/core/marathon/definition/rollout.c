@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "marathon/definition/rollout.h"
+
+#include <math.h>
+#include <string.h>
+
+#include "marathon/definition/id.h"
+#include "marathon/definition/volume.h"
+
+static void check_autoscale(struct problems *p, Marathon__App *app, const struct place *at)
+{
+    Marathon__Autoscale *rules = app->autoscale;
+    const char *measured = NULL;
+    struct error err;
+    if (rules->min_instances > rules->max_instances)
+        problem_add_member(p, at, "minInstances", "must not be greater than maxInstances");
+    if (rollout_is_daemon(app))
+        problem_add(p, at, "is not for an app that runs on every agent");
+    if (definition_is_single(app))
+        problem_add(p, at, "is not for a single instance app");
+    if (rules->n_waiting > 0 && rules->n_values == 0)
+        problem_add_member(p, at, "waiting", "needs 'values'");
+    // A relative id starts at the app's group, as in `dependencies`.
+    if (id_resolve(p->arena, id_parent(p->arena, app->id),
+                   rules->app[0] != '\0' ? rules->app : app->id, &measured, &err) < 0)
+        problem_add_member(p, at, "app", "%s", err.text);
+    else
+        rules->app = TEXT(measured);
+}
+
+void rollout_check(struct problems *p, Marathon__App *app, const struct place *at)
+{
+    WIRE_FOREACH (app->upgrade_strategy, steps, step) {
+        const struct place *item = PLACE_ITEM(at, "upgradeStrategy/steps", step_index);
+        if (step->has_instances == step->has_share)
+            problem_add(p, item, "must have either 'instances' or 'share'");
+        else if (step->instances == 0 && step->share == 0)
+            problem_add(p, item, "must replace some instances");
+    }
+    WIRE_FOREACH (app, constraints, one)
+        if (rollout_is_daemon(app) && one->n_words > 1 &&
+            text_is_equal_nocase(one->words[1], "GROUP_BY"))
+            problem_add(p, PLACE_ITEM(at, "constraints", one_index),
+                        "GROUP_BY is not for an app that runs on every agent");
+    if (rollout_limit_ms(app) > 0 && rollout_trial_ms(app, 0) >= rollout_limit_ms(app))
+        problem_add_member(p, at, "upgradeStrategy/minReadySeconds",
+                           "must be less than timeoutSeconds");
+    if (app->autoscale != NULL)
+        check_autoscale(p, app, PLACE(at, "autoscale"));
+    if (volumes_stay(app) && rollout_is_daemon(app))
+        problem_add_member(p, at, "scheduler", "'daemon' is not for apps with volumes that stay");
+    if (volumes_stay(app) && rollout_count(app) > 0)
+        problem_add_member(p, at, "upgradeStrategy/steps",
+                           "are not for apps with volumes that stay");
+}
+
+bool rollout_is_daemon(const Marathon__App *app)
+{
+    return text_is_equal(app->scheduler, "daemon");
+}
+
+size_t rollout_count(const Marathon__App *app)
+{
+    return app->upgrade_strategy->n_steps;
+}
+
+size_t rollout_target(const Marathon__App *app, size_t step, size_t instances)
+{
+    size_t target = 0;
+    if (step >= rollout_count(app))
+        return instances;
+    // The target never falls, even if a later step names fewer instances.
+    for (size_t i = 0; i <= step; i++) {
+        const Marathon__Step *one = app->upgrade_strategy->steps[i];
+        double part =
+            one->has_share ? ceil((double)instances * one->share) : (double)one->instances;
+        if (part > (double)target)
+            target = (size_t)part;
+    }
+    return target < instances ? target : instances;
+}
+
+int64_t rollout_wait_ms(const Marathon__App *app, size_t step)
+{
+    const Marathon__Step *one =
+        step < rollout_count(app) ? app->upgrade_strategy->steps[step] : NULL;
+    return WIRE_GET(one, has_wait_seconds) ? one->wait_seconds * 1000 : -1;
+}
+
+int64_t rollout_limit_ms(const Marathon__App *app)
+{
+    return app->upgrade_strategy->timeout_seconds * 1000;
+}
+
+static bool has_checks(const Marathon__App *app)
+{
+    WIRE_FOREACH (app, containers, container)
+        if (container->health_check != NULL)
+            return true;
+    return app->n_health_checks > 0 || app->n_readiness_checks > 0;
+}
+
+int64_t rollout_trial_ms(const Marathon__App *app, int64_t usual_ms)
+{
+    if (app->upgrade_strategy->has_min_ready_seconds)
+        return app->upgrade_strategy->min_ready_seconds * 1000;
+    if (has_checks(app))
+        return 0;
+    int64_t limit_ms = rollout_limit_ms(app); // it must stay possible to finish in time
+    return limit_ms > 0 && limit_ms / 2 < usual_ms ? limit_ms / 2 : usual_ms;
+}

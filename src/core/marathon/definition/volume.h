@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Volumes of apps and pods: their defaults, their checks, and the messages for the agent.
+// Persistent volumes need no message here. They are disk resources of the task, which reservation.c
+// manages.
+
+#pragma once
+
+#include "marathon/definition/definition.h"
+#include "proto/mesos.pb-c.h"
+
+// Both take an app or a pod.
+bool volumes_have_persistent(const Marathon__App *app);
+bool volumes_stay(const Marathon__App *app); // some volume is persistent or external
+// Sets the defaults of the volumes, and those that they imply. `upgrade_strategy` must not be NULL.
+void volumes_fit(struct arena *arena, Marathon__App *app);
+
+void volumes_check(struct problems *p, const Marathon__App *app, const struct place *at);
+// Checks the member `persistent` of the volume at `at`.
+void volume_check_persistent(struct problems *p, const Marathon__Persistent *persistent,
+                             const struct place *at);
+// Checks the fields that persistent volumes restrict, in an app or a pod.
+void volumes_check_residence(struct problems *p, const Marathon__App *app, const struct place *at);
+
+// Adds the app's volumes that are not persistent.
+void volumes_add(Mesos__V1__ContainerInfo *container, const Marathon__App *app,
+                 struct arena *arena);

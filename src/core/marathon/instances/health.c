@@ -1,0 +1,407 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Tracks the health of instances. The service itself runs HTTP, HTTPS and TCP checks; an app may
+// have several. The task's executor runs at most one check of the other protocols (check.h). An
+// instance is healthy when all its checks pass.
+//
+// A task has the checks of the definition that it was launched with. Results are not stored: after
+// a restart the checks run again.
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "marathon/definition/check.h"
+#include "marathon/internal.h"
+
+// A probe's id is "<instance>#<incarnation>/<index of the check>".
+#define QUESTION_MARK '#'
+
+struct health_check {
+    bool is_ours;
+    enum marathon_protocol protocol;
+    const char *path;
+    int32_t port; // 0: use the app's port `index`
+    size_t index;
+    int32_t container_port; // of the port `index`
+    bool is_ipv6;
+    int64_t delay_ns, interval_ns, timeout_ns;
+    int64_t grace_ms;
+    int64_t failures_max; // in a row; 0: failures never kill the task
+    const char *shown;    // as JSON, for events
+};
+
+struct health_plan {
+    size_t users;
+    int64_t version; // of the definition
+    struct arena *arena;
+    size_t count;
+    struct health_check *checks;
+};
+
+// ---- plans: the checks of a definition ----
+
+static void read_check(struct health_plan *plan, const Marathon__App *app,
+                       const Marathon__HealthCheck *from, struct health_check *check)
+{
+    size_t index = (size_t)from->port_index;
+    bool is_mapping = index < WIRE_GET(app->container, n_port_mappings);
+    *check = (struct health_check){
+        .is_ours = app_health_kind(from) == NULL,
+        .protocol = strcmp(from->protocol, "TCP") == 0     ? MARATHON_TCP
+                    : strcmp(from->protocol, "HTTPS") == 0 ? MARATHON_HTTPS
+                                                           : MARATHON_HTTP,
+        .path = arena_strdup(plan->arena, doc_filled(from->path) != NULL ? from->path : "/"),
+        .port = from->port,
+        .index = index,
+        .container_port = is_mapping ? app->container->port_mappings[index]->container_port : 0,
+        .is_ipv6 = strcmp(from->ip_protocol, "IPv6") == 0,
+        .delay_ns = time_from_s(from->delay_seconds),
+        .interval_ns = time_from_s(from->interval_seconds),
+        .timeout_ns = time_from_s(from->timeout_seconds),
+        .grace_ms = from->grace_period_seconds * 1000,
+        .failures_max = from->max_consecutive_failures,
+        .shown = doc_print_message(plan->arena, &shape_health_check, from),
+    };
+}
+
+struct health_plan *health_plan_new(const Marathon__App *definition, int64_t version)
+{
+    bool has_containers_check = false; // the checks of a pod's containers count as one
+    WIRE_FOREACH (definition, containers, one)
+        has_containers_check = has_containers_check || one->health_check != NULL;
+    if (definition->n_health_checks == 0 && !has_containers_check)
+        return NULL;
+    struct health_plan *plan = mem_zalloc(sizeof(*plan));
+    plan->users = 1;
+    plan->version = version;
+    plan->arena = arena_new(512, 0); // each app has one
+    plan->checks =
+        arena_calloc(plan->arena, definition->n_health_checks + 1, sizeof(*plan->checks));
+    plan->count = has_containers_check;
+    WIRE_FOREACH (definition, health_checks, one)
+        read_check(plan, definition, one, &plan->checks[plan->count++]);
+    return plan;
+}
+
+struct health_plan *health_plan_drop(struct health_plan *plan)
+{
+    if (plan != NULL && --plan->users == 0) {
+        arena_free(plan->arena);
+        mem_free(plan);
+    }
+    return NULL;
+}
+
+// ---- an instance's checks ----
+
+static void on_timer(struct timer *timer, struct instant now);
+
+static void take_plan(struct instance *i, struct health_plan *plan)
+{
+    i->has_check = plan != NULL;
+    if (plan == NULL)
+        return;
+    plan->users++;
+    i->plan = plan;
+    i->checks = mem_calloc(plan->count, sizeof(*i->checks));
+    for (size_t at = 0; at < plan->count; at++) {
+        i->checks[at].instance = i;
+        i->checks[at].timer.run = on_timer;
+    }
+}
+
+void health_begin(struct instance *i)
+{
+    health_clear(i);
+    take_plan(i, i->app->health);
+}
+
+// Many instances may share a former version, so the last plan that was read is cached.
+static struct health_plan *find_plan(const struct instance *i)
+{
+    struct app *app = i->app;
+    if (i->configured_at == app->configured_at)
+        return app->health;
+    const struct app_version *kept = app_version_at(app, i->version); // a scaling may be gone
+    if (kept == NULL)
+        return NULL;
+    int64_t version = kept->version;
+    if (app->old_health == NULL || app->old_health->version != version) {
+        AUTO_ARENA struct arena *arena = arena_new(0, 0);
+        app->old_health = health_plan_drop(app->old_health);
+        const Marathon__App *definition = app_parse(kept->text, arena);
+        if (definition != NULL)
+            app->old_health = health_plan_new(definition, version);
+    }
+    return app->old_health;
+}
+
+void health_recover(struct instance *i)
+{
+    take_plan(i, find_plan(i));
+    i->is_unheard = i->has_check;
+    for (size_t at = 0; i->plan != NULL && at < i->plan->count; at++)
+        i->checks[at].is_unheard = true;
+}
+
+void health_clear(struct instance *i)
+{
+    for (size_t at = 0; i->plan != NULL && at < i->plan->count; at++) {
+        timer_cancel(&i->marathon->timers, &i->checks[at].timer);
+        mem_free(i->checks[at].cause);
+    }
+    mem_free(i->checks);
+    i->checks = NULL;
+    i->plan = health_plan_drop(i->plan);
+    i->health = HEALTH_UNKNOWN;
+    i->has_check = i->is_condemned = i->is_unheard = false;
+}
+
+static void sum_up(struct marathon *m, struct instance *i)
+{
+    enum health health = HEALTH_GOOD;
+    bool is_unheard = false;
+    for (size_t at = 0; at < i->plan->count; at++) {
+        is_unheard = is_unheard || i->checks[at].is_unheard;
+        if (i->checks[at].health == HEALTH_BAD)
+            health = HEALTH_BAD;
+        else if (i->checks[at].health == HEALTH_UNKNOWN && health == HEALTH_GOOD)
+            health = HEALTH_UNKNOWN;
+    }
+    if (i->is_unheard && !is_unheard)
+        marathon_touch(m, i->app);
+    i->is_unheard = is_unheard;
+    if (i->health == health)
+        return;
+    i->health = health;
+    marathon_touch(m, i->app);
+    event_health(m, i);
+}
+
+static void note_success(struct marathon *m, struct check_state *state)
+{
+    int64_t now = marathon_now_ms(m);
+    state->first_success = state->first_success != 0 ? state->first_success : now;
+    state->last_success = now;
+    state->failures = 0;
+    state->health = HEALTH_GOOD;
+}
+
+static void note_failure(struct marathon *m, struct check_state *state, const char *cause)
+{
+    mem_free(state->cause);
+    state->cause = cause != NULL ? mem_strdup(cause) : NULL;
+    state->last_failure = marathon_now_ms(m);
+    state->failures++;
+    state->health = HEALTH_BAD;
+}
+
+// ---- checks that the executor runs ----
+
+void health_take_status(struct marathon *m, struct instance *i, const Mesos__V1__TaskStatus *status)
+{
+    for (size_t at = 0; i->plan != NULL && at < i->plan->count; at++) {
+        if (i->plan->checks[at].is_ours)
+            continue;
+        i->checks[at].is_unheard = false;
+        if (status->has_healthy && status->healthy)
+            note_success(m, &i->checks[at]);
+        else if (status->has_healthy)
+            note_failure(m, &i->checks[at], status->message);
+        sum_up(m, i);
+    }
+}
+
+// ---- checks that the service runs ----
+
+// The first probe follows the delay. After a restart of the service, or when many agents return,
+// the probes are spread over one interval.
+void health_follow(struct marathon *m, struct instance *i)
+{
+    for (size_t at = 0; i->plan != NULL && at < i->plan->count; at++) {
+        const struct health_check *check = &i->plan->checks[at];
+        struct check_state *state = &i->checks[at];
+        if (i->state != INSTANCE_RUNNING) {
+            timer_cancel(&m->timers, &state->timer);
+        } else if (check->is_ours && !state->is_asked && !timer_is_set(&state->timer)) {
+            int64_t age = marathon_age_ms(m, &i->started_at) * NS_PER_MS;
+            int64_t after = check->delay_ns > age ? check->delay_ns - age : 0;
+            if (state->is_unheard || state->health != HEALTH_UNKNOWN)
+                after += (int64_t)prng_below(&m->prng, (uint64_t)check->interval_ns);
+            timer_set(&m->timers, &state->timer, time_add(m->now.mono, after));
+        }
+    }
+}
+
+// Chooses the address to probe: the host's port, or the container's own address.
+static void aim(const struct instance *i, const struct health_check *check,
+                struct marathon_probe *probe)
+{
+    int32_t mapped = check->index < i->port_count ? i->ports[check->index] : 0;
+    bool is_inside = i->address_count > 0 && (check->port != 0 || mapped <= 0) &&
+                     i->app->spec.mode == NETWORK_CONTAINER;
+    probe->host = i->host;
+    probe->agent_ip = i->agent_ip;
+    for (size_t at = 0; is_inside && at < i->address_count; at++)
+        if (at == 0 || (strchr(i->addresses[at], ':') != NULL) == check->is_ipv6)
+            probe->host = i->addresses[at];
+    probe->port = (uint16_t)(check->port != 0 ? check->port
+                             : mapped > 0     ? mapped
+                                              : check->container_port);
+}
+
+static void on_timer(struct timer *timer, struct instant now)
+{
+    struct check_state *state = CONTAINER_OF(timer, struct check_state, timer);
+    struct instance *i = state->instance;
+    struct marathon *m = i->marathon;
+    size_t at = (size_t)(state - i->checks);
+    const struct health_check *check = &i->plan->checks[at];
+    m->now = now;
+    if (i->is_killing)
+        return;
+    AUTO_BUF struct buf id = BUF_INIT;
+    buf_printf(&id, "%s%c%u/%zu", i->id, QUESTION_MARK, i->incarnation, at);
+    struct marathon_probe probe = {
+        .id = id.data,
+        .protocol = check->protocol,
+        .path = check->path,
+        .is_ipv6 = check->is_ipv6,
+        .timeout_ns = check->timeout_ns,
+    };
+    aim(i, check, &probe);
+    state->is_asked = true;
+    m->effects.probe(m->ctx, &probe);
+}
+
+// Kills the task. The instance then gets a new one.
+static void end_unhealthy(struct marathon *m, struct instance *i, const struct check_state *state)
+{
+    if (m->effects.is_heard(m->ctx)) {
+        AUTO_BUF struct buf id = BUF_INIT;
+        struct event e;
+        instance_put_task_id(i, &id);
+        event_open(m, &e, "unhealthy_instance_kill_event");
+        JSON_KEY_STRING(&e.w, "appId", i->app->id);
+        JSON_KEY_STRING(&e.w, "taskId", id.data);
+        JSON_KEY_STRING(&e.w, "instanceId", i->id);
+        DOC_KEY_TIME(&e.w, "version", i->version);
+        JSON_KEY_STRING(&e.w, "reason", state->cause);
+        JSON_KEY_STRING(&e.w, "host", i->host);
+        JSON_KEY_STRING(&e.w, "slaveId", i->agent_id);
+        event_close(&e);
+    }
+    i->is_condemned = true;
+    instance_kill(m, i, false);
+}
+
+static void tell_failure(struct marathon *m, const struct instance *i,
+                         const struct health_check *check)
+{
+    if (!m->effects.is_heard(m->ctx))
+        return;
+    struct event e;
+    event_open(m, &e, "failed_health_check_event");
+    JSON_KEY_STRING(&e.w, "appId", i->app->id);
+    JSON_KEY_STRING(&e.w, "taskId", i->id);
+    DOC_KEY_RAW(&e.w, "healthCheck", check->shown);
+    event_close(&e);
+}
+
+static void take_failure(struct marathon *m, struct instance *i, size_t at, int status,
+                         const char *text)
+{
+    const struct health_check *check = &i->plan->checks[at];
+    struct check_state *state = &i->checks[at];
+    char cause[64];
+    snprintf(cause, sizeof(cause), "The answer had the status %d", status);
+    // Until the first success, failures within the grace period do not count.
+    if (state->first_success == 0 && marathon_age_ms(m, &i->started_at) < check->grace_ms) {
+        sum_up(m, i);
+        return;
+    }
+    note_failure(m, state, status != 0 ? cause : text);
+    tell_failure(m, i, check);
+    sum_up(m, i);
+    if (check->failures_max > 0 && state->failures > check->failures_max)
+        end_unhealthy(m, i, state);
+}
+
+bool health_take_answer(struct marathon *m, const char *id, int status, const char *text)
+{
+    const char *mark = strchr(id, QUESTION_MARK);
+    unsigned incarnation;
+    size_t at;
+    if (mark == NULL)
+        return false;
+    struct instance *i = map_get_n(&m->instances, id, (size_t)(mark - id));
+    if (i == NULL || sscanf(mark + 1, "%u/%zu", &incarnation, &at) != 2 ||
+        i->incarnation != incarnation || i->plan == NULL || at >= i->plan->count)
+        return true; // its task has ended meanwhile
+    const struct health_check *check = &i->plan->checks[at];
+    i->checks[at].is_asked = i->checks[at].is_unheard = false;
+    if (i->state != INSTANCE_RUNNING || i->is_killing)
+        return true;
+    // Add jitter, so that the probes of tasks that started together drift apart.
+    int64_t interval =
+        check->interval_ns - (int64_t)prng_below(&m->prng, (uint64_t)check->interval_ns / 10);
+    timer_set(&m->timers, &i->checks[at].timer, time_add(m->now.mono, interval));
+    if (status >= 200 && status < 400) {
+        note_success(m, &i->checks[at]);
+        sum_up(m, i);
+    } else {
+        take_failure(m, i, at, status, text);
+    }
+    return true;
+}
+
+// ---- reporting ----
+
+const char *health_cause(const struct instance *i)
+{
+    for (size_t at = 0; i->plan != NULL && at < i->plan->count; at++)
+        if (i->checks[at].health == HEALTH_BAD && i->checks[at].cause != NULL)
+            return i->checks[at].cause;
+    return "";
+}
+
+void show_health(const struct instance *i, struct json_writer *w)
+{
+    json_array_open(w);
+    for (size_t at = 0; i->plan != NULL && at < i->plan->count; at++) {
+        const struct check_state *state = &i->checks[at];
+        if (state->health == HEALTH_UNKNOWN)
+            continue;
+        json_object_open(w);
+        JSON_KEY_BOOL(w, "alive", state->health == HEALTH_GOOD);
+        JSON_KEY_I64(w, "consecutiveFailures", state->failures);
+        show_time(w, "firstSuccess", state->first_success);
+        show_time(w, "lastFailure", state->last_failure);
+        show_time(w, "lastSuccess", state->last_success);
+        DOC_KEY_OPTIONAL(w, "lastFailureCause", state->cause);
+        JSON_KEY_STRING(w, "instanceId", i->id);
+        json_object_close(w);
+    }
+    json_array_close(w);
+}
+
+void event_checks(struct marathon *m, const struct app *app, bool had_some)
+{
+    struct event e;
+    if (!m->effects.is_heard(m->ctx) || app->spec.is_pod)
+        return;
+    if (had_some) {
+        event_open(m, &e, "remove_health_check_event");
+        JSON_KEY_STRING(&e.w, "appId", app->id);
+        event_close(&e);
+    }
+    for (size_t at = 0; app->health != NULL && at < app->health->count; at++) {
+        const char *shown = app->health->checks[at].shown;
+        event_open(m, &e, "add_health_check_event");
+        JSON_KEY_STRING(&e.w, "appId", app->id);
+        DOC_KEY_RAW(&e.w, "healthCheck", shown);
+        DOC_KEY_TIME(&e.w, "version", app->version);
+        event_close(&e);
+    }
+}

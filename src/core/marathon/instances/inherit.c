@@ -1,0 +1,316 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "marathon/instances/inherit.h"
+
+#include <math.h>
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "marathon/definition/id.h"
+#include "marathon/runs/run.h"
+
+#define RETURN_NS (900 * NS_PER_S) // agents may return with more tasks for this long
+#define ANSWER_NS (2 * NS_PER_S)   // launches wait this long for the first reconciliation
+#define VOLUME_NS (30 * NS_PER_S)  // an app waits this long for offers of its former volumes
+
+#define RUNS BATCH_TASK_PREFIX // stands for an app's id, for the tasks of all submitted runs
+
+enum { MISSED_MAX = 6 }; // a task is gone after this many reconciliations without it
+
+struct inherited_task {
+    char *agent_id;
+    unsigned missed;
+    bool is_killed;
+};
+
+struct inheritance {
+    struct marathon *marathon;
+    bool has_tasks;        // unknown tasks count as inherited
+    int64_t subscribed_at; // monotonic
+    struct map apps;       // app id -> a map: task id -> struct inherited_task
+    struct timer timer;    // asks for offers when a wait is over
+};
+
+// ---- life cycle ----
+
+static void on_timer(struct timer *timer, struct instant now)
+{
+    (void)now;
+    CONTAINER_OF(timer, struct inheritance, timer)->marathon->wants_revival = true;
+}
+
+static void revive_at(struct inheritance *in, int64_t deadline)
+{
+    if (!timer_is_set(&in->timer) || deadline < in->timer.deadline)
+        timer_set(&in->marathon->timers, &in->timer, deadline);
+}
+
+static void begin(struct marathon *m, bool has_tasks)
+{
+    inherit_free(m);
+    m->inheritance = mem_zalloc(sizeof(*m->inheritance));
+    m->inheritance->marathon = m;
+    m->inheritance->has_tasks = has_tasks;
+    m->inheritance->timer.run = on_timer;
+}
+
+void marathon_take_over(struct marathon *m, const char *framework_id, struct instant now)
+{
+    marathon_forget_framework(m, now);
+    mem_free(m->framework_id);
+    m->framework_id = mem_strdup(framework_id);
+    if (m->reserver == NULL) {
+        m->reserver = mem_strdup(framework_id);
+        marathon_keep(m, "reserver", "");
+    }
+    begin(m, true);
+    marathon_keep(m, "inheritance", "");
+}
+
+void marathon_hold_launches(struct marathon *m, bool is_held)
+{
+    if (m->holds_launches && !is_held && (!list_is_empty(&m->waiting) || batches_wait(m))) {
+        m->wants_revival = true;
+        timer_set(&m->timers, &m->revive_timer, m->now.mono);
+    }
+    m->holds_launches = is_held;
+}
+
+char *inherit_store(const struct marathon *m)
+{
+    if (m->inheritance == NULL)
+        return NULL;
+    return mem_printf("{\"tasks\":%s}", m->inheritance->has_tasks ? "true" : "false");
+}
+
+void inherit_read(struct marathon *m, const struct json_tree *json)
+{
+    begin(m, json_tree_is_true(json, "tasks"));
+}
+
+static void free_task(struct inherited_task *task)
+{
+    mem_free(task->agent_id);
+    mem_free(task);
+}
+
+void inherit_free(struct marathon *m)
+{
+    struct inheritance *in = TAKE_PTR(m->inheritance);
+    if (in == NULL)
+        return;
+    MAP_FOREACH (&in->apps, app) {
+        MAP_FOREACH ((struct map *)app->value, task)
+            free_task(task->value);
+        map_free(app->value);
+        mem_free(app->value);
+    }
+    map_free(&in->apps);
+    timer_cancel(&m->timers, &in->timer);
+    mem_free(in);
+}
+
+void inherit_forget_tasks(struct marathon *m)
+{
+    if (m->inheritance == NULL)
+        return;
+    begin(m, false);
+    marathon_keep(m, "inheritance", "");
+}
+
+void inherit_subscribed(struct marathon *m)
+{
+    if (m->inheritance != NULL)
+        m->inheritance->subscribed_at = m->now.mono;
+}
+
+// ---- the inherited tasks ----
+
+// Returns NULL if the app has none.
+static struct map *tasks_of(const struct marathon *m, const char *app_id)
+{
+    struct map *tasks =
+        m->inheritance != NULL && app_id != NULL ? map_get(&m->inheritance->apps, app_id) : NULL;
+    return tasks != NULL && tasks->count > 0 ? tasks : NULL;
+}
+
+bool inherit_has_tasks(const struct marathon *m, const char *app_id)
+{
+    return tasks_of(m, app_id) != NULL;
+}
+
+static void touch(struct marathon *m, const char *app_id)
+{
+    struct app *app = map_get(&m->apps, app_id);
+    if (app == NULL)
+        return;
+    deployment_note_inherited(app);
+    marathon_touch(m, app);
+}
+
+// Returns the key of an inherited task's owner: its app's id, or RUNS. Returns NULL for a task that
+// this state has launched.
+static const char *find_owner(const struct marathon *m, const char *task_id, struct arena *arena)
+{
+    const char *instance_id;
+    if (text_starts_with(task_id, BATCH_TASK_PREFIX))
+        return batch_has_launched(m, task_id) ? NULL : RUNS;
+    const char *app_id = id_of_task(arena, task_id, &instance_id);
+    return app_id != NULL && !map_has(&m->instances, instance_id) ? app_id : NULL;
+}
+
+static void warn_of_owner(const struct marathon *m, const char *owner)
+{
+    if (strcmp(owner, RUNS) == 0)
+        log_warning("Submitted runs have tasks from before the state was lost; they keep running "
+                    "until they end, but are not listed");
+    else if (app_find(m, owner) == NULL)
+        log_warning("'%s' is not defined, but has tasks from before the state was lost; they "
+                    "keep running until it is defined again",
+                    owner);
+}
+
+static void forget(struct marathon *m, const char *app_id, const char *task_id)
+{
+    struct map *tasks = tasks_of(m, app_id);
+    struct inherited_task *task = tasks != NULL ? map_remove(tasks, task_id) : NULL;
+    if (task == NULL)
+        return;
+    free_task(task);
+    struct app *app = map_get(&m->apps, app_id);
+    if (app == NULL)
+        return;
+    app->volumes_due_at = 0;
+    m->wants_revival = true;
+    marathon_touch(m, app);
+}
+
+static void end_task(struct marathon *m, const char *task_id, struct inherited_task *task)
+{
+    task->is_killed = true;
+    marathon_kill_task(m, task_id, task->agent_id);
+}
+
+bool inherit_reconcile(struct marathon *m)
+{
+    struct inheritance *in = m->inheritance;
+    size_t count = 0;
+    if (in == NULL || !in->has_tasks)
+        return false;
+    MAP_FOREACH (&in->apps, app) {
+        MAP_FOREACH ((struct map *)app->value, task)
+            if (++((struct inherited_task *)task->value)->missed > MISSED_MAX)
+                forget(m, app->key, task->key);
+        count += ((struct map *)app->value)->count;
+    }
+    bool is_early = m->now.mono - in->subscribed_at < RETURN_NS;
+    if (!is_early && count == 0) {
+        in->has_tasks = false;
+        marathon_keep(m, "inheritance", "");
+    }
+    return is_early;
+}
+
+bool inherit_take_status(struct marathon *m, const Mesos__V1__TaskStatus *status)
+{
+    struct inheritance *in = m->inheritance;
+    if (in == NULL || !in->has_tasks)
+        return false;
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    const char *task_id = status->task_id->value, *app_id = find_owner(m, task_id, arena);
+    if (app_id == NULL)
+        return false;
+    batches_skip_numbers(m, task_id);
+    if (status->agent_id == NULL || (status->state != MESOS__V1__TASK_STATE__TASK_STAGING &&
+                                     status->state != MESOS__V1__TASK_STATE__TASK_STARTING &&
+                                     status->state != MESOS__V1__TASK_STATE__TASK_RUNNING &&
+                                     status->state != MESOS__V1__TASK_STATE__TASK_KILLING)) {
+        forget(m, app_id, task_id);
+        return false;
+    }
+    struct map *tasks = map_get(&in->apps, app_id);
+    if (tasks == NULL) {
+        tasks = mem_zalloc(sizeof(*tasks));
+        map_put(&in->apps, app_id, tasks);
+        warn_of_owner(m, app_id);
+    }
+    struct inherited_task *task = map_get(tasks, task_id);
+    if (task == NULL) {
+        task = mem_zalloc(sizeof(*task));
+        task->agent_id = mem_strdup(status->agent_id->value);
+        map_put(tasks, task_id, task);
+        touch(m, app_id);
+    }
+    task->missed = 0;
+    if (task->is_killed && status->state != MESOS__V1__TASK_STATE__TASK_KILLING)
+        end_task(m, task_id, task); // the kill may have been lost
+    return true;
+}
+
+void inherit_kill(struct marathon *m, const char *task_id)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct map *tasks = tasks_of(m, find_owner(m, task_id, arena));
+    struct inherited_task *task = tasks != NULL ? map_get(tasks, task_id) : NULL;
+    if (task != NULL)
+        end_task(m, task_id, task);
+}
+
+// ---- replacing them ----
+
+// Returns how many inherited tasks the app still needs. A task ends before its successor starts, so
+// at least one is missing at a time. Each container of a pod counts, which errs on the safe side.
+static size_t count_needed(const struct app *app)
+{
+    size_t wanted = app->spec.instances, ready = app_census(app).ready;
+    size_t low = (size_t)ceil((double)wanted * app->spec.minimum_health);
+    if (app->is_removed || app->spec.is_daemon || wanted == 0)
+        return 0;
+    low = low < wanted ? low : wanted - 1;
+    return low > ready ? low - ready : 0;
+}
+
+void inherit_settle(struct marathon *m, struct app *app)
+{
+    struct map *tasks = tasks_of(m, app->id);
+    if (tasks == NULL || (!app->is_removed && app_waits_for_step(app)))
+        return; // an app that waits for its step starts no successors yet
+    size_t needed = count_needed(app), kept = 0;
+    MAP_FOREACH (tasks, entry) {
+        struct inherited_task *task = entry->value;
+        if (!task->is_killed && ++kept > needed)
+            end_task(m, entry->key, task);
+    }
+}
+
+size_t inherit_room(const struct app *app)
+{
+    struct marathon *m = app->marathon;
+    struct inheritance *in = m->inheritance;
+    if (m->holds_launches)
+        return 0;
+    if (in == NULL || !in->has_tasks)
+        return SIZE_MAX;
+    if (m->now.mono < in->subscribed_at + ANSWER_NS) {
+        revive_at(in, in->subscribed_at + ANSWER_NS);
+        return 0;
+    }
+    const struct map *tasks = tasks_of(m, app->id);
+    if (tasks == NULL)
+        return SIZE_MAX;
+    return app->scheduled_count > tasks->count ? app->scheduled_count - tasks->count : 0;
+}
+
+bool inherit_may_reserve(struct app *app)
+{
+    struct marathon *m = app->marathon;
+    if (m->inheritance == NULL)
+        return true;
+    if (tasks_of(m, app->id) != NULL)
+        return false;
+    if (app->volumes_due_at == 0)
+        app->volumes_due_at = m->now.mono + VOLUME_NS;
+    if (m->now.mono < app->volumes_due_at)
+        revive_at(m->inheritance, app->volumes_due_at);
+    return m->now.mono >= app->volumes_due_at;
+}

@@ -1,0 +1,233 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "marathon/instances/room.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/text.h"
+#include "model/resources.h"
+#include "model/value.h"
+#include "proto/master.pb-c.h"
+#include "wire/json_tree.h"
+#include "wire/wire.h"
+
+#define AMOUNT_MAX INT64_C(100000000000000) // low enough that sums do not overflow
+
+static const char *const names[ROOM_KINDS] = {"cpus", "mem", "disk", "gpus"};
+
+static int64_t bounded(int64_t amount)
+{
+    return amount < 0 ? 0 : amount < AMOUNT_MAX ? amount : AMOUNT_MAX;
+}
+
+struct room *room_new(void)
+{
+    struct arena *arena = arena_new(0, 0);
+    struct room *room = arena_calloc(arena, 1, sizeof(*room));
+    room->arena = arena;
+    return room;
+}
+
+struct room *room_free(struct room *room)
+{
+    if (room != NULL)
+        arena_free(room->arena);
+    return NULL;
+}
+
+bool room_is_in(const char *role, const char *parent)
+{
+    size_t size = strlen(parent);
+    return strncmp(role, parent, size) == 0 && (role[size] == '\0' || role[size] == '/');
+}
+
+struct amounts room_lack(const struct room_role *role)
+{
+    struct amounts lack;
+    for (size_t i = 0; i < ROOM_KINDS; i++)
+        lack.of[i] =
+            role->guarantee.of[i] > role->held.of[i] ? role->guarantee.of[i] - role->held.of[i] : 0;
+    return lack;
+}
+
+bool room_is_owed(const struct room *room, bool is_asking)
+{
+    for (size_t i = 0; i < room->role_count; i++) {
+        struct amounts lack = room_lack(&room->roles[i]);
+        for (size_t at = 0; at < ROOM_KINDS; at++)
+            if (lack.of[at] > 0 && (room->roles[i].is_asking || !is_asking))
+                return true;
+    }
+    return false;
+}
+
+// ---- GET /roles ----
+
+static struct amounts read_amounts(const struct json_tree *json)
+{
+    struct amounts amounts;
+    for (size_t i = 0; i < ROOM_KINDS; i++)
+        amounts.of[i] = bounded(scalar_from_double(json_tree_number(json, names[i])));
+    return amounts;
+}
+
+// Mesos before 1.9 does not report a quota's consumption. Such roles are skipped.
+int room_read_roles(struct room *room, const char *text, struct error *err)
+{
+    struct json_tree *json;
+    int r = json_tree_read(room->arena, text, strlen(text), &json, err);
+    if (r < 0)
+        return r;
+    const struct json_tree *roles = json_tree_get(json, "roles");
+    if (roles->type != JSON_TREE_ARRAY)
+        return error_set(err, -EINVAL, "It has no roles");
+    room->roles = arena_calloc(room->arena, roles->count + 1, sizeof(*room->roles));
+    JSON_TREE_FOREACH (roles, one) {
+        const struct json_tree *quota = json_tree_get(one, "quota");
+        if (json_tree_get(quota, "guarantee")->count == 0 || !json_tree_has(quota, "consumed"))
+            continue;
+        room->roles[room->role_count++] = (struct room_role){
+            .name = json_tree_text(one, "name"),
+            .guarantee = read_amounts(json_tree_get(quota, "guarantee")),
+            .held = read_amounts(json_tree_get(quota, "consumed")),
+        };
+    }
+    return 0;
+}
+
+// ---- GET /metrics/snapshot ----
+
+#define FRAMEWORKS "master/frameworks/"
+
+// Returns the length of the key's prefix "master/frameworks/NAME/ID", or 0 if it has none.
+static size_t size_of_framework(const char *key)
+{
+    if (!text_starts_with(key, FRAMEWORKS))
+        return 0;
+    const char *id = strchr(key + strlen(FRAMEWORKS), '/');
+    const char *end = id != NULL ? strchr(id + 1, '/') : NULL;
+    return end != NULL ? (size_t)(end - key) : 0;
+}
+
+void room_note_asking(struct room *room, const char *role)
+{
+    for (size_t i = 0; i < room->role_count; i++)
+        room->roles[i].is_asking =
+            room->roles[i].is_asking || room_is_in(role, room->roles[i].name);
+}
+
+static bool is_of(const char *key, size_t size, const char *id)
+{
+    size_t id_size = strlen(id);
+    return id_size > 0 && id_size < size && key[size - id_size - 1] == '/' &&
+           memcmp(key + size - id_size, id, id_size) == 0;
+}
+
+// A framework asks in a role while it is connected and has not suppressed offers for that role. If
+// the master publishes no metrics of frameworks, no role counts as asking.
+int room_read_metrics(struct room *room, const char *text, const char *own_id, struct error *err)
+{
+    struct map connected = MAP_INIT;
+    struct json_tree *json;
+    int r = json_tree_read(room->arena, text, strlen(text), &json, err);
+    if (r < 0)
+        return r;
+    if (json->type != JSON_TREE_OBJECT)
+        return error_set(err, -EINVAL, "It has no metrics");
+    JSON_TREE_FOREACH (json, one) {
+        size_t size = size_of_framework(one->key);
+        if (size > 0 && strcmp(one->key + size, "/subscribed") == 0 && one->text != NULL &&
+            strtod(one->text, NULL) > 0 && !is_of(one->key, size, own_id))
+            map_put(&connected, arena_strndup(room->arena, one->key, size), room);
+    }
+    JSON_TREE_FOREACH (json, one) {
+        size_t size = size_of_framework(one->key);
+        const char *role = one->key + size;
+        if (size == 0 || !text_starts_with(role, "/roles/") ||
+            !text_ends_with(role, "/suppressed") || one->text == NULL ||
+            strtod(one->text, NULL) > 0 || map_get_n(&connected, one->key, size) == NULL)
+            continue;
+        role += strlen("/roles/");
+        if (strlen(role) > strlen("/suppressed"))
+            room_note_asking(
+                room, arena_strndup(room->arena, role, strlen(role) - strlen("/suppressed")));
+    }
+    map_free(&connected);
+    return 0;
+}
+
+// ---- GET_AGENTS ----
+
+// Reads the resources that are neither reserved nor revocable.
+static int read_firm(Mesos__V1__Resource *const *list, size_t count, struct resources **ret_firm,
+                     struct error *err)
+{
+    AUTO_RESOURCES struct resources *all = NULL, *firm = NULL;
+    int r = resources_from_proto(list, count, &all, err);
+    if (r < 0)
+        return r;
+    firm = resources_non_revocable(all);
+    *ret_firm = resources_unreserved(firm);
+    return 0;
+}
+
+static void add_share(struct room *room, struct room_agent *agent, const char *role, size_t kind,
+                      int64_t amount)
+{
+    size_t i = 0;
+    while (i < agent->share_count && strcmp(agent->shares[i].role, role) != 0)
+        i++;
+    if (i == agent->share_count)
+        agent->shares[agent->share_count++].role = arena_strdup(room->arena, role);
+    agent->shares[i].amounts.of[kind] += amount;
+}
+
+static int read_agent(struct room *room, const Mesos__V1__Master__Response__GetAgents__Agent *from,
+                      struct error *err)
+{
+    AUTO_RESOURCES struct resources *total = NULL, *used = NULL;
+    struct room_agent *agent = &room->agents[room->agent_count];
+    int r = read_firm(from->total_resources, from->n_total_resources, &total, err);
+    if (r == 0)
+        r = read_firm(from->allocated_resources, from->n_allocated_resources, &used, err);
+    if (r < 0)
+        return r;
+    agent->id = from->agent_info->id->value;
+    agent->shares = arena_calloc(room->arena, resources_count(used) + 1, sizeof(*agent->shares));
+    for (size_t kind = 0; kind < ROOM_KINDS; kind++) {
+        agent->free.of[kind] = bounded(resources_scalar(total, names[kind]));
+        for (size_t i = 0; i < resources_count(used); i++) {
+            struct resource_amount one = resources_amount(used, i);
+            if (strcmp(one.name, names[kind]) != 0)
+                continue;
+            agent->free.of[kind] = bounded(agent->free.of[kind] - bounded(one.amount));
+            if (one.allocated != NULL)
+                add_share(room, agent, one.allocated, kind, bounded(one.amount));
+        }
+    }
+    room->agent_count++;
+    return 0;
+}
+
+int room_read_agents(struct room *room, const char *text, size_t size, struct error *err)
+{
+    ProtobufCMessage *message;
+    int r = wire_json_decode(&mesos__v1__master__response__descriptor, room->arena, text, size,
+                             &message, err);
+    if (r < 0)
+        return r;
+    const Mesos__V1__Master__Response__GetAgents *agents =
+        ((const Mesos__V1__Master__Response *)(void *)message)->get_agents;
+    if (agents == NULL)
+        return error_set(err, -EINVAL, "It has no agents");
+    room->agents = arena_calloc(room->arena, agents->n_agents + 1, sizeof(*room->agents));
+    for (size_t i = 0; i < agents->n_agents && r == 0; i++) {
+        const Mesos__V1__Master__Response__GetAgents__Agent *agent = agents->agents[i];
+        bool takes_tasks = agent->active && !agent->deactivated && agent->drain_info == NULL;
+        if (takes_tasks && agent->agent_info->id != NULL)
+            r = read_agent(room, agent, err);
+    }
+    return r;
+}

@@ -1,0 +1,368 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Task status updates and reconciliation. An update is acknowledged in the step that stores its
+// effect.
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "marathon/definition/check.h"
+#include "marathon/definition/pod.h"
+#include "marathon/instances/inherit.h"
+#include "marathon/instances/reservation.h"
+#include "marathon/runs/run.h"
+#include "model/task_state.h"
+
+#define TASK(NAME) MESOS__V1__TASK_STATE__TASK_##NAME
+#define ASK_AGAIN_NS (10 * NS_PER_S) // reconcile again this soon after TASK_UNKNOWN
+#define ASK_FIRST_NS (5 * NS_PER_S)  // the first pause before unanswered tasks are reconciled again
+#define ASK_PAUSE_MAX_NS (30 * NS_PER_S)
+#define UNKNOWN_MAX_NS (60 * NS_PER_S) // time for its agent to reach a new master
+
+enum { ASKED_MAX = 50000 }; // tasks in one call, so that the master takes its size
+
+static void ask_later(struct marathon *m, int64_t pause_ns);
+
+static void acknowledge(struct marathon *m, const Mesos__V1__TaskStatus *status)
+{
+    if (!status->has_uuid || status->agent_id == NULL)
+        return;
+    Mesos__V1__Scheduler__Call__Acknowledge body = MESOS__V1__SCHEDULER__CALL__ACKNOWLEDGE__INIT;
+    Mesos__V1__Scheduler__Call call = MESOS__V1__SCHEDULER__CALL__INIT;
+    body.agent_id = status->agent_id;
+    body.task_id = status->task_id;
+    body.uuid = status->uuid;
+    call.acknowledge = &body;
+    marathon_call(m, &call, MESOS__V1__SCHEDULER__CALL__TYPE__ACKNOWLEDGE);
+}
+
+static const char *end_condition(Mesos__V1__TaskState state)
+{
+    switch (state) {
+    case TASK(FINISHED):
+        return "Finished";
+    case TASK(FAILED):
+        return "Failed";
+    case TASK(KILLED):
+        return "Killed";
+    case TASK(ERROR):
+        return "Error";
+    case TASK(DROPPED):
+        return "Dropped";
+    case TASK(GONE):
+    case TASK(GONE_BY_OPERATOR):
+        return "Gone";
+    default:
+        return "Unknown";
+    }
+}
+
+void marathon_kill_task(struct marathon *m, const char *task_id, const char *agent_id)
+{
+    Mesos__V1__TaskID task = MESOS__V1__TASK_ID__INIT;
+    Mesos__V1__AgentID agent = MESOS__V1__AGENT_ID__INIT;
+    Mesos__V1__Scheduler__Call__Kill kill = MESOS__V1__SCHEDULER__CALL__KILL__INIT;
+    Mesos__V1__Scheduler__Call call = MESOS__V1__SCHEDULER__CALL__INIT;
+    task.value = TEXT(task_id);
+    agent.value = TEXT(agent_id);
+    kill.task_id = &task;
+    kill.agent_id = agent_id != NULL ? &agent : NULL;
+    call.kill = &kill;
+    marathon_call(m, &call, MESOS__V1__SCHEDULER__CALL__TYPE__KILL);
+}
+
+// Kills a task that belongs to no instance. Such a task was given up while its agent was away.
+static void end_unknown(struct marathon *m, const Mesos__V1__TaskStatus *status)
+{
+    if (inherit_take_status(m, status))
+        return;
+    if (task_state_is_terminal(status->state) && status->state != TASK(UNKNOWN))
+        event_unknown_end(m, status->task_id->value, end_condition(status->state));
+    if (status->state != TASK(STAGING) && status->state != TASK(STARTING) &&
+        status->state != TASK(RUNNING))
+        return;
+    log_info("Killing task %s: it was given up, or is newer than the stored state",
+             status->task_id->value);
+    marathon_kill_task(m, status->task_id->value,
+                       status->agent_id != NULL ? status->agent_id->value : NULL);
+}
+
+// ---- the end of a task ----
+
+static void note_failure(const struct instance *i, const Mesos__V1__TaskStatus *status)
+{
+    AUTO_FREE char *why =
+        i->is_condemned ? mem_printf("Killed since its health check failed: %s", health_cause(i))
+                        : NULL;
+    struct task_failure failure = {
+        .task_id = status->task_id->value,
+        .state = task_state_name(status->state),
+        .message = why != NULL ? why : status->message,
+        .host = i->host,
+        .agent_id = i->agent_id,
+        .version = i->version,
+    };
+    if (i->task_count > 0)
+        pod_note_end(i->marathon, i);
+    else
+        app_note_failure(i->app, &failure);
+}
+
+static void end_task(struct marathon *m, struct instance *i, const Mesos__V1__TaskStatus *status)
+{
+    if (i->app->batch != NULL && batch_awaits_update(status))
+        return;
+    if (i->app->run != NULL || i->app->batch != NULL) {
+        m->ended++;
+        event_instance_changed(m, i, end_condition(status->state));
+        if (i->app->batch != NULL)
+            batch_take_end(i, status);
+        else
+            run_take_end(m, i, status);
+        return;
+    }
+    bool was_killed = status->state == TASK(KILLED);
+    bool is_unhealthy =
+        was_killed && (i->is_condemned || (status->has_healthy && !status->healthy));
+    // If the offer expired before the launch arrived, the app has not failed.
+    bool was_late = status->has_reason &&
+                    status->reason == MESOS__V1__TASK_STATUS__REASON__REASON_INVALID_OFFERS;
+    bool is_pod = i->task_count > 0;
+    m->ended++;
+    if ((!was_killed && (is_pod || status->state != TASK(FINISHED)) && !was_late) || is_unhealthy)
+        note_failure(i, status);
+    if (is_pod && status->state == TASK(UNKNOWN)) { // its other tasks may still run
+        i->is_killing = true;
+        instance_kill_again(m, i);
+    }
+    event_instance_changed(m, i, end_condition(status->state));
+    if (status->state == TASK(GONE_BY_OPERATOR))
+        reservation_abandon(i);
+    // A daemon's instance is removed with its agent.
+    bool is_gone = i->app->spec.is_daemon &&
+                   (status->state == TASK(GONE) || status->state == TASK(GONE_BY_OPERATOR));
+    if (i->is_stopping || is_gone) {
+        instance_remove(m, i);
+        return;
+    }
+    if ((!was_killed && !was_late) || is_unhealthy)
+        app_delay(i->app);
+    instance_clear_task(i);
+    instance_set_state(m, i, INSTANCE_SCHEDULED);
+}
+
+// ---- live tasks ----
+
+// Records the container's addresses in all its networks.
+static void take_addresses(struct marathon *m, struct instance *i,
+                           const Mesos__V1__TaskStatus *status)
+{
+    const Mesos__V1__ContainerStatus *container = status->container_status;
+    if (container == NULL || i->address_count > 0)
+        return;
+    for (size_t n = 0; n < container->n_network_infos; n++) {
+        const Mesos__V1__NetworkInfo *network = container->network_infos[n];
+        i->addresses = mem_realloc_array(i->addresses, i->address_count + network->n_ip_addresses,
+                                         sizeof(*i->addresses));
+        for (size_t at = 0; at < network->n_ip_addresses; at++)
+            if (network->ip_addresses[at]->ip_address != NULL)
+                i->addresses[i->address_count++] =
+                    mem_strdup(network->ip_addresses[at]->ip_address);
+    }
+    if (i->address_count > 0)
+        marathon_keep(m, "instance", i->id);
+}
+
+static void move(struct marathon *m, struct instance *i, enum instance_state state)
+{
+    // Ignore a step backwards: it is a stale reply to a reconciliation.
+    bool was_away = i->state >= INSTANCE_UNREACHABLE;
+    if (state < i->state && !was_away)
+        return;
+    i->unreachable_at = 0;
+    if (state == INSTANCE_RUNNING && i->started_at == 0)
+        i->started_at = marathon_now_ms(m);
+    instance_set_state(m, i, state);
+}
+
+static void lose_sight(struct marathon *m, struct instance *i, const Mesos__V1__TaskStatus *status)
+{
+    if (i->state >= INSTANCE_UNREACHABLE)
+        return;
+    i->unreachable_at = status->unreachable_time != NULL
+                            ? status->unreachable_time->nanoseconds / NS_PER_MS
+                            : marathon_now_ms(m);
+    if (i->is_stopping) {
+        event_instance_changed(m, i, "Gone");
+        instance_remove(m, i);
+        return;
+    }
+    instance_set_state(m, i, INSTANCE_UNREACHABLE);
+}
+
+static void reconcile_soon(struct marathon *m)
+{
+    if (!timer_is_set(&m->reconcile_timer) ||
+        m->reconcile_timer.deadline > m->now.mono + ASK_AGAIN_NS)
+        timer_set(&m->timers, &m->reconcile_timer, m->now.mono + ASK_AGAIN_NS);
+}
+
+// Handles TASK_UNKNOWN. A new master may not know the agent yet, so wait a while. A task that never
+// reported any state was never launched, and ends at once.
+static void miss_task(struct marathon *m, struct instance *i, const Mesos__V1__TaskStatus *status)
+{
+    if (i->unknown_since == 0)
+        i->unknown_since = m->now.mono;
+    if (i->state == INSTANCE_PROVISIONED || m->now.mono - i->unknown_since >= UNKNOWN_MAX_NS)
+        end_task(m, i, status);
+    else
+        reconcile_soon(m);
+}
+
+static void take(struct marathon *m, struct instance *i, const Mesos__V1__TaskStatus *status)
+{
+    if (status->state == TASK(UNKNOWN)) {
+        miss_task(m, i, status);
+        return;
+    }
+    i->unknown_since = 0;
+    if (task_state_is_terminal(status->state)) {
+        end_task(m, i, status);
+        return;
+    }
+    switch (status->state) {
+    case TASK(STAGING):
+        move(m, i, INSTANCE_STAGING);
+        break;
+    case TASK(STARTING):
+        move(m, i, INSTANCE_STARTING);
+        break;
+    case TASK(RUNNING):
+        take_addresses(m, i, status);
+        move(m, i, INSTANCE_RUNNING);
+        health_take_status(m, i, status);
+        task_check_take(i, status);
+        break;
+    case TASK(KILLING):
+        if (!i->is_killing) {
+            i->is_killing = true;
+            i->killed_at = marathon_now_ms(m);
+            instance_set_timer(m, i);
+            marathon_touch(m, i->app);
+        }
+        break;
+    case TASK(UNREACHABLE):
+        lose_sight(m, i, status);
+        break;
+    default:
+        break;
+    }
+}
+
+void marathon_take_status(struct marathon *m, const Mesos__V1__TaskStatus *status)
+{
+    uint32_t incarnation = 0;
+    struct instance *i = instance_of_task(m, status->task_id->value, &incarnation);
+    if (i == NULL || i->incarnation != incarnation || i->state == INSTANCE_SCHEDULED) {
+        end_unknown(m, status);
+    } else {
+        struct pod_task *task = pod_find_task(i, status->task_id->value);
+        Mesos__V1__TaskState known = task != NULL ? task->state : instance_task_state(i);
+        bool is_answer = status->has_reason &&
+                         status->reason == MESOS__V1__TASK_STATUS__REASON__REASON_RECONCILIATION;
+        // The update for a returning agent has no health, but the answer to a reconciliation does.
+        i->is_unanswered =
+            i->has_check && !status->has_healthy && status->has_reason &&
+            status->reason == MESOS__V1__TASK_STATUS__REASON__REASON_AGENT_REREGISTERED;
+        if (i->is_unanswered && !timer_is_set(&m->ask_timer))
+            ask_later(m, ASK_FIRST_NS);
+        if (!is_answer || status->state != known)
+            event_status(m, i, status);
+        if (task != NULL) {
+            Mesos__V1__TaskStatus whole = pod_take_status(m, i, task, status);
+            take(m, i, &whole);
+        } else {
+            take(m, i, status);
+        }
+    }
+    acknowledge(m, status);
+}
+
+// ---- reconciliation ----
+
+static void ask_about(Mesos__V1__Scheduler__Call__Reconcile *body, const struct instance *i,
+                      char *task_id, struct arena *arena)
+{
+    Mesos__V1__Scheduler__Call__Reconcile__Task *task =
+        WIRE_NEW(arena, Mesos__V1__Scheduler__Call__Reconcile__Task,
+                 mesos__v1__scheduler__call__reconcile__task);
+    task->task_id = WIRE_NEW(arena, Mesos__V1__TaskID, mesos__v1__task_id);
+    task->task_id->value = task_id;
+    task->agent_id = WIRE_NEW(arena, Mesos__V1__AgentID, mesos__v1__agent_id);
+    task->agent_id->value = i->agent_id;
+    body->tasks[body->n_tasks++] = task;
+}
+
+static void send_reconcile(struct marathon *m, Mesos__V1__Scheduler__Call__Reconcile *body)
+{
+    Mesos__V1__Scheduler__Call call = MESOS__V1__SCHEDULER__CALL__INIT;
+    call.reconcile = body;
+    marathon_call(m, &call, MESOS__V1__SCHEDULER__CALL__TYPE__RECONCILE);
+    body->n_tasks = 0;
+}
+
+// A new master says nothing about the tasks of an agent that has not returned yet, and nothing when
+// it returns. So the question is repeated until there is an answer.
+static void ask_unanswered(struct marathon *m, int64_t pause_ns)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    Mesos__V1__Scheduler__Call__Reconcile body = MESOS__V1__SCHEDULER__CALL__RECONCILE__INIT;
+    MAP_FOREACH (&m->instances, entry) {
+        const struct instance *i = entry->value;
+        size_t at = 0;
+        if (i->state == INSTANCE_SCHEDULED || !i->is_unanswered)
+            continue;
+        if (body.tasks == NULL)
+            body.tasks = arena_alloc(arena, ASKED_MAX * sizeof(*body.tasks));
+        for (char *id; (id = instance_next_task_id(i, &at, arena)) != NULL;) {
+            ask_about(&body, i, id, arena);
+            if (body.n_tasks == ASKED_MAX)
+                send_reconcile(m, &body);
+        }
+    }
+    if (body.n_tasks > 0)
+        send_reconcile(m, &body);
+    if (body.tasks != NULL)
+        ask_later(m, pause_ns);
+}
+
+static void on_ask_timer(struct timer *timer, struct instant now)
+{
+    struct marathon *m = CONTAINER_OF(timer, struct marathon, ask_timer);
+    m->now = now;
+    if (m->is_subscribed)
+        ask_unanswered(m, 2 * m->ask_pause_ns);
+}
+
+static void ask_later(struct marathon *m, int64_t pause_ns)
+{
+    m->ask_pause_ns = pause_ns < ASK_PAUSE_MAX_NS ? pause_ns : ASK_PAUSE_MAX_NS;
+    m->ask_timer.run = on_ask_timer;
+    timer_set(&m->timers, &m->ask_timer, m->now.mono + m->ask_pause_ns);
+}
+
+void marathon_reconcile(struct marathon *m)
+{
+    Mesos__V1__Scheduler__Call__Reconcile all = MESOS__V1__SCHEDULER__CALL__RECONCILE__INIT;
+    timer_set(&m->timers, &m->reconcile_timer, time_add(m->now.mono, m->options.reconcile_ns));
+    if (!m->is_subscribed)
+        return;
+    if (inherit_reconcile(m))
+        reconcile_soon(m);
+    // The empty list asks about all tasks that the master knows, including any that we do not.
+    send_reconcile(m, &all);
+    MAP_FOREACH (&m->instances, entry)
+        ((struct instance *)entry->value)->is_unanswered = true;
+    ask_unanswered(m, ASK_FIRST_NS);
+    MAP_FOREACH (&m->instances, entry)
+        instance_kill_again(m, entry->value);
+}

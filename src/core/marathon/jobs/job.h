@@ -1,0 +1,135 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Jobs: programs that run to completion, on a schedule or on request. Each run has a hidden app
+// with one instance, so runs are placed, watched and killed like any instance. job_run.c decides
+// what the end of a task means for the run.
+//
+//   STARTING ──its task is launched──> ACTIVE ──> SUCCESS, FAILED
+//       ^                                 │
+//       └──── it failed, and may be tried again
+
+#pragma once
+
+#include "marathon/internal.h"
+#include "marathon/jobs/cron.h"
+
+enum { JOB_ID_SIZE_MAX = 150 }; // a task id contains it
+
+struct schedule {
+    bool is_there;
+    bool is_enabled;
+    bool is_alone; // no run starts while another is active
+    bool is_repetition;
+    struct cron cron;
+    struct repetition repetition;
+    const struct zone *zone; // NULL: UTC
+    int64_t deadline_ms;     // a run that is later than this is skipped
+};
+
+struct job {
+    char *id;
+    struct marathon *marathon;
+    struct arena *arena; // of the definition
+    Marathon__Job *definition;
+    struct schedule schedule;
+    int64_t due;       // ms since 1970; INT64_MAX: never
+    int64_t due_since; // ms: when `due` was computed
+    int64_t left;      // remaining runs of a repetition; -1: no limit
+    bool is_removed;   // freed with its last run
+    size_t parent_count;
+    struct map done; // the parents that have succeeded since its last start
+    struct list active;
+    struct list ended; // the newest first
+    struct map runs;   // id -> struct run, active or ended
+    size_t active_count;
+    uint64_t successes, failures, failures_in_row;
+    int64_t last_success, last_failure; // ms; 0: never
+    struct timer timer;                 // when it is due
+};
+
+enum run_state { RUN_STARTING, RUN_ACTIVE, RUN_SUCCESS, RUN_FAILED };
+
+struct run_task {
+    char *id;
+    char *state; // "TASK_FAILED"
+    int64_t started_at, completed_at;
+};
+
+struct run {
+    char *id; // "20260131103000Ab3dE"
+    struct job *job;
+    struct list in_job;
+    struct app *app; // NULL: it has ended
+    bool is_success; // valid once it has ended
+    bool is_stopping;
+    int64_t created_at, completed_at; // ms
+    int64_t start_by;                 // the deadline for launching its first task; 0: none
+    int64_t failures;                 // tasks that failed
+    char *message;                    // why it failed or is being stopped; NULL otherwise
+    size_t task_count;
+    struct run_task *tasks; // the latest tasks that have ended
+    struct timer timer;     // for its deadlines
+};
+
+// ---- job.c ----
+struct job *job_find(const struct marathon *m, const char *id); // NULL for a removed job, too
+// Creates the job, or replaces its definition. `definition` is normalized.
+struct job *job_define(struct marathon *m, const Marathon__Job *definition);
+void job_remove(struct job *job); // and stops its runs
+void job_free(struct job *job);
+bool job_follows(const struct job *job, const char *id);
+bool job_is_alone(const struct job *job); // whether concurrent runs are forbidden
+int64_t job_next(const struct job *job, int64_t after_ms);
+void job_set_timer(struct job *job);
+// Records the end of a run. That may start dependent jobs, or this job again.
+void job_note_end(struct job *job, const struct run *run);
+void job_note_success(struct job *job);
+
+// ---- job_run.c ----
+// Starts a run, with `arguments` (or NULL) appended to its command. Returns NULL if there are
+// problems.
+struct run *run_start(struct job *job, const char *arguments, int64_t start_by,
+                      struct problems *problems);
+void run_stop(struct run *run, const char *why);
+void run_free(struct run *run);
+struct run *run_find(const struct job *job, const char *id); // finds ended runs, too
+enum run_state run_state(const struct run *run);
+const struct instance *run_instance(const struct run *run); // NULL: none now
+struct run *run_restore(struct job *job, const char *id, const Marathon__App *app_definition,
+                        int64_t version);
+void run_set_timer(struct run *run);
+
+// ---- job_definition.c ----
+// Reads a job's fields. Returns NULL if there are problems. `id` is from the
+// request's path, or NULL if the definition has it.
+Marathon__Job *job_definition_read(struct problems *p, const struct json_tree *given,
+                                   const char *id);
+// Fills in the defaults, and checks the rules that span several fields. Returns false if there are
+// problems.
+bool job_definition_normalize(struct marathon *m, struct problems *p, Marathon__Job *job);
+void job_check_container(struct problems *p, const Marathon__Run *run);
+// Converts a `run` to an app, which is not normalized yet.
+Marathon__App *job_app_make(struct problems *p, const Marathon__Run *given, const char *app_id);
+// Builds the definition of a run's app.
+Marathon__App *job_app_read(struct marathon *m, struct problems *p, const Marathon__Job *definition,
+                            const char *app_id, const char *arguments);
+void schedule_read(const struct marathon *m, const Marathon__Job *definition,
+                   struct schedule *ret_schedule);
+const Marathon__Schedule *job_schedule(const Marathon__Job *definition); // NULL: none
+
+// ---- job_chronos.c ----
+// Converts a job in Chronos' format to the normalized form. Returns NULL if there are problems.
+Marathon__Job *chronos_read(struct marathon *m, struct problems *p, const struct json_tree *given);
+void chronos_show(const struct job *job, struct json_writer *w);
+void chronos_show_parents(const struct job *job, struct json_writer *w); // key and value
+bool chronos_is_disabled(const struct job *job);                         // or has no runs left
+
+// ---- job_show.c ----
+enum { SHOW_RUNS = 1, SHOW_HISTORY = 2, SHOW_SUMMARY = 4 };
+void show_job(const struct job *job, unsigned what, struct json_writer *w);
+void show_schedule(const struct job *job, struct json_writer *w);
+void show_run(const struct run *run, struct json_writer *w);
+
+// ---- rest_jobs.c ----
+// Checks the job's dependencies: each must exist, and none may depend on this job.
+bool job_check_parents(struct marathon *m, const Marathon__Job *definition, struct problems *p);

@@ -1,0 +1,382 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The life of a run. Its instance is like any other, except that an ended task is not restarted. A
+// retry happens only if the job's `restart` allows it, or if the task never ran.
+
+#include <string.h>
+#include <time.h>
+
+#include "base/mem.h"
+#include "marathon/jobs/job.h"
+#include "model/task_state.h"
+
+#define TASK(NAME) MESOS__V1__TASK_STATE__TASK_##NAME
+
+enum {
+    HISTORY_MAX = 50, // ended runs that are kept: this many successes, and as many failures
+    TASKS_MAX = 20,   // of a run
+};
+
+static void on_limit(struct timer *timer, struct instant now);
+
+// ---- life cycle ----
+
+static struct run *run_new(struct job *job, const char *id)
+{
+    struct run *run = mem_zalloc(sizeof(*run));
+    run->id = mem_strdup(id);
+    run->job = job;
+    run->timer.run = on_limit;
+    list_init(&run->in_job);
+    map_put(&job->runs, id, run);
+    return run;
+}
+
+static void keep(const struct run *run)
+{
+    AUTO_FREE char *key = mem_printf("%s/%s", run->job->id, run->id);
+    marathon_keep(run->job->marathon, "run", key);
+}
+
+// The app is freed in the next step, because the caller may still use it.
+static void let_app_go(struct run *run)
+{
+    struct marathon *m = run->job->marathon;
+    struct app *app = run->app;
+    if (app == NULL)
+        return;
+    map_remove(&m->run_apps, app->id);
+    run->app = NULL;
+    app->run = NULL;
+    app->is_removed = true;
+    marathon_touch(m, app);
+}
+
+void run_free(struct run *run)
+{
+    struct marathon *m = run->job->marathon;
+    if (run->app != NULL) { // only when the core is freed
+        struct app *app = run->app;
+        LIST_FOREACH (&app->instances, struct instance, in_app, i)
+            instance_remove(m, i);
+        let_app_go(run);
+        app_free(app);
+    }
+    keep(run);
+    timer_cancel(&m->timers, &run->timer);
+    list_remove(&run->in_job);
+    map_remove(&run->job->runs, run->id);
+    for (size_t i = 0; i < run->task_count; i++) {
+        mem_free(run->tasks[i].id);
+        mem_free(run->tasks[i].state);
+    }
+    mem_free(run->tasks);
+    mem_free(run->message);
+    mem_free(run->id);
+    mem_free(run);
+}
+
+// Draws an id such as "20260131103000Ab3dE". It has a capital letter, so no app's id can equal it.
+static const char *draw_id(struct marathon *m, struct arena *arena)
+{
+    static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
+    time_t seconds = (time_t)(marathon_now_ms(m) / 1000);
+    struct tm tm = {0};
+    char random[6] = "";
+    gmtime_r(&seconds, &tm);
+    for (size_t i = 0; i < 5; i++)
+        random[i] = letters[prng_below(&m->prng, i == 0 ? 26 : sizeof(letters) - 1)];
+    return arena_printf(arena, "%04d%02d%02d%02d%02d%02d%s", tm.tm_year + 1900, tm.tm_mon + 1,
+                        tm.tm_mday, tm.tm_hour, tm.tm_min, tm.tm_sec, random);
+}
+
+// "/prod/email/20260131103000Ab3dE" for a run of "prod.email".
+static const char *app_id(const struct job *job, const char *run_id, struct arena *arena)
+{
+    char *name = arena_printf(arena, "/%s/%s", job->id, run_id);
+    for (char *at = name; *at != '\0'; at++) {
+        bool is_plain = (*at >= 'a' && *at <= 'z') || (*at >= 'A' && *at <= 'Z') ||
+                        (*at >= '0' && *at <= '9') || *at == '-' || *at == '_' || *at == '/';
+        *at = *at == '.' ? '/' : is_plain ? *at : '-';
+    }
+    return name;
+}
+
+static void give_app(struct run *run, const Marathon__App *definition, int64_t version)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct marathon *m = run->job->marathon;
+    run->app = app_new_of_run(m, app_id(run->job, run->id, arena), run);
+    run->app->version = run->app->configured_at = run->app->scaled_at = version;
+    app_define(run->app, definition);
+    map_put(&m->run_apps, run->app->id, run->app);
+}
+
+struct run *run_start(struct job *job, const char *arguments, int64_t start_by,
+                      struct problems *problems)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct marathon *m = job->marathon;
+    struct problems own = {.arena = arena};
+    const char *id = draw_id(m, arena);
+    while (run_find(job, id) != NULL)
+        id = draw_id(m, arena);
+    Marathon__App *definition = job_app_read(m, problems != NULL ? problems : &own, job->definition,
+                                             app_id(job, id, arena), arguments);
+    if (definition == NULL)
+        return NULL;
+    int64_t launch_ms = job->definition->run->max_launch_delay * 1000;
+    struct run *run = run_new(job, id);
+    run->created_at = marathon_now_ms(m);
+    run->start_by = run->created_at + launch_ms;
+    if (start_by != 0 && start_by < run->start_by)
+        run->start_by = start_by;
+    list_append(&job->active, &run->in_job);
+    job->active_count++;
+    give_app(run, definition, marathon_next_version(m));
+    instance_add(m, run->app);
+    if (job->definition->high_priority) {
+        list_remove(&run->app->waiting);
+        list_prepend(&m->waiting, &run->app->waiting);
+    }
+    keep(run);
+    run_set_timer(run);
+    return run;
+}
+
+struct run *run_restore(struct job *job, const char *id, const Marathon__App *app_definition,
+                        int64_t version)
+{
+    struct run *run = run_new(job, id);
+    if (app_definition != NULL) {
+        list_append(&job->active, &run->in_job);
+        job->active_count++;
+        give_app(run, app_definition, version);
+    } else {
+        list_prepend(&job->ended,
+                     &run->in_job); // the store yields the oldest first
+    }
+    return run;
+}
+
+// ---- lookup ----
+
+struct run *run_find(const struct job *job, const char *id)
+{
+    return map_get(&job->runs, id);
+}
+
+const struct instance *run_instance(const struct run *run)
+{
+    return run->app != NULL && !list_is_empty(&run->app->instances)
+               ? LIST_ENTRY(run->app->instances.next, struct instance, in_app)
+               : NULL;
+}
+
+enum run_state run_state(const struct run *run)
+{
+    const struct instance *i = run_instance(run);
+    if (run->app == NULL)
+        return run->is_success ? RUN_SUCCESS : RUN_FAILED;
+    return run->failures > 0 || (i != NULL && i->state >= INSTANCE_STAGING) ? RUN_ACTIVE
+                                                                            : RUN_STARTING;
+}
+
+// ---- the end ----
+
+// Call this last: it may free the run and its job.
+static void finish(struct run *run, bool is_success)
+{
+    struct job *job = run->job;
+    if (is_success) {
+        mem_free(run->message);
+        run->message = NULL;
+    }
+    run->is_success = is_success;
+    run->completed_at = marathon_now_ms(job->marathon);
+    timer_cancel(&job->marathon->timers, &run->timer);
+    let_app_go(run);
+    list_remove(&run->in_job);
+    list_prepend(&job->ended, &run->in_job);
+    job->active_count--;
+    keep(run);
+    size_t count = 0;
+    LIST_FOREACH (&job->ended, struct run, in_job, old)
+        if (old->is_success == is_success && ++count > HISTORY_MAX)
+            run_free(old);
+    job_note_end(job, run);
+    if (job->is_removed && job->active_count == 0)
+        job_free(job);
+}
+
+static void fail(struct run *run, const char *why)
+{
+    if (run->message == NULL)
+        run->message = mem_strdup(why);
+    finish(run, false);
+}
+
+static bool may_try_again(const struct run *run)
+{
+    const Marathon__Restart *restart = run->job->definition->run->restart;
+    int64_t seconds = restart->active_deadline_seconds;
+    if (run->is_stopping || strcmp(restart->policy, "ON_FAILURE") != 0)
+        return false;
+    if (seconds > 0 && marathon_now_ms(run->job->marathon) >= run->created_at + seconds * 1000)
+        return false;
+    return !restart->has_retries || run->failures <= restart->retries;
+}
+
+static void note_task(struct run *run, const struct instance *i, const char *task_id,
+                      Mesos__V1__TaskState state)
+{
+    if (run->task_count == TASKS_MAX) {
+        mem_free(run->tasks[0].id);
+        mem_free(run->tasks[0].state);
+        memmove(run->tasks, run->tasks + 1, --run->task_count * sizeof(*run->tasks));
+    }
+    run->tasks = mem_realloc_array(run->tasks, run->task_count + 1, sizeof(*run->tasks));
+    run->tasks[run->task_count++] = (struct run_task){
+        .id = mem_strdup(task_id),
+        .state = mem_strdup(task_state_name(state)),
+        .started_at = i->started_at != 0 ? i->started_at : i->staged_at,
+        .completed_at = marathon_now_ms(run->job->marathon),
+    };
+}
+
+static void try_again(struct run *run, struct instance *i)
+{
+    struct marathon *m = run->job->marathon;
+    instance_clear_task(i);
+    instance_set_state(m, i, INSTANCE_SCHEDULED);
+    keep(run);
+    run_set_timer(run);
+}
+
+bool instance_never_ran(const struct instance *i, const Mesos__V1__TaskStatus *status)
+{
+    // Reconciliation found no such task.
+    bool is_unknown =
+        status->state == TASK(UNKNOWN) ||
+        ((status->state == TASK(GONE) || status->state == TASK(LOST)) && status->has_reason &&
+         status->reason == MESOS__V1__TASK_STATUS__REASON__REASON_RECONCILIATION);
+    return status->state == TASK(DROPPED) || (i->state == INSTANCE_PROVISIONED && is_unknown) ||
+           (i->started_at == 0 && i->is_killing && status->state == TASK(KILLED));
+}
+
+void run_take_end(struct marathon *m, struct instance *i, const Mesos__V1__TaskStatus *status)
+{
+    struct run *run = i->app->run;
+    bool was_late = status->has_reason &&
+                    status->reason == MESOS__V1__TASK_STATUS__REASON__REASON_INVALID_OFFERS;
+    if (status->state == TASK(FINISHED)) {
+        note_task(run, i, status->task_id->value, status->state);
+        instance_remove(m, i);
+        finish(run, true);
+        return;
+    }
+    if (!run->is_stopping && (was_late || instance_never_ran(i, status))) {
+        if (!was_late)
+            app_delay(i->app);
+        try_again(run, i);
+        return;
+    }
+    note_task(run, i, status->task_id->value, status->state);
+    run->failures++;
+    if (may_try_again(run)) {
+        app_delay(i->app);
+        try_again(run, i);
+        return;
+    }
+    const char *why = status->message != NULL && status->message[0] != '\0'
+                          ? status->message
+                          : task_state_name(status->state);
+    instance_remove(m, i);
+    fail(run, why);
+}
+
+static void lose_task(struct marathon *m, struct run *run, struct instance *i)
+{
+    AUTO_BUF struct buf id = BUF_INIT;
+    instance_put_task_id(i, &id);
+    note_task(run, i, id.data, TASK(LOST));
+    run->failures++;
+    if (may_try_again(run)) {
+        try_again(run, i);
+        return;
+    }
+    instance_remove(m, i);
+    fail(run, "its agent was away for too long");
+}
+
+void run_forget_task(struct marathon *m, struct instance *i)
+{
+    i->unreachable_at = marathon_now_ms(m);
+    instance_set_state(m, i, INSTANCE_INACTIVE); // run_settle handles it in the next step
+}
+
+void run_settle(struct marathon *m, struct run *run)
+{
+    struct instance *i = (struct instance *)run_instance(run);
+    if (i == NULL)
+        fail(run, "its task was given up");
+    else if (i->state == INSTANCE_INACTIVE)
+        lose_task(m, run, i);
+}
+
+void run_stop(struct run *run, const char *why)
+{
+    struct marathon *m = run->job->marathon;
+    struct instance *i = (struct instance *)run_instance(run);
+    if (run->app == NULL || run->is_stopping)
+        return;
+    run->is_stopping = true;
+    run->message = mem_strdup(why);
+    keep(run);
+    timer_cancel(&m->timers, &run->timer);
+    bool has_task = i != NULL && i->state != INSTANCE_SCHEDULED && i->state < INSTANCE_UNREACHABLE;
+    if (i != NULL)
+        instance_kill(m, i, true); // frees an instance that has no task
+    if (!has_task)
+        finish(run, false);
+}
+
+// ---- deadlines ----
+
+// Returns the deadline for the first start, or for retries. 0 means none.
+static int64_t find_limit(const struct run *run)
+{
+    const struct instance *i = run_instance(run);
+    const Marathon__Restart *restart = run->job->definition->run->restart;
+    int64_t seconds = restart->active_deadline_seconds;
+    if (i == NULL || i->state > INSTANCE_PROVISIONED || run->is_stopping)
+        return 0;
+    if (run->failures == 0)
+        return run->start_by;
+    return seconds > 0 ? run->created_at + seconds * 1000 : 0;
+}
+
+void run_set_timer(struct run *run)
+{
+    struct marathon *m = run->job->marathon;
+    int64_t limit = find_limit(run), now = marathon_now_ms(m);
+    if (limit == 0)
+        timer_cancel(&m->timers, &run->timer);
+    else
+        timer_set(&m->timers, &run->timer,
+                  time_add(m->now.mono, (limit > now ? limit - now : 0) * NS_PER_MS));
+}
+
+static void on_limit(struct timer *timer, struct instant now)
+{
+    struct run *run = CONTAINER_OF(timer, struct run, timer);
+    run->job->marathon->now = now;
+    int64_t limit = find_limit(run);
+    if (limit == 0)
+        return; // it has been started
+    if (limit > marathon_now_ms(run->job->marathon))
+        run_set_timer(run);
+    else
+        run_stop(run, run->failures == 0 ? "it could not be started in time"
+                                         : "it failed, and could not be started again in time");
+}

@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The stored form of jobs, in JSON. store.c has the other keys.
+//
+//   job/ID       {"definition", "due", "dueSince", "left", "removed", "done"} and the counters
+//   run/ID/RUN   a run and its tasks; an active one also has its "app" and that app's "version"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "marathon/jobs/job.h"
+
+// ---- writing ----
+
+static char *job_store(const struct job *job)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    struct json_writer w;
+    doc_begin(&w, &text);
+    JSON_KEY(&w, "definition");
+    shape_put(&w, &shape_job, job->definition, SHAPE_STORED);
+    JSON_KEY_I64(&w, "due", job->due);
+    JSON_KEY_I64(&w, "dueSince", job->due_since);
+    JSON_KEY_I64(&w, "left", job->left);
+    if (job->is_removed)
+        JSON_KEY_BOOL(&w, "removed", true);
+    JSON_KEY_U64(&w, "successes", job->successes);
+    JSON_KEY_U64(&w, "failures", job->failures);
+    JSON_KEY_U64(&w, "failuresInRow", job->failures_in_row);
+    JSON_KEY_I64(&w, "lastSuccess", job->last_success);
+    JSON_KEY_I64(&w, "lastFailure", job->last_failure);
+    DOC_OPEN_ARRAY(&w, "done");
+    MAP_FOREACH (&job->done, entry)
+        json_string(&w, entry->key);
+    json_array_close(&w);
+    json_object_close(&w);
+    return buf_take(&text);
+}
+
+static char *run_store(const struct run *run)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    struct json_writer w;
+    doc_begin(&w, &text);
+    JSON_KEY_I64(&w, "created", run->created_at);
+    JSON_KEY_I64(&w, "startBy", run->start_by);
+    JSON_KEY_I64(&w, "failures", run->failures);
+    DOC_KEY_OPTIONAL(&w, "message", run->message);
+    if (run->is_stopping)
+        JSON_KEY_BOOL(&w, "stopping", true);
+    if (run->app != NULL) {
+        DOC_KEY_RAW(&w, "app", run->app->stored);
+        JSON_KEY_I64(&w, "version", run->app->version);
+    } else {
+        JSON_KEY_I64(&w, "completed", run->completed_at);
+        JSON_KEY_BOOL(&w, "success", run->is_success);
+    }
+    DOC_OPEN_ARRAY(&w, "tasks");
+    for (size_t i = 0; i < run->task_count; i++) {
+        json_object_open(&w);
+        JSON_KEY_STRING(&w, "id", run->tasks[i].id);
+        JSON_KEY_STRING(&w, "state", run->tasks[i].state);
+        JSON_KEY_I64(&w, "started", run->tasks[i].started_at);
+        JSON_KEY_I64(&w, "completed", run->tasks[i].completed_at);
+        json_object_close(&w);
+    }
+    json_array_close(&w);
+    json_object_close(&w);
+    return buf_take(&text);
+}
+
+char *job_value_of(const struct marathon *m, const char *key)
+{
+    const char *id = strchr(key, '/') + 1;
+    const char *slash = strchr(id, '/');
+    const struct job *job =
+        slash != NULL ? map_get_n(&m->jobs, id, (size_t)(slash - id)) : map_get(&m->jobs, id);
+    if (job == NULL || slash == NULL)
+        return job != NULL ? job_store(job) : NULL;
+    const struct run *run = run_find(job, slash + 1);
+    return run != NULL ? run_store(run) : NULL;
+}
+
+// ---- reading ----
+
+int job_read(struct marathon *m, const char *id, const struct json_tree *json, struct error *err)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    Marathon__Job *definition = shape_load(arena, &shape_job, json_tree_get(json, "definition"));
+    if (!text_is_equal(WIRE_GET(definition, id), id))
+        return error_set(err, -EBADMSG, "it has no definition");
+    shape_complete(arena, &shape_job, definition);
+    struct job *job = job_define(m, definition);
+    job->due = json_tree_integer(json, "due");
+    job->due_since = json_tree_integer(json, "dueSince");
+    job->left = json_tree_integer(json, "left");
+    job->is_removed = json_tree_is_true(json, "removed");
+    job->successes = (uint64_t)json_tree_integer(json, "successes");
+    job->failures = (uint64_t)json_tree_integer(json, "failures");
+    job->failures_in_row = (uint64_t)json_tree_integer(json, "failuresInRow");
+    job->last_success = json_tree_integer(json, "lastSuccess");
+    job->last_failure = json_tree_integer(json, "lastFailure");
+    JSON_TREE_FOREACH (json_tree_get(json, "done"), one)
+        if (one->type == JSON_TREE_TEXT)
+            map_put(&job->done, one->text, job);
+    job_set_timer(job);
+    return 0;
+}
+
+int run_read(struct marathon *m, const char *ids, const struct json_tree *json, struct error *err)
+{
+    const char *slash = strchr(ids, '/');
+    struct job *job = slash != NULL ? map_get_n(&m->jobs, ids, (size_t)(slash - ids)) : NULL;
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    const Marathon__App *app = definition_load(arena, json_tree_get(json, "app"));
+    if (job == NULL)
+        return error_set(err, -EBADMSG, "it is of no job");
+    struct run *run = run_restore(job, slash + 1, app, json_tree_integer(json, "version"));
+    const struct json_tree *tasks = json_tree_get(json, "tasks");
+    run->created_at = json_tree_integer(json, "created");
+    run->start_by = json_tree_integer(json, "startBy");
+    run->failures = json_tree_integer(json, "failures");
+    run->completed_at = json_tree_integer(json, "completed");
+    run->is_success = json_tree_is_true(json, "success");
+    run->is_stopping = json_tree_is_true(json, "stopping");
+    run->message = mem_strdup(doc_filled(json_tree_text(json, "message")));
+    run->tasks = mem_calloc(tasks->count + 1, sizeof(*run->tasks));
+    JSON_TREE_FOREACH (tasks, one)
+        run->tasks[run->task_count++] = (struct run_task){
+            .id = mem_strdup(json_tree_text(one, "id")),
+            .state = mem_strdup(json_tree_text(one, "state")),
+            .started_at = json_tree_integer(one, "started"),
+            .completed_at = json_tree_integer(one, "completed"),
+        };
+    return 0;
+}
+
+void jobs_resume(struct marathon *m)
+{
+    MAP_FOREACH (&m->jobs, entry) {
+        struct job *job = entry->value;
+        LIST_FOREACH (&job->active, struct run, in_job, run)
+            run_set_timer(run);
+        if (job->is_removed && job->active_count == 0)
+            job_free(job);
+    }
+}

@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The DNS names of apps, pods and their tasks, as mesos-dns forms them (docs/names.md). An index
+// finds the apps of a name, so a query visits only their instances.
+
+#pragma once
+
+#include "base/arena.h"
+#include "base/error.h"
+#include "marathon/names/dns.h"
+
+struct app;
+struct marathon;
+
+// Turns the names on. `domain` is in lower case. Returns -EINVAL if it and the framework's name
+// make no name that has room for those of tasks.
+int names_begin(struct marathon *m, const char *domain, const char *framework, uint32_t ttl,
+                struct error *err);
+
+// The hosts that only the shell knows.
+struct names_hosts {
+    const char *service_ip, *master_ip; // the latter is NULL if no master is known
+    uint16_t service_port, master_port;
+};
+// Answers a query whose code is DNS_NOERROR.
+void names_answer(struct marathon *m, const struct names_hosts *hosts,
+                  const struct dns_query *query, struct buf *out);
+
+// For the core. All three do nothing while the names are off.
+void names_add(struct app *app);
+void names_remove(struct app *app);
+void names_free(struct marathon *m); // after the apps have gone
+
+// ---- names_text.c ----
+// Makes one label of any text: "Web.Shop" becomes "web-shop". It may be empty.
+char *names_label(struct arena *arena, const char *text);
+// Returns the five letters that stand for a task's id.
+char *names_hash(struct arena *arena, const char *task_id);

@@ -1,0 +1,511 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// /v1/runs: submits, queries and changes batches (docs/runs-api.md).
+
+#include <stdlib.h>
+
+#include "base/mem.h"
+#include "marathon/runs/run.h"
+#include "marathon/state/rest.h"
+#include "model/task_order.h"
+
+enum {
+    DEFINITION_SIZE_MAX = 768 * 1024,
+    ACTIVE_MAX = 100000,
+    ACTIVE_ELEMENTS_MAX = 10000000,
+    ACTIVE_SIZE_MAX = 1 << 30,
+    ROWS_DEFAULT = 1000,
+    ROWS_MAX = 10000,
+    ANSWER_SIZE_MAX = 4 << 20,
+    ALL_STATES = (1 << ELEMENT_STATES) - 1,
+    ACTIVE_STATES = (1 << ELEMENT_COMPLETED) - 1,
+};
+
+// The elements that an id names.
+struct span {
+    struct batch *batch;
+    uint32_t begin, end; // positions; `end` is not included
+};
+
+// Returns -1 for a text that is no id, and 0 if there is no such run or element.
+static int find_span(const struct marathon *m, const char *id, struct span *ret_span)
+{
+    size_t digits = strspn(id, "0123456789");
+    const char *index = id[digits] == '_' ? id + digits + 1 : NULL;
+    if (digits == 0 ||
+        (index == NULL ? id[digits] != '\0'
+                       : index[0] == '\0' || index[strspn(index, "0123456789")] != '\0'))
+        return -1;
+    uint64_t number = strtoull(id, NULL, 10);
+    struct batch *b = batch_find(m, number);
+    if (b == NULL)
+        return 0;
+    uint32_t position = (uint32_t)(number - b->number);
+    bool is_whole = position == 0 && index == NULL;
+    if (index != NULL &&
+        (position > 0 || !indices_find(&b->indices, strtoull(index, NULL, 10), &position)))
+        return 0;
+    *ret_span = (struct span){b, position, is_whole ? b->indices.count : position + 1};
+    return 1;
+}
+
+// Adds a state, or the group "active", to a mask. Returns false after it has answered 400.
+static bool add_state(struct rest_call *c, const char *word, unsigned *states)
+{
+    unsigned found = text_is_equal_nocase(word, "active") ? ACTIVE_STATES : 0;
+    for (unsigned i = 0; i < ELEMENT_STATES; i++)
+        found |= text_is_equal_nocase(word, element_state_names[i]) ? 1U << i : 0;
+    if (found == 0)
+        marathon_answer_error(c->answer, 400, "There is no state '%s'", word);
+    *states |= found;
+    return found != 0;
+}
+
+static bool may_change(const struct rest_call *c, const struct batch *b)
+{
+    const char *login = c->request->login;
+    return !c->request->is_limited ||
+           (login != NULL && (strcmp(login, b->user) == 0 || text_is_equal(login, b->owner)));
+}
+
+// ---- submitting ----
+
+// Returns what a limited user may not have in a run, or NULL. Each would give more rights than the
+// user's own account has.
+static const char *find_forbidden(const struct rest_call *c, const Marathon__Submission *given)
+{
+    const Marathon__Run *run = given->run;
+    if (doc_filled(run->user) != NULL && !text_is_equal(run->user, c->request->login))
+        return "another user";
+    if (strcmp(given->role, c->marathon->options.role) != 0)
+        return "a role";
+    if (run->docker != NULL || run->ucr != NULL)
+        return "an image";
+    return run->n_volumes + run->n_networks + run->n_secrets + run->n_artifacts > 0
+               ? "volumes, networks, secrets or artifacts"
+               : NULL;
+}
+
+// Sets the run's user. Returns NULL after it has answered 403.
+static const char *choose_user(struct rest_call *c, Marathon__Submission *given)
+{
+    Marathon__Run *run = given->run;
+    const char *forbidden = c->request->is_limited ? find_forbidden(c, given) : NULL;
+    if (forbidden != NULL) {
+        marathon_answer_error(c->answer, 403, "The user '%s' may not name %s. See --http_writers",
+                              c->request->login, forbidden);
+        return NULL;
+    }
+    if (c->request->is_limited)
+        run->user = TEXT(c->request->login);
+    const char *user = doc_filled(run->user) != NULL ? run->user : c->marathon->options.user;
+    if (run->docker == NULL && run->ucr == NULL) // an image may have a user of its own
+        run->user = TEXT(user);
+    return user;
+}
+
+// Returns false after it has answered 429.
+static bool has_room(struct rest_call *c, size_t elements)
+{
+    const struct batches *all = c->marathon->batches;
+    uint64_t history = c->marathon->options.history_size;
+    size_t size = all->active_size + (all->ended_size > history ? all->ended_size - history : 0);
+    if (all->active.count < ACTIVE_MAX && size < ACTIVE_SIZE_MAX &&
+        all->active_elements + elements <= ACTIVE_ELEMENTS_MAX)
+        return true;
+    marathon_answer_error(c->answer, 429,
+                          "Too much waits already: at most %d runs with %d elements and 1 GB of "
+                          "definitions may be unfinished",
+                          ACTIVE_MAX, ACTIVE_ELEMENTS_MAX);
+    return false;
+}
+
+static void submit(struct rest_call *c)
+{
+    struct marathon *m = c->marathon;
+    struct problems p = {.arena = c->arena};
+    struct json_writer w;
+    if (c->request->size > DEFINITION_SIZE_MAX) {
+        marathon_answer_error(c->answer, 413, "A run's definition has at most %d bytes, not %zu",
+                              DEFINITION_SIZE_MAX, c->request->size);
+        return;
+    }
+    const struct json_tree *body = rest_body(c);
+    if (body == NULL)
+        return;
+    Marathon__Submission *given = shape_read(&p, &shape_submission, body, NULL);
+    if (p.details == NULL)
+        batch_check(m, &p, given);
+    const char *user = rest_refuse(c, &p) ? NULL : choose_user(c, given);
+    if (user == NULL)
+        return;
+    AUTO_FREE char *text = batch_store(m, given, user, c->request->login);
+    struct batch *b =
+        batch_new(m, m->batches->last_number + 1, text, strlen(text), doc_parse(c->arena, text));
+    if (!has_room(c, b->indices.count)) {
+        batch_free(b);
+        return;
+    }
+    m->batches->last_number += b->indices.count;
+    marathon_keep(m, "batches", "");
+    batch_keep(b);
+    batch_add(b);
+    batch_begin(b);
+    batches_settle(m);
+    answer_open(c->answer, 201, &w);
+    show_batch(b, false, &w);
+    json_object_close(&w);
+    c->answer->location = mem_printf("/v1/runs/%llu", (unsigned long long)b->number);
+}
+
+// ---- querying ----
+
+struct query {
+    struct rest_call *call;
+    struct json_writer w;
+    struct map users, names;
+    unsigned states;
+    uint64_t since, until, from;
+    uint64_t last; // only so many of the newest runs; 0: all
+    uint64_t room; // rows
+    uint64_t next; // the number at which the answer stopped; 0: it is complete
+    bool with_elements, with_definition;
+};
+
+static bool read_number(struct rest_call *c, const char *name, uint64_t *value)
+{
+    const char *text = rest_query(c, name);
+    if (text == NULL || text_parse_u64(text, value, NULL) == 0)
+        return true;
+    marathon_answer_error(c->answer, 400, "'%s' must be a whole number, not '%s'", name, text);
+    return false;
+}
+
+// Returns the words of all parameters with that name, which commas separate.
+static const struct json_tree *words_of(struct rest_call *c, const char *name)
+{
+    struct json_tree *words = doc_list(c->arena);
+    size_t at = 0;
+    for (const char *text; (text = rest_query_next(c, name, &at)) != NULL;)
+        for (char *rest = TEXT(text), *word; (word = strsep(&rest, ",")) != NULL;)
+            json_tree_add(words, doc_text(c->arena, word));
+    return words;
+}
+
+// Returns false after it has answered 400.
+static bool read_query(struct rest_call *c, struct query *q)
+{
+    size_t at = 0;
+    *q = (struct query){.call = c, .until = INT64_MAX, .room = ROWS_DEFAULT};
+    JSON_TREE_FOREACH (words_of(c, "state"), word)
+        if (!add_state(c, word->text, &q->states))
+            return false;
+    JSON_TREE_FOREACH (words_of(c, "embed"), word) {
+        q->with_elements = q->with_elements || strcmp(word->text, "elements") == 0;
+        q->with_definition = q->with_definition || strcmp(word->text, "definition") == 0;
+    }
+    if (!read_number(c, "since", &q->since) || !read_number(c, "until", &q->until) ||
+        !read_number(c, "from", &q->from) || !read_number(c, "last", &q->last) ||
+        !read_number(c, "limit", &q->room))
+        return false;
+    if (q->room < 1 || q->room > ROWS_MAX) {
+        marathon_answer_error(c->answer, 400, "'limit' must be from 1 to %d", ROWS_MAX);
+        return false;
+    }
+    q->states = q->states != 0 ? q->states : ALL_STATES;
+    for (const char *user; (user = rest_query_next(c, "user", &at)) != NULL;)
+        map_put(&q->users, user, q);
+    at = 0;
+    for (const char *name; (name = rest_query_next(c, "name", &at)) != NULL;)
+        map_put(&q->names, name, q);
+    return true;
+}
+
+static bool matches(const struct query *q, const struct batch *b)
+{
+    unsigned states = 0;
+    for (unsigned i = 0; i < ELEMENT_STATES; i++)
+        states |= b->counts[i] > 0 ? 1U << i : 0;
+    return (states & q->states) != 0 && (uint64_t)b->submitted_at <= q->until &&
+           (!b->in_ended.is_in || (uint64_t)b->ended_at >= q->since) &&
+           (q->users.count == 0 || map_has(&q->users, b->user)) &&
+           (q->names.count == 0 || map_has(&q->names, b->name));
+}
+
+static bool is_full(struct query *q, uint64_t number)
+{
+    if (q->room == 0 || q->w.out->size >= ANSWER_SIZE_MAX)
+        q->next = number;
+    return q->next != 0;
+}
+
+// Returns the first position in the span that the query selects, from `at` on, or else its end.
+static uint32_t seek(const struct query *q, const struct span *span, uint32_t at)
+{
+    const struct batch *b = span->batch;
+    at = at > span->begin ? at : span->begin;
+    if (q->from > b->number + at)
+        at = q->from < b->number + span->end ? (uint32_t)(q->from - b->number) : span->end;
+    while (at < span->end && !(q->states & 1U << batch_element(b, at)->state))
+        at++;
+    return at < span->end ? at : span->end;
+}
+
+// The spans are sorted and of one batch. Its first element counts as one row with it, so that every
+// answer makes progress.
+static void put_run(struct query *q, const struct span *spans, size_t count)
+{
+    const struct batch *b = spans->batch;
+    json_object_open(&q->w);
+    show_batch(b, q->with_definition && may_change(q->call, b), &q->w);
+    q->room -= !q->with_elements;
+    if (q->with_elements)
+        DOC_OPEN_ARRAY(&q->w, "elements");
+    bool is_first = true;
+    for (uint32_t at = 0; q->with_elements && count > 0 && q->next == 0; count--, spans++) {
+        for (; (at = seek(q, spans, at)) < spans->end; at++, is_first = false) {
+            if (!is_first && is_full(q, b->number + at))
+                break;
+            show_element(b, at, &q->w);
+            q->room--;
+        }
+    }
+    if (q->with_elements)
+        json_array_close(&q->w);
+    if (q->next != 0 && q->call->id != NULL)
+        JSON_KEY_U64(&q->w, "next", q->next);
+    json_object_close(&q->w);
+}
+
+static void put_if_selected(struct query *q, const struct span *spans, size_t count)
+{
+    const struct batch *b = spans->batch;
+    bool is_selected = false;
+    if (!matches(q, b))
+        return;
+    for (size_t i = 0; i < count && !is_selected; i++) {
+        bool is_whole = spans[i].end - spans[i].begin == b->indices.count && q->from <= b->number;
+        is_selected = is_whole || seek(q, &spans[i], 0) < spans[i].end;
+    }
+    if (is_selected && !is_full(q, b->number > q->from ? b->number : q->from))
+        put_run(q, spans, count);
+}
+
+static int compare_spans(const void *left, const void *right)
+{
+    const struct span *a = left, *b = right;
+    int order = batch_compare_numbers(a->batch, b->batch);
+    if (order != 0 || a->begin != b->begin)
+        return order != 0 ? order : a->begin < b->begin ? -1 : 1;
+    return (a->end < b->end) - (a->end > b->end);
+}
+
+// Returns false after it has answered 400.
+static bool put_named(struct query *q, const struct json_tree *ids)
+{
+    struct span *spans = arena_calloc(q->call->arena, ids->count, sizeof(*spans));
+    size_t count = 0, kept = 0;
+    JSON_TREE_FOREACH (ids, id) {
+        int found = find_span(q->call->marathon, id->text, &spans[count]);
+        if (found < 0) {
+            marathon_answer_error(q->call->answer, 400, "'%s' is no id like 17 or 17_3", id->text);
+            return false;
+        }
+        count += (size_t)found;
+    }
+    qsort(spans, count, sizeof(*spans), compare_spans);
+    for (size_t i = 0; i < count; i++) // drops those that the one before contains
+        if (kept == 0 || spans[i].batch != spans[kept - 1].batch ||
+            spans[i].end > spans[kept - 1].end)
+            spans[kept++] = spans[i];
+    for (size_t first = 0, end = 0; first < kept && q->next == 0; first = end) {
+        while (end < kept && spans[end].batch == spans[first].batch)
+            end++;
+        put_if_selected(q, &spans[first], end - first);
+    }
+    return true;
+}
+
+static void put_all(struct query *q)
+{
+    bool is_active = (q->states & ~(unsigned)ACTIVE_STATES) == 0;
+    const struct tree_node *oldest = q->last > 0 ? q->call->marathon->batches->all.last : NULL;
+    for (uint64_t i = 1; i < q->last && oldest != NULL; i++)
+        oldest = oldest->previous;
+    if (oldest != NULL && CONTAINER_OF(oldest, struct batch, in_all)->number > q->from)
+        q->from = CONTAINER_OF(oldest, struct batch, in_all)->number;
+    for (struct tree_node *node = batches_seek(q->call->marathon->batches, is_active, q->from);
+         node != NULL && q->next == 0; node = node->next) {
+        struct batch *b = is_active ? CONTAINER_OF(node, struct batch, in_active)
+                                    : CONTAINER_OF(node, struct batch, in_all);
+        put_if_selected(q, &(struct span){b, 0, b->indices.count}, 1);
+    }
+}
+
+// `one` is what the path names, or NULL.
+static void query(struct rest_call *c, const struct span *one)
+{
+    const struct json_tree *ids = words_of(c, "id");
+    struct query q;
+    if (!read_query(c, &q))
+        return;
+    rest_open(c, &q.w);
+    if (one != NULL) {
+        put_run(&q, one, 1);
+    } else {
+        json_object_open(&q.w);
+        DOC_OPEN_ARRAY(&q.w, "runs");
+        if (ids->count == 0)
+            put_all(&q);
+        if (ids->count == 0 || put_named(&q, ids)) {
+            json_array_close(&q.w);
+            if (q.next != 0)
+                JSON_KEY_U64(&q.w, "next", q.next);
+            json_object_close(&q.w);
+        }
+    }
+    map_free(&q.users);
+    map_free(&q.names);
+}
+
+// ---- actions ----
+
+enum verb { VERB_CANCEL, VERB_HOLD, VERB_RELEASE, VERB_REQUEUE, VERB_SIGNAL, VERBS };
+
+struct action {
+    enum verb verb;
+    const Marathon__RunAction *given;
+    const char *text; // who cancels, or the order for the executors
+    unsigned states;
+};
+
+static void read_signal(struct problems *p, struct batch *b, struct action *a)
+{
+    const Marathon__RunAction *given = a->given;
+    struct task_signal signal = {.number =
+                                     given->signal != NULL ? signal_of_name(given->signal) : 0,
+                                 .is_for_all = text_is_equal(given->to, "all"),
+                                 .has_value = given->has_value,
+                                 .value = (int)given->value};
+    char order[TASK_ORDER_SIZE];
+    if (signal.number == 0)
+        problem_add_member(p, NULL, "signal",
+                           "must be a signal's name, such as USR1, or its number");
+    if (signal.is_for_all && signal.has_value)
+        problem_add_member(p, NULL, "value", "goes only to the first process");
+    if (b->app != NULL && b->given->run->docker != NULL)
+        problem_add(p, NULL, "Tasks in Docker containers take no signals");
+    a->text = arena_strdup(p->arena, task_signal_write(&signal, order));
+}
+
+// Returns false after it has answered with an error.
+static bool read_action(struct rest_call *c, struct batch *b, struct action *a,
+                        struct indices *ret_indices)
+{
+    struct problems p = {.arena = c->arena};
+    struct error err;
+    struct json_tree *body = c->request->size > 0 ? rest_body(c) : doc_object(c->arena);
+    if (body == NULL)
+        return false;
+    struct json_tree *signal = json_tree_find(body, "signal");
+    if (signal != NULL && signal->type == JSON_TREE_NUMBER)
+        signal->type = JSON_TREE_TEXT;
+    const Marathon__RunAction *given = a->given = shape_read(&p, &shape_run_action, body, NULL);
+    if (rest_refuse(c, &p))
+        return false;
+    WIRE_FOREACH (given, states, word)
+        if (!add_state(c, word, &a->states))
+            return false;
+    if (json_tree_get(body, "states")->type == JSON_TREE_ARRAY && a->states == 0)
+        problem_add_member(&p, NULL, "states", "is empty: leave it out for all states");
+    a->states = a->states != 0 ? a->states : ALL_STATES;
+    a->text = given->by != NULL ? given->by : c->request->login;
+    if ((given->has_hold && a->verb != VERB_REQUEUE) ||
+        (given->by != NULL && a->verb != VERB_CANCEL) ||
+        ((given->signal != NULL || given->to != NULL || given->has_value) &&
+         a->verb != VERB_SIGNAL))
+        problem_add(
+            &p, NULL,
+            "'hold' is for requeue, 'by' for cancel, and 'signal', 'to' and 'value' for signal");
+    if (a->verb == VERB_SIGNAL)
+        read_signal(&p, b, a);
+    if (p.details == NULL && given->indices != NULL &&
+        indices_read(given->indices, ret_indices, &err) < 0)
+        problem_add_member(&p, NULL, "indices", "%s", err.text);
+    return !rest_refuse(c, &p);
+}
+
+static bool apply(const struct action *a, struct batch *b, uint32_t position)
+{
+    if (!(a->states & 1U << batch_element(b, position)->state))
+        return false;
+    switch (a->verb) {
+    case VERB_CANCEL:
+        return batch_cancel(b, position, a->text);
+    case VERB_REQUEUE:
+        return batch_requeue(b, position, a->given->hold);
+    case VERB_SIGNAL:
+        return batch_signal(b, position, a->text);
+    default:
+        return batch_hold(b, position, a->verb == VERB_HOLD);
+    }
+}
+
+static void act(struct rest_call *c, const struct span *span, enum verb verb)
+{
+    struct batch *b = span->batch;
+    struct action action = {.verb = verb};
+    struct indices indices = {0};
+    struct json_writer w;
+    size_t changed = 0;
+    if (!may_change(c, b)) {
+        marathon_answer_error(c->answer, 403, "Run %llu belongs to '%s'",
+                              (unsigned long long)b->number, b->user);
+        return;
+    }
+    if (verb == VERB_SIGNAL && !c->marathon->is_subscribed) {
+        marathon_answer_error(c->answer, 503, "This service is not connected to a master");
+        return;
+    }
+    if ((verb == VERB_REQUEUE && !b->in_active.is_in && !has_room(c, b->indices.count)) ||
+        !read_action(c, b, &action, &indices))
+        return;
+    for (uint32_t at = span->begin, unused; at < span->end; at++)
+        if (indices.count == 0 || indices_find(&indices, indices_at(&b->indices, at), &unused))
+            changed += apply(&action, b, at);
+    indices_free(&indices);
+    batches_settle(c->marathon);
+    rest_open_object(c, &w);
+    JSON_KEY_U64(&w, "changed", changed);
+    json_object_close(&w);
+}
+
+// ---- routes ----
+
+void rest_runs(struct rest_call *c)
+{
+    static const char *const verbs[VERBS] = {"actions/cancel", "actions/hold", "actions/release",
+                                             "actions/requeue", "actions/signal"};
+    char *rest = arena_strdup(c->arena, c->request->path + strlen("/v1/runs"));
+    struct span span = {0};
+    enum verb verb = 0;
+    batches_settle(c->marathon); // updates may have come since the last step
+    rest += rest[0] == '/';
+    c->id = doc_filled(strsep(&rest, "/"));
+    while (verb < VERBS && !text_is_equal(rest, verbs[verb]))
+        verb++;
+    if (doc_filled(rest) != NULL && (verb == VERBS || c->id == NULL))
+        rest_refuse_path(c);
+    else if (c->id != NULL && find_span(c->marathon, c->id, &span) <= 0)
+        marathon_answer_error(c->answer, 404, "There is no run '%s'", c->id);
+    else if (verb == VERBS && rest_is_get(c))
+        query(c, c->id != NULL ? &span : NULL);
+    else if (verb == VERBS && c->id != NULL)
+        rest_refuse_method(c, "GET, HEAD");
+    else if (!rest_is(c, "POST"))
+        rest_refuse_method(c, verb == VERBS ? "GET, HEAD, POST" : "POST");
+    else if (span.batch == NULL)
+        submit(c);
+    else
+        act(c, &span, verb);
+}

@@ -1,0 +1,261 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Submitted runs (docs/runs-api.md). The code calls one a batch, because `struct run` is a job's.
+//
+// A batch is one definition, a bitmap of the elements that may start, and pages of small records
+// for those that have. Only a running element has instances, one per node, in a hidden app. So its
+// tasks are watched, reconciled and killed like any other.
+//
+//   PENDING ──offers──> RUNNING ──its fate is decided──> COMPLETING ──no task is left──> its fate
+//      ^                                                                                    │
+//      └───────────── it never ran, is retried or requeued, or has made room ───────────────┘
+//
+// A change only records what it affects. batches_settle draws the consequences, so that a long
+// chain of dependencies needs no recursion.
+
+#pragma once
+
+#include "base/tree.h"
+#include "marathon/internal.h"
+#include "marathon/runs/indices.h"
+
+#define BATCH_TASK_PREFIX "Run." // no app and no job can have such an instance
+
+enum { PAGE_ELEMENTS = 64 };
+
+// The numbers are stored.
+enum element_state {
+    ELEMENT_PENDING,
+    ELEMENT_RUNNING,
+    ELEMENT_COMPLETING,
+    ELEMENT_COMPLETED, // this and the following have ended
+    ELEMENT_FAILED,
+    ELEMENT_CANCELLED,
+    ELEMENT_TIMEOUT,
+    ELEMENT_OUT_OF_MEMORY,
+    ELEMENT_NODE_FAIL,
+    ELEMENT_STATES,
+};
+
+// These are stored, too.
+enum {
+    ELEMENT_IS_HELD = 1,
+    ELEMENT_IS_DELAYED = 2,     // it waits for its retry, since `ended_at`
+    ELEMENT_HAS_BEGUN = 4,      // it has run or ended at some time
+    ELEMENT_HAS_EXIT = 8,       // `exit_code` and `signal` are known
+    ELEMENT_IS_IMPOSSIBLE = 16, // it was cancelled for its conditions
+    ELEMENT_WAS_KILLED = 32,    // it was cancelled past the service, as by an operator
+};
+
+// A text that many elements share.
+struct note {
+    size_t users;
+    char text[];
+};
+
+struct element {
+    struct note *place;   // of its last launch: rank 0's agent id, a space, and all hosts; or NULL
+    struct note *message; // why it ended, or who cancelled it; or NULL
+    int64_t started_at, ended_at; // ms; 0: not yet
+    uint32_t launches;            // part of its tasks' ids
+    uint32_t attempt;
+    uint16_t failures; // since it was submitted or requeued
+    uint8_t state;
+    uint8_t fate; // while COMPLETING: the state that follows
+    uint8_t flags, exit_code, signal;
+};
+
+struct page {
+    size_t count; // 1 also stands for a page whose elements are all equal
+    struct element of[];
+};
+
+enum verdict { VERDICT_OPEN, VERDICT_TRUE, VERDICT_NEVER };
+
+struct condition {
+    struct batch *child;
+    struct batch *parent; // NULL while the child has ended, or if the parent has expired
+    struct list link;     // in one of the parent's lists of followers
+    uint64_t number;      // the parent's
+    int64_t index;        // of one of its elements; -1: none
+    enum { ON_SUCCESS, ON_FAILURE, ON_END, ON_START } on;
+    bool is_each;
+};
+
+struct batch {
+    struct marathon *marathon;
+    uint64_t number; // element `position` has the number `number + position`
+    struct tree_node in_all, in_active, in_ended;
+    struct tree_node in_queue, in_heads, in_namesakes;
+    struct list touched;
+    // From the definition.
+    char *stored; // the whole record, as JSON
+    char *shown;  // the members that queries show, as JSON
+    char *name, *user, *role;
+    char *owner;             // the login that submitted it; NULL: none
+    char *kind;              // equal for batches that fit the same offers
+    int64_t cpus, mem, gpus; // of a task, in thousandths
+    struct indices indices;
+    uint32_t nodes, max_running;
+    int64_t delay_ms; // before a retry
+    bool is_picky;    // it has several nodes, or constraints that count its own tasks
+    bool needs_any, is_singleton, waits_for_ever, yields, ends_with_first;
+    size_t condition_count;
+    struct condition *conditions; // the first `each_count` have `is_each`
+    size_t each_count;
+    // The elements.
+    struct element fresh; // stands for the elements of a page that is NULL
+    struct page **pages;
+    uint32_t counts[ELEMENT_STATES], begun_count;
+    uint32_t note_count; // messages that it has added
+    uint64_t *ready;     // a bit for each element that may start; NULL once the batch has ended
+    uint32_t ready_count, ready_from;
+    struct buf delayed;                         // positions, as uint32_t
+    int64_t submitted_at, started_at, ended_at; // ms; 0: not yet
+    size_t size;                                // bytes, for the limits
+    // Waiting.
+    enum verdict verdict; // of the conditions that are the same for all elements
+    unsigned outline;     // what its followers last saw of it
+    struct list followers, element_followers; // struct condition
+    int64_t stuck_since;                      // monotonic: no offer has fitted since; 0: one has
+    struct timer pause_timer;                 // while it is set, nothing is launched
+    struct timer delay_timer, start_timer;
+    // These exist only while it has tasks, or is the next to be placed.
+    struct arena *arena;
+    const Marathon__Submission *given;
+    struct app *app;
+};
+
+struct batches {
+    struct marathon *marathon;
+    uint64_t last_number;
+    struct tree all, active; // by number
+    struct tree ended;       // by the time of the end
+    struct map queues;       // kind -> struct tree of the batches that have an element to start
+    struct tree heads;       // the first batch of each queue, by number
+    struct map namesakes;    // user and name -> struct tree of the active batches
+    struct map roles;        // role -> how many active batches have it
+    struct map notes;        // text -> struct note
+    struct map yielding;     // kind -> any value: another role's guarantee comes first
+    size_t yield_count;      // active batches with `yields`
+    size_t picky_count;      // queued batches with `is_picky`
+    bool has_claim;          // the last round had one
+    size_t active_size, ended_size, active_elements;
+    struct list touched;
+    struct buf chores;  // struct chore
+    uint64_t kept_page; // the first number on the page that was last marked to be written; or 0
+    int64_t keep_until; // monotonic: until when offers are kept for a run on several nodes
+    struct timer keep_timer, expiry_timer;
+};
+
+static inline bool element_has_ended(const struct element *e)
+{
+    return e->state >= ELEMENT_COMPLETED;
+}
+
+static inline uint32_t batch_running(const struct batch *b)
+{
+    return b->counts[ELEMENT_RUNNING] + b->counts[ELEMENT_COMPLETING];
+}
+
+static inline uint32_t batch_page_count(const struct batch *b)
+{
+    return (b->indices.count + PAGE_ELEMENTS - 1) / PAGE_ELEMENTS;
+}
+
+// ---- run.c ----
+void batches_begin(struct marathon *m);
+void batches_free(struct marathon *m);
+void batches_resume(struct marathon *m); // call when the stored state is loaded
+bool batches_have_work(const struct marathon *m);
+void batches_settle(struct marathon *m);
+// Registers a batch whose definition is read. Its elements are pending, but none is ready before
+// batch_begin.
+void batch_add(struct batch *b);
+void batch_begin(struct batch *b);
+void batch_free(struct batch *b);
+void batch_touch(struct batch *b);
+// Has the element looked at by batches_settle: its conditions, or else its instances.
+void batch_touch_element(struct batch *b, uint32_t position);
+// Returns the first batch in `all` or `active` with an element of at least that number, or NULL.
+struct tree_node *batches_seek(const struct batches *all, bool is_active, uint64_t number);
+struct batch *batch_find(const struct marathon *m, uint64_t number); // by any element's number
+const struct element *batch_element(const struct batch *b, uint32_t position);
+// These return the element to be changed. The first also has its page written.
+struct element *batch_change(struct batch *b, uint32_t position);
+struct element *batch_change_unstored(struct batch *b, uint32_t position);
+void batch_count(struct batch *b, struct element *e, enum element_state state); // only sets it
+void batch_mark_begun(struct batch *b, struct element *e);
+// Sets the state and draws the consequences. The caller has had the page written, if need be.
+void batch_set_state(struct batch *b, uint32_t position, enum element_state state);
+void batch_set_note(struct batch *b, struct note **slot, const char *text); // NULL clears it
+
+// ---- run_definition.c ----
+// Checks and completes a submission. Returns false if there are problems.
+bool batch_check(struct marathon *m, struct problems *p, Marathon__Submission *given);
+// Makes a batch from its stored record. Returns NULL if that is invalid.
+struct batch *batch_new(struct marathon *m, uint64_t number, const char *stored, size_t size,
+                        const struct json_tree *json);
+struct app *batch_app(struct batch *b); // makes `app` and `given`, if need be
+void batch_drop_app(struct batch *b);
+
+// ---- run_wait.c ----
+bool batches_wait(const struct marathon *m); // whether an element waits for offers
+// The master offers what a task has freed, and that is enough for most batches. Returns whether one
+// that waits needs to see the other agents, too.
+bool batches_need_all_offers(const struct marathon *m);
+void batch_link(struct batch *b); // to its parents and namesakes, while it is active
+void batch_unlink(struct batch *b);
+void batch_refresh(struct batch *b, uint32_t position); // decides whether the element is ready
+void batch_tell_followers(struct batch *b, uint32_t position); // that the element has changed
+void batch_review(struct batch *b); // decides its verdict, and its place in its queue
+void batch_delay(struct batch *b, uint32_t position); // the element has ELEMENT_IS_DELAYED
+void batch_pause(struct batch *b);
+uint32_t batch_next_ready(struct batch *b);                         // there must be one
+const char *batch_reason(const struct batch *b, uint32_t position); // why the element waits
+int batch_compare_numbers(const struct batch *a, const struct batch *b);
+int batch_compare_heads(const struct tree_node *x, const struct tree_node *y);
+
+// ---- run_element.c ----
+const char *batch_instance_id(const struct batch *b, uint32_t position, uint32_t rank,
+                              struct arena *arena);
+// Returns the element's instance of the lowest rank, or NULL.
+bool batch_has_launched(const struct marathon *m, const char *task_id); // a run that is stored has
+// Makes sure that no new run gets the number of this task from a lost state. Ignores other tasks.
+void batches_skip_numbers(struct marathon *m, const char *task_id);
+struct instance *batch_instance(const struct batch *b, uint32_t position);
+void batch_note_launch(struct instance *first); // also for a stored one
+void batch_note_state(struct instance *i);
+// Returns whether the status lacks the exit code, and the update that has it is still to come.
+bool batch_awaits_update(const Mesos__V1__TaskStatus *status);
+void batch_take_end(struct instance *i, const Mesos__V1__TaskStatus *status); // frees the instance
+void batch_examine(struct batch *b, uint32_t position);                       // a launched element
+void batch_yield(struct instance *i);                                         // and its other ranks
+// Each returns whether it applied to the element. `by` may be NULL.
+bool batch_cancel(struct batch *b, uint32_t position, const char *by);
+bool batch_hold(struct batch *b, uint32_t position, bool is_held);
+bool batch_requeue(struct batch *b, uint32_t position, bool is_held);
+bool batch_signal(struct batch *b, uint32_t position, const char *order);
+
+// ---- run_place.c ----
+void batches_place(struct marathon *m); // on what the apps have left of the round's offers
+
+// ---- run_task.c ----
+void batch_complete_task(const struct instance *i, Mesos__V1__TaskInfo *task, struct arena *arena);
+bool batch_is_pattern(const char *path); // whether all its % signs are known
+
+// ---- run_store.c ----
+char *batch_store(const struct marathon *m, const Marathon__Submission *given, const char *user,
+                  const char *owner); // the caller frees it
+char *batch_value_of(const struct marathon *m, const char *key);
+int batch_read(struct marathon *m, const struct marathon_item *item, const struct json_tree *json,
+               struct error *err);
+void batch_keep(const struct batch *b);
+void batch_keep_page(const struct batch *b, uint32_t page);
+
+// ---- run_show.c ----
+extern const char *const element_state_names[ELEMENT_STATES];
+char *batch_show_fixed(const struct batch *b, const Marathon__Submission *given); // for `shown`
+// Writes the members into an open object.
+void show_batch(const struct batch *b, bool with_definition, struct json_writer *w);
+void show_element(const struct batch *b, uint32_t position, struct json_writer *w);

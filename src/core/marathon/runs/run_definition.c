@@ -1,0 +1,320 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Checks a submission, and makes a batch and its app from the stored record. A waiting batch keeps
+// its definition only as text.
+
+#include "base/base64.h"
+#include "base/mem.h"
+#include "marathon/jobs/job.h"
+#include "marathon/runs/run.h"
+#include "model/validate.h"
+#include "model/value.h"
+
+enum {
+    CONDITIONS_MAX = 1000,
+    EACH_MAX = 16, // each costs a pass over the elements
+    FILES_MAX = 100,
+    RETRIES_MAX = 10000,
+    NAME_SIZE_MAX = 1024,
+    WORD_SIZE_MAX = 127 * 1024, // Linux refuses an argument or a variable of 128 kB
+};
+
+// Returns NULL if there are problems, unless `is_stored`.
+static Marathon__App *make_app(const struct marathon *m, struct problems *p,
+                               const Marathon__Submission *given, const char *id, bool is_stored)
+{
+    Marathon__App *app = job_app_make(p, given->run, id);
+    struct definition_rules rules = m->rules;
+    rules.enforcing = NULL;
+    rules.role = given->role;
+    WIRE_SHARE(app, labels, given, labels);
+    if (given->script != NULL && app->n_args == 0)
+        app->cmd = TEXT("script"); // run_task.c makes the real command
+    if (given->ports > 0) {
+        app->n_ports = (size_t)given->ports;
+        app->ports = arena_calloc(p->arena, app->n_ports, sizeof(*app->ports));
+    }
+    if (is_stored)
+        p->details = NULL; // what was once accepted has to run, even with other flags
+    return definition_normalize(p, &rules, app, PLACE(NULL, "run")) || is_stored ? app : NULL;
+}
+
+// ---- checking ----
+
+// Whether the agent or the service sets this variable for each task.
+static bool describes_task(const char *name, bool has_ports)
+{
+    static const char *const prefixes[] = {
+        "MESOS_JOB_",          "MESOS_TASK_",        "MESOS_SANDBOX",   "MESOS_DIRECTORY",
+        "MESOS_EXECUTOR_",     "MESOS_FRAMEWORK_ID", "MESOS_SLAVE_",    "MESOS_AGENT_",
+        "MESOS_CHECKPOINT",    "MESOS_CONTAINER_",   "MESOS_RECOVERY_", "MESOS_SUBSCRIPTION_",
+        "MESOS_HTTP_COMMAND_", "MESOS_ALLOCATION_",  "MESOS_START_ON",  "MESOS_DOMAIN_SOCKET",
+        "MARATHON_APP_",       "MESETA_IMAGE_",      "LIBPROCESS_IP",   "LIBPROCESS_PORT",
+    };
+    for (size_t i = 0; i < ARRAY_COUNT(prefixes); i++)
+        if (text_starts_with(name, prefixes[i]))
+            return true;
+    return has_ports && text_starts_with(name, "PORT") &&
+           name[4 + strspn(name + 4, "S_0123456789")] == '\0';
+}
+
+static void check_size(struct problems *p, const char *member, const char *text)
+{
+    if (text != NULL && strlen(text) > WORD_SIZE_MAX)
+        problem_add_member(p, NULL, member, "has a text of more than %d bytes", WORD_SIZE_MAX);
+}
+
+static void check_command(struct problems *p, Marathon__Submission *given)
+{
+    Marathon__Run *run = given->run;
+    size_t kept = 0;
+    WIRE_FOREACH (run, env, one) {
+        check_size(p, "run/env", one->value->text);
+        if (!describes_task(one->key, given->ports > 0))
+            run->env[kept++] = one;
+    }
+    run->n_env = kept;
+    check_size(p, "run/cmd", run->cmd);
+    WIRE_FOREACH (run, args, one)
+        check_size(p, "run/args", one);
+    if (given->script != NULL && doc_filled(run->cmd) != NULL)
+        problem_add_member(p, NULL, "script", "cannot be given together with 'run.cmd'");
+    bool needs_shell = given->n_files > 0 || given->work_dir != NULL ||
+                       given->stdout_path != NULL || given->stderr_path != NULL;
+    if (needs_shell && given->script == NULL && doc_filled(run->cmd) == NULL && run->n_args == 0)
+        problem_add_member(p, NULL, "run", "needs 'cmd' or 'args', or else a 'script'");
+    if (given->work_dir != NULL && given->work_dir[0] != '/')
+        problem_add_member(p, NULL, "workDir", "must be an absolute path");
+    const char *const paths[] = {given->stdout_path, given->stderr_path};
+    for (size_t i = 0; i < ARRAY_COUNT(paths); i++)
+        if (paths[i] != NULL && !batch_is_pattern(paths[i]))
+            problem_add_member(
+                p, NULL, i == 0 ? "stdout" : "stderr",
+                "must be a path, in which only A, j, a, t, x, u, N or %% follows a %%");
+}
+
+static void check_files(struct problems *p, const Marathon__Submission *given)
+{
+    if (given->n_files > FILES_MAX) {
+        problem_add_member(p, NULL, "files", "must not have more than %d files", FILES_MAX);
+        return;
+    }
+    WIRE_FOREACH (given, files, file) {
+        const struct place *at = PLACE_ITEM(NULL, "files", file_index);
+        if (validate_id(file->name, NULL) < 0 || strcmp(file->name, "stdout") == 0 ||
+            strcmp(file->name, "stderr") == 0 || DOC_FIND_NAMED(given, files, file->name) != file)
+            problem_add_member(p, at, "name",
+                               "must be a file name without a slash, other than stdout, stderr and "
+                               "those of the other files");
+        if ((file->text == NULL) == (file->base64 == NULL))
+            problem_add(p, at, "must have either 'text' or 'base64'");
+        if (file->base64 == NULL)
+            continue;
+        // The task's base64 program takes only the standard form.
+        AUTO_BUF struct buf standard = BUF_INIT;
+        size_t size = strlen(file->base64);
+        AUTO_FREE char *bytes = mem_alloc(size / 4 * 3 + 3);
+        ssize_t count = base64_decode(file->base64, size, bytes);
+        if (count < 0)
+            problem_add_member(p, at, "base64", "is not in base64");
+        base64_encode(bytes, count > 0 ? (size_t)count : 0, &standard);
+        file->base64 = arena_strdup(p->arena, count > 0 ? standard.data : "");
+    }
+}
+
+// An element's number stands for its run and its index.
+static void check_condition(struct marathon *m, struct problems *p, Marathon__Condition *c,
+                            const struct indices *own, const struct place *at)
+{
+    const struct batch *parent = batch_find(m, (uint64_t)c->run);
+    uint32_t position;
+    if (parent == NULL) {
+        problem_add_member(p, at, "run", "there is no run %lld", (long long)c->run);
+        return;
+    }
+    if ((uint64_t)c->run != parent->number && !c->has_index)
+        WIRE_SET(c, index,
+                 indices_at(&parent->indices, (uint32_t)((uint64_t)c->run - parent->number)));
+    c->run = (int64_t)parent->number;
+    if (c->has_index && c->each)
+        problem_add(p, at, "cannot be about one element and about 'each'");
+    for (uint32_t i = 0; i < (c->each ? own->count : (uint32_t)c->has_index); i++) {
+        uint32_t index = c->each ? indices_at(own, i) : (uint32_t)c->index;
+        if (indices_find(&parent->indices, index, &position))
+            continue;
+        problem_add(p, at, "run %lld has no element with the index %u", (long long)c->run, index);
+        return;
+    }
+}
+
+static void check_elements(struct marathon *m, struct problems *p, Marathon__Submission *given)
+{
+    struct indices indices;
+    struct error err;
+    size_t each_count = 0;
+    if (indices_read(given->array != NULL ? given->array : "0", &indices, &err) < 0)
+        problem_add_member(p, NULL, "array", "%s", err.text);
+    WIRE_FOREACH (given, after, one)
+        each_count += one->each;
+    if (given->n_after > CONDITIONS_MAX || each_count > EACH_MAX)
+        problem_add_member(p, NULL, "after",
+                           "must not have more than %d conditions, %d with 'each'", CONDITIONS_MAX,
+                           EACH_MAX);
+    else
+        WIRE_FOREACH (given, after, one)
+            check_condition(m, p, one, &indices, PLACE_ITEM(NULL, "after", one_index));
+    if (given->after_any && each_count > 0)
+        problem_add_member(p, NULL, "afterAny", "cannot be combined with 'each'");
+    indices_free(&indices);
+}
+
+bool batch_check(struct marathon *m, struct problems *p, Marathon__Submission *given)
+{
+    struct error err;
+    if (WIRE_GET(given->run, has_max_launch_delay) ||
+        WIRE_GET(WIRE_GET(given->run, restart), has_active_deadline_seconds))
+        problem_add_member(p, NULL, "run",
+                           "cannot have 'maxLaunchDelay' or 'activeDeadlineSeconds': a submitted "
+                           "run waits as long as it takes");
+    shape_complete(p->arena, &shape_submission, given);
+    given->run->has_max_launch_delay = false;
+    if (given->run->restart->retries > RETRIES_MAX)
+        problem_add_member(p, NULL, "run/restart/retries", "must be at most %d", RETRIES_MAX);
+    if (given->role == NULL)
+        given->role = TEXT(m->options.role);
+    if (validate_role(given->role, &err) < 0)
+        problem_add_member(p, NULL, "role", "%s", err.text);
+    if (given->name[0] == '\0' || strlen(given->name) > NAME_SIZE_MAX)
+        problem_add_member(p, NULL, "name", "must have 1 to %d bytes", NAME_SIZE_MAX);
+    if (given->ports > 0 && given->run->n_networks > 0 &&
+        !text_is_equal(given->run->networks[0]->mode, "host"))
+        problem_add_member(p, NULL, "ports", "need the host's network");
+    check_command(p, given);
+    check_files(p, given);
+    check_elements(m, p, given);
+    job_check_container(p, given->run);
+    return p->details == NULL && make_app(m, p, given, "/run", false) != NULL;
+}
+
+// ---- the batch ----
+
+static Marathon__Submission *load(struct arena *arena, const struct json_tree *record)
+{
+    Marathon__Submission *given =
+        shape_load(arena, &shape_submission, json_tree_get(record, "definition"));
+    if (given != NULL)
+        shape_complete(arena, &shape_submission, given);
+    return given;
+}
+
+// A constraint that counts the batch's own tasks gives the batch a kind of its own.
+static void set_kind(struct batch *b, const Marathon__Submission *given)
+{
+    const Marathon__Run *run = given->run;
+    AUTO_BUF struct buf kind = BUF_INIT;
+    buf_printf(&kind, "%s %lld %lld %lld %lld %lld %u %d", b->role, (long long)b->cpus,
+               (long long)b->mem, (long long)b->gpus, (long long)scalar_from_double(run->disk),
+               (long long)given->ports, b->nodes, b->yields);
+    b->is_picky = b->nodes > 1;
+    WIRE_FOREACH (run->placement, constraints, one) {
+        bool is_plain = strcmp(one->op, "EQ") == 0 || strcmp(one->op, "IS") == 0 ||
+                        text_ends_with(one->op, "LIKE");
+        b->is_picky = b->is_picky || !is_plain;
+        buf_printf(&kind, " %llu %zu:%s %s %s\n", is_plain ? 0 : (unsigned long long)b->number,
+                   strlen(one->attribute), one->attribute, one->op,
+                   one->value != NULL ? one->value : "");
+    }
+    b->kind = mem_strdup(kind.data);
+}
+
+static void add_conditions(struct batch *b, const Marathon__Submission *given, bool is_each)
+{
+    WIRE_FOREACH (given, after, one) {
+        if (one->each != is_each)
+            continue;
+        b->each_count += is_each;
+        b->conditions[b->condition_count++] = (struct condition){
+            .child = b,
+            .number = (uint64_t)one->run,
+            .index = one->has_index ? one->index : -1,
+            .on = strcmp(one->on, "success") == 0   ? ON_SUCCESS
+                  : strcmp(one->on, "failure") == 0 ? ON_FAILURE
+                  : strcmp(one->on, "end") == 0     ? ON_END
+                                                    : ON_START,
+            .is_each = is_each,
+        };
+    }
+}
+
+struct batch *batch_new(struct marathon *m, uint64_t number, const char *stored, size_t size,
+                        const struct json_tree *json)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    const Marathon__Submission *given = load(arena, json);
+    struct indices indices;
+    if (given == NULL || given->role == NULL || given->nodes < 1 ||
+        indices_read(given->array != NULL ? given->array : "0", &indices, NULL) < 0)
+        return NULL;
+    const Marathon__Restart *restart = given->run->restart;
+    struct batch *b = mem_alloc(sizeof(*b));
+    *b = (struct batch){
+        .marathon = m,
+        .number = number,
+        .stored = mem_strndup(stored, size),
+        .name = mem_strdup(given->name),
+        .user = mem_strdup(json_tree_text(json, "user")),
+        .role = mem_strdup(given->role),
+        .owner = mem_strdup(doc_filled(json_tree_text(json, "owner"))),
+        .cpus = scalar_from_double(given->run->cpus),
+        .mem = scalar_from_double(given->run->mem),
+        .gpus = scalar_from_double((double)given->run->gpus),
+        .indices = indices,
+        .nodes = (uint32_t)given->nodes,
+        .max_running = given->has_max_running ? (uint32_t)given->max_running : UINT32_MAX,
+        .delay_ms = (restart->has_delay_seconds ? restart->delay_seconds : 1) * 1000,
+        .needs_any = given->after_any,
+        .is_singleton = given->singleton,
+        .waits_for_ever = strcmp(given->if_impossible, "wait") == 0,
+        .yields = given->yields,
+        .ends_with_first = strcmp(given->ends_with, "first") == 0,
+        .conditions =
+            given->n_after > 0 ? mem_calloc(given->n_after, sizeof(*b->conditions)) : NULL,
+        .fresh = {.flags = given->hold ? ELEMENT_IS_HELD : 0},
+        .submitted_at = json_tree_integer(json, "submitted"),
+    };
+    list_init(&b->touched);
+    list_init(&b->followers);
+    list_init(&b->element_followers);
+    add_conditions(b, given, true);
+    add_conditions(b, given, false);
+    set_kind(b, given);
+    b->shown = batch_show_fixed(b, given);
+    return b;
+}
+
+struct app *batch_app(struct batch *b)
+{
+    if (b->app != NULL)
+        return b->app;
+    AUTO_ARENA struct arena *scratch = arena_new(0, 0);
+    struct problems ignored = {.arena = scratch};
+    const char *id = arena_printf(scratch, "/Run/%llu", (unsigned long long)b->number);
+    b->arena = arena_new(0, 0);
+    b->given = load(b->arena, doc_parse(b->arena, b->stored));
+    b->app = app_new_of_run(b->marathon, id, NULL);
+    b->app->batch = b;
+    b->app->version = b->app->configured_at = b->app->scaled_at = b->submitted_at;
+    app_define(b->app, make_app(b->marathon, &ignored, b->given, id, true));
+    return b->app;
+}
+
+void batch_drop_app(struct batch *b)
+{
+    if (b->app == NULL)
+        return;
+    LIST_FOREACH (&b->app->instances, struct instance, in_app, i)
+        instance_remove(b->marathon, i); // only when the core is freed
+    app_free(TAKE_PTR(b->app));
+    arena_free(TAKE_PTR(b->arena));
+    b->given = NULL;
+}

@@ -1,0 +1,280 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Places the elements of batches, the lowest number first. A batch that does not fit lets later
+// ones pass.
+//
+// An element on several nodes is placed within one round or not at all, so it never sits on a part
+// of what it needs. Offers may arrive one by one, so the service keeps those that fit for a moment.
+// They belong to no batch meanwhile, and therefore two such batches cannot block each other.
+//
+// Small tasks could take every gap before it grows large enough for a large one. So the first batch
+// that has been stuck for a minute claims the agents that it needs, and later batches stay off
+// them. It claims nothing unless it would fit there once the tasks of other batches have ended.
+
+#include <stdlib.h>
+
+#include "base/mem.h"
+#include "marathon/instances/inherit.h"
+#include "marathon/instances/offers.h"
+#include "marathon/runs/run.h"
+
+#define KEEP_NS NS_PER_S             // how long offers are kept
+#define KEEP_PAUSE_NS (4 * NS_PER_S) // other frameworks' turn
+#define STUCK_NS (60 * NS_PER_S)
+
+enum { CLAIM_TRIES_MAX = 20 }; // in a round
+
+struct size {
+    int64_t cpus, mem, gpus;
+};
+
+// What an agent could give to batches: its offer, and what their tasks have.
+struct site {
+    struct size size;
+    struct offer *offer; // NULL: none
+    int64_t free_cpus;
+};
+
+struct round {
+    struct marathon *marathon;
+    struct arena *arena;
+    struct size most; // the largest amounts in any offer
+    struct map sites; // agent id -> struct site; empty until a batch tries to claim
+    unsigned claim_tries;
+};
+
+static struct size size_of(const struct offer *o)
+{
+    return (struct size){resources_scalar_of(o->left, "cpus", false),
+                         resources_scalar_of(o->left, "mem", false),
+                         resources_scalar_of(o->left, "gpus", false)};
+}
+
+static bool has_room(const struct size *size, const struct batch *b)
+{
+    return size->cpus >= b->cpus && size->mem >= b->mem && size->gpus >= b->gpus;
+}
+
+static void find_most(struct round *r)
+{
+    r->most = (struct size){0};
+    LIST_FOREACH (&r->marathon->offers, struct offer, link, o) {
+        struct size size = size_of(o);
+        r->most.cpus = size.cpus > r->most.cpus ? size.cpus : r->most.cpus;
+        r->most.mem = size.mem > r->most.mem ? size.mem : r->most.mem;
+        r->most.gpus = size.gpus > r->most.gpus ? size.gpus : r->most.gpus;
+    }
+}
+
+// ---- launching ----
+
+// `offers` has one for each rank. Returns false if the resources are not there after all.
+static bool launch(struct placing *p, struct batch *b, struct offer **offers)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct instance **ranks = arena_calloc(arena, b->nodes, sizeof(*ranks));
+    struct resources **found = arena_calloc(arena, b->nodes, sizeof(*found));
+    uint32_t position = batch_next_ready(b);
+    bool is_whole = true;
+    for (uint32_t rank = 0; rank < b->nodes; rank++) {
+        struct instance *i = ranks[rank] =
+            instance_new(p->marathon, p->app, batch_instance_id(b, position, rank, arena));
+        i->position = position;
+        i->rank = rank;
+        i->incarnation = batch_element(b, position)->launches;
+        if (rank > 0)
+            list_append(&ranks[0]->ranks, &i->ranks);
+        found[rank] = placing_take(p, i, offers[rank]);
+        is_whole = is_whole && found[rank] != NULL;
+    }
+    if (is_whole) {
+        batch_note_launch(ranks[0]);
+        batch_set_state(b, position, ELEMENT_RUNNING);
+    }
+    for (uint32_t rank = 0; rank < b->nodes; rank++) {
+        if (is_whole)
+            placing_start(p, ranks[rank], offers[rank], found[rank]);
+        else
+            instance_remove(p->marathon, ranks[rank]);
+        resources_free(found[rank]);
+    }
+    return is_whole;
+}
+
+static void on_keep_timer(struct timer *timer, struct instant now)
+{
+    struct batches *all = CONTAINER_OF(timer, struct batches, keep_timer);
+    marathon_release_offers(all->marathon);
+    if (now.mono >= all->keep_until + KEEP_PAUSE_NS)
+        all->marathon->wants_revival = true;
+}
+
+static void keep_offers(struct marathon *m, struct offer **offers, size_t count)
+{
+    struct batches *all = m->batches;
+    if (all->keep_until == 0 || m->now.mono >= all->keep_until + KEEP_PAUSE_NS) {
+        all->keep_until = m->now.mono + KEEP_NS;
+        m->wants_revival = true; // for the agents that were declined
+    }
+    bool is_keeping = m->now.mono < all->keep_until;
+    for (size_t i = 0; i < count; i++)
+        offers[i]->is_kept = is_keeping;
+    all->keep_timer.run = on_keep_timer;
+    timer_set(&m->timers, &all->keep_timer, all->keep_until + (is_keeping ? 0 : KEEP_PAUSE_NS));
+}
+
+static bool place_on_several(struct batch *b)
+{
+    struct placing p;
+    struct map agents = MAP_INIT;
+    AUTO_FREE struct offer **offers = mem_calloc(b->nodes, sizeof(*offers));
+    size_t count = 0;
+    placing_begin(&p, b->app);
+    LIST_FOREACH (&b->marathon->offers, struct offer, link, o) {
+        if (count == b->nodes || o->is_claimed || placing_look(&p, o) != WHY_NOT ||
+            map_put(&agents, o->offer->agent_id->value, o) != NULL)
+            continue;
+        placing_count(&p, o);
+        offers[count++] = o;
+    }
+    bool is_placed = count == b->nodes && launch(&p, b, offers);
+    if (count > 0 && count < b->nodes)
+        keep_offers(b->marathon, offers, count);
+    placing_end(&p);
+    map_free(&agents);
+    return is_placed;
+}
+
+// Returns how many elements it has launched.
+static size_t place(struct batch *b)
+{
+    struct marathon *m = b->marathon;
+    struct placing p;
+    size_t count = 0;
+    if (inherit_room(batch_app(b)) == 0)
+        return 0;
+    placing_begin(&p, b->app);
+    while (b->ready_count > 0 && batch_running(b) < b->max_running && m->launch_room > 0) {
+        struct offer *o = b->nodes == 1 ? placing_choose(&p) : NULL;
+        if (b->nodes == 1 ? o == NULL || !launch(&p, b, &o) : !place_on_several(b))
+            break;
+        bool is_full = refusal_is_round_full(m) || m->launch_room < b->nodes;
+        m->launch_room = is_full ? 0 : m->launch_room - b->nodes;
+        count++;
+    }
+    placing_end(&p);
+    return count;
+}
+
+// ---- claims ----
+
+static struct site *add_to_site(struct round *r, const char *agent_id, struct size more)
+{
+    struct site *site = map_get(&r->sites, agent_id);
+    if (site == NULL) {
+        site = arena_calloc(r->arena, 1, sizeof(*site));
+        map_put(&r->sites, agent_id, site);
+    }
+    site->size.cpus += more.cpus;
+    site->size.mem += more.mem;
+    site->size.gpus += more.gpus;
+    return site;
+}
+
+static void find_sites(struct round *r)
+{
+    MAP_FOREACH (&r->marathon->instances, entry) {
+        const struct instance *i = entry->value;
+        const struct batch *b = i->app->batch;
+        if (b != NULL && i->state < INSTANCE_UNREACHABLE)
+            add_to_site(r, i->agent_id, (struct size){b->cpus, b->mem, b->gpus});
+    }
+    LIST_FOREACH (&r->marathon->offers, struct offer, link, o) {
+        struct site *site = add_to_site(r, o->offer->agent_id->value, size_of(o));
+        site->offer = o;
+        site->free_cpus += size_of(o).cpus;
+    }
+}
+
+static int compare_sites(const void *left, const void *right)
+{
+    const struct site *a = left, *b = right;
+    if (a->free_cpus != b->free_cpus)
+        return a->free_cpus > b->free_cpus ? -1 : 1;
+    return strcmp(a->offer->offer->agent_id->value, b->offer->offer->agent_id->value);
+}
+
+// Returns whether the batch has claimed agents. It takes those with the most free CPUs.
+static bool claim(struct round *r, struct batch *b)
+{
+    struct placing p;
+    size_t count = 0, unseen = 0;
+    if (r->sites.count == 0)
+        find_sites(r);
+    AUTO_FREE struct site *chosen = mem_calloc(r->sites.count + 1, sizeof(*chosen));
+    placing_begin(&p, batch_app(b));
+    MAP_FOREACH (&r->sites, entry) {
+        const struct site *site = entry->value;
+        enum why why = site->offer != NULL ? placing_look(&p, site->offer) : WHY_NOT;
+        if (!has_room(&site->size, b) ||
+            (why != WHY_NOT && why != WHY_CPUS && why != WHY_MEMORY && why != WHY_GPUS))
+            continue;
+        if (site->offer != NULL)
+            chosen[count++] = *site;
+        else // only an offer would tell the agent's attributes
+            unseen += b->app->spec.constraint_count == 0;
+    }
+    placing_end(&p);
+    if (count + unseen < b->nodes)
+        return false;
+    qsort(chosen, count, sizeof(*chosen), compare_sites);
+    for (size_t i = 0; i < count && i < b->nodes; i++)
+        chosen[i].offer->is_claimed = true;
+    return true;
+}
+
+// ---- a round ----
+
+static struct tree_node *head_after(const struct batches *all, uint64_t number)
+{
+    struct tree_node *found = NULL;
+    for (struct tree_node *at = all->heads.root; at != NULL;) {
+        bool is_later = CONTAINER_OF(at, struct batch, in_heads)->number > number;
+        found = is_later ? at : found;
+        at = is_later ? at->left : at->right;
+    }
+    return found;
+}
+
+void batches_place(struct marathon *m)
+{
+    struct batches *all = m->batches;
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct round r = {.marathon = m, .arena = arena};
+    bool had_claim = all->has_claim;
+    if (batches_wait(m))
+        find_most(&r);
+    all->has_claim = had_claim && batches_wait(m) && r.most.cpus == 0;
+    // Every task needs some CPU, so a round on a full cluster ends at once.
+    for (struct tree_node *node = all->heads.first;
+         node != NULL && m->launch_room > 0 && r.most.cpus > 0;) {
+        struct batch *b = CONTAINER_OF(node, struct batch, in_heads);
+        node = node->next;
+        if (b->yields && map_has(&all->yielding, b->kind))
+            continue;
+        if (has_room(&r.most, b) && place(b) > 0) {
+            b->stuck_since = 0;
+            batch_review(b);
+            node = head_after(all, b->number); // the next one of its queue may have become a head
+            find_most(&r);
+        } else if (b->stuck_since == 0) {
+            b->stuck_since = m->now.mono;
+        } else if (m->now.mono - b->stuck_since >= STUCK_NS && !all->has_claim &&
+                   r.claim_tries++ < CLAIM_TRIES_MAX) {
+            all->has_claim = claim(&r, b);
+        }
+    }
+    if (had_claim && !all->has_claim)
+        m->wants_revival = true; // for the agents that were claimed
+    map_free(&r.sites);
+}

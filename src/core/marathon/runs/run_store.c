@@ -1,0 +1,281 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The stored form of batches, in JSON. Earlier releases ignore all these keys.
+//
+//   batches                  {"last"}: the last number that was given out
+//   batch/NUMBER             {"submitted", "user", "owner", "definition"}; it never changes
+//   batch-page/NUMBER/PAGE   {"rows", "texts"}: 64 elements, once one of them has changed
+//   batch-task/ID            an instance, as in store.c
+//
+// A row is a list of numbers, in the order of `enum column`. It stands for one or more equal
+// elements. The launch of an element on one node writes only its instance, and its end only deletes
+// that and writes one page.
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/mem.h"
+#include "marathon/runs/run.h"
+
+enum column {
+    COLUMN_REPEAT,
+    COLUMN_STATE,
+    COLUMN_FATE,
+    COLUMN_FLAGS,
+    COLUMN_EXIT_CODE,
+    COLUMN_SIGNAL,
+    COLUMN_LAUNCHES,
+    COLUMN_ATTEMPT,
+    COLUMN_FAILURES,
+    COLUMN_STARTED, // from the submission on: see pack_time
+    COLUMN_ENDED,   // from the start on, if there is one
+    COLUMN_PLACE,   // this and the next count `texts` from 1; 0: none
+    COLUMN_MESSAGE,
+    COLUMNS,
+};
+
+// A difference is shorter than a time. 0 stays 0, which means none.
+static int64_t pack_time(int64_t ms, int64_t base)
+{
+    return ms == 0 ? 0 : ms - base + (ms >= base);
+}
+
+static int64_t unpack_time(int64_t packed, int64_t base)
+{
+    return packed == 0 ? 0 : base + packed - (packed > 0);
+}
+
+static int64_t base_of_end(const struct batch *b, const struct element *e)
+{
+    return e->started_at != 0 ? e->started_at : b->submitted_at;
+}
+
+// ---- writing ----
+
+void batch_keep(const struct batch *b)
+{
+    char id[32];
+    text_format(id, sizeof(id), "%llu", (unsigned long long)b->number);
+    marathon_keep(b->marathon, "batch", id);
+}
+
+// An action on a large array changes the elements of a page in a row.
+void batch_keep_page(const struct batch *b, uint32_t page)
+{
+    struct marathon *m = b->marathon;
+    uint64_t first = b->number + (uint64_t)page * PAGE_ELEMENTS;
+    char id[48];
+    if (m->batches->kept_page == first)
+        return;
+    m->batches->kept_page = first;
+    text_format(id, sizeof(id), "%llu/%u", (unsigned long long)b->number, page);
+    marathon_keep(m, "batch-page", id);
+}
+
+char *batch_store(const struct marathon *m, const Marathon__Submission *given, const char *user,
+                  const char *owner)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    struct json_writer w;
+    doc_begin(&w, &text);
+    JSON_KEY_I64(&w, "submitted", marathon_now_ms(m));
+    JSON_KEY_STRING(&w, "user", user);
+    DOC_KEY_OPTIONAL(&w, "owner", owner);
+    JSON_KEY(&w, "definition");
+    shape_put(&w, &shape_submission, given, SHAPE_STORED);
+    json_object_close(&w);
+    return buf_take(&text);
+}
+
+struct notes {
+    size_t count;
+    const struct note *of[2 * PAGE_ELEMENTS];
+};
+
+static int64_t number_note(struct notes *notes, const struct note *note)
+{
+    size_t at = 0;
+    if (note == NULL)
+        return 0;
+    while (at < notes->count && notes->of[at] != note)
+        at++;
+    notes->of[at] = note;
+    notes->count += at == notes->count;
+    return (int64_t)at + 1;
+}
+
+static void put_row(struct json_writer *w, const int64_t row[COLUMNS])
+{
+    json_array_open(w);
+    for (size_t i = 0; i < COLUMNS; i++)
+        json_i64(w, row[i]);
+    json_array_close(w);
+}
+
+static char *store_page(const struct batch *b, uint32_t page)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    struct json_writer w;
+    struct notes notes = {0};
+    int64_t open[COLUMNS] = {0};
+    doc_begin(&w, &text);
+    DOC_OPEN_ARRAY(&w, "rows");
+    for (uint32_t at = page * PAGE_ELEMENTS; at / PAGE_ELEMENTS == page && at < b->indices.count;
+         at++) {
+        const struct element *e = batch_element(b, at);
+        int64_t row[COLUMNS] = {open[COLUMN_REPEAT], e->state,  e->fate,     e->flags,
+                                e->exit_code,        e->signal, e->launches, e->attempt,
+                                e->failures};
+        row[COLUMN_STARTED] = pack_time(e->started_at, b->submitted_at);
+        row[COLUMN_ENDED] = pack_time(e->ended_at, base_of_end(b, e));
+        row[COLUMN_PLACE] = number_note(&notes, e->place);
+        row[COLUMN_MESSAGE] = number_note(&notes, e->message);
+        if (open[COLUMN_REPEAT] > 0 && memcmp(row, open, sizeof(row)) != 0) {
+            put_row(&w, open);
+            row[COLUMN_REPEAT] = 0;
+        }
+        row[COLUMN_REPEAT]++;
+        memcpy(open, row, sizeof(row));
+    }
+    put_row(&w, open);
+    json_array_close(&w);
+    DOC_OPEN_ARRAY(&w, "texts");
+    for (size_t i = 0; i < notes.count; i++)
+        json_string(&w, notes.of[i]->text);
+    json_array_close(&w);
+    json_object_close(&w);
+    return buf_take(&text);
+}
+
+// Finds the batch whose number `text` begins with. *ret_next is the number after one separator.
+static struct batch *find(const struct marathon *m, const char *text, uint64_t *ret_next)
+{
+    char *end;
+    uint64_t number = strtoull(text, &end, 10);
+    struct batch *b = batch_find(m, number);
+    *ret_next = *end != '\0' ? strtoull(end + 1, NULL, 10) : 0;
+    return b != NULL && b->number == number ? b : NULL;
+}
+
+char *batch_value_of(const struct marathon *m, const char *key)
+{
+    uint64_t page;
+    m->batches->kept_page = 0;
+    if (strcmp(key, "batches") == 0)
+        return mem_printf("{\"last\":%llu}", (unsigned long long)m->batches->last_number);
+    const struct batch *b = find(m, strchr(key, '/') + 1, &page);
+    if (b == NULL)
+        return NULL;
+    return text_starts_with(key, "batch/") ? mem_strdup(b->stored) : store_page(b, (uint32_t)page);
+}
+
+// ---- reading ----
+
+static const char *text_at(const struct json_tree *texts, int64_t number)
+{
+    JSON_TREE_FOREACH (texts, one)
+        if (--number == 0)
+            return one->text;
+    return NULL;
+}
+
+static void read_element(struct batch *b, uint32_t position, const int64_t row[COLUMNS],
+                         const struct json_tree *texts)
+{
+    struct element *e = batch_change_unstored(b, position);
+    e->fate = (uint8_t)row[COLUMN_FATE];
+    e->flags = (uint8_t)row[COLUMN_FLAGS];
+    e->exit_code = (uint8_t)row[COLUMN_EXIT_CODE];
+    e->signal = (uint8_t)row[COLUMN_SIGNAL];
+    e->launches = (uint32_t)row[COLUMN_LAUNCHES];
+    e->attempt = (uint32_t)row[COLUMN_ATTEMPT];
+    e->failures = (uint16_t)row[COLUMN_FAILURES];
+    e->started_at = unpack_time(row[COLUMN_STARTED], b->submitted_at);
+    e->ended_at = unpack_time(row[COLUMN_ENDED], base_of_end(b, e));
+    batch_set_note(b, &e->place, text_at(texts, row[COLUMN_PLACE]));
+    batch_set_note(b, &e->message, text_at(texts, row[COLUMN_MESSAGE]));
+    b->begun_count += (e->flags & ELEMENT_HAS_BEGUN) != 0;
+    batch_count(b, e, (enum element_state)row[COLUMN_STATE]);
+}
+
+static bool read_page(struct batch *b, uint64_t page, const struct json_tree *json)
+{
+    uint64_t at = page * PAGE_ELEMENTS;
+    if (page >= batch_page_count(b))
+        return false;
+    JSON_TREE_FOREACH (json_tree_get(json, "rows"), numbers) {
+        int64_t row[COLUMNS] = {0};
+        size_t count = 0;
+        JSON_TREE_FOREACH (numbers, one)
+            if (count < COLUMNS && one->type == JSON_TREE_NUMBER)
+                row[count++] = strtoll(one->text, NULL, 10);
+        if ((uint64_t)row[COLUMN_STATE] >= ELEMENT_STATES ||
+            (uint64_t)row[COLUMN_FATE] >= ELEMENT_STATES)
+            return false;
+        for (; row[COLUMN_REPEAT] > 0; row[COLUMN_REPEAT]--, at++) {
+            if (at >= b->indices.count || at / PAGE_ELEMENTS != page)
+                return false;
+            read_element(b, (uint32_t)at, row, json_tree_get(json, "texts"));
+        }
+    }
+    return true;
+}
+
+static bool read_task(struct marathon *m, const char *id, const struct json_tree *json)
+{
+    uint64_t index;
+    uint32_t position;
+    unsigned rank;
+    if (sscanf(id, BATCH_TASK_PREFIX "%*u.%*u.%u", &rank) != 1)
+        return false;
+    struct batch *b = find(m, id + strlen(BATCH_TASK_PREFIX), &index);
+    if (b == NULL || !indices_find(&b->indices, index, &position) ||
+        json_tree_integer(json, "state") == INSTANCE_SCHEDULED)
+        return false;
+    struct instance *first = batch_instance(b, position);
+    struct instance *i = instance_read(batch_app(b), id, json);
+    if (i == NULL)
+        return false;
+    i->position = position;
+    i->rank = rank;
+    struct instance *next = first;
+    while (next != NULL && next->rank < rank &&
+           (next = LIST_ENTRY(next->ranks.next, struct instance, ranks)) != first)
+        continue;
+    if (next != NULL)
+        list_append(&next->ranks, &i->ranks); // before it
+    struct element *e = batch_change_unstored(b, position);
+    if (e->launches != i->incarnation) {
+        batch_note_launch(i);
+        batch_count(b, e, ELEMENT_RUNNING);
+    }
+    if (i->started_at != 0)
+        batch_mark_begun(b, e);
+    return true;
+}
+
+int batch_read(struct marathon *m, const struct marathon_item *item, const struct json_tree *json,
+               struct error *err)
+{
+    const char *rest = strchr(item->key, '/');
+    uint64_t page;
+    bool is_good = true;
+    if (rest == NULL) {
+        m->batches->last_number = (uint64_t)json_tree_integer(json, "last");
+    } else if (text_starts_with(item->key, "batch/")) {
+        uint64_t number = strtoull(rest + 1, NULL, 10);
+        struct batch *b = batch_find(m, number) == NULL
+                              ? batch_new(m, number, item->value, item->size, json)
+                              : NULL;
+        is_good = b != NULL;
+        if (is_good)
+            batch_add(b);
+    } else if (text_starts_with(item->key, "batch-page/")) {
+        struct batch *b = find(m, rest + 1, &page);
+        is_good = b != NULL && read_page(b, page, json);
+    } else {
+        is_good = read_task(m, rest + 1, json);
+    }
+    return is_good ? 0 : error_set(err, -EBADMSG, "it is damaged, or belongs to no run");
+}

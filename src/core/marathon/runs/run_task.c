@@ -1,0 +1,269 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Completes the task of an element: its variables, and its command. A run with files, a work
+// directory or output paths starts through a shell, which prepares these and then replaces itself
+// by the program. That needs nothing new of the agent, and works in any container with a shell.
+// Users' texts reach that shell only in single quotes or in variables.
+
+#include <stdlib.h>
+
+#include "base/mem.h"
+#include "marathon/runs/run.h"
+#include "model/task_order.h"
+
+#define SCRIPT_NAME ".script"
+#define PATTERN_LETTERS "AjatxuN%"
+
+enum { PIECE_SIZE = 96 * 1024, WIDTH_MAX = 20 }; // a file travels in variables of that size
+
+struct making {
+    const struct instance *instance;
+    const struct batch *batch;
+    const struct element *element;
+    uint32_t index;
+    struct arena *arena;
+    Mesos__V1__CommandInfo *command;
+    struct buf shell; // what the shell has to do
+    unsigned piece_count;
+};
+
+// ---- variables ----
+
+static void set(struct making *t, const char *name, const char *value)
+{
+    Mesos__V1__Environment__Variable *variable =
+        WIRE_NEW(t->arena, Mesos__V1__Environment__Variable, mesos__v1__environment__variable);
+    variable->name = TEXT(name);
+    variable->value = arena_strdup(t->arena, value);
+    WIRE_PUSH(t->command->environment, variables, variable);
+}
+
+static void set_number(struct making *t, const char *name, uint64_t value)
+{
+    set(t, name, arena_printf(t->arena, "%llu", (unsigned long long)value));
+}
+
+static void set_ranks(struct making *t)
+{
+    AUTO_BUF struct buf hosts = BUF_INIT, ips = BUF_INIT, ports = BUF_INIT;
+    const struct instance *i = t->instance;
+    while (i->rank > 0)
+        i = LIST_ENTRY(i->ranks.previous, struct instance, ranks);
+    for (uint32_t rank = 0; rank < t->batch->nodes; rank++) {
+        const char *comma = rank > 0 ? "," : "";
+        buf_printf(&hosts, "%s%s", comma, i->host);
+        buf_printf(&ips, "%s%s", comma, i->agent_ip != NULL ? i->agent_ip : i->host);
+        if (i->port_count > 0)
+            buf_printf(&ports, "%s%d", comma, i->ports[0]);
+        i = LIST_ENTRY(i->ranks.next, struct instance, ranks);
+    }
+    set(t, "MESOS_JOB_HOSTS", hosts.data);
+    set(t, "MESOS_JOB_IPS", ips.data);
+    if (ports.size > 0)
+        set(t, "MESOS_JOB_PORTS", ports.data);
+}
+
+static void set_variables(struct making *t)
+{
+    const struct batch *b = t->batch;
+    WIRE_RESERVE(t->arena, t->command->environment, variables, 16);
+    set_number(t, "MESOS_JOB_ID", b->number);
+    set(t, "MESOS_JOB_NAME", b->name);
+    set_number(t, "MESOS_JOB_INDEX", t->index);
+    set_number(t, "MESOS_JOB_ELEMENT_ID", b->number + t->instance->position);
+    set_number(t, "MESOS_JOB_COUNT", b->indices.count);
+    set_number(t, "MESOS_JOB_ATTEMPT", t->element->attempt);
+    set_number(t, "MESOS_JOB_RANK", t->instance->rank);
+    set_number(t, "MESOS_JOB_NODES", b->nodes);
+    set_ranks(t);
+    if (b->nodes > 1)
+        set(t, TASK_ORDER_VARIABLE, "message");
+}
+
+// ---- patterns ----
+
+bool batch_is_pattern(const char *path)
+{
+    for (const char *at = path; (at = strchr(at, '%')) != NULL; at++) {
+        size_t digits = strspn(++at, "0123456789");
+        at += digits;
+        if (digits > 2 || *at == '\0' || strchr(PATTERN_LETTERS, *at) == NULL)
+            return false;
+    }
+    return path[0] != '\0';
+}
+
+static char *fill_pattern(const struct making *t, const char *path)
+{
+    const struct batch *b = t->batch;
+    AUTO_BUF struct buf out = BUF_INIT;
+    for (const char *at = path; *at != '\0'; at++) {
+        if (*at != '%') {
+            buf_putc(&out, *at);
+            continue;
+        }
+        int width = 0;
+        for (at++; *at >= '0' && *at <= '9'; at++)
+            width = width * 10 + (*at - '0');
+        const uint64_t numbers[] = {b->number, b->number + t->instance->position, t->index,
+                                    t->instance->rank};
+        const char *const texts[] = {b->name, b->user, t->instance->host, "%"};
+        size_t which = (size_t)(strchr(PATTERN_LETTERS, *at) - PATTERN_LETTERS);
+        if (which < ARRAY_COUNT(numbers))
+            buf_printf(&out, "%0*llu", width < WIDTH_MAX ? width : WIDTH_MAX,
+                       (unsigned long long)numbers[which]);
+        else
+            buf_puts(&out, texts[which - ARRAY_COUNT(numbers)]);
+    }
+    return arena_strdup(t->arena, out.size > 0 ? out.data : "");
+}
+
+static char *fill_argument(const struct making *t, const char *text)
+{
+    static const char *const marks[] = {"{index}", "${MESOS_JOB_INDEX}", "$MESOS_JOB_INDEX"};
+    AUTO_BUF struct buf out = BUF_INIT;
+    while (*text != '\0') {
+        size_t size = 0;
+        for (size_t i = 0; i < ARRAY_COUNT(marks); i++)
+            size = text_starts_with(text, marks[i]) ? strlen(marks[i]) : size;
+        if (size > 0)
+            buf_printf(&out, "%u", t->index);
+        else
+            buf_putc(&out, *text);
+        text += size > 0 ? size : 1;
+    }
+    return arena_strdup(t->arena, out.size > 0 ? out.data : "");
+}
+
+// ---- the shell ----
+
+static void put_quoted(struct buf *out, const char *text)
+{
+    buf_putc(out, '\'');
+    for (; *text != '\0'; text++)
+        if (*text == '\'')
+            buf_puts(out, "'\\''");
+        else
+            buf_putc(out, *text);
+    buf_putc(out, '\'');
+}
+
+// Ends the last command. If that fails, the executor adds the words to the task's message.
+static void put_failure(struct making *t, const char *what, const char *path)
+{
+    buf_puts(&t->shell, " || fail ");
+    put_quoted(&t->shell, arena_printf(t->arena, "%s %s", what, path));
+    buf_putc(&t->shell, '\n');
+}
+
+static void add_file(struct making *t, const Marathon__RunFile *file)
+{
+    const char *text = file->text != NULL ? file->text : file->base64;
+    unsigned first = t->piece_count;
+    buf_puts(&t->shell, "printf %s ''");
+    for (size_t left = strlen(text), size; left > 0; left -= size, text += size) {
+        size = left < PIECE_SIZE ? left : PIECE_SIZE;
+        while (size > PIECE_SIZE - 4 && (text[size] & 0xc0) == 0x80) // keeps a character whole
+            size--;
+        char *name = arena_printf(t->arena, "MESOS_JOB_PIECE%u", t->piece_count++);
+        WIRE_RESERVE(t->arena, t->command->environment, variables, 1);
+        set(t, name, arena_strndup(t->arena, text, size));
+        buf_printf(&t->shell, " \"$%s\"", name);
+    }
+    buf_puts(&t->shell,
+             file->text != NULL ? " >\"$MESOS_SANDBOX\"/" : " | base64 -d >\"$MESOS_SANDBOX\"/");
+    put_quoted(&t->shell, file->name);
+    if (file->executable) {
+        buf_puts(&t->shell, " && command -p chmod +x \"$MESOS_SANDBOX\"/");
+        put_quoted(&t->shell, file->name);
+    }
+    put_failure(t, "cannot write", file->name);
+    for (; first < t->piece_count; first++)
+        buf_printf(&t->shell, "unset MESOS_JOB_PIECE%u\n", first);
+}
+
+// With `command`, a redirection that fails does not end the shell.
+static void add_output(struct making *t, int fd, const char *path)
+{
+    const struct batch *b = t->batch;
+    bool appends = b->given->append_output || t->element->attempt > 0 || b->nodes > 1;
+    buf_printf(&t->shell, "command exec %d%s", fd, appends ? ">>" : ">");
+    put_quoted(&t->shell, path);
+    put_failure(t, "cannot write", path);
+}
+
+static void prepare(struct making *t)
+{
+    const Marathon__Submission *given = t->batch->given;
+    const char *out = given->stdout_path != NULL ? fill_pattern(t, given->stdout_path) : NULL;
+    const char *err = given->stderr_path != NULL ? fill_pattern(t, given->stderr_path) : NULL;
+    WIRE_FOREACH (given, files, file)
+        add_file(t, file);
+    if (given->script != NULL)
+        add_file(t, &(Marathon__RunFile){
+                        .name = TEXT(SCRIPT_NAME), .text = given->script, .executable = true});
+    if (given->work_dir != NULL) {
+        buf_puts(&t->shell, "cd ");
+        put_quoted(&t->shell, given->work_dir);
+        put_failure(t, "cannot enter", given->work_dir);
+    }
+    if (out != NULL)
+        add_output(t, 1, out);
+    if (out != NULL && (err == NULL || strcmp(err, out) == 0))
+        buf_puts(&t->shell, "exec 2>&1\n");
+    else if (err != NULL)
+        add_output(t, 2, err);
+}
+
+static void start_through_shell(struct making *t)
+{
+    Mesos__V1__CommandInfo *command = t->command;
+    bool has_script = t->batch->given->script != NULL;
+    char **given = command->arguments;
+    size_t count = command->n_arguments;
+    WIRE_CLEAR(command, arguments);
+    WIRE_RESERVE(t->arena, command, arguments, count + 7);
+    WIRE_PUSH(command, arguments, TEXT("/bin/sh"));
+    WIRE_PUSH(command, arguments, TEXT("-c"));
+    WIRE_PUSH(command, arguments,
+              arena_printf(t->arena,
+                           "fail() { printf '%%s\\n' \"$1\" >\"$MESOS_SANDBOX\"/mesos-failure.txt; "
+                           "exit 126; }\n%sexec %s\"$@\"",
+                           t->shell.data, has_script ? "\"$MESOS_SANDBOX\"/" SCRIPT_NAME " " : ""));
+    WIRE_PUSH(command, arguments, TEXT("sh"));
+    if (command->shell && !has_script) {
+        WIRE_PUSH(command, arguments, TEXT("/bin/sh"));
+        WIRE_PUSH(command, arguments, TEXT("-c"));
+        WIRE_PUSH(command, arguments, command->value);
+    }
+    for (size_t i = 0; i < count; i++)
+        WIRE_PUSH(command, arguments, given[i]);
+    command->shell = false;
+    command->value = TEXT("/bin/sh");
+}
+
+void batch_complete_task(const struct instance *i, Mesos__V1__TaskInfo *task, struct arena *arena)
+{
+    const struct batch *b = i->app->batch;
+    struct making t = {
+        .instance = i,
+        .batch = b,
+        .element = batch_element(b, i->position),
+        .index = indices_at(&b->indices, i->position),
+        .arena = arena,
+        .command = task->command,
+    };
+    task->name = b->name;
+    task->discovery = NULL;
+    set_variables(&t);
+    if (b->given->expand_args && t.command->n_arguments > 0) {
+        WIRE_RESERVE(arena, t.command, arguments, 1); // a copy, because the app has the list
+        WIRE_FOREACH (t.command, arguments, one)
+            t.command->arguments[one_index] = fill_argument(&t, one);
+        t.command->value = t.command->value != NULL ? t.command->arguments[0] : NULL;
+    }
+    prepare(&t);
+    if (t.shell.size > 0)
+        start_through_shell(&t);
+    buf_free(&t.shell);
+}
