@@ -27,8 +27,8 @@ import leftovers
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BUILD = os.environ.get("MESETA_BUILD", os.path.join(ROOT, "build"))
 BIN = os.path.join(BUILD, "bin")
-# Sanitizer builds and busy machines are slow: every patience is multiplied by this.
-PATIENCE = float(os.environ.get("MESETA_PATIENCE", "4" if "asan" in os.path.basename(BUILD) else "1"))
+# Sanitizer builds and busy machines are slow: every patience is multiplied by this. Soak tests make any machine busy.
+PATIENCE = float(os.environ.get("MESETA_PATIENCE", "4" if "asan" in os.path.basename(BUILD) or os.environ.get("MESETA_SOAK") else "1"))
 
 TERMINAL = {"TASK_FINISHED", "TASK_FAILED", "TASK_KILLED", "TASK_ERROR", "TASK_LOST", "TASK_DROPPED",
             "TASK_GONE", "TASK_GONE_BY_OPERATOR"}
@@ -676,6 +676,15 @@ class Cluster:
         if subscribe:
             scheduler.subscribe()
         return scheduler
+
+    def weigh_as(self, machines):
+        """Once an agent has made the cluster's control group. By default all its containers together get as much processor
+        time as one busy program outside, so a busy machine starves them."""
+        for path in leftovers.find_cgroups(self.cgroups_root):
+            for name, one in (("cpu.shares", 1024), ("cpu.weight", 100)):
+                if os.path.exists(os.path.join(path, name)):
+                    with open(os.path.join(path, name), "w", encoding="ascii") as file:
+                        file.write(str(one * machines))
 
     def popen(self, command, **options):
         """Starts another program (a client, a web server) that close() ends."""

@@ -71,6 +71,7 @@ class World:
         machine = self.network.add()
         self.agents[machine.ip] = kubernetes_service.start_agent(self.cluster, self.master, machine, self.images,
                                                                  resources="cpus:16;mem:12000;disk:4096;ports:[31000-31199]")
+        self.cluster.weigh_as(2 * len(self.agents))
         return machine.ip
 
     def find_tasks(self):
@@ -100,10 +101,12 @@ def make_world():
             world.install()
             yield world
         finally:
-            print(world.marathon.read_log())
-            world.marathon.ask("DELETE", "/v2/groups?force=true")  # after a failure: nodes take their time
-            wait_for(lambda: not world.marathon.get("/v2/apps")["apps"] and not world.marathon.get("/v2/deployments"), 90, "all to end")
-            complaints = world.cluster.close()
+            try:
+                print(world.marathon.read_log())
+                world.marathon.ask("DELETE", "/v2/groups?force=true")  # after a failure: nodes take their time
+                wait_for(lambda: not world.marathon.get("/v2/apps")["apps"] and not world.marathon.get("/v2/deployments"), 90, "all to end")
+            finally:
+                complaints = world.cluster.close()
     assert not complaints, "\n".join(complaints)
 
 

@@ -104,6 +104,7 @@ class World:
         self.ids = [self.cluster.wait_registered(agent, self.leader, 30)["id"] for agent in self.agents]
         self.make_volumes()
         self.steady = self.start_steady()
+        self.cluster.weigh_as(len(self.agents))
         self.clients = [Client(self, "plain"), Client(self, "other", count=20), Client(self, "pymesos", PymesosScheduler),
                         Keeper(self), Executes(self)]
         for client in self.clients:
@@ -143,7 +144,7 @@ class World:
         return self.cluster.start_agent(
             self.leader, wait=False, prefix=disk.prefix, ip=self.agent_places[number].ip, port=5051 + number,
             hostname="agent%d" % number, master_flag=self.url, zk_session_timeout="4secs", work_dir=disk.path + "/work",
-            resources="cpus:8;mem:4096;disk:1024", reconfiguration_policy="additive",
+            resources="cpus:8;mem:4096;disk:1024", reconfiguration_policy="additive", executor_reregistration_timeout="15secs",
             max_completed_executors_per_framework=20, **isolation)
 
     def make_volumes(self):
