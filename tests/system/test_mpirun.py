@@ -67,6 +67,8 @@ def begin(cluster, *words, **options):
 
 def finish(process, timeout=60):
     out, err = process.communicate(timeout=timeout * PATIENCE)
+    # Open MPI says this when its child reaches exec first, as on a busy machine. The child has set its group by then.
+    err = err and re.sub(r"(?m)^\[\S+\] plm:rsh: Warning: setpgid\(\d+,\d+\) failed in parent .*\n", "", err)
     return process.returncode, out, err
 
 

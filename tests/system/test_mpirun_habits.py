@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """mesos-mpirun as people use it: hostfiles with their own names, files that change, closed descriptors, copies that take long."""
 
+import glob
 import os
 import resource
 import shutil
@@ -107,6 +108,17 @@ def test_files_that_take_longer_on_one_agent(cluster, master, any_program):
     agents = [cluster.start_agent(master, executor_registration_timeout="5mins") for _ in range(2)]
     process = begin(cluster, "-n", "2", "-ppn", "1", "--copy=" + make_large_file(cluster), "echo", "done")
     fetcher = stop_fetcher(agents[0])
+
+    def has_begun():
+        """An agent that has not asked for anything is given up after 45 s."""
+        if any(os.path.getsize(path) for path in glob.glob("/proc/%d/cwd/*large*" % fetcher)):
+            return True
+        os.kill(fetcher, signal.SIGCONT)
+        time.sleep(0.005)
+        os.kill(fetcher, signal.SIGSTOP)
+        return False
+
+    wait_for(has_begun, what="the download to begin")
     time.sleep(75)
     assert process.poll() is None
     os.kill(fetcher, signal.SIGCONT)
