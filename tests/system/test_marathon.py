@@ -391,11 +391,15 @@ def test_much_in_zookeeper(cluster, master):
     ensemble = zookeeper.ZooKeeper()
     proxy = zookeeper.Proxy(ensemble.nodes[0].port)
 
+    def restart():
+        """The new one waits for the end of the former session, and then reads thousands of nodes."""
+        marathon.kill()
+        wait_for(marathon.launch().serves, 120, "mesos-marathon to read its state")
+
     def change(method, path, body):
         answer = marathon.ask(method, path, body, timeout=60)
         assert answer.status in (200, 201), answer.text
-        marathon.kill()
-        marathon.start()
+        restart()
         return {app["id"]: app for app in marathon.get("/v2/apps")["apps"]}
 
     try:
@@ -410,17 +414,15 @@ def test_much_in_zookeeper(cluster, master):
             found = change("PUT", "/v2/groups/shop?force=true", {"apps": [
                 {"id": "app-%d" % i, "cmd": cmd, "cpus": 99, "labels": {"text": "x" * 3000}} for i in range(400)]})
             assert len(found) == 402 and found["/shop/app-399"]["cmd"] == cmd
-        marathon.kill()
         proxy.rate = 1500000  # so that all of it takes longer than ZooKeeper has for an answer
         marathon.flags.update(zk="zk://127.0.0.1:%d/marathon" % proxy.port, zk_timeout=4000)
-        wait_for(marathon.launch().serves, 60, "mesos-marathon to read its state slowly")
+        restart()
         assert len(marathon.get("/v2/apps")["apps"]) == 402
-        marathon.kill()
         marathon.flags.update(zk=ensemble.url("/marathon"), zk_timeout=60000)
-        marathon.start()
+        restart()
         marathon.change("DELETE", "/v2/groups/?force=true")
-        marathon.kill()
-        assert marathon.start().get("/v2/apps") == {"apps": []}
+        restart()
+        assert marathon.get("/v2/apps") == {"apps": []}
         marathon.kill()
     finally:
         proxy.close()
