@@ -10,7 +10,7 @@ Name: meseta
 Version: %{meseta_version}
 Release: %{meseta_release}
 Summary: Cluster manager, compatible with Apache Mesos
-License: Apache-2.0
+License: Apache-2.0, with libraries under the LGPL and other licences
 AutoReqProv: no
 Requires: /bin/bash
 Provides: mesos = 1.11.0

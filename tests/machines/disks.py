@@ -20,8 +20,10 @@ ROOT = os.path.dirname(os.path.dirname(HERE))
 BUILD = os.environ.get("MESETA_BUILD", os.path.join(ROOT, "build"))
 OWN = os.path.join(ROOT, "build-machines")  # what follows from this checkout
 SHARED = os.environ.get("MESETA_DISKS", OWN)  # what several checkouts can share
+STATIC = os.path.join(OWN, "static")
 RELEASES = ["bookworm", "trixie"]
 LAST_RELEASE = "a35fbe7d"
+CLONE = "/home/ann/meseta"  # on a builder's disk
 MIRROR = os.environ.get("MIRROR", "http://deb.debian.org")
 
 # A server as Debian's installer leaves it, less its kernel and boot loader.
@@ -62,12 +64,14 @@ sync -f .
 fstrim .
 """
 
-# Runs $INSIDE in a writable copy of a disk, with Debian's mirror as its source. $OUT is at /out, and the checkout at /source.
+# Runs $INSIDE in a writable copy of a disk, with Debian's mirror as its source. $OUT is at /out.
+# If $CLONE is set, that folder gets the checkout's sources. Only changed files get a new time, so a build there goes on from the last.
 WITH_MIRROR = r"""
-mount -o loop,nobarrier "$DISK" /mnt
-mkdir -p /mnt/out /mnt/source
-mount --bind "$OUT" /mnt/out
-mount --bind -o ro "$ROOT" /mnt/source
+mount -o loop,discard,nobarrier "$DISK" /mnt
+mkdir -p /mnt/out
+[ -z "$OUT" ] || mount --bind "$OUT" /mnt/out
+[ -z "$CLONE" ] || rsync -rlp --checksum --delete -og --chown=1000:1000 --exclude=/.git --exclude='/.venv*' --filter=':- .gitignore' \
+    "$ROOT/" "/mnt$CLONE"
 mount -t proc proc /mnt/proc
 mount --rbind /dev /mnt/dev
 for file in /etc/resolv.conf /etc/ssl/certs/ca-certificates.crt; do cp --remove-destination $file /mnt$file; done
@@ -132,16 +136,35 @@ def describe_sources():
     return digest([(path, os.stat(path).st_mtime_ns) for path in sorted(files) if os.path.isfile(path)])
 
 
+def copy_disk(disk, target):
+    with locked(disk):  # a builder's disk may be in use
+        run("cp", "--sparse=always", disk, target)
+
+
+@functools.cache
+def make_builder(release):
+    """A disk on which ann has this checkout and its build, in CLONE. The build is not optimized, which saves two thirds of the time."""
+    disk = make_disk(release)
+    builder = keep(os.path.join(OWN, "builder-" + os.path.basename(disk)), lambda part: copy_disk(disk, part))
+    with locked(builder):
+        run_apart(WITH_MIRROR, DISK=builder, RELEASE=release, OUT="", CLONE=CLONE, INSIDE="""
+            cd "$CLONE"
+            ./dev installed OPTIONS=--buildtype=plain WERROR=true
+            apt-get clean""")
+    return builder
+
+
 def build_elsewhere(release, folder):
-    """Builds the packages in another Debian than this one. They are not optimized, which saves two thirds of the time."""
-    builder = keep(os.path.join(OWN, release + "-builder.img"), lambda part: run("cp", "--sparse=always", make_disk(release), part))
+    """Packs the packages in another Debian than this one."""
+    builder = make_builder(release)
     os.makedirs(folder)
-    run_apart(WITH_MIRROR, DISK=builder, RELEASE=release, OUT=folder, INSIDE="""
-        cd /source
-        command -v dpkg-shlibdeps >/dev/null || { apt-get -q update; apt-get -q install -y --no-install-recommends dpkg-dev; }
-        ./dev installed BUILD=/build OPTIONS=--buildtype=plain WERROR=true
-        packaging/build-deb --from=/build --to=/tmp/packages
-        cp /tmp/packages/*.deb /tmp/packages/Packages* /out""")
+    with locked(builder):
+        run_apart(WITH_MIRROR, DISK=builder, RELEASE=release, OUT=folder, CLONE=CLONE, INSIDE="""
+            cd "$CLONE"
+            command -v dpkg-shlibdeps >/dev/null || { apt-get -q update; apt-get -q install -y --no-install-recommends dpkg-dev; }
+            packaging/build-deb --from=build --to=/tmp/packages
+            mv /tmp/packages/*.deb /tmp/packages/Packages* /out
+            chown -Rh ann: .""")
 
 
 @functools.cache
@@ -156,6 +179,16 @@ def make_packages(release):
         else:
             build_elsewhere(release, part)
     return keep(os.path.join(OWN, "packages-%s-%s" % (release, describe_sources())), make)
+
+
+def build_static():
+    """Builds the archive and the RPM for this machine's architecture into STATIC, and returns what was said.
+
+    They are not optimized, and hardly compressed. Their libraries are those of Debian's last point release, whose sources stay on a
+    mirror the longest."""
+    with locked(STATIC):
+        return run("sh", "-ec", 'rm -f "$BUILD_DIST"/meseta-*-linux-*; packaging/build-dist "$(uname -m)"', BUILD_DIST=STATIC,
+                   OPTIONS="--buildtype=plain", SECURITY="no", XZ_OPT="-0")
 
 
 def find_package(folder):
@@ -190,8 +223,8 @@ def make_shelf(release):
     def make(part):
         os.makedirs(part)
         disk = os.path.join(part, "disk")
-        run("cp", "--sparse=always", make_disk(release), disk)
-        run_apart(WITH_MIRROR, DISK=disk, RELEASE=release, OUT=part, NEEDS=needs, INSIDE="""
+        copy_disk(make_disk(release), disk)
+        run_apart(WITH_MIRROR, DISK=disk, RELEASE=release, OUT=part, CLONE="", NEEDS=needs, INSIDE="""
             apt-get -q update
             apt-get -q satisfy -y --download-only "$NEEDS"
             cp /var/cache/apt/archives/*.deb /out""")

@@ -50,7 +50,7 @@ def find_cgroup_parents(version):
 
 
 class Machine:
-    def __init__(self, lab, name, release, cgroups):
+    def __init__(self, lab, name, release, cgroups, disk):
         self.lab, self.name, self.release, self.cgroups = lab, name, release, cgroups
         self.shelf, self.packages = disks.make_shelf(release), disks.make_packages(release)
         self.link = lab.network.add()
@@ -61,7 +61,7 @@ class Machine:
         self.is_up = False
         self.disk = os.memfd_create(name)  # it goes with the test, however that ends
         self.disk_path = "/proc/%d/fd/%d" % (os.getpid(), self.disk)
-        disks.run("cp", "--sparse=always", disks.make_disk(release), self.disk_path)
+        disks.copy_disk(disk, self.disk_path)
         self.write("/etc/hostname", name + "\n")
         self.write("/etc/resolv.conf", "nameserver %s1\n" % netns.SUBNET)  # nobody listens there
 
@@ -235,15 +235,16 @@ class Lab:
         with self.network.inside(netns.Machine(0, self.network.home)):
             yield
 
-    def boot(self, name, release=None, cgroups=2):
-        """A new machine, by default of this host's Debian."""
+    def boot(self, name, release=None, cgroups=2, has_clone=False):
+        """A new machine, by default of this host's Debian. With `has_clone`, ann has built this checkout there, in disks.CLONE."""
         release = release or disks.read_own_release()
         if cgroups == 1 and not has_version_1():
             pytest.skip("this kernel's controllers are not in version 1 of cgroups")
         with self.outside():
             disks.make_shelf(release)
+            disk = disks.make_builder(release) if has_clone else disks.make_disk(release)
         self.network = self.network or self.stack.enter_context(netns.Network())
-        machine = Machine(self, name, release, cgroups)
+        machine = Machine(self, name, release, cgroups, disk)
         self.machines.append(machine)
         self.stack.callback(self.remove, machine)
         for each in self.machines:

@@ -91,10 +91,15 @@ class Reader:
     """Somebody who follows a page on the machines of a lab. No step is tried twice."""
 
     def __init__(self, lab, path, user="root", variants=()):
-        self.lab, self.path, self.user = lab, path, user
-        self.steps = [step for step in read_steps(path) if set(step.marks) - PLAIN_MARKS <= set(variants)]
+        self.lab, self.user = lab, user
         self.shells = {}
         lab.stack.callback(self.log_out)
+        self.turn_to(path, variants)
+
+    def turn_to(self, path, variants=()):
+        """Goes on with this page, in the same shells."""
+        self.path = path
+        self.steps = [step for step in read_steps(path) if set(step.marks) - PLAIN_MARKS <= set(variants)]
 
     def log_out(self):
         while self.shells:

@@ -9,7 +9,7 @@ import pytest
 import disks
 import pages
 
-# The variants that machines here cannot run: they compile for minutes. tests/package runs them.
+# The variants that this file does not run. .ci/run has the README's commands as its own, and test_install_page.py runs the others.
 ELSEWHERE = {"README.md": {"clone"}, "docs/install.md": {"clone", "archive", "rpm"}, "docs/groups.md": set(), "docs/security.md": set()}
 on_each_debian = pytest.mark.parametrize("release", disks.RELEASES)
 
@@ -20,6 +20,12 @@ def test_no_command_hides_from_the_tests(page):
     assert {info.split()[0] for _, _, info, _ in pages.read_blocks(page)} <= {"sh", "text", "json"}
     with open(os.path.join(disks.ROOT, page), encoding="utf-8") as file:
         assert re.findall(r"\n\n(    \S.*)", pages.BLOCK.sub("", file.read())) == []
+
+
+def test_the_readmes_commands_for_a_clone_are_those_of_ci():
+    """Who changes them changes .ci/run and tests/package/test_clone.py too."""
+    (step,) = [step for step in pages.read_steps("README.md") if "clone" in step.marks]
+    assert [line.partition("#")[0].strip() for line in step.commands.splitlines()] == ["./dev demo", "./dev test"]
 
 
 def find_leader(machine, user="root", options=""):

@@ -93,6 +93,10 @@ def test_a_new_installation(lab):
                     "--command='ulimit -v 1000000; tail /dev/zero'")[1]
     assert "REASON_CONTAINER_LIMITATION_MEMORY" in output
 
+
+def test_shared_memory_outlasts_a_logout(lab):
+    m1 = lab.boot("m1")
+    m1.install()
     # logind removes a user's shared memory before it forgets her.
     m1.check("echo kept >/dev/shm/of-a-job", user="ann")
     m1.log_out("ann")

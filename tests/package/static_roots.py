@@ -30,8 +30,7 @@ server.serve_forever()
 
 def make_debian(release):
     def fill(part):
-        packages = PACKAGES + (",rpm" if release == "bookworm" else "")
-        run(ISOLATED + ["debootstrap", "--variant=minbase", "--include=" + packages, release, part, "http://deb.debian.org/debian"])
+        run(ISOLATED + ["debootstrap", "--variant=minbase", "--include=" + PACKAGES, release, part, "http://deb.debian.org/debian"])
     return new_debian.make_base("plain-" + release, fill)
 
 

@@ -6,7 +6,6 @@ MESETA_PARTS names other parts for `./dev test` than its own, such as "all". The
 
 import os
 import re
-import shlex
 import shutil
 import tempfile
 import time
@@ -77,9 +76,6 @@ def test_the_commands_of_the_readme(jane):
     assert status == 0
     passed, failed = re.search(r"^(\d+) passed, (\d+) failed$", output, re.M).groups()
     assert int(passed) > 0 and int(failed) == 0
-    with open(os.path.join(new_debian.ROOT, "docs", "install.md"), encoding="utf-8") as file:
-        install = re.search(r"^```sh clone\n(.*?)^```$", file.read(), re.M | re.S).group(1)
-    assert jane.run("bash -ec " + shlex.quote(install + "/usr/local/bin/mesos help; ~/meseta/bin/mesos help"))[0] == 0
     # Nothing of hers is root's, and git sees nothing new.
     assert jane.debian.check('find "$CLONE" ! -user jane', CLONE=CLONE) == ""
     assert jane.run("git status --porcelain") == (0, "")

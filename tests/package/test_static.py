@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What `make dist` builds, in new systems: from the download to the first task, by the README's commands.
 
+tests/machines/test_install_page.py has the archive's first task and the RPM on Debian 12 and 13.
 MESETA_DIST names a folder that `make dist` has filled already. The seconds go to build/test/first-task.log.
 """
 
@@ -88,7 +89,7 @@ def follow_the_readme(system, dist, title, architecture=OWN, wrapper=""):
     assert system.check("ls /tmp") == ""
 
 
-@on("bullseye", "bookworm", "trixie", "sid", "busybox")
+@on("bullseye", "sid", "busybox")
 def test_from_the_download_to_the_first_task(system, dist, request):
     follow_the_readme(system, dist, request.node.callspec.id)
 
@@ -155,28 +156,6 @@ def test_the_library_finds_what_it_needs(system, dist):
 
 
 # ---- the RPM ----
-
-@on("bookworm")
-def test_the_rpm(system, dist):
-    rpm = "/home/jane/" + download(system, dist, "meseta-*.%s.rpm" % OWN)
-    # Debian's rpm knows of no installed package, so not of bash either.
-    install, enable = read_block("docs/install.md", "sh rpm").replace("sudo ", "").splitlines()
-    system.check("cd /home/jane; %s --nodeps; rpm --verify --nodeps meseta" % install, user=0)
-    system.check("cd /usr/lib/systemd/system; for unit in %s; do ls $unit.service; done" % enable.partition("--now")[2])
-    system.check("ls /usr/lib/libmesos.so /usr/lib/systemd/system/mesos-slave.service /usr/share/man/man8/mesos-init-wrapper.8.gz")
-    assert "zookeeper" in system.check("mesos package list -q")
-    system.check("grep -qx cpus,mem,pids /etc/mesos-slave/container_limits")
-    # The units' commands, with the settings in /etc.
-    system.check(": >/etc/mesos/zk; echo 127.0.0.1:5050 >/etc/mesos-slave/master; echo posix >/etc/mesos-slave/launcher;"
-                 "echo 127.0.0.1 | tee /etc/mesos-master/ip >/etc/mesos-slave/ip", user=0)
-    for unit in ("mesos-master", "mesos-slave"):
-        system.start("$(sed -n 's/^ExecStart=//p' /usr/lib/systemd/system/%s.service) >/tmp/%s.log 2>&1" % (unit, unit), user=0)
-    system.check("mesos-execute --master=127.0.0.1:5050 --name=hello --command='echo Hello'")
-    # Settings outlast a new installation, and a removal leaves no program.
-    assert system.check("rpm --upgrade --force --nodeps %s 2>/dev/null; cat /etc/mesos/zk" % rpm, user=0) == ""
-    system.check("rpm --erase meseta", user=0)
-    assert system.run("ls -d /usr/*bin/mesos* /usr/libexec/mesos /usr/share/mesos /usr/lib/libmesos* 2>/dev/null")[1] == ""
-
 
 @only_on_x86
 def test_the_rpm_for_arm64_has_programs_for_arm64(dist, tmp_path):

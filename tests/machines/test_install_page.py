@@ -1,0 +1,127 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The archive, the RPM and `make install` of docs/install.md, run as printed. test_pages.py has the Debian package."""
+
+import glob
+import os
+import pathlib
+import re
+import shutil
+
+import pytest
+
+import disks
+import pages
+
+PAGE = "docs/install.md"
+on_each_debian = pytest.mark.parametrize("release", disks.RELEASES)
+
+# Debian's rpm knows of no installed package. This one tells it of the shells, as the package `bash` does on Fedora.
+DECLARE_SHELLS = r"""
+printf '%s\n' 'Name: shells' 'Version: 1' 'Release: 1' 'Summary: -' 'License: -' 'BuildArch: noarch' 'Provides: /bin/sh /bin/bash' \
+    %description %files >shells.spec
+rpmbuild -bb shells.spec
+rpm --install rpmbuild/RPMS/noarch/shells-1-1.noarch.rpm
+"""
+
+
+@pytest.fixture(scope="module")
+def static():
+    try:
+        disks.build_static()
+    except AssertionError as failure:
+        if "The mirror did not hand out the source of curl" not in str(failure):
+            raise
+        pytest.skip("the mirror lacks the source of curl, which the static programs need")
+    return disks.STATIC
+
+
+def hand_to_ann(machine, folder, pattern):
+    (name,) = glob.glob(pattern, root_dir=folder)
+    machine.put(os.path.join(folder, name), "/home/ann/")
+
+
+def follow_the_variant(lab, variant, first=""):
+    """Ann types `first`, and then all steps that have this mark."""
+    reader = pages.Reader(lab, PAGE, user="ann", variants=[variant])
+    assert reader.find_shell(lab.machines[0], "ann").paste(first) == ""
+    reader.follow(*{step.section for step in reader.steps if variant in step.marks})
+    return reader
+
+
+def follow_the_first_steps(reader, machine, prefix):
+    """The README's first task and service must run, on the programs below `prefix`."""
+    reader.turn_to("README.md")
+    output = reader.follow("A first task and a first service")
+    assert "\nHello, World\n" in output and re.search(r"^/clock +running +2 +2 ", output, re.M), output
+    for daemon in "mesos-master", "mesos-agent", "mesos-marathon":
+        assert machine.check("readlink /proc/$(pidof -s %s)/exe" % daemon).startswith(prefix + "/")
+    shell = reader.find_shell(machine, "ann")
+    assert "zookeeper" in shell.paste("mesos package list -q").split()
+    shell.paste("kill $!; wait $!")
+    machine.wait("! pgrep -u ann mesos")
+
+
+@on_each_debian
+def test_the_archive(static, lab, release):
+    machine = lab.boot("m1", release)
+    machine.check("apt-get -q update; apt-get -q install -y xz-utils")  # Debian's installer brings it
+    hand_to_ann(machine, static, "meseta-*-linux-*.tar.xz")
+    follow_the_first_steps(follow_the_variant(lab, "archive"), machine, "/home/ann/meseta")
+
+
+@on_each_debian
+def test_the_rpm(static, lab, release):
+    machine = lab.boot("m1", release)
+    machine.check("apt-get -q update; apt-get -q install -y --no-install-recommends rpm" + DECLARE_SHELLS)
+    hand_to_ann(machine, static, "meseta-*.rpm")
+    follow_the_variant(lab, "rpm")
+    assert machine.check("systemctl is-active mesos-master mesos-slave").split() == ["active", "active"]
+    machine.check("mesos-execute --master=m1:5050 --name=hello --command='echo Hello'", "ann")
+    assert machine.check("mesos task logs hello", "ann").splitlines()[-1] == "Hello"
+    assert "zookeeper" in machine.check("mesos package list -q", "ann").split()
+    machine.check("rpm --verify meseta; ls /usr/lib/libmesos.so /usr/share/man/man8/mesos-init-wrapper.8.gz;"
+                  "grep -qx cpus,mem,pids /etc/mesos-slave/container_limits")
+
+    # The services start at boot.
+    machine.reboot()
+    machine.check("mesos-execute --master=m1:5050 --name=long --checkpoint --command='sleep 3600' >long.log 2>&1 &", "ann")
+    machine.wait("pgrep -xf 'sleep 3600'")
+
+    # An upgrade keeps the settings, the daemons and their tasks.
+    processes = "pidof mesos-master mesos-slave; pgrep -xf 'sleep 3600'"
+    before = machine.check(processes)
+    machine.check("echo 3 >/etc/mesos-master/quorum; rpm --upgrade --force /home/ann/meseta-*.rpm; grep -qx 3 /etc/mesos-master/quorum")
+    assert machine.check(processes) == before
+
+    # A removal ends them all, and leaves no program.
+    machine.check("rpm --erase meseta")
+    machine.wait("! pidof mesos-master mesos-slave && ! pgrep -xf 'sleep 3600'")
+    assert machine.run("ls -d /usr/*bin/mesos* /usr/libexec/mesos /usr/share/mesos /usr/lib/libmesos*"
+                       " /etc/systemd/system/*/mesos* 2>/dev/null")[1] == ""
+
+
+def test_a_missing_source_is_told_and_leaves_no_file_of_sources(static):
+    """The mirror lacked one when the libraries of the other architecture were fetched."""
+    other = pathlib.Path(static, "aarch64" if os.uname().machine == "x86_64" else "x86_64")
+    (other / "sources").mkdir(parents=True, exist_ok=True)
+    (other / "sources/MISSING").write_text("glibc=0.1\n")
+    try:
+        output = disks.build_static()
+    finally:
+        shutil.rmtree(other)
+    assert re.search(r"sources.tar was NOT written, .*glibc=0.1.*\n.* not pass them on", output), output
+    assert glob.glob("meseta-*-sources.tar", root_dir=static) == []
+
+
+@on_each_debian
+def test_make_install(lab, release):
+    """`./dev installed` has installed its packages and compiled most files on the builder's disk, which had a mirror."""
+    machine = lab.boot("m1", release, has_clone=True)
+    reader = follow_the_variant(lab, "clone", "cd %s; rm -r build/bin/mesos-local build/bin/mesos-local.p" % disks.CLONE)
+    assert machine.check("find /home/ann ! -user ann") == ""
+    machine.check("mv %s /root/" % disks.CLONE)  # the installed programs need nothing of the clone
+    shell = reader.find_shell(machine, "ann")
+    shell.paste("cd")
+    follow_the_first_steps(reader, machine, "/usr/local")
+    shell.paste("sudo rm -r /usr/local/*; PATH=~/opt/meseta/bin:$PATH")
+    follow_the_first_steps(reader, machine, "/home/ann/opt/meseta")
