@@ -22,8 +22,10 @@ static void on_hangup(void *ctx, int number)
     (void)number;
     env_log_reopen();
     log_info("Opened the log files anew");
+    service_reload_begin();
     env_reload_all(ctx);
     tls_reload(ctx);
+    service_reload_end_part();
 }
 
 static int run(const struct daemon_program *program, struct daemon_flags *flags, struct error *err)

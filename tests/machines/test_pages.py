@@ -100,6 +100,9 @@ def test_the_page_on_security(lab, release):
     reader.follow("Files", "Log in")
     machine.wait("curl -sf -o /dev/null -u \"$(sed -n 's/^backup /backup:/p' /etc/mesos/credentials)\" localhost:5050/state")
     assert machine.check("pidof mesos-master") == pid
+    machine.check("cp /etc/mesos/credentials /root/good; : >/etc/mesos/credentials")
+    assert machine.run("systemctl reload mesos-master")[0] == 1
+    machine.check("cat /root/good >/etc/mesos/credentials; systemctl reload mesos-master")
     assert machine.run("cat /etc/mesos/*credential*", user="bob")[1].count("Permission denied") == 3
 
     assert re.search(r"-S0 .* active", reader.follow("Encrypt what travels"), re.I)

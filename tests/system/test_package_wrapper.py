@@ -272,7 +272,8 @@ def refuse(etc, role):
 
 
 @pytest.mark.parametrize("role, path, meant", [
-    ("master", "acls.json", "acls"), ("master", "ACLS", "acls"), ("master", "acls ", "acls"), ("master", "acls/rules", "acls"),
+    ("master", "acls.json", "acls"), ("master", "ACLS", "acls"),
+    ("master", "acl.json", "acls"), ("master", "acls ", "acls"), ("master", "acls/rules", "acls"),
     ("master", "acls.d/rules", "acls"), ("master", ".acls", "acls"), ("master", "ip.txt", "ip"),
     ("slave", "--authenticate_http_readonly", "authenticate_http_readonly"), ("slave", "ssl-enabled", "ssl_enabled"),
     ("marathon", "HTTP_CREDENTIALS", "http_credentials"), ("marathon", "conf/http_credentials", "http_credentials"),
@@ -292,7 +293,7 @@ def test_a_lock_that_is_no_file_stops_the_start(etc):
 
 
 def test_what_is_put_aside_or_pointed_to_stops_nothing(etc):
-    for name in "acls.off", "acls.json.bak", "acls~", "ip.disabled", "old/acls", "credentials.json", "README.txt":
+    for name in "acls.off", "acls.json.bak", "acls~", "ip.disabled", "acls.20240101", "ip.j2", "old/acls", "credentials.json", "README.txt":
         etc.write("etc/mesos-master/" + name, "x\n")
     etc.write("etc/mesos-master/group_credential", "file://%s/etc/mesos-master/credentials.json\n" % etc.root)
     assert len(etc.arguments("master")) == 1
@@ -302,6 +303,30 @@ def test_what_is_put_aside_or_pointed_to_stops_nothing(etc):
 def test_an_empty_file_opens_no_door(etc, role, name):
     path = etc.write("etc/mesos-%s/%s" % (role, name), "\n")
     assert path + " is empty" in refuse(etc, role)
+
+
+@pytest.mark.parametrize("role, line, flag", [
+    ("master", "MESOS_ACLS= /etc/passwd", "acls"), ("slave", "MESOS_AUTHENTICATE_HTTP_READONLY= true", "authenticate_http_readonly"),
+    ("marathon", "MARATHON_HTTP_CREDENTIALS=ann:xy&z=7", "http_credentials"), ("master", "IP=$(cat /nowhere)", "ip"),
+    ("marathon", "export IP=$NOPE", "http_address"), ("slave", "LIBPROCESS_SSL_ENABLED=$NOPE", "ssl_enabled")])
+def test_a_lock_that_comes_out_empty_stops_the_start(etc, role, line, flag):
+    etc.write("etc/default/mesos-" + role, line + "\n")
+    assert "nothing sets --" + flag in refuse(etc, role)
+    etc.write("etc/mesos-%s/%s" % (role, flag), "true\n")
+    etc.run(role)
+
+
+@pytest.mark.parametrize("line", ["IP=", 'IP="" # all', "IP=${OWN:-}", "if false; then\n  IP=1\nfi", "set -ef", "nowhere && IP=1"])
+def test_harmless_lines_stop_nothing(etc, line):
+    etc.write("etc/default/mesos", line + "\n")
+    etc.write("etc/mesos-master/quorum", "1\n")
+    assert etc.arguments("master") == ["--quorum=1"]
+
+
+@pytest.mark.parametrize("text", ["/state\n/state\n", '"/state"'])
+def test_a_work_dir_is_one_plain_name(etc, text):
+    etc.write("etc/mesos-master/work_dir", text)
+    assert "one folder's name" in refuse(etc, "master")
 
 
 def test_a_comment_is_no_part_of_a_new_work_dir(etc):
@@ -326,7 +351,7 @@ def test_a_zookeeper_that_nothing_reads_is_named(etc, role):
 @pytest.mark.parametrize("line, complaint", [
     ("MARATHON_HTTP_CREDENTIALS=ops:a(b", "see its line 2"), ("MARATHON_HTTP_CREDENTIALS=ops:it's", "see its line 2"),
     ("MARATHON_HTTP_CREDENTIALS=ops:a&nowhere", "not found"), ("MARATHON_HTTP_CREDENTIALS = ops:a", "not found"),
-    ("MARATHON_HTTP_CREDENTIALS= ops:a", "not found"), ("export MARATHON_HTTP_CREDENTIALS = a", "export that is refused"),
+    ("MARATHON_HTTP_CREDENTIALS= ops:a", "not found, in line 2"), ("export MARATHON_HTTP_CREDENTIALS = a", "export that is refused"),
     ("D=/nowhere; . $D/secrets", "reads /nowhere/secrets"), (". nowhere.env", "reads nowhere.env"),
     (". /nowhere/secrets.env", "reads /nowhere/secrets.env")])
 def test_a_line_that_the_shell_cannot_carry_out_stops_the_start(etc, line, complaint):

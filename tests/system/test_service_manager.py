@@ -15,7 +15,7 @@ import subprocess
 import pytest
 
 from group import Masters, find_ports
-from harness import BIN, ROOT, find_port, wait_for
+from harness import BIN, ROOT, find_port, request, wait_for
 from marathon_service import Marathon
 
 
@@ -61,6 +61,18 @@ def test_a_daemon_serves_when_it_says_ready(cluster, make_manager):
     master.stop()
     second.wait("STATUS=Waiting for a master")
     third.wait("STATUS=Leading, and waiting for a master")
+
+
+def test_the_status_tells_how_a_reload_went(cluster, master, make_manager, tmp_path):
+    users, manager = tmp_path / "users", make_manager()
+    users.write_text("ann pw\n")
+    service = Marathon(cluster, master, http_users=users).launch(manager.variables)
+    manager.wait("READY=1")
+    for text, outcome in ("# nobody\n", "; reload 1 failed at the passwords"), ("bob pw\n", "; reload 2 is done"):
+        users.write_text(text)
+        service.process.send_signal(signal.SIGHUP)
+        manager.wait(outcome)
+    assert request("GET", service.address, "/v2/apps", login="ann:pw").status == 401
 
 
 def test_a_daemon_that_waits_for_others_is_ready_and_says_so(cluster, make_manager):

@@ -16,6 +16,7 @@
 #include "base/settings.h"
 #include "base/text.h"
 #include "base/text_file.h"
+#include "env/service.h"
 #include "model/operation.h"
 
 enum { FILE_SIZE_MAX = 16 << 20 };
@@ -333,6 +334,7 @@ static void take_acls(struct api_router *router, struct gate_files *f)
         return;
     if (f->acls == NULL) {
         log_error("%s. The former rules go on", f->acls_error.text);
+        service_reload_fail("the rules");
         return;
     }
     warn_of_unknown_key(f->acls);
@@ -350,11 +352,13 @@ static void on_files(struct env_work *work)
     take_acls(router, f);
     if (f->credentials_path != NULL && f->credentials.list == NULL) {
         log_error("%s. The former ones go on", f->credentials_error.text);
+        service_reload_fail("the passwords");
     } else if (f->credentials_path != NULL) {
         login_take_file(router->login, &f->credentials, router->acls);
         log_info("Read the credentials anew");
     }
     drop_files(work);
+    service_reload_end_part();
 }
 
 static void reload(struct env_reload *reload)
@@ -362,6 +366,8 @@ static void reload(struct env_reload *reload)
     struct api_router *router = CONTAINER_OF(reload, struct api_router, reload);
     if (router->files != NULL)
         env_work_forget(&router->files->work); // it may have read a half-written file
+    else
+        service_reload_add_part();
     struct gate_files *f = mem_zalloc(sizeof(*f));
     f->work = (struct env_work){.run = read_files, .done = on_files, .drop = drop_files};
     f->router = router;

@@ -133,6 +133,47 @@ static void tell(struct reporter *r, const char *status)
     }
 }
 
+static struct {
+    unsigned begun, ended, parts;
+    const char *failing, *failed; // in the reload under way, and in the last one that ended
+    struct reporter *reporter;    // NULL: nobody is told
+} reloads;
+
+void service_reload_begin(void)
+{
+    reloads.begun++;
+    reloads.failing = NULL;
+    service_reload_add_part();
+}
+
+void service_reload_add_part(void)
+{
+    reloads.parts++;
+}
+
+void service_reload_fail(const char *what)
+{
+    reloads.failing = what;
+}
+
+void service_reload_end_part(void)
+{
+    if (--reloads.parts > 0)
+        return;
+    reloads.ended = reloads.begun;
+    reloads.failed = reloads.failing;
+    if (reloads.reporter != NULL)
+        env_timer_set(reloads.reporter->env, &reloads.reporter->look, 0);
+}
+
+static void put_reload(struct buf *out)
+{
+    if (reloads.failed != NULL)
+        buf_printf(out, "; reload %u failed at %s", reloads.ended, reloads.failed);
+    else if (reloads.ended > 0)
+        buf_printf(out, "; reload %u is done", reloads.ended);
+}
+
 static void on_look_due(struct timer *timer, struct instant now)
 {
     struct reporter *r = CONTAINER_OF(timer, struct reporter, look);
@@ -140,6 +181,7 @@ static void on_look_due(struct timer *timer, struct instant now)
     enum service_state state = r->describe(r->ctx, &status);
     int64_t patience = state == SERVICE_WAITS ? WAIT_NS : PREPARE_NS;
     r->is_ready |= state == SERVICE_SERVES || now.mono - r->began >= patience;
+    put_reload(&status);
     tell(r, status.data);
     env_timer_set(r->env, timer, r->is_ready ? LOOK_NS : LOOK_EARLY_NS);
 }
@@ -153,7 +195,9 @@ int service_run(struct env *env, service_describe_fn *describe, void *ctx)
     r.began = env_refresh_now(env).mono;
     r.look.run = on_look_due;
     env_timer_set(env, &r.look, 0);
+    reloads.reporter = &r;
     int status = env_run(env);
+    reloads.reporter = NULL;
     env_timer_cancel(env, &r.look);
     mem_free(r.told);
     return status;

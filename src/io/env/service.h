@@ -34,5 +34,12 @@ typedef enum service_state service_describe_fn(void *ctx, struct buf *out);
 // env_run, during which systemd is kept up to date.
 int service_run(struct env *env, service_describe_fn *describe, void *ctx);
 
+// The outcome of the last SIGHUP ends the status line: "; reload 3 is done", or "; reload 3 failed
+// at --acls". mesos-init-wrapper waits for it. A reload is over when each of its parts is.
+void service_reload_begin(void); // and with it one part
+void service_reload_add_part(void);
+void service_reload_fail(const char *what); // a constant text, since every user can read it
+void service_reload_end_part(void);
+
 // Lifts the 15 s of env_on_end_signal, for an end that systemd limits (signals.c).
 void env_allow_slow_end(void);

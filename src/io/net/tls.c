@@ -15,6 +15,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "env/service.h"
 #include "net/tls_context.h"
 
 // Forward secrecy and authenticated encryption, which all clients of the last ten years have.
@@ -280,8 +281,10 @@ static void on_reloaded(struct env_work *work)
             active.on_reloaded(active.ctx);
     } else if (reload->context == NULL) {
         log_error("The files of TLS stay as they were read before: %s", reload->err.text);
+        service_reload_fail("the files of TLS");
     }
     drop_reload(work);
+    service_reload_end_part();
 }
 
 void tls_on_reloaded(void (*run)(void *ctx), void *ctx)
@@ -298,6 +301,7 @@ void tls_reload(struct env *env)
     reload->work = (struct env_work){.run = run_reload, .done = on_reloaded, .drop = drop_reload};
     reload->settings = active.settings;
     reload->is_server = active.is_server;
+    service_reload_add_part();
     env_work_start(env, ENV_POOL_FILES, &reload->work);
 }
 

@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/text_file.h"
+#include "env/service.h"
 
 enum { FILE_SIZE_MAX = 64 * 1024 };
 
@@ -70,8 +71,10 @@ static void done(struct env_work *work)
         log_info("Read --%s anew, for the next connection", login->flag);
     } else {
         log_error("Flag '%s': %s. The former one goes on", login->flag, reading->err.text);
+        service_reload_fail("its own login");
     }
     drop(work);
+    service_reload_end_part();
 }
 
 static void reload(struct env_reload *reload)
@@ -79,6 +82,8 @@ static void reload(struct env_reload *reload)
     struct own_login *login = CONTAINER_OF(reload, struct own_login, reload);
     if (login->reading != NULL)
         env_work_forget(&login->reading->work);
+    else
+        service_reload_add_part();
     login->reading = mem_zalloc(sizeof(*login->reading));
     login->reading->work = (struct env_work){.run = run, .done = done, .drop = drop};
     login->reading->login = login;
