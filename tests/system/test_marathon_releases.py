@@ -3,7 +3,7 @@
 
 import json
 
-from cli import FAILED, NOT_FOUND, Cli
+from cli import FAILED, NOT_FOUND, USAGE, Cli
 from marathon_service import Marathon
 
 WEB = {"id": "/web", "cmd": "sleep 1000", "cpus": 0.1, "mem": 16, "instances": 2}
@@ -54,6 +54,9 @@ def test_a_group_s_file_destroys_no_volume_without_a_question(cluster, master):
     assert list_ids() == ["/shop/cache", "/shop/db", "/shop/log", "/shop/web"]
     done = deploy([web, db], [log])
     assert done.returncode == 0 and b"/shop/cache" in done.stderr and b"/shop/db" not in done.stderr
+    cli.fails(["app", "delete", "shop/db", "--service=" + marathon.address], USAGE, "destroy its volumes")
+    done = cli.run(["app", "deploy", "-", "--service=" + marathon.address], input=b'{"id": "shop", "groups": []}')
+    assert b"no list 'apps'" in done.stderr and b"no list 'pods'" in done.stderr and len(list_ids()) == 3
     assert deploy([web], [], "--yes").returncode == 0
     assert list_ids() == ["/shop/web"]
 

@@ -66,7 +66,23 @@ static int find_losses(struct cli *cli, const char *text, const char *more, stru
     return r;
 }
 
-static int deploy_group(struct cli *cli, const char *text, const char *more, struct error *err)
+// A file without one of the three lists leaves the group's as it is.
+static void warn_of_kept(struct cli *cli, const struct json_tree *file)
+{
+    static const char *const lists[] = {"apps", "pods", "groups"};
+    const char *path = cli_app_path(cli, "/v2/groups", json_tree_text(file, "id"), "");
+    struct json_tree *group;
+    struct error ignored; // a new group keeps nothing
+    if (cli_app_ask(cli, "GET", path, NULL, &group, &ignored) != 0)
+        return;
+    for (size_t i = 0; i < ARRAY_COUNT(lists); i++)
+        if (!json_tree_has(file, lists[i]) && json_tree_get(group, lists[i])->count > 0)
+            fprintf(stderr, "Warning: the file has no list '%s', so those of the group stay\n",
+                    lists[i]);
+}
+
+static int deploy_group(struct cli *cli, const struct json_tree *file, const char *text,
+                        const char *more, struct error *err)
 {
     struct losses losses = {BUF_INIT, BUF_INIT};
     int r = find_losses(cli, text, more, &losses, err);
@@ -80,6 +96,7 @@ static int deploy_group(struct cli *cli, const char *text, const char *more, str
     buf_free(&losses.with_volumes);
     if (r != 0)
         return r;
+    warn_of_kept(cli, file);
     const char *target =
         more[0] != '\0' ? arena_printf(cli->arena, "/v2/groups?%s", more + 1) : "/v2/groups";
     return cli_app_change(cli, "PUT", target, text, "The group is as the file says", err);
@@ -115,7 +132,7 @@ int cli_app_deploy(struct cli *cli, struct error *err)
     if (id[0] == '\0')
         return error_set(err, CLI_ERROR_USAGE, "%s: it has no id", cli->words[0]);
     if (is_group)
-        return deploy_group(cli, text, more, err);
+        return deploy_group(cli, json, text, more, err);
     if (json_tree_get(json, "containers")->type == JSON_TREE_ARRAY &&
         cli_has_flag(cli, "no-restart"))
         return error_set(err, CLI_ERROR_USAGE, "--no-restart is not for pods");

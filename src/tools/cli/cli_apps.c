@@ -276,13 +276,13 @@ int cli_app_put_waiting(struct cli *cli, const char *id, struct error *err)
     return 0;
 }
 
-// Shortens a script of several lines to its first line.
-static const char *short_command(struct cli *cli, const char *cmd)
+// Shortens a text of several lines to its first line.
+static const char *first_line(struct cli *cli, const char *text)
 {
-    size_t size = strcspn(cmd, "\n"), lines = 1;
-    for (const char *at = cmd; (at = strchr(at, '\n')) != NULL; at++)
+    size_t size = strcspn(text, "\n"), lines = 1;
+    for (const char *at = text; (at = strchr(at, '\n')) != NULL; at++)
         lines += at[1] != '\0';
-    const char *first = cli_clean(cli->arena, arena_strndup(cli->arena, cmd, size));
+    const char *first = cli_clean(cli->arena, arena_strndup(cli->arena, text, size));
     return lines == 1
                ? first
                : arena_printf(cli->arena, "%s ... (%zu lines; -o json has them)", first, lines);
@@ -310,11 +310,11 @@ static int run_app_info(struct cli *cli, struct error *err)
     cli_field(cli, "State", cli_app_state(app));
     cli_fieldf(cli, "Instances", "%.0f of %.0f", json_tree_number(app, "tasksRunning"),
                json_tree_number(app, "instances"));
-    cli_field(cli, "Command", cmd[0] != '\0' ? short_command(cli, cmd) : NULL);
+    cli_field(cli, "Command", cmd[0] != '\0' ? first_line(cli, cmd) : NULL);
     cli_field(cli, "Version", json_tree_text(app, "version"));
     if (failure->type == JSON_TREE_OBJECT)
         cli_fieldf(cli, "Last failure", "%s: %s", json_tree_text(failure, "state"),
-                   cli_clean(cli->arena, json_tree_text(failure, "message")));
+                   first_line(cli, json_tree_text(failure, "message")));
     JSON_TREE_FOREACH (json_tree_get(json, "warnings"), one)
         if (one->text != NULL)
             cli_field(cli, "Warning", cli_clean(cli->arena, one->text));
@@ -428,10 +428,18 @@ static int run_app_restart(struct cli *cli, struct error *err)
 
 static int run_app_delete(struct cli *cli, struct error *err)
 {
-    int r = cli_confirm(cli, err, "Delete %s and end all its instances?", cli->words[0]);
-    struct json_tree *pod = NULL;
-    if (r == 0)
-        r = cli_pod_find(cli, cli->words[0], &pod, err);
+    struct json_tree *pod, *shown = NULL;
+    int r = cli_pod_find(cli, cli->words[0], &pod, err);
+    if (r == 0 && pod == NULL && !cli_has_flag(cli, "yes"))
+        r = cli_app_ask(cli, "GET", path_of(cli, cli->words[0], ""), NULL, &shown, err);
+    if (r != 0)
+        return r;
+    const struct json_tree *definition = shown != NULL ? json_tree_get(shown, "app") : pod;
+    if (definition != NULL && cli_app_has_volumes(definition))
+        r = cli_confirm(cli, err, "Delete %s, and destroy its volumes with their data?",
+                        cli->words[0]);
+    else
+        r = cli_confirm(cli, err, "Delete %s and end all its instances?", cli->words[0]);
     if (r != 0 || pod != NULL)
         return r != 0 ? r : cli_pod_delete(cli, pod, err);
     return cli_app_change(cli, "DELETE", path_of(cli, cli->words[0], ""), NULL, "Deleted", err);
@@ -509,7 +517,7 @@ const struct cli_command cli_app_commands[] = {
      .run = cli_app_rollback},
     {.name = "app delete",
      .summary = "Stop an app and delete its definition.",
-     .help = "Its instances get their grace period.",
+     .help = "Its instances get their grace period. Its persistent volumes are destroyed.",
      .words = {ONE("APP", CLI_TEXT)},
      .flags = {AT_SERVICE, UNTIL_DONE, YES},
      .examples = {{"app delete shop/web", "ask for confirmation first"},
