@@ -113,7 +113,10 @@ def test_a_master_with_an_agent_moves_and_moves_back(lab, apache):
 
     status, output = m1.run("echo mem >/etc/mesos-slave/container_limits; mesos-switch-agent apache")
     assert status == 1 and "/etc/mesos-slave/container_limits" in output
-    m1.check("rm /etc/mesos-slave/container_limits; mesos-switch-agent apache; [ ! -e /var/lib/mesos/meta/agent.db ]")
+    m1.check("rm /etc/mesos-slave/container_limits; cp -a /var/lib/mesos/meta /root; mesos-switch-agent apache")
+    m1.check("[ ! -e /var/lib/mesos/meta/agent.db ]; cp /root/meta/agent.db /var/lib/mesos/meta")
+    assert "already" not in m1.run("mesos-switch-agent --dry-run apache")[1]
+    m1.check("rm /var/lib/mesos/meta/agent.db*; mesos-switch-agent apache | grep already")
     check_launches(m1)
     agent = read_pid(m1, "mesos-slave")
     follow(lab, m1, "Put Apache's package back", "Start a master of Mesos")
@@ -203,6 +206,8 @@ def test_a_machine_that_never_had_mesos_goes_to_it(lab, apache):
     start_web_task(m1)
     m1.put(apache, apache_package.FILE)
     assert m1.run("mesos-switch-agent apache")[0] == 1
+    assert "still Meseta's" in follow(lab, m1, "Put Apache's package back")
+    check_health_checks(m1)
     follow(lab, m1, "An agent without Apache's programs", "Put Apache's package back")
     m1.check("systemctl start mesos-slave; apt-get -y purge meseta")
     assert read_boot(m1) == ["disabled", "enabled"]

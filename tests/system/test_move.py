@@ -134,6 +134,7 @@ def test_a_plain_cluster_may_go_on(cluster, serve):
     text = mesos("move")
     assert "Of 2 at the last look, 2 still run" in text and "--mesos_registry=FILE" in text and text.endswith("It is safe to go on.\n")
     assert mesos("move -q") == "127.0.0.1\n"
+    mesos.fails("move --agents -q", cli.FAILED, "not the agents' turn")
     assert "was not done in time" in mesos("move --wait --timeout=0secs", cli.FAILED)
 
 
@@ -202,7 +203,7 @@ def test_an_agent_whose_task_cannot_be_taken_over_is_left_out(cluster, serve):
     report = look(mesos)
     assert (report["step"], report["targets"]) == ("agents", ["b:5051", "$(c):5051"])
     assert subjects(report, "blocks", "GPUs") == ["task steady-task on " + NAME]
-    assert mesos("move -q") == "b\n"
+    assert mesos("move -q") == mesos("move --agents -q") == "b\n"
     look(mesos, "--wait " + NAME, cli.FAILED)
     assert subjects(look(mesos, "typo", cli.FAILED), "waits") == ["typo"]
 
@@ -306,7 +307,7 @@ def test_the_masters_change_in_their_election_and_change_back(cluster, serve, pl
     ours = start_master(cluster, place, join_mesos=True, zk_session_timeout="10secs")
     expect("--wait", "line_up", theirs[1])
     seats[1].leave()
-    assert subjects(look(mesos, status=cli.FAILED), "waits", "needs 2 masters, and has 1") == [theirs[0].address]
+    assert subjects(look(mesos, status=cli.FAILED), "waits", "needs 2 masters, and has 1. Start another") == [theirs[0].address]
     seats[1] = join_as_mesos(place, theirs[1])
     expect("--wait", "switch", theirs[0])
     seats[0].leave()

@@ -100,6 +100,7 @@ static const struct cli_command single_commands[] = {
                 NULL, 0},
                {0, "timeout", "DURATION", "Stop watching after this time. Default: 10mins.", NULL,
                 0},
+               {0, "agents", NULL, "Fail if the next step is one of the masters.", NULL, 0},
                {0, "restore", NULL,
                 "Send the new leader the quotas, weights, maintenance, drains and gone agents of "
                 "the former leader.",

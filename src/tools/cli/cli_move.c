@@ -507,6 +507,8 @@ static int run(struct move *m, const char *path, struct error *err)
     move_check_flags(m);
     if (m->accepts_needs && (r = keep_record(m, path, err)) < 0)
         return r;
+    if (cli_has_flag(cli, "agents") && m->step != MOVE_AGENTS && m->step != MOVE_DONE)
+        return error_set(err, CLI_ERROR_FAILED, "It is not the agents' turn. %s", m->advice);
     (cli->ids_only ? print_hosts : cli->output == CLI_JSON ? print_json : print_text)(m);
     return is_safe(m) ? CLI_DONE : CLI_FAILED;
 }

@@ -311,8 +311,11 @@ void move_plan(struct move *m)
         move_check_way_back(m);
     size_t count = move_count_masters(m, MOVE_MESOS);
     if (m->leader_kind == MOVE_MESOS && m->has_election && count < m->quorum) {
-        move_find(m, MOVE_WAITS, m->leader_name,
-                  "Mesos' replicated log needs %zu masters, and has %zu", m->quorum, count);
+        bool has_successor = m->to == MOVE_MESETA && move_count_masters(m, MOVE_MESETA) > 0;
+        move_find(
+            m, MOVE_WAITS, m->leader_name,
+            "Mesos' replicated log needs %zu masters, and has %zu. Start another master of Mesos%s",
+            m->quorum, count, has_successor ? ". If none is left, replace this leader now" : "");
     }
     choose_step(m);
     if (m->has_election && m->leader_kind == m->to && move_count_masters(m, m->to) == 1 &&
