@@ -174,7 +174,7 @@ static void test_kinds_of_end(void **state)
         {TASK(GONE_BY_OPERATOR), 0, NULL},
         {TASK(KILLED), 0, "By an operator"},
         {TASK(ERROR), REASON(TASK_UNAUTHORIZED), "Not authorized"},
-        {TASK(DROPPED), 0, NULL},
+        {TASK(DROPPED), REASON(RECONCILIATION), NULL}, // its agent has forgotten that it ran
     };
     struct world w;
     open_world(&w, 2, state);
@@ -187,10 +187,18 @@ static void test_kinds_of_end(void **state)
         world_end_task(&w, task, ends[i].state);
     }
     turn(&w, 15);
-    EXPECT(&w, 1, "FTMNXFR");
+    EXPECT(&w, 1, "FTMNXFN");
     assert_int_equal(json_tree_integer(elements_of(&w, 1)->first, "signal"), 11);
     assert_string_equal(json_tree_text(elements_of(&w, 5)->first, "message"), "By an operator");
-    assert_int_equal(variable(task_of(&w, 7, 0), "MESOS_JOB_ATTEMPT"), 0);
+
+    // A task that is dropped before it has begun is launched again.
+    w.holds_tasks = true;
+    act(&w, "7", "requeue", "");
+    turn(&w, 3);
+    world_end_task(&w, task_of(&w, 7, 0), TASK(DROPPED));
+    w.holds_tasks = false;
+    turn(&w, 15);
+    assert_int_equal(variable(task_of(&w, 7, 0), "MESOS_JOB_ATTEMPT"), 1);
 
     // An element whose agent is away does not start elsewhere, and fails after five minutes.
     world_lose_agent(&w, task_of(&w, 7, 0)->agent);
@@ -199,7 +207,7 @@ static void test_kinds_of_end(void **state)
     EXPECT(&w, 7, "R");
     skip_time(&w, 20);
     EXPECT(&w, 7, "N");
-    assert_int_equal(w.task_count, 8);
+    assert_int_equal(w.task_count, 9);
     world_close(&w);
 }
 

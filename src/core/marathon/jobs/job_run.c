@@ -260,7 +260,10 @@ bool instance_never_ran(const struct instance *i, const Mesos__V1__TaskStatus *s
         status->state == TASK(UNKNOWN) ||
         ((status->state == TASK(GONE) || status->state == TASK(LOST)) && status->has_reason &&
          status->reason == MESOS__V1__TASK_STATUS__REASON__REASON_RECONCILIATION);
-    return status->state == TASK(DROPPED) || (i->state == INSTANCE_PROVISIONED && is_unknown) ||
+    // An agent that has forgotten a task calls it dropped, even if it has run.
+    if (status->state == TASK(DROPPED))
+        return i->started_at == 0 && i->state != INSTANCE_STARTING;
+    return (i->state == INSTANCE_PROVISIONED && is_unknown) ||
            (i->started_at == 0 && i->is_killing && status->state == TASK(KILLED));
 }
 
