@@ -15,7 +15,6 @@ import pytest
 from group import CALM, Masters, Services, find_ports
 from harness import BIN, PATIENCE, find_port, login_headers, request, wait_for, wait_for_text
 from marathon_service import Marathon
-from test_marathon_names import ask as ask_dns, texts
 from test_package_contact import LOGIN, Pair
 from test_registry_disk import FULL, Disk
 
@@ -35,6 +34,7 @@ def wait_logged(daemon, text):
     wait_for(lambda: text in daemon.read_log(), 30, "'%s' in the log of %s" % (text, daemon.name))
 
 
+@pytest.mark.rest
 def test_standbys_and_the_loss_of_a_majority(cluster):
     masters = Masters(cluster)
     masters.set_weight("kept", 3)
@@ -111,6 +111,7 @@ def test_members_come_and_go(cluster):
     assert alone.get("/members").status == 404 and "--masters" in alone.get("/members").text
 
 
+@pytest.mark.rest
 def test_passwords_and_tls(cluster, certificates, speak_tls):
     speak_tls()
     secret, wrong = write(cluster, "group", "members s3cret"), write(cluster, "wrong", "members other")
@@ -162,6 +163,7 @@ def test_bad_flags(tmp_path, program, flags, text):
 
 
 @pytest.mark.root
+@pytest.mark.rest
 def test_a_member_moves_to_another_address(cluster):
     """Each finds itself by looking the names up, and the others look a name up again."""
     hosts = write(cluster, "hosts", "127.0.0.2 m1\n127.0.0.3 m2\n127.0.0.4 m3")
@@ -181,6 +183,7 @@ def test_a_member_moves_to_another_address(cluster):
 
 
 @pytest.mark.root
+@pytest.mark.rest
 def test_a_full_disk_stops_only_its_member(cluster):
     disk = Disk(cluster, "4m")
     masters = Masters(cluster, [{}, {}, {"prefix": disk.prefix, "work_dir": disk.path + "/w"}], election_timeout=CALM,
@@ -202,8 +205,11 @@ def test_a_full_disk_stops_only_its_member(cluster):
     assert masters.weights() == {"kept": 3, "more": 4}
 
 
+@pytest.mark.rest
 def test_three_services(cluster, master, agent):
     """Standbys forward requests and DNS queries, and a package's task finds each new leader."""
+    from test_marathon_names import ask as ask_dns, texts  # without dnspython, this skips only this test
+
     pair = Pair(cluster, master)
     services = Services(cluster, master, each=lambda: {"dns_port": find_port()}, http_credentials=LOGIN,
                         group_credential=write(cluster, "group", "members s3cret"), election_timeout=CALM)
@@ -246,6 +252,7 @@ def test_three_services(cluster, master, agent):
     wait_for(lambda: "No service leads: " in last.ask("GET", "/v2/apps").text, 30, "the last one's complaint")
 
 
+@pytest.mark.rest
 def test_services_with_tls(cluster, certificates, speak_tls):
     environment = certificates.settings(VERIFY_SERVER_CERT="true", VERIFY_IPADD="true")
     speak_tls()

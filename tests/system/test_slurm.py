@@ -109,6 +109,7 @@ END
         scancel --me -n mine -t PD; states $id | cut -c1-9""")) == ["attempt 0", "attempt 1", "none none", "1", "CANCELLED"]
 
 
+@pytest.mark.rest
 def test_the_signal_before_the_limit_and_the_grace_after_it(slurm):
     """A limit is at least a minute. So this submits the definition of a held job again, with a few seconds."""
     folder, number = slurm.shell("""pwd; submit -H -t 1 --signal=B:USR1@%d -o out --wrap='
@@ -180,6 +181,7 @@ def test_a_login_and_a_service_that_is_away(cluster):
 @pytest.mark.root
 @pytest.mark.skipif(not netns.is_possible(), reason="needs network namespaces")
 @pytest.mark.parametrize("kind", ["mpich", "openmpi"])
+@pytest.mark.rest
 def test_mpi_on_four_nodes(cluster, kind):
     with netns.Network():
         output = SlurmCluster(cluster, 4, are_apart=True).shell("""mpicc.%s -o program %s/mpi_program.c; cat > job.sh <<'END'

@@ -117,6 +117,7 @@ def zk():
 
 
 @pytest.mark.skipif(not zookeeper.is_installed(), reason="needs ZooKeeper")
+@pytest.mark.rest
 def test_a_report_has_the_tasks_of_all_masters(zk, cluster):
     first, second = cluster.start_pair(zk)
     agent = cluster.start_agent(first, master_flag=zk.url())
