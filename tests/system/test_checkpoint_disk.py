@@ -251,17 +251,21 @@ def test_too_much_waits_for_a_hanging_sync(cluster, master, sync):
     lasting = start_task(scheduler, "sleep 1000")
     scheduler.wait_update(lasting, "TASK_RUNNING")
     sync("hang")
-    ended = start_task(scheduler, "true")
+    # Its first update makes the disk hang. It ends only after the agent: an executor waits a minute for the last acknowledgement.
+    ended = start_task(scheduler, "while [ ! -e %s ]; do sleep 0.2; done" % cluster.path("go"))
     message = scheduler.encode({
         "type": "MESSAGE", "framework_id": {"value": scheduler.framework_id},
         "message": {"agent_id": {"value": agent_id}, "executor_id": {"value": lasting}, "data": "x" * (48 << 20)}})
-    deadline = time.monotonic() + 120 * PATIENCE
+    sent = 0
     while agent.is_running():
-        assert time.monotonic() < deadline
+        sent += 1
+        assert sent < 600
         post(master.address, "/api/v1/scheduler", message,
-             headers={"Content-Type": scheduler.MEDIA, "Mesos-Stream-Id": scheduler.stream_id})
+             headers={"Content-Type": scheduler.MEDIA, "Mesos-Stream-Id": scheduler.stream_id}, timeout=60)
         time.sleep(0.2)
     assert "the disk does not answer, and too much waits for it" in agent.read_log()
+    with open(cluster.path("go"), "w", encoding="ascii"):
+        pass
     sync("")
     agent.restart()
     cluster.wait_registered(agent)
