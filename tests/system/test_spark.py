@@ -32,7 +32,8 @@ pytestmark = [
 
 def environment(cluster):
     return {**os.environ, "MESOS_NATIVE_JAVA_LIBRARY": java.LIBRARY, "SPARK_LOCAL_IP": "127.0.0.1", "SPARK_HOME": HOME,
-            "PYSPARK_PYTHON": sys.executable, "TMPDIR": cluster.directory, "SPARK_LOCAL_DIRS": cluster.directory}
+            "PYSPARK_PYTHON": sys.executable, "TMPDIR": cluster.directory, "SPARK_LOCAL_DIRS": cluster.directory,
+            "SPARK_DAEMON_JAVA_OPTS": QUICK, "SPARK_SUBMIT_OPTS": QUICK}
 
 
 def start(cluster, command, **variables):
@@ -95,7 +96,7 @@ def test_dynamic_allocation(cluster, master):
     """Executors come and go with the work; what they shuffled stays with the agent's shuffle service."""
     cluster.start_agent(resources="cpus:2;mem:1600;disk:1024")
     port = harness.find_port()
-    options = "-Dspark.shuffle.service.enabled=true -Dspark.shuffle.service.port=%d" % port
+    options = QUICK + " -Dspark.shuffle.service.enabled=true -Dspark.shuffle.service.port=%d" % port
     start(cluster, ["spark-class", "org.apache.spark.deploy.mesos.MesosExternalShuffleService"], SPARK_DAEMON_JAVA_OPTS=options)
     wait_for(lambda: listens(port), 60, "the shuffle service")
     finish(submit(cluster, master.address, cluster.path("mark"), **{
@@ -145,6 +146,7 @@ class Dispatcher:
             "spark.submit.deployMode": "cluster", "spark.master.rest.enabled": "true", "spark.mesos.executor.home": self.home,
             "spark.driver.memory": "512m", "spark.cores.max": "1", "spark.scheduler.minRegisteredResourcesRatio": "0", **settings})
         output = process.communicate(timeout=120 * PATIENCE)[0]
+        assert '"submissionId"' in output, output
         return next(line.split('"')[3] for line in output.splitlines() if '"submissionId"' in line)
 
     def state(self, submission):
