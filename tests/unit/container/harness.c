@@ -292,12 +292,23 @@ int world_launch(struct world *w, const struct order *order)
     return 0;
 }
 
+static bool is_reached(const struct world *w)
+{
+    return w->launched >= w->want_launched && w->terminated >= w->want_terminated;
+}
+
+// Waits for as long as containers start or end: hundreds take minutes in a busy user-mode Linux.
 static void run(struct world *w, const char *what)
 {
-    env_timer_set(w->env, &w->timer, PATIENCE_NS);
-    int status = env_run(w->env);
+    int status;
+    size_t before;
+    do {
+        before = w->launched + w->terminated;
+        env_timer_set(w->env, &w->timer, PATIENCE_NS);
+        status = env_run(w->env);
+    } while (status != 0 && w->launched + w->terminated > before && !is_reached(w));
     env_timer_cancel(w->env, &w->timer);
-    if (status != 0) {
+    if (!is_reached(w)) {
         fail_msg("waited too long for %s: %zu accepted, %zu launched, %zu terminated", what,
                  w->accepted, w->launched, w->terminated);
     }
@@ -411,7 +422,7 @@ size_t world_count_processes(const struct world *w)
 void world_wait_processes(struct world *w, size_t least)
 {
     size_t count = world_count_processes(w);
-    for (int tries = 0; tries < 100 && count < least; tries++) {
+    for (int tries = 0; tries < 3000 && count < least; tries++) {
         world_sleep(w, 20 * NS_PER_MS);
         count = world_count_processes(w);
     }

@@ -178,13 +178,16 @@ static void test_memory_raised(void **state)
         world_end(w);
         skip();
     }
-    world_launch(w, &(struct order){.id = "grow",
-                                    .shell = "sleep 0.3; exec " HOG " 80",
-                                    .resources = "cpus:1;mem:40"});
+    world_launch(w,
+                 &(struct order){.id = "grow",
+                                 .shell = "until [ -e go ]; do sleep 0.02; done; exec " HOG " 80",
+                                 .resources = "cpus:1;mem:40"});
     world_wait_launched(w, 1);
     assert_int_equal(world_update(w, "grow", "cpus:1;mem:128", &no_limits), 0);
     // A running container's hard limit is never lowered.
     assert_int_equal(world_update(w, "grow", "cpus:1;mem:40", &no_limits), 0);
+    const char *go = arena_printf(w->arena, "%s/go", world_sandbox(w, "grow"));
+    assert_int_equal(file_write(go, "", 0, NULL), 0);
     world_wait_all(w);
     struct outcome *o = world_outcome(w, "grow");
     assert_false(o->has_reason);
@@ -430,8 +433,13 @@ static void test_usage(void **state)
                         .id = "busy",
                         .shell = "i=0; while [ $i -lt 100000 ]; do i=$((i+1)); done; sleep 1000"});
     world_wait_launched(w, 1);
-    world_sleep(w, 1500 * NS_PER_MS);
     Mesos__V1__ResourceStatistics *statistics = usage(w, "busy");
+    for (int i = 0; i < 600; i++) {
+        if (statistics->cpus_user_time_secs > 0.02 && statistics->mem_rss_bytes > 50000)
+            break;
+        world_sleep(w, 100 * NS_PER_MS);
+        statistics = usage(w, "busy");
+    }
     assert_true(statistics->has_cpus_user_time_secs && statistics->cpus_user_time_secs > 0.02);
     assert_true(statistics->has_mem_rss_bytes && statistics->mem_rss_bytes > 50000);
     assert_int_equal(statistics->mem_limit_bytes, 64 << 20);

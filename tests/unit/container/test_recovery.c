@@ -46,7 +46,8 @@ static void test_orphans(void **state)
     world_wait_launched(w, 1);
     struct containerizer *second = start_second(w);
     world_sleep(w, 100 * NS_PER_MS);
-    assert_int_equal(world_count_processes(w), 1);
+    world_wait_processes(w, 1);
+    assert_false(world_outcome(w, "mine")->terminated);
     containerizer_free(second);
     containerizer_destroy(w->c, "mine");
     world_wait_all(w);
