@@ -284,6 +284,10 @@ static void put_overview(struct buf *out, const struct master_dashboard *d,
     json_begin(&w, out);
     json_object_open(&w);
     put_self(&w, d->server);
+    // The page does not read this any more, but a release had it.
+    json_key_bool(&w, "guarded",
+                  api_router_is_closed(d->server->router, API_REALM_READWRITE) &&
+                      api_router_is_closed(d->server->router, API_REALM_SCHEDULER));
     // List all masters, so that a page whose master has died knows where to ask.
     json_key(&w, "masters");
     json_array_open(&w);
