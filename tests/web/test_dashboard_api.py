@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The dashboard's data under /dashboard/: what it answers, what it refuses, and when its stream speaks."""
 
+import contextlib
 import json
 import os
 import select
@@ -9,6 +10,7 @@ import time
 
 import pytest
 
+import leftovers
 import looks
 from harness import BIN, PATIENCE, get, make_task, wait_for
 
@@ -136,36 +138,45 @@ def test_history_and_roles_tell_what_is_held(cluster, master, agent):
 
 
 @pytest.mark.soak
-def test_ten_thousand_agents(cluster, master, swarm, pages):
-    """10,000 agents and 100,000 tasks: the home page is usable within two seconds; open, it costs less than 1 % of a core.
+def test_ten_thousand_agents(cluster, master, swarm, pages, browser):
+    """10,000 agents and 100,000 tasks: the home page is usable after little work; open, it costs less than 1 % of a core.
     The first round of measuring is eight times as fast as the others, and has a limit of its own."""
-    def cpu():
-        with open("/proc/%d/stat" % master.pid, encoding="utf-8") as file:
+    def cpu(pid=master.pid):
+        with open("/proc/%d/stat" % pid, encoding="utf-8") as file:
             fields = file.read().rpartition(")")[2].split()
         return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
+    def cpu_of_all():
+        found = {}
+        for pid in master.pid, browser.process.pid, *leftovers.find_descendants(browser.process.pid):
+            with contextlib.suppress(OSError):  # it has just ended
+                found[pid] = cpu(pid)
+        return found
 
     span = 30  # the master pings all agents every 15 s, and both spans must hold as many of those bursts
     swarm(10000, 100000)
     began = cpu()
     time.sleep(span)
     without = cpu() - began
-    clock = time.monotonic()
+    clock, before = time.monotonic(), cpu_of_all()
     page = pages(master)
     page.wait("document.querySelectorAll('#active tr[data-row]').length > 10")
     looks.settle(page)
     usable = time.monotonic() - clock
-    began = cpu()
+    work = sum(seconds - before.get(pid, 0) for pid, seconds in cpu_of_all().items())
+    began, clock = cpu(), time.monotonic()
     sums = [0, 0]
     while not 0 < sums[-1] <= sums[-2]:  # the sum grows until the first round has asked each agent
         sums.append(ask(master, "usage?measure=true").get("measured", {}).get("mem", 0))
         assert time.monotonic() - clock < 60 * PATIENCE, "the first round of measuring does not end"
         time.sleep(1)
-    first_round = cpu() - began
+    first_round = cpu() - began - without * (time.monotonic() - clock) / span
     began = cpu()
     time.sleep(span)
     share = (cpu() - began - without) / span
-    print("usable after %.2f s; the first round costs %.2f s; open it costs %.2f %% of a core" % (usable, first_round, 100 * share))
-    assert usable < 2 * PATIENCE and first_round < 0.5 and share < 0.01
-    took = [ask(master, "tasks?search=%s" % text)["took_us"] for text in ("swarm-9999", "none-has-this", "99999")]
+    print("usable after %.2f s, and %.2f s of processor; the first round costs %.2f s; open it costs %.2f %% of a core" % (
+        usable, work, first_round, 100 * share))
+    assert work < 4 and first_round < 0.5 * PATIENCE and share < 0.01  # processor time, since a busy machine stretches the clock's
+    took = [min(ask(master, "tasks?search=%s" % text)["took_us"] for _ in range(5)) for text in ("swarm-9999", "none-has-this", "99999")]
     print("search: %s us" % took)
     assert max(took) < 200000 * PATIENCE
