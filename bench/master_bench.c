@@ -18,7 +18,7 @@
 
 #include "base/check.h"
 #include "base/mem.h"
-#include "masterd/v0.h"
+#include "masterd/views/v0.h"
 #include "wire/wire.h"
 
 struct bench {

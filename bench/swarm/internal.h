@@ -13,7 +13,7 @@
 #include "env/env.h"
 #include "net/link.h"
 #include "proto/link.pb-c.h"
-#include "replica/leader_watch.h"
+#include "replica/follow/leader_watch.h"
 #include "swarm/stats.h"
 #include "swarm/swarm.h"
 #include "swarm/watch.h"

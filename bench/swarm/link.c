@@ -11,7 +11,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "net/address.h"
-#include "replica/master_list.h"
+#include "replica/follow/master_list.h"
 #include "swarm/internal.h"
 #include "wire/wire.h"
 

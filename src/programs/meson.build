@@ -71,7 +71,7 @@ programs += {
   },
 }
 programs += {
-  'mesos-execute': {'sources': files('mesos_execute.c'), 'dependencies': [cli_dep]},
+  'mesos-execute': {'sources': files('mesos_execute.c'), 'dependencies': [execute_dep]},
 }
 programs += {
   'mesos-mpirun': {'sources': files('mesos_mpirun.c'), 'dependencies': [mpirun_dep]},

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "cli/execute.h"
+#include "execute/execute.h"
 
 int main(int argc, char **argv)
 {

@@ -17,9 +17,9 @@
 #include "base/text.h"
 #include "net/address.h"
 #include "net/tls.h"
-#include "replica/election.h"
-#include "replica/leader_watch.h"
-#include "replica/master_list.h"
+#include "replica/follow/leader_watch.h"
+#include "replica/follow/master_list.h"
+#include "replica/zookeeper/election.h"
 
 enum { EXIT_NOT_WITHIN_TIME = 255 };
 

@@ -9,7 +9,7 @@
 #include "base/check.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "replica/master_list.h"
+#include "replica/follow/master_list.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -2,7 +2,7 @@
 //
 // The list of a group's members. Each name that is accepted parses back to itself.
 
-#include "replica/member_names.h"
+#include "replica/member/member_names.h"
 
 #include <string.h>
 

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "agentd/handover.h"
+#include "agentd/takeover/handover.h"
 #include "base/check.h"
 #include "base/fd.h"
 #include "base/mem.h"

@@ -5,7 +5,7 @@
 #include <stdint.h>
 
 #include "base/check.h"
-#include "masterd/import.h"
+#include "masterd/move/import.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -25,7 +25,7 @@ ORDER = ["base", "wire", "core/model", "core/auth", "core/allocator", "core/mast
          "core/group",
          "io/env", "io/net", "io/libprocess", "io/store", "io/replica", "io/check", "io/container",
          "daemons/api", "daemons/agentd", "daemons/masterd", "daemons/dashboard", "tools/client", "daemons/marathond",
-         "tools/executor", "tools/cli", "tools/mpirun", "tools/slurm", "tools/libmesos", "programs"]
+         "tools/executor", "tools/cli", "tools/execute", "tools/mpirun", "tools/slurm", "tools/libmesos", "programs"]
 # By the name that includes have for it.
 RANKS = {"proto": -1} | {os.path.basename(room): rank for rank, room in enumerate(ORDER)}
 
@@ -86,7 +86,7 @@ def check_gate():
     doors = {r"->handler?\(": ("src/io/net/conn.c", "src/daemons/api/router.c", "src/daemons/api/v1_common.c"),
              r"http_guard\(": ("src/io/net/request.c", "src/daemons/api/router.c", "src/daemons/api/gate.c"),
              # The domain socket hands on two paths, and refuses the others. What mesos-mpirun serves is no API.
-             r"http_server_new\((?![^;]*api_router_dispatch)": ("src/io/net/server.c", "src/daemons/agentd/domain_socket.c", "src/tools/mpirun/serve.c")}
+             r"http_server_new\((?![^;]*api_router_dispatch)": ("src/io/net/server.c", "src/daemons/agentd/executors/domain_socket.c", "src/tools/mpirun/serve.c")}
     return ["%s: %s leads past the gate" % (path, match.group(0)) for path in find_sources(("src",), (".c",))
             for door, files in doors.items() if path not in files for match in re.finditer(door, read(path))]
 

@@ -3,7 +3,7 @@
 // How agents and frameworks find the leading master: the real election, which only watches. While
 // ZooKeeper is away they keep the leader that they know.
 
-#include "replica/election.h"
+#include "replica/zookeeper/election.h"
 #include "sim/process.h"
 
 enum { PORT_BASE = 5050 };

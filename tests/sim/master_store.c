@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/text.h"
-#include "replica/store_zookeeper.h"
+#include "replica/zookeeper/store_zookeeper.h"
 #include "sim/process.h"
 
 // What the store was asked to make durable.

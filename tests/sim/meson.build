@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # The real election and the real store in ZooKeeper, over the simulator's env.h, zk.h and zookeeper.h.
-sim_driven_lib = static_library('meseta-sim-driven', files('../../src/io/replica/election.c', '../../src/io/replica/peers.c',
-    '../../src/io/store/store.c', '../../src/io/replica/zk_url.c', '../../src/io/replica/zookeeper.c'),
+sim_driven_lib = static_library('meseta-sim-driven', files('../../src/io/replica/zookeeper/election.c', '../../src/io/replica/zookeeper/peers.c',
+    '../../src/io/store/store.c', '../../src/io/replica/zookeeper/zk_url.c', '../../src/io/replica/zookeeper/zookeeper.c'),
   include_directories: inc, c_args: '-DSTEPS_ARE_NOT_COUNTED', dependencies: [wire_dep])
 sim_inc = [inc, include_directories('..')]
 sim_lib = static_library('meseta-sim', files('agent_disk.c', 'agent_host.c', 'agent_look.c', 'checks.c', 'container.c', 'detector.c', 'disk.c',

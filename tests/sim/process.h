@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A simulated process, as the code that lives on src/io/env sees it: this is its `struct env`. The
-// real election and the real store of src/io/replica/zookeeper.c run on it unchanged. Its timers
-// and hooks stand still while the process is stopped.
+// real election and the real store of src/io/replica/zookeeper/zookeeper.c run on it unchanged. Its
+// timers and hooks stand still while the process is stopped.
 
 #pragma once
 

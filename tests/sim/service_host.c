@@ -11,8 +11,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "replica/election.h"
-#include "replica/store_zookeeper.h"
+#include "replica/zookeeper/election.h"
+#include "replica/zookeeper/store_zookeeper.h"
 #include "sim/ledger.h"
 #include "sim/process.h"
 

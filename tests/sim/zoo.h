@@ -3,9 +3,10 @@
 // A model of ZooKeeper: an ensemble of three servers, whose trees follow the leader's with some
 // lag; sessions that expire when they were not heard of; ephemeral and sequential znodes; watches
 // of children; versions, and multis that apply whole or not at all. Its clients are the real
-// election and the real store, which call <zookeeper/zookeeper.h> and src/io/replica/zk.h:
-// zoo_client.c answers in the place of libzookeeper and zk.c. What is modelled are the sessions and
-// the data, not how the servers agree: without two of three they serve nobody.
+// election and the real store, which call <zookeeper/zookeeper.h> and
+// src/io/replica/zookeeper/zk.h: zoo_client.c answers in the place of libzookeeper and zk.c. What
+// is modelled are the sessions and the data, not how the servers agree: without two of three they
+// serve nobody.
 
 #pragma once
 

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What src/io/replica/zk.h and libzookeeper promise to their users, over a simulated connection to
-// the model of the ensemble. Answers come in the order of the requests; a connection that is lost
-// fails those that are under way, whether they were applied or not; the session lives on until the
-// ensemble, or our own patience, ends it.
+// What src/io/replica/zookeeper/zk.h and libzookeeper promise to their users, over a simulated
+// connection to the model of the ensemble. Answers come in the order of the requests; a connection
+// that is lost fails those that are under way, whether they were applied or not; the session lives
+// on until the ensemble, or our own patience, ends it.
 
 #include <errno.h>
 #include <string.h>
 
-#include "replica/zk.h"
+#include "replica/zookeeper/zk.h"
 #include "sim/process.h"
 #include "sim/zoo.h"
 

@@ -107,7 +107,7 @@ struct agent_executor {
     Mesos__V1__TaskState pending_state;
     Mesos__V1__TaskStatus__Reason pending_reason;
     char *pending_message;
-    // For the shell, which checks who calls in this executor's name (agentd/caller.c).
+    // For the shell, which checks who calls in this executor's name (agentd/executors/caller.c).
     struct {
         bool uses_token;
         char address[64]; // of its last SUBSCRIBE

@@ -18,8 +18,8 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "env/own_address.h"
-#include "replica/master_list.h"
-#include "replica/zk.h"
+#include "replica/follow/master_list.h"
+#include "replica/zookeeper/zk.h"
 
 static void tell_core(struct agent_daemon *d)
 {

@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-#include "agentd/v1.h"
+#include "agentd/v1/v1.h"
 
 static const char *user_of(const struct agent_executor *e)
 {

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "agentd/daemon.h"
-#include "agentd/v1.h"
+#include "agentd/v1/v1.h"
 #include "base/check.h"
 #include "base/mem.h"
 #include "wire/wire.h"

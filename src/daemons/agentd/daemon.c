@@ -10,7 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "agentd/v1.h"
+#include "agentd/v1/v1.h"
 #include "api/daemon_flags.h"
 #include "base/check.h"
 #include "base/fd.h"
@@ -269,7 +269,7 @@ static void on_link_message(void *ctx, const Meseta__Link__ToAgent *message)
 {
     struct agent_daemon *d = daemon_cast(ctx);
     if (message->ping != NULL && message->ping->wants_usage)
-        agent_usage_report(d);
+        agent_measured_report(d);
     else
         agent_held_receive(d, message);
     agent_daemon_touch(d);
@@ -627,7 +627,7 @@ struct agent_daemon *agent_daemon_free(struct agent_daemon *d)
     agent_held_drop(d);
     agent_volumes_drop(d);
     agent_readiness_free(d);
-    agent_usage_free(d);
+    agent_measured_free(d);
     agent_leftovers_free(d);
     agent_address_forget(d);
     program_cancel(d->shutdown_question);

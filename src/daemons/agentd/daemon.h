@@ -87,7 +87,7 @@ struct agent_daemon {
     struct agent_oversubscription *oversubscription;
     struct agent_readiness *readiness;
     struct agent_images *images;
-    struct agent_usage *usage;         // NULL until the master asks
+    struct agent_measured *usage;      // NULL until the master asks
     struct agent_leftovers *leftovers; // while they are handed to the core
 };
 
@@ -190,9 +190,9 @@ char *agent_survivors_read_ip(const struct agent_daemon *daemon);
 // running executor can reach this agent; -EBUSY: the agent's settings would lock one out.
 int agent_survivors_admit(struct agent_daemon *daemon, struct error *err);
 
-// ---- usage.c ----
-void agent_usage_report(struct agent_daemon *daemon);
-void agent_usage_free(struct agent_daemon *daemon);
+// ---- measured.c ----
+void agent_measured_report(struct agent_daemon *daemon);
+void agent_measured_free(struct agent_daemon *daemon);
 
 // ---- images.c ----
 void agent_images_new(struct agent_daemon *daemon);
@@ -362,8 +362,8 @@ struct agent_link_callbacks {
     void (*on_message)(void *ctx, const Meseta__Link__ToAgent *message);
     void (*on_close)(void *ctx);
 };
-// `master` is in any form that replica/leader_watch.h takes. The link connects, follows redirects
-// to the leader, and reconnects after each failure.
+// `master` is in any form that replica/follow/leader_watch.h takes. The link connects, follows
+// redirects to the leader, and reconnects after each failure.
 int agent_link_new(struct env *env, const char *master, int64_t zk_session_timeout_ns,
                    const struct agent_link_callbacks *callbacks, void *ctx,
                    struct agent_link **ret_link, struct error *err);

@@ -6,7 +6,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "agentd/v1.h"
+#include "agentd/v1/v1.h"
 #include "api/timing.h"
 #include "base/log.h"
 #include "base/mem.h"

@@ -2,7 +2,8 @@
 //
 // The agent's end of the link: finds the leading master and stays connected to it. A master that
 // does not lead redirects the agent to the leader. When the connection breaks, the agent tries
-// again, with back-off. It moves when its watch (replica/leader_watch.h) reports another leader.
+// again, with back-off. It moves when its watch (replica/follow/leader_watch.h) reports another
+// leader.
 
 #include <errno.h>
 #include <string.h>
@@ -15,8 +16,8 @@
 #include "base/text.h"
 #include "net/link.h"
 #include "net/tls_session.h"
-#include "replica/leader_watch.h"
-#include "replica/master_list.h"
+#include "replica/follow/leader_watch.h"
+#include "replica/follow/master_list.h"
 #include "wire/wire.h"
 
 #define RETRY_MIN_NS (50 * NS_PER_MS)

@@ -8,8 +8,8 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "replica/master_list.h"
-#include "replica/member.h"
+#include "replica/follow/master_list.h"
+#include "replica/member/member.h"
 
 #define REFUSAL_NS NS_PER_S // as for other logins, a wrong secret is answered late
 

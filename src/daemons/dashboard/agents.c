@@ -2,7 +2,7 @@
 //
 // Agents for the dashboard: the table, and one agent with the frameworks that use it. Both include
 // agents that are unreachable, or awaited after a failover. The table is made in pieces
-// (masterd/answers.h).
+// (masterd/views/answers.h).
 
 #include <string.h>
 
@@ -10,8 +10,8 @@
 #include "base/check.h"
 #include "base/mem.h"
 #include "dashboard/internal.h"
-#include "masterd/answers.h"
-#include "masterd/sight.h"
+#include "masterd/views/answers.h"
+#include "masterd/views/sight.h"
 #include "model/task_state.h"
 
 enum column { HOST, ID, STATE, TASKS, CPUS, MEM, DISK, GPUS, REGISTERED, CPUS_NOW, MEM_NOW, TOTAL };
@@ -121,7 +121,8 @@ static bool is_found(const struct dashboard_table *table, const struct any_agent
 
 static struct measured measured_of(const struct dashboard_table *table, const struct any_agent *a)
 {
-    return table->usage != NULL ? dashboard_usage_of_agent(table->usage, id_of(a)) : NOT_MEASURED;
+    return table->usage != NULL ? dashboard_measured_of_agent(table->usage, id_of(a))
+                                : NOT_MEASURED;
 }
 
 static double number_key(const struct dashboard_table *table, const struct any_agent *a)

@@ -19,7 +19,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "masterd/sight.h"
+#include "masterd/views/sight.h"
 
 #define TICK_NS (NS_PER_S / 2)
 #define TICK_MAX_NS (10 * NS_PER_S)
@@ -55,7 +55,7 @@ struct master_dashboard {
     struct timer tick; // set while there are listeners
     struct timer sampling;
     struct dashboard_history *history;
-    struct dashboard_usage *usage;
+    struct dashboard_measured *usage;
     uint64_t agent_notices, framework_notices;
 };
 
@@ -322,7 +322,7 @@ const char *dashboard_agent_set(const struct master_server *server, struct arena
                         server->core->agents.count);
 }
 
-struct dashboard_usage *dashboard_usage(const struct master_server *server)
+struct dashboard_measured *dashboard_measured(const struct master_server *server)
 {
     return server->dashboard->usage;
 }
@@ -582,7 +582,7 @@ static void notice(struct master_server *server, const struct master_notice *wha
         break; // the core counts them
     case NOTICE_AGENT_ADDED:
     case NOTICE_AGENT_REMOVED:
-        dashboard_usage_take(d->usage, what->agent, NULL);
+        dashboard_measured_take(d->usage, what->agent, NULL);
         d->agent_notices++;
         break;
     case NOTICE_FRAMEWORK_ADDED:
@@ -596,7 +596,7 @@ static void notice(struct master_server *server, const struct master_notice *wha
 static void take_usage(struct master_server *server, const struct agent *agent,
                        const Meseta__Link__ToMaster__Usage *usage)
 {
-    dashboard_usage_take(server->dashboard->usage, agent, usage);
+    dashboard_measured_take(server->dashboard->usage, agent, usage);
 }
 
 static const struct api_route routes[] = {
@@ -642,7 +642,7 @@ static void open_page(struct master_server *server)
     d->tick.run = look;
     d->sampling.run = sample;
     d->history = dashboard_history_new();
-    d->usage = dashboard_usage_new(server);
+    d->usage = dashboard_measured_new(server);
     list_init(&d->listeners);
     list_init(&d->audiences);
     env_timer_set(server->env, &d->sampling, NS_PER_S);
@@ -662,7 +662,7 @@ static void close_page(struct master_server *server)
     env_timer_cancel(server->env, &d->tick);
     env_timer_cancel(server->env, &d->sampling);
     dashboard_history_free(d->history);
-    dashboard_usage_free(d->usage);
+    dashboard_measured_free(d->usage);
     mem_free(d);
     server->dashboard = NULL;
 }

@@ -6,7 +6,7 @@
 
 #include "api/v0_json.h"
 #include "dashboard/internal.h"
-#include "masterd/sight.h"
+#include "masterd/views/sight.h"
 #include "model/framework.h"
 #include "wire/wire.h"
 
@@ -87,7 +87,7 @@ static const char *text_key(enum column column, const struct framework *f)
 
 static struct measured measured_of(const struct dashboard_table *table, const struct framework *f)
 {
-    return table->usage != NULL ? dashboard_usage_of_framework(table->usage, table->reader, f)
+    return table->usage != NULL ? dashboard_measured_of_framework(table->usage, table->reader, f)
                                 : NOT_MEASURED;
 }
 

@@ -2,7 +2,7 @@
 //
 // The dashboard's heat map: how full each agent is, as one character per agent and resource, sorted
 // by host. Pages ask for it after every change, so it is made in pieces and shared
-// (masterd/answers.h).
+// (masterd/views/answers.h).
 
 #include <string.h>
 
@@ -10,7 +10,7 @@
 #include "base/mem.h"
 #include "base/tree.h"
 #include "dashboard/internal.h"
-#include "masterd/answers.h"
+#include "masterd/views/answers.h"
 
 enum { RESOURCE_COUNT = 4 };
 static const char *const resource_names[RESOURCE_COUNT] = {"cpus", "mem", "disk", "gpus"};

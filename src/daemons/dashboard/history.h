@@ -4,7 +4,7 @@
 
 #pragma once
 
-#include "masterd/v0.h"
+#include "masterd/views/v0.h"
 
 #define DASHBOARD_HISTORY_INTERVAL_NS (10 * NS_PER_S)
 

@@ -6,9 +6,9 @@
 
 #pragma once
 
-#include "dashboard/usage.h"
-#include "masterd/page.h"
-#include "masterd/v0.h"
+#include "dashboard/measured.h"
+#include "masterd/views/page.h"
+#include "masterd/views/v0.h"
 
 // ---- query.c ----
 enum { DASHBOARD_TERMS_MAX = 8, DASHBOARD_LIMIT_MAX = 1000 };
@@ -39,7 +39,7 @@ bool dashboard_query_read(struct http_request *r, const struct dashboard_column 
 
 // In page_query.filter: the rows have measured use. Answers are shared, so the query must say that.
 #define DASHBOARD_MEASURES (1u << 30)
-// Sets that bit if dashboard_usage_want allows it.
+// Sets that bit if dashboard_measured_want allows it.
 void dashboard_query_measure(struct master_server *server, struct http_request *r,
                              const char *agent_id, struct page_query *query);
 
@@ -47,7 +47,7 @@ struct dashboard_table {
     struct page page;
     const struct master *m;
     const struct principal *reader;
-    const struct dashboard_usage *usage;    // NULL: the rows have no measured use
+    const struct dashboard_measured *usage; // NULL: the rows have no measured use
     const char *terms[DASHBOARD_TERMS_MAX]; // in lower case; a row must contain each
     size_t term_count;
     size_t total, matched; // rows before and after the search
@@ -97,7 +97,7 @@ const char *dashboard_agent_state(const struct agent *a);
 double dashboard_agent_share(const struct agent *a, const char *name);
 
 // ---- dashboard.c ----
-struct dashboard_usage *dashboard_usage(const struct master_server *server);
+struct dashboard_measured *dashboard_measured(const struct master_server *server);
 // A text that changes whenever an agent registers or goes; in the arena.
 const char *dashboard_agent_set(const struct master_server *server, struct arena *arena);
 // Requires GET, and a leader that has read its registry. Responds when it returns false.

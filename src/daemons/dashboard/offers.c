@@ -3,7 +3,7 @@
 // GET /dashboard/offers: what frameworks are offered at the moment, searched, sorted and paged.
 
 #include "dashboard/internal.h"
-#include "masterd/sight.h"
+#include "masterd/views/sight.h"
 
 enum column { ID, FRAMEWORK, AGENT, ROLE, CPUS, MEM, DISK, GPUS };
 

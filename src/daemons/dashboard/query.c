@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the dashboard's tables add to a page (masterd/page.h): parsing the query, searching, and
-// measuring what a response cost.
+// What the dashboard's tables add to a page (masterd/views/page.h): parsing the query, searching,
+// and measuring what a response cost.
 
 #include <string.h>
 #include <time.h>
@@ -109,7 +109,7 @@ bool dashboard_query_read(struct http_request *r, const struct dashboard_column 
 void dashboard_query_measure(struct master_server *server, struct http_request *r,
                              const char *agent_id, struct page_query *query)
 {
-    if (dashboard_usage_want(dashboard_usage(server), r, agent_id))
+    if (dashboard_measured_want(dashboard_measured(server), r, agent_id))
         query->filter |= DASHBOARD_MEASURES;
 }
 
@@ -151,7 +151,8 @@ void *dashboard_table_new(const struct page_kind *kind, const char *parameter,
 {
     struct dashboard_table *table = page_new(kind, parameter);
     table->m = server->core;
-    table->usage = table->page.query.filter & DASHBOARD_MEASURES ? dashboard_usage(server) : NULL;
+    table->usage =
+        table->page.query.filter & DASHBOARD_MEASURES ? dashboard_measured(server) : NULL;
     table->reader = reader;
     CHECK(split_terms(table->page.arena, table->page.query.texts[DASHBOARD_SEARCH], table->terms,
                       &table->term_count));

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Roles for the dashboard, each with only its own resources; the page adds up the tree. Made in
-// pieces (masterd/answers.h).
+// pieces (masterd/views/answers.h).
 
 #include "api/rope.h"
 #include "base/mem.h"
 #include "dashboard/internal.h"
-#include "masterd/answers.h"
-#include "masterd/role_tree.h"
+#include "masterd/views/answers.h"
+#include "masterd/views/role_tree.h"
 #include "model/value.h"
 
 struct roles {

@@ -9,7 +9,7 @@
 
 #include "base/text.h"
 #include "dashboard/internal.h"
-#include "masterd/answers.h"
+#include "masterd/views/answers.h"
 
 enum { TEXT_PREFIX = DASHBOARD_SEARCH + 1, TEXT_UNTIL };
 enum { ROWS_MAX = 20000 }; // those with the most memory
@@ -41,7 +41,7 @@ static void add_task(struct sums *s, const struct task *t)
     const char *id = t->executor_id != NULL ? t->executor_id : t->id;
     if (table->usage == NULL || (prefix != NULL && !text_starts_with(id, prefix)) || !is_first(t))
         return;
-    struct measured use = dashboard_usage_of_task(table->usage, table->reader, t);
+    struct measured use = dashboard_measured_of_task(table->usage, table->reader, t);
     if (use.millicpus < 0 && use.mem_kib < 0)
         return;
     const char *end = until != NULL ? strstr(id, until) : NULL;
@@ -129,7 +129,7 @@ void dashboard_sums(void *ctx, struct http_request *r)
     json_begin(&w, &out);
     json_object_open(&w);
     if (query.filter & DASHBOARD_MEASURES)
-        measured_put(&w, dashboard_usage_of_cluster(dashboard_usage(server)));
+        measured_put(&w, dashboard_measured_of_cluster(dashboard_measured(server)));
     json_object_close(&w);
     api_respond_json(r, &out);
 }

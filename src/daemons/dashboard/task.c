@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "dashboard/internal.h"
-#include "masterd/sight.h"
+#include "masterd/views/sight.h"
 #include "proto/master.pb-c.h"
 
 // Adds the task to a list that has room for it, if it exists and the client may see it.

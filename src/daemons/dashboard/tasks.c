@@ -2,13 +2,13 @@
 //
 // GET /dashboard/tasks: active, unreachable and completed tasks in one table. The master searches,
 // sorts and pages it, so that the browser need not hold 100,000 tasks. It is made in pieces
-// (masterd/answers.h), and only the tasks on the page are written.
+// (masterd/views/answers.h), and only the tasks on the page are written.
 
 #include <string.h>
 
 #include "base/text.h"
 #include "dashboard/internal.h"
-#include "masterd/answers.h"
+#include "masterd/views/answers.h"
 #include "model/task_state.h"
 
 // In page_query.texts: a task must have each of these that is not NULL.
@@ -150,7 +150,7 @@ static const char *text_key(enum column column, const struct master *m, const st
 
 static struct measured measured_of(const struct dashboard_table *table, const struct task *t)
 {
-    return table->usage != NULL ? dashboard_usage_of_task(table->usage, table->reader, t)
+    return table->usage != NULL ? dashboard_measured_of_task(table->usage, table->reader, t)
                                 : NOT_MEASURED;
 }
 

@@ -16,7 +16,7 @@
 #include "marathond/internal.h"
 #include "net/http_client.h"
 #include "proto/master.pb-c.h"
-#include "replica/member.h"
+#include "replica/member/member.h"
 #include "wire/wire.h"
 
 #define SEARCH_NS (600 * NS_PER_S)

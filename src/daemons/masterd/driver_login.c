@@ -20,7 +20,7 @@
 #include "base/text.h"
 #include "libprocess/message.h"
 #include "masterd/drivers.h"
-#include "masterd/old_agents.h"
+#include "masterd/move/old_agents.h"
 #include "proto/libprocess.pb-c.h"
 #include "wire/wire.h"
 

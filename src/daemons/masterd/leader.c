@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Tells clients who leads, and which masters there are (replica/master_list.h). A client's request
-// waits here until that changes. Waiting requests are answered a few per turn, so the agents of a
-// new leader arrive no faster than its loop turns.
+// Tells clients who leads, and which masters there are (replica/follow/master_list.h). A client's
+// request waits here until that changes. Waiting requests are answered a few per turn, so the
+// agents of a new leader arrive no faster than its loop turns.
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -12,7 +12,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "masterd/internal.h"
-#include "replica/master_list.h"
+#include "replica/follow/master_list.h"
 
 #define CHECK_NS NS_PER_S // how often the masters are listed, and old requests answered
 // The loss of a leader is told only after this time. A successor usually comes first, and each

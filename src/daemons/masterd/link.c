@@ -12,7 +12,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "masterd/old_agents.h"
+#include "masterd/move/old_agents.h"
 #include "net/link.h"
 #include "wire/raw.h"
 #include "wire/wire.h"

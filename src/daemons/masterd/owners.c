@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "masterd/sight.h"
-#include "masterd/v0.h"
+#include "masterd/views/sight.h"
+#include "masterd/views/v0.h"
 
 static void add(struct owners *o, const struct framework *f, const char *executor_id,
                 const char *user, bool is_seen)

@@ -15,7 +15,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "masterd/owners.h"
-#include "masterd/sight.h"
+#include "masterd/views/sight.h"
 #include "proto/agent.pb-c.h"
 #include "wire/json_tree.h"
 

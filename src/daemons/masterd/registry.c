@@ -10,8 +10,8 @@
 
 #include "api/rope.h"
 #include "base/mem.h"
-#include "masterd/answers.h"
-#include "masterd/v0.h"
+#include "masterd/views/answers.h"
+#include "masterd/views/v0.h"
 #include "proto/registry.pb-c.h"
 #include "wire/wire.h"
 

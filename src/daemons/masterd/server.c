@@ -11,12 +11,12 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "masterd/answers.h"
-#include "masterd/ended.h"
 #include "masterd/internal.h"
-#include "masterd/move.h"
-#include "masterd/old_agents.h"
+#include "masterd/move/move.h"
+#include "masterd/move/old_agents.h"
+#include "masterd/usage/ended.h"
 #include "masterd/v1.h"
+#include "masterd/views/answers.h"
 
 enum { REQUESTS_AT_AGENT_MAX = 50 }; // forwarded to one agent at a time
 

@@ -7,8 +7,8 @@
 //   mounts in these two and in its sandbox, and cgroups in hierarchies that this agent does not use
 //
 // PATH is the id, or "A/containers/B" for the nested container "A.B". The runtime directories are
-// moved there when the agent takes over (src/daemons/agentd/handover.h). The roots stay where they
-// are, because an executor that is starting its task needs their paths.
+// moved there when the agent takes over (src/daemons/agentd/takeover/handover.h). The roots stay
+// where they are, because an executor that is starting its task needs their paths.
 
 #pragma once
 

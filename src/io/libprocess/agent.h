@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Translates between the messages of an agent of Apache Mesos and those of the agent link
-// (proto/link.proto). src/daemons/masterd/old_agents.c keeps the state.
+// (proto/link.proto). src/daemons/masterd/move/old_agents.c keeps the state.
 
 #pragma once
 

@@ -7,11 +7,11 @@ if not zookeeper_lib_dep.found()
   assert(cc.has_function('zookeeper_interest', prefix: '#include <zookeeper/zookeeper.h>', dependencies: zookeeper_lib_dep),
     'ZooKeeper\'s single-threaded C library is missing (Debian: libzookeeper-st-dev).')
 endif
-zk_lib = static_library('meseta-zk', files('zk.c', 'zk_servers.c', 'zk_url.c'), include_directories: inc,
+zk_lib = static_library('meseta-zk', files('zookeeper/zk.c', 'zookeeper/zk_servers.c', 'zookeeper/zk_url.c'), include_directories: inc,
   dependencies: [env_dep, zookeeper_lib_dep])
 zk_dep = declare_dependency(link_with: zk_lib, include_directories: inc, dependencies: [env_dep, zookeeper_lib_dep])
 
-election_lib = static_library('meseta-election', files('election.c', 'find.c', 'list_watch.c', 'master_list.c', 'list.c', 'peers.c', 'leader_watch.c'), include_directories: inc,
+election_lib = static_library('meseta-election', files('zookeeper/election.c', 'zookeeper/find.c', 'follow/list_watch.c', 'follow/master_list.c', 'zookeeper/list.c', 'zookeeper/peers.c', 'follow/leader_watch.c'), include_directories: inc,
   dependencies: [net_dep, wire_dep, zk_dep])
 election_dep = declare_dependency(link_with: election_lib, include_directories: inc, dependencies: [net_dep, wire_dep, zk_dep])
 
@@ -22,6 +22,9 @@ own_login_dep = declare_dependency(link_with: login_lib, include_directories: in
 # What only masters and services need.
 replica_deps = [election_dep, store_dep, own_login_dep, net_dep, group_dep]
 replica_lib = static_library('meseta-replica',
-  files('announce.c', 'member.c', 'member_links.c', 'member_names.c', 'member_store.c', 'replica.c', 'transfer.c', 'transfer_files.c', 'zookeeper.c'),
+  files(
+  'replica.c', 'transfer.c', 'transfer_files.c',
+  'member/member.c', 'member/member_links.c', 'member/member_names.c', 'member/member_store.c',
+  'zookeeper/announce.c', 'zookeeper/zookeeper.c'),
   include_directories: inc, dependencies: replica_deps)
 replica_dep = declare_dependency(link_with: replica_lib, include_directories: inc, dependencies: replica_deps)

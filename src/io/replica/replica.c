@@ -12,11 +12,11 @@
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "replica/announce.h"
-#include "replica/member.h"
-#include "replica/store_zookeeper.h"
+#include "replica/member/member.h"
 #include "replica/transfer.h"
-#include "replica/zk.h"
+#include "replica/zookeeper/announce.h"
+#include "replica/zookeeper/store_zookeeper.h"
+#include "replica/zookeeper/zk.h"
 #include "store/store_threaded.h"
 
 struct replica {

@@ -20,8 +20,8 @@
 #include "base/error.h"
 #include "env/env.h"
 #include "env/own_address.h"
-#include "replica/election.h"
-#include "replica/member_names.h"
+#include "replica/member/member_names.h"
+#include "replica/zookeeper/election.h"
 #include "store/store.h"
 
 struct member;

@@ -17,7 +17,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
-#include "replica/store_zookeeper.h"
+#include "replica/zookeeper/store_zookeeper.h"
 
 #define MARK_KEY "moved_to_group"
 #define LEAVING "leaving"

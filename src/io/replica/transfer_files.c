@@ -12,7 +12,7 @@
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "replica/member_internal.h"
+#include "replica/member/member_internal.h"
 #include "replica/transfer.h"
 #include "store/backend.h"
 

@@ -14,7 +14,7 @@
 #include "cli/cli_parts.h"
 #include "cli/cli_race.h"
 #include "net/tls.h"
-#include "replica/election.h"
+#include "replica/zookeeper/election.h"
 
 #define STATUS_WAIT_NS (2 * NS_PER_S)  // for a leader, before another member's view is shown
 #define CHANGE_WAIT_NS (10 * NS_PER_S) // the same, before a change is given up

@@ -19,7 +19,7 @@
 #include "base/text.h"
 #include "cli/cli_commands.h"
 #include "cli/cli_installed.h"
-#include "cli/package.h"
+#include "cli/packages/package.h"
 
 #define MASTER_DEFAULT "localhost:5050"
 enum { WIDTH_MIN = 20 };

@@ -18,8 +18,8 @@
 #include "cli/cli_race.h"
 #include "cli/cli_walk.h"
 #include "net/tls.h"
-#include "replica/election.h"
-#include "replica/zk.h"
+#include "replica/zookeeper/election.h"
+#include "replica/zookeeper/zk.h"
 #include "wire/content.h"
 
 #define ELECTION_WAIT_NS (10 * NS_PER_S)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Finds the leader among several masters by asking all of them at once, so that a dead or paused
-// one delays nothing. This is the one-shot form of replica/list_watch.c, on libcurl.
+// one delays nothing. This is the one-shot form of replica/follow/list_watch.c, on libcurl.
 
 #include "cli/cli_race.h"
 

@@ -5,7 +5,7 @@
 #pragma once
 
 #include "cli/cli.h"
-#include "replica/master_list.h"
+#include "replica/follow/master_list.h"
 
 // Parses cli->master, which is no zk:// URL, and sets TLS up for it (cli_master.c).
 int cli_master_list(struct cli *cli, struct master_list *ret_list, struct error *err);

@@ -19,9 +19,9 @@
 #include "net/address.h"
 #include "net/http_client.h"
 #include "net/tls.h"
-#include "replica/election.h"
-#include "replica/leader_watch.h"
-#include "replica/master_list.h"
+#include "replica/follow/leader_watch.h"
+#include "replica/follow/master_list.h"
+#include "replica/zookeeper/election.h"
 
 #define SCHEDULER_TARGET "/api/v1/scheduler"
 #define SCHEDULER_BACKOFF_MIN_NS (100 * NS_PER_MS)

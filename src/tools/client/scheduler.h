@@ -37,7 +37,8 @@ enum scheduler_state {
 };
 
 struct scheduler_options {
-    const char *master; // an address, a list of them, or a ZooKeeper URL (replica/leader_watch.h)
+    const char
+        *master; // an address, a list of them, or a ZooKeeper URL (replica/follow/leader_watch.h)
     enum content_type content;
     // Copied. If it has an `id`, that id is used. NULL with on_ready.
     const Mesos__V1__FrameworkInfo *framework_info;

@@ -17,7 +17,7 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/execute.h"
+#include "execute/execute.h"
 #include "model/resources.h"
 #include "mpirun/job.h"
 #include "wire/wire.h"

@@ -17,7 +17,7 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/execute.h"
+#include "execute/execute.h"
 #include "model/task_state.h"
 #include "mpirun/job.h"
 

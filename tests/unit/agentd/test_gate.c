@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agentd/v1.h"
+#include "agentd/v1/v1.h"
 #include "base/mem.h"
 
 struct world {

@@ -13,7 +13,7 @@
 #include <string.h>
 
 #include "base/buf.h"
-#include "cli/package.h"
+#include "cli/packages/package.h"
 
 static const char *catalogue;
 

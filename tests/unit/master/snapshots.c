@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-#include "masterd/walk.h"
+#include "masterd/views/walk.h"
 
 enum {
     ALL = 1u << RECORD_AGENT | 1u << RECORD_RECOVERED_AGENT | 1u << RECORD_FRAMEWORK |

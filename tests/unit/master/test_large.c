@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "masterd/v0.h"
-#include "masterd/walk.h"
+#include "masterd/views/v0.h"
+#include "masterd/views/walk.h"
 #include "world.h"
 
 enum {

@@ -12,7 +12,7 @@
 #include "api/router.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "masterd/answers.h"
+#include "masterd/views/answers.h"
 #include "net/link.h"
 
 struct world {

@@ -14,7 +14,7 @@
 #include "base/mem.h"
 #include "master/records.h"
 #include "masterd/server.h"
-#include "masterd/v0.h"
+#include "masterd/views/v0.h"
 #include "model/task_details.h"
 #include "net/link.h"
 #include "wire/wire.h"

@@ -15,7 +15,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "replica/election.h"
+#include "replica/zookeeper/election.h"
 
 static Mesos__V1__MasterInfo make_master(void)
 {

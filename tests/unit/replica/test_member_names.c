@@ -12,7 +12,7 @@
 #include <cmocka.h>
 
 #include "base/mem.h"
-#include "replica/member_names.h"
+#include "replica/member/member_names.h"
 
 static void test_a_list_is_spelled_in_one_way(void **state)
 {

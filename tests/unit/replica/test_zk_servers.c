@@ -13,7 +13,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "replica/zk_servers.h"
+#include "replica/zookeeper/zk_servers.h"
 
 static struct env *env;
 static int changes;

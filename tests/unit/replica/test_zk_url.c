@@ -14,7 +14,7 @@
 
 #include "base/fd.h"
 #include "base/mem.h"
-#include "replica/zk.h"
+#include "replica/zookeeper/zk.h"
 
 static void expect(const char *text, const char *servers, const char *credentials, const char *path)
 {

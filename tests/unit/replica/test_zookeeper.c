@@ -15,7 +15,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "replica/store_zookeeper.h"
+#include "replica/zookeeper/store_zookeeper.h"
 
 static const char *url;
 

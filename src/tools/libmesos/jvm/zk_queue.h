@@ -11,7 +11,7 @@
 
 #include "env/env.h"
 #include "libmesos/jvm/future.h"
-#include "replica/zk.h"
+#include "replica/zookeeper/zk.h"
 
 // The limit for a znode's data. ZooKeeper's packets are under 1 MiB, including the path.
 enum { ZK_QUEUE_DATA_MAX = 1024 * 1024 - 4096 };

@@ -1,0 +1,283 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The loop collects ended tasks in a batch, and a thread writes one batch at a time. The master
+// never waits for that. If the disk is too slow or nearly full, rows are dropped and counted.
+
+#include "masterd/usage/ended.h"
+
+#include <errno.h>
+#include <libgen.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "base/fd.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "masterd/views/sight.h"
+#include "store/ended.h"
+#include "wire/wire.h"
+
+#define COLLECT_NS NS_PER_S
+#define PRUNE_NS (3600 * NS_PER_S) // while no task ends
+#define EXIT_PATIENCE_NS (3 * NS_PER_S)
+#define DISK_RESERVE (UINT64_C(64) << 20) // left to the registry and the log
+
+enum { BATCH_COUNT_MAX = 500000, TEXT_SIZE_MAX = 255 };
+
+struct batch {
+    struct env_work work;
+    struct master_ended *owner; // not for the thread
+    struct arena *arena;
+    const char *path;
+    struct ended_limits limits;
+    int64_t now_ms;
+    struct ended_task *tasks;
+    size_t count, capacity;
+    int result;
+    struct error err;
+};
+
+struct master_ended {
+    struct env *env;
+    char *path;
+    struct ended_limits limits;
+    struct batch *open, *writing; // `writing` may be NULL
+    struct arena *scratch;
+    struct timer timer;
+    uint64_t written, dropped;
+    bool is_failing; // that was logged
+};
+
+// ---- the thread ----
+
+static int write_tasks(struct batch *b)
+{
+    const char *folder = dirname(arena_strdup(b->arena, b->path));
+    struct statvfs disk;
+    if (b->count > 0)
+        (void)path_make_directories(folder, 0755, NULL);
+    if (b->count > 0 && statvfs(folder, &disk) == 0 && disk.f_blocks > 0 &&
+        (uint64_t)disk.f_bavail * disk.f_frsize < DISK_RESERVE)
+        return error_set(&b->err, -ENOSPC, "%s: its disk has less than 64MB left", b->path);
+    return ended_add(b->path, b->tasks, b->count, &b->limits, b->now_ms, &b->err);
+}
+
+static void write_batch(struct env_work *work)
+{
+    struct batch *b = CONTAINER_OF(work, struct batch, work);
+    (void)setpriority(PRIO_PROCESS, (id_t)gettid(), 10); // the loop goes first
+    b->result = write_tasks(b);
+    const char *aside = arena_printf(b->arena, "%s.damaged", b->path);
+    if (b->result == -EBADMSG && rename(b->path, aside) == 0) {
+        log_warning("%s; it was moved to %s, and a new one begins", b->err.text, aside);
+        b->result = write_tasks(b);
+    }
+}
+
+static void drop_batch(struct env_work *work)
+{
+    struct batch *b = CONTAINER_OF(work, struct batch, work);
+    arena_free(b->arena);
+    mem_free(b->tasks);
+    mem_free(b);
+}
+
+// ---- the loop ----
+
+static void note_drop(struct master_ended *e, size_t count, const char *why)
+{
+    e->dropped += count;
+    if (!e->is_failing)
+        log_warning("Ended tasks are not recorded: %s", why);
+    e->is_failing = true;
+}
+
+static void on_written(struct env_work *work)
+{
+    struct batch *b = CONTAINER_OF(work, struct batch, work);
+    struct master_ended *e = b->owner;
+    if (b->result < 0) {
+        note_drop(e, b->count, b->err.text);
+    } else if (b->count > 0) {
+        if (e->is_failing)
+            log_info("Ended tasks are recorded again");
+        e->is_failing = false;
+        e->written += b->count;
+    }
+    drop_batch(&TAKE_PTR(e->writing)->work);
+    env_timer_set(e->env, &e->timer, e->open->count > 0 ? COLLECT_NS : PRUNE_NS);
+}
+
+static struct batch *batch_new(struct master_ended *e)
+{
+    struct batch *b = mem_zalloc(sizeof(*b));
+    b->work = (struct env_work){.run = write_batch, .done = on_written, .drop = drop_batch};
+    b->owner = e;
+    b->arena = arena_new(0, 0);
+    b->path = arena_strdup(b->arena, e->path);
+    b->limits = e->limits;
+    return b;
+}
+
+static void start_writing(struct timer *timer, struct instant now)
+{
+    struct master_ended *e = CONTAINER_OF(timer, struct master_ended, timer);
+    e->writing = e->open;
+    e->writing->now_ms = now.wall / NS_PER_MS;
+    e->open = batch_new(e);
+    env_work_start(e->env, ENV_POOL_ENDED, &e->writing->work);
+}
+
+// Copies a text for the batch. Tasks that end together mostly share it with the one `before`.
+static const char *keep(struct batch *b, const char *text, const char *before)
+{
+    text = text != NULL ? text : "";
+    if (before != NULL && strcmp(text, before) == 0)
+        return before;
+    size_t size = strnlen(text, TEXT_SIZE_MAX);
+    while (size > 0 && (text[size] & 0xc0) == 0x80)
+        size--;
+    return arena_strndup(b->arena, text, size);
+}
+
+// An executor writes its own timestamps, and some write nonsense.
+static int64_t to_ms(double seconds, int64_t latest_ms, int64_t otherwise_ms)
+{
+    return seconds > 1e9 && seconds * 1000 <= (double)latest_ms ? (int64_t)(seconds * 1000)
+                                                                : otherwise_ms;
+}
+
+static enum ended_outcome outcome_of(Mesos__V1__TaskState state)
+{
+    switch (state) {
+    case MESOS__V1__TASK_STATE__TASK_FINISHED:
+    case MESOS__V1__TASK_STATE__TASK_KILLED:
+        return ENDED_WELL;
+    case MESOS__V1__TASK_STATE__TASK_LOST:
+    case MESOS__V1__TASK_STATE__TASK_UNREACHABLE:
+        return ENDED_LOST;
+    default:
+        return ENDED_FAILED;
+    }
+}
+
+static void describe(struct master_ended *e, const struct task *t, const char *hostname)
+{
+    struct batch *b = e->open;
+    const Mesos__V1__TaskStatus none = MESOS__V1__TASK_STATUS__INIT, *last = &none;
+    ProtobufCMessage *message;
+    arena_reset(e->scratch);
+    const struct packed *packed = t->status_count > 0 ? t->statuses[t->status_count - 1] : NULL;
+    if (packed != NULL && t->last_state == t->state &&
+        wire_decode_own(&mesos__v1__task_status__descriptor, e->scratch, packed->data, packed->size,
+                        NULL, &message, NULL) == 0)
+        last = (const void *)message;
+    if (last->message != NULL)
+        last->message[strcspn(last->message, "\n")] = '\0';
+    int64_t now_ms = env_now(e->env).wall / NS_PER_MS;
+    int64_t ended_ms = to_ms(last->timestamp, now_ms + 3600000, now_ms);
+    struct ended_task *row = &b->tasks[b->count++];
+    *row = (struct ended_task){
+        .id = keep(b, t->id, NULL),
+        .name = keep(b, t->name, b->count > 1 ? row[-1].name : NULL),
+        .outcome = outcome_of(t->state),
+        .started_ms = to_ms(t->started, ended_ms, ended_ms),
+        .ended_ms = ended_ms,
+        .cpus = resources_scalar(t->resources, "cpus"),
+        .mem = resources_scalar(t->resources, "mem"),
+        .gpus = resources_scalar(t->resources, "gpus"),
+        .used_cpu_ms = t->used.cpu_seconds > 0 ? (int64_t)(t->used.cpu_seconds * 1000.0 + .5) : -1,
+        .used_mem_kib = t->used.mem_mb > 0 ? (int64_t)(t->used.mem_mb * 1024.0) : -1,
+    };
+    AUTO_FREE char *user = master_task_user(t);
+    const char *texts[ENDED_TEXT_COUNT] = {
+        [ENDED_ROLE] = resources_role(t->resources),
+        [ENDED_USER] = user,
+        [ENDED_FRAMEWORK] = t->framework->info->name,
+        [ENDED_FRAMEWORK_ID] = t->framework->id,
+        [ENDED_NODE] = hostname,
+        [ENDED_AGENT_ID] = t->agent_id,
+        [ENDED_STATE] = task_state_name(t->state),
+        [ENDED_REASON] =
+            last->has_reason
+                ? wire_enum_name(&mesos__v1__task_status__reason__descriptor, (int)last->reason)
+                : NULL,
+        [ENDED_MESSAGE] = last->message,
+    };
+    for (size_t i = 0; i < ENDED_TEXT_COUNT; i++)
+        row->texts[i] = keep(b, texts[i], b->count > 1 ? row[-1].texts[i] : NULL);
+}
+
+void master_ended_add(void *ctx, const struct task *task, const char *hostname)
+{
+    struct master_ended *e = ((struct master_server *)ctx)->ended;
+    if (e == NULL)
+        return;
+    struct batch *b = e->open;
+    if (b->count == BATCH_COUNT_MAX) {
+        note_drop(e, 1, "the disk is too slow");
+        return;
+    }
+    if (b->count == b->capacity) {
+        b->capacity = 2 * b->capacity + 16;
+        b->tasks = mem_realloc_array(b->tasks, b->capacity, sizeof(*b->tasks));
+    }
+    describe(e, task, hostname);
+    if (b->count == 1 && e->writing == NULL)
+        env_timer_set(e->env, &e->timer, COLLECT_NS);
+}
+
+const char *master_ended_path(const struct master_server *server)
+{
+    return server->ended != NULL ? server->ended->path : NULL;
+}
+
+void master_ended_put_metrics(const struct master_server *server, struct api_metric_sink *sink)
+{
+    const struct master_ended *e = server->ended;
+    api_metric(sink, "master/usage_tasks_written", e != NULL ? (double)e->written : 0);
+    api_metric(sink, "master/usage_tasks_dropped", e != NULL ? (double)e->dropped : 0);
+}
+
+void master_ended_new(struct master_server *server, const struct master_server_options *options)
+{
+    if (options->usage_path == NULL)
+        return;
+    struct master_ended *e = server->ended = mem_zalloc(sizeof(*e));
+    e->env = server->env;
+    e->path = mem_strdup(options->usage_path);
+    e->limits =
+        (struct ended_limits){options->usage_size_max, options->usage_age_max_ns / NS_PER_MS};
+    e->open = batch_new(e);
+    e->scratch = arena_new(0, 0);
+    e->timer.run = start_writing;
+    env_timer_set(e->env, &e->timer, COLLECT_NS);
+}
+
+static bool finish_writing(struct master_ended *e)
+{
+    struct batch *b = TAKE_PTR(e->writing);
+    bool is_done = b == NULL || env_work_await(e->env, &b->work, EXIT_PATIENCE_NS);
+    if (b != NULL && is_done)
+        drop_batch(&b->work);
+    return is_done;
+}
+
+void master_ended_free(struct master_server *server)
+{
+    struct master_ended *e = TAKE_PTR(server->ended);
+    if (e == NULL)
+        return;
+    env_timer_cancel(e->env, &e->timer);
+    if (finish_writing(e) && e->open->count > 0) {
+        start_writing(&e->timer, env_now(e->env));
+        finish_writing(e);
+    }
+    drop_batch(&e->open->work);
+    arena_free(e->scratch);
+    mem_free(e->path);
+    mem_free(e);
+}

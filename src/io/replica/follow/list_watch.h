@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Follows the leader by asking the masters themselves, all at once (master_list.h). It also asks
+// the masters that these name. Agents and schedulers use it through leader_watch.h.
+
+#pragma once
+
+#include "env/env.h"
+#include "replica/follow/master_list.h"
+
+struct list_watch;
+
+// Runs from the loop when another master serves as the leader. `leader` is where it has answered.
+typedef void list_watch_fn(void *ctx, const struct address *leader);
+
+struct list_watch *list_watch_new(struct env *env, const struct master_list *given,
+                                  list_watch_fn *on_leader, void *ctx);
+// NULL is fine; returns NULL. Do not call it from the callback.
+struct list_watch *list_watch_free(struct list_watch *watch);
+// Sets a leader that the caller has found by itself, so that it is not reported.
+void list_watch_set_leader(struct list_watch *watch, const struct address *address,
+                           const struct leader_view *view);
+// Appends what each master has said, or why it has not.
+void list_watch_put_obstacle(const struct list_watch *watch, struct buf *out);

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A member of a group: the shell of src/core/group. It gives the core a clock, a log on disk and
+// links to the other members, and gives the daemon a store. Daemons use it through replica.h. The
+// second half of this file is for the HTTP calls of a group.
+
+#pragma once
+
+#include "group/group.h"
+#include "replica/member/member_links.h"
+#include "replica/member/member_names.h"
+#include "replica/replica.h"
+
+struct member;
+
+// ---- for replica.c: each does what its namesake in replica.h says ----
+
+// `log` is the member's local store. The member owns it, even after an error. The caller owns
+// `ret_store`, and frees it before the member.
+int member_open(struct env *env, const struct replica_options *options, struct store *log,
+                struct member **ret_member, struct store **ret_store, struct error *err);
+// Before member_start: see group_options.founding. The items must stay until a leader is known.
+void member_set_founding(struct member *member, const struct store_item *items, size_t count);
+void member_start(struct member *member, const Mesos__V1__MasterInfo *candidate,
+                  const struct election_callbacks *callbacks, void *ctx);
+void member_stop(struct member *member);
+struct member *member_free(struct member *member);
+bool member_must_wait(struct member *member);
+void member_leave(struct member *member, bool comes_back);
+int member_exit_status(const struct member *member, int status);
+const char *member_loss(const struct member *member);
+void member_put_obstacle(const struct member *member, struct buf *out);
+void member_walk_metrics(const struct member *member, replica_metric_fn *visit, void *ctx);
+
+// ---- for the HTTP calls ----
+
+const struct member_name *member_own_name(const struct member *member);
+// The list that the flag has, sorted and with ports: "m1:5050,m2:5050,m3:5050".
+const char *member_first_list(const struct member *member);
+// The name of the leader, or NULL. It is valid during this turn.
+const char *member_leader(const struct member *member);
+bool member_leads(const struct member *member);
+// Whether it has led and does so no longer. Its program ends with this turn.
+bool member_has_led(const struct member *member);
+// All zeros while the log is being read.
+void member_status(const struct member *member, struct group_status *ret_status);
+struct member_links *member_links_of(struct member *member);
+// `on_change` runs when the leader has changed, or when the wait after member_must_wait is over.
+void member_watch(struct member *member, void (*on_change)(void *ctx), void *ctx);
+// See group_change. Only for the leader.
+void member_change(struct member *member, const char *added, const char *removed,
+                   group_done_fn *done, void *ctx);
+// See group_recover.
+int member_recover(struct member *member, struct error *err);

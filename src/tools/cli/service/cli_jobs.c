@@ -1,0 +1,520 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The `mesos job` commands, which use the API of mesos-marathon (or Metronome). Those for
+// submitted runs are in cli_runs.c and cli_run_submit.c.
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "cli/cli_commands.h"
+#include "cli/cli_parts.h"
+#include "cli/service/cli_runs.h"
+#include "wire/json_tree.h"
+
+enum { DEFINITION_SIZE_MAX = 1024 * 1024 };
+
+static const char *const ended_lists[] = {"successfulFinishedRuns", "failedFinishedRuns"};
+
+static const char *path_of(struct cli *cli, const char *rest)
+{
+    AUTO_BUF struct buf path = BUF_INIT;
+    buf_puts(&path, "/v1/jobs/");
+    text_percent_encode(&path, cli->words[0]);
+    buf_puts(&path, rest);
+    return arena_strdup(cli->arena, path.data);
+}
+
+static int get_job(struct cli *cli, struct json_tree **ret_job, struct error *err)
+{
+    return cli_app_ask(cli, "GET", path_of(cli, "?embed=activeRuns&embed=history"), NULL, ret_job,
+                       err);
+}
+
+// A number names a submitted run, unless a job has it as its id.
+static bool is_submitted(const struct cli *cli, int result)
+{
+    return result == CLI_ERROR_NOT_FOUND && cli_is_run_id(cli->words[0]);
+}
+
+// ---- looking ----
+
+// Turns "2026-01-31T10:30:00.000+0000" into "2026-01-31 10:30:00". The time stays in UTC.
+static const char *time_of(struct cli *cli, const struct json_tree *json, const char *key)
+{
+    const char *text = json_tree_text(json, key);
+    size_t size = strcspn(text, ".");
+    char *time = arena_strndup(cli->arena, text, size);
+    char *letter = strchr(time, 'T');
+    if (letter != NULL)
+        *letter = ' ';
+    return time;
+}
+
+static const char *schedule_of(struct cli *cli, const struct json_tree *job)
+{
+    const struct json_tree *schedule = json_tree_get(job, "schedules")->first;
+    AUTO_BUF struct buf text = BUF_INIT;
+    if (schedule != NULL)
+        return arena_printf(cli->arena, "%s %s%s", json_tree_text(schedule, "cron"),
+                            json_tree_text(schedule, "timezone"),
+                            json_tree_is_true(schedule, "enabled") ? "" : " (disabled)");
+    JSON_TREE_FOREACH (json_tree_get(job, "dependencies"), one)
+        buf_printf(&text, "%s%s", text.size > 0 ? ", " : "after ", json_tree_text(one, "id"));
+    return text.size > 0 ? arena_strdup(cli->arena, text.data) : "";
+}
+
+static int run_job_list(struct cli *cli, struct error *err)
+{
+    static const struct cli_column columns[] = {{"JOB", CLI_COLUMN_TEXT},
+                                                {"RUNNING", CLI_COLUMN_NUMBER},
+                                                {"LAST", CLI_COLUMN_STATE},
+                                                {"NEXT", CLI_COLUMN_TEXT},
+                                                {"SCHEDULE", CLI_COLUMN_TEXT}};
+    struct json_tree *jobs;
+    int r =
+        cli_app_ask(cli, "GET", "/v1/jobs?embed=activeRuns&embed=historySummary", NULL, &jobs, err);
+    if (r != 0)
+        return r;
+    if (cli->output == CLI_JSON) {
+        cli_app_put_json(cli, jobs);
+        return 0;
+    }
+    struct cli_table *table = cli_table_new(cli, columns, ARRAY_COUNT(columns));
+    JSON_TREE_FOREACH (jobs, job) {
+        const char *id = cli_clean(cli->arena, json_tree_text(job, "id"));
+        const struct json_tree *schedule = json_tree_get(job, "schedules")->first;
+        if (cli->ids_only) {
+            cli_print("%s\n", id);
+            continue;
+        }
+        cli_table_add(table, id);
+        cli_table_addf(table, "%zu", json_tree_get(job, "activeRuns")->count);
+        const char *good = json_tree_text(json_tree_get(job, "historySummary"), "lastSuccessAt");
+        const char *bad = json_tree_text(json_tree_get(job, "historySummary"), "lastFailureAt");
+        cli_table_add(table, strcmp(good, bad) < 0 ? "failed" : good[0] != '\0' ? "finished" : "");
+        cli_table_add(table, schedule != NULL ? time_of(cli, schedule, "nextRunAt") : "");
+        cli_table_add(table, schedule_of(cli, job));
+    }
+    if (cli->ids_only)
+        return 0;
+    if (jobs->count > 0)
+        cli_table_print(table);
+    if (!cli_run_put_active(cli, jobs->count > 0) && jobs->count == 0)
+        cli_table_print_or(table, "There are no jobs");
+    return 0;
+}
+
+static void put_runs(struct cli *cli, const struct json_tree *job)
+{
+    static const struct cli_column columns[] = {{"RUN", CLI_COLUMN_TEXT},
+                                                {"STATE", CLI_COLUMN_STATE},
+                                                {"BEGAN", CLI_COLUMN_TEXT},
+                                                {"ENDED", CLI_COLUMN_TEXT},
+                                                {"WHY", CLI_COLUMN_TEXT}};
+    struct cli_table *table = cli_table_new(cli, columns, ARRAY_COUNT(columns));
+    JSON_TREE_FOREACH (json_tree_get(job, "activeRuns"), run) {
+        cli_table_add(table, json_tree_text(run, "id"));
+        cli_table_add(table, text_lower(arena_strdup(cli->arena, json_tree_text(run, "status"))));
+        cli_table_add(table, time_of(cli, run, "createdAt"));
+        cli_table_add(table, "");
+        cli_table_add(table, "");
+    }
+    const struct json_tree *history = json_tree_get(job, "history");
+    for (size_t i = 0; i < ARRAY_COUNT(ended_lists); i++) {
+        JSON_TREE_FOREACH (json_tree_get(history, ended_lists[i]), ended) {
+            cli_table_add(table, json_tree_text(ended, "id"));
+            cli_table_add(table, i == 0 ? "finished" : "failed");
+            cli_table_add(table, time_of(cli, ended, "createdAt"));
+            cli_table_add(table, time_of(cli, ended, "finishedAt"));
+            cli_table_add(table, cli_clean(cli->arena, json_tree_text(ended, "message")));
+        }
+    }
+    cli_table_print_or(table, "It has not run yet");
+}
+
+static int run_job_info(struct cli *cli, struct error *err)
+{
+    struct json_tree *job;
+    int r = get_job(cli, &job, err);
+    if (r != 0)
+        return is_submitted(cli, r) ? cli_run_info(cli, err) : r;
+    if (cli->output == CLI_JSON) {
+        cli_app_put_json(cli, job);
+        return 0;
+    }
+    const struct json_tree *history = json_tree_get(job, "history");
+    const struct json_tree *schedule = json_tree_get(job, "schedules")->first;
+    const char *cmd = json_tree_text(json_tree_get(job, "run"), "cmd");
+    const char *when = schedule_of(cli, job);
+    cli_field(cli, "Job", cli_clean(cli->arena, json_tree_text(job, "id")));
+    cli_field(cli, "Command", cmd[0] != '\0' ? cli_clean(cli->arena, cmd) : NULL);
+    cli_field(cli, "Schedule", when[0] != '\0' ? when : NULL);
+    cli_field(cli, "Next run", schedule != NULL ? time_of(cli, schedule, "nextRunAt") : NULL);
+    cli_fieldf(cli, "Runs", "%.0f finished, %.0f failed", json_tree_number(history, "successCount"),
+               json_tree_number(history, "failureCount"));
+    cli_print("\n");
+    put_runs(cli, job);
+    return 0;
+}
+
+static int run_job_runs(struct cli *cli, struct error *err)
+{
+    struct json_tree *job;
+    if (cli->word_count == 0)
+        return cli_run_list(cli, err);
+    if (cli_has_flag(cli, "user") || cli_has_flag(cli, "name"))
+        return error_set(err, CLI_ERROR_USAGE, "--user and --name select runs, so leave JOB out");
+    int r = get_job(cli, &job, err);
+    if (r != 0)
+        return is_submitted(cli, r) ? cli_run_elements(cli, err) : r;
+    if (cli_has_flag(cli, "state"))
+        return error_set(err, CLI_ERROR_USAGE, "--state is for submitted runs");
+    struct json_tree *all = json_tree_new(cli->arena, JSON_TREE_ARRAY, NULL);
+    JSON_TREE_FOREACH (json_tree_get(job, "activeRuns"), run)
+        json_tree_add(all, json_tree_copy(cli->arena, run));
+    for (size_t i = 0; i < ARRAY_COUNT(ended_lists); i++)
+        JSON_TREE_FOREACH (json_tree_get(json_tree_get(job, "history"), ended_lists[i]), ended)
+            json_tree_add(all, json_tree_copy(cli->arena, ended));
+    if (cli->output == CLI_JSON) {
+        cli_app_put_json(cli, all);
+    } else if (cli->ids_only) {
+        JSON_TREE_FOREACH (all, one) {
+            cli_print("%s\n", json_tree_text(one, "id"));
+        }
+    } else {
+        put_runs(cli, job);
+    }
+    return 0;
+}
+
+// ---- changing ----
+
+static int run_job_add(struct cli *cli, struct error *err)
+{
+    AUTO_FREE char *text = NULL;
+    struct json_tree *json, *jobs;
+    int r = cli_app_read_file(cli, DEFINITION_SIZE_MAX, &text, &json, err);
+    if (r != 0)
+        return r;
+    const char *id = json_tree_text(json, "id");
+    // Chronos' format has "name" in place of "id"
+    if (id[0] == '\0' && json_tree_text(json, "name")[0] != '\0') {
+        const char *target = json_tree_get(json, "parents")->count > 0 ? "/v1/scheduler/dependency"
+                                                                       : "/v1/scheduler/iso8601";
+        r = cli_app_ask(cli, "POST", target, text, NULL, err);
+        if (r == 0)
+            cli_say(cli, "The job is as the file says");
+        return r;
+    }
+    if (id[0] == '\0')
+        return error_set(err, CLI_ERROR_USAGE, "%s: it has no id", cli->words[0]);
+    r = cli_app_ask(cli, "GET", "/v1/jobs", NULL, &jobs, err);
+    if (r != 0)
+        return r;
+    bool is_there = false;
+    JSON_TREE_FOREACH (jobs, job)
+        is_there = is_there || strcmp(json_tree_text(job, "id"), id) == 0;
+    AUTO_BUF struct buf target = BUF_INIT;
+    buf_puts(&target, "/v1/scheduled-jobs");
+    if (is_there) {
+        buf_putc(&target, '/');
+        text_percent_encode(&target, id);
+    }
+    r = cli_app_ask(cli, is_there ? "PUT" : "POST", target.data, text, NULL, err);
+    if (r == 0)
+        cli_say(cli, "The job is %s", is_there ? "as the file says" : "added");
+    return r;
+}
+
+// `ctx` is the run's URL path.
+static int look_at_run(struct cli *cli, void *ctx, bool *ret_is_over, struct error *err)
+{
+    struct json_tree *run;
+    int r = cli_app_ask(cli, "GET", ctx, NULL, &run, err);
+    *ret_is_over = r == CLI_ERROR_NOT_FOUND;
+    if (r != 0)
+        return r;
+    const char *status = json_tree_text(run, "status");
+    bool has_failed = strcmp(status, "FAILED") == 0;
+    *ret_is_over = has_failed || strcmp(status, "SUCCESS") == 0;
+    return has_failed ? error_set(err, CLI_ERROR_FAILED, "The run failed: %s",
+                                  cli_clean(cli->arena, json_tree_text(run, "message")))
+                      : 0;
+}
+
+static int run_job_run(struct cli *cli, struct error *err)
+{
+    struct json_tree *run;
+    int r = cli_app_ask(cli, "POST", path_of(cli, "/runs"), NULL, &run, err);
+    if (r != 0)
+        return r;
+    const char *id = json_tree_text(run, "id");
+    cli_print("%s\n", id);
+    cli_flush();
+    if (!cli_has_flag(cli, "wait"))
+        return 0;
+    const char *target = path_of(cli, arena_printf(cli->arena, "/runs/%s", id));
+    return cli_app_look_on(cli, look_at_run, (void *)(uintptr_t)target, err);
+}
+
+static int run_job_stop(struct cli *cli, struct error *err)
+{
+    struct json_tree *runs;
+    size_t count = 0;
+    int r = cli_app_ask(cli, "GET", path_of(cli, "/runs"), NULL, &runs, err);
+    if (r != 0)
+        return r;
+    JSON_TREE_FOREACH (runs, run) {
+        const char *id = json_tree_text(run, "id");
+        if (cli->word_count > 1 && strcmp(cli->words[1], id) != 0)
+            continue;
+        const char *target = path_of(cli, arena_printf(cli->arena, "/runs/%s/actions/stop", id));
+        r = cli_app_ask(cli, "POST", target, NULL, NULL, err);
+        if (r != 0 && r != CLI_ERROR_NOT_FOUND) // it may have ended by itself
+            return r;
+        count++;
+    }
+    if (count == 0 && cli->word_count > 1)
+        return error_set(err, CLI_ERROR_NOT_FOUND, "No run '%s' of it goes on", cli->words[1]);
+    cli_say(cli, count == 1 ? "%zu run is ending" : "%zu runs are ending", count);
+    return 0;
+}
+
+static int run_job_remove(struct cli *cli, struct error *err)
+{
+    int r = cli_confirm(cli, err, "Remove %s and end its runs?", cli->words[0]);
+    if (r == 0)
+        r = cli_app_ask(cli, "DELETE", path_of(cli, "?stopCurrentJobRuns=true"), NULL, NULL, err);
+    if (r == 0)
+        cli_say(cli, "Removed");
+    return r;
+}
+
+// ---- logs ----
+
+// Returns the last task of the run that the second word names, or else of the newest run.
+static const char *find_task(const struct cli *cli, const struct json_tree *job)
+{
+    const struct json_tree *history = json_tree_get(job, "history");
+    const char *newest = "", *task = NULL;
+    for (size_t i = 0; i <= ARRAY_COUNT(ended_lists); i++) {
+        const struct json_tree *list = i < ARRAY_COUNT(ended_lists)
+                                           ? json_tree_get(history, ended_lists[i])
+                                           : json_tree_get(job, "activeRuns");
+        JSON_TREE_FOREACH (list, run) {
+            const struct json_tree *last = json_tree_get(run, "tasks")->last;
+            const char *id = json_tree_text(run, "id");
+            bool is_it =
+                cli->word_count > 1 ? strcmp(cli->words[1], id) == 0 : strcmp(id, newest) > 0;
+            if (!is_it || last == NULL)
+                continue;
+            newest = id;
+            task = last->type == JSON_TREE_TEXT ? last->text : json_tree_text(last, "id");
+        }
+    }
+    return task;
+}
+
+static int run_job_logs(struct cli *cli, struct error *err)
+{
+    struct json_tree *job;
+    int r = get_job(cli, &job, err);
+    if (r != 0)
+        return is_submitted(cli, r) ? cli_run_logs(cli, err) : r;
+    const char *task = find_task(cli, job);
+    if (task == NULL)
+        return error_set(err, CLI_ERROR_NOT_FOUND, "It has no such run that was started");
+    cli->words[0] = arena_strdup(cli->arena, task);
+    return cli_task_logs(cli, err);
+}
+
+// ---- the commands ----
+
+#define INDICES {'i', "indices", "LIST", "Only these elements, such as 1,5,10-20.", NULL, 0}
+
+const struct cli_command cli_job_commands[] = {
+    {.name = "job submit",
+     .summary = "Run a program once, or many times as an array.",
+     .help = "The command prints the run's number. Each element finds its index in "
+             "$MESOS_JOB_INDEX, and in place of {index} in its arguments. "
+             "The program runs in the current directory, as you and with your environment, so the "
+             "agents must share that file system. "
+             "With --sandbox, --copy, --fetch or --image it runs in a sandbox instead, and a "
+             "program with a relative path is copied there.",
+     .words = {ONE("PROGRAM", CLI_FILE), MANY("ARGUMENT", CLI_FILE, true)},
+     .flags = {AT_SERVICE,
+               {'n', "count", "NUMBER", "Run that many elements, with indices from 0.", NULL, 0},
+               {'a', "array", "LIST", "Run the elements with these indices, such as 1,5,10-20:2.",
+                NULL, 0},
+               {0, "max-running", "NUMBER", "Run at most that many elements at once.", NULL, 0},
+               {0, "name", "NAME", "The run's name. Default: the program's.", NULL, 0},
+               {'c', "cpus", "NUMBER", "CPUs for each task. Default: 1.", NULL, 0},
+               {0, "mem", "SIZE", "Memory for each task, in MB or like 2GB. Default: 128.", NULL,
+                0},
+               {0, "gpus", "NUMBER", "GPUs for each task.", NULL, 0},
+               {0, "nodes", "NUMBER", "Start each element on that many agents together.", NULL, 0},
+               {'t', "time", "DURATION", "Kill an element after that time, such as 2hrs.", NULL, 0},
+               {0, "retries", "NUMBER", "Retry an element that fails, at most that often.", NULL,
+                0},
+               {0, "after", "RUN",
+                "Wait for that run's success. Or failure:RUN, end:RUN, start:RUN; each:RUN waits "
+                "element by element.",
+                NULL, CLI_TEXTS},
+               {0, "singleton", NULL, "Wait for your earlier runs of the same name.", NULL, 0},
+               {0, "hold", NULL, "Start nothing before `mesos job release`.", NULL, 0},
+               {0, "stdout", "PATH",
+                "Write the output to this file. It may contain {id}, {index} and {rank}.", NULL,
+                CLI_FILE},
+               {0, "stderr", "PATH", "Write standard error to a file of its own.", NULL, CLI_FILE},
+               {'e', "env", "NAME=VALUE", "Set a variable. NAME alone passes yours on.", NULL,
+                CLI_TEXTS},
+               {0, "sandbox", NULL, "Run in a sandbox: the agents lack your file system.", NULL, 0},
+               {0, "copy", "FILE", "Copy a file into each sandbox, up to 512 kB in all.", NULL,
+                CLI_TEXTS},
+               {0, "fetch", "URL", "Download a file into each sandbox, and unpack an archive.",
+                NULL, CLI_TEXTS},
+               {0, "image", "IMAGE", "Run in this container image.", NULL, 0},
+               {0, "user", "USER", "Run as this user.", NULL, 0},
+               {0, "role", "ROLE", "Use this role's resources.", NULL, CLI_ROLE},
+               {0, "yields", NULL, "Make room for other roles' guarantees, and start again later.",
+                NULL, 0},
+               {'w', "wait", NULL, "Wait for the end, and fail unless all elements completed.",
+                NULL, 0}},
+     .examples = {{"job submit -n 10000 -- ./prog in.{index}", "ten thousand elements"},
+                  {"job submit --after=17 --mem=2GB -- ./sum", "run when run 17 has succeeded"},
+                  {"job submit -n 10 --copy=data.csv -- ./fit.sh data.csv {index}",
+                   "without a shared file system"}},
+     .passes_rest = true,
+     .run = cli_run_submit},
+    {.name = "job wait",
+     .summary = "Wait for submitted runs to end.",
+     .help = "RUN is a run's number, or an element such as 17_3. The command fails unless all "
+             "elements completed.",
+     .words = {MANY("RUN", CLI_TEXT, false)},
+     .flags = {AT_SERVICE},
+     .examples = {{"job wait 17 18", "wait for two runs"}},
+     .run = cli_run_wait},
+    {.name = "job cancel",
+     .summary = "Cancel submitted runs, or some of their elements.",
+     .help = "Pending elements end at once. Running ones get SIGTERM, and then SIGKILL.",
+     .words = {MANY("RUN", CLI_TEXT, false)},
+     .flags = {AT_SERVICE, INDICES},
+     .examples = {{"job cancel 17 20_3", "a whole run, and one element of another"}},
+     .run = cli_run_act},
+    {.name = "job hold",
+     .summary = "Keep the pending elements of submitted runs from starting.",
+     .help = "Running elements go on.",
+     .words = {MANY("RUN", CLI_TEXT, false)},
+     .flags = {AT_SERVICE, INDICES},
+     .examples = {{"job hold 17", "pause an array"}},
+     .run = cli_run_act},
+    {.name = "job release",
+     .summary = "Let held elements start.",
+     .help = "They keep their place in the queue.",
+     .words = {MANY("RUN", CLI_TEXT, false)},
+     .flags = {AT_SERVICE, INDICES},
+     .examples = {{"job release 17 -i 0-9", "try the first ten"}},
+     .run = cli_run_act},
+    {.name = "job requeue",
+     .summary = "Run elements of submitted runs once more.",
+     .help = "Running elements are killed first. The run keeps its number.",
+     .words = {MANY("RUN", CLI_TEXT, false)},
+     .flags = {AT_SERVICE, INDICES, {0, "failed", NULL, "Only elements that failed.", NULL, 0}},
+     .examples = {{"job requeue 17 --failed", "repeat what went wrong"}},
+     .run = cli_run_act},
+    {.name = "job signal",
+     .summary = "Send a signal to the tasks of submitted runs.",
+     .help = "The signal goes to the first process of each running task.",
+     .words = {ONE("SIGNAL", CLI_TEXT), MANY("RUN", CLI_TEXT, false)},
+     .flags = {AT_SERVICE,
+               INDICES,
+               {0, "all", NULL, "Send it to all processes of each task.", NULL, 0}},
+     .examples = {{"job signal USR1 17_3", "ask one element to save its state"}},
+     .run = cli_run_act},
+    {.name = "job list",
+     .summary = "List the jobs.",
+     .help = "NEXT is the time of the job's next run. LAST is the result of its last run. A second "
+             "table has the submitted runs that have not ended.",
+     .flags = {AT_SERVICE},
+     .examples = {{"job list", "all jobs"}, {"job list -o json", "the JSON from mesos-marathon"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = run_job_list},
+    {.name = "job info",
+     .summary = "Show one job, its schedule and how its runs ended.",
+     .help = "Times are in UTC. JOB may also be the number of a submitted run.",
+     .words = {ONE("JOB", CLI_TEXT)},
+     .flags = {AT_SERVICE},
+     .examples = {{"job info prod.report", "show its current state"}},
+     .has_output = true,
+     .run = run_job_info},
+    {.name = "job add",
+     .summary = "Create or update a job from a file.",
+     .help = "FILE contains a job as JSON, in the format of Metronome or Chronos. Give a dash to "
+             "read standard input. Omitted fields get their defaults.",
+     .words = {ONE("FILE", CLI_FILE)},
+     .flags = {AT_SERVICE},
+     .examples = {{"job add report.json", "the job then runs on its schedule"}},
+     .run = run_job_add},
+    {.name = "job run",
+     .summary = "Start a run of a job now.",
+     .help = "The command prints the run's id. With --wait, it waits for the run to end, and fails "
+             "if the run failed.",
+     .words = {ONE("JOB", CLI_TEXT)},
+     .flags = {AT_SERVICE, {'w', "wait", NULL, "Wait until the run has ended.", NULL, 0}},
+     .examples = {{"job run prod.report --wait", "run the job once, and wait"}},
+     .run = run_job_run},
+    {.name = "job runs",
+     .summary = "List the runs of a job, active runs first.",
+     .help = "The list shows why each finished run ended. The history keeps the last fifty "
+             "successful runs and the last fifty other runs. Without JOB, the command lists the "
+             "submitted runs. With the number of one, it lists its elements.",
+     .words = {OPTIONAL("JOB", CLI_TEXT)},
+     .flags =
+         {AT_SERVICE,
+          {0, "state", "LIST",
+           "Only submitted runs or elements in these states, such as failed,timeout or active.",
+           NULL, 0},
+          {0, "user", "USER", "Only submitted runs of this user.", NULL, 0},
+          {0, "name", "NAME", "Only submitted runs with this name.", NULL, 0}},
+     .examples = {{"job runs prod.report", "active and finished runs"},
+                  {"job runs --user=ann", "what ann has submitted"},
+                  {"job runs 17 --state=failed", "the failed elements of an array"}},
+     .has_output = true,
+     .has_ids = true,
+     .run = run_job_runs},
+    {.name = "job logs",
+     .summary = "Print the output of a job's run.",
+     .help = "RUN defaults to the newest run. With --follow, the command prints new output until "
+             "the run's task ends. JOB may also be a submitted run or one of its elements. The "
+             "output of an array's elements comes in the order of their indices.",
+     .words = {ONE("JOB", CLI_TEXT), OPTIONAL("RUN", CLI_TEXT)},
+     .flags = {AT_SERVICE,
+               {'f', "follow", NULL, "Keep printing as the file grows.", NULL, 0},
+               {'n', "lines", "NUMBER", "Start with the last NUMBER lines.", NULL, 0},
+               {'e', "stderr", NULL, "Print standard error instead of standard output.", NULL, 0},
+               {0, "file", "PATH", "Print this file from the sandbox.", NULL, 0},
+               OF_FRAMEWORK},
+     .examples = {{"job logs prod.report", "standard output of the newest run"},
+                  {"job logs -e prod.report", "standard error instead"},
+                  {"job logs -f 17_3", "follow one element of an array"}},
+     .run = run_job_logs},
+    {.name = "job stop",
+     .summary = "Stop runs of a job.",
+     .help = "Without RUN, the command stops all active runs. The job and its schedule remain.",
+     .words = {ONE("JOB", CLI_TEXT), OPTIONAL("RUN", CLI_TEXT)},
+     .flags = {AT_SERVICE},
+     .examples = {{"job stop prod.report", "stop all active runs"}},
+     .run = run_job_stop},
+    {.name = "job remove",
+     .summary = "Stop a job's runs and delete the job.",
+     .help = "The job's history is deleted too. You cannot remove a job that other jobs depend on.",
+     .words = {ONE("JOB", CLI_TEXT)},
+     .flags = {AT_SERVICE, YES},
+     .examples = {{"job remove prod.report", "ask for confirmation first"},
+                  {"job remove prod.report -y", "skip the confirmation"}},
+     .run = run_job_remove},
+    {0},
+};

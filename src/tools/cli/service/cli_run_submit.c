@@ -1,0 +1,347 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// `mesos job submit`: turns a command line into a submission for /v1/runs.
+
+#include <errno.h>
+#include <pwd.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/base64.h"
+#include "base/fd.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "cli/cli_parts.h"
+#include "cli/service/cli_runs.h"
+
+enum { FILES_SIZE_MAX = 512 * 1024 }; // in base64 they still fit into a definition
+
+struct order {
+    struct cli *cli;
+    struct json_tree *body, *run, *env, *files, *after;
+    size_t files_size;
+    bool is_in_sandbox;
+};
+
+static struct json_tree *text_of(const struct order *o, const char *text)
+{
+    return json_tree_new(o->cli->arena, JSON_TREE_TEXT, text);
+}
+
+static struct json_tree *add_member(const struct order *o, struct json_tree *to, const char *key,
+                                    enum json_tree_type type)
+{
+    struct json_tree *member = json_tree_new(o->cli->arena, type, NULL);
+    if (key != NULL)
+        json_tree_set(to, key, member);
+    else
+        json_tree_add(to, member);
+    return member;
+}
+
+static void set_true(const struct order *o, struct json_tree *object, const char *key)
+{
+    json_tree_set(object, key, json_tree_new_bool(o->cli->arena, true));
+}
+
+static const char *base_name(const char *path)
+{
+    return strrchr(path, '/') != NULL ? strrchr(path, '/') + 1 : path;
+}
+
+// ---- amounts ----
+
+// The service checks the ranges.
+static int set_number(const struct order *o, const char *flag, struct json_tree *object,
+                      const char *key, struct error *err)
+{
+    const char *text = cli_flag_value(o->cli, flag);
+    uint64_t bytes;
+    double value;
+    if (text == NULL)
+        return 0;
+    if (strcmp(flag, "mem") == 0 && text_ends_with(text, "B") &&
+        text_parse_bytes(text, &bytes, NULL) == 0)
+        value = (double)bytes / (1024 * 1024);
+    else if (text_parse_double(text, &value, NULL) < 0 || value < 0 || value > 1e15)
+        return error_set(err, CLI_ERROR_USAGE, "--%s: '%s' is no %s", flag, text,
+                         strcmp(flag, "mem") == 0 ? "size like 512 or 2GB" : "number from 0 up");
+    json_tree_set(object, key,
+                  value == (double)(int64_t)value
+                      ? json_tree_new_integer(o->cli->arena, (int64_t)value)
+                      : json_tree_new_double(o->cli->arena, value));
+    return 0;
+}
+
+static int set_amounts(const struct order *o, struct error *err)
+{
+    struct json_tree *restart = add_member(o, o->run, "restart", JSON_TREE_OBJECT);
+    const struct {
+        const char *flag;
+        struct json_tree *object;
+        const char *key;
+    } numbers[] = {{"cpus", o->run, "cpus"},    {"mem", o->run, "mem"},
+                   {"gpus", o->run, "gpus"},    {"retries", restart, "retries"},
+                   {"nodes", o->body, "nodes"}, {"max-running", o->body, "maxRunning"}};
+    const char *time = cli_flag_value(o->cli, "time");
+    int64_t ns;
+    int r = 0;
+    for (size_t i = 0; r == 0 && i < ARRAY_COUNT(numbers); i++)
+        r = set_number(o, numbers[i].flag, numbers[i].object, numbers[i].key, err);
+    if (cli_has_flag(o->cli, "retries"))
+        json_tree_set(restart, "policy", text_of(o, "ON_FAILURE"));
+    if (r == 0 && time != NULL && (r = cli_read_duration("time", time, &ns, err)) == 0)
+        json_tree_set(o->run, "maxCompletionTime",
+                      json_tree_new_integer(o->cli->arena, (ns - 1) / 1000000000 + 1));
+    return r;
+}
+
+static int set_array(const struct order *o, struct error *err)
+{
+    const char *count = cli_flag_value(o->cli, "count"), *array = cli_flag_value(o->cli, "array");
+    uint64_t number;
+    if (count != NULL && array != NULL)
+        return error_set(err, CLI_ERROR_USAGE, "--count and --array exclude each other");
+    if (count != NULL && (text_parse_u64(count, &number, NULL) < 0 || number == 0))
+        return error_set(err, CLI_ERROR_USAGE, "--count: '%s' is no number from 1 up", count);
+    if (count != NULL)
+        array = arena_printf(o->cli->arena, "0-%llu", (unsigned long long)number - 1);
+    if (array != NULL)
+        json_tree_set(o->body, "array", text_of(o, array));
+    return 0;
+}
+
+// ---- flags that may be repeated ----
+
+// "17", "17_3", "failure:17", "each:17", "each:end:17"
+static int add_condition(const struct order *o, const char *text, struct error *err)
+{
+    struct json_tree *condition = add_member(o, o->after, NULL, JSON_TREE_OBJECT);
+    char *rest = arena_strdup(o->cli->arena, text);
+    if (text_starts_with(rest, "each:") && strsep(&rest, ":") != NULL)
+        set_true(o, condition, "each");
+    if (strchr(rest, ':') != NULL)
+        json_tree_set(condition, "on", text_of(o, strsep(&rest, ":")));
+    if (!cli_is_run_id(rest))
+        return error_set(err, CLI_ERROR_USAGE,
+                         "--after: '%s' is nothing like 17, 17_3, failure:17 or each:17", text);
+    json_tree_set(condition, "run",
+                  json_tree_new_integer(o->cli->arena, strtoll(strsep(&rest, "_"), NULL, 10)));
+    if (rest != NULL)
+        json_tree_set(condition, "index",
+                      json_tree_new_integer(o->cli->arena, strtoll(rest, NULL, 10)));
+    return 0;
+}
+
+// "NAME=VALUE", or "NAME" for the value that it has here.
+static int add_variable(const struct order *o, const char *text, struct error *err)
+{
+    char *name = arena_strndup(o->cli->arena, text, strcspn(text, "="));
+    const char *value = strchr(text, '=') != NULL ? strchr(text, '=') + 1 : getenv(name);
+    if (name[0] == '\0' || value == NULL)
+        return error_set(err, CLI_ERROR_USAGE, "--env: '%s' is no NAME=VALUE, and no variable",
+                         text);
+    json_tree_set(o->env, name, text_of(o, value));
+    return 0;
+}
+
+static int add_file(struct order *o, const char *path, struct error *err)
+{
+    AUTO_FREE char *data = NULL;
+    AUTO_BUF struct buf text = BUF_INIT;
+    size_t size = 0;
+    int r = file_read(path, FILES_SIZE_MAX, &data, &size, err);
+    o->files_size += size;
+    if (r == -EFBIG || o->files_size > FILES_SIZE_MAX)
+        return error_set(err, CLI_ERROR_USAGE,
+                         "With %s the files have more than 512 kB. Put it on a web server and use "
+                         "--fetch, or into an image",
+                         path);
+    if (r < 0)
+        return cli_wrap(err, CLI_ERROR_USAGE, "Cannot copy a file");
+    struct json_tree *file = add_member(o, o->files, NULL, JSON_TREE_OBJECT);
+    base64_encode(data, size, &text);
+    json_tree_set(file, "name", text_of(o, base_name(path)));
+    json_tree_set(file, "base64",
+                  text_of(o, size > 0 ? arena_strdup(o->cli->arena, text.data) : ""));
+    if (access(path, X_OK) == 0)
+        set_true(o, file, "executable");
+    return 0;
+}
+
+static int add_repeated(struct order *o, struct error *err)
+{
+    struct json_tree *artifacts = add_member(o, o->run, "artifacts", JSON_TREE_ARRAY);
+    int r = 0;
+    for (size_t i = 0; r == 0 && i < o->cli->many_count; i++) {
+        const char *flag = o->cli->many_flags[i], *text = o->cli->many[i];
+        if (strcmp(flag, "env") == 0) {
+            r = add_variable(o, text, err);
+        } else if (strcmp(flag, "copy") == 0) {
+            r = add_file(o, text, err);
+        } else if (strcmp(flag, "fetch") == 0) {
+            struct json_tree *artifact = add_member(o, artifacts, NULL, JSON_TREE_OBJECT);
+            json_tree_set(artifact, "uri", text_of(o, text));
+            if (text_starts_with(o->cli->words[0], "./") &&
+                strcmp(o->cli->words[0] + 2, base_name(text)) == 0)
+                set_true(o, artifact, "executable");
+        } else {
+            for (char *rest = arena_strdup(o->cli->arena, text); r == 0 && rest != NULL;)
+                r = add_condition(o, strsep(&rest, ","), err);
+        }
+    }
+    return r;
+}
+
+// ---- the program, and where it runs ----
+
+// The elements run as if they had been started from this shell.
+static int take_surroundings(const struct order *o, struct error *err)
+{
+    const struct passwd *user = getpwuid(geteuid());
+    char *here = get_current_dir_name();
+    if (here == NULL)
+        return error_errno(err, -errno, "Cannot find the current directory");
+    json_tree_set(o->body, "workDir", text_of(o, arena_strdup(o->cli->arena, here)));
+    free(here);
+    if (user != NULL)
+        json_tree_set(o->run, "user", text_of(o, arena_strdup(o->cli->arena, user->pw_name)));
+    for (char **one = environ; *one != NULL; one++)
+        add_variable(o, *one, NULL);
+    return 0;
+}
+
+// Returns whether a file of that name is copied or fetched already.
+static bool is_brought(const struct order *o, const char *name)
+{
+    for (size_t i = 0; i < o->cli->many_count; i++)
+        if ((strcmp(o->cli->many_flags[i], "copy") == 0 ||
+             strcmp(o->cli->many_flags[i], "fetch") == 0) &&
+            strcmp(base_name(o->cli->many[i]), name) == 0)
+            return true;
+    return false;
+}
+
+// The user's shell has replaced an unquoted $MESOS_JOB_INDEX by nothing. That leaves traces.
+static void warn_of_lost_index(const struct cli *cli)
+{
+    const char *suspect = NULL;
+    for (size_t i = 0; i < cli->word_count; i++) {
+        const char *word = cli->words[i];
+        size_t size = strlen(word);
+        if (strstr(word, "{index}") != NULL || strstr(word, "MESOS_JOB_INDEX") != NULL)
+            return;
+        if (size == 0 || (strchr("._-=", word[size - 1]) != NULL && strspn(word, ".-/") < size))
+            suspect = word;
+    }
+    if (suspect != NULL)
+        fprintf(
+            stderr,
+            "Warning: your shell may have removed $MESOS_JOB_INDEX from '%s'. Write {index}, or "
+            "use single quotes\n",
+            cli_clean(cli->arena, suspect));
+}
+
+static int set_program(struct order *o, struct error *err)
+{
+    struct cli *cli = o->cli;
+    struct json_tree *args = add_member(o, o->run, "args", JSON_TREE_ARRAY);
+    const char *program = cli->words[0];
+    bool is_relative = program[0] != '/' && strchr(program, '/') != NULL;
+    int r = 0;
+    // A program that is missing here may come out of an archive or an image.
+    if (o->is_in_sandbox && is_relative && access(program, F_OK) == 0) {
+        if (!is_brought(o, base_name(program)))
+            r = add_file(o, program, err);
+        program = arena_printf(cli->arena, "./%s", base_name(program));
+    } else if (program[0] == '\0' ||
+               (!o->is_in_sandbox && is_relative && strpbrk(program, "{$") == NULL &&
+                !cli_has_flag(cli, "after") && access(program, X_OK) < 0)) {
+        return error_set(err, CLI_ERROR_USAGE, "'%s' is no program that can be executed", program);
+    }
+    json_tree_set(o->body, "name", text_of(o, base_name(program)));
+    for (size_t i = 0; i < cli->word_count; i++)
+        json_tree_add(args, text_of(o, i == 0 ? program : cli->words[i]));
+    set_true(o, o->body, "expandArgs");
+    if (json_tree_has(o->body, "array"))
+        warn_of_lost_index(cli);
+    return r;
+}
+
+// Turns {index} into the service's %a, and keeps a percent sign as it is.
+static const char *make_pattern(const struct order *o, const char *path)
+{
+    static const char *const marks[][2] = {
+        {"{index}", "%a"}, {"$MESOS_JOB_INDEX", "%a"}, {"${MESOS_JOB_INDEX}", "%a"},
+        {"{id}", "%A"},    {"{rank}", "%t"},           {"%", "%%"}};
+    AUTO_BUF struct buf out = BUF_INIT;
+    while (*path != '\0') {
+        size_t i = 0;
+        while (i < ARRAY_COUNT(marks) && !text_starts_with(path, marks[i][0]))
+            i++;
+        if (i < ARRAY_COUNT(marks))
+            buf_puts(&out, marks[i][1]);
+        else
+            buf_putc(&out, *path);
+        path += i < ARRAY_COUNT(marks) ? strlen(marks[i][0]) : 1;
+    }
+    return arena_strdup(o->cli->arena, out.data);
+}
+
+static void set_plain_flags(const struct order *o)
+{
+    static const char *const switches[] = {"singleton", "hold", "yields"};
+    static const char *const texts[] = {"name", "role", "stdout", "stderr"};
+    const char *image = cli_flag_value(o->cli, "image"), *user = cli_flag_value(o->cli, "user");
+    for (size_t i = 0; i < ARRAY_COUNT(switches); i++)
+        if (cli_has_flag(o->cli, switches[i]))
+            set_true(o, o->body, switches[i]);
+    for (size_t i = 0; i < ARRAY_COUNT(texts); i++) {
+        const char *text = cli_flag_value(o->cli, texts[i]);
+        if (text != NULL)
+            json_tree_set(
+                o->body, texts[i],
+                text_of(o, text_starts_with(texts[i], "std") ? make_pattern(o, text) : text));
+    }
+    if (user != NULL)
+        json_tree_set(o->run, "user", text_of(o, user));
+    if (image == NULL)
+        return;
+    struct json_tree *ucr = add_member(o, o->run, "ucr", JSON_TREE_OBJECT);
+    json_tree_set(add_member(o, ucr, "image", JSON_TREE_OBJECT), "id", text_of(o, image));
+}
+
+int cli_run_submit(struct cli *cli, struct error *err)
+{
+    struct json_tree *answer;
+    struct order o = {.cli = cli, .body = json_tree_new(cli->arena, JSON_TREE_OBJECT, NULL)};
+    o.run = add_member(&o, o.body, "run", JSON_TREE_OBJECT);
+    o.env = add_member(&o, o.run, "env", JSON_TREE_OBJECT);
+    o.files = add_member(&o, o.body, "files", JSON_TREE_ARRAY);
+    o.after = add_member(&o, o.body, "after", JSON_TREE_ARRAY);
+    o.is_in_sandbox = cli_has_flag(cli, "sandbox") || cli_has_flag(cli, "copy") ||
+                      cli_has_flag(cli, "fetch") || cli_has_flag(cli, "image");
+    int r = o.is_in_sandbox ? 0 : take_surroundings(&o, err);
+    if (r == 0)
+        r = set_amounts(&o, err);
+    if (r == 0)
+        r = set_array(&o, err);
+    if (r == 0)
+        r = add_repeated(&o, err);
+    if (r == 0)
+        r = set_program(&o, err);
+    if (r != 0)
+        return r;
+    set_plain_flags(&o);
+    r = cli_app_ask(cli, "POST", "/v1/runs", cli_json_text(cli, o.body), &answer, err);
+    if (r != 0)
+        return r;
+    const char *id = json_tree_get(answer, "number")->text;
+    if (id == NULL)
+        return error_set(err, CLI_ERROR_FAILED, "The service's answer has no number");
+    cli_print("%s\n", cli_clean(cli->arena, id));
+    cli_flush();
+    return cli_has_flag(cli, "wait") ? cli_run_wait_for(cli, id, err) : 0;
+}
