@@ -19,6 +19,7 @@ fi
 {
     echo "spark.home=$submit; export MESOS_NATIVE_JAVA_LIBRARY='$MESOS_NATIVE_JAVA_LIBRARY'; submit $home"
     echo "spark.mesos.rejectOfferDuration=5s"
+    echo "spark.port.maxRetries=0" # on another port nobody would find it
     echo "$defaults.spark.shuffle.service.port=$SHUFFLE_PORT"
     # A list in JSON, a setting a line.
     echo "$SETTINGS" | sed 's/^\["\{0,1\}//; s/"\{0,1\}\]$//; s/","/\n/g; s/\\"/"/g; s/\\\\/\\/g'

@@ -4,6 +4,7 @@
 import json
 import os
 import re
+import socket
 import subprocess
 import sys
 
@@ -14,7 +15,7 @@ import harness
 import java
 from harness import BUILD, PATIENCE, find_task_ports, wait_for
 from marathon_service import Marathon
-from test_spark import HOME, JOB, JOINED, QUICK, listens
+from test_spark import HOME, JOB, JOINED, QUICK, listens, warm_up
 
 pytestmark = [
     pytest.mark.skipif("asan" in os.path.basename(BUILD), reason="a JVM does not load a library with sanitizers"),
@@ -37,6 +38,7 @@ def test_a_job_through_the_dispatcher(cluster, master):
     assert result.returncode == 0, (result.stderr, marathon.read_log())
     dispatcher = re.search(r"--master mesos://(\S+) ", result.stdout.decode()).group(1)
     assert listens(port) and len(marathon.tasks("spark/shuffle")) == 1
+    warm_up(dispatcher)
 
     options = {"spark.driver.memory": "512m", "spark.executor.memory": "512m", "spark.mesos.executor.memoryOverhead": "200", "spark.cores.max": "2",
                "spark.master.rest.enabled": "true", "spark.ui.enabled": "false", "spark.driver.extraJavaOptions": QUICK, "spark.executor.extraJavaOptions": QUICK,
@@ -60,3 +62,22 @@ def test_a_job_through_the_dispatcher(cluster, master):
     assert "is torn down" in mesos(["package", "uninstall", "spark", "--yes"])
     assert [one["name"] for one in master.state()["frameworks"]] == ["marathon"]
     wait_for(lambda: not listens(port), 30, "the shuffle service to end")
+
+
+def test_a_dispatcher_whose_ports_are_taken(cluster, master):
+    """By default Spark takes the next port. Then the stranger would answer the health check, and get the jobs."""
+    first = int(find_task_ports().partition("-")[0])
+    cluster.start_agent(master, resources="cpus:1;mem:1000;disk:1024;ports:[%d-%d]" % (first, first + 1))
+    marathon = Marathon(cluster, master).start()
+    mesos = cli.Cli(cluster, master)
+    with socket.create_server(("127.0.0.1", first)), socket.create_server(("127.0.0.1", first + 1)):
+        mesos.run(["package", "install", "spark", "--set=folder=" + HOME, "--set=library=" + java.LIBRARY, "--set=mem=512",
+                   "--set=shuffle=false"], timeout=180)
+
+        def find_failure():
+            assert not listens(first + 2)
+            return marathon.get("/v2/apps/spark/dispatcher?embed=app.lastTaskFailure")["app"].get("lastTaskFailure")
+
+        failure = wait_for(find_failure, 180, "the dispatcher to fail")
+    log = mesos(["task", "logs", "--stderr", failure["taskId"]])
+    assert "java.net.BindException" in log, log

@@ -107,6 +107,14 @@ def test_dynamic_allocation(cluster, master):
     assert len(framework["completed_tasks"]) >= 2
 
 
+def warm_up(dispatcher):
+    """spark-submit waits ten seconds for its answer, and no setting changes that. On a busy machine a dispatcher needs longer to
+    load its classes for JSON. So it first gets a submission that it must refuse."""
+    request = {"action": "CreateSubmissionRequest", "clientSparkVersion": "3.5", "appArgs": [], "sparkProperties": {}, "environmentVariables": {}}
+    answer = harness.post(dispatcher, "/v1/submissions/create", request, timeout=120)
+    assert answer.status == 400, answer.text
+
+
 class Dispatcher:
     """It runs drivers as tasks. Spark 3.5 hands them an argument that it does not take: `home` mends that."""
 
@@ -133,6 +141,7 @@ class Dispatcher:
             "--conf", "spark.mesos.rejectOfferDuration=1s", *self.flags])  # rather than two minutes
         wait_for(lambda: [f for f in self.master.state()["frameworks"] if f["active"]], 120, "the dispatcher")
         wait_for(self._answers, 60, "the dispatcher to take submissions")
+        warm_up(self.address)
         return self
 
     def _answers(self):
