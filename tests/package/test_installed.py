@@ -136,7 +136,7 @@ def test_the_life_of_the_package(debian):
     assert debian.run("service mesos-marathon status")[0] == 3
     assert debian.run("ls /etc/rc2.d/S??mesos-marathon /etc/systemd/system/multi-user.target.wants/mesos-marathon.service")[0] != 0
     debian.check("echo 127.0.0.1:5050 >/etc/mesos-marathon/master; service mesos-marathon start")
-    assert debian.check("curl -sS --retry 9 --retry-connrefused http://127.0.0.1:8080/ping").strip() == "pong"
+    assert debian.check("curl -s --retry 9 --retry-connrefused http://127.0.0.1:8080/ping").strip() == "pong"
     debian.check("ls /var/lib/mesos-marathon; grep -q mesos-marathon /proc/$(cat /run/mesos-marathon.pid)/cmdline")
 
     # An upgrade leaves settings and running daemons alone.
