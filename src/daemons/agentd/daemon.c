@@ -454,6 +454,8 @@ static int start_server(struct agent_daemon *d, struct error *err)
         r = agent_sockets_open(d, err);
     if (r == 0)
         r = http_server_new(d->env, &options, api_router_dispatch, d->router, &d->server, err);
+    if (r == 0)
+        api_router_watch(d->router, d->server);
     if (r < 0)
         return r;
     const char *ip = d->flags->daemon.ip != NULL ? d->flags->daemon.ip : "0.0.0.0";

@@ -76,6 +76,9 @@ void api_tell_call(struct http_request *request, const char *name);
 int api_router_set_firewall(struct api_router *router, const char *rules, struct error *err);
 // The handler of the daemon's http_server; ctx is the router.
 void api_router_dispatch(void *ctx, struct http_request *request);
+// Names a server, of at most two, whose operators lose their open requests and streams with their
+// login. The server must stay until the loop has ended.
+void api_router_watch(struct api_router *router, struct http_server *server);
 
 // ---- negotiation ----
 // Each of these responds itself when it returns false. The error texts are Mesos'.

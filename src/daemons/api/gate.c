@@ -355,6 +355,7 @@ static void on_files(struct env_work *work)
         service_reload_fail("the passwords");
     } else if (f->credentials_path != NULL) {
         login_take_file(router->login, &f->credentials, router->acls);
+        api_router_close_revoked(router);
         log_info("Read the credentials anew");
     }
     drop_files(work);

@@ -317,6 +317,29 @@ static const struct entry *admit(struct api_router *router, struct http_request 
                : NULL;
 }
 
+void api_router_watch(struct api_router *router, struct http_server *server)
+{
+    CHECK(router->server_count < ARRAY_COUNT(router->servers));
+    router->servers[router->server_count++] = server;
+}
+
+// Frameworks, executors and agents keep their connections: their tasks might end with them.
+static bool is_revoked(struct http_request *r)
+{
+    const struct http_memo *memo = http_memo(r);
+    const struct principal *who = memo->principal;
+    if (memo->route == NULL || who == NULL || !who->is_gone)
+        return false;
+    enum api_realm realm = realm_of(memo->route, r);
+    return realm == API_REALM_READONLY || realm == API_REALM_READWRITE;
+}
+
+void api_router_close_revoked(struct api_router *router)
+{
+    for (size_t i = 0; i < router->server_count; i++)
+        http_server_close_some(router->servers[i], is_revoked);
+}
+
 void api_router_dispatch(void *ctx, struct http_request *r)
 {
     struct api_router *router = CHECK_CAST(api_router, ROUTER_MAGIC, ctx);

@@ -43,8 +43,13 @@ struct api_router {
     char *acls_path;        // NULL: there is none
     char *credentials_path; // NULL: there is none
     struct env_reload reload;
-    struct gate_files *files; // the reload in progress, or NULL
+    struct gate_files *files;       // the reload in progress, or NULL
+    struct http_server *servers[2]; // api_router_watch
+    size_t server_count;
 };
+
+// Call it when logins were revoked.
+void api_router_close_revoked(struct api_router *router);
 
 const char *api_router_process(const struct api_router *router);
 // The route at *position (start with 0), or NULL; moves on. In the order of adding.

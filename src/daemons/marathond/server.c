@@ -427,7 +427,10 @@ static int listen_at(struct marathon_server *server, const char *address, int64_
     struct http_options options = {.body_size_max = 16 * 1024 * 1024, .is_plain = is_plain};
     int r = http_server_new(server->env, &options, api_router_dispatch, server->router, ret_server,
                             err);
-    return r == 0 ? http_server_listen(*ret_server, address, (uint16_t)port, err) : r;
+    if (r != 0)
+        return r;
+    api_router_watch(server->router, *ret_server);
+    return http_server_listen(*ret_server, address, (uint16_t)port, err);
 }
 
 static void touch(void *ctx)

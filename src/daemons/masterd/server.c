@@ -570,6 +570,8 @@ int master_server_new(const struct master_server_options *options,
         r = http_server_new(options->env, &http, api_router_dispatch, server->router, &server->http,
                             err);
     if (r == 0)
+        api_router_watch(server->router, server->http);
+    if (r == 0)
         r = http_server_listen(server->http, options->listen_ip, options->listen_port, err);
     if (r < 0) {
         master_server_free(server);

@@ -569,6 +569,13 @@ void http_server_close_unread(struct http_server *server)
         log_warning("Closed %zu connections whose clients do not read their answers", count);
 }
 
+void http_server_close_some(struct http_server *server, bool (*choose)(struct http_request *r))
+{
+    LIST_FOREACH (&server->conns, struct conn, all, conn)
+        if (conn->request != NULL && choose(conn->request))
+            conn_break_later(conn);
+}
+
 void conn_time_out(struct conn *conn)
 {
     size_t queued = transport_queued(conn->transport);

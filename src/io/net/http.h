@@ -66,6 +66,8 @@ uint16_t http_server_port(const struct http_server *server); // of the first add
 struct http_server *http_server_free(struct http_server *server);
 // Closes connections whose peer has read nothing of a finished response for ten seconds.
 void http_server_close_unread(struct http_server *server); // NULL is fine
+// Closes the connection of each open request or stream that `choose` picks, at the end of the turn.
+void http_server_close_some(struct http_server *server, bool (*choose)(struct http_request *r));
 
 // ---- the request ----
 const char *http_method(const struct http_request *r);     // "GET"
