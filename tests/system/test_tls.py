@@ -230,6 +230,9 @@ def test_a_new_certificate_without_a_restart(cluster, certificates, speak_tls):
 
     replace("expired", ".crt", "The files of TLS stay as they were read before: The key in")
     assert get(master.address, "/health").status == 200
-    replace("expired", ".key", "Read the files of TLS anew")
+    replace("expired", ".key", "The new certificate has expired")
+    assert get(master.address, "/health").status == 200
+    shutil.copy(certificates.path("other-ca.crt"), certificates.path("changing.crt"))
+    replace("other-ca", ".key", "Read the files of TLS anew")
     with pytest.raises(ssl.SSLCertVerificationError):
         get(master.address, "/health")

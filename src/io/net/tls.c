@@ -78,10 +78,16 @@ static int check_file(const char *flag, const char *path, struct error *err)
     return error_errno(err, -errno, "Cannot read '%s' (ssl_%s)", path, flag);
 }
 
+static bool has_expired(const SSL_CTX *context)
+{
+    const X509 *certificate = SSL_CTX_get0_certificate(context);
+    return certificate != NULL && X509_cmp_current_time(X509_get0_notAfter(certificate)) < 0;
+}
+
 static void warn_of_dates(SSL_CTX *context, const char *path)
 {
     const X509 *certificate = SSL_CTX_get0_certificate(context);
-    if (X509_cmp_current_time(X509_get0_notAfter(certificate)) < 0)
+    if (has_expired(context))
         log_warning("The certificate in %s has expired: those who check it will refuse it", path);
     else if (X509_cmp_current_time(X509_get0_notBefore(certificate)) > 0)
         log_warning("The certificate in %s is not valid yet: those who check it will refuse it",
@@ -272,6 +278,11 @@ static void drop_reload(struct env_work *work)
 static void on_reloaded(struct env_work *work)
 {
     struct reload *reload = CONTAINER_OF(work, struct reload, work);
+    if (reload->context != NULL && tls_is_on() && has_expired(reload->context) &&
+        !has_expired(active.context)) {
+        SSL_CTX_free(TAKE_PTR(reload->context));
+        error_set(&reload->err, -EINVAL, "The new certificate has expired");
+    }
     if (reload->context != NULL && tls_is_on()) {
         SSL_CTX *old = active.context;
         active.context = reload->context;
