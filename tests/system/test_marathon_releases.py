@@ -52,6 +52,7 @@ def test_a_group_s_file_destroys_no_volume_without_a_question(cluster, master):
     assert refused.returncode != 0 and b"--yes" in refused.stderr
     assert b"/shop/db" in refused.stderr and b"/shop/log" in refused.stderr
     assert list_ids() == ["/shop/cache", "/shop/db", "/shop/log", "/shop/web"]
+    assert b"in spite of --no-restart" in deploy([web, db], [log], "--no-restart").stderr and len(list_ids()) == 4
     done = deploy([web, db], [log])
     assert done.returncode == 0 and b"/shop/cache" in done.stderr and b"/shop/db" not in done.stderr
     cli.fails(["app", "delete", "shop/db", "--service=" + marathon.address], USAGE, "destroy its volumes")

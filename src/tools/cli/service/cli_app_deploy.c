@@ -89,6 +89,9 @@ static int deploy_group(struct cli *cli, const struct json_tree *file, const cha
     if (r == 0 && losses.with_volumes.size > 0)
         r = cli_confirm(cli, err, "The file lacks %s. Delete that, and destroy its volumes?",
                         losses.with_volumes.data);
+    else if (r == 0 && losses.all.size > 0 && cli_has_flag(cli, "no-restart"))
+        r = cli_confirm(cli, err, "The file lacks %s. Delete that in spite of --no-restart?",
+                        losses.all.data);
     if (r == 0 && losses.all.size > 0)
         fprintf(stderr, "Deleting what the file lacks: %s\n",
                 cli_clean(cli->arena, losses.all.data));
