@@ -287,6 +287,11 @@ def test_a_lock_that_would_be_skipped_stops_the_start(etc, role, path, meant):
     etc.run(role)
 
 
+def test_a_lock_in_the_file_of_the_others_stops_the_start(etc):
+    etc.write("etc/default/mesos", "export MARATHON_HTTP_USERS=/etc/users\n")
+    assert "Move it to /etc/default/mesos-marathon" in refuse(etc, "marathon")
+
+
 def test_a_lock_that_is_no_file_stops_the_start(etc):
     os.symlink("/dev/null", etc.root + "/etc/mesos-master/acls")
     assert "--acls" in refuse(etc, "master")
