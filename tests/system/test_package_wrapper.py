@@ -313,6 +313,7 @@ def test_an_empty_file_opens_no_door(etc, role, name):
 @pytest.mark.parametrize("role, line, flag", [
     ("master", "MESOS_ACLS= /etc/passwd", "acls"), ("slave", "MESOS_AUTHENTICATE_HTTP_READONLY= true", "authenticate_http_readonly"),
     ("marathon", "MARATHON_HTTP_CREDENTIALS=ann:xy&z=7", "http_credentials"), ("master", "IP=$(cat /nowhere)", "ip"),
+    ("marathon", "MESOSPHERE_HTTP_CREDENTIALS=a:b&c=7", "http_credentials"), ("master", "if true; then :; fi\nIP=$NOPE", "ip"),
     ("marathon", "export IP=$NOPE", "http_address"), ("slave", "LIBPROCESS_SSL_ENABLED=$NOPE", "ssl_enabled")])
 def test_a_lock_that_comes_out_empty_stops_the_start(etc, role, line, flag):
     etc.write("etc/default/mesos-" + role, line + "\n")
@@ -321,7 +322,8 @@ def test_a_lock_that_comes_out_empty_stops_the_start(etc, role, line, flag):
     etc.run(role)
 
 
-@pytest.mark.parametrize("line", ["IP=", 'IP="" # all', "IP=${OWN:-}", "if false; then\n  IP=1\nfi", "set -ef", "nowhere && IP=1"])
+@pytest.mark.parametrize("line", ["IP=", 'IP="" # all', "IP=${OWN:-}", "if false; then\n  IP=1\nfi", "set -ef", "nowhere && IP=1",
+                                  "IP=${OWN-}", "if false; then\nIP=1\nfi", "MESOS_IP=1\nunset MESOS_IP"])
 def test_harmless_lines_stop_nothing(etc, line):
     etc.write("etc/default/mesos", line + "\n")
     etc.write("etc/mesos-master/quorum", "1\n")

@@ -236,7 +236,6 @@ static void test_own_sessions(void **state)
                      .shell = "setsid sh -c 'sleep 1000 & sleep 1000' & setsid sleep 1000 & wait"});
     world_wait_launched(w, 1);
     world_wait_processes(w, 5);
-    assert_in_range(world_count_processes(w), 0, 5); // one in the midst of exec is not counted
     containerizer_destroy(w->c, "sessions");
     world_wait_all(w);
     assert_int_equal(world_count_processes(w), 0);

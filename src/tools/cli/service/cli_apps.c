@@ -143,7 +143,7 @@ int cli_app_ask(struct cli *cli, const char *method, const char *target, const c
         AUTO_BUF struct buf text = BUF_INIT;
         put_trouble(cli, &answer, &text);
         if (answer.status == 401)
-            buf_puts(&text, "; set MARATHON_HTTP_CREDENTIALS=user:password");
+            buf_puts(&text, "; the login is MARATHON_HTTP_CREDENTIALS=user:password");
         return error_set(err,
                          answer.status == 404                           ? CLI_ERROR_NOT_FOUND
                          : answer.status == 401 || answer.status == 403 ? CLI_ERROR_DENIED
