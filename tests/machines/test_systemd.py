@@ -6,6 +6,7 @@ import json
 from harness import Scheduler, make_task, scalar
 
 UNITS = "mesos-master mesos-slave mesos-marathon"
+LOCK_THE_SERVICE = "printf ann:pw >/root/login; echo file:///root/login >/etc/mesos-marathon/http_credentials"
 
 
 def subscribe(machine, **framework):
@@ -42,10 +43,10 @@ def test_start_reload_and_the_journal(lab):
     # No command waits or is repeated.
     m1.check("service mesos-master start; curl -sf localhost:5050/maintenance/schedule; service mesos-slave start")
     assert [agent["pid"] for agent in list_agents(m1)] == [f"slave(1)@{m1.address}:5051"]
-    m1.check("echo ann:pw >/etc/mesos-marathon/http_credentials; service mesos-marathon start; curl -sfu ann:pw localhost:8080/v2/apps")
-    assert m1.run("echo ann:xy >/etc/mesos-marathon/http_credentials; touch -d +1min /etc/mesos-marathon/http_credentials; "
-                  "systemctl reload mesos-marathon")[0] == 1
-    m1.check("echo ann:pw >/etc/mesos-marathon/http_credentials; touch -d -1hour /etc/mesos-marathon/http_credentials")
+    m1.check(LOCK_THE_SERVICE + "; service mesos-marathon start; curl -sfu ann:pw localhost:8080/v2/apps")
+    for change in "echo ann:xy >/root/login", "rm /etc/mesos-marathon/http_credentials":
+        assert m1.run(change + "; systemctl reload mesos-marathon")[0] == 1
+        m1.check(LOCK_THE_SERVICE)
     assert 'Status: "Leading"' in m1.check("systemctl status mesos-master")
 
     scheduler = subscribe(m1, checkpoint=True)
