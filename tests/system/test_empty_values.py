@@ -86,3 +86,9 @@ def test_an_empty_flag_opens_no_door(tmp_path, program, flag):
 def test_an_empty_variable_of_marathon_s_opens_no_door(cluster, master):
     marathon = Marathon(cluster, master).launch({"MESOSPHERE_HTTP_CREDENTIALS": ""})
     assert marathon.process.wait(10 * harness.PATIENCE) != 0 and "'MESOSPHERE_HTTP_CREDENTIALS' is empty" in marathon.read_log()
+
+
+def test_logins_in_place_of_their_file_are_not_logged(tmp_path):
+    done = subprocess.run([os.path.join(BIN, "mesos-master"), f"--work_dir={tmp_path}", "--ip=127.0.0.1", "--port=0",
+                           "--credentials=ann hunter2"], capture_output=True, text=True, timeout=10 * harness.PATIENCE, check=False)
+    assert done.returncode != 0 and "must name a file" in done.stderr and "hunter2" not in done.stderr

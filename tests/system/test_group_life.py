@@ -214,6 +214,7 @@ def test_an_empty_disk_two_lost_members_and_a_restore(cluster):
     backup = cluster.path("backup")
     insist(cli, ["group", "backup", backup])
     assert os.stat(backup).st_mode & 0o777 == 0o600
+    cli.fails(["group", "backup", os.path.join(group.members[0].flags["work_dir"], "group.db")], command_line.USAGE, "in use")
     group.set_weight("later", 3)
 
     last = group.members[0]

@@ -65,3 +65,12 @@ def test_a_group_s_file_destroys_no_volume_without_a_question(cluster, master):
 def test_scaling_what_is_not_there(cluster, master):
     marathon = Marathon(cluster, master).start()
     Cli(cluster, master).fails(["app", "scale", "wbe", "2", "--service=" + marathon.address], NOT_FOUND, "does not exist")
+
+
+def test_a_name_that_leads_to_tasks_deletes_nothing(cluster, master, agent):
+    marathon = Marathon(cluster, master).start()
+    marathon.change("POST", "/v2/apps", WEB, 201)
+    tasks = {task["id"] for task in marathon.tasks("web")}
+    for name in "web/tasks", "web/tasks/" + min(tasks):
+        assert Cli(cluster, master).run(["app", "delete", name, "--yes"]).returncode != 0
+    assert {task["id"] for task in marathon.tasks("web")} == tasks

@@ -88,6 +88,10 @@ int login_file_read(const char *path, struct login_file *ret_file, struct error 
     if (text_starts_with(path, "file://"))
         path += strlen("file://");
     int r = text_file_read(path, FILE_SIZE_MAX, &text, err);
+    if (r < 0 && path[0] != '/' &&
+        strpbrk(path, "{ \n") != NULL) // the reason would quote the secrets
+        return error_set(
+            err, r, "It must name a file with the logins, such as file:///etc/mesos/credentials");
     if (r < 0)
         return r;
     file.arena = arena_new(0, 0);

@@ -212,6 +212,10 @@ static int run_backup(struct cli *cli, struct error *err)
     const char *path = cli->words[0];
     struct address member;
     struct cli_answer answer;
+    // SQLite has that file beside a database that is open, or was not closed.
+    if (access(arena_printf(cli->arena, "%s-wal", path), F_OK) == 0)
+        return error_set(err, CLI_ERROR_USAGE,
+                         "%s is a database in use. Save the backup under another name", path);
     int r = find_member(cli, CHANGE_WAIT_NS, &member, err);
     if (r == 0)
         r = ask(cli, &member, is_service(cli) ? "/members/backup" : "/registry/backup", NULL,

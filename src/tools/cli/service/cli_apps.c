@@ -384,6 +384,20 @@ int cli_app_read_file(struct cli *cli, size_t size_max, char **ret_text,
     return 0;
 }
 
+// The path of an id such as "db/tasks" leads to something else than an app.
+static int find_app(struct cli *cli, struct json_tree **ret_app, struct error *err)
+{
+    struct json_tree *shown;
+    int r = cli_app_ask(cli, "GET", path_of(cli, cli->words[0], ""), NULL, &shown, err);
+    if (r != 0)
+        return r;
+    struct json_tree *app = json_tree_find(shown, "app");
+    if (app == NULL)
+        return error_set(err, CLI_ERROR_NOT_FOUND, "There is no app '%s'", cli->words[0]);
+    *ret_app = app;
+    return 0;
+}
+
 static int run_app_scale(struct cli *cli, struct error *err)
 {
     uint64_t instances;
@@ -397,14 +411,12 @@ static int run_app_scale(struct cli *cli, struct error *err)
         cli_pod_set_instances(cli, pod, instances);
         return cli_pod_put(cli, pod, "Scaled", err);
     }
-    // The PUT would try to create an app that does not exist.
-    struct json_tree *shown;
-    r = cli_app_ask(cli, "GET", path_of(cli, cli->words[0], ""), NULL, &shown, err);
+    struct json_tree *app = NULL; // the PUT would try to create one that does not exist
+    r = find_app(cli, &app, err);
     if (r != 0)
         return r;
     if (instances > 0 && cli_flag_value(cli, "service") == NULL &&
-        json_tree_has(json_tree_get(shown, "app"), "instances")) {
-        struct json_tree *app = json_tree_find(shown, "app");
+        json_tree_has(app, "instances")) {
         json_tree_remove(app, "instances"); // it may be 0 so far
         cli_app_warn_of_size(cli, app);
     }
@@ -430,14 +442,13 @@ static int run_app_restart(struct cli *cli, struct error *err)
 
 static int run_app_delete(struct cli *cli, struct error *err)
 {
-    struct json_tree *pod, *shown = NULL;
+    struct json_tree *pod, *app = NULL;
     int r = cli_pod_find(cli, cli->words[0], &pod, err);
-    if (r == 0 && pod == NULL && !cli_has_flag(cli, "yes"))
-        r = cli_app_ask(cli, "GET", path_of(cli, cli->words[0], ""), NULL, &shown, err);
+    if (r == 0 && pod == NULL)
+        r = find_app(cli, &app, err);
     if (r != 0)
         return r;
-    const struct json_tree *definition = shown != NULL ? json_tree_get(shown, "app") : pod;
-    if (definition != NULL && cli_app_has_volumes(definition))
+    if (cli_app_has_volumes(pod != NULL ? pod : app))
         r = cli_confirm(cli, err, "Delete %s, and destroy its volumes with their data?",
                         cli->words[0]);
     else
