@@ -508,7 +508,12 @@ static void test_reload(void **state)
     copy_file(expired.key, place.key);
     tls_reload(h.env);
     harness_turn_for(&h, 50);
-    expect(&h, "localhost", h.port, "certificate has expired");
+    expect(&h, "localhost", h.port, "200 xx"); // it has expired: likewise
+    copy_file(other_name.cert, place.cert);
+    copy_file(other_name.key, place.key);
+    tls_reload(h.env);
+    harness_turn_for(&h, 50);
+    expect(&h, "localhost", h.port, "is not for localhost");
     harness_free(&h);
     stop();
 }
