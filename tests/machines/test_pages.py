@@ -103,10 +103,10 @@ def test_the_page_on_security(lab, release):
     machine.check("cp /etc/mesos/credentials /root/good; : >/etc/mesos/credentials")
     assert machine.run("systemctl reload mesos-master")[0] == 1
     machine.check("cat /root/good >/etc/mesos/credentials; systemctl reload mesos-master")
-    for change in "echo file:///root/good >/etc/mesos-master/whitelist", "echo LIBPROCESS_SSL_ENABLED=1 >/etc/default/mesos-master":
+    for change in "echo web >/etc/mesos-master/roles", "echo LIBPROCESS_SSL_ENABLED=1 >/etc/default/mesos-master":
         machine.check("cp /etc/default/mesos-master /root/default; " + change)
         assert machine.run("systemctl reload mesos-master")[0] == 1
-        machine.check("rm -f /etc/mesos-master/whitelist; cp /root/default /etc/default/mesos-master; systemctl reload mesos-master")
+        machine.check("rm -f /etc/mesos-master/roles; cp /root/default /etc/default/mesos-master; systemctl reload mesos-master")
     assert machine.run("cat /etc/mesos/*credential*", user="bob")[1].count("Permission denied") == 3
 
     assert re.search(r"-S0 .* active", reader.follow("Encrypt what travels"), re.I)
