@@ -19,6 +19,7 @@ struct member {
     struct timer wake;
     struct list inputs;
     uint64_t serial, owed; // of its last batch; of the last one acknowledged before its reign
+    bool is_unannounced;   // it has read the registry, but has had no lease since
 };
 
 struct master_group {
@@ -49,11 +50,24 @@ static bool is_postponed(const struct member *member, struct timer *timer)
     return until > sim->now.mono;
 }
 
+// A leader that was stopped may get its registry after the next leader. Or it stays the leader,
+// and gets its lease back.
+static void announce(struct member *member)
+{
+    struct sim *sim = member->host->sim;
+    if (!member->is_unannounced || !group_has_lease(member->group, sim->now.mono))
+        return;
+    member->is_unannounced = false;
+    sim->registry.owner = member->host->env->number;
+    sim->group_leader = member->host;
+}
+
 static void on_wake(struct timer *timer, struct instant now)
 {
     struct member *member = CONTAINER_OF(timer, struct member, wake);
     if (!is_postponed(member, timer) && !member->host->failed) {
         int64_t due = group_flush(member->group, now.mono);
+        announce(member);
         if (!timer_is_set(timer))
             timer_set(&member->host->sim->timers, timer, due);
     }
@@ -150,11 +164,8 @@ static void on_loaded(void *ctx, int result, const struct group_item *items, siz
     REQUIRE(sim, member->serial >= member->owed, "master %zu has read a stale registry",
             host->index);
     mark(sim, MARK_GROUP_LED);
-    // A leader that was stopped may get its answer after the next one.
-    if (group_has_lease(member->group, sim->now.mono)) {
-        sim->registry.owner = host->env->number;
-        sim->group_leader = host;
-    }
+    member->is_unannounced = true;
+    announce(member);
     master_host_recover(host, copy, master_host_own_items(copy, count));
 }
 
@@ -224,6 +235,7 @@ void master_group_end(struct master_host *host)
     struct sim *sim = host->sim;
     struct member *member = member_of(host);
     member->group = group_free(member->group);
+    member->is_unannounced = false;
     timer_cancel(&sim->timers, &member->wake);
     LIST_FOREACH (&member->inputs, struct input, link, input)
         free_input(input);
