@@ -28,9 +28,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         CHECK(ask(core, "GET", "/v2/apps/a", NULL, 0, NULL) == 200);
     marathon_answer_free(&answer);
 
-    const char *task_id = arena_printf(arena, BATCH_TASK_PREFIX "%s", text);
-    CHECK(!batch_has_launched(core, task_id));
-    batches_skip_numbers(core, task_id);
+    const char *task_id = arena_printf(arena, RUN_TASK_PREFIX "%s", text);
+    CHECK(!run_has_launched(core, task_id));
+    runs_skip_numbers(core, task_id);
     stop(core, &stored);
     return 0;
 }

@@ -167,8 +167,8 @@ struct app {
     struct changed_app *scaling; // the same for a deployment that changes only its number
     enum plan_type plan;         // what `change` does to it; NONE before its step
     bool is_hidden;              // it belongs to a run, and is not in marathon->apps
-    struct run *run;             // that run of a job, until it ends
-    struct batch *batch;         // or that submitted run
+    struct job_run *job_run;     // that run of a job, until it ends
+    struct run *run;             // or that submitted run
     struct former *former;       // NULL: all instances may have the current definition
     struct autoscale *autoscale; // NULL: no autoscaling
     char *failure;               // the last task failure, as JSON; NULL: none
@@ -195,7 +195,7 @@ struct app {
     char *undone; // what the service has undone or held back since the last change; NULL: nothing
 };
 
-struct group {
+struct app_group {
     char *id;
     char *dependencies; // a JSON list
     int64_t version;
@@ -277,7 +277,7 @@ struct marathon {
     struct instant now;
     struct timers timers;
     struct map apps;         // id -> struct app
-    struct map groups;       // id -> struct group; without "/", which always exists
+    struct map groups;       // id -> struct app_group; without "/", which always exists
     struct map enforcing;    // see definition_rules
     struct map instances;    // id -> struct instance
     struct map deployments;  // id -> struct deployment
@@ -286,7 +286,7 @@ struct marathon {
     struct map strays;       // id of a reservation that is not stored -> any value: it was logged
     struct map jobs;         // id -> struct job
     struct map run_apps;     // id -> struct app, of runs that are active
-    struct batches *batches; // the submitted runs
+    struct runs *runs;       // the submitted runs
     struct map zones;        // name -> struct zone
     struct map subscribers;  // URL -> any value: events are sent there
     int64_t due_at;          // monotonic: when a job's timer last fired
@@ -372,7 +372,7 @@ void deployment_read(struct marathon *m, const char *id, const struct json_tree 
 // ---- app.c ----
 struct app *app_find(const struct marathon *m, const char *id); // NULL for a removed app, too
 struct app *app_new(struct marathon *m, const char *id);
-struct app *app_new_of_run(struct marathon *m, const char *id, struct run *run); // a hidden app
+struct app *app_new_of_run(struct marathon *m, const char *id, struct job_run *run); // a hidden app
 void app_free(struct app *app);
 // Formats app->shown. It is cached because clients often list all apps.
 char *app_show_members(struct arena *arena, const Marathon__App *definition);
@@ -408,14 +408,14 @@ struct app_tally {
 struct app_tally app_count(const struct app *app);
 
 // ---- group.c ----
-struct group *group_add(struct marathon *m, const char *id); // adds its ancestors, too
-void group_remove(struct marathon *m, const char *id);       // removes its subgroups, too
-void group_drop(struct marathon *m, struct group *group);    // removes only this group
+struct app_group *group_add(struct marathon *m, const char *id); // adds its ancestors, too
+void group_remove(struct marathon *m, const char *id);           // removes its subgroups, too
+void group_drop(struct marathon *m, struct app_group *group);    // removes only this group
 void group_drop_replaced(struct marathon *m); // drops the groups at or below an app's id
 // Sets `enforceRole` of a top-level group: new apps in the group must have its name as their role.
 void group_enforce_role(struct marathon *m, const char *id, bool is_on);
 bool group_enforces_role(const struct marathon *m, const char *id); // by its top-level group
-void group_set_dependencies(struct marathon *m, struct group *group, const char *dependencies);
+void group_set_dependencies(struct marathon *m, struct app_group *group, const char *dependencies);
 // What a change did to groups, without those that later changes have touched.
 struct group_changes {
     struct map replaced; // id -> its former dependencies, as JSON
@@ -723,12 +723,13 @@ const char *plan_name(enum plan_type type);
 void jobs_free(struct marathon *m);
 void jobs_resume(struct marathon *m); // call when the stored state is loaded
 int job_read(struct marathon *m, const char *id, const struct json_tree *json, struct error *err);
-int run_read(struct marathon *m, const char *ids, const struct json_tree *json, struct error *err);
+int job_run_read(struct marathon *m, const char *ids, const struct json_tree *json,
+                 struct error *err);
 char *job_value_of(const struct marathon *m, const char *key); // for "job/" and "run/" keys
 // Handles the end of a run's task. May free the instance.
-void run_take_end(struct marathon *m, struct instance *i, const Mesos__V1__TaskStatus *status);
-void run_forget_task(struct marathon *m, struct instance *i); // no final status will come
-void run_settle(struct marathon *m, struct run *run);
+void job_run_take_end(struct marathon *m, struct instance *i, const Mesos__V1__TaskStatus *status);
+void job_run_forget_task(struct marathon *m, struct instance *i); // no final status will come
+void job_run_settle(struct marathon *m, struct job_run *run);
 // Returns whether the launch never reached an agent, or the task was killed before it ran.
 bool instance_never_ran(const struct instance *i, const Mesos__V1__TaskStatus *status);
 

@@ -78,7 +78,7 @@ struct marathon *marathon_new(const struct marathon_options *options,
     list_init(&m->offers);
     list_init(&m->new_offers);
     list_init(&m->kept_offers);
-    batches_begin(m);
+    runs_begin(m);
     m->revive_timer.run = on_revive_timer;
     m->reconcile_timer.run = on_reconcile_timer;
     return m;
@@ -98,7 +98,7 @@ struct marathon *marathon_free(struct marathon *m)
     }
     MAP_FOREACH (&m->deployments, entry)
         deployment_free(entry->value);
-    batches_free(m);
+    runs_free(m);
     jobs_free(m);
     m->is_recovered = false; // so that freeing is not recorded as history
     group_remove(m, "/");
@@ -133,7 +133,7 @@ struct marathon *marathon_free(struct marathon *m)
 void marathon_keep(struct marathon *m, const char *kind, const char *id)
 {
     AUTO_BUF struct buf key = BUF_INIT;
-    if (text_starts_with(id, BATCH_TASK_PREFIX) && strcmp(kind, "instance") == 0)
+    if (text_starts_with(id, RUN_TASK_PREFIX) && strcmp(kind, "instance") == 0)
         kind = "batch-task"; // an earlier release would refuse an instance without an app
     buf_printf(&key, "%s%s%s", kind, id[0] == '/' || id[0] == '\0' ? "" : "/", id);
     map_put(&m->unwritten, key.data, m);
@@ -308,7 +308,7 @@ void marathon_forget_framework(struct marathon *m, struct instant now)
 int64_t marathon_next(const struct marathon *m)
 {
     if (!list_is_empty(&m->touched) || !list_is_empty(&m->offers) || m->is_placing ||
-        !list_is_empty(&m->moved) || m->unwritten.count > 0 || batches_have_work(m))
+        !list_is_empty(&m->moved) || m->unwritten.count > 0 || runs_have_work(m))
         return INT64_MIN;
     return timers_next(&m->timers);
 }
@@ -351,10 +351,10 @@ void marathon_step(struct marathon *m, struct instant now)
             deployment_advance(m, d);
         }
     }
-    batches_settle(m);
+    runs_settle(m);
     marathon_use_offers(m);
     refusal_report(m);
-    batches_settle(m);
+    runs_settle(m);
     marathon_tell_roles(m);
     marathon_ask_for_offers(m);
     marathon_write(m);
@@ -383,8 +383,8 @@ struct marathon_counts marathon_count(const struct marathon *m)
             counts.waiting += app->scheduled_count;
         counts.running += app_count(app).running;
     }
-    TREE_FOREACH (&m->batches->active, node) {
-        const struct batch *b = CONTAINER_OF(node, struct batch, in_active);
+    TREE_FOREACH (&m->runs->active, node) {
+        const struct run *b = CONTAINER_OF(node, struct run, in_active);
         counts.running += b->app != NULL ? app_count(b->app).running : 0;
     }
     return counts;

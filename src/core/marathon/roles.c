@@ -28,7 +28,7 @@ size_t marathon_roles(const struct marathon *m, struct arena *arena, char ***ret
     }
     MAP_FOREACH (&m->reservations, entry)
         map_put(&found, ((const struct reservation *)entry->value)->role, entry->value);
-    MAP_FOREACH (&m->batches->roles, entry)
+    MAP_FOREACH (&m->runs->roles, entry)
         map_put(&found, entry->key, entry->value);
     char **roles = arena_calloc(arena, found.count + 1, sizeof(*roles));
     size_t count = 0;

@@ -143,7 +143,7 @@ static char *value_of(const struct marathon *m, const char *key)
     if (text_starts_with(key, "version/"))
         return store_version(m, rest);
     if (text_starts_with(key, "group/")) {
-        const struct group *group = map_get(&m->groups, rest);
+        const struct app_group *group = map_get(&m->groups, rest);
         if (group == NULL)
             return NULL;
         return mem_printf("{\"dependencies\":%s,\"version\":%lld%s}", group->dependencies,
@@ -171,7 +171,7 @@ static char *value_of(const struct marathon *m, const char *key)
     if (text_starts_with(key, "job/") || text_starts_with(key, "run/"))
         return job_value_of(m, key);
     if (text_starts_with(key, "batch"))
-        return batch_value_of(m, key);
+        return run_value_of(m, key);
     const struct app *app = map_get(&m->apps, rest);
     if (app == NULL)
         return NULL;
@@ -304,7 +304,7 @@ static int read_instance(struct marathon *m, const char *id, const struct json_t
 
 static void read_group(struct marathon *m, const char *id, const struct json_tree *json)
 {
-    struct group *group = group_add(m, id);
+    struct app_group *group = group_add(m, id);
     const struct json_tree *dependencies = json_tree_get(json, "dependencies");
     if (group == NULL)
         return;
@@ -334,9 +334,9 @@ static int read_json(struct marathon *m, const struct marathon_item *item,
     if (text_starts_with(key, "job/"))
         return job_read(m, rest + 1, json, err);
     if (text_starts_with(key, "run/"))
-        return run_read(m, rest + 1, json, err);
+        return job_run_read(m, rest + 1, json, err);
     if (text_starts_with(key, "batch"))
-        return batch_read(m, item, json, err);
+        return run_read(m, item, json, err);
     if (text_starts_with(key, "instance/"))
         return read_instance(m, rest + 1, json, err);
     if (text_starts_with(key, "failure/")) {
@@ -420,7 +420,7 @@ int marathon_recover(struct marathon *m, const struct marathon_item *items, size
             keep_converted(m, entry->value);
     MAP_FOREACH (&m->apps, entry)
         steps_recover(entry->value);
-    batches_resume(m);
+    runs_resume(m);
     m->may_have_other_roles = true;
     marathon_tell_roles(m); // records the initial roles
     jobs_resume(m);

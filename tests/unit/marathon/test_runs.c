@@ -750,7 +750,7 @@ static void test_array_is_one_record(void **state)
     for (size_t i = 0; i < w.task_count; i++)
         exit_task(&w, &w.tasks[i], 0);
     turn(&w, 1);
-    assert_true(w.core->batches->ended_size < 2000000);
+    assert_true(w.core->runs->ended_size < 2000000);
     world_close(&w);
 }
 
@@ -765,11 +765,11 @@ static void test_waiting_runs_cost_no_round(void **state)
                    : arena_printf(w.arena, ",'after':[{'run':%u,'on':'start'}]", i < 1500 ? 1 : i));
     turn(&w, 4);
     size_t apps = 0;
-    TREE_FOREACH (&w.core->batches->all, node)
-        apps += CONTAINER_OF(node, struct batch, in_all)->app != NULL;
+    TREE_FOREACH (&w.core->runs->all, node)
+        apps += CONTAINER_OF(node, struct run, in_all)->app != NULL;
     assert_int_equal(world_count(&w, NULL), 3); // 1, 2 and 3: in the order of their numbers
     task_of(&w, 2, 0);
-    assert_int_equal(w.core->batches->heads.count, 2);
+    assert_int_equal(w.core->runs->heads.count, 2);
     assert_true(apps <= 5);
     act(&w, "1500", "cancel", "");
     turn(&w, 1);

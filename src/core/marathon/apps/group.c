@@ -9,11 +9,11 @@
 #include "marathon/definition/id.h"
 #include "marathon/internal.h"
 
-struct group *group_add(struct marathon *m, const char *id)
+struct app_group *group_add(struct marathon *m, const char *id)
 {
     if (strcmp(id, "/") == 0)
         return NULL;
-    struct group *group = map_get(&m->groups, id);
+    struct app_group *group = map_get(&m->groups, id);
     if (group != NULL)
         return group;
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
@@ -28,7 +28,7 @@ struct group *group_add(struct marathon *m, const char *id)
     return group;
 }
 
-void group_drop(struct marathon *m, struct group *group)
+void group_drop(struct marathon *m, struct app_group *group)
 {
     history_note(m, group->id, group->dependencies, true);
     marathon_keep(m, "group", group->id);
@@ -58,7 +58,7 @@ void group_drop_replaced(struct marathon *m)
     }
 }
 
-void group_set_dependencies(struct marathon *m, struct group *group, const char *dependencies)
+void group_set_dependencies(struct marathon *m, struct app_group *group, const char *dependencies)
 {
     if (strcmp(dependencies, group->dependencies) == 0)
         return;

@@ -73,7 +73,7 @@ void history_note(struct marathon *m, const char *id, const char *before, bool i
     keep(m, past->version);
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     for (const char *at = id; strcmp(at, "/") != 0; at = id_parent(arena, at)) {
-        struct group *group = map_get(&m->groups, at);
+        struct app_group *group = map_get(&m->groups, at);
         if (group == NULL || group->version == m->last_version)
             continue;
         group->version = m->last_version;
@@ -192,7 +192,7 @@ bool history_find(const struct marathon *m, const char *group, int64_t version, 
     MAP_FOREACH (&m->groups, entry)
         if (id_is_in(entry->key, group))
             map_put(&ret_state->groups, entry->key,
-                    arena_strdup(arena, ((struct group *)entry->value)->dependencies));
+                    arena_strdup(arena, ((struct app_group *)entry->value)->dependencies));
     for (size_t i = m->past_count; i > at; i--)
         take_back(&m->past[i - 1], group, arena, ret_state);
     return true;

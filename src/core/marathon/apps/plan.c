@@ -66,7 +66,7 @@ static int look_at(struct graph *g, const char *id, const char *asker, unsigned 
 // Returns the depth of the dependencies of a group and its ancestors. They apply to all its apps.
 static int find_base(struct graph *g, const char *id, unsigned level)
 {
-    const struct group *group = map_get(&g->marathon->groups, id);
+    const struct app_group *group = map_get(&g->marathon->groups, id);
     const char *text = g->set->groups != NULL ? map_get(g->set->groups, id) : NULL;
     intptr_t known = (intptr_t)map_get(&g->bases, id);
     if (known != 0 || strcmp(id, "/") == 0)

@@ -27,7 +27,7 @@ struct member {
 // Built once for a response that shows many groups. Each map: a group's id -> its first member.
 struct contents {
     struct map apps;   // the values are struct app, or its stored text
-    struct map groups; // the values are struct group, or its dependencies
+    struct map groups; // the values are struct app_group, or its dependencies
 };
 
 // `id` is not copied.
@@ -76,7 +76,7 @@ static unsigned find_parts(const struct rest_call *c)
 static void put_group(struct rest_call *c, const struct contents *contents, const char *id,
                       unsigned what, struct json_writer *w)
 {
-    const struct group *group = map_get(&c->marathon->groups, id);
+    const struct app_group *group = map_get(&c->marathon->groups, id);
     unsigned parts = find_parts(c);
     json_object_open(w);
     if (map_has(&c->marathon->enforcing, id))
@@ -195,7 +195,7 @@ static void look_now(struct rest_call *c)
 
 static void look(struct rest_call *c)
 {
-    const struct group *group = map_get(&c->marathon->groups, c->id);
+    const struct app_group *group = map_get(&c->marathon->groups, c->id);
     struct json_writer w;
     if (c->verb != NULL && c->item != NULL) {
         look_back(c);
@@ -244,7 +244,7 @@ static void wish_group(struct wish *wish, struct wished_group group)
     struct wished_group *kept = arena_alloc(wish->call->arena, sizeof(*kept));
     *kept = group;
     map_put(&wish->groups, group.id, kept);
-    const struct group *present = map_get(&wish->call->marathon->groups, group.id);
+    const struct app_group *present = map_get(&wish->call->marathon->groups, group.id);
     const char *dependencies = group.dependencies != NULL ? group.dependencies
                                : present != NULL          ? present->dependencies
                                                           : "[]";
@@ -467,7 +467,7 @@ static void keep_groups(const struct wish *wish)
             group_drop(m, entry->value);
     MAP_FOREACH (&wish->groups, entry) {
         const struct wished_group *wished = entry->value;
-        struct group *group = group_add(m, wished->id);
+        struct app_group *group = group_add(m, wished->id);
         if (group == NULL)
             continue;
         if (wished->dependencies != NULL)

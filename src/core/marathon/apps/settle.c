@@ -266,10 +266,10 @@ static bool is_scaled_meanwhile(const struct app *app)
 
 void app_settle(struct marathon *m, struct app *app)
 {
-    if (app->batch != NULL)
-        return; // batches_settle has its own list
-    if (app->run != NULL) {
-        run_settle(m, app->run);
+    if (app->run != NULL)
+        return; // runs_settle has its own list
+    if (app->job_run != NULL) {
+        job_run_settle(m, app->job_run);
         return;
     }
     inherit_settle(m, app);

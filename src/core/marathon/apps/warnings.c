@@ -138,7 +138,7 @@ static void warn_of_dependency(struct rest_call *c, const char *id, const char *
 
 void warn_of_group(struct rest_call *c, const char *id)
 {
-    const struct group *group = map_get(&c->marathon->groups, id);
+    const struct app_group *group = map_get(&c->marathon->groups, id);
     const struct json_tree *list = group != NULL ? doc_parse(c->arena, group->dependencies) : NULL;
     for (const struct json_tree *one = WIRE_GET(list, first); one != NULL; one = one->next)
         warn_of_dependency(c, id, one->text);

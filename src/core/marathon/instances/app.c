@@ -49,11 +49,11 @@ struct app *app_new(struct marathon *m, const char *id)
     return app;
 }
 
-struct app *app_new_of_run(struct marathon *m, const char *id, struct run *run)
+struct app *app_new_of_run(struct marathon *m, const char *id, struct job_run *run)
 {
     struct app *app = make(m, id);
     app->is_hidden = true;
-    app->run = run;
+    app->job_run = run;
     return app;
 }
 

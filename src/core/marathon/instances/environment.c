@@ -106,7 +106,7 @@ static void set_own(struct variables *v, const struct instance *i, const char *t
 }
 
 // Sets the variables that Chronos gives to a job's task.
-static void set_run(struct variables *v, const struct run *run)
+static void set_run(struct variables *v, const struct job_run *run)
 {
     const Marathon__Run *given = run->job->definition->run;
     const char *owner = run->job->definition->owner;
@@ -157,8 +157,8 @@ Mesos__V1__Environment *task_environment(const struct marathon *m, const struct 
     set(&v, arena_printf(arena, "%sHOST", v.prefix), i->host);
     set_ports(&v, i);
     set_own(&v, i, task_id);
-    if (i->app->run != NULL)
-        set_run(&v, i->app->run);
+    if (i->app->job_run != NULL)
+        set_run(&v, i->app->job_run);
     set_given(&v, i->app->definition->env, i->app->definition->n_env);
     return make(&v, i->app->definition);
 }

@@ -13,7 +13,7 @@
 #define ANSWER_NS (2 * NS_PER_S)   // launches wait this long for the first reconciliation
 #define VOLUME_NS (30 * NS_PER_S)  // an app waits this long for offers of its former volumes
 
-#define RUNS BATCH_TASK_PREFIX // stands for an app's id, for the tasks of all submitted runs
+#define RUNS RUN_TASK_PREFIX // stands for an app's id, for the tasks of all submitted runs
 
 enum { MISSED_MAX = 6 }; // a task is gone after this many reconciliations without it
 
@@ -69,7 +69,7 @@ void marathon_take_over(struct marathon *m, const char *framework_id, struct ins
 
 void marathon_hold_launches(struct marathon *m, bool is_held)
 {
-    if (m->holds_launches && !is_held && (!list_is_empty(&m->waiting) || batches_wait(m))) {
+    if (m->holds_launches && !is_held && (!list_is_empty(&m->waiting) || runs_wait(m))) {
         m->wants_revival = true;
         timer_set(&m->timers, &m->revive_timer, m->now.mono);
     }
@@ -153,8 +153,8 @@ static void touch(struct marathon *m, const char *app_id)
 static const char *find_owner(const struct marathon *m, const char *task_id, struct arena *arena)
 {
     const char *instance_id;
-    if (text_starts_with(task_id, BATCH_TASK_PREFIX))
-        return batch_has_launched(m, task_id) ? NULL : RUNS;
+    if (text_starts_with(task_id, RUN_TASK_PREFIX))
+        return run_has_launched(m, task_id) ? NULL : RUNS;
     const char *app_id = id_of_task(arena, task_id, &instance_id);
     return app_id != NULL && !map_has(&m->instances, instance_id) ? app_id : NULL;
 }
@@ -220,7 +220,7 @@ bool inherit_take_status(struct marathon *m, const Mesos__V1__TaskStatus *status
     const char *task_id = status->task_id->value, *app_id = find_owner(m, task_id, arena);
     if (app_id == NULL)
         return false;
-    batches_skip_numbers(m, task_id);
+    runs_skip_numbers(m, task_id);
     if (status->agent_id == NULL || (status->state != MESOS__V1__TASK_STATE__TASK_STAGING &&
                                      status->state != MESOS__V1__TASK_STATE__TASK_STARTING &&
                                      status->state != MESOS__V1__TASK_STATE__TASK_RUNNING &&

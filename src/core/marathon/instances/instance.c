@@ -139,7 +139,7 @@ void instance_remove(struct marathon *m, struct instance *i)
     marathon_keep(m, "instance", i->id);
     marathon_touch(m, app);
     // A waiting app may fit into the freed room. One revival serves any number of removals.
-    m->wants_revival = m->wants_revival || batches_need_all_offers(m);
+    m->wants_revival = m->wants_revival || runs_need_all_offers(m);
     for (struct list *at = m->waiting.next; at != &m->waiting && !m->wants_revival; at = at->next)
         m->wants_revival = !daemon_is_complete(LIST_ENTRY(at, struct app, waiting));
     reservation_leave(i);
@@ -197,8 +197,8 @@ void instance_set_state(struct marathon *m, struct instance *i, enum instance_st
     marathon_keep(m, "instance", i->id);
     marathon_touch(m, app);
     event_instance_changed(m, i, instance_condition(i));
-    if (app->batch != NULL)
-        batch_note_state(i);
+    if (app->run != NULL)
+        run_note_state(i);
 }
 
 bool instance_is_alive(const struct instance *i)
@@ -292,7 +292,7 @@ static void send_kill(struct marathon *m, const struct instance *i)
     kill.agent_id = &agent_id;
     // Mesos' executors count the grace period from the first kill.
     int64_t grace_ms = i->app->definition->task_kill_grace_period_seconds * 1000;
-    if (i->due_at != 0 && (i->due_at - i->killed_at < grace_ms || i->app->batch != NULL))
+    if (i->due_at != 0 && (i->due_at - i->killed_at < grace_ms || i->app->run != NULL))
         kill.kill_policy = task_kill_policy((i->due_at - i->killed_at) * NS_PER_MS, arena);
     call.kill = &kill;
     for (size_t at = 0; (task_id.value = instance_next_task_id(i, &at, arena)) != NULL;)
@@ -355,8 +355,8 @@ void instance_forget_task(struct marathon *m, struct instance *i)
 {
     if (i->is_stopping) {
         instance_remove(m, i);
-    } else if ((i->app->run != NULL || i->app->batch != NULL) && i->state != INSTANCE_SCHEDULED) {
-        run_forget_task(m, i);
+    } else if ((i->app->job_run != NULL || i->app->run != NULL) && i->state != INSTANCE_SCHEDULED) {
+        job_run_forget_task(m, i);
     } else if (i->state != INSTANCE_SCHEDULED) {
         instance_clear_task(i);
         instance_set_state(m, i, INSTANCE_SCHEDULED);

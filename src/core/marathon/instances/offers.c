@@ -803,7 +803,7 @@ void marathon_use_offers(struct marathon *m)
         looks += place_all(app, &room);
         m->launch_room = refusal_is_round_full(m) ? 0 : m->launch_room + room;
     }
-    batches_place(m);
+    runs_place(m);
     answer(m);
     if (m->launch_room == 0)
         m->wants_revival = true; // the remaining instances need new offers

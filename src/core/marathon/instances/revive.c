@@ -9,7 +9,7 @@
 
 void marathon_ask_for_offers(struct marathon *m)
 {
-    bool is_needed = m->freeing_count > 0 || batches_wait(m);
+    bool is_needed = m->freeing_count > 0 || runs_wait(m);
     Mesos__V1__Scheduler__Call call = MESOS__V1__SCHEDULER__CALL__INIT;
     if (!m->is_subscribed || m->is_placing) // REVIVE must follow the round's DECLINE
         return;

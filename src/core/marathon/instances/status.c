@@ -109,15 +109,15 @@ static void note_failure(const struct instance *i, const Mesos__V1__TaskStatus *
 
 static void end_task(struct marathon *m, struct instance *i, const Mesos__V1__TaskStatus *status)
 {
-    if (i->app->batch != NULL && batch_awaits_update(status))
+    if (i->app->run != NULL && run_awaits_update(status))
         return;
-    if (i->app->run != NULL || i->app->batch != NULL) {
+    if (i->app->job_run != NULL || i->app->run != NULL) {
         m->ended++;
         event_instance_changed(m, i, end_condition(status->state));
-        if (i->app->batch != NULL)
-            batch_take_end(i, status);
+        if (i->app->run != NULL)
+            run_take_end(i, status);
         else
-            run_take_end(m, i, status);
+            job_run_take_end(m, i, status);
         return;
     }
     bool was_killed = status->state == TASK(KILLED);

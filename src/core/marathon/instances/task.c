@@ -322,7 +322,7 @@ Mesos__V1__TaskInfo *task_make(const struct marathon *m, const struct instance *
     task->agent_id = (Mesos__V1__AgentID *)(uintptr_t)agent_id;
     task->command = make_command(app, arena);
     task->command->environment = task_environment(m, i, task->task_id->value, arena);
-    if (m->effects.add_variables != NULL && i->app->batch == NULL)
+    if (m->effects.add_variables != NULL && i->app->run == NULL)
         m->effects.add_variables(m->ctx, task->command->environment, arena);
     task->container = make_container(i, task->task_id->value, arena);
     task->health_check = app_health_make(i, arena);
@@ -333,13 +333,13 @@ Mesos__V1__TaskInfo *task_make(const struct marathon *m, const struct instance *
     if (app->has_task_kill_grace_period_seconds)
         task->kill_policy =
             task_kill_policy(time_from_s(app->task_kill_grace_period_seconds), arena);
+    const struct job_run *job_run = i->app->job_run;
     const struct run *run = i->app->run;
-    const struct batch *batch = i->app->batch;
-    int64_t most = run != NULL     ? run->job->definition->run->max_completion_time
-                   : batch != NULL ? batch->given->run->max_completion_time
+    int64_t most = job_run != NULL ? job_run->job->definition->run->max_completion_time
+                   : run != NULL   ? run->given->run->max_completion_time
                                    : 0;
-    if (batch != NULL)
-        batch_complete_task(i, task, arena);
+    if (run != NULL)
+        run_complete_task(i, task, arena);
     if (most > 0) {
         task->max_completion_time =
             WIRE_NEW(arena, Mesos__V1__DurationInfo, mesos__v1__duration_info);

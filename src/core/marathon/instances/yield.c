@@ -131,7 +131,7 @@ static void add_elastic(struct look *l, struct app *app)
     const struct spec *spec = &app->spec;
     struct elastic *e = &l->elastics[l->elastic_count++];
     const double sizes[ROOM_KINDS] = {spec->cpus, spec->mem, spec->disk, spec->gpus};
-    *e = (struct elastic){.app = app, .least = app->batch != NULL ? 0 : autoscale_least(app)};
+    *e = (struct elastic){.app = app, .least = app->run != NULL ? 0 : autoscale_least(app)};
     for (size_t i = 0; i < ROOM_KINDS; i++)
         e->size.of[i] = scalar_from_double(sizes[i]);
     // Skip the app's own role and its ancestors: the app's instances count towards their
@@ -170,7 +170,7 @@ static void add_candidates(struct look *l, struct elastic *e)
         if (share == NULL || !contains(&share->amounts, &e->size))
             continue;
         add(&share->amounts, &e->size, -1);
-        if (e->app->batch != NULL ? i->is_killing : i->is_stopping && i->due_at != 0)
+        if (e->app->run != NULL ? i->is_killing : i->is_stopping && i->due_at != 0)
             add_free(l, c.agent, &e->size);
         else
             l->candidates[l->candidate_count++] = c;
@@ -228,7 +228,7 @@ static bool keeps_own(const struct look *l, const struct elastic *e)
 static bool may_go(const struct look *l, const struct candidate *c)
 {
     const struct elastic *e = c->owner;
-    if (e->app->batch != NULL) // it may have gone with another rank
+    if (e->app->run != NULL) // it may have gone with another rank
         return !c->instance->is_killing && keeps_own(l, e);
     bool is_changing = app_is_changing(e->app) && e->app->plan != PLAN_SCALE;
     return c->instance->is_stopping || (!is_changing && e->launched > e->least && keeps_own(l, e));
@@ -249,10 +249,10 @@ static void give(struct look *l, const struct candidate *c)
 {
     struct elastic *e = c->owner;
     count_given(l, e, c->instance);
-    if (e->app->batch != NULL) {
+    if (e->app->run != NULL) {
         LIST_FOREACH (&c->instance->ranks, struct instance, ranks, other)
             count_given(l, e, other);
-        batch_yield(c->instance);
+        run_yield(c->instance);
         return;
     }
     if (!c->instance->is_stopping) {
@@ -300,8 +300,8 @@ static size_t decide(struct marathon *m, struct room *room)
     struct look l = {.marathon = m, .room = room};
     size_t instance_count = 0;
     bool is_short = false;
-    l.elastics = arena_calloc(room->arena, m->apps.count + m->batches->active.count + 1,
-                              sizeof(*l.elastics));
+    l.elastics =
+        arena_calloc(room->arena, m->apps.count + m->runs->active.count + 1, sizeof(*l.elastics));
     find_owed(&l);
     MAP_FOREACH (&m->apps, entry) {
         struct app *app = entry->value;
@@ -310,11 +310,11 @@ static size_t decide(struct marathon *m, struct room *room)
         add_elastic(&l, app);
         instance_count += app->instance_count;
     }
-    TREE_FOREACH (&m->batches->active, node) {
-        struct batch *b = CONTAINER_OF(node, struct batch, in_active);
+    TREE_FOREACH (&m->runs->active, node) {
+        struct run *b = CONTAINER_OF(node, struct run, in_active);
         if (!b->yields || (b->app == NULL && !b->in_heads.is_in))
             continue;
-        add_elastic(&l, batch_app(b));
+        add_elastic(&l, run_app(b));
         instance_count += b->app->instance_count;
     }
     l.candidates = arena_calloc(room->arena, instance_count + 1, sizeof(*l.candidates));
@@ -329,10 +329,10 @@ static size_t decide(struct marathon *m, struct room *room)
     for (size_t i = 0; i < l.elastic_count; i++) {
         struct app *app = l.elastics[i].app;
         const char *first = who_comes_first(&l.elastics[i]);
-        if (app->batch == NULL)
+        if (app->run == NULL)
             autoscale_wait_for(app, first);
         else if (first != NULL)
-            map_put(&m->batches->yielding, app->batch->kind, m);
+            map_put(&m->runs->yielding, app->run->kind, m);
     }
     map_free(&l.agents);
     m->was_short = is_short;
@@ -344,8 +344,8 @@ void marathon_ask_too(const struct marathon *m, struct room *room)
     LIST_FOREACH ((struct list *)&m->waiting, struct app, waiting, app)
         if (!daemon_is_complete(app))
             room_note_asking(room, app->spec.role);
-    TREE_FOREACH (&m->batches->heads, node)
-        room_note_asking(room, CONTAINER_OF(node, struct batch, in_heads)->role);
+    TREE_FOREACH (&m->runs->heads, node)
+        room_note_asking(room, CONTAINER_OF(node, struct run, in_heads)->role);
 }
 
 size_t marathon_take_room(struct marathon *m, struct room *room, struct instant now)
@@ -353,8 +353,8 @@ size_t marathon_take_room(struct marathon *m, struct room *room, struct instant 
     m->now = now;
     m->is_looking = false;
     m->was_short = m->was_short && room != NULL;
-    m->wants_revival = m->wants_revival || m->batches->yielding.count > 0;
-    map_clear(&m->batches->yielding);
+    m->wants_revival = m->wants_revival || m->runs->yielding.count > 0;
+    map_clear(&m->runs->yielding);
     size_t given = room != NULL ? decide(m, room) : 0;
     MAP_FOREACH (&m->apps, entry)
         if (room == NULL)
@@ -369,13 +369,13 @@ size_t marathon_take_room(struct marathon *m, struct room *room, struct instant 
 static void on_look_timer(struct timer *timer, struct instant now)
 {
     struct marathon *m = CONTAINER_OF(timer, struct marathon, look_timer);
-    bool is_needed = m->batches->yield_count > 0;
+    bool is_needed = m->runs->yield_count > 0;
     m->now = now;
     MAP_FOREACH (&m->apps, entry)
         is_needed = is_needed || ((const struct app *)entry->value)->autoscale != NULL;
     m->is_looking = is_needed && m->is_subscribed;
     if (!is_needed)
-        map_clear(&m->batches->yielding);
+        map_clear(&m->runs->yielding);
     if (m->is_looking)
         m->effects.look(m->ctx);
     else if (is_needed)

@@ -41,10 +41,10 @@ static struct job *job_new(struct marathon *m, const char *id)
 void job_free(struct job *job)
 {
     struct marathon *m = job->marathon;
-    LIST_FOREACH (&job->active, struct run, in_job, run)
-        run_free(run);
-    LIST_FOREACH (&job->ended, struct run, in_job, ended)
-        run_free(ended);
+    LIST_FOREACH (&job->active, struct job_run, in_job, run)
+        job_run_free(run);
+    LIST_FOREACH (&job->ended, struct job_run, in_job, ended)
+        job_run_free(ended);
     timer_cancel(&m->timers, &job->timer);
     map_remove(&m->jobs, job->id);
     marathon_keep(m, "job", job->id);
@@ -82,7 +82,7 @@ void job_remove(struct job *job)
     size_t count = job->active_count;
     for (struct list *at = job->active.next, *next; count > 0; at = next, count--) {
         next = at->next;
-        run_stop(LIST_ENTRY(at, struct run, in_job), "the job was removed");
+        job_run_stop(LIST_ENTRY(at, struct job_run, in_job), "the job was removed");
     }
 }
 
@@ -173,7 +173,7 @@ static void on_due(struct timer *timer, struct instant instant)
         bool is_free = !job->schedule.is_alone || job->active_count == 0;
         if (is_free && is_in_time(job, now)) {
             job->left -= job->left > 0;
-            run_start(job, NULL, now + job->schedule.deadline_ms, NULL);
+            job_run_start(job, NULL, now + job->schedule.deadline_ms, NULL);
         }
         set_due(job, job_next(job, now));
     } else if (now < job->due_since - clock_back_ms(&job->schedule)) {
@@ -246,7 +246,7 @@ static void start_if_ready(struct job *job)
         return;
     map_clear(&job->done);
     marathon_keep(job->marathon, "job", job->id);
-    run_start(job, NULL, 0, NULL);
+    job_run_start(job, NULL, 0, NULL);
 }
 
 static void tell_followers(const struct job *job)
@@ -272,7 +272,7 @@ void job_note_success(struct job *job)
         tell_followers(job);
 }
 
-void job_note_end(struct job *job, const struct run *run)
+void job_note_end(struct job *job, const struct job_run *run)
 {
     if (run->is_success) {
         job_note_success(job);

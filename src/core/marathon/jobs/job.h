@@ -40,22 +40,22 @@ struct job {
     struct map done; // the parents that have succeeded since its last start
     struct list active;
     struct list ended; // the newest first
-    struct map runs;   // id -> struct run, active or ended
+    struct map runs;   // id -> struct job_run, active or ended
     size_t active_count;
     uint64_t successes, failures, failures_in_row;
     int64_t last_success, last_failure; // ms; 0: never
     struct timer timer;                 // when it is due
 };
 
-enum run_state { RUN_STARTING, RUN_ACTIVE, RUN_SUCCESS, RUN_FAILED };
+enum job_run_state { JOB_RUN_STARTING, JOB_RUN_ACTIVE, JOB_RUN_SUCCESS, JOB_RUN_FAILED };
 
-struct run_task {
+struct job_task {
     char *id;
     char *state; // "TASK_FAILED"
     int64_t started_at, completed_at;
 };
 
-struct run {
+struct job_run {
     char *id; // "20260131103000Ab3dE"
     struct job *job;
     struct list in_job;
@@ -67,7 +67,7 @@ struct run {
     int64_t failures;                 // tasks that failed
     char *message;                    // why it failed or is being stopped; NULL otherwise
     size_t task_count;
-    struct run_task *tasks; // the latest tasks that have ended
+    struct job_task *tasks; // the latest tasks that have ended
     struct timer timer;     // for its deadlines
 };
 
@@ -82,22 +82,22 @@ bool job_is_alone(const struct job *job); // whether concurrent runs are forbidd
 int64_t job_next(const struct job *job, int64_t after_ms);
 void job_set_timer(struct job *job);
 // Records the end of a run. That may start dependent jobs, or this job again.
-void job_note_end(struct job *job, const struct run *run);
+void job_note_end(struct job *job, const struct job_run *run);
 void job_note_success(struct job *job);
 
 // ---- job_run.c ----
 // Starts a run, with `arguments` (or NULL) appended to its command. Returns NULL if there are
 // problems.
-struct run *run_start(struct job *job, const char *arguments, int64_t start_by,
-                      struct problems *problems);
-void run_stop(struct run *run, const char *why);
-void run_free(struct run *run);
-struct run *run_find(const struct job *job, const char *id); // finds ended runs, too
-enum run_state run_state(const struct run *run);
-const struct instance *run_instance(const struct run *run); // NULL: none now
-struct run *run_restore(struct job *job, const char *id, const Marathon__App *app_definition,
-                        int64_t version);
-void run_set_timer(struct run *run);
+struct job_run *job_run_start(struct job *job, const char *arguments, int64_t start_by,
+                              struct problems *problems);
+void job_run_stop(struct job_run *run, const char *why);
+void job_run_free(struct job_run *run);
+struct job_run *job_run_find(const struct job *job, const char *id); // finds ended runs, too
+enum job_run_state job_run_state(const struct job_run *run);
+const struct instance *job_run_instance(const struct job_run *run); // NULL: none now
+struct job_run *job_run_restore(struct job *job, const char *id,
+                                const Marathon__App *app_definition, int64_t version);
+void job_run_set_timer(struct job_run *run);
 
 // ---- job_definition.c ----
 // Reads a job's fields. Returns NULL if there are problems. `id` is from the
@@ -128,7 +128,7 @@ bool chronos_is_disabled(const struct job *job);                         // or h
 enum { SHOW_RUNS = 1, SHOW_HISTORY = 2, SHOW_SUMMARY = 4 };
 void show_job(const struct job *job, unsigned what, struct json_writer *w);
 void show_schedule(const struct job *job, struct json_writer *w);
-void show_run(const struct run *run, struct json_writer *w);
+void show_job_run(const struct job_run *run, struct json_writer *w);
 
 // ---- rest_jobs.c ----
 // Checks the job's dependencies: each must exist, and none may depend on this job.

@@ -21,9 +21,9 @@ static void on_limit(struct timer *timer, struct instant now);
 
 // ---- life cycle ----
 
-static struct run *run_new(struct job *job, const char *id)
+static struct job_run *job_run_new(struct job *job, const char *id)
 {
-    struct run *run = mem_zalloc(sizeof(*run));
+    struct job_run *run = mem_zalloc(sizeof(*run));
     run->id = mem_strdup(id);
     run->job = job;
     run->timer.run = on_limit;
@@ -32,14 +32,14 @@ static struct run *run_new(struct job *job, const char *id)
     return run;
 }
 
-static void keep(const struct run *run)
+static void keep(const struct job_run *run)
 {
     AUTO_FREE char *key = mem_printf("%s/%s", run->job->id, run->id);
     marathon_keep(run->job->marathon, "run", key);
 }
 
 // The app is freed in the next step, because the caller may still use it.
-static void let_app_go(struct run *run)
+static void let_app_go(struct job_run *run)
 {
     struct marathon *m = run->job->marathon;
     struct app *app = run->app;
@@ -47,12 +47,12 @@ static void let_app_go(struct run *run)
         return;
     map_remove(&m->run_apps, app->id);
     run->app = NULL;
-    app->run = NULL;
+    app->job_run = NULL;
     app->is_removed = true;
     marathon_touch(m, app);
 }
 
-void run_free(struct run *run)
+void job_run_free(struct job_run *run)
 {
     struct marathon *m = run->job->marathon;
     if (run->app != NULL) { // only when the core is freed
@@ -102,7 +102,7 @@ static const char *app_id(const struct job *job, const char *run_id, struct aren
     return name;
 }
 
-static void give_app(struct run *run, const Marathon__App *definition, int64_t version)
+static void give_app(struct job_run *run, const Marathon__App *definition, int64_t version)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     struct marathon *m = run->job->marathon;
@@ -112,21 +112,21 @@ static void give_app(struct run *run, const Marathon__App *definition, int64_t v
     map_put(&m->run_apps, run->app->id, run->app);
 }
 
-struct run *run_start(struct job *job, const char *arguments, int64_t start_by,
-                      struct problems *problems)
+struct job_run *job_run_start(struct job *job, const char *arguments, int64_t start_by,
+                              struct problems *problems)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     struct marathon *m = job->marathon;
     struct problems own = {.arena = arena};
     const char *id = draw_id(m, arena);
-    while (run_find(job, id) != NULL)
+    while (job_run_find(job, id) != NULL)
         id = draw_id(m, arena);
     Marathon__App *definition = job_app_read(m, problems != NULL ? problems : &own, job->definition,
                                              app_id(job, id, arena), arguments);
     if (definition == NULL)
         return NULL;
     int64_t launch_ms = job->definition->run->max_launch_delay * 1000;
-    struct run *run = run_new(job, id);
+    struct job_run *run = job_run_new(job, id);
     run->created_at = marathon_now_ms(m);
     run->start_by = run->created_at + launch_ms;
     if (start_by != 0 && start_by < run->start_by)
@@ -140,14 +140,14 @@ struct run *run_start(struct job *job, const char *arguments, int64_t start_by,
         list_prepend(&m->waiting, &run->app->waiting);
     }
     keep(run);
-    run_set_timer(run);
+    job_run_set_timer(run);
     return run;
 }
 
-struct run *run_restore(struct job *job, const char *id, const Marathon__App *app_definition,
-                        int64_t version)
+struct job_run *job_run_restore(struct job *job, const char *id,
+                                const Marathon__App *app_definition, int64_t version)
 {
-    struct run *run = run_new(job, id);
+    struct job_run *run = job_run_new(job, id);
     if (app_definition != NULL) {
         list_append(&job->active, &run->in_job);
         job->active_count++;
@@ -161,31 +161,31 @@ struct run *run_restore(struct job *job, const char *id, const Marathon__App *ap
 
 // ---- lookup ----
 
-struct run *run_find(const struct job *job, const char *id)
+struct job_run *job_run_find(const struct job *job, const char *id)
 {
     return map_get(&job->runs, id);
 }
 
-const struct instance *run_instance(const struct run *run)
+const struct instance *job_run_instance(const struct job_run *run)
 {
     return run->app != NULL && !list_is_empty(&run->app->instances)
                ? LIST_ENTRY(run->app->instances.next, struct instance, in_app)
                : NULL;
 }
 
-enum run_state run_state(const struct run *run)
+enum job_run_state job_run_state(const struct job_run *run)
 {
-    const struct instance *i = run_instance(run);
+    const struct instance *i = job_run_instance(run);
     if (run->app == NULL)
-        return run->is_success ? RUN_SUCCESS : RUN_FAILED;
-    return run->failures > 0 || (i != NULL && i->state >= INSTANCE_STAGING) ? RUN_ACTIVE
-                                                                            : RUN_STARTING;
+        return run->is_success ? JOB_RUN_SUCCESS : JOB_RUN_FAILED;
+    return run->failures > 0 || (i != NULL && i->state >= INSTANCE_STAGING) ? JOB_RUN_ACTIVE
+                                                                            : JOB_RUN_STARTING;
 }
 
 // ---- the end ----
 
 // Call this last: it may free the run and its job.
-static void finish(struct run *run, bool is_success)
+static void finish(struct job_run *run, bool is_success)
 {
     struct job *job = run->job;
     if (is_success) {
@@ -201,22 +201,22 @@ static void finish(struct run *run, bool is_success)
     job->active_count--;
     keep(run);
     size_t count = 0;
-    LIST_FOREACH (&job->ended, struct run, in_job, old)
+    LIST_FOREACH (&job->ended, struct job_run, in_job, old)
         if (old->is_success == is_success && ++count > HISTORY_MAX)
-            run_free(old);
+            job_run_free(old);
     job_note_end(job, run);
     if (job->is_removed && job->active_count == 0)
         job_free(job);
 }
 
-static void fail(struct run *run, const char *why)
+static void fail(struct job_run *run, const char *why)
 {
     if (run->message == NULL)
         run->message = mem_strdup(why);
     finish(run, false);
 }
 
-static bool may_try_again(const struct run *run)
+static bool may_try_again(const struct job_run *run)
 {
     const Marathon__Restart *restart = run->job->definition->run->restart;
     int64_t seconds = restart->active_deadline_seconds;
@@ -227,7 +227,7 @@ static bool may_try_again(const struct run *run)
     return !restart->has_retries || run->failures <= restart->retries;
 }
 
-static void note_task(struct run *run, const struct instance *i, const char *task_id,
+static void note_task(struct job_run *run, const struct instance *i, const char *task_id,
                       Mesos__V1__TaskState state)
 {
     if (run->task_count == TASKS_MAX) {
@@ -236,7 +236,7 @@ static void note_task(struct run *run, const struct instance *i, const char *tas
         memmove(run->tasks, run->tasks + 1, --run->task_count * sizeof(*run->tasks));
     }
     run->tasks = mem_realloc_array(run->tasks, run->task_count + 1, sizeof(*run->tasks));
-    run->tasks[run->task_count++] = (struct run_task){
+    run->tasks[run->task_count++] = (struct job_task){
         .id = mem_strdup(task_id),
         .state = mem_strdup(task_state_name(state)),
         .started_at = i->started_at != 0 ? i->started_at : i->staged_at,
@@ -244,13 +244,13 @@ static void note_task(struct run *run, const struct instance *i, const char *tas
     };
 }
 
-static void try_again(struct run *run, struct instance *i)
+static void try_again(struct job_run *run, struct instance *i)
 {
     struct marathon *m = run->job->marathon;
     instance_clear_task(i);
     instance_set_state(m, i, INSTANCE_SCHEDULED);
     keep(run);
-    run_set_timer(run);
+    job_run_set_timer(run);
 }
 
 bool instance_never_ran(const struct instance *i, const Mesos__V1__TaskStatus *status)
@@ -267,9 +267,9 @@ bool instance_never_ran(const struct instance *i, const Mesos__V1__TaskStatus *s
            (i->started_at == 0 && i->is_killing && status->state == TASK(KILLED));
 }
 
-void run_take_end(struct marathon *m, struct instance *i, const Mesos__V1__TaskStatus *status)
+void job_run_take_end(struct marathon *m, struct instance *i, const Mesos__V1__TaskStatus *status)
 {
-    struct run *run = i->app->run;
+    struct job_run *run = i->app->job_run;
     bool was_late = status->has_reason &&
                     status->reason == MESOS__V1__TASK_STATUS__REASON__REASON_INVALID_OFFERS;
     if (status->state == TASK(FINISHED)) {
@@ -298,7 +298,7 @@ void run_take_end(struct marathon *m, struct instance *i, const Mesos__V1__TaskS
     fail(run, why);
 }
 
-static void lose_task(struct marathon *m, struct run *run, struct instance *i)
+static void lose_task(struct marathon *m, struct job_run *run, struct instance *i)
 {
     AUTO_BUF struct buf id = BUF_INIT;
     instance_put_task_id(i, &id);
@@ -312,25 +312,25 @@ static void lose_task(struct marathon *m, struct run *run, struct instance *i)
     fail(run, "its agent was away for too long");
 }
 
-void run_forget_task(struct marathon *m, struct instance *i)
+void job_run_forget_task(struct marathon *m, struct instance *i)
 {
     i->unreachable_at = marathon_now_ms(m);
-    instance_set_state(m, i, INSTANCE_INACTIVE); // run_settle handles it in the next step
+    instance_set_state(m, i, INSTANCE_INACTIVE); // job_run_settle handles it in the next step
 }
 
-void run_settle(struct marathon *m, struct run *run)
+void job_run_settle(struct marathon *m, struct job_run *run)
 {
-    struct instance *i = (struct instance *)run_instance(run);
+    struct instance *i = (struct instance *)job_run_instance(run);
     if (i == NULL)
         fail(run, "its task was given up");
     else if (i->state == INSTANCE_INACTIVE)
         lose_task(m, run, i);
 }
 
-void run_stop(struct run *run, const char *why)
+void job_run_stop(struct job_run *run, const char *why)
 {
     struct marathon *m = run->job->marathon;
-    struct instance *i = (struct instance *)run_instance(run);
+    struct instance *i = (struct instance *)job_run_instance(run);
     if (run->app == NULL || run->is_stopping)
         return;
     run->is_stopping = true;
@@ -347,9 +347,9 @@ void run_stop(struct run *run, const char *why)
 // ---- deadlines ----
 
 // Returns the deadline for the first start, or for retries. 0 means none.
-static int64_t find_limit(const struct run *run)
+static int64_t find_limit(const struct job_run *run)
 {
-    const struct instance *i = run_instance(run);
+    const struct instance *i = job_run_instance(run);
     const Marathon__Restart *restart = run->job->definition->run->restart;
     int64_t seconds = restart->active_deadline_seconds;
     if (i == NULL || i->state > INSTANCE_PROVISIONED || run->is_stopping)
@@ -359,7 +359,7 @@ static int64_t find_limit(const struct run *run)
     return seconds > 0 ? run->created_at + seconds * 1000 : 0;
 }
 
-void run_set_timer(struct run *run)
+void job_run_set_timer(struct job_run *run)
 {
     struct marathon *m = run->job->marathon;
     int64_t limit = find_limit(run), now = marathon_now_ms(m);
@@ -372,14 +372,14 @@ void run_set_timer(struct run *run)
 
 static void on_limit(struct timer *timer, struct instant now)
 {
-    struct run *run = CONTAINER_OF(timer, struct run, timer);
+    struct job_run *run = CONTAINER_OF(timer, struct job_run, timer);
     run->job->marathon->now = now;
     int64_t limit = find_limit(run);
     if (limit == 0)
         return; // it has been started
     if (limit > marathon_now_ms(run->job->marathon))
-        run_set_timer(run);
+        job_run_set_timer(run);
     else
-        run_stop(run, run->failures == 0 ? "it could not be started in time"
-                                         : "it failed, and could not be started again in time");
+        job_run_stop(run, run->failures == 0 ? "it could not be started in time"
+                                             : "it failed, and could not be started again in time");
 }

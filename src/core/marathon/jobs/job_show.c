@@ -35,14 +35,14 @@ static void put_task(const char *id, const char *state, int64_t started, int64_t
     json_object_close(w);
 }
 
-void show_run(const struct run *run, struct json_writer *w)
+void show_job_run(const struct job_run *run, struct json_writer *w)
 {
     static const char *const states[] = {"STARTING", "ACTIVE", "SUCCESS", "FAILED"};
-    const struct instance *i = run_instance(run);
+    const struct instance *i = job_run_instance(run);
     json_object_open(w);
     JSON_KEY_STRING(w, "id", run->id);
     JSON_KEY_STRING(w, "jobId", run->job->id);
-    JSON_KEY_STRING(w, "status", states[run_state(run)]);
+    JSON_KEY_STRING(w, "status", states[job_run_state(run)]);
     put_time(w, "createdAt", run->created_at);
     put_time(w, "completedAt", run->completed_at);
     DOC_OPEN_ARRAY(w, "tasks");
@@ -63,7 +63,7 @@ void show_run(const struct run *run, struct json_writer *w)
 static void put_ended(const struct job *job, bool is_success, struct json_writer *w)
 {
     json_array_open(w);
-    LIST_FOREACH ((struct list *)&job->ended, struct run, in_job, run) {
+    LIST_FOREACH ((struct list *)&job->ended, struct job_run, in_job, run) {
         if (run->is_success != is_success)
             continue;
         json_object_open(w);
@@ -131,8 +131,8 @@ void show_job(const struct job *job, unsigned what, struct json_writer *w)
     shape_put_members(w, &shape_job, &rest, SHAPE_SHOWN);
     if (what & SHOW_RUNS) {
         DOC_OPEN_ARRAY(w, "activeRuns");
-        LIST_FOREACH ((struct list *)&job->active, struct run, in_job, run)
-            show_run(run, w);
+        LIST_FOREACH ((struct list *)&job->active, struct job_run, in_job, run)
+            show_job_run(run, w);
         json_array_close(w);
     }
     if (what & SHOW_HISTORY)

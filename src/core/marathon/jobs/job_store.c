@@ -38,7 +38,7 @@ static char *job_store(const struct job *job)
     return buf_take(&text);
 }
 
-static char *run_store(const struct run *run)
+static char *job_run_store(const struct job_run *run)
 {
     AUTO_BUF struct buf text = BUF_INIT;
     struct json_writer w;
@@ -78,8 +78,8 @@ char *job_value_of(const struct marathon *m, const char *key)
         slash != NULL ? map_get_n(&m->jobs, id, (size_t)(slash - id)) : map_get(&m->jobs, id);
     if (job == NULL || slash == NULL)
         return job != NULL ? job_store(job) : NULL;
-    const struct run *run = run_find(job, slash + 1);
-    return run != NULL ? run_store(run) : NULL;
+    const struct job_run *run = job_run_find(job, slash + 1);
+    return run != NULL ? job_run_store(run) : NULL;
 }
 
 // ---- reading ----
@@ -108,7 +108,8 @@ int job_read(struct marathon *m, const char *id, const struct json_tree *json, s
     return 0;
 }
 
-int run_read(struct marathon *m, const char *ids, const struct json_tree *json, struct error *err)
+int job_run_read(struct marathon *m, const char *ids, const struct json_tree *json,
+                 struct error *err)
 {
     const char *slash = strchr(ids, '/');
     struct job *job = slash != NULL ? map_get_n(&m->jobs, ids, (size_t)(slash - ids)) : NULL;
@@ -116,7 +117,7 @@ int run_read(struct marathon *m, const char *ids, const struct json_tree *json, 
     const Marathon__App *app = definition_load(arena, json_tree_get(json, "app"));
     if (job == NULL)
         return error_set(err, -EBADMSG, "it is of no job");
-    struct run *run = run_restore(job, slash + 1, app, json_tree_integer(json, "version"));
+    struct job_run *run = job_run_restore(job, slash + 1, app, json_tree_integer(json, "version"));
     const struct json_tree *tasks = json_tree_get(json, "tasks");
     run->created_at = json_tree_integer(json, "created");
     run->start_by = json_tree_integer(json, "startBy");
@@ -127,7 +128,7 @@ int run_read(struct marathon *m, const char *ids, const struct json_tree *json, 
     run->message = mem_strdup(doc_filled(json_tree_text(json, "message")));
     run->tasks = mem_calloc(tasks->count + 1, sizeof(*run->tasks));
     JSON_TREE_FOREACH (tasks, one)
-        run->tasks[run->task_count++] = (struct run_task){
+        run->tasks[run->task_count++] = (struct job_task){
             .id = mem_strdup(json_tree_text(one, "id")),
             .state = mem_strdup(json_tree_text(one, "state")),
             .started_at = json_tree_integer(one, "started"),
@@ -140,8 +141,8 @@ void jobs_resume(struct marathon *m)
 {
     MAP_FOREACH (&m->jobs, entry) {
         struct job *job = entry->value;
-        LIST_FOREACH (&job->active, struct run, in_job, run)
-            run_set_timer(run);
+        LIST_FOREACH (&job->active, struct job_run, in_job, run)
+            job_run_set_timer(run);
         if (job->is_removed && job->active_count == 0)
             job_free(job);
     }

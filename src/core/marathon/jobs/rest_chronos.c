@@ -103,8 +103,8 @@ static const char *last_state(const struct job *job)
 static const char *current_state(const struct job *job, struct arena *arena)
 {
     size_t running = 0;
-    LIST_FOREACH ((struct list *)&job->active, struct run, in_job, run)
-        running += run_state(run) == RUN_ACTIVE;
+    LIST_FOREACH ((struct list *)&job->active, struct job_run, in_job, run)
+        running += job_run_state(run) == JOB_RUN_ACTIVE;
     return running > 0             ? arena_printf(arena, "%zu running", running)
            : job->active_count > 0 ? "queued"
                                    : "idle";
@@ -210,8 +210,8 @@ static void pass_on(struct marathon *m, const struct job *job, struct job *child
 
 static void stop_runs(struct rest_call *c, struct job *job)
 {
-    LIST_FOREACH (&job->active, struct run, in_job, run)
-        run_stop(run, "it was stopped by a user");
+    LIST_FOREACH (&job->active, struct job_run, in_job, run)
+        job_run_stop(run, "it was stopped by a user");
     c->answer->status = 204;
 }
 
@@ -238,7 +238,7 @@ static void handle_job(struct rest_call *c, const char *name)
         struct problems p = {.arena = c->arena};
         if (job->active_count > 0 && job_is_alone(job))
             refuse(c, "The job is running, and is not 'concurrent'");
-        else if (run_start(job, rest_query(c, "arguments"), 0, &p) == NULL)
+        else if (job_run_start(job, rest_query(c, "arguments"), 0, &p) == NULL)
             refuse_problems(c, &p);
         else
             c->answer->status = 204;

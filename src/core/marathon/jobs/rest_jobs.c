@@ -30,11 +30,11 @@ static void answer_job(const struct jobs_call *c, const struct job *job, int sta
     c->rest->answer->status = status;
 }
 
-static void answer_run(const struct jobs_call *c, const struct run *run, int status)
+static void answer_run(const struct jobs_call *c, const struct job_run *run, int status)
 {
     struct json_writer w;
     rest_open(c->rest, &w);
-    show_run(run, &w);
+    show_job_run(run, &w);
     c->rest->answer->status = status;
 }
 
@@ -208,14 +208,14 @@ static void handle_runs(const struct jobs_call *c, struct job *job)
     struct json_writer w;
     if (rest_is(c->rest, "POST")) {
         struct problems p = {.arena = c->rest->arena};
-        const struct run *run = run_start(job, NULL, 0, &p);
+        const struct job_run *run = job_run_start(job, NULL, 0, &p);
         if (!rest_refuse(c->rest, &p))
             answer_run(c, run, 201);
     } else if (rest_is_get(c->rest)) {
         rest_open(c->rest, &w);
         json_array_open(&w);
-        LIST_FOREACH (&job->active, struct run, in_job, run)
-            show_run(run, &w);
+        LIST_FOREACH (&job->active, struct job_run, in_job, run)
+            show_job_run(run, &w);
         json_array_close(&w);
     } else {
         rest_refuse_method(c->rest, "GET, POST");
@@ -224,7 +224,7 @@ static void handle_runs(const struct jobs_call *c, struct job *job)
 
 static void handle_run(const struct jobs_call *c, struct job *job)
 {
-    struct run *run = run_find(job, c->parts[2]);
+    struct job_run *run = job_run_find(job, c->parts[2]);
     bool is_stop = c->parts[3] != NULL && c->parts[4] != NULL && c->parts[5] == NULL &&
                    strcmp(c->parts[3], "actions") == 0 && strcmp(c->parts[4], "stop") == 0;
     if (run == NULL || (is_stop && run->app == NULL))
@@ -236,8 +236,8 @@ static void handle_run(const struct jobs_call *c, struct job *job)
     else {
         AUTO_FREE char *id = mem_strdup(run->id);
         if (is_stop)
-            run_stop(run, "it was stopped by a user");
-        run = run_find(job, id);
+            job_run_stop(run, "it was stopped by a user");
+        run = job_run_find(job, id);
         if (run != NULL)
             answer_run(c, run, 200);
     }
@@ -359,7 +359,7 @@ void rest_job_queue(struct rest_call *c)
     MAP_FOREACH (&c->marathon->jobs, entry) {
         const struct job *job = entry->value;
         bool is_open = false;
-        LIST_FOREACH ((struct list *)&job->active, struct run, in_job, run) {
+        LIST_FOREACH ((struct list *)&job->active, struct job_run, in_job, run) {
             if (run->app->scheduled_count == 0)
                 continue;
             if (!is_open) {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// /v1/runs: submits, queries and changes batches (docs/runs-api.md).
+// /v1/runs: submits, queries and changes runs (docs/runs-api.md).
 
 #include <stdlib.h>
 
@@ -23,7 +23,7 @@ enum {
 
 // The elements that an id names.
 struct span {
-    struct batch *batch;
+    struct run *run;
     uint32_t begin, end; // positions; `end` is not included
 };
 
@@ -37,15 +37,15 @@ static int find_span(const struct marathon *m, const char *id, struct span *ret_
                        : index[0] == '\0' || index[strspn(index, "0123456789")] != '\0'))
         return -1;
     uint64_t number = strtoull(id, NULL, 10);
-    struct batch *b = batch_find(m, number);
-    if (b == NULL)
+    struct run *run = run_find(m, number);
+    if (run == NULL)
         return 0;
-    uint32_t position = (uint32_t)(number - b->number);
+    uint32_t position = (uint32_t)(number - run->number);
     bool is_whole = position == 0 && index == NULL;
     if (index != NULL &&
-        (position > 0 || !indices_find(&b->indices, strtoull(index, NULL, 10), &position)))
+        (position > 0 || !indices_find(&run->indices, strtoull(index, NULL, 10), &position)))
         return 0;
-    *ret_span = (struct span){b, position, is_whole ? b->indices.count : position + 1};
+    *ret_span = (struct span){run, position, is_whole ? run->indices.count : position + 1};
     return 1;
 }
 
@@ -61,11 +61,11 @@ static bool add_state(struct rest_call *c, const char *word, unsigned *states)
     return found != 0;
 }
 
-static bool may_change(const struct rest_call *c, const struct batch *b)
+static bool may_change(const struct rest_call *c, const struct run *run)
 {
     const char *login = c->request->login;
     return !c->request->is_limited ||
-           (login != NULL && (strcmp(login, b->user) == 0 || text_is_equal(login, b->owner)));
+           (login != NULL && (strcmp(login, run->user) == 0 || text_is_equal(login, run->owner)));
 }
 
 // ---- submitting ----
@@ -74,14 +74,14 @@ static bool may_change(const struct rest_call *c, const struct batch *b)
 // user's own account has.
 static const char *find_forbidden(const struct rest_call *c, const Marathon__Submission *given)
 {
-    const Marathon__Run *run = given->run;
-    if (doc_filled(run->user) != NULL && !text_is_equal(run->user, c->request->login))
+    const Marathon__Run *work = given->run;
+    if (doc_filled(work->user) != NULL && !text_is_equal(work->user, c->request->login))
         return "another user";
     if (strcmp(given->role, c->marathon->options.role) != 0)
         return "a role";
-    if (run->docker != NULL || run->ucr != NULL)
+    if (work->docker != NULL || work->ucr != NULL)
         return "an image";
-    return run->n_volumes + run->n_networks + run->n_secrets + run->n_artifacts > 0
+    return work->n_volumes + work->n_networks + work->n_secrets + work->n_artifacts > 0
                ? "volumes, networks, secrets or artifacts"
                : NULL;
 }
@@ -89,7 +89,7 @@ static const char *find_forbidden(const struct rest_call *c, const Marathon__Sub
 // Sets the run's user. Returns NULL after it has answered 403.
 static const char *choose_user(struct rest_call *c, Marathon__Submission *given)
 {
-    Marathon__Run *run = given->run;
+    Marathon__Run *work = given->run;
     const char *forbidden = c->request->is_limited ? find_forbidden(c, given) : NULL;
     if (forbidden != NULL) {
         marathon_answer_error(c->answer, 403, "The user '%s' may not name %s. See --http_writers",
@@ -97,17 +97,17 @@ static const char *choose_user(struct rest_call *c, Marathon__Submission *given)
         return NULL;
     }
     if (c->request->is_limited)
-        run->user = TEXT(c->request->login);
-    const char *user = doc_filled(run->user) != NULL ? run->user : c->marathon->options.user;
-    if (run->docker == NULL && run->ucr == NULL) // an image may have a user of its own
-        run->user = TEXT(user);
+        work->user = TEXT(c->request->login);
+    const char *user = doc_filled(work->user) != NULL ? work->user : c->marathon->options.user;
+    if (work->docker == NULL && work->ucr == NULL) // an image may have a user of its own
+        work->user = TEXT(user);
     return user;
 }
 
 // Returns false after it has answered 429.
 static bool has_room(struct rest_call *c, size_t elements)
 {
-    const struct batches *all = c->marathon->batches;
+    const struct runs *all = c->marathon->runs;
     uint64_t history = c->marathon->options.history_size;
     size_t size = all->active_size + (all->ended_size > history ? all->ended_size - history : 0);
     if (all->active.count < ACTIVE_MAX && size < ACTIVE_SIZE_MAX &&
@@ -135,27 +135,27 @@ static void submit(struct rest_call *c)
         return;
     Marathon__Submission *given = shape_read(&p, &shape_submission, body, NULL);
     if (p.details == NULL)
-        batch_check(m, &p, given);
+        run_check(m, &p, given);
     const char *user = rest_refuse(c, &p) ? NULL : choose_user(c, given);
     if (user == NULL)
         return;
-    AUTO_FREE char *text = batch_store(m, given, user, c->request->login);
-    struct batch *b =
-        batch_new(m, m->batches->last_number + 1, text, strlen(text), doc_parse(c->arena, text));
-    if (!has_room(c, b->indices.count)) {
-        batch_free(b);
+    AUTO_FREE char *text = run_store(m, given, user, c->request->login);
+    struct run *run =
+        run_new(m, m->runs->last_number + 1, text, strlen(text), doc_parse(c->arena, text));
+    if (!has_room(c, run->indices.count)) {
+        run_free(run);
         return;
     }
-    m->batches->last_number += b->indices.count;
+    m->runs->last_number += run->indices.count;
     marathon_keep(m, "batches", "");
-    batch_keep(b);
-    batch_add(b);
-    batch_begin(b);
-    batches_settle(m);
+    run_keep(run);
+    run_add(run);
+    run_begin(run);
+    runs_settle(m);
     answer_open(c->answer, 201, &w);
-    show_batch(b, false, &w);
+    show_run(run, false, &w);
     json_object_close(&w);
-    c->answer->location = mem_printf("/v1/runs/%llu", (unsigned long long)b->number);
+    c->answer->location = mem_printf("/v1/runs/%llu", (unsigned long long)run->number);
 }
 
 // ---- querying ----
@@ -221,15 +221,15 @@ static bool read_query(struct rest_call *c, struct query *q)
     return true;
 }
 
-static bool matches(const struct query *q, const struct batch *b)
+static bool matches(const struct query *q, const struct run *run)
 {
     unsigned states = 0;
     for (unsigned i = 0; i < ELEMENT_STATES; i++)
-        states |= b->counts[i] > 0 ? 1U << i : 0;
-    return (states & q->states) != 0 && (uint64_t)b->submitted_at <= q->until &&
-           (!b->in_ended.is_in || (uint64_t)b->ended_at >= q->since) &&
-           (q->users.count == 0 || map_has(&q->users, b->user)) &&
-           (q->names.count == 0 || map_has(&q->names, b->name));
+        states |= run->counts[i] > 0 ? 1U << i : 0;
+    return (states & q->states) != 0 && (uint64_t)run->submitted_at <= q->until &&
+           (!run->in_ended.is_in || (uint64_t)run->ended_at >= q->since) &&
+           (q->users.count == 0 || map_has(&q->users, run->user)) &&
+           (q->names.count == 0 || map_has(&q->names, run->name));
 }
 
 static bool is_full(struct query *q, uint64_t number)
@@ -242,31 +242,31 @@ static bool is_full(struct query *q, uint64_t number)
 // Returns the first position in the span that the query selects, from `at` on, or else its end.
 static uint32_t seek(const struct query *q, const struct span *span, uint32_t at)
 {
-    const struct batch *b = span->batch;
+    const struct run *run = span->run;
     at = at > span->begin ? at : span->begin;
-    if (q->from > b->number + at)
-        at = q->from < b->number + span->end ? (uint32_t)(q->from - b->number) : span->end;
-    while (at < span->end && !(q->states & 1U << batch_element(b, at)->state))
+    if (q->from > run->number + at)
+        at = q->from < run->number + span->end ? (uint32_t)(q->from - run->number) : span->end;
+    while (at < span->end && !(q->states & 1U << run_element(run, at)->state))
         at++;
     return at < span->end ? at : span->end;
 }
 
-// The spans are sorted and of one batch. Its first element counts as one row with it, so that every
+// The spans are sorted and of one run. Its first element counts as one row with it, so that every
 // answer makes progress.
 static void put_run(struct query *q, const struct span *spans, size_t count)
 {
-    const struct batch *b = spans->batch;
+    const struct run *run = spans->run;
     json_object_open(&q->w);
-    show_batch(b, q->with_definition && may_change(q->call, b), &q->w);
+    show_run(run, q->with_definition && may_change(q->call, run), &q->w);
     q->room -= !q->with_elements;
     if (q->with_elements)
         DOC_OPEN_ARRAY(&q->w, "elements");
     bool is_first = true;
     for (uint32_t at = 0; q->with_elements && count > 0 && q->next == 0; count--, spans++) {
         for (; (at = seek(q, spans, at)) < spans->end; at++, is_first = false) {
-            if (!is_first && is_full(q, b->number + at))
+            if (!is_first && is_full(q, run->number + at))
                 break;
-            show_element(b, at, &q->w);
+            show_element(run, at, &q->w);
             q->room--;
         }
     }
@@ -279,22 +279,23 @@ static void put_run(struct query *q, const struct span *spans, size_t count)
 
 static void put_if_selected(struct query *q, const struct span *spans, size_t count)
 {
-    const struct batch *b = spans->batch;
+    const struct run *run = spans->run;
     bool is_selected = false;
-    if (!matches(q, b))
+    if (!matches(q, run))
         return;
     for (size_t i = 0; i < count && !is_selected; i++) {
-        bool is_whole = spans[i].end - spans[i].begin == b->indices.count && q->from <= b->number;
+        bool is_whole =
+            spans[i].end - spans[i].begin == run->indices.count && q->from <= run->number;
         is_selected = is_whole || seek(q, &spans[i], 0) < spans[i].end;
     }
-    if (is_selected && !is_full(q, b->number > q->from ? b->number : q->from))
+    if (is_selected && !is_full(q, run->number > q->from ? run->number : q->from))
         put_run(q, spans, count);
 }
 
 static int compare_spans(const void *left, const void *right)
 {
     const struct span *a = left, *b = right;
-    int order = batch_compare_numbers(a->batch, b->batch);
+    int order = run_compare_numbers(a->run, b->run);
     if (order != 0 || a->begin != b->begin)
         return order != 0 ? order : a->begin < b->begin ? -1 : 1;
     return (a->end < b->end) - (a->end > b->end);
@@ -315,11 +316,10 @@ static bool put_named(struct query *q, const struct json_tree *ids)
     }
     qsort(spans, count, sizeof(*spans), compare_spans);
     for (size_t i = 0; i < count; i++) // drops those that the one before contains
-        if (kept == 0 || spans[i].batch != spans[kept - 1].batch ||
-            spans[i].end > spans[kept - 1].end)
+        if (kept == 0 || spans[i].run != spans[kept - 1].run || spans[i].end > spans[kept - 1].end)
             spans[kept++] = spans[i];
     for (size_t first = 0, end = 0; first < kept && q->next == 0; first = end) {
-        while (end < kept && spans[end].batch == spans[first].batch)
+        while (end < kept && spans[end].run == spans[first].run)
             end++;
         put_if_selected(q, &spans[first], end - first);
     }
@@ -329,16 +329,16 @@ static bool put_named(struct query *q, const struct json_tree *ids)
 static void put_all(struct query *q)
 {
     bool is_active = (q->states & ~(unsigned)ACTIVE_STATES) == 0;
-    const struct tree_node *oldest = q->last > 0 ? q->call->marathon->batches->all.last : NULL;
+    const struct tree_node *oldest = q->last > 0 ? q->call->marathon->runs->all.last : NULL;
     for (uint64_t i = 1; i < q->last && oldest != NULL; i++)
         oldest = oldest->previous;
-    if (oldest != NULL && CONTAINER_OF(oldest, struct batch, in_all)->number > q->from)
-        q->from = CONTAINER_OF(oldest, struct batch, in_all)->number;
-    for (struct tree_node *node = batches_seek(q->call->marathon->batches, is_active, q->from);
+    if (oldest != NULL && CONTAINER_OF(oldest, struct run, in_all)->number > q->from)
+        q->from = CONTAINER_OF(oldest, struct run, in_all)->number;
+    for (struct tree_node *node = runs_seek(q->call->marathon->runs, is_active, q->from);
          node != NULL && q->next == 0; node = node->next) {
-        struct batch *b = is_active ? CONTAINER_OF(node, struct batch, in_active)
-                                    : CONTAINER_OF(node, struct batch, in_all);
-        put_if_selected(q, &(struct span){b, 0, b->indices.count}, 1);
+        struct run *run = is_active ? CONTAINER_OF(node, struct run, in_active)
+                                    : CONTAINER_OF(node, struct run, in_all);
+        put_if_selected(q, &(struct span){run, 0, run->indices.count}, 1);
     }
 }
 
@@ -379,7 +379,7 @@ struct action {
     unsigned states;
 };
 
-static void read_signal(struct problems *p, struct batch *b, struct action *a)
+static void read_signal(struct problems *p, struct run *run, struct action *a)
 {
     const Marathon__RunAction *given = a->given;
     struct task_signal signal = {.number =
@@ -393,13 +393,13 @@ static void read_signal(struct problems *p, struct batch *b, struct action *a)
                            "must be a signal's name, such as USR1, or its number");
     if (signal.is_for_all && signal.has_value)
         problem_add_member(p, NULL, "value", "goes only to the first process");
-    if (b->app != NULL && b->given->run->docker != NULL)
+    if (run->app != NULL && run->given->run->docker != NULL)
         problem_add(p, NULL, "Tasks in Docker containers take no signals");
     a->text = arena_strdup(p->arena, task_signal_write(&signal, order));
 }
 
 // Returns false after it has answered with an error.
-static bool read_action(struct rest_call *c, struct batch *b, struct action *a,
+static bool read_action(struct rest_call *c, struct run *run, struct action *a,
                         struct indices *ret_indices)
 {
     struct problems p = {.arena = c->arena};
@@ -428,53 +428,53 @@ static bool read_action(struct rest_call *c, struct batch *b, struct action *a,
             &p, NULL,
             "'hold' is for requeue, 'by' for cancel, and 'signal', 'to' and 'value' for signal");
     if (a->verb == VERB_SIGNAL)
-        read_signal(&p, b, a);
+        read_signal(&p, run, a);
     if (p.details == NULL && given->indices != NULL &&
         indices_read(given->indices, ret_indices, &err) < 0)
         problem_add_member(&p, NULL, "indices", "%s", err.text);
     return !rest_refuse(c, &p);
 }
 
-static bool apply(const struct action *a, struct batch *b, uint32_t position)
+static bool apply(const struct action *a, struct run *run, uint32_t position)
 {
-    if (!(a->states & 1U << batch_element(b, position)->state))
+    if (!(a->states & 1U << run_element(run, position)->state))
         return false;
     switch (a->verb) {
     case VERB_CANCEL:
-        return batch_cancel(b, position, a->text);
+        return run_cancel(run, position, a->text);
     case VERB_REQUEUE:
-        return batch_requeue(b, position, a->given->hold);
+        return run_requeue(run, position, a->given->hold);
     case VERB_SIGNAL:
-        return batch_signal(b, position, a->text);
+        return run_signal(run, position, a->text);
     default:
-        return batch_hold(b, position, a->verb == VERB_HOLD);
+        return run_hold(run, position, a->verb == VERB_HOLD);
     }
 }
 
 static void act(struct rest_call *c, const struct span *span, enum verb verb)
 {
-    struct batch *b = span->batch;
+    struct run *run = span->run;
     struct action action = {.verb = verb};
     struct indices indices = {0};
     struct json_writer w;
     size_t changed = 0;
-    if (!may_change(c, b)) {
+    if (!may_change(c, run)) {
         marathon_answer_error(c->answer, 403, "Run %llu belongs to '%s'",
-                              (unsigned long long)b->number, b->user);
+                              (unsigned long long)run->number, run->user);
         return;
     }
     if (verb == VERB_SIGNAL && !c->marathon->is_subscribed) {
         marathon_answer_error(c->answer, 503, "This service is not connected to a master");
         return;
     }
-    if ((verb == VERB_REQUEUE && !b->in_active.is_in && !has_room(c, b->indices.count)) ||
-        !read_action(c, b, &action, &indices))
+    if ((verb == VERB_REQUEUE && !run->in_active.is_in && !has_room(c, run->indices.count)) ||
+        !read_action(c, run, &action, &indices))
         return;
     for (uint32_t at = span->begin, unused; at < span->end; at++)
-        if (indices.count == 0 || indices_find(&indices, indices_at(&b->indices, at), &unused))
-            changed += apply(&action, b, at);
+        if (indices.count == 0 || indices_find(&indices, indices_at(&run->indices, at), &unused))
+            changed += apply(&action, run, at);
     indices_free(&indices);
-    batches_settle(c->marathon);
+    runs_settle(c->marathon);
     rest_open_object(c, &w);
     JSON_KEY_U64(&w, "changed", changed);
     json_object_close(&w);
@@ -489,7 +489,7 @@ void rest_runs(struct rest_call *c)
     char *rest = arena_strdup(c->arena, c->request->path + strlen("/v1/runs"));
     struct span span = {0};
     enum verb verb = 0;
-    batches_settle(c->marathon); // updates may have come since the last step
+    runs_settle(c->marathon); // updates may have come since the last step
     rest += rest[0] == '/';
     c->id = doc_filled(strsep(&rest, "/"));
     while (verb < VERBS && !text_is_equal(rest, verbs[verb]))
@@ -504,7 +504,7 @@ void rest_runs(struct rest_call *c)
         rest_refuse_method(c, "GET, HEAD");
     else if (!rest_is(c, "POST"))
         rest_refuse_method(c, verb == VERBS ? "GET, HEAD, POST" : "POST");
-    else if (span.batch == NULL)
+    else if (span.run == NULL)
         submit(c);
     else
         act(c, &span, verb);

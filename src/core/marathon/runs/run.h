@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Submitted runs (docs/runs-api.md). The code calls one a batch, because `struct run` is a job's.
+// Submitted runs (docs/runs-api.md). Their stored keys begin with "batch".
 //
-// A batch is one definition, a bitmap of the elements that may start, and pages of small records
+// A run is one definition, a bitmap of the elements that may start, and pages of small records
 // for those that have. Only a running element has instances, one per node, in a hidden app. So its
 // tasks are watched, reconciled and killed like any other.
 //
@@ -10,7 +10,7 @@
 //      ^                                                                                    │
 //      └───────────── it never ran, is retried or requeued, or has made room ───────────────┘
 //
-// A change only records what it affects. batches_settle draws the consequences, so that a long
+// A change only records what it affects. runs_settle draws the consequences, so that a long
 // chain of dependencies needs no recursion.
 
 #pragma once
@@ -19,7 +19,7 @@
 #include "marathon/internal.h"
 #include "marathon/runs/indices.h"
 
-#define BATCH_TASK_PREFIX "Run." // no app and no job can have such an instance
+#define RUN_TASK_PREFIX "Run." // no app and no job can have such an instance
 
 enum { PAGE_ELEMENTS = 64 };
 
@@ -73,16 +73,16 @@ struct page {
 enum verdict { VERDICT_OPEN, VERDICT_TRUE, VERDICT_NEVER };
 
 struct condition {
-    struct batch *child;
-    struct batch *parent; // NULL while the child has ended, or if the parent has expired
-    struct list link;     // in one of the parent's lists of followers
-    uint64_t number;      // the parent's
-    int64_t index;        // of one of its elements; -1: none
+    struct run *child;
+    struct run *parent; // NULL while the child has ended, or if the parent has expired
+    struct list link;   // in one of the parent's lists of followers
+    uint64_t number;    // the parent's
+    int64_t index;      // of one of its elements; -1: none
     enum { ON_SUCCESS, ON_FAILURE, ON_END, ON_START } on;
     bool is_each;
 };
 
-struct batch {
+struct run {
     struct marathon *marathon;
     uint64_t number; // element `position` has the number `number + position`
     struct tree_node in_all, in_active, in_ended;
@@ -93,7 +93,7 @@ struct batch {
     char *shown;  // the members that queries show, as JSON
     char *name, *user, *role;
     char *owner;             // the login that submitted it; NULL: none
-    char *kind;              // equal for batches that fit the same offers
+    char *kind;              // equal for runs that fit the same offers
     int64_t cpus, mem, gpus; // of a task, in thousandths
     struct indices indices;
     uint32_t nodes, max_running;
@@ -108,7 +108,7 @@ struct batch {
     struct page **pages;
     uint32_t counts[ELEMENT_STATES], begun_count;
     uint32_t note_count; // messages that it has added
-    uint64_t *ready;     // a bit for each element that may start; NULL once the batch has ended
+    uint64_t *ready;     // a bit for each element that may start; NULL once the run has ended
     uint32_t ready_count, ready_from;
     struct buf delayed;                         // positions, as uint32_t
     int64_t submitted_at, started_at, ended_at; // ms; 0: not yet
@@ -126,19 +126,19 @@ struct batch {
     struct app *app;
 };
 
-struct batches {
+struct runs {
     struct marathon *marathon;
     uint64_t last_number;
     struct tree all, active; // by number
     struct tree ended;       // by the time of the end
-    struct map queues;       // kind -> struct tree of the batches that have an element to start
-    struct tree heads;       // the first batch of each queue, by number
-    struct map namesakes;    // user and name -> struct tree of the active batches
-    struct map roles;        // role -> how many active batches have it
+    struct map queues;       // kind -> struct tree of the runs that have an element to start
+    struct tree heads;       // the first run of each queue, by number
+    struct map namesakes;    // user and name -> struct tree of the active runs
+    struct map roles;        // role -> how many active runs have it
     struct map notes;        // text -> struct note
     struct map yielding;     // kind -> any value: another role's guarantee comes first
-    size_t yield_count;      // active batches with `yields`
-    size_t picky_count;      // queued batches with `is_picky`
+    size_t yield_count;      // active runs with `yields`
+    size_t picky_count;      // queued runs with `is_picky`
     bool has_claim;          // the last round had one
     size_t active_size, ended_size, active_elements;
     struct list touched;
@@ -153,109 +153,109 @@ static inline bool element_has_ended(const struct element *e)
     return e->state >= ELEMENT_COMPLETED;
 }
 
-static inline uint32_t batch_running(const struct batch *b)
+static inline uint32_t run_running(const struct run *run)
 {
-    return b->counts[ELEMENT_RUNNING] + b->counts[ELEMENT_COMPLETING];
+    return run->counts[ELEMENT_RUNNING] + run->counts[ELEMENT_COMPLETING];
 }
 
-static inline uint32_t batch_page_count(const struct batch *b)
+static inline uint32_t run_page_count(const struct run *run)
 {
-    return (b->indices.count + PAGE_ELEMENTS - 1) / PAGE_ELEMENTS;
+    return (run->indices.count + PAGE_ELEMENTS - 1) / PAGE_ELEMENTS;
 }
 
 // ---- run.c ----
-void batches_begin(struct marathon *m);
-void batches_free(struct marathon *m);
-void batches_resume(struct marathon *m); // call when the stored state is loaded
-bool batches_have_work(const struct marathon *m);
-void batches_settle(struct marathon *m);
-// Registers a batch whose definition is read. Its elements are pending, but none is ready before
-// batch_begin.
-void batch_add(struct batch *b);
-void batch_begin(struct batch *b);
-void batch_free(struct batch *b);
-void batch_touch(struct batch *b);
-// Has the element looked at by batches_settle: its conditions, or else its instances.
-void batch_touch_element(struct batch *b, uint32_t position);
-// Returns the first batch in `all` or `active` with an element of at least that number, or NULL.
-struct tree_node *batches_seek(const struct batches *all, bool is_active, uint64_t number);
-struct batch *batch_find(const struct marathon *m, uint64_t number); // by any element's number
-const struct element *batch_element(const struct batch *b, uint32_t position);
+void runs_begin(struct marathon *m);
+void runs_free(struct marathon *m);
+void runs_resume(struct marathon *m); // call when the stored state is loaded
+bool runs_have_work(const struct marathon *m);
+void runs_settle(struct marathon *m);
+// Registers a run whose definition is read. Its elements are pending, but none is ready before
+// run_begin.
+void run_add(struct run *run);
+void run_begin(struct run *run);
+void run_free(struct run *run);
+void run_touch(struct run *run);
+// Has the element looked at by runs_settle: its conditions, or else its instances.
+void run_touch_element(struct run *run, uint32_t position);
+// Returns the first run in `all` or `active` with an element of at least that number, or NULL.
+struct tree_node *runs_seek(const struct runs *all, bool is_active, uint64_t number);
+struct run *run_find(const struct marathon *m, uint64_t number); // by any element's number
+const struct element *run_element(const struct run *run, uint32_t position);
 // These return the element to be changed. The first also has its page written.
-struct element *batch_change(struct batch *b, uint32_t position);
-struct element *batch_change_unstored(struct batch *b, uint32_t position);
-void batch_count(struct batch *b, struct element *e, enum element_state state); // only sets it
-void batch_mark_begun(struct batch *b, struct element *e);
+struct element *run_change(struct run *run, uint32_t position);
+struct element *run_change_unstored(struct run *run, uint32_t position);
+void run_count(struct run *run, struct element *e, enum element_state state); // only sets it
+void run_mark_begun(struct run *run, struct element *e);
 // Sets the state and draws the consequences. The caller has had the page written, if need be.
-void batch_set_state(struct batch *b, uint32_t position, enum element_state state);
-void batch_set_note(struct batch *b, struct note **slot, const char *text); // NULL clears it
+void run_set_state(struct run *run, uint32_t position, enum element_state state);
+void run_set_note(struct run *run, struct note **slot, const char *text); // NULL clears it
 
 // ---- run_definition.c ----
 // Checks and completes a submission. Returns false if there are problems.
-bool batch_check(struct marathon *m, struct problems *p, Marathon__Submission *given);
-// Makes a batch from its stored record. Returns NULL if that is invalid.
-struct batch *batch_new(struct marathon *m, uint64_t number, const char *stored, size_t size,
-                        const struct json_tree *json);
-struct app *batch_app(struct batch *b); // makes `app` and `given`, if need be
-void batch_drop_app(struct batch *b);
+bool run_check(struct marathon *m, struct problems *p, Marathon__Submission *given);
+// Makes a run from its stored record. Returns NULL if that is invalid.
+struct run *run_new(struct marathon *m, uint64_t number, const char *stored, size_t size,
+                    const struct json_tree *json);
+struct app *run_app(struct run *run); // makes `app` and `given`, if need be
+void run_drop_app(struct run *run);
 
 // ---- run_wait.c ----
-bool batches_wait(const struct marathon *m); // whether an element waits for offers
-// The master offers what a task has freed, and that is enough for most batches. Returns whether one
+bool runs_wait(const struct marathon *m); // whether an element waits for offers
+// The master offers what a task has freed, and that is enough for most runs. Returns whether one
 // that waits needs to see the other agents, too.
-bool batches_need_all_offers(const struct marathon *m);
-void batch_link(struct batch *b); // to its parents and namesakes, while it is active
-void batch_unlink(struct batch *b);
-void batch_refresh(struct batch *b, uint32_t position); // decides whether the element is ready
-void batch_tell_followers(struct batch *b, uint32_t position); // that the element has changed
-void batch_review(struct batch *b); // decides its verdict, and its place in its queue
-void batch_delay(struct batch *b, uint32_t position); // the element has ELEMENT_IS_DELAYED
-void batch_pause(struct batch *b);
-uint32_t batch_next_ready(struct batch *b);                         // there must be one
-const char *batch_reason(const struct batch *b, uint32_t position); // why the element waits
-int batch_compare_numbers(const struct batch *a, const struct batch *b);
-int batch_compare_heads(const struct tree_node *x, const struct tree_node *y);
+bool runs_need_all_offers(const struct marathon *m);
+void run_link(struct run *run); // to its parents and namesakes, while it is active
+void run_unlink(struct run *run);
+void run_refresh(struct run *run, uint32_t position);        // decides whether the element is ready
+void run_tell_followers(struct run *run, uint32_t position); // that the element has changed
+void run_review(struct run *run); // decides its verdict, and its place in its queue
+void run_delay(struct run *run, uint32_t position); // the element has ELEMENT_IS_DELAYED
+void run_pause(struct run *run);
+uint32_t run_next_ready(struct run *run);                         // there must be one
+const char *run_reason(const struct run *run, uint32_t position); // why the element waits
+int run_compare_numbers(const struct run *a, const struct run *b);
+int run_compare_heads(const struct tree_node *x, const struct tree_node *y);
 
 // ---- run_element.c ----
-const char *batch_instance_id(const struct batch *b, uint32_t position, uint32_t rank,
-                              struct arena *arena);
+const char *run_instance_id(const struct run *run, uint32_t position, uint32_t rank,
+                            struct arena *arena);
 // Returns the element's instance of the lowest rank, or NULL.
-bool batch_has_launched(const struct marathon *m, const char *task_id); // a run that is stored has
+bool run_has_launched(const struct marathon *m, const char *task_id); // a run that is stored has
 // Makes sure that no new run gets the number of this task from a lost state. Ignores other tasks.
-void batches_skip_numbers(struct marathon *m, const char *task_id);
-struct instance *batch_instance(const struct batch *b, uint32_t position);
-void batch_note_launch(struct instance *first); // also for a stored one
-void batch_note_state(struct instance *i);
+void runs_skip_numbers(struct marathon *m, const char *task_id);
+struct instance *run_instance(const struct run *run, uint32_t position);
+void run_note_launch(struct instance *first); // also for a stored one
+void run_note_state(struct instance *i);
 // Returns whether the status lacks the exit code, and the update that has it is still to come.
-bool batch_awaits_update(const Mesos__V1__TaskStatus *status);
-void batch_take_end(struct instance *i, const Mesos__V1__TaskStatus *status); // frees the instance
-void batch_examine(struct batch *b, uint32_t position);                       // a launched element
-void batch_yield(struct instance *i);                                         // and its other ranks
+bool run_awaits_update(const Mesos__V1__TaskStatus *status);
+void run_take_end(struct instance *i, const Mesos__V1__TaskStatus *status); // frees the instance
+void run_examine(struct run *run, uint32_t position);                       // a launched element
+void run_yield(struct instance *i);                                         // and its other ranks
 // Each returns whether it applied to the element. `by` may be NULL.
-bool batch_cancel(struct batch *b, uint32_t position, const char *by);
-bool batch_hold(struct batch *b, uint32_t position, bool is_held);
-bool batch_requeue(struct batch *b, uint32_t position, bool is_held);
-bool batch_signal(struct batch *b, uint32_t position, const char *order);
+bool run_cancel(struct run *run, uint32_t position, const char *by);
+bool run_hold(struct run *run, uint32_t position, bool is_held);
+bool run_requeue(struct run *run, uint32_t position, bool is_held);
+bool run_signal(struct run *run, uint32_t position, const char *order);
 
 // ---- run_place.c ----
-void batches_place(struct marathon *m); // on what the apps have left of the round's offers
+void runs_place(struct marathon *m); // on what the apps have left of the round's offers
 
 // ---- run_task.c ----
-void batch_complete_task(const struct instance *i, Mesos__V1__TaskInfo *task, struct arena *arena);
-bool batch_is_pattern(const char *path); // whether all its % signs are known
+void run_complete_task(const struct instance *i, Mesos__V1__TaskInfo *task, struct arena *arena);
+bool run_is_pattern(const char *path); // whether all its % signs are known
 
 // ---- run_store.c ----
-char *batch_store(const struct marathon *m, const Marathon__Submission *given, const char *user,
-                  const char *owner); // the caller frees it
-char *batch_value_of(const struct marathon *m, const char *key);
-int batch_read(struct marathon *m, const struct marathon_item *item, const struct json_tree *json,
-               struct error *err);
-void batch_keep(const struct batch *b);
-void batch_keep_page(const struct batch *b, uint32_t page);
+char *run_store(const struct marathon *m, const Marathon__Submission *given, const char *user,
+                const char *owner); // the caller frees it
+char *run_value_of(const struct marathon *m, const char *key);
+int run_read(struct marathon *m, const struct marathon_item *item, const struct json_tree *json,
+             struct error *err);
+void run_keep(const struct run *run);
+void run_keep_page(const struct run *run, uint32_t page);
 
 // ---- run_show.c ----
 extern const char *const element_state_names[ELEMENT_STATES];
-char *batch_show_fixed(const struct batch *b, const Marathon__Submission *given); // for `shown`
+char *run_show_fixed(const struct run *run, const Marathon__Submission *given); // for `shown`
 // Writes the members into an open object.
-void show_batch(const struct batch *b, bool with_definition, struct json_writer *w);
-void show_element(const struct batch *b, uint32_t position, struct json_writer *w);
+void show_run(const struct run *run, bool with_definition, struct json_writer *w);
+void show_element(const struct run *run, uint32_t position, struct json_writer *w);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Checks a submission, and makes a batch and its app from the stored record. A waiting batch keeps
+// Checks a submission, and makes a run and its app from the stored record. A waiting run keeps
 // its definition only as text.
 
 #include "base/base64.h"
@@ -66,28 +66,28 @@ static void check_size(struct problems *p, const char *member, const char *text)
 
 static void check_command(struct problems *p, Marathon__Submission *given)
 {
-    Marathon__Run *run = given->run;
+    Marathon__Run *work = given->run;
     size_t kept = 0;
-    WIRE_FOREACH (run, env, one) {
+    WIRE_FOREACH (work, env, one) {
         check_size(p, "run/env", one->value->text);
         if (!describes_task(one->key, given->ports > 0))
-            run->env[kept++] = one;
+            work->env[kept++] = one;
     }
-    run->n_env = kept;
-    check_size(p, "run/cmd", run->cmd);
-    WIRE_FOREACH (run, args, one)
+    work->n_env = kept;
+    check_size(p, "run/cmd", work->cmd);
+    WIRE_FOREACH (work, args, one)
         check_size(p, "run/args", one);
-    if (given->script != NULL && doc_filled(run->cmd) != NULL)
+    if (given->script != NULL && doc_filled(work->cmd) != NULL)
         problem_add_member(p, NULL, "script", "cannot be given together with 'run.cmd'");
     bool needs_shell = given->n_files > 0 || given->work_dir != NULL ||
                        given->stdout_path != NULL || given->stderr_path != NULL;
-    if (needs_shell && given->script == NULL && doc_filled(run->cmd) == NULL && run->n_args == 0)
+    if (needs_shell && given->script == NULL && doc_filled(work->cmd) == NULL && work->n_args == 0)
         problem_add_member(p, NULL, "run", "needs 'cmd' or 'args', or else a 'script'");
     if (given->work_dir != NULL && given->work_dir[0] != '/')
         problem_add_member(p, NULL, "workDir", "must be an absolute path");
     const char *const paths[] = {given->stdout_path, given->stderr_path};
     for (size_t i = 0; i < ARRAY_COUNT(paths); i++)
-        if (paths[i] != NULL && !batch_is_pattern(paths[i]))
+        if (paths[i] != NULL && !run_is_pattern(paths[i]))
             problem_add_member(
                 p, NULL, i == 0 ? "stdout" : "stderr",
                 "must be a path, in which only A, j, a, t, x, u, N or %% follows a %%");
@@ -126,7 +126,7 @@ static void check_files(struct problems *p, const Marathon__Submission *given)
 static void check_condition(struct marathon *m, struct problems *p, Marathon__Condition *c,
                             const struct indices *own, const struct place *at)
 {
-    const struct batch *parent = batch_find(m, (uint64_t)c->run);
+    const struct run *parent = run_find(m, (uint64_t)c->run);
     uint32_t position;
     if (parent == NULL) {
         problem_add_member(p, at, "run", "there is no run %lld", (long long)c->run);
@@ -168,7 +168,7 @@ static void check_elements(struct marathon *m, struct problems *p, Marathon__Sub
     indices_free(&indices);
 }
 
-bool batch_check(struct marathon *m, struct problems *p, Marathon__Submission *given)
+bool run_check(struct marathon *m, struct problems *p, Marathon__Submission *given)
 {
     struct error err;
     if (WIRE_GET(given->run, has_max_launch_delay) ||
@@ -196,7 +196,7 @@ bool batch_check(struct marathon *m, struct problems *p, Marathon__Submission *g
     return p->details == NULL && make_app(m, p, given, "/run", false) != NULL;
 }
 
-// ---- the batch ----
+// ---- the run ----
 
 static Marathon__Submission *load(struct arena *arena, const struct json_tree *record)
 {
@@ -207,34 +207,34 @@ static Marathon__Submission *load(struct arena *arena, const struct json_tree *r
     return given;
 }
 
-// A constraint that counts the batch's own tasks gives the batch a kind of its own.
-static void set_kind(struct batch *b, const Marathon__Submission *given)
+// A constraint that counts the run's own tasks gives the run a kind of its own.
+static void set_kind(struct run *run, const Marathon__Submission *given)
 {
-    const Marathon__Run *run = given->run;
+    const Marathon__Run *work = given->run;
     AUTO_BUF struct buf kind = BUF_INIT;
-    buf_printf(&kind, "%s %lld %lld %lld %lld %lld %u %d", b->role, (long long)b->cpus,
-               (long long)b->mem, (long long)b->gpus, (long long)scalar_from_double(run->disk),
-               (long long)given->ports, b->nodes, b->yields);
-    b->is_picky = b->nodes > 1;
-    WIRE_FOREACH (run->placement, constraints, one) {
+    buf_printf(&kind, "%s %lld %lld %lld %lld %lld %u %d", run->role, (long long)run->cpus,
+               (long long)run->mem, (long long)run->gpus, (long long)scalar_from_double(work->disk),
+               (long long)given->ports, run->nodes, run->yields);
+    run->is_picky = run->nodes > 1;
+    WIRE_FOREACH (work->placement, constraints, one) {
         bool is_plain = strcmp(one->op, "EQ") == 0 || strcmp(one->op, "IS") == 0 ||
                         text_ends_with(one->op, "LIKE");
-        b->is_picky = b->is_picky || !is_plain;
-        buf_printf(&kind, " %llu %zu:%s %s %s\n", is_plain ? 0 : (unsigned long long)b->number,
+        run->is_picky = run->is_picky || !is_plain;
+        buf_printf(&kind, " %llu %zu:%s %s %s\n", is_plain ? 0 : (unsigned long long)run->number,
                    strlen(one->attribute), one->attribute, one->op,
                    one->value != NULL ? one->value : "");
     }
-    b->kind = mem_strdup(kind.data);
+    run->kind = mem_strdup(kind.data);
 }
 
-static void add_conditions(struct batch *b, const Marathon__Submission *given, bool is_each)
+static void add_conditions(struct run *run, const Marathon__Submission *given, bool is_each)
 {
     WIRE_FOREACH (given, after, one) {
         if (one->each != is_each)
             continue;
-        b->each_count += is_each;
-        b->conditions[b->condition_count++] = (struct condition){
-            .child = b,
+        run->each_count += is_each;
+        run->conditions[run->condition_count++] = (struct condition){
+            .child = run,
             .number = (uint64_t)one->run,
             .index = one->has_index ? one->index : -1,
             .on = strcmp(one->on, "success") == 0   ? ON_SUCCESS
@@ -246,8 +246,8 @@ static void add_conditions(struct batch *b, const Marathon__Submission *given, b
     }
 }
 
-struct batch *batch_new(struct marathon *m, uint64_t number, const char *stored, size_t size,
-                        const struct json_tree *json)
+struct run *run_new(struct marathon *m, uint64_t number, const char *stored, size_t size,
+                    const struct json_tree *json)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     const Marathon__Submission *given = load(arena, json);
@@ -256,8 +256,8 @@ struct batch *batch_new(struct marathon *m, uint64_t number, const char *stored,
         indices_read(given->array != NULL ? given->array : "0", &indices, NULL) < 0)
         return NULL;
     const Marathon__Restart *restart = given->run->restart;
-    struct batch *b = mem_alloc(sizeof(*b));
-    *b = (struct batch){
+    struct run *run = mem_alloc(sizeof(*run));
+    *run = (struct run){
         .marathon = m,
         .number = number,
         .stored = mem_strndup(stored, size),
@@ -278,43 +278,43 @@ struct batch *batch_new(struct marathon *m, uint64_t number, const char *stored,
         .yields = given->yields,
         .ends_with_first = strcmp(given->ends_with, "first") == 0,
         .conditions =
-            given->n_after > 0 ? mem_calloc(given->n_after, sizeof(*b->conditions)) : NULL,
+            given->n_after > 0 ? mem_calloc(given->n_after, sizeof(*run->conditions)) : NULL,
         .fresh = {.flags = given->hold ? ELEMENT_IS_HELD : 0},
         .submitted_at = json_tree_integer(json, "submitted"),
     };
-    list_init(&b->touched);
-    list_init(&b->followers);
-    list_init(&b->element_followers);
-    add_conditions(b, given, true);
-    add_conditions(b, given, false);
-    set_kind(b, given);
-    b->shown = batch_show_fixed(b, given);
-    return b;
+    list_init(&run->touched);
+    list_init(&run->followers);
+    list_init(&run->element_followers);
+    add_conditions(run, given, true);
+    add_conditions(run, given, false);
+    set_kind(run, given);
+    run->shown = run_show_fixed(run, given);
+    return run;
 }
 
-struct app *batch_app(struct batch *b)
+struct app *run_app(struct run *run)
 {
-    if (b->app != NULL)
-        return b->app;
+    if (run->app != NULL)
+        return run->app;
     AUTO_ARENA struct arena *scratch = arena_new(0, 0);
     struct problems ignored = {.arena = scratch};
-    const char *id = arena_printf(scratch, "/Run/%llu", (unsigned long long)b->number);
-    b->arena = arena_new(0, 0);
-    b->given = load(b->arena, doc_parse(b->arena, b->stored));
-    b->app = app_new_of_run(b->marathon, id, NULL);
-    b->app->batch = b;
-    b->app->version = b->app->configured_at = b->app->scaled_at = b->submitted_at;
-    app_define(b->app, make_app(b->marathon, &ignored, b->given, id, true));
-    return b->app;
+    const char *id = arena_printf(scratch, "/Run/%llu", (unsigned long long)run->number);
+    run->arena = arena_new(0, 0);
+    run->given = load(run->arena, doc_parse(run->arena, run->stored));
+    run->app = app_new_of_run(run->marathon, id, NULL);
+    run->app->run = run;
+    run->app->version = run->app->configured_at = run->app->scaled_at = run->submitted_at;
+    app_define(run->app, make_app(run->marathon, &ignored, run->given, id, true));
+    return run->app;
 }
 
-void batch_drop_app(struct batch *b)
+void run_drop_app(struct run *run)
 {
-    if (b->app == NULL)
+    if (run->app == NULL)
         return;
-    LIST_FOREACH (&b->app->instances, struct instance, in_app, i)
-        instance_remove(b->marathon, i); // only when the core is freed
-    app_free(TAKE_PTR(b->app));
-    arena_free(TAKE_PTR(b->arena));
-    b->given = NULL;
+    LIST_FOREACH (&run->app->instances, struct instance, in_app, i)
+        instance_remove(run->marathon, i); // only when the core is freed
+    app_free(TAKE_PTR(run->app));
+    arena_free(TAKE_PTR(run->arena));
+    run->given = NULL;
 }

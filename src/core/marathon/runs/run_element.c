@@ -14,7 +14,7 @@
 #define REASON(NAME) MESOS__V1__TASK_STATUS__REASON__REASON_##NAME
 #define START_AGAIN_NS (2 * NS_PER_S) // messages to executors may get lost
 
-// A batch keeps this many different messages, so that its elements stay small.
+// A run keeps this many different messages, so that its elements stay small.
 enum { MESSAGES_MAX = 100, MESSAGE_SIZE_MAX = 500 };
 
 // Iterates over a ring of instances, from `first` on.
@@ -26,25 +26,25 @@ enum { MESSAGES_MAX = 100, MESSAGE_SIZE_MAX = 500 };
 // ---- instances ----
 
 // The time tells the tasks apart from those of a lost state, whose numbers began at 1 as well.
-const char *batch_instance_id(const struct batch *b, uint32_t position, uint32_t rank,
-                              struct arena *arena)
+const char *run_instance_id(const struct run *run, uint32_t position, uint32_t rank,
+                            struct arena *arena)
 {
-    return arena_printf(arena, BATCH_TASK_PREFIX "%llu.%u.%u.%06x", (unsigned long long)b->number,
-                        indices_at(&b->indices, position), rank,
-                        (unsigned)(b->submitted_at & 0xffffff));
+    return arena_printf(arena, RUN_TASK_PREFIX "%llu.%u.%u.%06x", (unsigned long long)run->number,
+                        indices_at(&run->indices, position), rank,
+                        (unsigned)(run->submitted_at & 0xffffff));
 }
 
 struct named_task {
     uint64_t number, index, time;
 };
 
-// Parses the id of a task or an instance, as batch_instance_id begins it.
+// Parses the id of a task or an instance, as run_instance_id begins it.
 static bool parse_id(const char *id, struct named_task *ret_task)
 {
     uint64_t parts[4];
-    if (!text_starts_with(id, BATCH_TASK_PREFIX))
+    if (!text_starts_with(id, RUN_TASK_PREFIX))
         return false;
-    const char *at = id + strlen(BATCH_TASK_PREFIX);
+    const char *at = id + strlen(RUN_TASK_PREFIX);
     for (size_t i = 0; i < ARRAY_COUNT(parts); i++) {
         char *end;
         parts[i] = strtoull(at, &end, i == 3 ? 16 : 10);
@@ -56,48 +56,48 @@ static bool parse_id(const char *id, struct named_task *ret_task)
     return true;
 }
 
-bool batch_has_launched(const struct marathon *m, const char *task_id)
+bool run_has_launched(const struct marathon *m, const char *task_id)
 {
     struct named_task task;
-    const struct batch *b = parse_id(task_id, &task) ? batch_find(m, task.number) : NULL;
-    return b != NULL && b->number == task.number &&
-           (uint64_t)(b->submitted_at & 0xffffff) == task.time;
+    const struct run *run = parse_id(task_id, &task) ? run_find(m, task.number) : NULL;
+    return run != NULL && run->number == task.number &&
+           (uint64_t)(run->submitted_at & 0xffffff) == task.time;
 }
 
-void batches_skip_numbers(struct marathon *m, const char *task_id)
+void runs_skip_numbers(struct marathon *m, const char *task_id)
 {
     struct named_task task;
     if (!parse_id(task_id, &task))
         return;
     // An element's position in its array is at most its index.
     uint64_t last = task.number + (task.index < INDICES_COUNT_MAX ? task.index : INDICES_COUNT_MAX);
-    if (last <= m->batches->last_number)
+    if (last <= m->runs->last_number)
         return;
-    m->batches->last_number = last;
+    m->runs->last_number = last;
     marathon_keep(m, "batches", "");
 }
 
-struct instance *batch_instance(const struct batch *b, uint32_t position)
+struct instance *run_instance(const struct run *run, uint32_t position)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     struct instance *i = NULL;
-    for (uint32_t rank = 0; rank < b->nodes && i == NULL; rank++)
-        i = map_get(&b->marathon->instances, batch_instance_id(b, position, rank, arena));
+    for (uint32_t rank = 0; rank < run->nodes && i == NULL; rank++)
+        i = map_get(&run->marathon->instances, run_instance_id(run, position, rank, arena));
     return i;
 }
 
 // On one node the instance's own record has all this, so the page need not be written.
-void batch_note_launch(struct instance *first)
+void run_note_launch(struct instance *first)
 {
-    struct batch *b = first->app->batch;
-    struct element *e =
-        b->nodes > 1 ? batch_change(b, first->position) : batch_change_unstored(b, first->position);
+    struct run *run = first->app->run;
+    struct element *e = run->nodes > 1 ? run_change(run, first->position)
+                                       : run_change_unstored(run, first->position);
     AUTO_BUF struct buf place = BUF_INIT;
     buf_puts(&place, first->agent_id);
     RANKS_FOREACH (first, i)
         buf_printf(&place, "%c%s", i == first ? ' ' : ',', i->host);
-    batch_set_note(b, &e->place, place.data);
-    batch_set_note(b, &e->message, NULL);
+    run_set_note(run, &e->place, place.data);
+    run_set_note(run, &e->message, NULL);
     e->launches = first->incarnation;
     e->started_at = first->staged_at;
     e->ended_at = 0;
@@ -105,18 +105,18 @@ void batch_note_launch(struct instance *first)
     e->flags &= ELEMENT_HAS_BEGUN;
 }
 
-void batch_note_state(struct instance *i)
+void run_note_state(struct instance *i)
 {
-    struct batch *b = i->app->batch;
+    struct run *run = i->app->run;
     if (i->state == INSTANCE_RUNNING) {
-        batch_mark_begun(b, batch_change_unstored(b, i->position));
-        batch_tell_followers(b, i->position);
-        batch_touch(b);
+        run_mark_begun(run, run_change_unstored(run, i->position));
+        run_tell_followers(run, i->position);
+        run_touch(run);
     }
     // A task that returns to an element with a fate has to be killed.
-    if (i->state == INSTANCE_INACTIVE || (b->nodes > 1 && i->state == INSTANCE_STARTING) ||
-        batch_element(b, i->position)->state == ELEMENT_COMPLETING)
-        batch_touch_element(b, i->position);
+    if (i->state == INSTANCE_INACTIVE || (run->nodes > 1 && i->state == INSTANCE_STARTING) ||
+        run_element(run, i->position)->state == ELEMENT_COMPLETING)
+        run_touch_element(run, i->position);
 }
 
 static void send_order(const struct instance *i, const char *order)
@@ -138,25 +138,25 @@ static void send_order(const struct instance *i, const char *order)
 
 // ---- fates ----
 
-static void set_message(struct batch *b, struct element *e, const char *text)
+static void set_message(struct run *run, struct element *e, const char *text)
 {
     size_t size = strlen(text) < MESSAGE_SIZE_MAX ? strlen(text) : MESSAGE_SIZE_MAX;
     while (size > 0 && (text[size] & 0xc0) == 0x80) // keeps a character whole
         size--;
     AUTO_FREE char *cut = mem_strndup(text, size);
-    bool is_new = !map_has(&b->marathon->batches->notes, cut);
-    if (is_new && b->note_count == MESSAGES_MAX)
+    bool is_new = !map_has(&run->marathon->runs->notes, cut);
+    if (is_new && run->note_count == MESSAGES_MAX)
         return;
-    b->note_count += is_new;
-    batch_set_note(b, &e->message, cut);
+    run->note_count += is_new;
+    run_set_note(run, &e->message, cut);
 }
 
-static struct element *decide(struct batch *b, uint32_t position, enum element_state fate)
+static struct element *decide(struct run *run, uint32_t position, enum element_state fate)
 {
-    struct element *e = batch_change(b, position);
+    struct element *e = run_change(run, position);
     e->fate = (uint8_t)fate;
-    batch_count(b, e, ELEMENT_COMPLETING);
-    batch_touch_element(b, position);
+    run_count(run, e, ELEMENT_COMPLETING);
+    run_touch_element(run, position);
     return e;
 }
 
@@ -165,42 +165,42 @@ static bool is_failure(enum element_state fate)
     return fate > ELEMENT_COMPLETED && fate != ELEMENT_CANCELLED;
 }
 
-static bool may_retry(const struct batch *b, int64_t failures)
+static bool may_retry(const struct run *run, int64_t failures)
 {
-    const Marathon__Restart *restart = b->given->run->restart;
+    const Marathon__Restart *restart = run->given->run->restart;
     return strcmp(restart->policy, "ON_FAILURE") == 0 &&
            (!restart->has_retries || failures <= restart->retries);
 }
 
 // Returns whether an element that has a fate starts again once its tasks have ended.
-static bool starts_again(const struct batch *b, const struct element *e)
+static bool starts_again(const struct run *run, const struct element *e)
 {
     if (e->fate == ELEMENT_PENDING)
         return true;
-    return is_failure(e->fate) && may_retry(b, (int64_t)e->failures + 1);
+    return is_failure(e->fate) && may_retry(run, (int64_t)e->failures + 1);
 }
 
-static void conclude(struct batch *b, uint32_t position)
+static void conclude(struct run *run, uint32_t position)
 {
-    struct element *e = batch_change(b, position);
+    struct element *e = run_change(run, position);
     enum element_state fate = e->state == ELEMENT_RUNNING ? ELEMENT_COMPLETED : e->fate;
     bool has_failed = is_failure(fate);
-    e->ended_at = marathon_now_ms(b->marathon);
+    e->ended_at = marathon_now_ms(run->marathon);
     e->failures += has_failed;
     if (fate == ELEMENT_COMPLETED) {
         e->flags |= ELEMENT_HAS_EXIT;
         e->exit_code = e->signal = 0;
     }
-    batch_app(b);
-    if (!has_failed || !may_retry(b, e->failures)) {
-        batch_set_state(b, position, fate);
+    run_app(run);
+    if (!has_failed || !may_retry(run, e->failures)) {
+        run_set_state(run, position, fate);
         return;
     }
     e->attempt++;
     e->flags |= ELEMENT_IS_DELAYED;
-    batch_set_state(b, position, ELEMENT_PENDING);
+    run_set_state(run, position, ELEMENT_PENDING);
     if (e->state == ELEMENT_PENDING)
-        batch_delay(b, position);
+        run_delay(run, position);
 }
 
 // Returns whether a task of the element has not reached its executor. Then none has been started.
@@ -220,7 +220,7 @@ static enum element_state find_fate(struct instance *i, const Mesos__V1__TaskSta
     // An agent that restarts ends the tasks that it had not handed to their executors.
     bool was_not_handed = i->state == INSTANCE_PROVISIONED && reason == REASON(AGENT_RESTARTED);
     if (reason == REASON(INVALID_OFFERS) || was_not_handed || instance_never_ran(i, status) ||
-        (is_lost && i->app->batch->nodes > 1 && is_gathering(i)))
+        (is_lost && i->app->run->nodes > 1 && is_gathering(i)))
         return ELEMENT_PENDING;
     if (reason == REASON(MAX_COMPLETION_TIME_REACHED))
         return ELEMENT_TIMEOUT;
@@ -248,35 +248,35 @@ static bool take_exit(struct element *e, const char *message)
     return strchr(message, ':') == NULL && (e->exit_code != 0 || e->signal != 0);
 }
 
-bool batch_awaits_update(const Mesos__V1__TaskStatus *status)
+bool run_awaits_update(const Mesos__V1__TaskStatus *status)
 {
     return status->state == TASK(FAILED) && status->has_reason &&
            status->reason == REASON(RECONCILIATION);
 }
 
-void batch_take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
+void run_take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
 {
-    struct batch *b = i->app->batch;
-    struct element *e = batch_change(b, i->position);
+    struct run *run = i->app->run;
+    struct element *e = run_change(run, i->position);
     const char *message = status->message != NULL ? status->message : "";
     if (status->state == TASK(FINISHED)) {
-        bool is_decisive = b->nodes == 1 || (b->ends_with_first && i->rank == 0);
+        bool is_decisive = run->nodes == 1 || (run->ends_with_first && i->rank == 0);
         // An element that finishes before it could make room does not start again.
         bool was_yielding = i->due_at != 0 && e->fate == ELEMENT_PENDING;
         if (is_decisive && (e->state == ELEMENT_RUNNING || was_yielding))
-            decide(b, i->position, ELEMENT_COMPLETED);
+            decide(run, i->position, ELEMENT_COMPLETED);
     } else if (e->state == ELEMENT_RUNNING) {
-        decide(b, i->position, find_fate(i, status));
+        decide(run, i->position, find_fate(i, status));
         if (e->fate != ELEMENT_PENDING && !take_exit(e, message) && message[0] != '\0')
-            set_message(b, e, message);
+            set_message(run, e, message);
         e->flags |= e->fate == ELEMENT_CANCELLED ? ELEMENT_WAS_KILLED : 0;
         if (e->fate == ELEMENT_PENDING && status->reason != REASON(INVALID_OFFERS))
-            batch_pause(b);
+            run_pause(run);
     } else if (e->fate == ELEMENT_CANCELLED && i->rank == 0) {
         take_exit(e, message);
     }
-    batch_touch_element(b, i->position);
-    instance_remove(b->marathon, i);
+    run_touch_element(run, i->position);
+    instance_remove(run->marathon, i);
 }
 
 // ---- examining ----
@@ -284,131 +284,131 @@ void batch_take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
 static void on_start_timer(struct timer *timer, struct instant now)
 {
     (void)now;
-    struct batch *b = CONTAINER_OF(timer, struct batch, start_timer);
-    if (b->app == NULL)
+    struct run *run = CONTAINER_OF(timer, struct run, start_timer);
+    if (run->app == NULL)
         return;
-    LIST_FOREACH (&b->app->instances, struct instance, in_app, i) {
+    LIST_FOREACH (&run->app->instances, struct instance, in_app, i) {
         // One rank stands for a row of waiting ones, because the order goes to all of them.
         const struct instance *before = LIST_ENTRY(i->ranks.previous, struct instance, ranks);
         if (i->state == INSTANCE_STARTING && (before->state != i->state || before->rank >= i->rank))
-            batch_touch_element(b, i->position);
+            run_touch_element(run, i->position);
     }
 }
 
 // Lets the commands start, once all tasks have reached their executors.
-static void start_together(struct batch *b, struct instance *first)
+static void start_together(struct run *run, struct instance *first)
 {
-    struct marathon *m = b->marathon;
+    struct marathon *m = run->marathon;
     if (is_gathering(first))
         return;
     RANKS_FOREACH (first, i) {
         if (i->state != INSTANCE_STARTING || i->is_killing)
             continue;
         send_order(i, TASK_ORDER_START);
-        b->start_timer.run = on_start_timer;
-        if (!timer_is_set(&b->start_timer))
-            timer_set(&m->timers, &b->start_timer, m->now.mono + START_AGAIN_NS);
+        run->start_timer.run = on_start_timer;
+        if (!timer_is_set(&run->start_timer))
+            timer_set(&m->timers, &run->start_timer, m->now.mono + START_AGAIN_NS);
     }
 }
 
-void batch_examine(struct batch *b, uint32_t position)
+void run_examine(struct run *run, uint32_t position)
 {
-    const struct element *e = batch_change_unstored(b, position);
-    struct instance *first = batch_instance(b, position), *away = NULL;
+    const struct element *e = run_change_unstored(run, position);
+    struct instance *first = run_instance(run, position), *away = NULL;
     RANKS_FOREACH (first, i) {
         if (i->state == INSTANCE_INACTIVE && e->state == ELEMENT_RUNNING)
-            set_message(b, decide(b, position, ELEMENT_NODE_FAIL),
+            set_message(run, decide(run, position, ELEMENT_NODE_FAIL),
                         "Its agent was away for too long");
         // An element does not start again while its former task may well be running.
-        bool may_wait = starts_again(b, e) && i->state == INSTANCE_UNREACHABLE;
+        bool may_wait = starts_again(run, e) && i->state == INSTANCE_UNREACHABLE;
         away = i->state >= INSTANCE_UNREACHABLE && !may_wait ? i : away;
     }
     if (first == NULL) {
-        conclude(b, position);
+        conclude(run, position);
     } else if (e->state == ELEMENT_RUNNING) {
-        if (b->nodes > 1)
-            start_together(b, first);
+        if (run->nodes > 1)
+            start_together(run, first);
     } else if (away != NULL) {
-        instance_remove(b->marathon, away); // if its task comes back, it is killed as unknown
-        batch_touch_element(b, position);
+        instance_remove(run->marathon, away); // if its task comes back, it is killed as unknown
+        run_touch_element(run, position);
     } else {
         RANKS_FOREACH (first, i)
-            instance_kill(b->marathon, i, false);
+            instance_kill(run->marathon, i, false);
     }
 }
 
 // ---- what others ask for ----
 
-void batch_yield(struct instance *first)
+void run_yield(struct instance *first)
 {
-    struct batch *b = first->app->batch;
-    if (batch_element(b, first->position)->state == ELEMENT_RUNNING)
-        decide(b, first->position, ELEMENT_PENDING)->attempt++;
+    struct run *run = first->app->run;
+    if (run_element(run, first->position)->state == ELEMENT_RUNNING)
+        decide(run, first->position, ELEMENT_PENDING)->attempt++;
     RANKS_FOREACH (first, i) {
-        i->due_at = marathon_now_ms(b->marathon) + b->given->yield_seconds * 1000;
-        instance_kill(b->marathon, i, false);
+        i->due_at = marathon_now_ms(run->marathon) + run->given->yield_seconds * 1000;
+        instance_kill(run->marathon, i, false);
     }
 }
 
-bool batch_cancel(struct batch *b, uint32_t position, const char *by)
+bool run_cancel(struct run *run, uint32_t position, const char *by)
 {
-    const struct element *now = batch_element(b, position);
+    const struct element *now = run_element(run, position);
     if (element_has_ended(now) ||
         (now->state == ELEMENT_COMPLETING &&
          (now->fate == ELEMENT_COMPLETED || now->fate == ELEMENT_CANCELLED)))
         return false;
-    struct element *e = batch_change(b, position);
-    batch_set_note(b, &e->message, NULL);
+    struct element *e = run_change(run, position);
+    run_set_note(run, &e->message, NULL);
     if (by != NULL)
-        set_message(b, e, by);
+        set_message(run, e, by);
     e->flags &= ELEMENT_HAS_BEGUN;
     e->exit_code = e->signal = 0;
     if (e->state != ELEMENT_PENDING) {
-        decide(b, position, ELEMENT_CANCELLED);
+        decide(run, position, ELEMENT_CANCELLED);
         return true;
     }
     e->started_at = 0;
-    e->ended_at = marathon_now_ms(b->marathon);
-    batch_set_state(b, position, ELEMENT_CANCELLED);
+    e->ended_at = marathon_now_ms(run->marathon);
+    run_set_state(run, position, ELEMENT_CANCELLED);
     return true;
 }
 
-bool batch_hold(struct batch *b, uint32_t position, bool is_held)
+bool run_hold(struct run *run, uint32_t position, bool is_held)
 {
-    const struct element *now = batch_element(b, position);
+    const struct element *now = run_element(run, position);
     bool returns = now->state == ELEMENT_COMPLETING && now->fate == ELEMENT_PENDING;
     if ((now->state != ELEMENT_PENDING && !returns) ||
         ((now->flags & ELEMENT_IS_HELD) != 0) == is_held)
         return false;
-    batch_change(b, position)->flags ^= ELEMENT_IS_HELD;
-    batch_refresh(b, position);
+    run_change(run, position)->flags ^= ELEMENT_IS_HELD;
+    run_refresh(run, position);
     return true;
 }
 
-bool batch_requeue(struct batch *b, uint32_t position, bool is_held)
+bool run_requeue(struct run *run, uint32_t position, bool is_held)
 {
-    const struct element *now = batch_element(b, position);
+    const struct element *now = run_element(run, position);
     if (now->state == ELEMENT_PENDING ||
         (now->state == ELEMENT_COMPLETING && now->fate == ELEMENT_PENDING))
         return false;
-    struct element *e = batch_change(b, position);
+    struct element *e = run_change(run, position);
     e->attempt += e->launches > 0;
     e->failures = 0;
     e->flags = (e->flags & ELEMENT_HAS_BEGUN) | (is_held ? ELEMENT_IS_HELD : 0);
     if (element_has_ended(e))
-        batch_set_state(b, position, ELEMENT_PENDING);
+        run_set_state(run, position, ELEMENT_PENDING);
     else
-        decide(b, position, ELEMENT_PENDING);
+        decide(run, position, ELEMENT_PENDING);
     return true;
 }
 
-bool batch_signal(struct batch *b, uint32_t position, const char *order)
+bool run_signal(struct run *run, uint32_t position, const char *order)
 {
-    const struct element *e = batch_element(b, position);
+    const struct element *e = run_element(run, position);
     bool is_sent = false;
     if (e->state == ELEMENT_PENDING || element_has_ended(e))
         return false;
-    struct instance *first = batch_instance(b, position);
+    struct instance *first = run_instance(run, position);
     RANKS_FOREACH (first, i) {
         if (i->state != INSTANCE_STARTING && i->state != INSTANCE_RUNNING)
             continue;

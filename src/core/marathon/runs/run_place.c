@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Places the elements of batches, the lowest number first. A batch that does not fit lets later
+// Places the elements of runs, the lowest number first. A run that does not fit lets later
 // ones pass.
 //
 // An element on several nodes is placed within one round or not at all, so it never sits on a part
 // of what it needs. Offers may arrive one by one, so the service keeps those that fit for a moment.
-// They belong to no batch meanwhile, and therefore two such batches cannot block each other.
+// They belong to no run meanwhile, and therefore two such runs cannot block each other.
 //
-// Small tasks could take every gap before it grows large enough for a large one. So the first batch
-// that has been stuck for a minute claims the agents that it needs, and later batches stay off
-// them. It claims nothing unless it would fit there once the tasks of other batches have ended.
+// Small tasks could take every gap before it grows large enough for a large one. So the first run
+// that has been stuck for a minute claims the agents that it needs, and later runs stay off
+// them. It claims nothing unless it would fit there once the tasks of other runs have ended.
 
 #include <stdlib.h>
 
@@ -28,7 +28,7 @@ struct size {
     int64_t cpus, mem, gpus;
 };
 
-// What an agent could give to batches: its offer, and what their tasks have.
+// What an agent could give to runs: its offer, and what their tasks have.
 struct site {
     struct size size;
     struct offer *offer; // NULL: none
@@ -39,7 +39,7 @@ struct round {
     struct marathon *marathon;
     struct arena *arena;
     struct size most; // the largest amounts in any offer
-    struct map sites; // agent id -> struct site; empty until a batch tries to claim
+    struct map sites; // agent id -> struct site; empty until a run tries to claim
     unsigned claim_tries;
 };
 
@@ -50,9 +50,9 @@ static struct size size_of(const struct offer *o)
                          resources_scalar_of(o->left, "gpus", false)};
 }
 
-static bool has_room(const struct size *size, const struct batch *b)
+static bool has_room(const struct size *size, const struct run *run)
 {
-    return size->cpus >= b->cpus && size->mem >= b->mem && size->gpus >= b->gpus;
+    return size->cpus >= run->cpus && size->mem >= run->mem && size->gpus >= run->gpus;
 }
 
 static void find_most(struct round *r)
@@ -69,29 +69,29 @@ static void find_most(struct round *r)
 // ---- launching ----
 
 // `offers` has one for each rank. Returns false if the resources are not there after all.
-static bool launch(struct placing *p, struct batch *b, struct offer **offers)
+static bool launch(struct placing *p, struct run *run, struct offer **offers)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    struct instance **ranks = arena_calloc(arena, b->nodes, sizeof(*ranks));
-    struct resources **found = arena_calloc(arena, b->nodes, sizeof(*found));
-    uint32_t position = batch_next_ready(b);
+    struct instance **ranks = arena_calloc(arena, run->nodes, sizeof(*ranks));
+    struct resources **found = arena_calloc(arena, run->nodes, sizeof(*found));
+    uint32_t position = run_next_ready(run);
     bool is_whole = true;
-    for (uint32_t rank = 0; rank < b->nodes; rank++) {
+    for (uint32_t rank = 0; rank < run->nodes; rank++) {
         struct instance *i = ranks[rank] =
-            instance_new(p->marathon, p->app, batch_instance_id(b, position, rank, arena));
+            instance_new(p->marathon, p->app, run_instance_id(run, position, rank, arena));
         i->position = position;
         i->rank = rank;
-        i->incarnation = batch_element(b, position)->launches;
+        i->incarnation = run_element(run, position)->launches;
         if (rank > 0)
             list_append(&ranks[0]->ranks, &i->ranks);
         found[rank] = placing_take(p, i, offers[rank]);
         is_whole = is_whole && found[rank] != NULL;
     }
     if (is_whole) {
-        batch_note_launch(ranks[0]);
-        batch_set_state(b, position, ELEMENT_RUNNING);
+        run_note_launch(ranks[0]);
+        run_set_state(run, position, ELEMENT_RUNNING);
     }
-    for (uint32_t rank = 0; rank < b->nodes; rank++) {
+    for (uint32_t rank = 0; rank < run->nodes; rank++) {
         if (is_whole)
             placing_start(p, ranks[rank], offers[rank], found[rank]);
         else
@@ -103,7 +103,7 @@ static bool launch(struct placing *p, struct batch *b, struct offer **offers)
 
 static void on_keep_timer(struct timer *timer, struct instant now)
 {
-    struct batches *all = CONTAINER_OF(timer, struct batches, keep_timer);
+    struct runs *all = CONTAINER_OF(timer, struct runs, keep_timer);
     marathon_release_offers(all->marathon);
     if (now.mono >= all->keep_until + KEEP_PAUSE_NS)
         all->marathon->wants_revival = true;
@@ -111,7 +111,7 @@ static void on_keep_timer(struct timer *timer, struct instant now)
 
 static void keep_offers(struct marathon *m, struct offer **offers, size_t count)
 {
-    struct batches *all = m->batches;
+    struct runs *all = m->runs;
     if (all->keep_until == 0 || m->now.mono >= all->keep_until + KEEP_PAUSE_NS) {
         all->keep_until = m->now.mono + KEEP_NS;
         m->wants_revival = true; // for the agents that were declined
@@ -123,43 +123,43 @@ static void keep_offers(struct marathon *m, struct offer **offers, size_t count)
     timer_set(&m->timers, &all->keep_timer, all->keep_until + (is_keeping ? 0 : KEEP_PAUSE_NS));
 }
 
-static bool place_on_several(struct batch *b)
+static bool place_on_several(struct run *run)
 {
     struct placing p;
     struct map agents = MAP_INIT;
-    AUTO_FREE struct offer **offers = mem_calloc(b->nodes, sizeof(*offers));
+    AUTO_FREE struct offer **offers = mem_calloc(run->nodes, sizeof(*offers));
     size_t count = 0;
-    placing_begin(&p, b->app);
-    LIST_FOREACH (&b->marathon->offers, struct offer, link, o) {
-        if (count == b->nodes || o->is_claimed || placing_look(&p, o) != WHY_NOT ||
+    placing_begin(&p, run->app);
+    LIST_FOREACH (&run->marathon->offers, struct offer, link, o) {
+        if (count == run->nodes || o->is_claimed || placing_look(&p, o) != WHY_NOT ||
             map_put(&agents, o->offer->agent_id->value, o) != NULL)
             continue;
         placing_count(&p, o);
         offers[count++] = o;
     }
-    bool is_placed = count == b->nodes && launch(&p, b, offers);
-    if (count > 0 && count < b->nodes)
-        keep_offers(b->marathon, offers, count);
+    bool is_placed = count == run->nodes && launch(&p, run, offers);
+    if (count > 0 && count < run->nodes)
+        keep_offers(run->marathon, offers, count);
     placing_end(&p);
     map_free(&agents);
     return is_placed;
 }
 
 // Returns how many elements it has launched.
-static size_t place(struct batch *b)
+static size_t place(struct run *run)
 {
-    struct marathon *m = b->marathon;
+    struct marathon *m = run->marathon;
     struct placing p;
     size_t count = 0;
-    if (inherit_room(batch_app(b)) == 0)
+    if (inherit_room(run_app(run)) == 0)
         return 0;
-    placing_begin(&p, b->app);
-    while (b->ready_count > 0 && batch_running(b) < b->max_running && m->launch_room > 0) {
-        struct offer *o = b->nodes == 1 ? placing_choose(&p) : NULL;
-        if (b->nodes == 1 ? o == NULL || !launch(&p, b, &o) : !place_on_several(b))
+    placing_begin(&p, run->app);
+    while (run->ready_count > 0 && run_running(run) < run->max_running && m->launch_room > 0) {
+        struct offer *o = run->nodes == 1 ? placing_choose(&p) : NULL;
+        if (run->nodes == 1 ? o == NULL || !launch(&p, run, &o) : !place_on_several(run))
             break;
-        bool is_full = refusal_is_round_full(m) || m->launch_room < b->nodes;
-        m->launch_room = is_full ? 0 : m->launch_room - b->nodes;
+        bool is_full = refusal_is_round_full(m) || m->launch_room < run->nodes;
+        m->launch_room = is_full ? 0 : m->launch_room - run->nodes;
         count++;
     }
     placing_end(&p);
@@ -185,9 +185,9 @@ static void find_sites(struct round *r)
 {
     MAP_FOREACH (&r->marathon->instances, entry) {
         const struct instance *i = entry->value;
-        const struct batch *b = i->app->batch;
-        if (b != NULL && i->state < INSTANCE_UNREACHABLE)
-            add_to_site(r, i->agent_id, (struct size){b->cpus, b->mem, b->gpus});
+        const struct run *run = i->app->run;
+        if (run != NULL && i->state < INSTANCE_UNREACHABLE)
+            add_to_site(r, i->agent_id, (struct size){run->cpus, run->mem, run->gpus});
     }
     LIST_FOREACH (&r->marathon->offers, struct offer, link, o) {
         struct site *site = add_to_site(r, o->offer->agent_id->value, size_of(o));
@@ -204,74 +204,74 @@ static int compare_sites(const void *left, const void *right)
     return strcmp(a->offer->offer->agent_id->value, b->offer->offer->agent_id->value);
 }
 
-// Returns whether the batch has claimed agents. It takes those with the most free CPUs.
-static bool claim(struct round *r, struct batch *b)
+// Returns whether the run has claimed agents. It takes those with the most free CPUs.
+static bool claim(struct round *r, struct run *run)
 {
     struct placing p;
     size_t count = 0, unseen = 0;
     if (r->sites.count == 0)
         find_sites(r);
     AUTO_FREE struct site *chosen = mem_calloc(r->sites.count + 1, sizeof(*chosen));
-    placing_begin(&p, batch_app(b));
+    placing_begin(&p, run_app(run));
     MAP_FOREACH (&r->sites, entry) {
         const struct site *site = entry->value;
         enum why why = site->offer != NULL ? placing_look(&p, site->offer) : WHY_NOT;
-        if (!has_room(&site->size, b) ||
+        if (!has_room(&site->size, run) ||
             (why != WHY_NOT && why != WHY_CPUS && why != WHY_MEMORY && why != WHY_GPUS))
             continue;
         if (site->offer != NULL)
             chosen[count++] = *site;
         else // only an offer would tell the agent's attributes
-            unseen += b->app->spec.constraint_count == 0;
+            unseen += run->app->spec.constraint_count == 0;
     }
     placing_end(&p);
-    if (count + unseen < b->nodes)
+    if (count + unseen < run->nodes)
         return false;
     qsort(chosen, count, sizeof(*chosen), compare_sites);
-    for (size_t i = 0; i < count && i < b->nodes; i++)
+    for (size_t i = 0; i < count && i < run->nodes; i++)
         chosen[i].offer->is_claimed = true;
     return true;
 }
 
 // ---- a round ----
 
-static struct tree_node *head_after(const struct batches *all, uint64_t number)
+static struct tree_node *head_after(const struct runs *all, uint64_t number)
 {
     struct tree_node *found = NULL;
     for (struct tree_node *at = all->heads.root; at != NULL;) {
-        bool is_later = CONTAINER_OF(at, struct batch, in_heads)->number > number;
+        bool is_later = CONTAINER_OF(at, struct run, in_heads)->number > number;
         found = is_later ? at : found;
         at = is_later ? at->left : at->right;
     }
     return found;
 }
 
-void batches_place(struct marathon *m)
+void runs_place(struct marathon *m)
 {
-    struct batches *all = m->batches;
+    struct runs *all = m->runs;
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     struct round r = {.marathon = m, .arena = arena};
     bool had_claim = all->has_claim;
-    if (batches_wait(m))
+    if (runs_wait(m))
         find_most(&r);
-    all->has_claim = had_claim && batches_wait(m) && r.most.cpus == 0;
+    all->has_claim = had_claim && runs_wait(m) && r.most.cpus == 0;
     // Every task needs some CPU, so a round on a full cluster ends at once.
     for (struct tree_node *node = all->heads.first;
          node != NULL && m->launch_room > 0 && r.most.cpus > 0;) {
-        struct batch *b = CONTAINER_OF(node, struct batch, in_heads);
+        struct run *run = CONTAINER_OF(node, struct run, in_heads);
         node = node->next;
-        if (b->yields && map_has(&all->yielding, b->kind))
+        if (run->yields && map_has(&all->yielding, run->kind))
             continue;
-        if (has_room(&r.most, b) && place(b) > 0) {
-            b->stuck_since = 0;
-            batch_review(b);
-            node = head_after(all, b->number); // the next one of its queue may have become a head
+        if (has_room(&r.most, run) && place(run) > 0) {
+            run->stuck_since = 0;
+            run_review(run);
+            node = head_after(all, run->number); // the next one of its queue may have become a head
             find_most(&r);
-        } else if (b->stuck_since == 0) {
-            b->stuck_since = m->now.mono;
-        } else if (m->now.mono - b->stuck_since >= STUCK_NS && !all->has_claim &&
+        } else if (run->stuck_since == 0) {
+            run->stuck_since = m->now.mono;
+        } else if (m->now.mono - run->stuck_since >= STUCK_NS && !all->has_claim &&
                    r.claim_tries++ < CLAIM_TRIES_MAX) {
-            all->has_claim = claim(&r, b);
+            all->has_claim = claim(&r, run);
         }
     }
     if (had_claim && !all->has_claim)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Batches and their elements as the API shows them.
+// Runs and their elements as the API shows them.
 
 #include "base/mem.h"
 #include "marathon/runs/run.h"
@@ -10,27 +10,27 @@ const char *const element_state_names[ELEMENT_STATES] = {
     "CANCELLED", "TIMEOUT", "OUT_OF_MEMORY", "NODE_FAIL",
 };
 
-char *batch_show_fixed(const struct batch *b, const Marathon__Submission *given)
+char *run_show_fixed(const struct run *run, const Marathon__Submission *given)
 {
     AUTO_BUF struct buf text = BUF_INIT;
-    const Marathon__Run *run = given->run;
+    const Marathon__Run *work = given->run;
     struct json_writer w;
     doc_begin(&w, &text);
-    JSON_KEY_STRING(&w, "name", b->name);
-    JSON_KEY_STRING(&w, "user", b->user);
-    DOC_KEY_OPTIONAL(&w, "owner", b->owner);
-    JSON_KEY_STRING(&w, "role", b->role);
+    JSON_KEY_STRING(&w, "name", run->name);
+    JSON_KEY_STRING(&w, "user", run->user);
+    DOC_KEY_OPTIONAL(&w, "owner", run->owner);
+    JSON_KEY_STRING(&w, "role", run->role);
     DOC_OPEN_OBJECT(&w, "labels");
     WIRE_FOREACH (given, labels, one)
         json_key_string(&w, one->key, one->value);
     json_object_close(&w);
-    JSON_KEY_DOUBLE(&w, "cpus", run->cpus);
-    JSON_KEY_DOUBLE(&w, "mem", run->mem);
-    JSON_KEY_DOUBLE(&w, "disk", run->disk);
-    JSON_KEY_I64(&w, "gpus", run->gpus);
+    JSON_KEY_DOUBLE(&w, "cpus", work->cpus);
+    JSON_KEY_DOUBLE(&w, "mem", work->mem);
+    JSON_KEY_DOUBLE(&w, "disk", work->disk);
+    JSON_KEY_I64(&w, "gpus", work->gpus);
     JSON_KEY_I64(&w, "nodes", given->nodes);
-    if (run->has_max_completion_time)
-        JSON_KEY_I64(&w, "timeLimit", run->max_completion_time);
+    if (work->has_max_completion_time)
+        JSON_KEY_I64(&w, "timeLimit", work->max_completion_time);
     DOC_KEY_OPTIONAL(&w, "workDir", given->work_dir);
     DOC_KEY_OPTIONAL(&w, "stdout", given->stdout_path);
     DOC_KEY_OPTIONAL(&w, "stderr", given->stderr_path);
@@ -47,56 +47,56 @@ char *batch_show_fixed(const struct batch *b, const Marathon__Submission *given)
         JSON_KEY_BOOL(&w, "afterAny", true);
     if (given->singleton)
         JSON_KEY_BOOL(&w, "singleton", true);
-    JSON_KEY_U64(&w, "count", b->indices.count);
-    JSON_KEY_I64(&w, "submitted", b->submitted_at);
+    JSON_KEY_U64(&w, "count", run->indices.count);
+    JSON_KEY_I64(&w, "submitted", run->submitted_at);
     json_object_close(&w);
     return mem_strndup(text.data + 1, text.size - 2); // without the braces
 }
 
-static enum element_state state_of(const struct batch *b)
+static enum element_state state_of(const struct run *run)
 {
     static const enum element_state order[] = {
         ELEMENT_RUNNING,   ELEMENT_COMPLETING, ELEMENT_PENDING,       ELEMENT_FAILED,
         ELEMENT_CANCELLED, ELEMENT_TIMEOUT,    ELEMENT_OUT_OF_MEMORY, ELEMENT_NODE_FAIL};
     for (size_t i = 0; i < ARRAY_COUNT(order); i++)
-        if (b->counts[order[i]] > 0)
+        if (run->counts[order[i]] > 0)
             return order[i];
     return ELEMENT_COMPLETED;
 }
 
-void show_batch(const struct batch *b, bool with_definition, struct json_writer *w)
+void show_run(const struct run *run, bool with_definition, struct json_writer *w)
 {
-    JSON_KEY_U64(w, "number", b->number);
+    JSON_KEY_U64(w, "number", run->number);
     buf_putc(w->out, ',');
-    buf_puts(w->out, b->shown);
-    JSON_KEY_STRING(w, "state", element_state_names[state_of(b)]);
+    buf_puts(w->out, run->shown);
+    JSON_KEY_STRING(w, "state", element_state_names[state_of(run)]);
     DOC_OPEN_OBJECT(w, "counts");
     for (size_t state = 0; state < ELEMENT_STATES; state++)
-        if (b->counts[state] > 0)
-            json_key_u64(w, element_state_names[state], b->counts[state]);
+        if (run->counts[state] > 0)
+            json_key_u64(w, element_state_names[state], run->counts[state]);
     json_object_close(w);
-    if (b->started_at != 0)
-        JSON_KEY_I64(w, "started", b->started_at);
-    if (b->in_ended.is_in)
-        JSON_KEY_I64(w, "ended", b->ended_at);
+    if (run->started_at != 0)
+        JSON_KEY_I64(w, "started", run->started_at);
+    if (run->in_ended.is_in)
+        JSON_KEY_I64(w, "ended", run->ended_at);
     if (with_definition) {
         AUTO_ARENA struct arena *arena = arena_new(0, 0);
-        struct json_tree *definition = json_tree_find(doc_parse(arena, b->stored), "definition");
+        struct json_tree *definition = json_tree_find(doc_parse(arena, run->stored), "definition");
         DOC_KEY_TREE(w, "definition", definition);
     }
 }
 
-static void show_place(const struct batch *b, uint32_t position, struct json_writer *w)
+static void show_place(const struct run *run, uint32_t position, struct json_writer *w)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    const struct element *e = batch_element(b, position);
+    const struct element *e = run_element(run, position);
     const char *at = e->place->text;
     size_t size = strcspn(at, " ");
     JSON_KEY(w, "agentId");
     json_string_n(w, at, size);
     JSON_KEY_STRING(
         w, "taskId",
-        arena_printf(arena, "%s._app.%u", batch_instance_id(b, position, 0, arena), e->launches));
+        arena_printf(arena, "%s._app.%u", run_instance_id(run, position, 0, arena), e->launches));
     if (e->state == ELEMENT_PENDING || e->started_at == 0)
         return;
     DOC_OPEN_ARRAY(w, "hosts");
@@ -108,18 +108,18 @@ static void show_place(const struct batch *b, uint32_t position, struct json_wri
     JSON_KEY_I64(w, "started", e->started_at);
 }
 
-void show_element(const struct batch *b, uint32_t position, struct json_writer *w)
+void show_element(const struct run *run, uint32_t position, struct json_writer *w)
 {
-    const struct element *e = batch_element(b, position);
+    const struct element *e = run_element(run, position);
     json_object_open(w);
-    JSON_KEY_U64(w, "index", indices_at(&b->indices, position));
-    JSON_KEY_U64(w, "number", b->number + position);
+    JSON_KEY_U64(w, "index", indices_at(&run->indices, position));
+    JSON_KEY_U64(w, "number", run->number + position);
     JSON_KEY_STRING(w, "state", element_state_names[e->state]);
     JSON_KEY_U64(w, "attempt", e->attempt);
     if (e->state == ELEMENT_PENDING)
-        JSON_KEY_STRING(w, "reason", batch_reason(b, position));
+        JSON_KEY_STRING(w, "reason", run_reason(run, position));
     if (e->place != NULL)
-        show_place(b, position, w);
+        show_place(run, position, w);
     if (element_has_ended(e)) {
         bool is_by_user = e->state == ELEMENT_CANCELLED && !(e->flags & ELEMENT_WAS_KILLED);
         JSON_KEY_I64(w, "ended", e->ended_at);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The stored form of batches, in JSON. Earlier releases ignore all these keys.
+// The stored form of runs, in JSON. Earlier releases ignore all these keys.
 //
 //   batches                  {"last"}: the last number that was given out
 //   batch/NUMBER             {"submitted", "user", "owner", "definition"}; it never changes
@@ -46,35 +46,35 @@ static int64_t unpack_time(int64_t packed, int64_t base)
     return packed == 0 ? 0 : base + packed - (packed > 0);
 }
 
-static int64_t base_of_end(const struct batch *b, const struct element *e)
+static int64_t base_of_end(const struct run *run, const struct element *e)
 {
-    return e->started_at != 0 ? e->started_at : b->submitted_at;
+    return e->started_at != 0 ? e->started_at : run->submitted_at;
 }
 
 // ---- writing ----
 
-void batch_keep(const struct batch *b)
+void run_keep(const struct run *run)
 {
     char id[32];
-    text_format(id, sizeof(id), "%llu", (unsigned long long)b->number);
-    marathon_keep(b->marathon, "batch", id);
+    text_format(id, sizeof(id), "%llu", (unsigned long long)run->number);
+    marathon_keep(run->marathon, "batch", id);
 }
 
 // An action on a large array changes the elements of a page in a row.
-void batch_keep_page(const struct batch *b, uint32_t page)
+void run_keep_page(const struct run *run, uint32_t page)
 {
-    struct marathon *m = b->marathon;
-    uint64_t first = b->number + (uint64_t)page * PAGE_ELEMENTS;
+    struct marathon *m = run->marathon;
+    uint64_t first = run->number + (uint64_t)page * PAGE_ELEMENTS;
     char id[48];
-    if (m->batches->kept_page == first)
+    if (m->runs->kept_page == first)
         return;
-    m->batches->kept_page = first;
-    text_format(id, sizeof(id), "%llu/%u", (unsigned long long)b->number, page);
+    m->runs->kept_page = first;
+    text_format(id, sizeof(id), "%llu/%u", (unsigned long long)run->number, page);
     marathon_keep(m, "batch-page", id);
 }
 
-char *batch_store(const struct marathon *m, const Marathon__Submission *given, const char *user,
-                  const char *owner)
+char *run_store(const struct marathon *m, const Marathon__Submission *given, const char *user,
+                const char *owner)
 {
     AUTO_BUF struct buf text = BUF_INIT;
     struct json_writer w;
@@ -113,7 +113,7 @@ static void put_row(struct json_writer *w, const int64_t row[COLUMNS])
     json_array_close(w);
 }
 
-static char *store_page(const struct batch *b, uint32_t page)
+static char *store_page(const struct run *run, uint32_t page)
 {
     AUTO_BUF struct buf text = BUF_INIT;
     struct json_writer w;
@@ -121,14 +121,14 @@ static char *store_page(const struct batch *b, uint32_t page)
     int64_t open[COLUMNS] = {0};
     doc_begin(&w, &text);
     DOC_OPEN_ARRAY(&w, "rows");
-    for (uint32_t at = page * PAGE_ELEMENTS; at / PAGE_ELEMENTS == page && at < b->indices.count;
+    for (uint32_t at = page * PAGE_ELEMENTS; at / PAGE_ELEMENTS == page && at < run->indices.count;
          at++) {
-        const struct element *e = batch_element(b, at);
+        const struct element *e = run_element(run, at);
         int64_t row[COLUMNS] = {open[COLUMN_REPEAT], e->state,  e->fate,     e->flags,
                                 e->exit_code,        e->signal, e->launches, e->attempt,
                                 e->failures};
-        row[COLUMN_STARTED] = pack_time(e->started_at, b->submitted_at);
-        row[COLUMN_ENDED] = pack_time(e->ended_at, base_of_end(b, e));
+        row[COLUMN_STARTED] = pack_time(e->started_at, run->submitted_at);
+        row[COLUMN_ENDED] = pack_time(e->ended_at, base_of_end(run, e));
         row[COLUMN_PLACE] = number_note(&notes, e->place);
         row[COLUMN_MESSAGE] = number_note(&notes, e->message);
         if (open[COLUMN_REPEAT] > 0 && memcmp(row, open, sizeof(row)) != 0) {
@@ -148,26 +148,27 @@ static char *store_page(const struct batch *b, uint32_t page)
     return buf_take(&text);
 }
 
-// Finds the batch whose number `text` begins with. *ret_next is the number after one separator.
-static struct batch *find(const struct marathon *m, const char *text, uint64_t *ret_next)
+// Finds the run whose number `text` begins with. *ret_next is the number after one separator.
+static struct run *find(const struct marathon *m, const char *text, uint64_t *ret_next)
 {
     char *end;
     uint64_t number = strtoull(text, &end, 10);
-    struct batch *b = batch_find(m, number);
+    struct run *run = run_find(m, number);
     *ret_next = *end != '\0' ? strtoull(end + 1, NULL, 10) : 0;
-    return b != NULL && b->number == number ? b : NULL;
+    return run != NULL && run->number == number ? run : NULL;
 }
 
-char *batch_value_of(const struct marathon *m, const char *key)
+char *run_value_of(const struct marathon *m, const char *key)
 {
     uint64_t page;
-    m->batches->kept_page = 0;
+    m->runs->kept_page = 0;
     if (strcmp(key, "batches") == 0)
-        return mem_printf("{\"last\":%llu}", (unsigned long long)m->batches->last_number);
-    const struct batch *b = find(m, strchr(key, '/') + 1, &page);
-    if (b == NULL)
+        return mem_printf("{\"last\":%llu}", (unsigned long long)m->runs->last_number);
+    const struct run *run = find(m, strchr(key, '/') + 1, &page);
+    if (run == NULL)
         return NULL;
-    return text_starts_with(key, "batch/") ? mem_strdup(b->stored) : store_page(b, (uint32_t)page);
+    return text_starts_with(key, "batch/") ? mem_strdup(run->stored)
+                                           : store_page(run, (uint32_t)page);
 }
 
 // ---- reading ----
@@ -180,10 +181,10 @@ static const char *text_at(const struct json_tree *texts, int64_t number)
     return NULL;
 }
 
-static void read_element(struct batch *b, uint32_t position, const int64_t row[COLUMNS],
+static void read_element(struct run *run, uint32_t position, const int64_t row[COLUMNS],
                          const struct json_tree *texts)
 {
-    struct element *e = batch_change_unstored(b, position);
+    struct element *e = run_change_unstored(run, position);
     e->fate = (uint8_t)row[COLUMN_FATE];
     e->flags = (uint8_t)row[COLUMN_FLAGS];
     e->exit_code = (uint8_t)row[COLUMN_EXIT_CODE];
@@ -191,18 +192,18 @@ static void read_element(struct batch *b, uint32_t position, const int64_t row[C
     e->launches = (uint32_t)row[COLUMN_LAUNCHES];
     e->attempt = (uint32_t)row[COLUMN_ATTEMPT];
     e->failures = (uint16_t)row[COLUMN_FAILURES];
-    e->started_at = unpack_time(row[COLUMN_STARTED], b->submitted_at);
-    e->ended_at = unpack_time(row[COLUMN_ENDED], base_of_end(b, e));
-    batch_set_note(b, &e->place, text_at(texts, row[COLUMN_PLACE]));
-    batch_set_note(b, &e->message, text_at(texts, row[COLUMN_MESSAGE]));
-    b->begun_count += (e->flags & ELEMENT_HAS_BEGUN) != 0;
-    batch_count(b, e, (enum element_state)row[COLUMN_STATE]);
+    e->started_at = unpack_time(row[COLUMN_STARTED], run->submitted_at);
+    e->ended_at = unpack_time(row[COLUMN_ENDED], base_of_end(run, e));
+    run_set_note(run, &e->place, text_at(texts, row[COLUMN_PLACE]));
+    run_set_note(run, &e->message, text_at(texts, row[COLUMN_MESSAGE]));
+    run->begun_count += (e->flags & ELEMENT_HAS_BEGUN) != 0;
+    run_count(run, e, (enum element_state)row[COLUMN_STATE]);
 }
 
-static bool read_page(struct batch *b, uint64_t page, const struct json_tree *json)
+static bool read_page(struct run *run, uint64_t page, const struct json_tree *json)
 {
     uint64_t at = page * PAGE_ELEMENTS;
-    if (page >= batch_page_count(b))
+    if (page >= run_page_count(run))
         return false;
     JSON_TREE_FOREACH (json_tree_get(json, "rows"), numbers) {
         int64_t row[COLUMNS] = {0};
@@ -214,9 +215,9 @@ static bool read_page(struct batch *b, uint64_t page, const struct json_tree *js
             (uint64_t)row[COLUMN_FATE] >= ELEMENT_STATES)
             return false;
         for (; row[COLUMN_REPEAT] > 0; row[COLUMN_REPEAT]--, at++) {
-            if (at >= b->indices.count || at / PAGE_ELEMENTS != page)
+            if (at >= run->indices.count || at / PAGE_ELEMENTS != page)
                 return false;
-            read_element(b, (uint32_t)at, row, json_tree_get(json, "texts"));
+            read_element(run, (uint32_t)at, row, json_tree_get(json, "texts"));
         }
     }
     return true;
@@ -227,14 +228,14 @@ static bool read_task(struct marathon *m, const char *id, const struct json_tree
     uint64_t index;
     uint32_t position;
     unsigned rank;
-    if (sscanf(id, BATCH_TASK_PREFIX "%*u.%*u.%u", &rank) != 1)
+    if (sscanf(id, RUN_TASK_PREFIX "%*u.%*u.%u", &rank) != 1)
         return false;
-    struct batch *b = find(m, id + strlen(BATCH_TASK_PREFIX), &index);
-    if (b == NULL || !indices_find(&b->indices, index, &position) ||
+    struct run *run = find(m, id + strlen(RUN_TASK_PREFIX), &index);
+    if (run == NULL || !indices_find(&run->indices, index, &position) ||
         json_tree_integer(json, "state") == INSTANCE_SCHEDULED)
         return false;
-    struct instance *first = batch_instance(b, position);
-    struct instance *i = instance_read(batch_app(b), id, json);
+    struct instance *first = run_instance(run, position);
+    struct instance *i = instance_read(run_app(run), id, json);
     if (i == NULL)
         return false;
     i->position = position;
@@ -245,35 +246,34 @@ static bool read_task(struct marathon *m, const char *id, const struct json_tree
         continue;
     if (next != NULL)
         list_append(&next->ranks, &i->ranks); // before it
-    struct element *e = batch_change_unstored(b, position);
+    struct element *e = run_change_unstored(run, position);
     if (e->launches != i->incarnation) {
-        batch_note_launch(i);
-        batch_count(b, e, ELEMENT_RUNNING);
+        run_note_launch(i);
+        run_count(run, e, ELEMENT_RUNNING);
     }
     if (i->started_at != 0)
-        batch_mark_begun(b, e);
+        run_mark_begun(run, e);
     return true;
 }
 
-int batch_read(struct marathon *m, const struct marathon_item *item, const struct json_tree *json,
-               struct error *err)
+int run_read(struct marathon *m, const struct marathon_item *item, const struct json_tree *json,
+             struct error *err)
 {
     const char *rest = strchr(item->key, '/');
     uint64_t page;
     bool is_good = true;
     if (rest == NULL) {
-        m->batches->last_number = (uint64_t)json_tree_integer(json, "last");
+        m->runs->last_number = (uint64_t)json_tree_integer(json, "last");
     } else if (text_starts_with(item->key, "batch/")) {
         uint64_t number = strtoull(rest + 1, NULL, 10);
-        struct batch *b = batch_find(m, number) == NULL
-                              ? batch_new(m, number, item->value, item->size, json)
-                              : NULL;
-        is_good = b != NULL;
+        struct run *run =
+            run_find(m, number) == NULL ? run_new(m, number, item->value, item->size, json) : NULL;
+        is_good = run != NULL;
         if (is_good)
-            batch_add(b);
+            run_add(run);
     } else if (text_starts_with(item->key, "batch-page/")) {
-        struct batch *b = find(m, rest + 1, &page);
-        is_good = b != NULL && read_page(b, page, json);
+        struct run *run = find(m, rest + 1, &page);
+        is_good = run != NULL && read_page(run, page, json);
     } else {
         is_good = read_task(m, rest + 1, json);
     }

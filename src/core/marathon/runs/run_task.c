@@ -18,7 +18,7 @@ enum { PIECE_SIZE = 96 * 1024, WIDTH_MAX = 20 }; // a file travels in variables 
 
 struct making {
     const struct instance *instance;
-    const struct batch *batch;
+    const struct run *run;
     const struct element *element;
     uint32_t index;
     struct arena *arena;
@@ -49,7 +49,7 @@ static void set_ranks(struct making *t)
     const struct instance *i = t->instance;
     while (i->rank > 0)
         i = LIST_ENTRY(i->ranks.previous, struct instance, ranks);
-    for (uint32_t rank = 0; rank < t->batch->nodes; rank++) {
+    for (uint32_t rank = 0; rank < t->run->nodes; rank++) {
         const char *comma = rank > 0 ? "," : "";
         buf_printf(&hosts, "%s%s", comma, i->host);
         buf_printf(&ips, "%s%s", comma, i->agent_ip != NULL ? i->agent_ip : i->host);
@@ -65,24 +65,24 @@ static void set_ranks(struct making *t)
 
 static void set_variables(struct making *t)
 {
-    const struct batch *b = t->batch;
+    const struct run *run = t->run;
     WIRE_RESERVE(t->arena, t->command->environment, variables, 16);
-    set_number(t, "MESOS_JOB_ID", b->number);
-    set(t, "MESOS_JOB_NAME", b->name);
+    set_number(t, "MESOS_JOB_ID", run->number);
+    set(t, "MESOS_JOB_NAME", run->name);
     set_number(t, "MESOS_JOB_INDEX", t->index);
-    set_number(t, "MESOS_JOB_ELEMENT_ID", b->number + t->instance->position);
-    set_number(t, "MESOS_JOB_COUNT", b->indices.count);
+    set_number(t, "MESOS_JOB_ELEMENT_ID", run->number + t->instance->position);
+    set_number(t, "MESOS_JOB_COUNT", run->indices.count);
     set_number(t, "MESOS_JOB_ATTEMPT", t->element->attempt);
     set_number(t, "MESOS_JOB_RANK", t->instance->rank);
-    set_number(t, "MESOS_JOB_NODES", b->nodes);
+    set_number(t, "MESOS_JOB_NODES", run->nodes);
     set_ranks(t);
-    if (b->nodes > 1)
+    if (run->nodes > 1)
         set(t, TASK_ORDER_VARIABLE, "message");
 }
 
 // ---- patterns ----
 
-bool batch_is_pattern(const char *path)
+bool run_is_pattern(const char *path)
 {
     for (const char *at = path; (at = strchr(at, '%')) != NULL; at++) {
         size_t digits = strspn(++at, "0123456789");
@@ -95,7 +95,7 @@ bool batch_is_pattern(const char *path)
 
 static char *fill_pattern(const struct making *t, const char *path)
 {
-    const struct batch *b = t->batch;
+    const struct run *run = t->run;
     AUTO_BUF struct buf out = BUF_INIT;
     for (const char *at = path; *at != '\0'; at++) {
         if (*at != '%') {
@@ -105,9 +105,9 @@ static char *fill_pattern(const struct making *t, const char *path)
         int width = 0;
         for (at++; *at >= '0' && *at <= '9'; at++)
             width = width * 10 + (*at - '0');
-        const uint64_t numbers[] = {b->number, b->number + t->instance->position, t->index,
+        const uint64_t numbers[] = {run->number, run->number + t->instance->position, t->index,
                                     t->instance->rank};
-        const char *const texts[] = {b->name, b->user, t->instance->host, "%"};
+        const char *const texts[] = {run->name, run->user, t->instance->host, "%"};
         size_t which = (size_t)(strchr(PATTERN_LETTERS, *at) - PATTERN_LETTERS);
         if (which < ARRAY_COUNT(numbers))
             buf_printf(&out, "%0*llu", width < WIDTH_MAX ? width : WIDTH_MAX,
@@ -185,8 +185,8 @@ static void add_file(struct making *t, const Marathon__RunFile *file)
 // With `command`, a redirection that fails does not end the shell.
 static void add_output(struct making *t, int fd, const char *path)
 {
-    const struct batch *b = t->batch;
-    bool appends = b->given->append_output || t->element->attempt > 0 || b->nodes > 1;
+    const struct run *run = t->run;
+    bool appends = run->given->append_output || t->element->attempt > 0 || run->nodes > 1;
     buf_printf(&t->shell, "command exec %d%s", fd, appends ? ">>" : ">");
     put_quoted(&t->shell, path);
     put_failure(t, "cannot write", path);
@@ -194,7 +194,7 @@ static void add_output(struct making *t, int fd, const char *path)
 
 static void prepare(struct making *t)
 {
-    const Marathon__Submission *given = t->batch->given;
+    const Marathon__Submission *given = t->run->given;
     const char *out = given->stdout_path != NULL ? fill_pattern(t, given->stdout_path) : NULL;
     const char *err = given->stderr_path != NULL ? fill_pattern(t, given->stderr_path) : NULL;
     WIRE_FOREACH (given, files, file)
@@ -218,7 +218,7 @@ static void prepare(struct making *t)
 static void start_through_shell(struct making *t)
 {
     Mesos__V1__CommandInfo *command = t->command;
-    bool has_script = t->batch->given->script != NULL;
+    bool has_script = t->run->given->script != NULL;
     char **given = command->arguments;
     size_t count = command->n_arguments;
     WIRE_CLEAR(command, arguments);
@@ -242,21 +242,21 @@ static void start_through_shell(struct making *t)
     command->value = TEXT("/bin/sh");
 }
 
-void batch_complete_task(const struct instance *i, Mesos__V1__TaskInfo *task, struct arena *arena)
+void run_complete_task(const struct instance *i, Mesos__V1__TaskInfo *task, struct arena *arena)
 {
-    const struct batch *b = i->app->batch;
+    const struct run *run = i->app->run;
     struct making t = {
         .instance = i,
-        .batch = b,
-        .element = batch_element(b, i->position),
-        .index = indices_at(&b->indices, i->position),
+        .run = run,
+        .element = run_element(run, i->position),
+        .index = indices_at(&run->indices, i->position),
         .arena = arena,
         .command = task->command,
     };
-    task->name = b->name;
+    task->name = run->name;
     task->discovery = NULL;
     set_variables(&t);
-    if (b->given->expand_args && t.command->n_arguments > 0) {
+    if (run->given->expand_args && t.command->n_arguments > 0) {
         WIRE_RESERVE(arena, t.command, arguments, 1); // a copy, because the app has the list
         WIRE_FOREACH (t.command, arguments, one)
             t.command->arguments[one_index] = fill_argument(&t, one);

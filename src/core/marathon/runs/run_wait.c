@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Decides what may start. An element is ready unless it is held, waits for a retry, or waits for
-// the same element of another batch. A batch is queued while it has a ready element, its other
+// the same element of another run. A run is queued while it has a ready element, its other
 // conditions are true, and it is below its limit.
 //
 // Conditions are read from the parents' current state, so they need no stored state of their own.
-// Batches that fit the same offers share a queue. A round of offers looks only at the first batch
+// Runs that fit the same offers share a queue. A round of offers looks only at the first run
 // of each queue, so its cost does not grow with the number that wait.
 
 #include "base/mem.h"
@@ -13,26 +13,26 @@
 
 #define PAUSE_NS NS_PER_S
 
-enum { DELAY_STEP_MS = 100 }; // the least time between two looks at a batch's retries
+enum { DELAY_STEP_MS = 100 }; // the least time between two looks at a run's retries
 
-// ---- sorted groups of batches ----
+// ---- sorted groups of runs ----
 
 static int compare_queued(const struct tree_node *x, const struct tree_node *y)
 {
-    return batch_compare_numbers(CONTAINER_OF(x, struct batch, in_queue),
-                                 CONTAINER_OF(y, struct batch, in_queue));
+    return run_compare_numbers(CONTAINER_OF(x, struct run, in_queue),
+                               CONTAINER_OF(y, struct run, in_queue));
 }
 
 static int compare_namesakes(const struct tree_node *x, const struct tree_node *y)
 {
-    return batch_compare_numbers(CONTAINER_OF(x, struct batch, in_namesakes),
-                                 CONTAINER_OF(y, struct batch, in_namesakes));
+    return run_compare_numbers(CONTAINER_OF(x, struct run, in_namesakes),
+                               CONTAINER_OF(y, struct run, in_namesakes));
 }
 
-int batch_compare_heads(const struct tree_node *x, const struct tree_node *y)
+int run_compare_heads(const struct tree_node *x, const struct tree_node *y)
 {
-    return batch_compare_numbers(CONTAINER_OF(x, struct batch, in_heads),
-                                 CONTAINER_OF(y, struct batch, in_heads));
+    return run_compare_numbers(CONTAINER_OF(x, struct run, in_heads),
+                               CONTAINER_OF(y, struct run, in_heads));
 }
 
 static void join(struct map *groups, const char *key, struct tree_node *node,
@@ -55,57 +55,57 @@ static void leave(struct map *groups, const char *key, struct tree_node *node)
         mem_free(map_remove(groups, key));
 }
 
-static void set_queued(struct batch *b, bool is_queued)
+static void set_queued(struct run *run, bool is_queued)
 {
-    struct batches *all = b->marathon->batches;
-    if (b->in_queue.is_in == is_queued)
+    struct runs *all = run->marathon->runs;
+    if (run->in_queue.is_in == is_queued)
         return;
-    if (b->is_picky)
+    if (run->is_picky)
         all->picky_count = is_queued ? all->picky_count + 1 : all->picky_count - 1;
     if (is_queued)
-        join(&all->queues, b->kind, &b->in_queue, compare_queued);
-    if (b->in_queue.previous == NULL) { // it becomes the head, or has been
-        struct tree_node *node = b->in_queue.next;
-        struct batch *next = node != NULL ? CONTAINER_OF(node, struct batch, in_queue) : NULL;
-        struct batch *former = is_queued ? next : b, *head = is_queued ? b : next;
+        join(&all->queues, run->kind, &run->in_queue, compare_queued);
+    if (run->in_queue.previous == NULL) { // it becomes the head, or has been
+        struct tree_node *node = run->in_queue.next;
+        struct run *next = node != NULL ? CONTAINER_OF(node, struct run, in_queue) : NULL;
+        struct run *former = is_queued ? next : run, *head = is_queued ? run : next;
         if (former != NULL)
             tree_remove(&all->heads, &former->in_heads);
         if (head != NULL)
             tree_insert(&all->heads, &head->in_heads);
-        // Offers that were declined may fit a new kind, or have been claimed by this batch.
-        if (former == NULL || b->stuck_since != 0)
-            b->marathon->wants_revival = true;
+        // Offers that were declined may fit a new kind, or have been claimed by this run.
+        if (former == NULL || run->stuck_since != 0)
+            run->marathon->wants_revival = true;
     }
     if (!is_queued)
-        leave(&all->queues, b->kind, &b->in_queue);
+        leave(&all->queues, run->kind, &run->in_queue);
 }
 
-bool batches_wait(const struct marathon *m)
+bool runs_wait(const struct marathon *m)
 {
-    return m->batches->heads.count > 0;
+    return m->runs->heads.count > 0;
 }
 
-bool batches_need_all_offers(const struct marathon *m)
+bool runs_need_all_offers(const struct marathon *m)
 {
-    return m->batches->picky_count > 0 || m->batches->has_claim;
+    return m->runs->picky_count > 0 || m->runs->has_claim;
 }
 
 // ---- conditions ----
 
-static char *name_key(const struct batch *b)
+static char *name_key(const struct run *run)
 {
-    return mem_printf("%zu %s%s", strlen(b->user), b->user, b->name);
+    return mem_printf("%zu %s%s", strlen(run->user), run->user, run->name);
 }
 
-void batch_link(struct batch *b)
+void run_link(struct run *run)
 {
-    AUTO_FREE char *key = name_key(b);
-    join(&b->marathon->batches->namesakes, key, &b->in_namesakes, compare_namesakes);
-    if (b->in_namesakes.next != NULL)
-        batch_touch(CONTAINER_OF(b->in_namesakes.next, struct batch, in_namesakes));
-    for (size_t i = 0; i < b->condition_count; i++) {
-        struct condition *c = &b->conditions[i];
-        c->parent = batch_find(b->marathon, c->number);
+    AUTO_FREE char *key = name_key(run);
+    join(&run->marathon->runs->namesakes, key, &run->in_namesakes, compare_namesakes);
+    if (run->in_namesakes.next != NULL)
+        run_touch(CONTAINER_OF(run->in_namesakes.next, struct run, in_namesakes));
+    for (size_t i = 0; i < run->condition_count; i++) {
+        struct condition *c = &run->conditions[i];
+        c->parent = run_find(run->marathon, c->number);
         if (c->parent != NULL)
             list_append(c->is_each || c->index >= 0 ? &c->parent->element_followers
                                                     : &c->parent->followers,
@@ -113,29 +113,29 @@ void batch_link(struct batch *b)
     }
 }
 
-void batch_unlink(struct batch *b)
+void run_unlink(struct run *run)
 {
-    AUTO_FREE char *key = name_key(b);
-    set_queued(b, false);
-    if (b->in_namesakes.next != NULL)
-        batch_touch(CONTAINER_OF(b->in_namesakes.next, struct batch, in_namesakes));
-    leave(&b->marathon->batches->namesakes, key, &b->in_namesakes);
-    for (size_t i = 0; i < b->condition_count; i++) {
-        if (b->conditions[i].parent != NULL)
-            list_remove(&b->conditions[i].link);
-        b->conditions[i].parent = NULL;
+    AUTO_FREE char *key = name_key(run);
+    set_queued(run, false);
+    if (run->in_namesakes.next != NULL)
+        run_touch(CONTAINER_OF(run->in_namesakes.next, struct run, in_namesakes));
+    leave(&run->marathon->runs->namesakes, key, &run->in_namesakes);
+    for (size_t i = 0; i < run->condition_count; i++) {
+        if (run->conditions[i].parent != NULL)
+            list_remove(&run->conditions[i].link);
+        run->conditions[i].parent = NULL;
     }
 }
 
-// What conditions can see of a batch or an element.
+// What conditions can see of a run or an element.
 enum { HAS_BEGUN = 1, HAS_ENDED = 2, HAS_FAILED = 4 };
 
-static unsigned outline_batch(const struct batch *b)
+static unsigned outline_run(const struct run *run)
 {
-    uint32_t ended = b->indices.count - b->counts[ELEMENT_PENDING] - batch_running(b);
-    return (b->begun_count == b->indices.count ? HAS_BEGUN : 0U) |
-           (ended == b->indices.count ? HAS_ENDED : 0U) |
-           (ended > b->counts[ELEMENT_COMPLETED] ? HAS_FAILED : 0U);
+    uint32_t ended = run->indices.count - run->counts[ELEMENT_PENDING] - run_running(run);
+    return (run->begun_count == run->indices.count ? HAS_BEGUN : 0U) |
+           (ended == run->indices.count ? HAS_ENDED : 0U) |
+           (ended > run->counts[ELEMENT_COMPLETED] ? HAS_FAILED : 0U);
 }
 
 static unsigned outline_element(const struct element *e)
@@ -154,7 +154,7 @@ static enum verdict judge(const struct condition *c, int64_t index)
     if (index >= 0 && !indices_find(&c->parent->indices, (uint64_t)index, &position))
         return VERDICT_NEVER;
     unsigned is =
-        index >= 0 ? outline_element(batch_element(c->parent, position)) : outline_batch(c->parent);
+        index >= 0 ? outline_element(run_element(c->parent, position)) : outline_run(c->parent);
     if (c->on == ON_START)
         return is & HAS_BEGUN ? VERDICT_TRUE : VERDICT_OPEN;
     if (c->on == ON_SUCCESS && (is & HAS_FAILED))
@@ -164,103 +164,104 @@ static enum verdict judge(const struct condition *c, int64_t index)
     return c->on == ON_FAILURE && !(is & HAS_FAILED) ? VERDICT_NEVER : VERDICT_TRUE;
 }
 
-static enum verdict judge_element(const struct batch *b, uint32_t position)
+static enum verdict judge_element(const struct run *run, uint32_t position)
 {
     enum verdict all = VERDICT_TRUE;
-    for (size_t i = 0; i < b->each_count && all != VERDICT_NEVER; i++) {
-        enum verdict one = judge(&b->conditions[i], indices_at(&b->indices, position));
+    for (size_t i = 0; i < run->each_count && all != VERDICT_NEVER; i++) {
+        enum verdict one = judge(&run->conditions[i], indices_at(&run->indices, position));
         all = one != VERDICT_TRUE ? one : all;
     }
     return all;
 }
 
-static enum verdict judge_batch(const struct batch *b)
+static enum verdict judge_run(const struct run *run)
 {
-    size_t found[VERDICT_NEVER + 1] = {0}, count = b->condition_count - b->each_count;
-    for (size_t i = b->each_count; i < b->condition_count; i++)
-        found[judge(&b->conditions[i], b->conditions[i].index)]++;
-    bool needs_any = b->needs_any && count > 0;
+    size_t found[VERDICT_NEVER + 1] = {0}, count = run->condition_count - run->each_count;
+    for (size_t i = run->each_count; i < run->condition_count; i++)
+        found[judge(&run->conditions[i], run->conditions[i].index)]++;
+    bool needs_any = run->needs_any && count > 0;
     if (needs_any ? found[VERDICT_NEVER] == count : found[VERDICT_NEVER] > 0)
         return VERDICT_NEVER;
-    if (b->is_singleton && b->in_namesakes.previous != NULL)
+    if (run->is_singleton && run->in_namesakes.previous != NULL)
         return VERDICT_OPEN;
     return found[VERDICT_TRUE] >= (needs_any ? 1 : count) ? VERDICT_TRUE : VERDICT_OPEN;
 }
 
-static void give_up(struct batch *b, uint32_t position)
+static void give_up(struct run *run, uint32_t position)
 {
-    batch_cancel(b, position, NULL);
-    batch_change_unstored(b, position)->flags |= ELEMENT_IS_IMPOSSIBLE;
+    run_cancel(run, position, NULL);
+    run_change_unstored(run, position)->flags |= ELEMENT_IS_IMPOSSIBLE;
 }
 
-void batch_tell_followers(struct batch *b, uint32_t position)
+void run_tell_followers(struct run *run, uint32_t position)
 {
-    LIST_FOREACH (&b->element_followers, struct condition, link, c) {
-        uint32_t index = indices_at(&b->indices, position), theirs;
+    LIST_FOREACH (&run->element_followers, struct condition, link, c) {
+        uint32_t index = indices_at(&run->indices, position), theirs;
         if (c->is_each && indices_find(&c->child->indices, index, &theirs))
-            batch_touch_element(c->child, theirs);
+            run_touch_element(c->child, theirs);
         else if (c->index == index)
-            batch_touch(c->child);
+            run_touch(c->child);
     }
 }
 
 // ---- readiness ----
 
-void batch_refresh(struct batch *b, uint32_t position)
+void run_refresh(struct run *run, uint32_t position)
 {
-    const struct element *e = batch_element(b, position);
-    enum verdict verdict = e->state == ELEMENT_PENDING ? judge_element(b, position) : VERDICT_OPEN;
+    const struct element *e = run_element(run, position);
+    enum verdict verdict =
+        e->state == ELEMENT_PENDING ? judge_element(run, position) : VERDICT_OPEN;
     bool is_ready = verdict == VERDICT_TRUE && !(e->flags & (ELEMENT_IS_HELD | ELEMENT_IS_DELAYED));
-    uint64_t *word = &b->ready[position / 64], bit = UINT64_C(1) << position % 64;
+    uint64_t *word = &run->ready[position / 64], bit = UINT64_C(1) << position % 64;
     if (is_ready != ((*word & bit) != 0)) {
         *word ^= bit;
-        b->ready_count = is_ready ? b->ready_count + 1 : b->ready_count - 1;
+        run->ready_count = is_ready ? run->ready_count + 1 : run->ready_count - 1;
     }
-    if (is_ready && position / 64 < b->ready_from)
-        b->ready_from = position / 64;
-    batch_touch(b);
-    if (verdict == VERDICT_NEVER && !b->waits_for_ever)
-        give_up(b, position);
+    if (is_ready && position / 64 < run->ready_from)
+        run->ready_from = position / 64;
+    run_touch(run);
+    if (verdict == VERDICT_NEVER && !run->waits_for_ever)
+        give_up(run, position);
 }
 
-uint32_t batch_next_ready(struct batch *b)
+uint32_t run_next_ready(struct run *run)
 {
-    while (b->ready[b->ready_from] == 0)
-        b->ready_from++;
-    return b->ready_from * 64 + (uint32_t)__builtin_ctzll(b->ready[b->ready_from]);
+    while (run->ready[run->ready_from] == 0)
+        run->ready_from++;
+    return run->ready_from * 64 + (uint32_t)__builtin_ctzll(run->ready[run->ready_from]);
 }
 
-void batch_review(struct batch *b)
+void run_review(struct run *run)
 {
-    b->verdict = judge_batch(b);
-    bool is_hopeless = b->verdict == VERDICT_NEVER && !b->waits_for_ever;
-    for (uint32_t at = 0; is_hopeless && b->counts[ELEMENT_PENDING] > 0; at++)
-        if (batch_element(b, at)->state == ELEMENT_PENDING)
-            give_up(b, at);
-    set_queued(b, b->verdict == VERDICT_TRUE && b->ready_count > 0 &&
-                      batch_running(b) < b->max_running && !timer_is_set(&b->pause_timer));
-    if (!b->in_queue.is_in)
-        b->stuck_since = 0;
-    if (b->outline == outline_batch(b))
+    run->verdict = judge_run(run);
+    bool is_hopeless = run->verdict == VERDICT_NEVER && !run->waits_for_ever;
+    for (uint32_t at = 0; is_hopeless && run->counts[ELEMENT_PENDING] > 0; at++)
+        if (run_element(run, at)->state == ELEMENT_PENDING)
+            give_up(run, at);
+    set_queued(run, run->verdict == VERDICT_TRUE && run->ready_count > 0 &&
+                        run_running(run) < run->max_running && !timer_is_set(&run->pause_timer));
+    if (!run->in_queue.is_in)
+        run->stuck_since = 0;
+    if (run->outline == outline_run(run))
         return;
-    b->outline = outline_batch(b);
-    LIST_FOREACH (&b->followers, struct condition, link, c)
-        batch_touch(c->child);
+    run->outline = outline_run(run);
+    LIST_FOREACH (&run->followers, struct condition, link, c)
+        run_touch(c->child);
 }
 
-const char *batch_reason(const struct batch *b, uint32_t position)
+const char *run_reason(const struct run *run, uint32_t position)
 {
-    const struct element *e = batch_element(b, position);
-    enum verdict own = judge_element(b, position);
+    const struct element *e = run_element(run, position);
+    enum verdict own = judge_element(run, position);
     if (e->flags & ELEMENT_IS_HELD)
         return "Held";
-    if (own == VERDICT_NEVER || b->verdict == VERDICT_NEVER)
+    if (own == VERDICT_NEVER || run->verdict == VERDICT_NEVER)
         return "DependencyNeverSatisfied";
-    if (own == VERDICT_OPEN || b->verdict == VERDICT_OPEN)
+    if (own == VERDICT_OPEN || run->verdict == VERDICT_OPEN)
         return "Dependency";
     if (e->flags & ELEMENT_IS_DELAYED)
         return "RetryDelay";
-    return batch_running(b) >= b->max_running ? "MaxRunning" : "Resources";
+    return run_running(run) >= run->max_running ? "MaxRunning" : "Resources";
 }
 
 // ---- time ----
@@ -268,44 +269,44 @@ const char *batch_reason(const struct batch *b, uint32_t position)
 static void on_pause_over(struct timer *timer, struct instant now)
 {
     (void)now;
-    batch_touch(CONTAINER_OF(timer, struct batch, pause_timer));
+    run_touch(CONTAINER_OF(timer, struct run, pause_timer));
 }
 
-void batch_pause(struct batch *b)
+void run_pause(struct run *run)
 {
-    b->pause_timer.run = on_pause_over;
-    timer_set(&b->marathon->timers, &b->pause_timer, b->marathon->now.mono + PAUSE_NS);
-    batch_touch(b);
+    run->pause_timer.run = on_pause_over;
+    timer_set(&run->marathon->timers, &run->pause_timer, run->marathon->now.mono + PAUSE_NS);
+    run_touch(run);
 }
 
 static void on_delay_over(struct timer *timer, struct instant now)
 {
-    struct batch *b = CONTAINER_OF(timer, struct batch, delay_timer);
-    AUTO_BUF struct buf positions = b->delayed;
-    b->delayed = BUF_INIT;
-    b->marathon->now = now;
+    struct run *run = CONTAINER_OF(timer, struct run, delay_timer);
+    AUTO_BUF struct buf positions = run->delayed;
+    run->delayed = BUF_INIT;
+    run->marathon->now = now;
     for (size_t at = 0; at < positions.size; at += sizeof(uint32_t)) {
         uint32_t position;
         memcpy(&position, positions.data + at, sizeof(position));
-        if (batch_element(b, position)->flags & ELEMENT_IS_DELAYED)
-            batch_delay(b, position);
+        if (run_element(run, position)->flags & ELEMENT_IS_DELAYED)
+            run_delay(run, position);
     }
 }
 
-void batch_delay(struct batch *b, uint32_t position)
+void run_delay(struct run *run, uint32_t position)
 {
-    struct marathon *m = b->marathon;
-    struct element *e = batch_change_unstored(b, position);
-    int64_t left_ms = b->delay_ms - marathon_age_ms(m, &e->ended_at);
+    struct marathon *m = run->marathon;
+    struct element *e = run_change_unstored(run, position);
+    int64_t left_ms = run->delay_ms - marathon_age_ms(m, &e->ended_at);
     if (left_ms <= 0) { // the stored flag may stay, because a restart finds the same
         e->flags &= (uint8_t)~ELEMENT_IS_DELAYED;
-        batch_refresh(b, position);
+        run_refresh(run, position);
         return;
     }
     int64_t due =
         time_add(m->now.mono, (left_ms > DELAY_STEP_MS ? left_ms : DELAY_STEP_MS) * NS_PER_MS);
-    buf_append(&b->delayed, &position, sizeof(position));
-    b->delay_timer.run = on_delay_over;
-    if (!timer_is_set(&b->delay_timer) || due < b->delay_timer.deadline)
-        timer_set(&m->timers, &b->delay_timer, due);
+    buf_append(&run->delayed, &position, sizeof(position));
+    run->delay_timer.run = on_delay_over;
+    if (!timer_is_set(&run->delay_timer) || due < run->delay_timer.deadline)
+        timer_set(&m->timers, &run->delay_timer, due);
 }
