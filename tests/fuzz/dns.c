@@ -8,7 +8,7 @@
 
 #include "base/check.h"
 #include "base/mem.h"
-#include "marathon/internal.h"
+#include "marathon/apps/apps.h"
 #include "marathon/names/names.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -37,16 +37,16 @@ static struct marathon *make_service(void)
     struct instant now = {.wall = NS_PER_S};
     marathon_options_init(&options);
     struct marathon *m = marathon_new(&options, &effects, NULL);
-    CHECK(names_begin(m, "mesos", "marathon", 5, NULL) == 0);
+    CHECK(marathon_begin_names(m, "mesos", "marathon", 5, NULL) == 0);
     CHECK(marathon_recover(m, NULL, 0, now, NULL) == 0);
     marathon_request(m, &request, &answer, now);
     CHECK(answer.status == 201);
     marathon_answer_free(&answer);
     for (int n = 0; n < 40; n++) {
-        struct instance *i = instance_add(m, app_find(m, "/shop/web"));
+        struct instance *i = instance_add(app_find(m, "/shop/web"));
         i->agent_id = mem_printf("id-S%d", n);
         i->host = mem_printf(n % 4 == 0 ? "fd00::%d" : "10.0.0.%d", n);
-        i->configured_at = i->app->configured_at;
+        i->configured_at = i->app->current.configured_at;
         i->ports = mem_dup(&(int32_t){31000 + n}, sizeof(*i->ports));
         i->port_count = 1;
         instance_set_state(m, i, INSTANCE_RUNNING);

@@ -9,7 +9,8 @@
 #include "base/check.h"
 #include "base/mem.h"
 #include "marathon/definition/definition.h"
-#include "marathon/internal.h"
+#include "marathon/definition/selector.h"
+#include "marathon/definition/spec.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -51,7 +52,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         // Any JSON loads as a stored definition, and can be shown.
         const Marathon__App *stored = definition_load(arena, json);
         if (stored != NULL)
-            app_show_members(arena, stored);
+            definition_show_members(arena, stored);
         check_definition(arena, json);
     }
     Marathon__TextEntry label = {.key = TEXT("a"), .value = TEXT("b")}, *labels[] = {&label};

@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/mem.h"
 #include "marathon/definition/pod.h"
+#include "marathon/definition/spec.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

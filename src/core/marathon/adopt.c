@@ -1,17 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The definitions go through the API, so that all its rules apply. Instances and reservations are
-// built in their stored form (store.c), and read from that.
+// built in their stored form, and read from that.
 
 #include "marathon/adopt.h"
 
 #include <stdarg.h>
 
 #include "base/log.h"
-#include "base/mem.h"
-#include "marathon/definition/id.h"
-#include "marathon/definition/pod.h"
+#include "base/uuid.h"
+#include "marathon/apps/apps.h"
+#include "marathon/instances/instances.h"
 #include "marathon/instances/reservation.h"
+#include "marathon/jobs/jobs.h"
+#include "marathon/store.h"
 #include "model/value.h"
 
 struct adopting {
@@ -37,23 +39,6 @@ static void complain(struct adopting *a, const char *format, ...)
 }
 
 // ---- ids ----
-
-bool adopt_has_old_id(const struct instance *i)
-{
-    return i->incarnation == 0 && i->state != INSTANCE_SCHEDULED;
-}
-
-struct instance *adopt_find_old(const struct marathon *m, const char *task_id)
-{
-    if (m->inheritance == NULL)
-        return NULL;
-    const char *dot = strrchr(task_id, '.');
-    struct instance *i = map_get(&m->instances, task_id);
-    if (i != NULL)
-        return adopt_has_old_id(i) && i->task_count == 0 ? i : NULL;
-    i = dot != NULL ? map_get_n(&m->instances, task_id, (size_t)(dot - task_id)) : NULL;
-    return i != NULL && adopt_has_old_id(i) && pod_find_task(i, task_id) != NULL ? i : NULL;
-}
 
 // Returns the size of the instance's id in "<instance>.<name>.<incarnation>", or 0 for other ids.
 static size_t split_task_id(const char *task_id, const char *name, uint32_t *ret_incarnation)
@@ -167,13 +152,11 @@ static void define(struct adopting *a)
                                                 .size = strlen(body),
                                                 .client = "Marathon"},
                      &answer, m->now);
-    struct deployment *d = map_get(&m->deployments, answer.deployment);
     if (answer.status / 100 != 2)
         complain(a, "groups.json is refused: %s", answer.body.size > 0 ? answer.body.data : "");
     else if (answer.warning != NULL)
         log_warning("About Marathon's definitions: %s", answer.warning);
-    if (d != NULL)
-        deployment_cancel(m, d);
+    deployments_cancel(m, answer.deployment);
     marathon_answer_free(&answer);
 }
 
@@ -242,9 +225,9 @@ static void put_app_ports(struct adopting *a, const struct app *app, const struc
 {
     const struct json_tree *port = json_tree_get(listed, "ports")->first;
     bool is_short = false;
-    for (size_t i = 0; i < app->spec.port_count; i++) {
+    for (size_t i = 0; i < app->current.spec.port_count; i++) {
         int64_t number = 0;
-        if (app->spec.ports[i].host_port >= 0) {
+        if (app->current.spec.ports[i].host_port >= 0) {
             is_short |=
                 port == NULL || port->text == NULL || text_parse_i64(port->text, &number, NULL) < 0;
             port = port != NULL ? port->next : NULL;
@@ -259,7 +242,7 @@ static void put_app_ports(struct adopting *a, const struct app *app, const struc
 static void put_pod_ports(const struct app *pod, const struct json_tree *listed,
                           struct json_writer *w)
 {
-    WIRE_FOREACH (pod->definition, containers, container) {
+    WIRE_FOREACH (pod->current.definition, containers, container) {
         const struct json_tree *shown =
             find_named(json_tree_get(listed, "containers"), container->name);
         WIRE_FOREACH (container, endpoints, one)
@@ -273,7 +256,7 @@ static void put_pod_tasks(struct adopting *a, const struct app *pod, const struc
                           int64_t since, struct json_writer *w)
 {
     DOC_OPEN_ARRAY(w, "tasks");
-    WIRE_FOREACH (pod->definition, containers, container) {
+    WIRE_FOREACH (pod->current.definition, containers, container) {
         const struct json_tree *shown =
             find_named(json_tree_get(listed, "containers"), container->name);
         const struct json_tree *task = map_get(&a->tasks, json_tree_text(shown, "containerId"));
@@ -306,32 +289,33 @@ static void put_task(struct adopting *a, const struct app *app, const struct jso
                                 : doc_is(task, "state", "TASK_STAGING")   ? INSTANCE_STAGING
                                 : doc_is(task, "state", "TASK_STARTING")  ? INSTANCE_STARTING
                                                                           : INSTANCE_RUNNING;
-    if (role[0] != '\0' && strcmp(role, app->spec.role) != 0)
+    if (role[0] != '\0' && strcmp(role, app->current.spec.role) != 0)
         complain(a, "Task %s has the role '%s', and its app '%s'. Give Marathon's --mesos_role",
-                 json_tree_text(task, "id"), role, app->spec.role);
+                 json_tree_text(task, "id"), role, app->current.spec.role);
     JSON_KEY_I64(w, "state", state);
-    JSON_KEY_I64(w, "version", app->version);
-    JSON_KEY_I64(w, "configured", app->configured_at);
+    JSON_KEY_I64(w, "version", app->current.time);
+    JSON_KEY_I64(w, "configured", app->current.configured_at);
     JSON_KEY_I64(w, "staged", find_time(task, "TASK_STARTING", started != 0 ? started : now));
     JSON_KEY_I64(w, "started", started);
     JSON_KEY_I64(w, "unreachable",
                  state == INSTANCE_UNREACHABLE ? find_time(task, "TASK_UNREACHABLE", now) : 0);
-    JSON_KEY_BOOL(w, "check", app->health != NULL);
+    JSON_KEY_BOOL(w, "check", app->current.health != NULL);
     JSON_KEY_STRING(w, "agent", agent_id);
-    JSON_KEY_STRING(w, "host", json_tree_text(listed, app->spec.is_pod ? "agentHostname" : "host"));
+    JSON_KEY_STRING(w, "host",
+                    json_tree_text(listed, app->current.spec.is_pod ? "agentHostname" : "host"));
     const char *at = strchr(json_tree_text(agent, "pid"), '@');
     if (at != NULL)
         JSON_KEY_STRING(w, "ip", arena_strndup(a->arena, at + 1, strcspn(at + 1, ":")));
     DOC_KEY_OPTIONAL(w, "region", find_domain(agent, "region"));
     DOC_KEY_OPTIONAL(w, "zone", find_domain(agent, "zone"));
-    put_values(a, &app->spec, agent, w);
+    put_values(a, &app->current.spec, agent, w);
     DOC_OPEN_ARRAY(w, "ports");
-    if (app->spec.is_pod)
+    if (app->current.spec.is_pod)
         put_pod_ports(app, listed, w);
     else
         put_app_ports(a, app, listed, w);
     json_array_close(w);
-    if (app->spec.is_pod)
+    if (app->current.spec.is_pod)
         put_pod_tasks(a, app, listed, started, w);
 }
 
@@ -371,9 +355,9 @@ static struct found find_instance(struct adopting *a, const struct json_tree *li
 // An instance whose task has just ended keeps its own volumes. Others without a task are left out.
 static void adopt_instance(struct adopting *a, struct app *app, const struct json_tree *listed)
 {
-    struct found found = find_instance(a, listed, app->spec.is_pod);
+    struct found found = find_instance(a, listed, app->current.spec.is_pod);
     a->running_count += found.was_running;
-    if (found.task == NULL && (!found.was_running || app->spec.volume_count == 0))
+    if (found.task == NULL && (!found.was_running || app->current.spec.volume_count == 0))
         return;
     AUTO_BUF struct buf text = BUF_INIT;
     struct json_writer w;
@@ -383,7 +367,7 @@ static void adopt_instance(struct adopting *a, struct app *app, const struct jso
         put_task(a, app, listed, found.task, &w);
     json_object_close(&w);
     struct instance *i =
-        found.id[0] != '\0' && !map_has(&a->m->instances, found.id)
+        found.id[0] != '\0' && !map_has(instances_all(a->m), found.id)
             ? instance_read(app, found.id, doc_parse(a->arena, arena_strdup(a->arena, text.data)))
             : NULL;
     if (i == NULL) {
@@ -391,7 +375,7 @@ static void adopt_instance(struct adopting *a, struct app *app, const struct jso
                  app->id);
         return;
     }
-    marathon_keep(a->m, "instance", i->id);
+    instance_keep(i);
     map_put(&a->holders, make_key(a, app, i->id), i);
     a->task_count += found.task != NULL;
 }
@@ -428,8 +412,8 @@ static void adopt_reservation(struct adopting *a, const struct json_tree *agent,
     for (char *at = app_id; *at != '\0'; at++)
         *at = *at == '_' ? '/' : *at;
     const struct app *app = app_find(a->m, app_id);
-    if (app == NULL || app->spec.volume_count != ids->count || strcmp(role, app->spec.role) != 0 ||
-        map_has(&a->m->reservations, label))
+    if (app == NULL || app->current.spec.volume_count != ids->count ||
+        strcmp(role, app->current.spec.role) != 0 || map_has(reservations_all(a->m), label))
         return;
     const struct instance *holder = map_get(&a->holders, make_key(a, app, label));
     AUTO_BUF struct buf text = BUF_INIT;
@@ -442,14 +426,14 @@ static void adopt_reservation(struct adopting *a, const struct json_tree *agent,
     JSON_KEY_STRING(&w, "agent", json_tree_text(agent, "id"));
     JSON_KEY_BOOL(&w, "used", true);
     JSON_KEY_I64(&w, "since", marathon_now_ms(a->m));
-    put_values(a, &app->spec, agent, &w);
+    put_values(a, &app->current.spec, agent, &w);
     DOC_OPEN_ARRAY(&w, "volumes");
-    for (size_t i = 0; i < app->spec.volume_count; i++) {
-        const char *id = find_volume(ids, app->spec.volumes[i].path, a->arena);
+    for (size_t i = 0; i < app->current.spec.volume_count; i++) {
+        const char *id = find_volume(ids, app->current.spec.volumes[i].path, a->arena);
         if (id == NULL)
             return;
         json_object_open(&w);
-        JSON_KEY_STRING(&w, "path", app->spec.volumes[i].path);
+        JSON_KEY_STRING(&w, "path", app->current.spec.volumes[i].path);
         JSON_KEY_STRING(&w, "uuid", strrchr(id, '#') + 1);
         JSON_KEY_STRING(&w, "id", id);
         json_object_close(&w);
@@ -457,7 +441,7 @@ static void adopt_reservation(struct adopting *a, const struct json_tree *agent,
     json_array_close(&w);
     json_object_close(&w);
     reservation_restore(a->m, label, doc_parse(a->arena, arena_strdup(a->arena, text.data)));
-    marathon_keep(a->m, "reservation", label);
+    marathon_keep(a->m, &stored_reservation, label);
 }
 
 static void adopt_reservations(struct adopting *a, const struct json_tree *agent)
@@ -485,13 +469,13 @@ static void adopt_reservations(struct adopting *a, const struct json_tree *agent
 // An instance without its reservation would get new, empty volumes.
 static void check_holders(struct adopting *a)
 {
-    MAP_FOREACH (&a->m->instances, entry) {
+    MAP_FOREACH (instances_all(a->m), entry) {
         const struct instance *i = entry->value;
-        if (i->app->spec.volume_count > 0 && i->reservation == NULL)
+        if (i->app->current.spec.volume_count > 0 && i->reservation == NULL)
             complain(a,
                      "state.json lacks the volumes of %s. Let its agent return, and save that "
                      "file as a user who sees the role '%s'",
-                     i->id, i->app->spec.role);
+                     i->id, i->app->current.spec.role);
     }
     if (a->running_count > 0 && a->task_count == 0)
         complain(a,
@@ -502,7 +486,8 @@ static void check_holders(struct adopting *a)
 
 bool marathon_has_content(const struct marathon *m)
 {
-    return m->apps.count > 0 || m->jobs.count > 0 || m->instances.count > 0 || m->reserver != NULL;
+    return apps_all(m)->count > 0 || jobs_exist(m) || instances_all(m)->count > 0 ||
+           reservations_have_label(m);
 }
 
 static void adopt(struct adopting *a, struct instant now)
@@ -537,10 +522,10 @@ bool marathon_adopt(struct marathon *m, struct adoption *adoption, struct instan
     struct adopting a = {.m = m, .adoption = adoption, .arena = arena};
     adopt(&a, now);
     if (adoption->problems.size == 0) {
-        marathon_keep(m, "framework", "");
+        marathon_keep(m, &stored_framework, "");
         log_info("Took over from Marathon, framework %s: %zu apps and pods, %zu instances that go "
                  "on running, %zu reservations with volumes",
-                 m->framework_id, m->apps.count, a.task_count, m->reservations.count);
+                 m->framework_id, apps_all(m)->count, a.task_count, reservations_all(m)->count);
     }
     map_free(&a.agents);
     map_free(&a.tasks);

@@ -26,9 +26,3 @@ bool marathon_has_content(const struct marathon *m);
 // Call after marathon_recover, without content, and before the first step. Returns false if there
 // are problems. The core must then be freed without a step, so that nothing is stored.
 bool marathon_adopt(struct marathon *m, struct adoption *adoption, struct instant now);
-
-// Before version 1.7, Marathon's task ids had no incarnation. Such a task has the incarnation 0.
-// An app's instance then has the id of its task, and a pod's task is "<instance>.<container>".
-struct instance;
-bool adopt_has_old_id(const struct instance *i);
-struct instance *adopt_find_old(const struct marathon *m, const char *task_id); // or NULL

@@ -1,20 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Creates, steps and frees the core. Also has the small helpers that its files share.
+// Joins the rooms: creates and frees them, hands each input to its room, and gives a step its
+// order.
 
 #include "marathon/marathon.h"
 
-#include <errno.h>
-#include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 #include "base/check.h"
-#include "base/mem.h"
+#include "marathon/apps/apps.h"
 #include "marathon/instances/inherit.h"
+#include "marathon/instances/instances.h"
+#include "marathon/instances/offers.h"
+#include "marathon/instances/queue.h"
 #include "marathon/instances/reservation.h"
+#include "marathon/instances/room.h"
+#include "marathon/instances/status.h"
+#include "marathon/jobs/jobs.h"
 #include "marathon/names/names.h"
-#include "marathon/runs/run.h"
+#include "marathon/roles.h"
+#include "marathon/runs/runs.h"
+#include "marathon/state/event.h"
+#include "marathon/store.h"
 
 void marathon_options_init(struct marathon_options *options)
 {
@@ -34,20 +41,9 @@ void marathon_options_init(struct marathon_options *options)
     };
 }
 
-enum { ADDS_MAX = 2000 }; // the most new instances in one step
+// ---- life cycle ----
 
-static void on_revive_timer(struct timer *timer, struct instant now)
-{
-    (void)timer;
-    (void)now; // the step that runs this timer asks for offers
-}
-
-static void on_reconcile_timer(struct timer *timer, struct instant now)
-{
-    struct marathon *m = CONTAINER_OF(timer, struct marathon, reconcile_timer);
-    m->now = now;
-    marathon_reconcile(m);
-}
+static const struct owner *const owners[] = {&apps_owner, &jobs_owner, &runs_owner, NULL};
 
 struct marathon *marathon_new(const struct marathon_options *options,
                               const struct marathon_effects *effects, void *ctx)
@@ -67,20 +63,14 @@ struct marathon *marathon_new(const struct marathon_options *options,
         .role = m->options.role,
         .default_network = m->options.default_network,
         .has_gpus = options->has_gpus,
-        .enforcing = &m->enforcing,
     };
     m->framework_id = mem_strdup("");
     prng_seed(&m->prng, options->seed);
-    list_init(&m->waiting);
-    list_init(&m->touched);
-    list_init(&m->later);
-    list_init(&m->moved);
-    list_init(&m->offers);
-    list_init(&m->new_offers);
-    list_init(&m->kept_offers);
+    instances_begin(m, owners);
+    apps_begin(m);
+    jobs_begin(m);
     runs_begin(m);
-    m->revive_timer.run = on_revive_timer;
-    m->reconcile_timer.run = on_reconcile_timer;
+    roles_begin(m);
     return m;
 }
 
@@ -89,128 +79,50 @@ struct marathon *marathon_free(struct marathon *m)
     if (m == NULL)
         return NULL;
     CHECK(m->magic == MARATHON_MAGIC);
-    marathon_drop_offers(m);
-    MAP_FOREACH (&m->apps, entry) {
-        struct app *app = entry->value;
-        LIST_FOREACH (&app->instances, struct instance, in_app, i)
-            instance_remove(m, i);
-        app_free(app);
-    }
-    MAP_FOREACH (&m->deployments, entry)
-        deployment_free(entry->value);
+    m->is_recovered = false; // so that freeing is not recorded as history
+    offers_drop(m);
+    apps_free(m);
     runs_free(m);
     jobs_free(m);
-    m->is_recovered = false; // so that freeing is not recorded as history
-    group_remove(m, "/");
-    MAP_FOREACH (&m->reservations, entry)
-        reservation_free(entry->value);
-    map_free(&m->reservations);
-    map_free(&m->freed);
-    map_free(&m->strays);
-    history_free(m);
-    inherit_free(m);
+    instances_free(m);
     names_free(m);
-    map_free(&m->apps);
-    map_free(&m->groups);
-    map_free(&m->enforcing);
-    map_free(&m->instances);
-    map_free(&m->deployments);
-    map_free(&m->subscribers);
+    roles_free(m);
     map_free(&m->unwritten);
     timers_free(&m->timers);
     mem_free(m->framework_id);
     mem_free(m->region);
-    mem_free(m->reserver);
-    mem_free(m->roles);
     arena_free(m->arena);
     m->magic = 0;
     mem_free(m);
     return NULL;
 }
 
-// ---- what the files share ----
-
-void marathon_keep(struct marathon *m, const char *kind, const char *id)
+int marathon_recover(struct marathon *m, const struct marathon_item *items, size_t count,
+                     struct instant now, struct error *err)
 {
-    AUTO_BUF struct buf key = BUF_INIT;
-    if (text_starts_with(id, RUN_TASK_PREFIX) && strcmp(kind, "instance") == 0)
-        kind = "batch-task"; // an earlier release would refuse an instance without an app
-    buf_printf(&key, "%s%s%s", kind, id[0] == '/' || id[0] == '\0' ? "" : "/", id);
-    map_put(&m->unwritten, key.data, m);
-}
-
-void marathon_touch(struct marathon *m, struct app *app)
-{
-    if (list_is_empty(&app->touched))
-        list_append(&m->touched, &app->touched);
-}
-
-void marathon_touch_later(struct marathon *m, struct app *app)
-{
-    list_remove(&app->touched);
-    list_append(&m->later, &app->touched);
-}
-
-int64_t marathon_now_ms(const struct marathon *m)
-{
-    return m->now.wall / NS_PER_MS;
-}
-
-int64_t marathon_age_ms(const struct marathon *m, int64_t *since)
-{
-    int64_t now = marathon_now_ms(m);
-    *since = *since < now ? *since : now;
-    return now - *since;
-}
-
-const char *marathon_time(int64_t ms, char out[TIME_TEXT_SIZE])
-{
-    time_t seconds = (time_t)(ms / 1000);
-    struct tm tm = {0};
-    gmtime_r(&seconds, &tm);
-    snprintf(out, TIME_TEXT_SIZE, "%04d-%02d-%02dT%02d:%02d:%02d.%03dZ",
-             (tm.tm_year + 1900) % 10000, (tm.tm_mon + 1) % 100, tm.tm_mday % 100, tm.tm_hour % 100,
-             tm.tm_min % 100, tm.tm_sec % 100, (int)(ms % 1000) % 1000);
-    return out;
-}
-
-int marathon_parse_time(const char *text, int64_t *ret_ms)
-{
-    struct tm tm = {0};
-    unsigned ms = 0;
-    int end = 0;
-    int count = sscanf(text, "%4d-%2d-%2dT%2d:%2d:%2d%n", &tm.tm_year, &tm.tm_mon, &tm.tm_mday,
-                       &tm.tm_hour, &tm.tm_min, &tm.tm_sec, &end);
-    if (count != 6)
-        return -EINVAL;
-    text += end;
-    if (text[0] == '.') {
-        size_t digits = strspn(text + 1, "0123456789");
-        for (size_t i = 0; i < 3; i++)
-            ms = ms * 10 + (i < digits ? (unsigned)(text[1 + i] - '0') : 0);
-        text += 1 + digits;
-    }
-    if (strcmp(text, "Z") != 0 || tm.tm_mon < 1 || tm.tm_mon > 12 || tm.tm_year < 1970)
-        return -EINVAL;
-    tm.tm_year -= 1900;
-    tm.tm_mon -= 1;
-    *ret_ms = (int64_t)timegm(&tm) * 1000 + ms;
+    m->now = now;
+    int r = marathon_load(m, items, count, err);
+    if (r < 0)
+        return r;
+    m->is_recovered = true;
+    apps_resume(m);
+    runs_resume(m);
+    m->may_have_other_roles = true;
+    roles_tell(m); // records the initial roles
+    jobs_resume(m);
+    deployments_resume(m);
     return 0;
 }
 
-int64_t marathon_next_version(struct marathon *m)
+int marathon_begin_names(struct marathon *m, const char *domain, const char *framework,
+                         uint32_t ttl, struct error *err)
 {
-    int64_t now = marathon_now_ms(m);
-    m->last_version = now > m->last_version ? now : m->last_version + 1;
-    return m->last_version;
-}
-
-void marathon_call(struct marathon *m, Mesos__V1__Scheduler__Call *call,
-                   Mesos__V1__Scheduler__Call__Type type)
-{
-    call->has_type = true;
-    call->type = type;
-    m->effects.call(m->ctx, call);
+    int r = names_begin(m, domain, framework, ttl, err);
+    if (r < 0)
+        return r;
+    MAP_FOREACH (apps_all(m), entry)
+        names_add(entry->value);
+    return 0;
 }
 
 // ---- the master ----
@@ -232,20 +144,20 @@ static void take_subscribed(struct marathon *m, const Mesos__V1__Scheduler__Even
     if (strcmp(m->framework_id, s->framework_id->value) != 0) {
         mem_free(m->framework_id);
         m->framework_id = mem_strdup(s->framework_id->value);
-        marathon_keep(m, "framework", "");
+        marathon_keep(m, &stored_framework, "");
     }
     m->is_subscribed = true;
-    m->is_suppressed = false;
+    queue_note_unsuppressed(m);
     inherit_subscribed(m);
-    marathon_repeat_roles(m);
-    marathon_drop_offers(m);
+    roles_repeat(m);
+    offers_drop(m);
     struct event e;
     event_open(m, &e, is_first ? "scheduler_registered_event" : "scheduler_reregistered_event");
     JSON_KEY_STRING(&e.w, "frameworkId", m->framework_id);
     if (master != NULL && master->hostname != NULL)
         JSON_KEY_STRING(&e.w, "master", master->hostname);
     event_close(&e);
-    marathon_reconcile(m);
+    status_reconcile(m);
 }
 
 void marathon_take_event(struct marathon *m, const Mesos__V1__Scheduler__Event *event,
@@ -260,15 +172,15 @@ void marathon_take_event(struct marathon *m, const Mesos__V1__Scheduler__Event *
         break;
     case MESOS__V1__SCHEDULER__EVENT__TYPE__OFFERS:
         if (event->offers != NULL)
-            marathon_take_offers(m, event->offers);
+            offers_take(m, event->offers);
         break;
     case MESOS__V1__SCHEDULER__EVENT__TYPE__RESCIND:
         if (event->rescind != NULL)
-            marathon_rescind(m, event->rescind->offer_id->value);
+            offers_rescind(m, event->rescind->offer_id->value);
         break;
     case MESOS__V1__SCHEDULER__EVENT__TYPE__UPDATE:
         if (event->update != NULL)
-            marathon_take_status(m, event->update->status);
+            status_take(m, event->update->status);
         break;
     case MESOS__V1__SCHEDULER__EVENT__TYPE__UPDATE_OPERATION_STATUS:
         if (event->update_operation_status != NULL)
@@ -282,8 +194,8 @@ void marathon_take_event(struct marathon *m, const Mesos__V1__Scheduler__Event *
 void marathon_disconnected(struct marathon *m, struct instant now)
 {
     m->now = now;
-    marathon_drop_offers(m);
-    timer_cancel(&m->timers, &m->reconcile_timer);
+    offers_drop(m);
+    status_stop_reconciling(m);
     if (!m->is_subscribed)
         return;
     m->is_subscribed = false;
@@ -298,94 +210,80 @@ void marathon_forget_framework(struct marathon *m, struct instant now)
     mem_free(m->framework_id);
     m->framework_id = mem_strdup("");
     inherit_forget_tasks(m);
-    marathon_keep(m, "framework", "");
-    MAP_FOREACH (&m->instances, entry)
-        instance_forget_task(m, entry->value);
+    marathon_keep(m, &stored_framework, "");
+    instances_forget_tasks(m);
+}
+
+void marathon_take_over(struct marathon *m, const char *framework_id, struct instant now)
+{
+    marathon_forget_framework(m, now);
+    mem_free(m->framework_id);
+    m->framework_id = mem_strdup(framework_id);
+    reservations_set_label(m, framework_id);
+    inherit_begin(m);
+}
+
+void marathon_hold_launches(struct marathon *m, bool is_held)
+{
+    instances_hold_launches(m, is_held, runs_wait(m));
+}
+
+// ---- what the shell was asked to find out ----
+
+void marathon_take_probe(struct marathon *m, const char *id, int status, const char *type,
+                         const char *body, struct instant now)
+{
+    m->now = now;
+    if (!autoscale_take_answer(m, id, status, body))
+        instances_take_probe(m, id, status, type, body);
+}
+
+void marathon_ask_too(const struct marathon *m, struct room *room)
+{
+    LIST_FOREACH (queue_apps(m), struct app, waiting, app)
+        if (!queue_has_only_spare(app))
+            room_note_asking(room, app->current.spec.role);
+    runs_note_asking(m, room);
 }
 
 // ---- time ----
 
 int64_t marathon_next(const struct marathon *m)
 {
-    if (!list_is_empty(&m->touched) || !list_is_empty(&m->offers) || m->is_placing ||
-        !list_is_empty(&m->moved) || m->unwritten.count > 0 || runs_have_work(m))
-        return INT64_MIN;
-    return timers_next(&m->timers);
-}
-
-static void settle_touched(struct marathon *m)
-{
-    while (!list_is_empty(&m->touched)) {
-        struct app *app = LIST_ENTRY(m->touched.next, struct app, touched);
-        list_remove(&app->touched);
-        app_settle(m, app);
-        if (app->change != NULL)
-            deployment_touch(m, app->change);
-        if (app->scaling != NULL)
-            deployment_touch(m, app->scaling);
-        if (app->change == NULL && app->scaling == NULL && app->is_removed &&
-            app->instance_count == 0)
-            app_free(app);
-    }
-}
-
-static void move_first(struct list *from, struct list *to)
-{
-    struct list *first = from->next;
-    list_remove(first);
-    list_append(to, first);
+    bool has_work = instances_are_touched(m) || deployments_have_moved(m) || runs_have_work(m) ||
+                    offers_need_step(m) || m->unwritten.count > 0;
+    return has_work ? INT64_MIN : timers_next(&m->timers);
 }
 
 void marathon_step(struct marathon *m, struct instant now)
 {
     CHECK(m->magic == MARATHON_MAGIC);
     m->now = now;
-    m->add_room = ADDS_MAX;
+    instances_begin_step(m);
     timers_run(&m->timers, now);
     // A deployment whose step is done touches the apps of its next one.
-    while (!list_is_empty(&m->touched) || !list_is_empty(&m->moved)) {
-        settle_touched(m);
-        while (!list_is_empty(&m->moved)) {
-            struct deployment *d = LIST_ENTRY(m->moved.next, struct deployment, moved);
-            list_remove(&d->moved);
-            deployment_advance(m, d);
-        }
+    while (instances_are_touched(m) || deployments_have_moved(m)) {
+        instances_settle(m);
+        deployments_advance(m);
     }
     runs_settle(m);
-    marathon_use_offers(m);
-    refusal_report(m);
+    if (offers_place_queue(m)) {
+        runs_place(m);
+        offers_end_round(m);
+    }
+    refusals_report(m);
     runs_settle(m);
-    marathon_tell_roles(m);
-    marathon_ask_for_offers(m);
+    roles_tell(m);
+    queue_ask_for_offers(m, runs_wait(m));
     marathon_write(m);
-    // The first app used up this step's room for new instances, so it goes to the back.
-    if (!list_is_empty(&m->later))
-        move_first(&m->later, &m->later);
-    while (!list_is_empty(&m->later))
-        move_first(&m->later, &m->touched);
+    instances_end_step(m);
 }
 
 struct marathon_counts marathon_count(const struct marathon *m)
 {
-    struct marathon_counts counts = {
-        .groups = m->groups.count,
-        .instances = m->instances.count,
-        .deployments = m->deployments.count,
-        .launched = m->launched,
-        .ended = m->ended,
-    };
-    MAP_FOREACH (&m->apps, entry) {
-        const struct app *app = entry->value;
-        counts.apps += !app->is_removed;
-        if (daemon_is_complete(app))
-            counts.instances -= app->scheduled_count; // the spare instance does not count
-        else
-            counts.waiting += app->scheduled_count;
-        counts.running += app_count(app).running;
-    }
-    TREE_FOREACH (&m->runs->active, node) {
-        const struct run *b = CONTAINER_OF(node, struct run, in_active);
-        counts.running += b->app != NULL ? app_count(b->app).running : 0;
-    }
+    struct marathon_counts counts = {0};
+    instances_count(m, &counts);
+    apps_count(m, &counts);
+    runs_count(m, &counts);
     return counts;
 }

@@ -17,6 +17,7 @@
 #include "base/buf.h"
 #include "base/error.h"
 #include "base/timer.h"
+#include "marathon/definition/times.h"
 #include "proto/scheduler.pb-c.h"
 
 struct arena;
@@ -123,6 +124,12 @@ void marathon_hold_launches(struct marathon *m, bool is_held);
 // Returns the roles that the framework needs, sorted, in the arena.
 size_t marathon_roles(const struct marathon *m, struct arena *arena, char ***ret_roles);
 
+// ---- DNS: names/names.h answers the queries ----
+// Turns the names on. `domain` is in lower case. Returns -EINVAL if it and the framework's name
+// make no name that has room for those of tasks.
+int marathon_begin_names(struct marathon *m, const char *domain, const char *framework,
+                         uint32_t ttl, struct error *err);
+
 // ---- subscribers to events ----
 // The map's keys are the URLs. They stay valid until a subscriber is added or removed.
 struct map;
@@ -174,10 +181,6 @@ void marathon_answer_free(struct marathon_answer *answer);
 // Sets an error response: {"message": "..."}.
 void marathon_answer_error(struct marathon_answer *answer, int status, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
-
-// Formats ms since 1970 as Marathon does: "2015-09-25T15:13:48.343Z".
-enum { TIME_TEXT_SIZE = 40 };
-const char *marathon_time(int64_t ms, char out[TIME_TEXT_SIZE]);
 
 // ---- numbers, for metrics ----
 struct marathon_counts {

@@ -2,22 +2,26 @@
 # The rooms in their order (README.md), and then the files that join them.
 marathon_sources = []
 marathon_sources += files('definition/check.c', 'definition/constraint.c', 'definition/definition.c', 'definition/definition_check.c',
-  'definition/doc.c', 'definition/id.c', 'definition/old_forms.c', 'definition/pod_check.c', 'definition/pod_definition.c',
-  'definition/rollout.c', 'definition/secret.c', 'definition/selector.c', 'definition/spec.c', 'definition/volume.c')
-marathon_sources += files('state/rest.c')
-marathon_sources += files('instances/app.c', 'instances/environment.c', 'instances/events.c', 'instances/freed.c', 'instances/health.c',
-  'instances/inherit.c', 'instances/instance.c', 'instances/offers.c', 'instances/pod_launch.c', 'instances/pod_tasks.c',
-  'instances/readiness.c', 'instances/refusal.c', 'instances/reservation.c', 'instances/revive.c', 'instances/room.c', 'instances/status.c',
-  'instances/task.c', 'instances/unused.c', 'instances/yield.c')
+  'definition/doc.c', 'definition/id.c', 'definition/job_app.c', 'definition/old_forms.c', 'definition/pod_check.c',
+  'definition/pod_definition.c', 'definition/rollout.c', 'definition/secret.c', 'definition/selector.c', 'definition/spec.c',
+  'definition/times.c', 'definition/volume.c')
+marathon_sources += files('state/event.c', 'state/rest.c', 'state/state.c', 'state/stored.c')
+marathon_sources += files('instances/app.c', 'instances/environment.c', 'instances/events.c', 'instances/failures.c', 'instances/fit.c',
+  'instances/freed.c', 'instances/health.c', 'instances/inherit.c', 'instances/instance.c', 'instances/instance_store.c',
+  'instances/instances.c', 'instances/offers.c', 'instances/outcome.c', 'instances/placing.c', 'instances/pod_launch.c',
+  'instances/pod_tasks.c', 'instances/queue.c', 'instances/readiness.c', 'instances/refusal.c', 'instances/reservation.c',
+  'instances/reservation_make.c', 'instances/reservation_offered.c', 'instances/room.c', 'instances/status.c', 'instances/task.c',
+  'instances/task_checks.c', 'instances/unused.c', 'instances/versions.c', 'instances/yield.c')
 marathon_sources += files('names/dns.c', 'names/names.c', 'names/names_text.c')
-marathon_sources += files('apps/autoscale.c', 'apps/change.c', 'apps/daemon.c', 'apps/deployment.c', 'apps/deployment_store.c',
-  'apps/endpoints.c', 'apps/failures.c', 'apps/group.c', 'apps/history.c', 'apps/neighbours.c', 'apps/plan.c', 'apps/rest_apps.c',
-  'apps/rest_deployments.c', 'apps/rest_groups.c', 'apps/rest_pods.c', 'apps/rest_tasks.c', 'apps/settle.c', 'apps/show.c',
-  'apps/show_pods.c', 'apps/steps.c', 'apps/subscribers.c', 'apps/warnings.c')
+marathon_sources += files('apps/apps.c', 'apps/autoscale.c', 'apps/change.c', 'apps/daemon.c', 'apps/deployed.c', 'apps/deployed_store.c',
+  'apps/deployed_tasks.c', 'apps/deployment.c', 'apps/deployment_store.c', 'apps/endpoints.c', 'apps/events.c', 'apps/group.c',
+  'apps/history.c', 'apps/neighbours.c', 'apps/plan.c', 'apps/rest_apps.c', 'apps/rest_change.c', 'apps/rest_deployments.c',
+  'apps/rest_groups.c', 'apps/rest_pods.c', 'apps/rest_tasks.c', 'apps/settle.c', 'apps/show.c', 'apps/show_pods.c', 'apps/steps.c',
+  'apps/subscribers.c', 'apps/warnings.c')
 marathon_sources += files('jobs/cron.c', 'jobs/job.c', 'jobs/job_chronos.c', 'jobs/job_definition.c', 'jobs/job_run.c', 'jobs/job_show.c',
   'jobs/job_store.c', 'jobs/repetition.c', 'jobs/rest_chronos.c', 'jobs/rest_jobs.c', 'jobs/zone.c')
 marathon_sources += files('runs/indices.c', 'runs/rest_runs.c', 'runs/run.c', 'runs/run_definition.c', 'runs/run_element.c',
-  'runs/run_place.c', 'runs/run_show.c', 'runs/run_store.c', 'runs/run_task.c', 'runs/run_wait.c')
-marathon_sources += files('adopt.c', 'marathon.c', 'rest_query.c', 'roles.c', 'store.c')
+  'runs/run_owner.c', 'runs/run_place.c', 'runs/run_show.c', 'runs/run_store.c', 'runs/run_task.c', 'runs/run_wait.c')
+marathon_sources += files('adopt.c', 'marathon.c', 'rest_query.c', 'roles.c', 'routes.c', 'store.c')
 marathon_lib = static_library('meseta-marathon', marathon_sources, marathon_shapes[0], include_directories: inc, dependencies: [allocator_dep, model_dep])
 marathon_dep = declare_dependency(link_with: marathon_lib, include_directories: inc, dependencies: [allocator_dep, model_dep])

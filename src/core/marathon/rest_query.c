@@ -4,11 +4,9 @@
 // is misspelt or misplaced may have been meant to narrow the request, or to ask for a preview. So
 // such a request is refused. Requests that only read may have any parameter, as in Marathon.
 
-#include <string.h>
+#include "marathon/rest_query.h"
 
-#include "base/mem.h"
-#include "base/text.h"
-#include "marathon/state/rest.h"
+#include <string.h>
 
 // Marathon's clients send these with all kinds of requests. None of them narrows one.
 #define ANYWHERE "force partialUpdate embed _ _timestamp"
@@ -188,28 +186,4 @@ bool rest_check_request(struct rest_call *c)
                           "This request takes no body: its parameters belong into the query. "
                           "Nothing was changed");
     return false;
-}
-
-bool rest_is_preview(const struct rest_call *c)
-{
-    return rest_is_set(c, "dryRun", false) || rest_is_set(c, "plan", false);
-}
-
-bool rest_check_body(struct rest_call *c, const struct json_tree *body)
-{
-    static const char *const previews[] = {"plan", "dryRun", "dry_run", "dry-run"};
-    for (size_t i = 0; body->type == JSON_TREE_OBJECT && i < ARRAY_COUNT(previews); i++) {
-        JSON_TREE_FOREACH (body, one) {
-            if (!text_is_equal_nocase(one->key, previews[i]) ||
-                !(text_is_equal_nocase(one->text != NULL ? one->text : "", "true") ||
-                  text_is_equal(one->text, "1")))
-                continue;
-            marathon_answer_error(c->answer, 400,
-                                  "'%s' in the body asks for no preview: apps, pods and groups "
-                                  "take ?plan=true. Nothing was changed",
-                                  one->key);
-            return false;
-        }
-    }
-    return true;
 }

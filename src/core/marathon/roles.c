@@ -1,15 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// The roles that the framework subscribes with: its own, those of its apps and runs, and those for
-// which something is still reserved.
+
+#include "marathon/roles.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"
-#include "base/mem.h"
+#include "marathon/apps/apps.h"
+#include "marathon/instances/queue.h"
 #include "marathon/instances/reservation.h"
-#include "marathon/runs/run.h"
+#include "marathon/runs/runs.h"
+
+struct roles {
+    char *told;      // as last sent to the master, one per line; NULL: not yet
+    bool is_unheard; // they changed while there was no subscription
+};
+
+void roles_begin(struct marathon *m)
+{
+    m->roles = arena_zalloc(m->arena, sizeof(*m->roles));
+}
+
+void roles_free(struct marathon *m)
+{
+    mem_free(m->roles->told);
+}
 
 static int compare(const void *left, const void *right)
 {
@@ -20,16 +35,9 @@ size_t marathon_roles(const struct marathon *m, struct arena *arena, char ***ret
 {
     struct map found = MAP_INIT;
     map_put(&found, m->options.role, (void *)(uintptr_t)m);
-    MAP_FOREACH (&m->apps, entry) {
-        const struct app *app = entry->value;
-        map_put(&found, app->spec.role, entry->value);
-        if (app->former != NULL)
-            map_put(&found, app->former->role, entry->value);
-    }
-    MAP_FOREACH (&m->reservations, entry)
-        map_put(&found, ((const struct reservation *)entry->value)->role, entry->value);
-    MAP_FOREACH (&m->runs->roles, entry)
-        map_put(&found, entry->key, entry->value);
+    apps_add_roles(m, &found);
+    reservations_add_roles(m, &found);
+    runs_add_roles(m, &found);
     char **roles = arena_calloc(arena, found.count + 1, sizeof(*roles));
     size_t count = 0;
     MAP_FOREACH (&found, entry)
@@ -40,14 +48,7 @@ size_t marathon_roles(const struct marathon *m, struct arena *arena, char ***ret
     return count;
 }
 
-// Most objects have the service's own role, which needs no recount.
-void marathon_note_role(struct marathon *m, const char *role)
-{
-    m->may_have_other_roles =
-        m->may_have_other_roles || (role != NULL && strcmp(role, m->options.role) != 0);
-}
-
-void marathon_tell_roles(struct marathon *m)
+void roles_tell(struct marathon *m)
 {
     if (!m->may_have_other_roles)
         return;
@@ -59,24 +60,24 @@ void marathon_tell_roles(struct marathon *m)
     CHECK(count > 0); // the service's own role is always there
     for (size_t i = 0; i < count; i++)
         buf_printf(&text, "%s\n", roles[i]);
-    if (m->roles != NULL && strcmp(m->roles, text.data) == 0)
+    if (m->roles->told != NULL && strcmp(m->roles->told, text.data) == 0)
         return;
-    bool is_first = m->roles == NULL;
-    mem_free(m->roles);
-    m->roles = buf_take(&text);
+    bool is_first = m->roles->told == NULL;
+    mem_free(m->roles->told);
+    m->roles->told = buf_take(&text);
     if (is_first)
-        return;               // the first subscription has them
-    m->is_suppressed = false; // an update of the roles lifts the suppression
-    m->has_unheard_roles = !m->is_subscribed;
+        return;                 // the first subscription has them
+    queue_note_unsuppressed(m); // an update of the roles lifts the suppression
+    m->roles->is_unheard = !m->is_subscribed;
     if (m->effects.set_roles != NULL)
         m->effects.set_roles(m->ctx, roles, count);
 }
 
-void marathon_repeat_roles(struct marathon *m)
+void roles_repeat(struct marathon *m)
 {
-    if (!m->has_unheard_roles)
+    if (!m->roles->is_unheard)
         return;
-    mem_free(m->roles);
-    m->roles = mem_strdup("");
+    mem_free(m->roles->told);
+    m->roles->told = mem_strdup("");
     m->may_have_other_roles = true;
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The HTTP routes of mesos-marathon. Requests about apps, pods and jobs go to the core
-// (src/core/marathon/state/rest.c). This file handles the others.
+// (src/core/marathon/routes.c). This file handles the others.
 
 #include <stdlib.h>
 #include <string.h>

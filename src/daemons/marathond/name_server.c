@@ -304,8 +304,8 @@ int name_server_begin(struct marathon_server *server, struct error *err)
     const char *ip = flags->dns_address != NULL ? flags->dns_address : flags->http_address;
     if (flags->dns_port == 0)
         return 0;
-    int r = names_begin(server->core, flags->dns_domain, flags->framework_name,
-                        (uint32_t)flags->dns_ttl, err);
+    int r = marathon_begin_names(server->core, flags->dns_domain, flags->framework_name,
+                                 (uint32_t)flags->dns_ttl, err);
     if (r < 0)
         return error_wrap(err, r, "--dns_domain and --framework_name");
     struct name_server *names = server->names = mem_zalloc(sizeof(*names));

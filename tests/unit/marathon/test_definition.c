@@ -13,7 +13,7 @@
 #include "base/text_file.h"
 #include "marathon/definition/definition.h"
 #include "marathon/definition/id.h"
-#include "marathon/internal.h"
+#include "marathon/definition/spec.h"
 
 static char *text_of(struct arena *arena, const struct json_tree *json)
 {

@@ -3,8 +3,9 @@
 // Random changes of groups, apps and pods, with crashes between them: whatever is accepted, each
 // app lies in groups that are there, and none is where a group is.
 
+#include "marathon/apps/apps.h"
+#include "marathon/apps/deployed.h"
 #include "marathon/definition/id.h"
-#include "marathon/internal.h"
 #include "world.h"
 
 #include <stdio.h>
@@ -57,13 +58,13 @@ static void put_group(struct prng *prng, const char *id, unsigned depth, struct 
 
 static void check(const struct world *w, struct arena *arena)
 {
-    MAP_FOREACH (&w->core->apps, entry) {
+    MAP_FOREACH (apps_all(w->core), entry) {
         if (app_find(w->core, entry->key) == NULL)
             continue;
-        assert_false(map_has(&w->core->groups, entry->key));
+        assert_false(map_has(&w->core->apps->groups, entry->key));
         for (const char *at = id_parent(arena, entry->key); strcmp(at, "/") != 0;
              at = id_parent(arena, at)) {
-            assert_true(map_has(&w->core->groups, at));
+            assert_true(map_has(&w->core->apps->groups, at));
             assert_null(app_find(w->core, at));
         }
     }

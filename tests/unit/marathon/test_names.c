@@ -7,8 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "marathon/internal.h"
+#include "marathon/apps/apps.h"
 #include "marathon/names/names.h"
+#include "marathon/names/names_text.h"
 #include "world.h"
 
 #define ONE_EACH "'cpus':0.1,'mem':32,'constraints':[['hostname','UNIQUE']]"
@@ -16,7 +17,7 @@
 static void open_world(struct world *w, size_t agents)
 {
     world_open(w, agents);
-    assert_int_equal(names_begin(w->core, "mesos", "marathon", 5, NULL), 0);
+    assert_int_equal(marathon_begin_names(w->core, "mesos", "marathon", 5, NULL), 0);
 }
 
 // Sends JSON that has single quotes. Agent N gets the address 10.0.0.N, and its containers
@@ -29,7 +30,7 @@ static void change(struct world *w, const char *method, const char *path, const 
     if (world_ask(w, method, path, copy) / 100 != 2)
         fail_msg("%s", w->answer.body.data);
     world_turn(w, 10);
-    MAP_FOREACH (&w->core->instances, entry) {
+    MAP_FOREACH (instances_all(w->core), entry) {
         struct instance *i = entry->value;
         if (i->state == INSTANCE_SCHEDULED || i->agent_ip != NULL)
             continue;

@@ -4,13 +4,14 @@
 // the load that one instance can take. It scales up at once. It scales down only after the load has
 // stayed low for a while. A stopped task has its grace period to hand over its work.
 
+#include "marathon/apps/autoscale.h"
+
 #include <math.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/text.h"
-#include "marathon/internal.h"
+#include "marathon/apps/change.h"
+#include "marathon/apps/settle.h"
 
 #define TIMEOUT_NS (10 * NS_PER_S)
 
@@ -28,10 +29,11 @@ struct autoscale {
 void autoscale_keep_number(const struct app *app, struct change *change)
 {
     const Marathon__Autoscale *rules = change->definition->autoscale;
-    if (app->autoscale == NULL || rules == NULL ||
-        plan_is_scaling_only(app->definition, change->definition))
+    if (deployed(app)->autoscale == NULL || rules == NULL ||
+        plan_is_scaling_only(app->current.definition, change->definition))
         return;
-    int64_t least = rules->min_instances, most = rules->max_instances, count = app->spec.instances;
+    int64_t least = rules->min_instances, most = rules->max_instances,
+            count = app->current.spec.instances;
     change->definition->instances = count < least ? least : count > most ? most : count;
 }
 
@@ -46,7 +48,7 @@ static struct instance *find_task(const struct marathon *m, const char *app_id, 
         return NULL;
     LIST_FOREACH (&app->instances, struct instance, in_app, i)
         if (i->state == INSTANCE_RUNNING && !i->is_stopping && port < i->port_count &&
-            port < app->spec.port_count && // an outdated task may have more ports
+            port < app->current.spec.port_count && // an outdated task may have more ports
             (found == NULL || (!instance_is_ready(found) && instance_is_ready(i))))
             found = i;
     return found;
@@ -62,7 +64,7 @@ static void note_failure(struct autoscale *a, const char *format, const char *te
 static void ask_later(struct autoscale *a)
 {
     struct marathon *m = a->app->marathon;
-    int64_t interval = time_from_s(a->app->definition->autoscale->interval_seconds);
+    int64_t interval = time_from_s(a->app->current.definition->autoscale->interval_seconds);
     timer_set(&m->timers, &a->timer, time_add(m->now.mono, interval));
 }
 
@@ -70,7 +72,7 @@ static void on_timer(struct timer *timer, struct instant now)
 {
     struct autoscale *a = CONTAINER_OF(timer, struct autoscale, timer);
     struct marathon *m = a->app->marathon;
-    const Marathon__Autoscale *rules = a->app->definition->autoscale;
+    const Marathon__Autoscale *rules = a->app->current.definition->autoscale;
     size_t port = (size_t)rules->port_index;
     m->now = now;
     const struct instance *i = find_task(m, rules->app, port);
@@ -84,7 +86,8 @@ static void on_timer(struct timer *timer, struct instant now)
         .id = a->app->id, // starts with a slash, unlike an instance's id
         .host = is_mapped ? i->host : i->addresses[0],
         .agent_ip = i->agent_ip,
-        .port = (uint16_t)(is_mapped ? i->ports[port] : i->app->spec.ports[port].container_port),
+        .port = (uint16_t)(is_mapped ? i->ports[port]
+                                     : i->app->current.spec.ports[port].container_port),
         .path = rules->path,
         .timeout_ns = TIMEOUT_NS,
     };
@@ -130,7 +133,7 @@ static bool read_answer(struct autoscale *a, const char *body, double *ret_amoun
                         double *ret_waiting)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    const Marathon__Autoscale *rules = a->app->definition->autoscale;
+    const Marathon__Autoscale *rules = a->app->current.definition->autoscale;
     struct json_tree *json;
     bool is_json = json_tree_read(arena, body, strlen(body), &json, NULL) == 0;
     if (!is_json || (rules->n_values == 0 && json->type != JSON_TREE_NUMBER)) {
@@ -143,11 +146,11 @@ static bool read_answer(struct autoscale *a, const char *body, double *ret_amoun
     return rules->n_values > 0 || find_value(json, "", ret_amount);
 }
 
-void autoscale_set_number(struct app *app, uint32_t count)
+static void set_number(struct app *app, size_t count)
 {
     app_set_instances(app, count);
-    app->scaled_at = marathon_now_ms(app->marathon);
-    marathon_keep(app->marathon, "app", app->id);
+    deployed(app)->scaled_at = marathon_now_ms(app->marathon);
+    marathon_keep(app->marathon, &stored_app, app->id);
 }
 
 // Work may be waiting although the total would fit, because each instance has too little room left.
@@ -155,22 +158,22 @@ void autoscale_set_number(struct app *app, uint32_t count)
 static void take_amount(struct autoscale *a, double amount, bool has_waiting)
 {
     struct app *app = a->app;
-    const Marathon__Autoscale *rules = app->definition->autoscale;
+    const Marathon__Autoscale *rules = app->current.definition->autoscale;
     double least = (double)rules->min_instances, most = (double)rules->max_instances;
     double count = ceil(amount / rules->per_instance);
     int64_t now = app->marathon->now.mono;
-    double there = app->spec.instances;
+    double there = app->current.spec.instances;
     if (has_waiting && count <= there)
-        count = there + (app_census(app).ready >= app->spec.instances ? 1 : 0);
+        count = there + (app_census(app).ready >= app->current.spec.instances ? 1 : 0);
     a->wanted = (uint32_t)(count > most ? most : count > least ? count : least);
     a->is_known = true;
     mem_free(a->failure);
     a->failure = NULL;
-    bool is_locked = app->scaling != NULL || app_is_changing(app);
-    if (is_locked || a->wanted >= app->spec.instances) {
+    bool is_locked = deployed(app)->scaling != NULL || app_is_changing(app);
+    if (is_locked || a->wanted >= app->current.spec.instances) {
         a->low_since = 0;
-        if (!is_locked && a->wanted > app->spec.instances && a->claimant == NULL)
-            autoscale_set_number(app, a->wanted);
+        if (!is_locked && a->wanted > app->current.spec.instances && a->claimant == NULL)
+            set_number(app, a->wanted);
         return;
     }
     if (a->low_since == 0) {
@@ -179,14 +182,14 @@ static void take_amount(struct autoscale *a, double amount, bool has_waiting)
     }
     a->low_most = a->wanted > a->low_most ? a->wanted : a->low_most;
     // An instance that still waits for room has no work to hand over, so it goes at once.
-    size_t waiting = app_census(app).waiting, spare = app->spec.instances - a->wanted;
+    size_t waiting = app_census(app).waiting, spare = app->current.spec.instances - a->wanted;
     uint32_t kept = a->wanted + (uint32_t)(spare > waiting ? spare - waiting : 0);
     if (now - a->low_since >= time_from_s(rules->idle_seconds)) {
         a->low_since = 0;
         kept = a->low_most < kept ? a->low_most : kept;
     }
-    if (kept < app->spec.instances)
-        autoscale_set_number(app, kept);
+    if (kept < app->current.spec.instances)
+        set_number(app, kept);
 }
 
 bool autoscale_take_answer(struct marathon *m, const char *id, int status, const char *body)
@@ -196,9 +199,9 @@ bool autoscale_take_answer(struct marathon *m, const char *id, int status, const
     if (id[0] != '/')
         return false;
     const struct app *app = app_find(m, id);
-    if (app == NULL || app->autoscale == NULL)
+    if (app == NULL || deployed(app)->autoscale == NULL)
         return true; // the app was changed or deleted meanwhile
-    struct autoscale *a = app->autoscale;
+    struct autoscale *a = deployed(app)->autoscale;
     snprintf(text, sizeof(text), "%d", status);
     if (status == 0)
         note_failure(a, "%s", body);
@@ -210,46 +213,88 @@ bool autoscale_take_answer(struct marathon *m, const char *id, int status, const
     return true;
 }
 
-// ---- what yield.c needs ----
+// ---- making room for other roles ----
 
-void autoscale_wait_for(struct app *app, const char *role)
+static bool has_elastic(const struct marathon *m)
 {
-    if (app->autoscale == NULL)
-        return;
-    mem_free(app->autoscale->claimant);
-    app->autoscale->claimant = mem_strdup(role);
+    MAP_FOREACH (&m->apps->by_id, entry)
+        if (deployed(entry->value)->autoscale != NULL)
+            return true;
+    return false;
 }
 
-size_t autoscale_least(const struct app *app)
+static void list_elastic(struct marathon *m, struct look *look)
 {
-    return (size_t)app->definition->autoscale->min_instances;
+    MAP_FOREACH (&m->apps->by_id, entry) {
+        struct app *app = entry->value;
+        if (deployed(app)->autoscale != NULL)
+            yield_consider(look, app, (size_t)app->current.definition->autoscale->min_instances);
+    }
 }
 
-int64_t autoscale_yield_ms(const struct app *app)
+static bool is_leaving(const struct instance *i)
 {
-    return app->definition->autoscale->yield_seconds * 1000;
+    return i->is_stopping && i->due_at != 0;
 }
+
+// During an upgrade, only instances that are already stopping may go.
+static bool may_give(const struct instance *i)
+{
+    return !app_is_changing(i->app) || deployed(i->app)->plan == PLAN_SCALE;
+}
+
+static void give(struct instance *i)
+{
+    instance_hurry(i->marathon, i, i->app->current.definition->autoscale->yield_seconds * 1000);
+}
+
+static void wait_for(struct app *app, const char *role)
+{
+    struct autoscale *a = deployed(app)->autoscale;
+    mem_free(a->claimant);
+    a->claimant = mem_strdup(role);
+}
+
+static bool stop_waiting(struct marathon *m)
+{
+    MAP_FOREACH (&m->apps->by_id, entry)
+        if (deployed(entry->value)->autoscale != NULL)
+            wait_for(entry->value, NULL);
+    return false; // a claim holds back the number of instances, and no launch
+}
+
+const struct yielder autoscale_yielder = {
+    .has_elastic = has_elastic,
+    .list_elastic = list_elastic,
+    .is_leaving = is_leaving,
+    .may_give = may_give,
+    .give = give,
+    .set_number = set_number,
+    .wait_for = wait_for,
+    .stop_waiting = stop_waiting,
+};
 
 // ---- life cycle ----
 
 void autoscale_follow(struct app *app)
 {
-    if (app->definition->autoscale == NULL) {
+    struct deployed *own = deployed(app);
+    if (app->current.definition->autoscale == NULL) {
         autoscale_end(app);
         return;
     }
     yield_begin(app->marathon);
-    if (app->autoscale != NULL)
+    if (own->autoscale != NULL)
         return;
-    app->autoscale = mem_zalloc(sizeof(*app->autoscale));
-    app->autoscale->app = app;
-    app->autoscale->timer.run = on_timer;
-    ask_later(app->autoscale);
+    own->autoscale = mem_zalloc(sizeof(*own->autoscale));
+    own->autoscale->app = app;
+    own->autoscale->timer.run = on_timer;
+    ask_later(own->autoscale);
 }
 
 void autoscale_end(struct app *app)
 {
-    struct autoscale *a = TAKE_PTR(app->autoscale);
+    struct autoscale *a = TAKE_PTR(deployed(app)->autoscale);
     if (a == NULL)
         return;
     timer_cancel(&app->marathon->timers, &a->timer);
@@ -260,7 +305,7 @@ void autoscale_end(struct app *app)
 
 void show_autoscale(const struct app *app, struct json_writer *w)
 {
-    const struct autoscale *a = app->autoscale;
+    const struct autoscale *a = deployed(app)->autoscale;
     if (a == NULL)
         return;
     DOC_OPEN_OBJECT(w, "autoscaleState");

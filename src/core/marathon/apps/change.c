@@ -3,14 +3,18 @@
 // Turns a request into a deployment. The deployment lists the apps that really change, each with
 // what it was before. Locks, forced changes and rollbacks read only that list.
 
+#include "marathon/apps/change.h"
+
 #include <stdio.h>
 
-#include "base/check.h"
-#include "base/mem.h"
+#include "marathon/apps/group.h"
+#include "marathon/apps/show.h"
+#include "marathon/apps/steps.h"
 #include "marathon/definition/id.h"
+#include "marathon/instances/health.h"
 #include "marathon/instances/inherit.h"
 #include "marathon/instances/reservation.h"
-#include "marathon/internal.h"
+#include "marathon/state/rest.h"
 
 // ---- the steps ----
 
@@ -107,12 +111,12 @@ static bool check_locks(const struct marathon *m, const struct change_set *set,
                         struct marathon_answer *answer)
 {
     struct map found = MAP_INIT; // id of a deployment -> how many apps it would lose
-    size_t others = m->deployments.count - (set->undone != NULL);
+    size_t others = m->apps->deployments.count - (set->undone != NULL);
     for (size_t i = 0; i < set->count; i++) {
-        const struct app *app = map_get(&m->apps, set->changes[i].id);
+        const struct app *app = deployed_find(m, set->changes[i].id);
         if (app == NULL || set->changes[i].type == PLAN_NONE)
             continue;
-        const struct changed_app *const locks[] = {app->change, app->scaling};
+        const struct changed_app *const locks[] = {deployed(app)->change, deployed(app)->scaling};
         for (size_t at = 0; at < ARRAY_COUNT(locks); at++) {
             if (locks[at] == NULL || locks[at]->deployment == set->undone)
                 continue;
@@ -139,13 +143,14 @@ static bool check_locks(const struct marathon *m, const struct change_set *set,
 // Takes what the change sets away from other deployments. They go on with the rest of their lists.
 static void make_way(struct marathon *m, const struct app *app, const struct change *change)
 {
-    if (app->scaling != NULL && takes(change, app->scaling))
-        deployment_leave(m, app->scaling);
-    if (app->change != NULL && takes(change, app->change)) {
-        deployment_leave(m, app->change);
-    } else if (app->change != NULL) {
-        app->change->sets_number = false;
-        marathon_keep(m, "deployment", app->change->deployment->id);
+    const struct deployed *own = deployed(app);
+    if (own->scaling != NULL && takes(change, own->scaling))
+        deployment_leave(m, own->scaling);
+    if (own->change != NULL && takes(change, own->change)) {
+        deployment_leave(m, own->change);
+    } else if (own->change != NULL) {
+        own->change->sets_number = false;
+        marathon_keep(m, &stored_deployment, own->change->deployment->id);
     }
 }
 
@@ -154,18 +159,20 @@ static void make_way(struct marathon *m, const struct app *app, const struct cha
 static void define(struct marathon *m, const struct deployment *d, struct change *change)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    struct app *app = map_get(&m->apps, change->id);
-    app = app != NULL ? app : app_new(m, change->id);
-    bool had_checks = app->health != NULL;
+    struct app *app = deployed_find(m, change->id);
+    app = app != NULL ? app : deployed_new(m, change->id);
+    bool had_checks = app->current.health != NULL;
     if (app->is_removed)
         reservation_wipe_unfit(app, change->definition);
     if (change->type == PLAN_RESTART)
         steps_prepare(app, change, d->is_return);
-    app_define(app, change->definition);
-    app->version = app->scaled_at = d->version;
+    deployed_define(app, change->definition);
+    app->current.time = deployed(app)->scaled_at = d->version;
     if (change->type != PLAN_SCALE)
-        app->configured_at = change->configured_at != 0 ? change->configured_at : d->version;
-    app_keep_version(app, !change->sets_definition);
+        app->current.configured_at =
+            change->configured_at != 0 ? change->configured_at : d->version;
+    AUTO_FREE char *text = app_store(app);
+    app_keep_version(app, text, !change->sets_definition);
     app_reset_delay(app);
     if (change->type != PLAN_SCALE)
         event_checks(m, app, had_checks);
@@ -174,7 +181,7 @@ static void define(struct marathon *m, const struct deployment *d, struct change
 
 static void make_change(struct marathon *m, struct deployment *d, struct change *change)
 {
-    struct app *app = map_get(&m->apps, change->id);
+    struct app *app = deployed_find(m, change->id);
     bool was_there = app != NULL && !app->is_removed;
     AUTO_FREE char *before = was_there ? app_store(app) : NULL;
     history_note(m, change->id, before, false);
@@ -184,13 +191,14 @@ static void make_change(struct marathon *m, struct deployment *d, struct change 
         .is_pod = change->is_pod,
         .sets_definition = change->sets_definition,
         .sets_number = change->sets_number,
-        .before = was_there && app->former != NULL ? app_store_whole(app) : TAKE_PTR(before),
+        .before =
+            was_there && deployed(app)->former != NULL ? app_store_whole(app) : TAKE_PTR(before),
     };
     if (app != NULL) {
         make_way(m, app, change);
-        mem_free(TAKE_PTR(app->undone));
+        mem_free(TAKE_PTR(deployed(app)->undone));
     }
-    marathon_keep(m, "app", change->id);
+    marathon_keep(m, &stored_app, change->id);
     if (change->definition != NULL) {
         define(m, d, change);
         return;
@@ -225,14 +233,14 @@ static bool is_restore(const struct marathon *m, const struct change_set *set)
     return false;
 }
 
-bool marathon_change(struct marathon *m, struct change_set *set, struct marathon_answer *answer)
+bool change_make(struct marathon *m, struct change_set *set, struct marathon_answer *answer)
 {
     struct error err;
     if (plan_order(m, set, &err) < 0 || plan_count(m, set, &err) < 0) {
         answer_invalid(answer, err.text);
         return false;
     }
-    if (plan_ports(m, set, &err) < 0 || reservation_check_changes(m, set, &err) < 0 ||
+    if (plan_ports(m, set, &err) < 0 || plan_keep_volumes(m, set, &err) < 0 ||
         (set->keeps_tasks && plan_keep_tasks(m, set, &err) < 0)) {
         marathon_answer_error(answer, 422, "%s", err.text);
         return false;
@@ -260,8 +268,8 @@ bool marathon_change(struct marathon *m, struct change_set *set, struct marathon
     if (set->replaces_groups)
         group_drop_replaced(m);
     add_steps(d, set);
-    map_put(&m->deployments, d->id, d);
-    marathon_keep(m, "deployment", d->id);
+    map_put(&m->apps->deployments, d->id, d);
+    marathon_keep(m, &stored_deployment, d->id);
     snprintf(answer->deployment, sizeof(answer->deployment), "%s", d->id);
     deployment_answer(d, answer);
     deployment_start(m, d, false);
@@ -289,7 +297,7 @@ static struct change undo(const struct marathon *m, const struct changed_app *ch
     change.definition =
         stored != NULL ? definition_load(arena, json_tree_get(stored, "definition")) : NULL;
     if (must_stay(m, changed)) {
-        change.definition = definition_copy(arena, app->definition);
+        change.definition = definition_copy(arena, app->current.definition);
         change.is_scaling = true;
         plan_set_number(change.definition, 0, arena);
         return change;
@@ -300,11 +308,11 @@ static struct change undo(const struct marathon *m, const struct changed_app *ch
         change.stored = stored;
         change.configured_at = json_tree_integer(stored, "configured");
         if (!changed->sets_number && app != NULL)
-            plan_set_number(change.definition, app->spec.instances, arena);
+            plan_set_number(change.definition, app->current.spec.instances, arena);
         return change;
     }
     int64_t count = change.definition->instances;
-    change.definition = definition_copy(arena, app->definition);
+    change.definition = definition_copy(arena, app->current.definition);
     change.is_scaling = true;
     plan_set_number(change.definition, count, arena);
     return change;
@@ -314,7 +322,7 @@ static struct change undo(const struct marathon *m, const struct changed_app *ch
 static void report(struct marathon *m, const char *id, const char *deployment, const char *reason,
                    bool has_stayed)
 {
-    struct app *app = map_get(&m->apps, id);
+    struct app *app = deployed_find(m, id);
     if (app == NULL)
         return;
     if (reason != NULL)
@@ -349,7 +357,7 @@ bool deployment_revert(struct marathon *m, struct deployment *d, struct marathon
         set.changes[set.count++] = undo(m, &d->changed[i], arena);
     }
     history_find_groups(m, d->version, arena, &groups);
-    bool is_done = marathon_change(m, &set, answer);
+    bool is_done = change_make(m, &set, answer);
     if (is_done)
         group_take_back(m, &groups);
     for (size_t i = 0; is_done && i < set.count; i++)

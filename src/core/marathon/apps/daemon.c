@@ -9,7 +9,8 @@
 
 #include <math.h>
 
-#include "marathon/internal.h"
+#include "marathon/apps/settle.h"
+#include "marathon/apps/steps.h"
 
 #define LOST_NS (30 * NS_PER_S) // an agent that offers nothing for this long is gone
 
@@ -47,7 +48,7 @@ static void replace(struct marathon *m, struct app *app)
 {
     struct census c = app_census(app);
     size_t there = c.alive - 1, target = steps_target(app, there);
-    size_t low = (size_t)ceil((double)there * app->spec.minimum_health);
+    size_t low = (size_t)ceil((double)there * app->current.spec.minimum_health);
     size_t old = count_some(app, is_old), fresh = there > old ? there - old : 0;
     size_t left = target > fresh ? target - fresh : 0; // to be replaced in this part
     size_t abandoned = count_some(app, is_abandoned);
@@ -66,19 +67,20 @@ static void replace(struct marathon *m, struct app *app)
 // every instance.
 static bool is_lost(struct marathon *m, struct app *app)
 {
+    struct deployed *own = deployed(app);
     if (app->scheduled_count <= 1) {
-        app->owed_since = 0;
+        own->owed_since = 0;
         return false;
     }
-    if (app->owed_since == 0)
-        app->owed_since = m->now.mono;
-    int64_t end = app->owed_since + LOST_NS;
+    if (own->owed_since == 0)
+        own->owed_since = m->now.mono;
+    int64_t end = own->owed_since + LOST_NS;
     if (m->now.mono < end) {
         if (!timer_is_set(&app->timer))
             timer_set(&m->timers, &app->timer, end);
         return false;
     }
-    return app->lacking_at < app->owed_since;
+    return app->lacking_at < own->owed_since;
 }
 
 // ---- settling ----
@@ -86,14 +88,14 @@ static bool is_lost(struct marathon *m, struct app *app)
 void daemon_settle(struct marathon *m, struct app *app)
 {
     if (app->scheduled_count == 0)
-        instance_add(m, app);
-    if (app->plan == PLAN_RESTART)
+        instance_add(app);
+    if (deployed(app)->plan == PLAN_RESTART)
         replace(m, app);
-    if (app->plan != PLAN_RESTART || is_lost(m, app))
+    if (deployed(app)->plan != PLAN_RESTART || is_lost(m, app))
         app_end_some(m, app, app->scheduled_count - 1, is_waiting, true);
     size_t count = count_some(app, instance_is_alive);
     count -= count > 0; // one instance always waits for a new agent
-    if (count != app->spec.instances)
+    if (count != app->current.spec.instances)
         app_set_instances(app, count);
 }
 
@@ -107,14 +109,4 @@ bool daemon_is_settled(const struct app *app, enum plan_type type)
         return c.old <= rest && c.abandoned == 0 && c.fresh_ready + c.old == there;
     // The number of instances is unknown until some offers have been seen.
     return c.ready == there && app->last_unused_at != 0;
-}
-
-bool daemon_is_complete(const struct app *app)
-{
-    if (!app->spec.is_daemon || app->scheduled_count > 1)
-        return false;
-    for (int why = WHY_CONSTRAINT + 1; why < WHY_COUNT; why++)
-        if (app->last_offers[why] > 0)
-            return false;
-    return true;
 }

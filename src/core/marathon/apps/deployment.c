@@ -3,10 +3,13 @@
 // Runs a deployment, step by step. The new definitions are stored at once (change.c), but an app
 // keeps its tasks until its step begins. settle.c decides which instances start and stop.
 
+#include "marathon/apps/deployment.h"
+
 #include <stdio.h>
 
-#include "base/mem.h"
-#include "marathon/internal.h"
+#include "marathon/apps/settle.h"
+#include "marathon/apps/show.h"
+#include "marathon/apps/steps.h"
 
 const char *plan_name(enum plan_type type)
 {
@@ -48,13 +51,13 @@ void deployment_free(struct deployment *d)
 static void move(struct marathon *m, struct deployment *d)
 {
     if (list_is_empty(&d->moved))
-        list_append(&m->moved, &d->moved);
+        list_append(&m->apps->moved, &d->moved);
 }
 
 // Call when an app's change is over. Other deployments may wait for that.
 static void open_gates(struct marathon *m)
 {
-    MAP_FOREACH (&m->deployments, entry)
+    MAP_FOREACH (&m->apps->deployments, entry)
         if (((struct deployment *)entry->value)->is_gated)
             move(m, entry->value);
 }
@@ -68,54 +71,55 @@ bool changed_is_held(const struct changed_app *changed)
 
 bool app_is_changing(const struct app *app)
 {
-    if (app->change == NULL)
+    const struct changed_app *change = deployed(app)->change;
+    if (change == NULL)
         return false;
-    if (app->plan == PLAN_NONE)
-        return app->change->sets_number || app->change->before == NULL;
-    return !app->change->action->is_done && app->change->action->paused_at == 0;
+    if (deployed(app)->plan == PLAN_NONE)
+        return change->sets_number || change->before == NULL;
+    return !change->action->is_done && change->action->paused_at == 0;
 }
 
 static void lock(struct marathon *m, struct changed_app *changed)
 {
-    struct app *app = map_get(&m->apps, changed->id);
+    struct app *app = deployed_find(m, changed->id);
     changed->deployment->held_count++;
     if (app == NULL)
         return;
     if (changed->sets_definition)
-        app->change = changed;
+        deployed(app)->change = changed;
     else
-        app->scaling = changed;
-    marathon_touch(m, app);
+        deployed(app)->scaling = changed;
+    app_touch(app);
 }
 
 static void unlock(struct marathon *m, struct changed_app *changed)
 {
-    struct app *app = map_get(&m->apps, changed->id);
+    struct app *app = deployed_find(m, changed->id);
     changed->deployment->held_count--;
     changed->sets_definition = changed->sets_number = false;
     if (app == NULL)
         return;
-    if (app->change == changed) {
-        app->change = NULL;
-        app->plan = PLAN_NONE;
+    if (deployed(app)->change == changed) {
+        deployed(app)->change = NULL;
+        deployed(app)->plan = PLAN_NONE;
     }
-    if (app->scaling == changed)
-        app->scaling = NULL;
-    marathon_touch(m, app); // frees it if it was removed
+    if (deployed(app)->scaling == changed)
+        deployed(app)->scaling = NULL;
+    app_touch(app); // frees it if it was removed
 }
 
 static void end(struct marathon *m, struct deployment *d, const char *event)
 {
     for (size_t i = 0; i < d->changed_count; i++) {
-        struct app *app = map_get(&m->apps, d->changed[i].id);
-        if (app != NULL && app->change == &d->changed[i])
+        struct app *app = deployed_find(m, d->changed[i].id);
+        if (app != NULL && deployed(app)->change == &d->changed[i])
             steps_end(app);
         if (changed_is_held(&d->changed[i]))
             unlock(m, &d->changed[i]);
     }
     event_deployment(m, event, d);
-    map_remove(&m->deployments, d->id);
-    marathon_keep(m, "deployment", d->id);
+    map_remove(&m->apps->deployments, d->id);
+    marathon_keep(m, &stored_deployment, d->id);
     deployment_free(d);
     open_gates(m);
 }
@@ -125,12 +129,20 @@ void deployment_cancel(struct marathon *m, struct deployment *d)
     end(m, d, "deployment_failed");
 }
 
+void deployments_cancel(struct marathon *m, const char *id)
+{
+    struct deployment *d = map_get(&m->apps->deployments, id);
+    if (d != NULL)
+        deployment_cancel(m, d);
+}
+
 void deployment_note_inherited(struct app *app)
 {
-    if (app->change == NULL || app->change->before != NULL || app->change->deployment->is_restore)
+    const struct changed_app *change = deployed(app)->change;
+    if (change == NULL || change->before != NULL || change->deployment->is_restore)
         return;
-    app->change->deployment->is_restore = true;
-    marathon_keep(app->marathon, "deployment", app->change->deployment->id);
+    change->deployment->is_restore = true;
+    marathon_keep(app->marathon, &stored_deployment, change->deployment->id);
 }
 
 void deployment_leave(struct marathon *m, struct changed_app *changed)
@@ -139,7 +151,7 @@ void deployment_leave(struct marathon *m, struct changed_app *changed)
     if (changed->action != NULL)
         changed->action->paused_at = 0;
     unlock(m, changed);
-    marathon_keep(m, "deployment", d->id);
+    marathon_keep(m, &stored_deployment, d->id);
     if (d->held_count == 0)
         deployment_cancel(m, d);
     else
@@ -151,26 +163,26 @@ void deployment_leave(struct marathon *m, struct changed_app *changed)
 // Tells the app what the action requires. After the action, the app only keeps its number.
 static void follow(struct marathon *m, struct plan_action *action)
 {
-    struct app *app = map_get(&m->apps, action->app_id);
+    struct app *app = deployed_find(m, action->app_id);
     action->changed->action = action;
-    if (app == NULL || app->change != action->changed)
+    if (app == NULL || deployed(app)->change != action->changed)
         return;
-    app->plan = !action->is_done || action->type == PLAN_STOP ? action->type
-                : action->type == PLAN_START                  ? PLAN_NONE
-                                                              : PLAN_SCALE;
+    deployed(app)->plan = !action->is_done || action->type == PLAN_STOP ? action->type
+                          : action->type == PLAN_START                  ? PLAN_NONE
+                                                                        : PLAN_SCALE;
 }
 
 static void begin_step(struct marathon *m, struct deployment *d, const struct step *step)
 {
     for (size_t i = 0; i < step->count; i++) {
         struct plan_action *action = &step->actions[i];
-        struct app *app = map_get(&m->apps, action->app_id);
+        struct app *app = deployed_find(m, action->app_id);
         if (!changed_is_held(action->changed) || app == NULL)
             continue;
         follow(m, action);
         if (!action->is_done)
             steps_begin(m, d, action);
-        marathon_touch(m, app);
+        app_touch(app);
     }
 }
 
@@ -206,9 +218,10 @@ static bool is_gate(const struct marathon *m, const struct deployment *d,
                     const struct plan_action *action)
 {
     const struct app *app = app_find(m, action->app_id);
-    return action->type >= PLAN_SCALE && app != NULL && app->change != NULL &&
-           app->change->deployment->version > d->version &&
-           (app->plan == PLAN_NONE || !app->change->action->is_done) && has_later_work(d);
+    return action->type >= PLAN_SCALE && app != NULL && deployed(app)->change != NULL &&
+           deployed(app)->change->deployment->version > d->version &&
+           (deployed(app)->plan == PLAN_NONE || !deployed(app)->change->action->is_done) &&
+           has_later_work(d);
 }
 
 // There may be thousands of actions, so only those whose app has changed are checked.
@@ -221,7 +234,7 @@ static bool is_finished(struct marathon *m, struct deployment *d, struct plan_ac
     }
     if (action->is_quiet)
         return false;
-    const struct app *app = map_get(&m->apps, action->app_id);
+    const struct app *app = deployed_find(m, action->app_id);
     action->is_quiet = true;
     return app == NULL || (action->paused_at == 0 && app_is_settled(app, action->type) &&
                            !steps_pause(m, d, action));
@@ -246,7 +259,7 @@ static bool look_at_actions(struct marathon *m, struct deployment *d)
         // restart, a finished action that was stored as unfinished is merely checked again.
         if (++step->unkept * 16 >= step->count) {
             step->unkept = 0;
-            marathon_keep(m, "deployment", d->id);
+            marathon_keep(m, &stored_deployment, d->id);
         }
         if (changed_is_held(action->changed))
             follow(m, action);
@@ -264,11 +277,32 @@ void deployment_advance(struct marathon *m, struct deployment *d)
             return;
         }
         event_deployment(m, "deployment_step_success", d);
-        marathon_keep(m, "deployment", d->id);
+        marathon_keep(m, &stored_deployment, d->id);
         if (++d->current < d->step_count) {
             begin_step(m, d, &d->steps[d->current]);
             event_deployment(m, "deployment_info", d);
         }
     }
     end(m, d, "deployment_success");
+}
+
+bool deployments_have_moved(const struct marathon *m)
+{
+    return !list_is_empty(&m->apps->moved);
+}
+
+void deployments_advance(struct marathon *m)
+{
+    while (deployments_have_moved(m)) {
+        struct deployment *d = LIST_ENTRY(m->apps->moved.next, struct deployment, moved);
+        list_remove(&d->moved);
+        deployment_advance(m, d);
+    }
+}
+
+// Nothing else would advance a deployment whose last app is gone.
+void deployments_resume(struct marathon *m)
+{
+    MAP_FOREACH (&m->apps->deployments, entry)
+        deployment_advance(m, entry->value);
 }

@@ -8,11 +8,15 @@
 //
 // Earlier releases wrote neither "definition" nor "number", and also listed unchanged apps.
 
-#include "base/mem.h"
-#include "marathon/internal.h"
+#include "marathon/apps/change.h"
+#include "marathon/apps/steps.h"
+#include "marathon/definition/rollout.h"
 
-char *deployment_store(const struct deployment *d)
+static char *write_deployment(const struct marathon *m, const char *id)
 {
+    const struct deployment *d = map_get(&m->apps->deployments, id);
+    if (d == NULL)
+        return NULL;
     AUTO_BUF struct buf text = BUF_INIT;
     struct json_writer w;
     doc_begin(&w, &text);
@@ -99,22 +103,26 @@ static void convert(struct marathon *m, struct changed_app *changed,
         return;
     int64_t count = definition->instances;
     changed->sets_definition =
-        action->type != PLAN_SCALE || !plan_is_scaling_only(definition, app->definition);
-    changed->sets_number = !changed->sets_definition || count != app->spec.instances;
-    bool is_whole =
-        rollout_target(app->definition, action->part, app->spec.instances) >= app->spec.instances;
+        action->type != PLAN_SCALE || !plan_is_scaling_only(definition, app->current.definition);
+    changed->sets_number = !changed->sets_definition || count != app->current.spec.instances;
+    bool is_whole = rollout_target(app->current.definition, action->part,
+                                   app->current.spec.instances) >= app->current.spec.instances;
     bool has_steps = action->type == PLAN_RESTART && !action->is_done && count > 0 && !is_whole &&
                      !changed->deployment->is_return;
     steps_set_former(app, has_steps ? changed->before : NULL, action->part);
 }
 
-void deployment_read(struct marathon *m, const char *id, const struct json_tree *json)
+static int read_deployment(struct marathon *m, const struct stored_record *record,
+                           struct error *err)
 {
+    (void)err;
+    const struct json_tree *json = record->json;
     const struct json_tree *list = json_tree_get(json, "changed");
     const struct json_tree *steps = json_tree_get(json, "steps");
-    struct deployment *d = deployment_new(m, id, list->count);
+    struct deployment *d = deployment_new(m, record->id, list->count);
     struct map last = MAP_INIT, entries = MAP_INIT; // by the app's id
     d->version = json_tree_integer(json, "version");
+    marathon_note_version(m, d->version);
     d->current = (size_t)json_tree_integer(json, "current");
     d->is_return = json_tree_is_true(json, "return");
     d->is_restore = json_tree_is_true(json, "restore");
@@ -147,6 +155,28 @@ void deployment_read(struct marathon *m, const char *id, const struct json_tree 
             d->steps[i].actions[j].changed = map_get(&entries, d->steps[i].actions[j].app_id);
     map_free(&last);
     map_free(&entries);
-    map_put(&m->deployments, d->id, d);
+    map_put(&m->apps->deployments, d->id, d);
     deployment_start(m, d, true);
+    return 0;
+}
+
+const struct stored_kind stored_deployment = {
+    .prefix = "deployment",
+    .id = STORED_BY_NAME,
+    .write = write_deployment,
+    .read = read_deployment,
+};
+
+// A converted deployment is stored together with its apps, which hold their former definitions.
+void deployments_keep_converted(struct marathon *m)
+{
+    MAP_FOREACH (&m->apps->deployments, entry) {
+        struct deployment *d = entry->value;
+        if (!d->is_old)
+            continue;
+        for (size_t i = 0; i < d->changed_count; i++)
+            marathon_keep(m, &stored_app, d->changed[i].id);
+        marathon_keep(m, &stored_deployment, d->id);
+        d->is_old = false;
+    }
 }

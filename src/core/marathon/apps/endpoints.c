@@ -3,12 +3,12 @@
 // What a load balancer needs to know of apps and pods. It has none of their commands, variables or
 // other labels, which may be secret.
 
-#include "base/text.h"
-#include "marathon/internal.h"
+#include "marathon/apps/deployed.h"
+#include "marathon/state/rest.h"
 
 static void show_endpoints(const struct instance *i, struct json_writer *w)
 {
-    const struct spec *spec = &i->app->spec;
+    const struct spec *spec = &i->app->current.spec;
     json_object_open(w);
     JSON_KEY_STRING(w, "id", i->id);
     if (!i->is_unheard || i->health == HEALTH_BAD || i->readiness == READINESS_PENDING)
@@ -36,8 +36,8 @@ static void show_endpoints(const struct instance *i, struct json_writer *w)
 static void show_labelled(const struct app *app, const char *prefix, struct json_writer *w)
 {
     size_t count = 0;
-    for (size_t at = 0; at < app->definition->n_labels; at++) {
-        const Marathon__TextEntry *label = app->definition->labels[at];
+    for (size_t at = 0; at < app->current.definition->n_labels; at++) {
+        const Marathon__TextEntry *label = app->current.definition->labels[at];
         if (!text_starts_with(label->key, prefix))
             continue;
         if (count++ == 0) {
@@ -50,11 +50,11 @@ static void show_labelled(const struct app *app, const char *prefix, struct json
         return;
     json_object_close(w);
     JSON_KEY_STRING(w, "id", app->id);
-    JSON_KEY_I64(w, "since", app->version_count > 0 ? app->versions[0].version : app->version);
-    JSON_KEY_BOOL(w, "hasHealthChecks", app->health != NULL);
+    JSON_KEY_I64(w, "since", app->version_count > 0 ? app->versions[0].time : app->current.time);
+    JSON_KEY_BOOL(w, "hasHealthChecks", app->current.health != NULL);
     DOC_OPEN_ARRAY(w, "servicePorts");
-    for (size_t at = 0; at < app->spec.port_count; at++)
-        json_i64(w, app->spec.ports[at].service_port);
+    for (size_t at = 0; at < app->current.spec.port_count; at++)
+        json_i64(w, app->current.spec.ports[at].service_port);
     json_array_close(w);
     DOC_OPEN_ARRAY(w, "tasks");
     LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i)
@@ -70,7 +70,7 @@ void marathon_show_endpoints(const struct marathon *m, const char *prefix,
     struct json_writer w;
     answer_open(answer, 200, &w);
     DOC_OPEN_ARRAY(&w, "apps");
-    MAP_FOREACH (&m->apps, entry)
+    MAP_FOREACH (&m->apps->by_id, entry)
         if (!((const struct app *)entry->value)->is_removed)
             show_labelled(entry->value, prefix, &w);
     json_array_close(&w);

@@ -3,17 +3,18 @@
 // Groups. A group holds no list of its apps: membership follows from the ids. Groups are stored
 // only because they can be empty, or have dependencies.
 
+#include "marathon/apps/group.h"
+
 #include <string.h>
 
-#include "base/mem.h"
+#include "marathon/apps/deployed.h"
 #include "marathon/definition/id.h"
-#include "marathon/internal.h"
 
 struct app_group *group_add(struct marathon *m, const char *id)
 {
     if (strcmp(id, "/") == 0)
         return NULL;
-    struct app_group *group = map_get(&m->groups, id);
+    struct app_group *group = map_get(&m->apps->groups, id);
     if (group != NULL)
         return group;
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
@@ -22,18 +23,18 @@ struct app_group *group_add(struct marathon *m, const char *id)
     group->id = mem_strdup(id);
     group->dependencies = mem_strdup("[]");
     group->version = m->last_version != 0 ? m->last_version : marathon_now_ms(m);
-    map_put(&m->groups, id, group);
+    map_put(&m->apps->groups, id, group);
     history_note(m, id, NULL, true);
-    marathon_keep(m, "group", id);
+    marathon_keep(m, &stored_group, id);
     return group;
 }
 
 void group_drop(struct marathon *m, struct app_group *group)
 {
     history_note(m, group->id, group->dependencies, true);
-    marathon_keep(m, "group", group->id);
-    map_remove(&m->enforcing, group->id);
-    map_remove(&m->groups, group->id);
+    marathon_keep(m, &stored_group, group->id);
+    map_remove(&m->apps->enforcing, group->id);
+    map_remove(&m->apps->groups, group->id);
     mem_free(group->id);
     mem_free(group->dependencies);
     mem_free(group);
@@ -41,7 +42,7 @@ void group_drop(struct marathon *m, struct app_group *group)
 
 void group_remove(struct marathon *m, const char *id)
 {
-    MAP_FOREACH (&m->groups, entry)
+    MAP_FOREACH (&m->apps->groups, entry)
         if (id_is_in(entry->key, id))
             group_drop(m, entry->value);
 }
@@ -49,7 +50,7 @@ void group_remove(struct marathon *m, const char *id)
 void group_drop_replaced(struct marathon *m)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    MAP_FOREACH (&m->groups, entry) {
+    MAP_FOREACH (&m->apps->groups, entry) {
         const char *at = entry->key;
         while (strcmp(at, "/") != 0 && app_find(m, at) == NULL)
             at = id_parent(arena, at);
@@ -65,7 +66,7 @@ void group_set_dependencies(struct marathon *m, struct app_group *group, const c
     history_note(m, group->id, group->dependencies, true);
     mem_free(group->dependencies);
     group->dependencies = mem_strdup(dependencies);
-    marathon_keep(m, "group", group->id);
+    marathon_keep(m, &stored_group, group->id);
 }
 
 static void note_ancestors(struct map *used, const char *id, struct arena *arena)
@@ -83,15 +84,15 @@ void group_take_back(struct marathon *m, const struct group_changes *changes)
         group_set_dependencies(m, group_add(m, entry->key), entry->value);
     if (changes->created.count == 0)
         return;
-    MAP_FOREACH (&m->apps, entry)
+    MAP_FOREACH (&m->apps->by_id, entry)
         if (!((const struct app *)entry->value)->is_removed)
             note_ancestors(&used, entry->key, arena);
-    MAP_FOREACH (&m->groups, entry)
+    MAP_FOREACH (&m->apps->groups, entry)
         if (!map_has(&changes->created, entry->key))
             note_ancestors(&used, entry->key, arena);
-    MAP_FOREACH (&m->groups, entry)
+    MAP_FOREACH (&m->apps->groups, entry)
         if (map_has(&changes->created, entry->key) && !map_has(&used, entry->key) &&
-            !map_has(&m->enforcing, entry->key))
+            !map_has(&m->apps->enforcing, entry->key))
             group_drop(m, entry->value);
     map_free(&used);
 }
@@ -99,18 +100,48 @@ void group_take_back(struct marathon *m, const struct group_changes *changes)
 void group_enforce_role(struct marathon *m, const char *id, bool is_on)
 {
     if (is_on)
-        map_put(&m->enforcing, id, m);
+        map_put(&m->apps->enforcing, id, m);
     else
-        map_remove(&m->enforcing, id);
-    marathon_keep(m, "group", id);
-}
-
-bool group_enforces_role(const struct marathon *m, const char *id)
-{
-    return m->enforcing.count > 0 && map_get_n(&m->enforcing, id, 1 + strcspn(id + 1, "/")) != NULL;
+        map_remove(&m->apps->enforcing, id);
+    marathon_keep(m, &stored_group, id);
 }
 
 bool group_exists(const struct marathon *m, const char *id)
 {
-    return strcmp(id, "/") == 0 || map_has(&m->groups, id);
+    return strcmp(id, "/") == 0 || map_has(&m->apps->groups, id);
 }
+
+// ---- storage ----
+
+static char *write_group(const struct marathon *m, const char *id)
+{
+    const struct app_group *group = map_get(&m->apps->groups, id);
+    if (group == NULL)
+        return NULL;
+    return mem_printf("{\"dependencies\":%s,\"version\":%lld%s}", group->dependencies,
+                      (long long)group->version,
+                      map_has(&m->apps->enforcing, id) ? ",\"enforceRole\":true" : "");
+}
+
+static int read_group(struct marathon *m, const struct stored_record *record, struct error *err)
+{
+    (void)err;
+    struct app_group *group = group_add(m, record->id);
+    const struct json_tree *dependencies = json_tree_get(record->json, "dependencies");
+    if (group == NULL)
+        return 0;
+    mem_free(group->dependencies);
+    group->dependencies =
+        dependencies->type == JSON_TREE_ARRAY ? doc_print(dependencies) : mem_strdup("[]");
+    group->version = json_tree_integer(record->json, "version");
+    if (json_tree_is_true(record->json, "enforceRole"))
+        group_enforce_role(m, record->id, true);
+    return 0;
+}
+
+const struct stored_kind stored_group = {
+    .prefix = "group",
+    .id = STORED_BY_PATH,
+    .write = write_group,
+    .read = read_group,
+};

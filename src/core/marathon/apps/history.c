@@ -3,11 +3,36 @@
 // The history of apps and groups. Each change is stored with what it replaced. An earlier state is
 // rebuilt from the current one by undoing the later changes, newest first.
 
+#include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
+#include "marathon/apps/deployed.h"
+#include "marathon/apps/group.h"
 #include "marathon/definition/id.h"
-#include "marathon/internal.h"
+
+// What a change replaced.
+struct past_item {
+    char *id;
+    char *before; // the stored app, or a group's dependencies; NULL: it did not exist
+    bool is_group;
+};
+
+struct past {
+    int64_t version; // of the change
+    size_t count, capacity;
+    struct past_item *items;
+};
+
+struct history {
+    size_t count;
+    struct past *past; // the oldest first
+    struct map groups; // those that the newest entry has recorded
+};
+
+void history_begin(struct marathon *m)
+{
+    m->history = arena_zalloc(m->arena, sizeof(*m->history));
+}
 
 static void free_past(struct past *past)
 {
@@ -20,10 +45,11 @@ static void free_past(struct past *past)
 
 void history_free(struct marathon *m)
 {
-    for (size_t i = 0; i < m->past_count; i++)
-        free_past(&m->past[i]);
-    mem_free(m->past);
-    map_free(&m->past_groups);
+    struct history *h = m->history;
+    for (size_t i = 0; i < h->count; i++)
+        free_past(&h->past[i]);
+    mem_free(h->past);
+    map_free(&h->groups);
 }
 
 // ---- recording ----
@@ -31,22 +57,23 @@ void history_free(struct marathon *m)
 static void keep(struct marathon *m, int64_t version)
 {
     AUTO_FREE char *key = mem_printf("%lld", (long long)version);
-    marathon_keep(m, "past", key);
+    marathon_keep(m, &stored_past, key);
 }
 
 static struct past *add(struct marathon *m, int64_t version)
 {
-    if (m->past_count > 0 && m->past[m->past_count - 1].version == version)
-        return &m->past[m->past_count - 1];
-    map_clear(&m->past_groups);
-    m->past = mem_realloc_array(m->past, m->past_count + 1, sizeof(*m->past));
-    m->past[m->past_count++] = (struct past){.version = version};
-    while (m->past_count > m->options.versions_max) {
-        keep(m, m->past[0].version);
-        free_past(&m->past[0]);
-        memmove(m->past, m->past + 1, --m->past_count * sizeof(*m->past));
+    struct history *h = m->history;
+    if (h->count > 0 && h->past[h->count - 1].version == version)
+        return &h->past[h->count - 1];
+    map_clear(&h->groups);
+    h->past = mem_realloc_array(h->past, h->count + 1, sizeof(*h->past));
+    h->past[h->count++] = (struct past){.version = version};
+    while (h->count > m->options.versions_max) {
+        keep(m, h->past[0].version);
+        free_past(&h->past[0]);
+        memmove(h->past, h->past + 1, --h->count * sizeof(*h->past));
     }
-    return &m->past[m->past_count - 1];
+    return &h->past[h->count - 1];
 }
 
 static void add_item(struct past *past, const char *id, const char *before, bool is_group)
@@ -64,22 +91,25 @@ static void add_item(struct past *past, const char *id, const char *before, bool
 
 void history_note(struct marathon *m, const char *id, const char *before, bool is_group)
 {
+    struct history *h = m->history;
     if (!m->is_recovered)
         return; // loading the state is not a change
     struct past *past = add(m, m->last_version);
-    if (is_group && map_put(&m->past_groups, id, m) != NULL)
+    if (is_group && map_put(&h->groups, id, m) != NULL)
         return; // this change has recorded the group already
     add_item(past, id, before, is_group);
     keep(m, past->version);
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     for (const char *at = id; strcmp(at, "/") != 0; at = id_parent(arena, at)) {
-        struct app_group *group = map_get(&m->groups, at);
+        struct app_group *group = map_get(&m->apps->groups, at);
         if (group == NULL || group->version == m->last_version)
             continue;
         group->version = m->last_version;
-        marathon_keep(m, "group", at);
+        marathon_keep(m, &stored_group, at);
     }
 }
+
+// ---- storage ----
 
 static void put_items(const struct past *past, bool is_group, struct json_writer *w)
 {
@@ -97,20 +127,22 @@ static void put_items(const struct past *past, bool is_group, struct json_writer
     json_array_close(w);
 }
 
-char *history_store(const struct marathon *m, int64_t version)
+static char *write_past(const struct marathon *m, const char *id)
 {
+    const struct history *h = m->history;
+    int64_t version = strtoll(id, NULL, 10);
     AUTO_BUF struct buf text = BUF_INIT;
     struct json_writer w;
     size_t at = 0;
-    while (at < m->past_count && m->past[at].version != version)
+    while (at < h->count && h->past[at].version != version)
         at++;
-    if (at == m->past_count)
+    if (at == h->count)
         return NULL;
     doc_begin(&w, &text);
     JSON_KEY(&w, "apps");
-    put_items(&m->past[at], false, &w);
+    put_items(&h->past[at], false, &w);
     JSON_KEY(&w, "groups");
-    put_items(&m->past[at], true, &w);
+    put_items(&h->past[at], true, &w);
     json_object_close(&w);
     return buf_take(&text);
 }
@@ -123,15 +155,28 @@ static void read_items(struct past *past, const struct json_tree *list, bool is_
     }
 }
 
-void history_read(struct marathon *m, int64_t version, const struct json_tree *json)
+static int read_past(struct marathon *m, const struct stored_record *record, struct error *err)
 {
+    (void)err;
+    struct history *h = m->history;
+    const struct json_tree *json = record->json;
+    int64_t version = strtoll(record->id, NULL, 10);
+    marathon_note_version(m, version);
     struct past *past = add(m, version);
     read_items(past, json_tree_get(json, "apps"), false);
     read_items(past, json_tree_get(json, "groups"), true);
     for (size_t i = 0; i < past->count; i++)
         if (past->items[i].is_group)
-            map_put(&m->past_groups, past->items[i].id, m);
+            map_put(&h->groups, past->items[i].id, m);
+    return 0;
 }
+
+const struct stored_kind stored_past = {
+    .prefix = "past",
+    .id = STORED_BY_NAME,
+    .write = write_past,
+    .read = read_past,
+};
 
 // ---- looking back ----
 
@@ -146,11 +191,12 @@ static bool touches(const struct past *past, const char *group)
 void show_versions(const struct marathon *m, const char *group, int64_t present,
                    struct json_writer *w)
 {
+    const struct history *h = m->history;
     bool has_some = false;
     json_array_open(w);
-    for (size_t i = m->past_count; i > 0; i--)
-        if (touches(&m->past[i - 1], group)) {
-            doc_put_time(w, m->past[i - 1].version);
+    for (size_t i = h->count; i > 0; i--)
+        if (touches(&h->past[i - 1], group)) {
+            doc_put_time(w, h->past[i - 1].version);
             has_some = true;
         }
     if (!has_some)
@@ -176,25 +222,26 @@ static void take_back(const struct past *past, const char *group, struct arena *
 bool history_find(const struct marathon *m, const char *group, int64_t version, struct arena *arena,
                   struct former_state *ret_state)
 {
-    size_t at = m->past_count;
-    while (at > 0 && m->past[at - 1].version != version)
+    const struct history *h = m->history;
+    size_t at = h->count;
+    while (at > 0 && h->past[at - 1].version != version)
         at--;
-    if (at == 0 || !touches(&m->past[at - 1], group))
+    if (at == 0 || !touches(&h->past[at - 1], group))
         return false;
     *ret_state = (struct former_state){0};
-    MAP_FOREACH (&m->apps, entry) {
+    MAP_FOREACH (&m->apps->by_id, entry) {
         const struct app *app = entry->value;
         if (app->is_removed || !id_is_in(app->id, group))
             continue;
         AUTO_FREE char *text = app_store(app);
         map_put(&ret_state->apps, app->id, arena_strdup(arena, text));
     }
-    MAP_FOREACH (&m->groups, entry)
+    MAP_FOREACH (&m->apps->groups, entry)
         if (id_is_in(entry->key, group))
             map_put(&ret_state->groups, entry->key,
                     arena_strdup(arena, ((struct app_group *)entry->value)->dependencies));
-    for (size_t i = m->past_count; i > at; i--)
-        take_back(&m->past[i - 1], group, arena, ret_state);
+    for (size_t i = h->count; i > at; i--)
+        take_back(&h->past[i - 1], group, arena, ret_state);
     return true;
 }
 
@@ -209,9 +256,10 @@ static bool is_displaced(const struct map *apps, const char *id, struct arena *a
 void history_find_groups(const struct marathon *m, int64_t version, struct arena *arena,
                          struct group_changes *changes)
 {
+    const struct history *h = m->history;
     struct map apps = MAP_INIT, groups = MAP_INIT; // that later changes have touched
-    for (size_t at = m->past_count; at > 0 && m->past[at - 1].version >= version; at--) {
-        const struct past *past = &m->past[at - 1];
+    for (size_t at = h->count; at > 0 && h->past[at - 1].version >= version; at--) {
+        const struct past *past = &h->past[at - 1];
         for (size_t i = 0; i < past->count; i++) {
             const struct past_item *item = &past->items[i];
             if (past->version > version)

@@ -6,7 +6,8 @@
 #include <string.h>
 
 #include "base/log.h"
-#include "base/mem.h"
+#include "marathon/apps/settle.h"
+#include "marathon/instances/queue.h"
 
 #define PATIENCE_NS (5 * NS_PER_S) // for the offer of a free agent
 
@@ -17,10 +18,10 @@
 static const char *find_attribute(const struct instance *i, const char *field, struct map *parsed,
                                   struct arena *arena)
 {
-    const struct app_version *version = app_version_at(i->app, i->version);
+    const struct kept_version *version = app_version_at(i->app, i->version);
     if (version == NULL)
         return NULL;
-    const char *key = arena_printf(arena, "%lld", (long long)version->version);
+    const char *key = arena_printf(arena, "%lld", (long long)version->time);
     if (!map_has(parsed, key))
         map_put(parsed, key, app_parse(version->text, arena));
     const Marathon__App *definition = map_get(parsed, key);
@@ -42,20 +43,21 @@ static const char *find_value(const struct instance *i, const char *field, struc
     return find_attribute(i, field, parsed, arena);
 }
 
-static bool is_old_neighbour(const struct instance *i)
+static bool is_old_neighbour(const struct instance *i, const struct version *version)
 {
     if (i->state == INSTANCE_SCHEDULED || i->state >= INSTANCE_UNREACHABLE)
         return false;
-    return instance_is_outdated(i) || i->is_stopping;
+    return instance_differs(i, version) || i->is_stopping;
 }
 
-static bool count_old(const struct app *app, const char *field, struct tally *tally)
+static bool count_old(const struct placing *p, const char *field, struct tally *tally)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     struct map parsed = MAP_INIT;
     size_t before = tally->total;
-    LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i) {
-        const char *value = is_old_neighbour(i) ? find_value(i, field, &parsed, arena) : NULL;
+    LIST_FOREACH (&p->app->instances, struct instance, in_app, i) {
+        const char *value =
+            is_old_neighbour(i, p->version) ? find_value(i, field, &parsed, arena) : NULL;
         if (value != NULL)
             tally_add(tally, value);
     }
@@ -76,43 +78,51 @@ static bool has_limit(const struct spec *spec)
     return false;
 }
 
-bool neighbours_count_old(const struct app *app, struct tally *tallies)
+bool neighbours_count_old(struct placing *p)
 {
+    const struct spec *spec = &p->version->spec;
     bool has_old = false;
-    for (size_t at = 0; !app->is_hidden && at < app->spec.constraint_count; at++) {
-        const struct constraint *c = &app->spec.constraints[at];
-        if (is_limit(c))
-            has_old |= count_old(app, c->field, &tallies[at]);
-    }
+    for (size_t at = 0; at < spec->constraint_count; at++)
+        if (is_limit(&spec->constraints[at]))
+            has_old |= count_old(p, spec->constraints[at].field, &p->tallies[at]);
     return has_old;
 }
 
 // ---- an update that cannot go on ----
 
-// Returns whether nothing is under way that would free an agent.
-static bool is_at_a_standstill(const struct app *app)
+// An old instance goes when a new one gets ready.
+static bool is_getting_ready(const struct instance *i, const struct version *version)
 {
-    if (app->plan != PLAN_RESTART || app->scheduled_count == 0)
+    if (i->state == INSTANCE_SCHEDULED || !instance_is_alive(i) || instance_differs(i, version))
         return false;
-    if (app->spec.is_daemon)
-        return false; // its old instances end first anyway
-    struct census c = app_census(app);
-    if (c.ending > 0)
-        return false;
-    return c.fresh - c.waiting == c.fresh_ready; // an old one goes when a new one gets ready
+    return !instance_is_ready(i) || instance_trial_left_ms(i, version) > 0;
 }
 
-void neighbours_note_crowded(struct app *app)
+// Returns whether nothing is under way that would free an agent.
+static bool is_at_a_standstill(const struct app *app, const struct version *version)
 {
-    if (app->crowded_since != 0 || !is_at_a_standstill(app))
+    if (deployed(app)->plan != PLAN_RESTART || app->scheduled_count == 0)
+        return false;
+    if (version->spec.is_daemon)
+        return false; // its old instances end first anyway
+    LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i)
+        if (i->is_stopping || is_getting_ready(i, version))
+            return false;
+    return true;
+}
+
+void neighbours_note_crowded(struct app *app, const struct version *version)
+{
+    if (deployed(app)->crowded_since != 0 || !is_at_a_standstill(app, version))
         return;
-    app->crowded_since = app->marathon->now.mono;
-    marathon_touch(app->marathon, app);
+    deployed(app)->crowded_since = app->marathon->now.mono;
+    app_touch(app);
 }
 
 static bool has_waited(const struct app *app)
 {
-    return app->crowded_since != 0 && app->marathon->now.mono >= app->crowded_since + PATIENCE_NS;
+    return deployed(app)->crowded_since != 0 &&
+           app->marathon->now.mono >= deployed(app)->crowded_since + PATIENCE_NS;
 }
 
 // Returns whether the strategy asks for a gap rather than an extra instance, and only the rounding
@@ -126,29 +136,30 @@ static bool prefers_a_gap(const struct spec *spec)
 
 bool neighbours_must_end_first(const struct app *app)
 {
-    return has_waited(app) && prefers_a_gap(&app->spec);
+    return has_waited(app) && prefers_a_gap(&app->current.spec);
 }
 
-bool neighbours_may_share(const struct app *app)
+bool neighbours_may_share(const struct app *app, const struct version *version)
 {
-    return has_waited(app) && !prefers_a_gap(&app->spec);
+    return has_waited(app) && !prefers_a_gap(&version->spec);
 }
 
 void neighbours_settle(struct app *app)
 {
-    if (app->crowded_since == 0) {
-        if (has_limit(&app->spec) && is_at_a_standstill(app))
-            app->marathon->wants_revival = true; // only offers show whether it is crowded
+    struct deployed *own = deployed(app);
+    if (own->crowded_since == 0) {
+        if (has_limit(&app->current.spec) && is_at_a_standstill(app, &app->current))
+            queue_want_offers(app->marathon); // only offers show whether it is crowded
         return;
     }
-    if (is_at_a_standstill(app)) {
+    if (is_at_a_standstill(app, &app->current)) {
         if (!has_waited(app))
-            app_wake(app, app->crowded_since + PATIENCE_NS);
+            app_wake(app, own->crowded_since + PATIENCE_NS);
         return;
     }
     if (has_waited(app))
         log_info("The constraints of '%s' left its update no free agent, so %s", app->id,
-                 prefers_a_gap(&app->spec) ? "an old instance ends first"
-                                           : "new instances may start beside old ones");
-    app->crowded_since = 0;
+                 prefers_a_gap(&app->current.spec) ? "an old instance ends first"
+                                                   : "new instances may start beside old ones");
+    own->crowded_since = 0;
 }

@@ -6,13 +6,16 @@
 
 #pragma once
 
-#include "marathon/internal.h"
+#include "marathon/instances/placing.h"
 
-// Adds the app's outdated and stopping instances to the tallies of UNIQUE and MAX_PER. Returns
-// whether there were any.
-bool neighbours_count_old(const struct app *app, struct tally *tallies);
-void neighbours_note_crowded(struct app *app); // an offer would fit, but for old instances
-void neighbours_settle(struct app *app);       // call before the app's instances are replaced
+// An instance is old if it is stopping, or differs from the version that is being placed.
+
+// Adds the app's old instances to the tallies of UNIQUE and MAX_PER. Returns false if it has none.
+bool neighbours_count_old(struct placing *p);
+// Call when an offer would fit, but for old instances.
+void neighbours_note_crowded(struct app *app, const struct version *version);
+void neighbours_settle(struct app *app); // call before the app's instances are replaced
 // At most one of these is true, and only for an app that has been crowded long enough.
 bool neighbours_must_end_first(const struct app *app); // one old instance may end early
-bool neighbours_may_share(const struct app *app);      // new instances may start beside old ones
+// New instances may start beside old ones.
+bool neighbours_may_share(const struct app *app, const struct version *version);

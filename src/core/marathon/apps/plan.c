@@ -6,9 +6,12 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/mem.h"
+#include "marathon/apps/autoscale.h"
+#include "marathon/apps/change.h"
+#include "marathon/apps/group.h"
 #include "marathon/definition/id.h"
-#include "marathon/internal.h"
+#include "marathon/definition/rollout.h"
+#include "marathon/instances/reservation.h"
 
 // ---- the order ----
 
@@ -27,7 +30,7 @@ static const Marathon__App *definition_of(const struct graph *g, const char *id)
 {
     const struct change *change = map_get(&g->changes, id);
     const struct app *app = app_find(g->marathon, id);
-    return change != NULL ? change->definition : app != NULL ? app->definition : NULL;
+    return change != NULL ? change->definition : app != NULL ? app->current.definition : NULL;
 }
 
 // Returns the length of the longest chain of dependencies that ends at the app, or -1 for a cycle.
@@ -45,7 +48,7 @@ static int find_depth_of_group(struct graph *g, const char *id, unsigned level)
     if (known != 0)
         return known == UNDER_WAY ? -1 : (int)known - 1;
     map_put(&g->depths, id, (void *)(intptr_t)UNDER_WAY);
-    MAP_FOREACH (&g->marathon->apps, entry)
+    MAP_FOREACH (&g->marathon->apps->by_id, entry)
         if (deepest >= 0 && id_is_in(entry->key, id))
             deepest = deeper(deepest, find_depth(g, entry->key, level));
     MAP_FOREACH (&g->changes, entry)
@@ -66,7 +69,7 @@ static int look_at(struct graph *g, const char *id, const char *asker, unsigned 
 // Returns the depth of the dependencies of a group and its ancestors. They apply to all its apps.
 static int find_base(struct graph *g, const char *id, unsigned level)
 {
-    const struct app_group *group = map_get(&g->marathon->groups, id);
+    const struct app_group *group = map_get(&g->marathon->apps->groups, id);
     const char *text = g->set->groups != NULL ? map_get(g->set->groups, id) : NULL;
     intptr_t known = (intptr_t)map_get(&g->bases, id);
     if (known != 0 || strcmp(id, "/") == 0)
@@ -106,7 +109,7 @@ static int find_depth(struct graph *g, const char *id, unsigned level)
 
 static bool will_exist(const struct graph *g, const char *id)
 {
-    return definition_of(g, id) != NULL || map_has(&g->marathon->groups, id) ||
+    return definition_of(g, id) != NULL || map_has(&g->marathon->apps->groups, id) ||
            (g->set->groups != NULL && map_has(g->set->groups, id));
 }
 
@@ -162,7 +165,8 @@ static int check_places(const struct graph *g, struct change_set *set, struct er
         if (set->changes[i].definition == NULL)
             continue;
         r = check_groups_around(g, set->changes[i].id, &seen, err);
-        set->replaces_groups = set->replaces_groups || map_has(&m->groups, set->changes[i].id);
+        set->replaces_groups =
+            set->replaces_groups || map_has(&m->apps->groups, set->changes[i].id);
     }
     if (set->groups != NULL) {
         MAP_FOREACH (set->groups, entry) {
@@ -171,7 +175,7 @@ static int check_places(const struct graph *g, struct change_set *set, struct er
         }
     }
     if (set->replaces_groups)
-        MAP_FOREACH (&m->apps, entry)
+        MAP_FOREACH (&m->apps->by_id, entry)
             if (r == 0 && definition_of(g, entry->key) != NULL)
                 r = check_groups_around(g, entry->key, &seen, err);
     map_free(&seen);
@@ -210,13 +214,13 @@ static int assign(const struct marathon *m, struct change *change, bool *is_take
                   struct error *err)
 {
     size_t count = definition_port_count(change->definition);
-    const struct app *app = map_get(&m->apps, change->id);
+    const struct app *app = deployed_find(m, change->id);
     for (size_t index = 0; index < count; index++) {
         if (*definition_service_port(change->definition, index) != 0)
             continue;
         int32_t port = 0;
-        if (app != NULL && index < app->spec.port_count)
-            port = app->spec.ports[index].service_port; // prefer its former port
+        if (app != NULL && index < app->current.spec.port_count)
+            port = app->current.spec.ports[index].service_port; // prefer its former port
         bool is_free = port >= m->options.port_min && port <= m->options.port_max;
         for (size_t other = 0; is_free && other < count; other++)
             is_free = *definition_service_port(change->definition, other) != port;
@@ -242,10 +246,10 @@ int plan_ports(const struct marathon *m, struct change_set *set, struct error *e
     AUTO_FREE bool *is_taken = mem_calloc(PORT_COUNT, sizeof(bool));
     int32_t next = m->options.port_min;
     int r = 0;
-    MAP_FOREACH (&m->apps, entry) {
+    MAP_FOREACH (&m->apps->by_id, entry) {
         const struct app *app = entry->value;
-        for (size_t i = 0; i < app->spec.port_count; i++)
-            is_taken[app->spec.ports[i].service_port] = true;
+        for (size_t i = 0; i < app->current.spec.port_count; i++)
+            is_taken[app->current.spec.ports[i].service_port] = true;
     }
     for (size_t i = 0; i < set->count; i++) { // ports that are asked for by number come first
         const Marathon__App *definition = set->changes[i].definition;
@@ -263,14 +267,14 @@ int plan_count(const struct marathon *m, const struct change_set *set, struct er
 {
     enum { TOTAL_MAX = 500000 }; // about half a gigabyte of memory
     int64_t before = 0, after = 0;
-    MAP_FOREACH (&m->apps, entry) {
+    MAP_FOREACH (&m->apps->by_id, entry) {
         const struct app *app = entry->value;
-        before += app->is_removed ? 0 : app->spec.instances;
+        before += app->is_removed ? 0 : app->current.spec.instances;
     }
     after = before;
     for (size_t i = 0; i < set->count; i++) {
         const struct app *app = app_find(m, set->changes[i].id);
-        after -= app != NULL ? app->spec.instances : 0;
+        after -= app != NULL ? app->current.spec.instances : 0;
         if (set->changes[i].definition != NULL)
             after += set->changes[i].definition->instances;
     }
@@ -286,9 +290,9 @@ void plan_daemons(const struct marathon *m, struct change_set *set)
     for (size_t i = 0; i < set->count; i++) {
         struct change *change = &set->changes[i];
         const struct app *app = app_find(m, change->id);
-        if (app != NULL && app->spec.is_daemon && change->definition != NULL &&
+        if (app != NULL && app->current.spec.is_daemon && change->definition != NULL &&
             rollout_is_daemon(change->definition))
-            change->definition->instances = app->spec.instances;
+            change->definition->instances = app->current.spec.instances;
         else if (app != NULL && change->definition != NULL)
             autoscale_keep_number(app, change);
     }
@@ -301,15 +305,31 @@ int plan_keep_tasks(const struct marathon *m, const struct change_set *set, stru
     for (size_t i = 0; i < set->count; i++) {
         const struct change *change = &set->changes[i];
         const struct app *app = app_find(m, change->id);
-        const char *member =
-            app != NULL && change->definition != NULL
-                ? shape_find_difference(&shape_app, app->definition, change->definition, true)
-                : NULL;
+        const char *member = app != NULL && change->definition != NULL
+                                 ? shape_find_difference(&shape_app, app->current.definition,
+                                                         change->definition, true)
+                                 : NULL;
         if (member != NULL)
             return error_set(err, -EINVAL,
                              "'%s' of app '%s' cannot change without a restart: ask without "
                              "restart=false",
                              member, change->id);
+    }
+    return 0;
+}
+
+int plan_keep_volumes(const struct marathon *m, const struct change_set *set, struct error *err)
+{
+    for (size_t i = 0; i < set->count; i++) {
+        const struct app *app = app_find(m, set->changes[i].id);
+        const Marathon__App *definition = set->changes[i].definition;
+        const char *what =
+            app != NULL && definition != NULL ? reservation_find_difference(app, definition) : NULL;
+        if (what != NULL)
+            return error_set(err, -EINVAL,
+                             "'%s' has persistent volumes on agents, which its instances return "
+                             "to: its %s cannot change",
+                             app->id, what);
     }
     return 0;
 }
@@ -343,8 +363,9 @@ void plan_set_number(Marathon__App *definition, int64_t count, struct arena *are
 // Plans the change of an app that exists and stays.
 static void plan_update(const struct app *app, struct change *change, bool keeps_tasks)
 {
-    bool is_same = plan_is_scaling_only(app->definition, change->definition);
-    change->sets_number = change->definition->instances != app->spec.instances;
+    const struct deployed *own = deployed(app);
+    bool is_same = plan_is_scaling_only(app->current.definition, change->definition);
+    change->sets_number = change->definition->instances != app->current.spec.instances;
     change->type = PLAN_RESTART;
     if (change->is_restart || change->stored != NULL || (!is_same && !keeps_tasks))
         return;
@@ -352,9 +373,9 @@ static void plan_update(const struct app *app, struct change *change, bool keeps
     // without a restart takes it over from its deployment. The same definition resumes a stopped
     // one.
     bool may_go_on =
-        is_same ? app->change == NULL && !keeps_tasks && !change->is_scaling : app->change != NULL;
-    if (may_go_on && (app->former != NULL || has_outdated(app))) {
-        change->configured_at = app->configured_at;
+        is_same ? own->change == NULL && !keeps_tasks && !change->is_scaling : own->change != NULL;
+    if (may_go_on && (own->former != NULL || has_outdated(app))) {
+        change->configured_at = app->current.configured_at;
         return;
     }
     change->sets_definition = !is_same;
@@ -365,11 +386,11 @@ void plan_changes(const struct marathon *m, struct change_set *set)
 {
     for (size_t i = 0; i < set->count; i++) {
         struct change *change = &set->changes[i];
-        const struct app *app = map_get(&m->apps, change->id);
+        const struct app *app = deployed_find(m, change->id);
         bool has_instances = app != NULL && app->instance_count > 0;
         bool has_steps = change->stored != NULL && json_tree_has(change->stored, "former");
         change->is_pod = change->definition != NULL ? definition_is_pod(change->definition)
-                                                    : app != NULL && app->spec.is_pod;
+                                                    : app != NULL && app->current.spec.is_pod;
         change->sets_definition = change->sets_number = true;
         if (change->definition == NULL)
             change->type = app != NULL ? PLAN_STOP : PLAN_NONE;

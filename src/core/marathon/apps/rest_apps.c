@@ -4,11 +4,11 @@
 
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/text.h"
+#include "marathon/apps/rest_change.h"
+#include "marathon/apps/show.h"
 #include "marathon/definition/id.h"
-#include "marathon/internal.h"
-#include "marathon/state/rest.h"
+#include "marathon/definition/selector.h"
+#include "marathon/state/event.h"
 
 // ---- reading ----
 
@@ -20,16 +20,17 @@ static bool is_wanted(struct rest_call *c, const struct app *app, bool *ret_is_w
     struct error err;
     bool matches = true;
     if (selector != NULL && selector[0] != '\0' &&
-        selector_matches(selector, app->definition->labels, app->definition->n_labels, &matches,
-                         &err) < 0) {
+        selector_matches(selector, app->current.definition->labels,
+                         app->current.definition->n_labels, &matches, &err) < 0) {
         marathon_answer_error(c->answer, 422, "%s", err.text);
         return false;
     }
     *ret_is_wanted =
-        matches && !app->is_removed && !app->spec.is_pod &&
+        matches && !app->is_removed && !app->current.spec.is_pod &&
         (id == NULL || strcasestr(app->id, id) != NULL) &&
         (cmd == NULL ||
-         strcasestr(app->definition->cmd != NULL ? app->definition->cmd : "", cmd) != NULL);
+         strcasestr(app->current.definition->cmd != NULL ? app->current.definition->cmd : "",
+                    cmd) != NULL);
     return true;
 }
 
@@ -40,7 +41,7 @@ static void list(struct rest_call *c)
     rest_open_object(c, &w);
     json_key(&w, c->is_group ? "*" : "apps");
     json_array_open(&w);
-    MAP_FOREACH (&c->marathon->apps, entry) {
+    MAP_FOREACH (&c->marathon->apps->by_id, entry) {
         const struct app *app = entry->value;
         bool is_shown;
         if (!is_wanted(c, app, &is_shown))
@@ -183,7 +184,7 @@ static void restart_or_delete(struct rest_call *c, bool is_restart)
         return;
     struct change change = {.id = arena_strdup(c->arena, app->id), .is_restart = is_restart};
     if (is_restart)
-        change.definition = definition_copy(c->arena, app->definition);
+        change.definition = definition_copy(c->arena, app->current.definition);
     struct change_set set = {
         .arena = c->arena,
         .changes = &change,
@@ -191,7 +192,7 @@ static void restart_or_delete(struct rest_call *c, bool is_restart)
         .is_forced = rest_is_set(c, "force", !is_restart),
         .is_dry = rest_is_preview(c),
     };
-    if (marathon_change(c->marathon, &set, c->answer) && !is_restart) {
+    if (change_make(c->marathon, &set, c->answer) && !is_restart) {
         struct event e;
         event_open(c->marathon, &e, "app_terminated_event");
         JSON_KEY_STRING(&e.w, "appId", change.id);

@@ -4,8 +4,11 @@
 
 #include <string.h>
 
+#include "marathon/apps/change.h"
+#include "marathon/apps/show.h"
+#include "marathon/apps/steps.h"
 #include "marathon/definition/id.h"
-#include "marathon/internal.h"
+#include "marathon/instances/queue.h"
 #include "marathon/state/rest.h"
 
 static void list_queue(struct rest_call *c)
@@ -17,8 +20,8 @@ static void list_queue(struct rest_call *c)
         with_offers = with_offers || strcmp(one, "lastUnusedOffers") == 0;
     rest_open_object(c, &w);
     DOC_OPEN_ARRAY(&w, "queue");
-    LIST_FOREACH (&c->marathon->waiting, struct app, waiting, app)
-        if (!app->is_hidden && !daemon_is_complete(app))
+    LIST_FOREACH (queue_apps(c->marathon), struct app, waiting, app)
+        if (app->owner == &apps_owner && !queue_has_only_spare(app))
             show_queue_item(app, with_offers, &w);
     json_array_close(&w);
     json_object_close(&w);
@@ -78,12 +81,12 @@ void rest_deployments(struct rest_call *c)
         }
         rest_open(c, &w);
         json_array_open(&w);
-        MAP_FOREACH (&m->deployments, entry)
+        MAP_FOREACH (&m->apps->deployments, entry)
             show_deployment(m, entry->value, &w);
         json_array_close(&w);
         return;
     }
-    struct deployment *d = map_get(&m->deployments, c->id + 1);
+    struct deployment *d = map_get(&m->apps->deployments, c->id + 1);
     if (c->verb != NULL) {
         go_on(c, d);
     } else if (!rest_is(c, "DELETE")) {

@@ -6,13 +6,12 @@
 #include <math.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/text.h"
+#include "marathon/apps/group.h"
+#include "marathon/apps/rest_change.h"
+#include "marathon/apps/show.h"
 #include "marathon/definition/id.h"
 #include "marathon/definition/pod.h"
 #include "marathon/instances/reservation.h"
-#include "marathon/internal.h"
-#include "marathon/state/rest.h"
 
 // ---- reading ----
 
@@ -52,7 +51,7 @@ static void put_apps(const struct contents *contents, const char *id, unsigned w
     json_array_open(w);
     for (const struct member *at = map_get(&contents->apps, id); at != NULL; at = at->next) {
         const struct app *app = at->value;
-        if (!app->spec.is_pod)
+        if (!app->current.spec.is_pod)
             show_app(app, what, w);
     }
     json_array_close(w);
@@ -76,10 +75,10 @@ static unsigned find_parts(const struct rest_call *c)
 static void put_group(struct rest_call *c, const struct contents *contents, const char *id,
                       unsigned what, struct json_writer *w)
 {
-    const struct app_group *group = map_get(&c->marathon->groups, id);
+    const struct app_group *group = map_get(&c->marathon->apps->groups, id);
     unsigned parts = find_parts(c);
     json_object_open(w);
-    if (map_has(&c->marathon->enforcing, id))
+    if (map_has(&c->marathon->apps->enforcing, id))
         JSON_KEY_BOOL(w, "enforceRole", true);
     if (parts & GROUP_APPS) {
         JSON_KEY(w, "apps");
@@ -95,7 +94,7 @@ static void put_group(struct rest_call *c, const struct contents *contents, cons
     if (parts & GROUP_PODS) {
         DOC_OPEN_ARRAY(w, "pods");
         for (const struct member *at = map_get(&contents->apps, id); at != NULL; at = at->next)
-            if (((const struct app *)at->value)->spec.is_pod)
+            if (((const struct app *)at->value)->current.spec.is_pod)
                 show_pod_status(at->value, w);
         json_array_close(w);
     }
@@ -179,10 +178,10 @@ static void look_now(struct rest_call *c)
 {
     struct contents contents = {0};
     struct json_writer w;
-    MAP_FOREACH (&c->marathon->apps, entry)
+    MAP_FOREACH (&c->marathon->apps->by_id, entry)
         if (!((const struct app *)entry->value)->is_removed)
             add_member(&contents.apps, entry->key, entry->value, c->arena);
-    MAP_FOREACH (&c->marathon->groups, entry)
+    MAP_FOREACH (&c->marathon->apps->groups, entry)
         add_member(&contents.groups, entry->key, entry->value, c->arena);
     rest_open(c, &w);
     if (c->verb == NULL)
@@ -195,7 +194,7 @@ static void look_now(struct rest_call *c)
 
 static void look(struct rest_call *c)
 {
-    const struct app_group *group = map_get(&c->marathon->groups, c->id);
+    const struct app_group *group = map_get(&c->marathon->apps->groups, c->id);
     struct json_writer w;
     if (c->verb != NULL && c->item != NULL) {
         look_back(c);
@@ -244,7 +243,7 @@ static void wish_group(struct wish *wish, struct wished_group group)
     struct wished_group *kept = arena_alloc(wish->call->arena, sizeof(*kept));
     *kept = group;
     map_put(&wish->groups, group.id, kept);
-    const struct app_group *present = map_get(&wish->call->marathon->groups, group.id);
+    const struct app_group *present = map_get(&wish->call->marathon->apps->groups, group.id);
     const char *dependencies = group.dependencies != NULL ? group.dependencies
                                : present != NULL          ? present->dependencies
                                                           : "[]";
@@ -397,13 +396,13 @@ static void find_dependencies(struct wish *wish, struct wished_group *group)
 static void remove_rest(struct wish *wish)
 {
     struct arena *arena = wish->call->arena;
-    MAP_FOREACH (&wish->call->marathon->apps, entry) {
+    MAP_FOREACH (&wish->call->marathon->apps->by_id, entry) {
         const struct app *app = entry->value;
         if (app->is_removed || map_has(&wish->kept, app->id))
             continue;
         const char *parent = id_parent(arena, app->id);
         const struct wished_group *group = map_get(&wish->groups, parent);
-        if ((group != NULL && (app->spec.is_pod ? group->has_pods : group->has_apps)) ||
+        if ((group != NULL && (app->current.spec.is_pod ? group->has_pods : group->has_apps)) ||
             is_left_out(wish, parent))
             add_change(wish, (struct change){.id = arena_strdup(arena, app->id)});
     }
@@ -425,7 +424,7 @@ static bool read_group(struct wish *wish, const char *id, struct json_tree *give
     // The rule takes effect at once, for the apps in this request. A failed change undoes it.
     bool is_on = json_tree_is_true(given, "enforceRole");
     if (is_top && json_tree_get(given, "enforceRole")->type == JSON_TREE_BOOL &&
-        map_has(&wish->call->marathon->enforcing, id) != is_on) {
+        map_has(&wish->call->marathon->apps->enforcing, id) != is_on) {
         map_put(&wish->enforcing, id, wish);
         group_enforce_role(wish->call->marathon, id, is_on);
     }
@@ -441,14 +440,14 @@ static bool scale(struct wish *wish, const char *id, double factor)
         marathon_answer_error(c->answer, 422, "scaleBy must be between 0 and 1000");
         return false;
     }
-    MAP_FOREACH (&c->marathon->apps, entry) {
+    MAP_FOREACH (&c->marathon->apps->by_id, entry) {
         const struct app *app = entry->value;
-        if (app->is_removed || !id_is_in(app->id, id) || app->spec.is_daemon)
+        if (app->is_removed || !id_is_in(app->id, id) || app->current.spec.is_daemon)
             continue;
         struct change change = {.id = arena_strdup(c->arena, app->id),
-                                .definition = definition_copy(c->arena, app->definition),
+                                .definition = definition_copy(c->arena, app->current.definition),
                                 .is_scaling = true};
-        change.definition->instances = (int64_t)ceil((double)app->spec.instances * factor);
+        change.definition->instances = (int64_t)ceil((double)app->current.spec.instances * factor);
         struct problems problems = {.arena = c->arena};
         struct place place = {.name = app->id + 1};
         definition_check_number(&problems, change.definition, &place);
@@ -462,7 +461,7 @@ static bool scale(struct wish *wish, const char *id, double factor)
 static void keep_groups(const struct wish *wish)
 {
     struct marathon *m = wish->call->marathon;
-    MAP_FOREACH (&m->groups, entry)
+    MAP_FOREACH (&m->apps->groups, entry)
         if (is_left_out(wish, entry->key))
             group_drop(m, entry->value);
     MAP_FOREACH (&wish->groups, entry) {
@@ -472,7 +471,7 @@ static void keep_groups(const struct wish *wish)
             continue;
         if (wished->dependencies != NULL)
             group_set_dependencies(m, group, wished->dependencies);
-        marathon_keep(m, "group", group->id);
+        marathon_keep(m, &stored_group, group->id);
     }
 }
 
@@ -489,10 +488,10 @@ static bool roll_back(struct wish *wish, const char *time)
                                 .definition = app_parse(entry->value, c->arena)};
         const struct app *app = app_find(c->marathon, change.id);
         if (change.definition != NULL && app != NULL)
-            plan_set_number(change.definition, app->spec.instances, c->arena);
+            plan_set_number(change.definition, app->current.spec.instances, c->arena);
         add_change(wish, change);
     }
-    MAP_FOREACH (&c->marathon->apps, entry) {
+    MAP_FOREACH (&c->marathon->apps->by_id, entry) {
         const struct app *app = entry->value;
         if (!app->is_removed && id_is_in(app->id, c->id) && !map_has(&state.apps, app->id))
             add_change(wish, (struct change){.id = arena_strdup(c->arena, app->id)});
@@ -626,7 +625,7 @@ static void change_group(struct rest_call *c, bool is_new)
     } else {
         MAP_FOREACH (&wish.enforcing, entry) // undo
             group_enforce_role(c->marathon, entry->key,
-                               !map_has(&c->marathon->enforcing, entry->key));
+                               !map_has(&c->marathon->apps->enforcing, entry->key));
     }
     map_free(&wish.enforcing);
     map_free(&wish.kept);
@@ -638,7 +637,7 @@ static void change_group(struct rest_call *c, bool is_new)
 static void delete_group(struct rest_call *c)
 {
     struct wish wish = {.call = c};
-    MAP_FOREACH (&c->marathon->apps, entry) {
+    MAP_FOREACH (&c->marathon->apps->by_id, entry) {
         const struct app *app = entry->value;
         if (!app->is_removed && id_is_in(app->id, c->id))
             add_change(&wish, (struct change){.id = arena_strdup(c->arena, app->id)});

@@ -4,11 +4,11 @@
 
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/text.h"
+#include "marathon/apps/rest_change.h"
+#include "marathon/apps/show.h"
 #include "marathon/definition/pod.h"
 #include "marathon/instances/reservation.h"
-#include "marathon/state/rest.h"
+#include "marathon/state/event.h"
 
 // ---- requests ----
 
@@ -30,7 +30,7 @@ bool rest_read_pod(struct rest_call *c, struct rest_update *update, struct chang
     if (rest_refuse(c, &problems))
         return false;
     const struct app *app = app_find(m, id);
-    if (app != NULL && !app->spec.is_pod) {
+    if (app != NULL && !app->current.spec.is_pod) {
         answer_invalid(c->answer, "Applications and Pods may not share the same id");
         return false;
     }
@@ -40,7 +40,7 @@ bool rest_read_pod(struct rest_call *c, struct rest_update *update, struct chang
 static struct app *find_pod(struct rest_call *c)
 {
     struct app *pod = app_find(c->marathon, c->id);
-    if (pod != NULL && pod->spec.is_pod)
+    if (pod != NULL && pod->current.spec.is_pod)
         return pod;
     marathon_answer_error(c->answer, 404, "Pod '%s' does not exist", c->id);
     return NULL;
@@ -53,9 +53,9 @@ static void list(struct rest_call *c, void (*show)(const struct app *pod, struct
     struct json_writer w;
     rest_open(c, &w);
     json_array_open(&w);
-    MAP_FOREACH (&c->marathon->apps, entry) {
+    MAP_FOREACH (&c->marathon->apps->by_id, entry) {
         const struct app *app = entry->value;
-        if (app->spec.is_pod && !app->is_removed)
+        if (app->current.spec.is_pod && !app->is_removed)
             show(app, &w);
     }
     json_array_close(&w);
@@ -78,8 +78,8 @@ static void look(struct rest_call *c)
         rest_show_version(c, pod);
     if (text_is_equal(c->verb, "status"))
         warn_of_kept_unknown(c, pod);
-    if (text_is_equal(c->verb, "status") && pod->undone != NULL)
-        rest_warn(c, "%s: %s", pod->id, pod->undone);
+    if (text_is_equal(c->verb, "status") && deployed(pod)->undone != NULL)
+        rest_warn(c, "%s: %s", pod->id, deployed(pod)->undone);
 }
 
 // ---- changing ----
@@ -143,7 +143,7 @@ static void delete(struct rest_call *c)
 
 static struct instance *find_instance(const struct app *pod, const char *id)
 {
-    struct instance *i = map_get(&pod->marathon->instances, id);
+    struct instance *i = map_get(instances_all(pod->marathon), id);
     return i != NULL && i->app == pod && i->state != INSTANCE_SCHEDULED ? i : NULL;
 }
 

@@ -4,13 +4,11 @@
 
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/text.h"
+#include "marathon/apps/rest_change.h"
+#include "marathon/apps/show.h"
 #include "marathon/definition/id.h"
 #include "marathon/instances/inherit.h"
 #include "marathon/instances/reservation.h"
-#include "marathon/internal.h"
-#include "marathon/state/rest.h"
 
 // ---- ending tasks ----
 
@@ -44,7 +42,7 @@ static bool scale_down(struct rest_call *c, const struct selection *selection)
         const struct app *app = selection->instances[i]->app;
         if (!instance_is_alive(selection->instances[i]))
             continue;
-        if (app->spec.is_daemon) {
+        if (app->current.spec.is_daemon) {
             map_free(&apps);
             marathon_answer_error(
                 c->answer, 422, "App '%s' runs once on every agent: it cannot be scaled", app->id);
@@ -54,7 +52,7 @@ static bool scale_down(struct rest_call *c, const struct selection *selection)
         if (change == NULL) {
             change = &changes[count++];
             change->id = arena_strdup(c->arena, app->id);
-            change->definition = definition_copy(c->arena, app->definition);
+            change->definition = definition_copy(c->arena, app->current.definition);
             change->is_scaling = true;
             map_put(&apps, app->id, change);
         }
@@ -67,7 +65,7 @@ static bool scale_down(struct rest_call *c, const struct selection *selection)
         .count = count,
         .is_forced = rest_is_set(c, "force", false),
     };
-    if (!marathon_change(c->marathon, &set, c->answer))
+    if (!change_make(c->marathon, &set, c->answer))
         return false;
     for (size_t i = 0; i < selection->count; i++)
         instance_kill(c->marathon, selection->instances[i], true);
@@ -97,7 +95,13 @@ static void end_tasks(struct rest_call *c, const struct selection *selection, bo
     }
 }
 
-// Finds an instance by its own id or its task's. Pods and jobs are not found.
+// Returns whether /v2/tasks is about its task. It is not about those of pods, jobs and runs.
+static bool has_app_task(const struct instance *i)
+{
+    return i->app->owner == &apps_owner && i->state != INSTANCE_SCHEDULED && i->task_count == 0;
+}
+
+// Finds such an instance by its own id or its task's.
 static struct instance *find_task(const struct marathon *m, const char *id)
 {
     uint32_t incarnation = 0;
@@ -105,10 +109,8 @@ static struct instance *find_task(const struct marathon *m, const char *id)
     if (i != NULL && i->incarnation != incarnation)
         return NULL;
     if (i == NULL)
-        i = map_get(&m->instances, id);
-    return i != NULL && i->state != INSTANCE_SCHEDULED && i->task_count == 0 && !i->app->is_hidden
-               ? i
-               : NULL;
+        i = map_get(instances_all(m), id);
+    return i != NULL && has_app_task(i) ? i : NULL;
 }
 
 // ---- an app's tasks ----
@@ -118,10 +120,10 @@ static void list_app_tasks(struct rest_call *c)
     struct json_writer w;
     rest_open_object(c, &w);
     DOC_OPEN_ARRAY(&w, "tasks");
-    MAP_FOREACH (&c->marathon->apps, entry) {
+    MAP_FOREACH (&c->marathon->apps->by_id, entry) {
         const struct app *app = entry->value;
         bool is_here = c->is_group ? id_is_in(app->id, c->id) : strcmp(app->id, c->id) == 0;
-        if (!is_here || app->is_removed || app->spec.is_pod)
+        if (!is_here || app->is_removed || app->current.spec.is_pod)
             continue;
         LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i)
             if (i->state != INSTANCE_SCHEDULED)
@@ -157,11 +159,11 @@ static bool wipe_waiting(struct rest_call *c, const struct app *app)
     uint32_t incarnation = 0;
     struct instance *i = instance_of_task(c->marathon, c->item, &incarnation);
     if (i == NULL)
-        i = map_get(&c->marathon->instances, c->item);
+        i = map_get(instances_all(c->marathon), c->item);
     if (i == NULL || i->app != app || i->state != INSTANCE_SCHEDULED || i->reservation == NULL)
         return false;
     reservation_wipe(i);
-    marathon_touch(c->marathon, i->app);
+    app_touch(i->app);
     struct json_writer w;
     rest_open_object(c, &w);
     json_key(&w, "task");
@@ -224,14 +226,15 @@ static void list_as_text(struct rest_call *c)
     struct buf *out = &c->answer->body;
     c->answer->status = 200;
     c->answer->is_text = true;
-    MAP_FOREACH (&c->marathon->apps, entry) {
+    MAP_FOREACH (&c->marathon->apps->by_id, entry) {
         const struct app *app = entry->value;
-        if (app->is_removed || app->spec.is_pod)
+        if (app->is_removed || app->current.spec.is_pod)
             continue;
-        for (size_t at = 0; at < (app->spec.port_count > 0 ? app->spec.port_count : 1); at++) {
+        for (size_t at = 0;
+             at < (app->current.spec.port_count > 0 ? app->current.spec.port_count : 1); at++) {
             buf_puts(out, id_join(c->arena, app->id, '_'));
-            if (app->spec.port_count > 0)
-                buf_printf(out, "\t%d\t", app->spec.ports[at].service_port);
+            if (app->current.spec.port_count > 0)
+                buf_printf(out, "\t%d\t", app->current.spec.ports[at].service_port);
             else
                 buf_puts(out, "\t \t");
             LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i) {
@@ -239,7 +242,7 @@ static void list_as_text(struct rest_call *c)
                     continue;
                 if (at < i->port_count && i->ports[at] > 0)
                     buf_printf(out, "%s:%d\t", i->host, i->ports[at]);
-                else if (app->spec.port_count == 0)
+                else if (app->current.spec.port_count == 0)
                     buf_printf(out, "%s\t", i->host);
             }
             buf_putc(out, '\n');
@@ -256,10 +259,9 @@ static void list_all(struct rest_call *c)
     }
     rest_open_object(c, &w);
     DOC_OPEN_ARRAY(&w, "tasks");
-    MAP_FOREACH (&c->marathon->instances, entry) {
+    MAP_FOREACH (instances_all(c->marathon), entry) {
         const struct instance *i = entry->value;
-        if (i->state != INSTANCE_SCHEDULED && i->task_count == 0 && !i->app->is_hidden &&
-            has_status(c, i))
+        if (has_app_task(i) && has_status(c, i))
             show_task(i, true, &w);
     }
     json_array_close(&w);

@@ -3,17 +3,25 @@
 // Moves an app towards its definition. Each call works out what is missing from the current state
 // alone. So lost messages, dead tasks and restarts of the service need no special handling.
 
+#include "marathon/apps/settle.h"
+
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/check.h"
-#include "base/mem.h"
 #include "marathon/apps/neighbours.h"
+#include "marathon/apps/steps.h"
+#include "marathon/definition/rollout.h"
 #include "marathon/instances/inherit.h"
-#include "marathon/internal.h"
 
 // ---- which instances to kill first ----
+
+bool instance_is_abandoned(const struct instance *i)
+{
+    const struct former *former = deployed(i->app)->former;
+    return former != NULL && instance_is_outdated(i) &&
+           i->configured_at > former->version.configured_at;
+}
 
 // Lower ranks are killed first: unreachable, then without a task or already being killed, then
 // starting, then unhealthy, then running.
@@ -34,7 +42,7 @@ static int compare(const void *left, const void *right)
     if (rank(x) != rank(y))
         return rank(x) - rank(y);
     if (x->started_at != y->started_at)
-        return (x->started_at > y->started_at) == x->app->spec.kills_oldest ? 1 : -1;
+        return (x->started_at > y->started_at) == x->app->current.spec.kills_oldest ? 1 : -1;
     return strcmp(x->id, y->id);
 }
 
@@ -73,12 +81,25 @@ static size_t count_alive(const struct app *app)
     return app->instance_count - app->stopping_count - app->inactive_count;
 }
 
+int64_t instance_trial_left_ms(const struct instance *i, const struct version *version)
+{
+    const struct marathon *m = i->marathon;
+    if (deployed(i->app)->plan != PLAN_RESTART || i->started_at == 0 ||
+        instance_differs(i, version))
+        return 0;
+    int64_t age = marathon_now_ms(m) - i->started_at;
+    if (age < 0)
+        return 0; // the clock was set back
+    int64_t trial = rollout_trial_ms(version->definition, m->options.trial_ns / NS_PER_MS);
+    return age < trial ? trial - age : 0;
+}
+
 struct census app_census(const struct app *app)
 {
     struct census c = {0};
     LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i) {
         bool is_alive = instance_is_alive(i);
-        bool is_ready = instance_is_ready(i) && instance_trial_left_ms(i) == 0;
+        bool is_ready = instance_is_ready(i) && instance_trial_left_ms(i, &app->current) == 0;
         bool is_old = instance_is_outdated(i);
         c.total += i->state != INSTANCE_INACTIVE; // an inactive one has been replaced
         c.ending += i->is_stopping;
@@ -96,15 +117,6 @@ struct census app_census(const struct app *app)
 }
 
 // ---- scaling and upgrades ----
-
-// Adds as many instances as this step allows. Later steps add the rest.
-static void add_some(struct marathon *m, struct app *app, size_t count)
-{
-    for (; count > 0 && m->add_room > 0; count--, m->add_room--)
-        instance_add(m, app);
-    if (count > 0)
-        marathon_touch_later(m, app);
-}
 
 static size_t above(size_t a, size_t b)
 {
@@ -124,8 +136,8 @@ static bool is_launched_fresh(const struct instance *i)
 // When an app shrinks during a change in steps, its share of the new definition shrinks too.
 static void shrink_share(struct marathon *m, struct app *app)
 {
-    size_t wanted = app->spec.instances;
-    if (app->former == NULL || count_alive(app) <= wanted)
+    size_t wanted = app->current.spec.instances;
+    if (deployed(app)->former == NULL || count_alive(app) <= wanted)
         return;
     struct census c = app_census(app);
     size_t surplus = above(c.fresh - c.waiting, steps_target(app, wanted));
@@ -136,11 +148,11 @@ static void shrink_share(struct marathon *m, struct app *app)
 // instance would have two after scaling down and up again, or after a rollback.
 static void scale(struct marathon *m, struct app *app)
 {
-    size_t alive = count_alive(app), wanted = app->spec.instances;
-    size_t most = (size_t)floor((double)wanted * (1 + app->spec.maximum_over));
+    size_t alive = count_alive(app), wanted = app->current.spec.instances;
+    size_t most = (size_t)floor((double)wanted * (1 + app->current.spec.maximum_over));
     size_t total = app->instance_count - app->inactive_count;
     if (alive < wanted && total < most)
-        add_some(m, app, least(wanted - alive, most - total));
+        app_add_instances(app, least(wanted - alive, most - total));
     if (alive > wanted)
         stop_some(m, app, alive - wanted, instance_is_alive);
 }
@@ -200,17 +212,17 @@ static struct mix mix_of(const struct app *app, size_t target, size_t rest)
 // Replaces outdated instances. At least `low` instances stay ready, and at most `high` exist.
 static void replace(struct marathon *m, struct app *app)
 {
-    size_t wanted = app->spec.instances;
+    size_t wanted = app->current.spec.instances;
     size_t target = steps_target(app, wanted);
     if (target < wanted) { // instances that have the new definition keep it
         struct census c = app_census(app);
         target = least(wanted, target + above(c.fresh - c.waiting, target));
     }
     size_t rest = wanted - target;
-    size_t low = (size_t)ceil((double)wanted * app->spec.minimum_health);
-    size_t high = (size_t)floor((double)wanted * (1 + app->spec.maximum_over));
+    size_t low = (size_t)ceil((double)wanted * app->current.spec.minimum_health);
+    size_t high = (size_t)floor((double)wanted * (1 + app->current.spec.maximum_over));
     // The new instance can use a volume, or the only agent, only after the old one has ended.
-    if ((app->spec.ends_first || neighbours_must_end_first(app)) && low >= high && low > 0)
+    if ((app->current.spec.ends_first || neighbours_must_end_first(app)) && low >= high && low > 0)
         low = high - 1;
     struct mix mix = mix_of(app, target, rest);
     if (rest > 0) { // drop surplus waiting instances that would get the former definition
@@ -237,59 +249,79 @@ static void replace(struct marathon *m, struct app *app)
         high = low + 1;
     size_t missing = above(target, mix.fresh) + above(rest, mix.old), total = mix.all.total;
     if (total < high)
-        add_some(m, app, least(missing, high - total));
+        app_add_instances(app, least(missing, high - total));
 }
 
 // Nothing happens when a new instance has run long enough, so a timer settles the app then.
 static void watch_trials(struct marathon *m, struct app *app)
 {
     LIST_FOREACH (&app->instances, struct instance, in_app, i) {
-        int64_t left_ms = instance_trial_left_ms(i);
+        int64_t left_ms = instance_trial_left_ms(i, &app->current);
         if (left_ms > 0)
             app_wake(app, m->now.mono + left_ms * NS_PER_MS);
     }
 }
 
-bool app_waits_for_step(const struct app *app)
+// ---- settling ----
+
+// Returns whether its deployment has not come to it yet.
+static bool waits_for_step(const struct app *app)
 {
-    if (app->change != NULL)
-        return app->plan != PLAN_RESTART && app->plan != PLAN_SCALE;
-    return app->scaling != NULL && app->scaling->action == NULL;
+    const struct deployed *own = deployed(app);
+    if (own->change != NULL)
+        return own->plan != PLAN_RESTART && own->plan != PLAN_SCALE;
+    return own->scaling != NULL && own->scaling->action == NULL;
 }
 
 // Returns whether somebody else than the app's waiting deployment decides its number.
 static bool is_scaled_meanwhile(const struct app *app)
 {
-    return app->change != NULL && !app_is_changing(app) && !app->spec.is_daemon &&
-           (app->scaling != NULL ? app->scaling->action != NULL : app->autoscale != NULL);
+    const struct deployed *own = deployed(app);
+    if (own->change == NULL || app_is_changing(app) || app->current.spec.is_daemon)
+        return false;
+    return own->scaling != NULL ? own->scaling->action != NULL : own->autoscale != NULL;
+}
+
+// Returns how many inherited tasks the app still needs. A task ends before its successor starts, so
+// at least one is missing at a time.
+static size_t count_needed_inherited(const struct app *app)
+{
+    size_t wanted = app->current.spec.instances, ready = app_census(app).ready;
+    size_t low = (size_t)ceil((double)wanted * app->current.spec.minimum_health);
+    if (app->is_removed || app->current.spec.is_daemon || wanted == 0)
+        return 0;
+    return above(least(low, wanted - 1), ready);
+}
+
+static void replace_inherited(struct app *app)
+{
+    if (!inherit_has_tasks(app->marathon, app->id))
+        return;
+    if (app->is_removed || !waits_for_step(app)) // otherwise it starts no successors yet
+        inherit_keep_only(app, count_needed_inherited(app));
 }
 
 void app_settle(struct marathon *m, struct app *app)
 {
-    if (app->run != NULL)
-        return; // runs_settle has its own list
-    if (app->job_run != NULL) {
-        job_run_settle(m, app->job_run);
-        return;
-    }
-    inherit_settle(m, app);
+    struct deployed *own = deployed(app);
+    replace_inherited(app);
     neighbours_settle(app);
-    if (app->is_removed || app->plan == PLAN_STOP) {
+    if (app->is_removed || own->plan == PLAN_STOP) {
         stop_some(m, app, SIZE_MAX, is_any);
         return;
     }
     // While the app waits for its step, its instances only replace tasks that end.
-    if (app_waits_for_step(app) && !is_scaled_meanwhile(app))
+    if (waits_for_step(app) && !is_scaled_meanwhile(app))
         return;
-    if (!app->spec.is_daemon)
+    if (!app->current.spec.is_daemon)
         shrink_share(m, app);
-    if (app->plan == PLAN_RESTART) {
+    if (own->plan == PLAN_RESTART) {
         stop_some(m, app, SIZE_MAX, is_old_and_away);
         watch_trials(m, app);
     }
-    if (app->spec.is_daemon)
+    if (app->current.spec.is_daemon)
         daemon_settle(m, app);
-    else if (app->plan == PLAN_RESTART)
+    else if (own->plan == PLAN_RESTART)
         replace(m, app);
     else
         scale(m, app);
@@ -298,12 +330,12 @@ void app_settle(struct marathon *m, struct app *app)
 bool app_is_settled(const struct app *app, enum plan_type type)
 {
     struct census c = app_census(app);
-    size_t wanted = app->spec.instances;
+    size_t wanted = app->current.spec.instances;
     if (type == PLAN_STOP)
         return app->instance_count == 0;
     if (type != PLAN_SCALE && type != PLAN_RESTART)
         return true;
-    if (app->spec.is_daemon)
+    if (app->current.spec.is_daemon)
         return daemon_is_settled(app, type);
     if (type == PLAN_SCALE)
         return c.alive == wanted && c.ready == wanted && c.ending == 0;

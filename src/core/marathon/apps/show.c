@@ -2,50 +2,26 @@
 //
 // Apps, tasks, deployments and the queue as the API shows them.
 
+#include "marathon/apps/show.h"
+
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "marathon/definition/pod.h"
+#include "marathon/apps/autoscale.h"
+#include "marathon/apps/steps.h"
+#include "marathon/instances/health.h"
+#include "marathon/instances/queue.h"
 #include "marathon/instances/reservation.h"
+#include "marathon/state/rest.h"
 #include "model/task_state.h"
 
-void show_time(struct json_writer *w, const char *key, int64_t ms)
-{
-    if (ms == 0)
-        return;
-    json_key(w, key);
-    doc_put_time(w, ms);
-}
-
 // ---- tasks ----
-
-void show_ports(const struct instance *i, struct json_writer *w)
-{
-    DOC_OPEN_ARRAY(w, "ports");
-    for (size_t at = 0; at < i->port_count; at++)
-        if (i->ports[at] > 0)
-            json_i64(w, i->ports[at]);
-    json_array_close(w);
-}
-
-void show_addresses(const struct instance *i, struct json_writer *w)
-{
-    DOC_OPEN_ARRAY(w, "ipAddresses");
-    for (size_t at = 0; at < i->address_count; at++) {
-        json_object_open(w);
-        JSON_KEY_STRING(w, "ipAddress", i->addresses[at]);
-        JSON_KEY_STRING(w, "protocol", strchr(i->addresses[at], ':') != NULL ? "IPv6" : "IPv4");
-        json_object_close(w);
-    }
-    json_array_close(w);
-}
 
 void show_app_versions(const struct app *app, struct json_writer *w)
 {
     json_array_open(w);
     for (size_t i = app->version_count; i > 0; i--)
-        doc_put_time(w, app->versions[i - 1].version);
+        doc_put_time(w, app->versions[i - 1].time);
     json_array_close(w);
 }
 
@@ -65,7 +41,7 @@ void show_task(const struct instance *i, bool with_service_ports, struct json_wr
     JSON_KEY_STRING(w, "appId", i->app->id);
     JSON_KEY_STRING(w, "slaveId", i->agent_id);
     JSON_KEY_STRING(w, "host", i->host);
-    JSON_KEY_STRING(w, "role", i->app->spec.role);
+    JSON_KEY_STRING(w, "role", i->app->current.spec.role);
     JSON_KEY(w, "healthCheckResults");
     show_health(i, w);
     if (i->check_result != NULL)
@@ -73,8 +49,8 @@ void show_task(const struct instance *i, bool with_service_ports, struct json_wr
     JSON_KEY(w, "localVolumes");
     reservation_show(i, w);
     DOC_OPEN_ARRAY(w, "servicePorts");
-    for (size_t at = 0; with_service_ports && at < i->app->spec.port_count; at++)
-        json_i64(w, i->app->spec.ports[at].service_port);
+    for (size_t at = 0; with_service_ports && at < i->app->current.spec.port_count; at++)
+        json_i64(w, i->app->current.spec.ports[at].service_port);
     json_array_close(w);
     DOC_KEY_OPTIONAL(w, "region", i->region);
     DOC_KEY_OPTIONAL(w, "zone", i->zone);
@@ -83,22 +59,22 @@ void show_task(const struct instance *i, bool with_service_ports, struct json_wr
 
 // ---- apps ----
 
-static void put_definition(const struct app *app, struct json_writer *w)
+static void put_version(const struct version *version, int64_t scaled_at, struct json_writer *w)
 {
-    json_raw(w, app->shown, strlen(app->shown));
-    show_time(w, "version", app->version);
-    if (app->spec.is_pod)
+    json_raw(w, version->shown, strlen(version->shown));
+    show_time(w, "version", version->time);
+    if (version->spec.is_pod)
         return;
     DOC_OPEN_OBJECT(w, "versionInfo");
-    show_time(w, "lastScalingAt", app->scaled_at);
-    show_time(w, "lastConfigChangeAt", app->configured_at);
+    show_time(w, "lastScalingAt", scaled_at);
+    show_time(w, "lastConfigChangeAt", version->configured_at);
     json_object_close(w);
 }
 
 void show_definition(const struct app *app, struct json_writer *w)
 {
     json_object_open(w);
-    put_definition(app, w);
+    put_version(&app->current, deployed(app)->scaled_at, w);
     json_object_close(w);
 }
 
@@ -109,14 +85,15 @@ void show_stored(const struct json_tree *stored, struct arena *arena, struct jso
         json_null(w);
         return;
     }
-    struct app app = {
-        .shown = app_show_members(arena, definition),
+    const struct version version = {
+        .shown = definition_show_members(arena, definition),
         .spec.is_pod = definition_is_pod(definition),
-        .version = json_tree_integer(stored, "version"),
-        .scaled_at = json_tree_integer(stored, "scaled"),
+        .time = json_tree_integer(stored, "version"),
         .configured_at = json_tree_integer(stored, "configured"),
     };
-    show_definition(&app, w);
+    json_object_open(w);
+    put_version(&version, json_tree_integer(stored, "scaled"), w);
+    json_object_close(w);
 }
 
 static int compare_ages(const void *left, const void *right)
@@ -181,7 +158,7 @@ static bool is_latest(const struct instance *i)
 
 static bool is_after_scaling(const struct instance *i)
 {
-    return i->staged_at >= i->app->scaled_at;
+    return i->staged_at >= deployed(i->app)->scaled_at;
 }
 
 static void put_lock(const struct changed_app *changed, struct json_writer *w)
@@ -195,16 +172,17 @@ static void put_lock(const struct changed_app *changed, struct json_writer *w)
 
 void show_app(const struct app *app, unsigned what, struct json_writer *w)
 {
+    const struct deployed *own = deployed(app);
     struct app_tally tally = app_count(app);
     json_object_open(w);
-    put_definition(app, w);
+    put_version(&app->current, own->scaled_at, w);
     JSON_KEY_U64(w, "tasksStaged", tally.staged);
     JSON_KEY_U64(w, "tasksRunning", tally.running);
     JSON_KEY_U64(w, "tasksHealthy", tally.healthy);
     JSON_KEY_U64(w, "tasksUnhealthy", tally.unhealthy);
     DOC_OPEN_ARRAY(w, "deployments");
-    put_lock(app->change, w);
-    put_lock(app->scaling, w);
+    put_lock(own->change, w);
+    put_lock(own->scaling, w);
     json_array_close(w);
     show_autoscale(app, w);
     if (what & SHOW_READINESS) {
@@ -272,8 +250,8 @@ static void put_current_actions(const struct marathon *m, const struct deploymen
         json_object_open(w);
         put_action(&step->actions[i], w);
         JSON_KEY(w, "readinessCheckResults");
-        show_readiness(map_get(&m->apps, step->actions[i].app_id), w);
-        show_pause(map_get(&m->apps, step->actions[i].app_id), &step->actions[i], w);
+        show_readiness(deployed_find(m, step->actions[i].app_id), w);
+        show_pause(deployed_find(m, step->actions[i].app_id), &step->actions[i], w);
         json_object_close(w);
     }
     json_array_close(w);
@@ -316,24 +294,6 @@ void deployment_answer(const struct deployment *d, struct marathon_answer *answe
 
 // ---- the queue ----
 
-static const char *const why_names[WHY_COUNT] = {
-    [WHY_ROLE] = "UnfulfilledRole",
-    [WHY_CONSTRAINT] = "UnfulfilledConstraint",
-    [WHY_RESERVATION] = "NoCorrespondingReservationFound",
-    [WHY_MAINTENANCE] = "AgentMaintenance",
-    [WHY_CPUS] = "InsufficientCpus",
-    [WHY_MEMORY] = "InsufficientMemory",
-    [WHY_DISK] = "InsufficientDisk",
-    [WHY_GPUS] = "InsufficientGpus",
-    [WHY_PORTS] = "InsufficientPorts",
-    [WHY_SCARCE] = "DeclinedScarceResources",
-};
-
-const char *why_name(enum why why)
-{
-    return why_names[why];
-}
-
 // For each reason, writes how many offers reached its check and how many failed it.
 static void put_reasons(const char *key, const uint64_t offers[WHY_COUNT], struct json_writer *w)
 {
@@ -344,7 +304,7 @@ static void put_reasons(const char *key, const uint64_t offers[WHY_COUNT], struc
     json_array_open(w);
     for (int why = WHY_ROLE; why < WHY_COUNT; why++) {
         json_object_open(w);
-        JSON_KEY_STRING(w, "reason", why_names[why]);
+        JSON_KEY_STRING(w, "reason", why_name((enum why)why));
         JSON_KEY_U64(w, "declined", offers[why]);
         JSON_KEY_U64(w, "processed", processed);
         json_object_close(w);
@@ -377,7 +337,7 @@ void show_queue_item(const struct app *app, bool with_offers, struct json_writer
     json_object_close(w);
     if (with_offers)
         show_unused(app, w);
-    json_key(w, app->spec.is_pod ? "pod" : "app");
+    json_key(w, app->current.spec.is_pod ? "pod" : "app");
     show_definition(app, w);
     json_object_close(w);
 }

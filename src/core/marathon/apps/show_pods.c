@@ -4,12 +4,11 @@
 
 #include <string.h>
 
+#include "marathon/apps/show.h"
 #include "marathon/definition/check.h"
-#include "marathon/definition/pod.h"
+#include "marathon/instances/pod_tasks.h"
 #include "marathon/instances/reservation.h"
 #include "model/task_state.h"
-
-#define TASK(NAME) MESOS__V1__TASK_STATE__TASK_##NAME
 
 // Writes the three timestamps of a status. All are the time of its last change.
 static void put_changes(struct json_writer *w, int64_t since)
@@ -41,7 +40,7 @@ static void put_health(const struct pod_task *task, struct json_writer *w)
 static void put_endpoints(const struct instance *i, const struct pod_task *task,
                           const Marathon__PodContainer *container, struct json_writer *w)
 {
-    const struct spec *spec = &i->app->spec;
+    const struct spec *spec = &i->app->current.spec;
     DOC_OPEN_ARRAY(w, "endpoints");
     WIRE_FOREACH (container, endpoints, endpoint) {
         const char *name = endpoint->name;
@@ -64,7 +63,7 @@ static void put_container(const struct instance *i, const struct pod_task *task,
 {
     // The current definition may lack a container of an outdated instance.
     const Marathon__PodContainer *container =
-        DOC_FIND_NAMED(i->app->definition, containers, task->name);
+        DOC_FIND_NAMED(i->app->current.definition, containers, task->name);
     AUTO_BUF struct buf id = BUF_INIT;
     pod_put_task_id(i, task, &id);
     json_object_open(w);
@@ -126,7 +125,7 @@ static void put_network(const char *name, char *const *addresses, size_t count,
 
 static void put_networks(const struct instance *i, struct json_writer *w)
 {
-    const Marathon__App *pod = i->app->definition;
+    const Marathon__App *pod = i->app->current.definition;
     DOC_OPEN_ARRAY(w, "networks");
     // Addresses come in the order of the networks. They can be matched only if each network has
     // one.
@@ -141,11 +140,11 @@ static void put_networks(const struct instance *i, struct json_writer *w)
 
 static void put_instance(const struct instance *i, struct json_writer *w)
 {
-    const struct spec *spec = &i->app->spec;
+    const struct spec *spec = &i->app->current.spec;
     const char *message, *state = state_of(i, &message);
     char time[TIME_TEXT_SIZE];
     AUTO_BUF struct buf reference = BUF_INIT;
-    int64_t version = i->state != INSTANCE_SCHEDULED ? i->version : i->app->version;
+    int64_t version = i->state != INSTANCE_SCHEDULED ? i->version : i->app->current.time;
     buf_printf(&reference, "/v2/pods%s::versions/%s", i->app->id, marathon_time(version, time));
     json_object_open(w);
     JSON_KEY_STRING(w, "id", i->id);
@@ -205,7 +204,7 @@ void show_pod_instance(const struct instance *i, struct json_writer *w)
     json_object_close(w);
     DOC_KEY_TIME(w, "runSpecVersion", i->version);
     DOC_KEY_MESSAGE(w, "unreachableStrategy", &shape_unreachable,
-                    i->app->definition->unreachable_strategy);
+                    i->app->current.definition->unreachable_strategy);
     json_object_close(w);
 }
 
@@ -213,7 +212,7 @@ void show_pod_instance(const struct instance *i, struct json_writer *w)
 
 void show_pod_status(const struct app *pod, struct json_writer *w)
 {
-    int64_t since = pod->version;
+    int64_t since = pod->current.time;
     size_t stable = 0;
     LIST_FOREACH ((struct list *)&pod->instances, struct instance, in_app, i) {
         int64_t change = last_change(i);
@@ -225,9 +224,9 @@ void show_pod_status(const struct app *pod, struct json_writer *w)
     JSON_KEY(w, "spec");
     show_definition(pod, w);
     JSON_KEY_STRING(w, "status",
-                    pod->is_removed                ? "TERMINAL"
-                    : stable < pod->spec.instances ? "DEGRADED"
-                                                   : "STABLE");
+                    pod->is_removed                        ? "TERMINAL"
+                    : stable < pod->current.spec.instances ? "DEGRADED"
+                                                           : "STABLE");
     DOC_OPEN_ARRAY(w, "instances");
     LIST_FOREACH ((struct list *)&pod->instances, struct instance, in_app, i)
         put_instance(i, w);

@@ -8,12 +8,16 @@
 // is stopped or replaced, and a rollback restores them. A step that times out rolls the deployment
 // back, unless that is a restore.
 
+#include "marathon/apps/steps.h"
+
 #include <string.h>
 
 #include "base/log.h"
-#include "base/mem.h"
+#include "marathon/apps/change.h"
+#include "marathon/apps/settle.h"
+#include "marathon/apps/show.h"
+#include "marathon/definition/rollout.h"
 #include "marathon/definition/volume.h"
-#include "marathon/internal.h"
 
 #define TRY_AGAIN_MS 10000
 
@@ -21,9 +25,7 @@
 
 static void free_former(struct former *former)
 {
-    health_plan_drop(former->health);
-    spec_free(&former->spec);
-    arena_free(former->arena);
+    version_clear(&former->version);
     mem_free(former->text);
     mem_free(former->role);
     mem_free(former);
@@ -33,28 +35,29 @@ static struct former *new_former(const char *text, const struct json_tree *store
 {
     struct former *former = mem_zalloc(sizeof(*former));
     former->text = mem_strdup(text);
-    former->version = json_tree_integer(stored, "version");
-    former->configured_at = json_tree_integer(stored, "configured");
+    former->version.time = json_tree_integer(stored, "version");
+    former->version.configured_at = json_tree_integer(stored, "configured");
     former->role = mem_strdup(json_tree_text(json_tree_get(stored, "definition"), "role"));
     return former;
 }
 
 void steps_set_former(struct app *app, const char *text, size_t part)
 {
-    if (text == NULL && app->former == NULL)
+    struct deployed *own = deployed(app);
+    if (text == NULL && own->former == NULL)
         return;
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     const struct json_tree *stored = text != NULL ? doc_parse(arena, text) : NULL;
-    if (app->former != NULL) {
-        marathon_note_role(app->marathon, app->former->role);
-        free_former(TAKE_PTR(app->former));
+    if (own->former != NULL) {
+        marathon_note_role(app->marathon, own->former->role);
+        free_former(TAKE_PTR(own->former));
     }
     if (stored != NULL && json_tree_get(stored, "definition")->type == JSON_TREE_OBJECT) {
-        app->former = new_former(text, stored);
-        app->former->part = part;
-        marathon_note_role(app->marathon, app->former->role);
+        own->former = new_former(text, stored);
+        own->former->part = part;
+        marathon_note_role(app->marathon, own->former->role);
     }
-    marathon_keep(app->marathon, "app", app->id);
+    marathon_keep(app->marathon, &stored_app, app->id);
 }
 
 void steps_read_former(struct app *app, const struct json_tree *stored)
@@ -63,53 +66,31 @@ void steps_read_former(struct app *app, const struct json_tree *stored)
     steps_set_former(app, text, (size_t)json_tree_integer(stored, "part"));
 }
 
-static struct former *parse_former(struct former *former)
+const struct version *steps_former_version(struct app *app)
 {
-    if (former->arena != NULL)
-        return former;
-    former->arena = arena_new(1024, 0);
-    former->definition = app_parse(arena_strdup(former->arena, former->text), former->arena);
-    former->shown = app_show_members(former->arena, former->definition);
-    former->stored = definition_store(former->arena, former->definition);
-    former->health = health_plan_new(former->definition, 0);
-    spec_read(former->arena, former->definition, &former->spec);
-    return former;
-}
-
-#define SWAP(a, b)                                                                                 \
-    do {                                                                                           \
-        __typeof__(a) kept_ = (a);                                                                 \
-        (a) = (b);                                                                                 \
-        (b) = kept_;                                                                               \
-    } while (0)
-
-void steps_swap(struct app *app)
-{
-    struct former *former = parse_former(app->former);
-    former->spec.instances = app->spec.instances;
-    SWAP(app->arena, former->arena);
-    SWAP(app->definition, former->definition);
-    SWAP(app->shown, former->shown);
-    SWAP(app->stored, former->stored);
-    SWAP(app->spec, former->spec);
-    SWAP(app->health, former->health);
-    SWAP(app->version, former->version);
-    SWAP(app->configured_at, former->configured_at);
+    struct former *former = deployed(app)->former;
+    if (former->version.definition == NULL) {
+        AUTO_ARENA struct arena *arena = arena_new(0, 0);
+        version_define(&former->version, app_parse(former->text, arena));
+    }
+    former->version.spec.instances = app->current.spec.instances;
+    return &former->version;
 }
 
 size_t steps_target(const struct app *app, size_t instances)
 {
-    if (app->former == NULL)
+    const struct deployed *own = deployed(app);
+    if (own->former == NULL)
         return instances;
-    if (app->change != NULL && app->plan == PLAN_NONE)
+    if (own->change != NULL && own->plan == PLAN_NONE)
         return 0;
-    return rollout_target(app->definition, app->former->part, instances);
+    return rollout_target(app->current.definition, own->former->part, instances);
 }
 
 size_t steps_room(const struct app *app)
 {
-    size_t launched = 0, target = steps_target(app, app->spec.instances);
-    if (app->former == NULL)
+    size_t launched = 0, target = steps_target(app, app->current.spec.instances);
+    if (deployed(app)->former == NULL)
         return SIZE_MAX;
     LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i)
         launched +=
@@ -121,6 +102,7 @@ size_t steps_room(const struct app *app)
 
 void steps_prepare(struct app *app, struct change *change, bool is_return)
 {
+    struct deployed *own = deployed(app);
     if (is_return) {
         bool was_in_step =
             (size_t)json_tree_integer(change->stored, "part") < rollout_count(change->definition);
@@ -131,49 +113,50 @@ void steps_prepare(struct app *app, struct change *change, bool is_return)
     }
     if (app->is_removed || change->configured_at != 0)
         return; // there is no former definition, or the same replacement goes on
-    if (app->spec.volume_count > 0 || volumes_have_persistent(change->definition)) {
+    if (app->current.spec.volume_count > 0 || volumes_have_persistent(change->definition)) {
         steps_set_former(app, NULL, 0); // reservations fit only one definition
-    } else if (app->former == NULL) {
-        app->former = mem_alloc(sizeof(*app->former));
-        *app->former = (struct former){.text = app_store(app),
-                                       .version = app->version,
-                                       .configured_at = app->configured_at,
-                                       .role = mem_strdup(app->spec.role)};
-        marathon_keep(app->marathon, "app", app->id);
+    } else if (own->former == NULL) {
+        own->former = mem_alloc(sizeof(*own->former));
+        *own->former = (struct former){.text = app_store(app),
+                                       .version.time = app->current.time,
+                                       .version.configured_at = app->current.configured_at,
+                                       .role = mem_strdup(app->current.spec.role)};
+        marathon_keep(app->marathon, &stored_app, app->id);
     } else if (!change->is_restart &&
-               plan_is_scaling_only(parse_former(app->former)->definition, change->definition)) {
-        change->configured_at = app->former->configured_at; // most instances still have it
+               plan_is_scaling_only(steps_former_version(app)->definition, change->definition)) {
+        change->configured_at = own->former->version.configured_at; // most instances still have it
         steps_set_former(app, NULL, 0);
     } else {
-        app->former->part = 0; // nobody has approved the definition that is being replaced
+        own->former->part = 0; // nobody has approved the definition that is being replaced
     }
 }
 
 void steps_end(struct app *app)
 {
-    if (app->former != NULL && app->former->part >= rollout_count(app->definition))
+    if (deployed(app)->former != NULL &&
+        deployed(app)->former->part >= rollout_count(app->current.definition))
         steps_set_former(app, NULL, 0);
 }
 
 // Call when a part begins. If it replaces all instances, no pause follows.
 static void begin_part(struct app *app)
 {
-    if (steps_target(app, app->spec.instances) >= app->spec.instances)
+    if (steps_target(app, app->current.spec.instances) >= app->current.spec.instances)
         steps_set_former(app, NULL, 0);
     steps_end(app);
 }
 
 void steps_begin(struct marathon *m, struct deployment *d, struct plan_action *action)
 {
-    struct app *app = map_get(&m->apps, action->app_id);
+    struct app *app = deployed_find(m, action->app_id);
     bool is_new = action->begun_at == 0;
     if (is_new)
         action->begun_at = marathon_now_ms(m);
-    action->limit_ms = !d->is_return ? rollout_limit_ms(app->definition) : 0;
-    if (!is_new || app->change != action->changed || app->former == NULL)
+    action->limit_ms = !d->is_return ? rollout_limit_ms(app->current.definition) : 0;
+    if (!is_new || deployed(app)->change != action->changed || deployed(app)->former == NULL)
         return;
-    action->part = app->former->part;
-    if (app->configured_at != d->version)
+    action->part = deployed(app)->former->part;
+    if (app->current.configured_at != d->version)
         steps_end(app); // an earlier deployment has begun this part
     else if (app->instance_count == app->stopping_count)
         steps_set_former(app, NULL, 0); // no instance could keep the former definition
@@ -184,38 +167,38 @@ void steps_begin(struct marathon *m, struct deployment *d, struct plan_action *a
 // An earlier release may have finished the change, and left the app's record as it was.
 void steps_recover(struct app *app)
 {
-    if (app->former == NULL || app->change != NULL)
+    if (deployed(app)->former == NULL || deployed(app)->change != NULL)
         return;
     struct census c = app_census(app);
     if (c.old == 0 && c.fresh - c.waiting > steps_target(app, c.alive) &&
-        c.alive == app->spec.instances)
+        c.alive == app->current.spec.instances)
         steps_set_former(app, NULL, 0);
 }
 
 bool steps_pause(struct marathon *m, struct deployment *d, struct plan_action *action)
 {
-    const struct app *app = map_get(&m->apps, action->app_id);
-    if (app->former == NULL || action->type != PLAN_RESTART)
+    const struct app *app = deployed_find(m, action->app_id);
+    if (deployed(app)->former == NULL || action->type != PLAN_RESTART)
         return false;
     action->paused_at = marathon_now_ms(m);
-    marathon_keep(m, "deployment", d->id);
+    marathon_keep(m, &stored_deployment, d->id);
     event_deployment(m, "deployment_info", d); // no instance may have changed at this moment
     return true;
 }
 
 static void go_on(struct marathon *m, struct deployment *d, struct plan_action *action)
 {
-    struct app *app = map_get(&m->apps, action->app_id);
+    struct app *app = deployed_find(m, action->app_id);
     action->paused_at = 0;
     action->begun_at = marathon_now_ms(m);
-    marathon_keep(m, "deployment", d->id);
+    marathon_keep(m, &stored_deployment, d->id);
     if (app == NULL)
         return;
-    if (app->former != NULL)
-        action->part = ++app->former->part;
+    if (deployed(app)->former != NULL)
+        action->part = ++deployed(app)->former->part;
     begin_part(app);
-    marathon_keep(m, "app", app->id);
-    marathon_touch(m, app);
+    marathon_keep(m, &stored_app, app->id);
+    app_touch(app);
 }
 
 size_t steps_continue(struct marathon *m, struct deployment *d, const char *id)
@@ -239,14 +222,14 @@ static int64_t find_end(const struct marathon *m, struct plan_action *action)
 {
     if (action->is_done || (action->paused_at == 0 && action->limit_ms == 0))
         return INT64_MAX; // the common case
-    const struct app *app = map_get(&m->apps, action->app_id);
+    const struct app *app = deployed_find(m, action->app_id);
     if (app == NULL || app->is_removed || !changed_is_held(action->changed))
         return INT64_MAX;
     // These calls reset times that lie in the future because the clock was set back.
     marathon_age_ms(m, &action->paused_at);
     marathon_age_ms(m, &action->begun_at);
     if (action->paused_at != 0) {
-        int64_t wait = rollout_wait_ms(app->definition, action->part);
+        int64_t wait = rollout_wait_ms(app->current.definition, action->part);
         return wait >= 0 ? action->paused_at + wait : INT64_MAX;
     }
     return action->begun_at + action->limit_ms;
@@ -260,7 +243,7 @@ static void take_back(struct marathon *m, struct deployment *d, struct app *late
     if (!d->is_stuck)
         log_warning("'%s' is not ready within its upgradeStrategy.timeoutSeconds", late->id);
     deployment_revert(m, d, &answer);
-    if (map_has(&m->deployments, id)) {
+    if (map_has(&m->apps->deployments, id)) {
         // The rollback was refused, for example because it would drop a volume. Try again later.
         struct step *step = &d->steps[d->current];
         if (!d->is_stuck)
@@ -287,12 +270,12 @@ static void on_timer(struct timer *timer, struct instant now)
         struct plan_action *action = &step->actions[i];
         if (find_end(m, action) > marathon_now_ms(m))
             continue;
-        struct app *app = map_get(&m->apps, action->app_id);
+        struct app *app = deployed_find(m, action->app_id);
         if (action->paused_at != 0) {
             go_on(m, d, action);
         } else if (d->is_restore) {
             action->limit_ms = 0;
-            mem_free(TAKE_PTR(app->undone)); // each start of the service comes here again
+            mem_free(TAKE_PTR(deployed(app)->undone)); // each start of the service comes here again
             app_note_undone(app,
                             "it was not ready within upgradeStrategy.timeoutSeconds. Deployment %s "
                             "restores a backup, so it is not rolled back, and waits for the app",
@@ -324,13 +307,13 @@ void show_pause(const struct app *app, const struct plan_action *action, struct 
 {
     if (action->paused_at == 0 || app == NULL)
         return;
-    int64_t wait = rollout_wait_ms(app->definition, action->part);
+    int64_t wait = rollout_wait_ms(app->current.definition, action->part);
     int64_t left = action->paused_at + wait - marathon_now_ms(app->marathon);
     DOC_OPEN_OBJECT(w, "pause");
     JSON_KEY_U64(w, "step", action->part + 1);
-    JSON_KEY_U64(w, "steps", rollout_count(app->definition));
-    JSON_KEY_U64(w, "replaced", steps_target(app, app->spec.instances));
-    JSON_KEY_U64(w, "instances", app->spec.instances);
+    JSON_KEY_U64(w, "steps", rollout_count(app->current.definition));
+    JSON_KEY_U64(w, "replaced", steps_target(app, app->current.spec.instances));
+    JSON_KEY_U64(w, "instances", app->current.spec.instances);
     if (wait >= 0)
         JSON_KEY_I64(w, "secondsLeft", left > 0 ? (left + 999) / 1000 : 0);
     json_object_close(w);

@@ -6,63 +6,75 @@
 #include <errno.h>
 #include <string.h>
 
-#include "marathon/internal.h"
+#include "marathon/apps/deployed.h"
+#include "marathon/state/event.h"
 #include "marathon/state/rest.h"
 
 enum { SUBSCRIBERS_MAX = 50, URL_SIZE_MAX = 2048 };
 
 const struct map *marathon_subscribers(const struct marathon *m)
 {
-    return &m->subscribers;
+    return &m->apps->subscribers;
 }
 
 static void put_all(const struct marathon *m, struct json_writer *w)
 {
     json_array_open(w);
-    MAP_FOREACH (&m->subscribers, entry)
+    MAP_FOREACH (&m->apps->subscribers, entry)
         json_string(w, entry->key);
     json_array_close(w);
 }
 
-char *subscribers_store(const struct marathon *m)
+static char *write_subscribers(const struct marathon *m, const char *id)
 {
+    (void)id;
     AUTO_BUF struct buf text = BUF_INIT;
     struct json_writer w;
-    if (m->subscribers.count == 0)
+    if (m->apps->subscribers.count == 0)
         return NULL;
     json_begin(&w, &text);
     put_all(m, &w);
     return buf_take(&text);
 }
 
-void subscribers_read(struct marathon *m, const struct json_tree *json)
+static int read_subscribers(struct marathon *m, const struct stored_record *record,
+                            struct error *err)
 {
-    JSON_TREE_FOREACH (json, one)
+    (void)err;
+    JSON_TREE_FOREACH (record->json, one)
         if (one->type == JSON_TREE_TEXT)
-            map_put(&m->subscribers, one->text, m);
+            map_put(&m->apps->subscribers, one->text, m);
+    return 0;
 }
+
+const struct stored_kind stored_subscribers = {
+    .prefix = "subscribers",
+    .id = STORED_ALONE,
+    .write = write_subscribers,
+    .read = read_subscribers,
+};
 
 int marathon_subscribe(struct marathon *m, const char *url, struct instant now, struct error *err)
 {
     m->now = now;
-    if (map_has(&m->subscribers, url))
+    if (map_has(&m->apps->subscribers, url))
         return 0;
     if (strlen(url) > URL_SIZE_MAX)
         return error_set(err, -EINVAL, "'callbackUrl' has more than %d characters", URL_SIZE_MAX);
-    if (m->subscribers.count >= SUBSCRIBERS_MAX)
+    if (m->apps->subscribers.count >= SUBSCRIBERS_MAX)
         return error_set(err, -ENOSPC,
                          "Events are sent to %d URLs already, which is the most: end one first",
                          SUBSCRIBERS_MAX);
-    map_put(&m->subscribers, url, m);
-    marathon_keep(m, "subscribers", "");
+    map_put(&m->apps->subscribers, url, m);
+    marathon_keep(m, &stored_subscribers, "");
     return 0;
 }
 
 void marathon_unsubscribe(struct marathon *m, const char *url, struct instant now)
 {
     m->now = now;
-    if (map_remove(&m->subscribers, url) != NULL)
-        marathon_keep(m, "subscribers", "");
+    if (map_remove(&m->apps->subscribers, url) != NULL)
+        marathon_keep(m, &stored_subscribers, "");
 }
 
 static void put_change(const struct rest_call *c, const char *url, struct json_writer *w)

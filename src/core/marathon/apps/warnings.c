@@ -3,84 +3,31 @@
 // Finds what Marathon accepts in a definition, but cannot work as it is meant. A warning is a line
 // of text. Only unknown fields are stored, so every other warning goes away with its cause.
 
-#include <stdarg.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/text.h"
-#include "marathon/state/rest.h"
-
-enum { WARNINGS_MAX = 100 };     // in one answer
-enum { HEADER_SIZE_MAX = 1000 }; // proxies refuse long headers
-
-void rest_warn(struct rest_call *c, const char *format, ...)
-{
-    AUTO_BUF struct buf text = BUF_INIT;
-    va_list args;
-    if (c->warnings == NULL)
-        c->warnings = doc_list(c->arena);
-    if (c->warnings->count == WARNINGS_MAX)
-        return;
-    va_start(args, format);
-    buf_vprintf(&text, format, args);
-    va_end(args);
-    json_tree_add(c->warnings, doc_text(c->arena, arena_strdup(c->arena, text.data)));
-}
-
-// Returns the warnings as one quoted string of printable ASCII.
-static char *make_header(const struct json_tree *warnings)
-{
-    AUTO_BUF struct buf text = BUF_INIT;
-    JSON_TREE_FOREACH (warnings, one)
-        buf_printf(&text, "%s%s", text.size > 0 ? "; " : "", one->text);
-    for (size_t i = 0; i < text.size; i++)
-        if (text.data[i] < ' ' || text.data[i] > '~' || strchr("\"\\", text.data[i]) != NULL)
-            text.data[i] = '?';
-    return mem_printf("299 - \"%.*s%s\"", HEADER_SIZE_MAX, text.data,
-                      text.size > HEADER_SIZE_MAX ? "..." : "");
-}
-
-void warnings_add_to_answer(struct rest_call *c)
-{
-    struct buf *body = &c->answer->body;
-    if (c->warnings != NULL)
-        c->answer->warning = make_header(c->warnings);
-    // The Python client fails on an app with a member that it does not know.
-    bool is_app = rest_is(c, "POST") && text_starts_with(c->request->path, "/v2/apps");
-    if (c->warnings == NULL || c->answer->status >= 300 || body->size <= 2 ||
-        body->data[body->size - 1] != '}' || (is_app && c->request->is_from_python))
-        return;
-    AUTO_FREE char *list = doc_print(c->warnings);
-    body->size--;
-    buf_printf(body, ",\"warnings\":%s}", list);
-}
+#include "marathon/apps/group.h"
+#include "marathon/apps/rest_change.h"
 
 // ---- unknown fields ----
 
-void warn_of_unknown(struct rest_call *c, const char *id, const struct json_tree *unknown)
-{
-    for (const struct json_tree *one = WIRE_GET(unknown, first); one != NULL; one = one->next)
-        if (one->text != NULL)
-            rest_warn(c, "%.300s: an unknown field is ignored: %s", id, one->text);
-}
-
 void warn_of_kept_unknown(struct rest_call *c, const struct app *app)
 {
-    if (app->unknown != NULL)
-        warn_of_unknown(c, app->id, doc_parse(c->arena, app->unknown));
+    if (deployed(app)->unknown != NULL)
+        warn_of_unknown(c, app->id, doc_parse(c->arena, deployed(app)->unknown));
 }
 
 // The list stays through a scaling, a restart, and a response that is sent back as it is.
 void warnings_keep_unknown(struct app *app, const struct change *change)
 {
+    struct deployed *own = deployed(app);
     if (change->unknown == NULL && !change->is_written && !change->sets_definition)
         return;
     AUTO_FREE char *text = change->unknown != NULL ? doc_print(change->unknown) : NULL;
-    if (text_is_equal(text, app->unknown))
+    if (text_is_equal(text, own->unknown))
         return;
-    mem_free(app->unknown);
-    app->unknown = TAKE_PTR(text);
-    marathon_keep(app->marathon, "app", app->id);
+    mem_free(own->unknown);
+    own->unknown = TAKE_PTR(text);
+    marathon_keep(app->marathon, &stored_app, app->id);
 }
 
 // ---- containers ----
@@ -107,7 +54,7 @@ static void warn_of_parameter(struct rest_call *c, const struct app *app, const 
     if (strcmp(key, "name") == 0)
         why = "Mesos names containers itself";
     else if ((strcmp(key, "net") == 0 || strcmp(key, "network") == 0) &&
-             app->spec.mode != NETWORK_CONTAINER)
+             app->current.spec.mode != NETWORK_CONTAINER)
         why = "the network comes from 'networks'";
     else if (strchr(key, ' ') != NULL ||
              strstr(docker_options, arena_printf(c->arena, " %s ", key)) == NULL)
@@ -138,7 +85,7 @@ static void warn_of_dependency(struct rest_call *c, const char *id, const char *
 
 void warn_of_group(struct rest_call *c, const char *id)
 {
-    const struct app_group *group = map_get(&c->marathon->groups, id);
+    const struct app_group *group = map_get(&c->marathon->apps->groups, id);
     const struct json_tree *list = group != NULL ? doc_parse(c->arena, group->dependencies) : NULL;
     for (const struct json_tree *one = WIRE_GET(list, first); one != NULL; one = one->next)
         warn_of_dependency(c, id, one->text);
@@ -146,15 +93,15 @@ void warn_of_group(struct rest_call *c, const char *id)
 
 void warn_of_app(struct rest_call *c, const struct app *app)
 {
-    const Marathon__Container *container = app->definition->container;
+    const Marathon__Container *container = app->current.definition->container;
     const Marathon__Docker *docker = WIRE_GET(container, docker);
-    if (app->undone != NULL)
-        rest_warn(c, "%s: %s", app->id, app->undone);
+    if (deployed(app)->undone != NULL)
+        rest_warn(c, "%s: %s", app->id, deployed(app)->undone);
     WIRE_FOREACH (docker, parameters, one)
         warn_of_parameter(c, app, one->key);
     WIRE_FOREACH (container, volumes, one)
         if (one->host_path != NULL)
             warn_of_volume(c, app, one->host_path, one->container_path);
-    WIRE_FOREACH (app->definition, dependencies, one)
+    WIRE_FOREACH (app->current.definition, dependencies, one)
         warn_of_dependency(c, app->id, one);
 }

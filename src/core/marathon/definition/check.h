@@ -1,34 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The checks that a task's executor runs. Definitions have them in three forms: an app's `check`,
-// some of an app's `healthChecks`, and the `healthCheck` of a pod's container. The kinds are in
-// model/check_kind.h. The result of a `check` is only shown with the task; it has no
+// The rules of the checks that a task's executor runs. Definitions have them in three forms: an
+// app's `check`, some of an app's `healthChecks`, and the `healthCheck` of a pod's container. The
+// kinds are in model/check_kind.h. The result of a `check` is only shown with the task; it has no
 // effect.
 
 #pragma once
 
-#include "marathon/internal.h"
+#include "marathon/definition/definition.h"
 #include "model/check_kind.h"
 
 // ---- an app's `check` ----
 void task_check_verify(struct problems *p, const Marathon__App *app, const struct place *at);
-// Returns NULL if the app has none.
-Mesos__V1__CheckInfo *task_check_make(const struct instance *i, struct arena *arena);
-void task_check_take(struct instance *i, const Mesos__V1__TaskStatus *status);
 
 // ---- an app's `healthChecks` ----
 // Returns NULL for HTTP, HTTPS and TCP: the service runs those checks itself (health.c).
 const struct check_kind *app_health_kind(const Marathon__HealthCheck *check);
 bool app_health_is_command(const Marathon__HealthCheck *check);
 void app_health_verify(struct problems *p, const Marathon__App *app, const struct place *at);
-// Returns NULL if the executor has none to run.
-Mesos__V1__HealthCheck *app_health_make(const struct instance *i, struct arena *arena);
 
 // ---- the `healthCheck` of a pod's container ----
 void pod_health_verify(struct problems *p, const Marathon__PodContainer *container,
                        const struct place *at);
 const char *pod_health_endpoint(const Marathon__PodContainer *container); // "": none is checked
-// Returns NULL if the container has none.
-Mesos__V1__HealthCheck *pod_health_make(const struct instance *i,
-                                        const Marathon__PodContainer *container,
-                                        struct arena *arena);

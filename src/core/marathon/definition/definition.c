@@ -285,3 +285,18 @@ Marathon__App *definition_read(struct problems *p, const struct definition_rules
     definition_check_linux(p, info, PLACE(at, "container"));
     return p->details == NULL ? app : NULL;
 }
+
+char *definition_show_members(struct arena *arena, const Marathon__App *definition)
+{
+    AUTO_ARENA struct arena *scratch = arena_new(0, 0);
+    const char *text = definition_is_pod(definition)
+                           ? doc_print_message(scratch, &shape_pod, pod_show(scratch, definition))
+                           : doc_print_message(scratch, &shape_app, definition);
+    return arena_strndup(arena, text + 1, strlen(text) - 2); // without the braces
+}
+
+bool definition_enforces_role(const struct definition_rules *rules, const char *id)
+{
+    return rules->enforcing->count > 0 &&
+           map_get_n(rules->enforcing, id, 1 + strcspn(id + 1, "/")) != NULL;
+}

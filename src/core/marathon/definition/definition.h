@@ -45,6 +45,11 @@ char *definition_store(struct arena *arena, const Marathon__App *definition);
 Marathon__App *definition_load(struct arena *arena, const struct json_tree *stored);
 Marathon__App *definition_copy(struct arena *arena, const Marathon__App *definition);
 
+// Returns the members that the API shows, as JSON without the braces.
+char *definition_show_members(struct arena *arena, const Marathon__App *definition);
+
+// Returns whether the top-level group of `id` has `enforceRole`.
+bool definition_enforces_role(const struct definition_rules *rules, const char *id);
 bool definition_is_pod(const Marathon__App *definition);
 bool definition_is_single(const Marathon__App *app); // by the label MARATHON_SINGLE_INSTANCE_APP
 bool definition_is_docker(const Marathon__App *app); // its container is of type DOCKER

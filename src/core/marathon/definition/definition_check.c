@@ -6,6 +6,7 @@
 
 #include "marathon/definition/check.h"
 #include "marathon/definition/id.h"
+#include "marathon/definition/rollout.h"
 #include "marathon/definition/secret.h"
 #include "marathon/definition/volume.h"
 

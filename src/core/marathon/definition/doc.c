@@ -3,7 +3,7 @@
 #include "marathon/definition/doc.h"
 
 #include "base/mem.h"
-#include "marathon/marathon.h"
+#include "marathon/definition/times.h"
 
 // ---- writing ----
 
@@ -17,6 +17,14 @@ void doc_put_time(struct json_writer *w, int64_t ms)
 {
     char time[TIME_TEXT_SIZE];
     json_string(w, marathon_time(ms, time));
+}
+
+void show_time(struct json_writer *w, const char *key, int64_t ms)
+{
+    if (ms == 0)
+        return;
+    json_key(w, key);
+    doc_put_time(w, ms);
 }
 
 void doc_put_texts(struct json_writer *w, const char *key, char *const *texts, size_t count)

@@ -22,6 +22,7 @@
 
 void doc_begin(struct json_writer *w, struct buf *out); // and opens the outermost object
 void doc_put_time(struct json_writer *w, int64_t ms);   // as marathon_time formats it
+void show_time(struct json_writer *w, const char *key, int64_t ms); // writes nothing if `ms` is 0
 // Writes a key and an array of strings. A NULL item becomes null.
 void doc_put_texts(struct json_writer *w, const char *key, char *const *texts, size_t count);
 char *doc_print(const struct json_tree *tree); // the caller frees it; NULL for a JSON null

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Label selectors, for ?label= of /v2/apps. A backslash escapes the next character.
+// A backslash escapes the next character.
+
+#include "marathon/definition/selector.h"
 
 #include <errno.h>
 #include <string.h>
 
-#include "marathon/internal.h"
+#include "marathon/definition/definition.h"
 
 static void skip_spaces(const char **at)
 {

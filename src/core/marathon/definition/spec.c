@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/timer.h"
 #include "marathon/definition/pod.h"
 #include "marathon/definition/rollout.h"
 #include "marathon/definition/volume.h"

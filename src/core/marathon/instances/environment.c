@@ -5,7 +5,8 @@
 #include <string.h>
 
 #include "marathon/definition/secret.h"
-#include "marathon/jobs/job.h"
+#include "marathon/instances/owner.h"
+#include "marathon/instances/task.h"
 
 enum { LABEL_NAME_MAX = 493, LABEL_VALUE_MAX = 512 }; // longer ones are left out
 
@@ -16,10 +17,20 @@ struct variables {
     struct map secrets; // name -> the name of its secret; not in `found`
 };
 
-static void set(struct variables *v, const char *name, const char *value)
+void variables_set(struct variables *v, const char *name, const char *value)
 {
     map_put(&v->found, name, arena_strdup(v->arena, value));
     map_remove(&v->secrets, name);
+}
+
+void variables_set_count(struct variables *v, const char *name, int64_t count)
+{
+    variables_set(v, name, arena_printf(v->arena, "%lld", (long long)count));
+}
+
+void variables_set_amount(struct variables *v, const char *name, double amount)
+{
+    variables_set(v, name, doc_format(v->arena, amount));
 }
 
 // Sets the variables of a definition.
@@ -27,7 +38,7 @@ static void set_given(struct variables *v, Marathon__VariableEntry *const *given
 {
     for (size_t i = 0; i < count; i++) {
         if (given[i]->value->text != NULL) {
-            set(v, given[i]->key, given[i]->value->text);
+            variables_set(v, given[i]->key, given[i]->value->text);
         } else {
             map_remove(&v->found, given[i]->key);
             map_put(&v->secrets, given[i]->key, given[i]->value->secret);
@@ -47,28 +58,30 @@ static char *to_capitals(struct arena *arena, const char *text, bool all)
     return capitals;
 }
 
-static void set_ports(struct variables *v, const struct instance *i)
+static void set_ports(struct variables *v, const struct launch *l)
 {
-    const struct spec *spec = &i->app->spec;
+    const struct spec *spec = &l->version->spec;
     AUTO_BUF struct buf all = BUF_INIT;
     struct arena *arena = v->arena;
-    for (size_t at = 0; at < spec->port_count && at < i->port_count; at++) {
+    for (size_t at = 0; at < spec->port_count && at < l->instance->port_count; at++) {
         const struct spec_port *port = &spec->ports[at];
-        int32_t number = i->ports[at] > 0 ? i->ports[at] : port->container_port;
+        int32_t number = l->instance->ports[at] > 0 ? l->instance->ports[at] : port->container_port;
         int32_t known = spec->mode == NETWORK_HOST ? port->service_port : port->container_port;
         const char *value = arena_printf(arena, "%d", number);
         if (at == 0)
-            set(v, arena_printf(arena, "%sPORT", v->prefix), value);
-        set(v, arena_printf(arena, "%sPORT%zu", v->prefix, at), value);
-        set(v, arena_printf(arena, "%sPORT_%d", v->prefix, known > 0 ? known : number), value);
+            variables_set(v, arena_printf(arena, "%sPORT", v->prefix), value);
+        variables_set(v, arena_printf(arena, "%sPORT%zu", v->prefix, at), value);
+        variables_set(v, arena_printf(arena, "%sPORT_%d", v->prefix, known > 0 ? known : number),
+                      value);
         if (port->name != NULL)
-            set(v,
+            variables_set(
+                v,
                 arena_printf(arena, "%sPORT_%s", v->prefix, to_capitals(arena, port->name, false)),
                 value);
         buf_printf(&all, "%s%s", at > 0 ? "," : "", value);
     }
     if (all.size > 0)
-        set(v, arena_printf(arena, "%sPORTS", v->prefix), all.data);
+        variables_set(v, arena_printf(arena, "%sPORTS", v->prefix), all.data);
 }
 
 static void set_labels(struct variables *v, Marathon__TextEntry *const *labels, size_t count,
@@ -79,44 +92,32 @@ static void set_labels(struct variables *v, Marathon__TextEntry *const *labels, 
         if (strlen(label->key) >= LABEL_NAME_MAX || strlen(label->value) >= LABEL_VALUE_MAX)
             continue;
         const char *name = to_capitals(v->arena, label->key, true);
-        set(v, arena_printf(v->arena, "MARATHON_APP_LABEL_%s", name), label->value);
+        variables_set(v, arena_printf(v->arena, "MARATHON_APP_LABEL_%s", name), label->value);
         buf_printf(names, "%s%s", names->size > 0 ? " " : "", name);
     }
-    set(v, "MARATHON_APP_LABELS", names->size > 0 ? names->data : "");
+    variables_set(v, "MARATHON_APP_LABELS", names->size > 0 ? names->data : "");
 }
 
-static void set_own(struct variables *v, const struct instance *i, const char *task_id)
+static void set_own(struct variables *v, const struct launch *l, const char *task_id)
 {
-    const Marathon__App *app = i->app->definition;
+    const Marathon__App *app = l->version->definition;
     const Marathon__Docker *docker = WIRE_GET(app->container, docker);
     AUTO_BUF struct buf labels = BUF_INIT;
     char time[TIME_TEXT_SIZE];
-    set(v, "MESOS_TASK_ID", task_id);
-    set(v, "MARATHON_APP_ID", i->app->id);
-    set(v, "MARATHON_APP_VERSION", marathon_time(i->version, time));
+    variables_set(v, "MESOS_TASK_ID", task_id);
+    variables_set(v, "MARATHON_APP_ID", l->instance->app->id);
+    variables_set(v, "MARATHON_APP_VERSION", marathon_time(l->instance->version, time));
     if (doc_filled(WIRE_GET(docker, image)) != NULL)
-        set(v, "MARATHON_APP_DOCKER_IMAGE", docker->image);
-    set(v, "MARATHON_APP_RESOURCE_CPUS", doc_format(v->arena, app->cpus));
-    set(v, "MARATHON_APP_RESOURCE_MEM", doc_format(v->arena, app->mem));
-    set(v, "MARATHON_APP_RESOURCE_DISK", doc_format(v->arena, app->disk));
-    set(v, "MARATHON_APP_RESOURCE_GPUS", arena_printf(v->arena, "%lld", (long long)app->gpus));
-    set(v, "MARATHON_APP_ENFORCE_GROUP_ROLE",
-        group_enforces_role(i->marathon, i->app->id) ? "TRUE" : "FALSE");
+        variables_set(v, "MARATHON_APP_DOCKER_IMAGE", docker->image);
+    variables_set_amount(v, "MARATHON_APP_RESOURCE_CPUS", app->cpus);
+    variables_set_amount(v, "MARATHON_APP_RESOURCE_MEM", app->mem);
+    variables_set_amount(v, "MARATHON_APP_RESOURCE_DISK", app->disk);
+    variables_set_count(v, "MARATHON_APP_RESOURCE_GPUS", app->gpus);
+    variables_set(v, "MARATHON_APP_ENFORCE_GROUP_ROLE",
+                  definition_enforces_role(&l->instance->marathon->rules, l->instance->app->id)
+                      ? "TRUE"
+                      : "FALSE");
     set_labels(v, app->labels, app->n_labels, &labels);
-}
-
-// Sets the variables that Chronos gives to a job's task.
-static void set_run(struct variables *v, const struct job_run *run)
-{
-    const Marathon__Run *given = run->job->definition->run;
-    const char *owner = run->job->definition->owner;
-    set(v, "CHRONOS_JOB_NAME", run->job->id);
-    set(v, "CHRONOS_JOB_OWNER", owner != NULL ? owner : "");
-    set(v, "CHRONOS_JOB_RUN_TIME", arena_printf(v->arena, "%lld", (long long)run->created_at));
-    set(v, "CHRONOS_JOB_RUN_ATTEMPT", arena_printf(v->arena, "%lld", (long long)run->failures));
-    set(v, "CHRONOS_RESOURCE_CPU", doc_format(v->arena, given->cpus));
-    set(v, "CHRONOS_RESOURCE_MEM", doc_format(v->arena, given->mem));
-    set(v, "CHRONOS_RESOURCE_DISK", doc_format(v->arena, given->disk));
 }
 
 static Mesos__V1__Environment__Variable *add_variable(Mesos__V1__Environment *to, const char *name,
@@ -147,44 +148,47 @@ static Mesos__V1__Environment *make(struct variables *v, const Marathon__App *de
     return environment;
 }
 
-Mesos__V1__Environment *task_environment(const struct marathon *m, const struct instance *i,
-                                         const char *task_id, struct arena *arena)
+Mesos__V1__Environment *task_environment(const struct launch *l, const char *task_id,
+                                         struct arena *arena)
 {
     struct variables v = {
         .arena = arena,
-        .prefix = m->options.env_prefix != NULL ? m->options.env_prefix : "",
+        .prefix = l->instance->marathon->options.env_prefix != NULL
+                      ? l->instance->marathon->options.env_prefix
+                      : "",
     };
-    set(&v, arena_printf(arena, "%sHOST", v.prefix), i->host);
-    set_ports(&v, i);
-    set_own(&v, i, task_id);
-    if (i->app->job_run != NULL)
-        set_run(&v, i->app->job_run);
-    set_given(&v, i->app->definition->env, i->app->definition->n_env);
-    return make(&v, i->app->definition);
+    variables_set(&v, arena_printf(arena, "%sHOST", v.prefix), l->instance->host);
+    set_ports(&v, l);
+    set_own(&v, l, task_id);
+    if (l->instance->app->owner->set_variables != NULL)
+        l->instance->app->owner->set_variables(l->instance, &v);
+    set_given(&v, l->version->definition->env, l->version->definition->n_env);
+    return make(&v, l->version->definition);
 }
 
 // ---- pods ----
 
 // Every container gets the endpoints of the whole pod.
-static void set_endpoints(struct variables *v, const struct instance *i)
+static void set_endpoints(struct variables *v, const struct launch *l)
 {
-    const struct spec *spec = &i->app->spec;
+    const struct spec *spec = &l->version->spec;
     struct arena *arena = v->arena;
-    for (size_t at = 0; at < spec->port_count && at < i->port_count; at++) {
+    for (size_t at = 0; at < spec->port_count && at < l->instance->port_count; at++) {
         const char *name = to_capitals(arena, spec->ports[at].name, true);
         int32_t inner = spec->ports[at].container_port;
-        set(v, arena_printf(arena, "%sENDPOINT_%s", v->prefix, name),
-            arena_printf(arena, "%d", spec->mode == NETWORK_HOST ? i->ports[at] : inner));
-        if (i->ports[at] > 0)
-            set(v, arena_printf(arena, "%sEP_HOST_%s", v->prefix, name),
-                arena_printf(arena, "%d", i->ports[at]));
+        variables_set(
+            v, arena_printf(arena, "%sENDPOINT_%s", v->prefix, name),
+            arena_printf(arena, "%d", spec->mode == NETWORK_HOST ? l->instance->ports[at] : inner));
+        if (l->instance->ports[at] > 0)
+            variables_set(v, arena_printf(arena, "%sEP_HOST_%s", v->prefix, name),
+                          arena_printf(arena, "%d", l->instance->ports[at]));
         if (inner > 0)
-            set(v, arena_printf(arena, "%sEP_CONTAINER_%s", v->prefix, name),
-                arena_printf(arena, "%d", inner));
+            variables_set(v, arena_printf(arena, "%sEP_CONTAINER_%s", v->prefix, name),
+                          arena_printf(arena, "%d", inner));
     }
 }
 
-Mesos__V1__Environment *task_pod_environment(const struct marathon *m, const struct instance *i,
+Mesos__V1__Environment *task_pod_environment(const struct launch *l,
                                              const Marathon__PodContainer *container,
                                              const char *task_id, const char *executor_id,
                                              struct arena *arena)
@@ -194,24 +198,25 @@ Mesos__V1__Environment *task_pod_environment(const struct marathon *m, const str
     char time[TIME_TEXT_SIZE];
     struct variables v = {
         .arena = arena,
-        .prefix = m->options.env_prefix != NULL ? m->options.env_prefix : "",
+        .prefix = l->instance->marathon->options.env_prefix != NULL
+                      ? l->instance->marathon->options.env_prefix
+                      : "",
     };
-    set_given(&v, i->app->definition->env, i->app->definition->n_env);
+    set_given(&v, l->version->definition->env, l->version->definition->n_env);
     set_given(&v, container->environment, container->n_environment);
     // In a pod, unlike in an app, the generated variables override the user's.
-    set(&v, "HOST", i->host);
-    set(&v, "MESOS_TASK_ID", task_id);
-    set(&v, "MESOS_EXECUTOR_ID", executor_id);
-    set(&v, "MARATHON_APP_ID", i->app->id);
-    set(&v, "MARATHON_APP_VERSION", marathon_time(i->version, time));
-    set(&v, "MARATHON_CONTAINER_ID", container->name);
-    set(&v, "MARATHON_CONTAINER_RESOURCE_CPUS", doc_format(arena, resources->cpus));
-    set(&v, "MARATHON_CONTAINER_RESOURCE_MEM", doc_format(arena, resources->mem));
-    set(&v, "MARATHON_CONTAINER_RESOURCE_DISK", doc_format(arena, resources->disk));
-    set(&v, "MARATHON_CONTAINER_RESOURCE_GPUS",
-        arena_printf(arena, "%lld", (long long)resources->gpus));
-    set_labels(&v, i->app->definition->labels, i->app->definition->n_labels, &labels);
+    variables_set(&v, "HOST", l->instance->host);
+    variables_set(&v, "MESOS_TASK_ID", task_id);
+    variables_set(&v, "MESOS_EXECUTOR_ID", executor_id);
+    variables_set(&v, "MARATHON_APP_ID", l->instance->app->id);
+    variables_set(&v, "MARATHON_APP_VERSION", marathon_time(l->instance->version, time));
+    variables_set(&v, "MARATHON_CONTAINER_ID", container->name);
+    variables_set_amount(&v, "MARATHON_CONTAINER_RESOURCE_CPUS", resources->cpus);
+    variables_set_amount(&v, "MARATHON_CONTAINER_RESOURCE_MEM", resources->mem);
+    variables_set_amount(&v, "MARATHON_CONTAINER_RESOURCE_DISK", resources->disk);
+    variables_set_count(&v, "MARATHON_CONTAINER_RESOURCE_GPUS", resources->gpus);
+    set_labels(&v, l->version->definition->labels, l->version->definition->n_labels, &labels);
     set_labels(&v, container->labels, container->n_labels, &labels);
-    set_endpoints(&v, i);
-    return make(&v, i->app->definition);
+    set_endpoints(&v, l);
+    return make(&v, l->version->definition);
 }

@@ -6,9 +6,7 @@
 
 #pragma once
 
-#include "marathon/internal.h"
+#include "marathon/state/state.h"
 
 void freed_add(struct marathon *m, const char *id);
 bool freed_has(const struct marathon *m, const char *id);
-char *freed_store(const struct marathon *m, const char *id); // the caller frees it; NULL: not there
-void freed_read(struct marathon *m, const char *id, const struct json_tree *json);

@@ -1,18 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Tracks the health of instances. The service itself runs HTTP, HTTPS and TCP checks; an app may
-// have several. The task's executor runs at most one check of the other protocols (check.h). An
-// instance is healthy when all its checks pass.
+// have several. The task's executor runs at most one check of the other protocols (task_checks.c).
+// An instance is healthy when all its checks pass.
 //
 // A task has the checks of the definition that it was launched with. Results are not stored: after
 // a restart the checks run again.
 
+#include "marathon/instances/health.h"
+
 #include <stdio.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "marathon/definition/check.h"
-#include "marathon/internal.h"
+#include "marathon/instances/fleet.h"
+#include "marathon/state/event.h"
 
 // A probe's id is "<instance>#<incarnation>/<index of the check>".
 #define QUESTION_MARK '#'
@@ -29,6 +31,18 @@ struct health_check {
     int64_t grace_ms;
     int64_t failures_max; // in a row; 0: failures never kill the task
     const char *shown;    // as JSON, for events
+};
+
+// The results of one health check for one task.
+struct check_state {
+    struct instance *instance;
+    struct timer timer; // for the next probe, if the service runs the check
+    bool is_asked;      // a probe is in flight
+    bool is_unheard;    // the task predates our start, and has no result yet
+    enum health health;
+    uint32_t failures; // in a row
+    int64_t first_success, last_success, last_failure;
+    char *cause; // of the last failure; NULL: not known
 };
 
 struct health_plan {
@@ -111,22 +125,22 @@ static void take_plan(struct instance *i, struct health_plan *plan)
     }
 }
 
-void health_begin(struct instance *i)
+void health_begin(struct instance *i, const struct version *version)
 {
     health_clear(i);
-    take_plan(i, i->app->health);
+    take_plan(i, version->health);
 }
 
 // Many instances may share a former version, so the last plan that was read is cached.
 static struct health_plan *find_plan(const struct instance *i)
 {
     struct app *app = i->app;
-    if (i->configured_at == app->configured_at)
-        return app->health;
-    const struct app_version *kept = app_version_at(app, i->version); // a scaling may be gone
+    if (i->configured_at == app->current.configured_at)
+        return app->current.health;
+    const struct kept_version *kept = app_version_at(app, i->version); // a scaling may be gone
     if (kept == NULL)
         return NULL;
-    int64_t version = kept->version;
+    int64_t version = kept->time;
     if (app->old_health == NULL || app->old_health->version != version) {
         AUTO_ARENA struct arena *arena = arena_new(0, 0);
         app->old_health = health_plan_drop(app->old_health);
@@ -170,12 +184,12 @@ static void sum_up(struct marathon *m, struct instance *i)
             health = HEALTH_UNKNOWN;
     }
     if (i->is_unheard && !is_unheard)
-        marathon_touch(m, i->app);
+        app_touch(i->app);
     i->is_unheard = is_unheard;
     if (i->health == health)
         return;
     i->health = health;
-    marathon_touch(m, i->app);
+    app_touch(i->app);
     event_health(m, i);
 }
 
@@ -240,7 +254,7 @@ static void aim(const struct instance *i, const struct health_check *check,
 {
     int32_t mapped = check->index < i->port_count ? i->ports[check->index] : 0;
     bool is_inside = i->address_count > 0 && (check->port != 0 || mapped <= 0) &&
-                     i->app->spec.mode == NETWORK_CONTAINER;
+                     i->app->current.spec.mode == NETWORK_CONTAINER;
     probe->host = i->host;
     probe->agent_ip = i->agent_ip;
     for (size_t at = 0; is_inside && at < i->address_count; at++)
@@ -335,7 +349,7 @@ bool health_take_answer(struct marathon *m, const char *id, int status, const ch
     size_t at;
     if (mark == NULL)
         return false;
-    struct instance *i = map_get_n(&m->instances, id, (size_t)(mark - id));
+    struct instance *i = map_get_n(&m->fleet->instances, id, (size_t)(mark - id));
     if (i == NULL || sscanf(mark + 1, "%u/%zu", &incarnation, &at) != 2 ||
         i->incarnation != incarnation || i->plan == NULL || at >= i->plan->count)
         return true; // its task has ended meanwhile
@@ -389,19 +403,19 @@ void show_health(const struct instance *i, struct json_writer *w)
 void event_checks(struct marathon *m, const struct app *app, bool had_some)
 {
     struct event e;
-    if (!m->effects.is_heard(m->ctx) || app->spec.is_pod)
+    if (!m->effects.is_heard(m->ctx) || app->current.spec.is_pod)
         return;
     if (had_some) {
         event_open(m, &e, "remove_health_check_event");
         JSON_KEY_STRING(&e.w, "appId", app->id);
         event_close(&e);
     }
-    for (size_t at = 0; app->health != NULL && at < app->health->count; at++) {
-        const char *shown = app->health->checks[at].shown;
+    for (size_t at = 0; app->current.health != NULL && at < app->current.health->count; at++) {
+        const char *shown = app->current.health->checks[at].shown;
         event_open(m, &e, "add_health_check_event");
         JSON_KEY_STRING(&e.w, "appId", app->id);
         DOC_KEY_RAW(&e.w, "healthCheck", shown);
-        DOC_KEY_TIME(&e.w, "version", app->version);
+        DOC_KEY_TIME(&e.w, "version", app->current.time);
         event_close(&e);
     }
 }

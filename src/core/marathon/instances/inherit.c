@@ -2,18 +2,15 @@
 
 #include "marathon/instances/inherit.h"
 
-#include <math.h>
-
 #include "base/log.h"
-#include "base/mem.h"
 #include "marathon/definition/id.h"
-#include "marathon/runs/run.h"
+#include "marathon/instances/fleet.h"
+#include "marathon/instances/instances.h"
+#include "marathon/instances/queue.h"
 
 #define RETURN_NS (900 * NS_PER_S) // agents may return with more tasks for this long
 #define ANSWER_NS (2 * NS_PER_S)   // launches wait this long for the first reconciliation
 #define VOLUME_NS (30 * NS_PER_S)  // an app waits this long for offers of its former volumes
-
-#define RUNS RUN_TASK_PREFIX // stands for an app's id, for the tasks of all submitted runs
 
 enum { MISSED_MAX = 6 }; // a task is gone after this many reconciliations without it
 
@@ -27,7 +24,7 @@ struct inheritance {
     struct marathon *marathon;
     bool has_tasks;        // unknown tasks count as inherited
     int64_t subscribed_at; // monotonic
-    struct map apps;       // app id -> a map: task id -> struct inherited_task
+    struct map apps;       // see find_key -> a map: task id -> struct inherited_task
     struct timer timer;    // asks for offers when a wait is over
 };
 
@@ -36,7 +33,7 @@ struct inheritance {
 static void on_timer(struct timer *timer, struct instant now)
 {
     (void)now;
-    CONTAINER_OF(timer, struct inheritance, timer)->marathon->wants_revival = true;
+    queue_want_offers(CONTAINER_OF(timer, struct inheritance, timer)->marathon);
 }
 
 static void revive_at(struct inheritance *in, int64_t deadline)
@@ -54,39 +51,34 @@ static void begin(struct marathon *m, bool has_tasks)
     m->inheritance->timer.run = on_timer;
 }
 
-void marathon_take_over(struct marathon *m, const char *framework_id, struct instant now)
+void inherit_begin(struct marathon *m)
 {
-    marathon_forget_framework(m, now);
-    mem_free(m->framework_id);
-    m->framework_id = mem_strdup(framework_id);
-    if (m->reserver == NULL) {
-        m->reserver = mem_strdup(framework_id);
-        marathon_keep(m, "reserver", "");
-    }
     begin(m, true);
-    marathon_keep(m, "inheritance", "");
+    marathon_keep(m, &stored_inheritance, "");
 }
 
-void marathon_hold_launches(struct marathon *m, bool is_held)
+static char *write_inheritance(const struct marathon *m, const char *id)
 {
-    if (m->holds_launches && !is_held && (!list_is_empty(&m->waiting) || runs_wait(m))) {
-        m->wants_revival = true;
-        timer_set(&m->timers, &m->revive_timer, m->now.mono);
-    }
-    m->holds_launches = is_held;
-}
-
-char *inherit_store(const struct marathon *m)
-{
+    (void)id;
     if (m->inheritance == NULL)
         return NULL;
     return mem_printf("{\"tasks\":%s}", m->inheritance->has_tasks ? "true" : "false");
 }
 
-void inherit_read(struct marathon *m, const struct json_tree *json)
+static int read_inheritance(struct marathon *m, const struct stored_record *record,
+                            struct error *err)
 {
-    begin(m, json_tree_is_true(json, "tasks"));
+    (void)err;
+    begin(m, json_tree_is_true(record->json, "tasks"));
+    return 0;
 }
+
+const struct stored_kind stored_inheritance = {
+    .prefix = "inheritance",
+    .id = STORED_ALONE,
+    .write = write_inheritance,
+    .read = read_inheritance,
+};
 
 static void free_task(struct inherited_task *task)
 {
@@ -115,7 +107,7 @@ void inherit_forget_tasks(struct marathon *m)
     if (m->inheritance == NULL)
         return;
     begin(m, false);
-    marathon_keep(m, "inheritance", "");
+    marathon_keep(m, &stored_inheritance, "");
 }
 
 void inherit_subscribed(struct marathon *m)
@@ -141,33 +133,46 @@ bool inherit_has_tasks(const struct marathon *m, const char *app_id)
 
 static void touch(struct marathon *m, const char *app_id)
 {
-    struct app *app = map_get(&m->apps, app_id);
+    struct app *app = fleet_find_app(m, app_id);
     if (app == NULL)
         return;
-    deployment_note_inherited(app);
-    marathon_touch(m, app);
+    if (app->owner->note_inherited != NULL)
+        app->owner->note_inherited(app);
+    app_touch(app);
 }
 
-// Returns the key of an inherited task's owner: its app's id, or RUNS. Returns NULL for a task that
-// this state has launched.
-static const char *find_owner(const struct marathon *m, const char *task_id, struct arena *arena)
+// Returns the owner whose `task_prefix` the id has, or NULL.
+static const struct owner *find_by_prefix(const struct marathon *m, const char *task_id)
 {
-    const char *instance_id;
-    if (text_starts_with(task_id, RUN_TASK_PREFIX))
-        return run_has_launched(m, task_id) ? NULL : RUNS;
-    const char *app_id = id_of_task(arena, task_id, &instance_id);
-    return app_id != NULL && !map_has(&m->instances, instance_id) ? app_id : NULL;
+    OWNERS_FOREACH (m, owner)
+        if (owner->task_prefix != NULL && text_starts_with(task_id, owner->task_prefix))
+            return owner;
+    return NULL;
 }
 
-static void warn_of_owner(const struct marathon *m, const char *owner)
+// Returns the key that an inherited task is filed under: its app's id, or its owner's
+// `task_prefix`. Returns NULL for a task that this state has launched.
+static const char *find_key(const struct marathon *m, const char *task_id, struct arena *arena)
 {
-    if (strcmp(owner, RUNS) == 0)
-        log_warning("Submitted runs have tasks from before the state was lost; they keep running "
-                    "until they end, but are not listed");
-    else if (app_find(m, owner) == NULL)
+    const struct owner *owner = find_by_prefix(m, task_id);
+    if (owner != NULL)
+        return owner->has_launched(m, task_id) ? NULL : owner->task_prefix;
+    const char *instance_id, *app_id = id_of_task(arena, task_id, &instance_id);
+    return app_id != NULL && !map_has(&m->fleet->instances, instance_id) ? app_id : NULL;
+}
+
+static void warn_of_first_task(const struct marathon *m, const char *key)
+{
+    const struct owner *owner = find_by_prefix(m, key);
+    const struct app *app = fleet_find_app(m, key);
+    if (owner != NULL)
+        log_warning("%s have tasks from before the state was lost; they keep running until they "
+                    "end, but are not listed",
+                    owner->name);
+    else if (app == NULL || app->is_removed)
         log_warning("'%s' is not defined, but has tasks from before the state was lost; they "
                     "keep running until it is defined again",
-                    owner);
+                    key);
 }
 
 static void forget(struct marathon *m, const char *app_id, const char *task_id)
@@ -177,18 +182,18 @@ static void forget(struct marathon *m, const char *app_id, const char *task_id)
     if (task == NULL)
         return;
     free_task(task);
-    struct app *app = map_get(&m->apps, app_id);
+    struct app *app = fleet_find_app(m, app_id);
     if (app == NULL)
         return;
     app->volumes_due_at = 0;
-    m->wants_revival = true;
-    marathon_touch(m, app);
+    queue_want_offers(m);
+    app_touch(app);
 }
 
 static void end_task(struct marathon *m, const char *task_id, struct inherited_task *task)
 {
     task->is_killed = true;
-    marathon_kill_task(m, task_id, task->agent_id);
+    status_kill_stray(m, task_id, task->agent_id);
 }
 
 bool inherit_reconcile(struct marathon *m)
@@ -206,7 +211,7 @@ bool inherit_reconcile(struct marathon *m)
     bool is_early = m->now.mono - in->subscribed_at < RETURN_NS;
     if (!is_early && count == 0) {
         in->has_tasks = false;
-        marathon_keep(m, "inheritance", "");
+        marathon_keep(m, &stored_inheritance, "");
     }
     return is_early;
 }
@@ -217,10 +222,12 @@ bool inherit_take_status(struct marathon *m, const Mesos__V1__TaskStatus *status
     if (in == NULL || !in->has_tasks)
         return false;
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    const char *task_id = status->task_id->value, *app_id = find_owner(m, task_id, arena);
+    const char *task_id = status->task_id->value, *app_id = find_key(m, task_id, arena);
     if (app_id == NULL)
         return false;
-    runs_skip_numbers(m, task_id);
+    const struct owner *owner = find_by_prefix(m, task_id);
+    if (owner != NULL)
+        owner->note_inherited_task(m, task_id);
     if (status->agent_id == NULL || (status->state != MESOS__V1__TASK_STATE__TASK_STAGING &&
                                      status->state != MESOS__V1__TASK_STATE__TASK_STARTING &&
                                      status->state != MESOS__V1__TASK_STATE__TASK_RUNNING &&
@@ -232,7 +239,7 @@ bool inherit_take_status(struct marathon *m, const Mesos__V1__TaskStatus *status
     if (tasks == NULL) {
         tasks = mem_zalloc(sizeof(*tasks));
         map_put(&in->apps, app_id, tasks);
-        warn_of_owner(m, app_id);
+        warn_of_first_task(m, app_id);
     }
     struct inherited_task *task = map_get(tasks, task_id);
     if (task == NULL) {
@@ -250,7 +257,7 @@ bool inherit_take_status(struct marathon *m, const Mesos__V1__TaskStatus *status
 void inherit_kill(struct marathon *m, const char *task_id)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    struct map *tasks = tasks_of(m, find_owner(m, task_id, arena));
+    struct map *tasks = tasks_of(m, find_key(m, task_id, arena));
     struct inherited_task *task = tasks != NULL ? map_get(tasks, task_id) : NULL;
     if (task != NULL)
         end_task(m, task_id, task);
@@ -258,28 +265,16 @@ void inherit_kill(struct marathon *m, const char *task_id)
 
 // ---- replacing them ----
 
-// Returns how many inherited tasks the app still needs. A task ends before its successor starts, so
-// at least one is missing at a time. Each container of a pod counts, which errs on the safe side.
-static size_t count_needed(const struct app *app)
+void inherit_keep_only(struct app *app, size_t needed)
 {
-    size_t wanted = app->spec.instances, ready = app_census(app).ready;
-    size_t low = (size_t)ceil((double)wanted * app->spec.minimum_health);
-    if (app->is_removed || app->spec.is_daemon || wanted == 0)
-        return 0;
-    low = low < wanted ? low : wanted - 1;
-    return low > ready ? low - ready : 0;
-}
-
-void inherit_settle(struct marathon *m, struct app *app)
-{
-    struct map *tasks = tasks_of(m, app->id);
-    if (tasks == NULL || (!app->is_removed && app_waits_for_step(app)))
-        return; // an app that waits for its step starts no successors yet
-    size_t needed = count_needed(app), kept = 0;
+    struct map *tasks = tasks_of(app->marathon, app->id);
+    size_t kept = 0;
+    if (tasks == NULL)
+        return;
     MAP_FOREACH (tasks, entry) {
         struct inherited_task *task = entry->value;
         if (!task->is_killed && ++kept > needed)
-            end_task(m, entry->key, task);
+            end_task(app->marathon, entry->key, task);
     }
 }
 
@@ -287,7 +282,7 @@ size_t inherit_room(const struct app *app)
 {
     struct marathon *m = app->marathon;
     struct inheritance *in = m->inheritance;
-    if (m->holds_launches)
+    if (m->fleet->holds_launches)
         return 0;
     if (in == NULL || !in->has_tasks)
         return SIZE_MAX;

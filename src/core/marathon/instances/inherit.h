@@ -7,25 +7,17 @@
 
 #pragma once
 
-#include "marathon/internal.h"
+#include "marathon/instances/app.h"
 
-// ---- storage and life cycle ----
-char *inherit_store(const struct marathon *m); // the caller frees it; NULL: nothing was taken over
-void inherit_read(struct marathon *m, const struct json_tree *json);
-void inherit_free(struct marathon *m);
-void inherit_forget_tasks(struct marathon *m); // the master has ended them all
+// ---- the framework ----
+void inherit_begin(struct marathon *m); // it has been taken over
 void inherit_subscribed(struct marathon *m);
-// Call at each reconciliation. Returns whether the next one should follow soon.
-bool inherit_reconcile(struct marathon *m);
+void inherit_forget_tasks(struct marathon *m); // the master has ended them all
 
 // ---- tasks ----
-// Takes the status of a task that belongs to no instance. Returns whether the task is inherited.
-bool inherit_take_status(struct marathon *m, const Mesos__V1__TaskStatus *status);
 bool inherit_has_tasks(const struct marathon *m, const char *app_id);
 void inherit_kill(struct marathon *m, const char *task_id); // does nothing for other tasks
-// Kills as many of the app's inherited tasks as its minimum health allows.
-void inherit_settle(struct marathon *m, struct app *app);
+// Kills the app's inherited tasks, but for `needed` of them. Each container of a pod counts.
+void inherit_keep_only(struct app *app, size_t needed);
 // Returns how many of the app's waiting instances may start without running twice.
 size_t inherit_room(const struct app *app);
-// Returns false while the app's former persistent volumes may still be offered.
-bool inherit_may_reserve(struct app *app);

@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 
+#include "marathon/instances/instance.h"
+
 #include <string.h>
 
 #include "base/check.h"
-#include "base/mem.h"
-#include "base/text.h"
-#include "marathon/adopt.h"
+#include "base/uuid.h"
 #include "marathon/definition/id.h"
-#include "marathon/definition/pod.h"
-#include "marathon/instances/reservation.h"
-#include "marathon/runs/run.h"
+#include "marathon/instances/fleet.h"
+#include "marathon/instances/pod_tasks.h"
+#include "marathon/instances/reservation_parts.h"
+#include "marathon/instances/task.h"
 
 #define KILL_AGAIN_NS (30 * NS_PER_S)
 #define APP_TASK "_app" // in a task id; a pod has the container's name there
@@ -30,27 +31,13 @@ struct instance *instance_new(struct marathon *m, struct app *app, const char *i
     list_prepend(&app->instances, &i->in_app);
     app->instance_count++;
     app->scheduled_count++; // it starts as SCHEDULED
-    CHECK(map_put(&m->instances, i->id, i) == NULL);
+    CHECK(map_put(&m->fleet->instances, i->id, i) == NULL);
     return i;
 }
 
-static void wait_for_offers(struct marathon *m, struct app *app)
+const struct map *instances_all(const struct marathon *m)
 {
-    if (list_is_empty(&app->waiting)) {
-        list_append(&m->waiting, &app->waiting);
-        app->waiting_since = marathon_now_ms(m);
-        memset(app->offers, 0, sizeof(app->offers));
-        memset(app->last_offers, 0, sizeof(app->last_offers));
-        unused_clear(app);
-        app->last_unused_at = app->last_used_at = 0;
-    }
-    m->wants_revival = true;
-}
-
-static void wait_no_more(struct app *app)
-{
-    list_remove(&app->waiting);
-    unused_clear(app);
+    return &m->fleet->instances;
 }
 
 const char *instance_draw_id(const struct app *app, struct arena *arena)
@@ -61,15 +48,20 @@ const char *instance_draw_id(const struct app *app, struct arena *arena)
     return arena_printf(arena, "%s.instance-%s", id_join(arena, app->id, '_'), text);
 }
 
-struct instance *instance_add(struct marathon *m, struct app *app)
+struct instance *instance_add_as(struct app *app, const struct version *version)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    struct instance *i = instance_new(m, app, instance_draw_id(app, arena));
-    wait_for_offers(m, app);
-    marathon_keep(m, "instance", i->id);
-    marathon_touch(m, app);
-    event_instance_changed(m, i, "Scheduled");
+    struct instance *i = instance_new(app->marathon, app, instance_draw_id(app, arena));
+    queue_enter(app);
+    instance_keep(i);
+    app_touch(app);
+    event_instance_added(app->marathon, i, version->time);
     return i;
+}
+
+struct instance *instance_add(struct app *app)
+{
+    return instance_add_as(app, &app->current);
 }
 
 // Moves the instance behind the SCHEDULED ones.
@@ -79,12 +71,11 @@ static void put_last(struct instance *i)
     list_append(&i->app->instances, &i->in_app);
 }
 
-// Registers an instance from the store. The caller has set its members.
 void instance_restore(struct marathon *m, struct instance *i, enum instance_state state)
 {
     i->app->stopping_count += i->is_stopping;
     if (state == INSTANCE_SCHEDULED) {
-        wait_for_offers(m, i->app);
+        queue_enter(i->app);
         return;
     }
     put_last(i);
@@ -128,20 +119,17 @@ void instance_remove(struct marathon *m, struct instance *i)
 {
     struct app *app = i->app;
     if (i->state == INSTANCE_SCHEDULED && --app->scheduled_count == 0)
-        wait_no_more(app);
+        queue_leave(app);
     app->instance_count--;
     app->stopping_count -= i->is_stopping;
     app->inactive_count -= i->state == INSTANCE_INACTIVE;
     list_remove(&i->in_app);
     list_remove(&i->ranks);
     timer_cancel(&m->timers, &i->timer);
-    map_remove(&m->instances, i->id);
-    marathon_keep(m, "instance", i->id);
-    marathon_touch(m, app);
-    // A waiting app may fit into the freed room. One revival serves any number of removals.
-    m->wants_revival = m->wants_revival || runs_need_all_offers(m);
-    for (struct list *at = m->waiting.next; at != &m->waiting && !m->wants_revival; at = at->next)
-        m->wants_revival = !daemon_is_complete(LIST_ENTRY(at, struct app, waiting));
+    map_remove(&m->fleet->instances, i->id);
+    instance_keep(i);
+    app_touch(app);
+    queue_note_freed_room(m);
     reservation_leave(i);
     instance_clear_task(i);
     mem_free(i->id);
@@ -181,7 +169,7 @@ void instance_set_state(struct marathon *m, struct instance *i, enum instance_st
     if (i->state == state)
         return;
     if (i->state == INSTANCE_SCHEDULED && --app->scheduled_count == 0)
-        wait_no_more(app);
+        queue_leave(app);
     if (i->state == INSTANCE_SCHEDULED)
         put_last(i);
     app->inactive_count += (state == INSTANCE_INACTIVE) - (i->state == INSTANCE_INACTIVE);
@@ -190,15 +178,27 @@ void instance_set_state(struct marathon *m, struct instance *i, enum instance_st
         list_remove(&i->in_app);
         list_prepend(&app->instances, &i->in_app);
         app->scheduled_count++;
-        wait_for_offers(m, app);
+        queue_enter(app);
     }
     instance_set_timer(m, i);
     health_follow(m, i);
-    marathon_keep(m, "instance", i->id);
-    marathon_touch(m, app);
+    instance_keep(i);
+    app_touch(app);
     event_instance_changed(m, i, instance_condition(i));
-    if (app->run != NULL)
-        run_note_state(i);
+    if (app->owner->take_state != NULL)
+        app->owner->take_state(i);
+}
+
+void instance_start_again(struct instance *i)
+{
+    instance_clear_task(i);
+    instance_set_state(i->marathon, i, INSTANCE_SCHEDULED);
+}
+
+void instance_set_inactive(struct instance *i)
+{
+    i->unreachable_at = marathon_now_ms(i->marathon);
+    instance_set_state(i->marathon, i, INSTANCE_INACTIVE);
 }
 
 bool instance_is_alive(const struct instance *i)
@@ -212,43 +212,47 @@ bool instance_is_ready(const struct instance *i)
            i->readiness != READINESS_PENDING && (!i->has_check || i->health == HEALTH_GOOD);
 }
 
-int64_t instance_trial_left_ms(const struct instance *i)
+bool instance_differs(const struct instance *i, const struct version *version)
 {
-    const struct marathon *m = i->marathon;
-    if (i->app->plan != PLAN_RESTART || i->started_at == 0 || instance_is_outdated(i))
-        return 0;
-    int64_t age = marathon_now_ms(m) - i->started_at;
-    if (age < 0)
-        return 0; // the clock was set back
-    int64_t trial = rollout_trial_ms(i->app->definition, m->options.trial_ns / NS_PER_MS);
-    return age < trial ? trial - age : 0;
+    return i->state != INSTANCE_SCHEDULED && i->configured_at != version->configured_at;
 }
 
 bool instance_is_outdated(const struct instance *i)
 {
-    return i->state != INSTANCE_SCHEDULED && i->configured_at != i->app->configured_at;
-}
-
-bool instance_is_abandoned(const struct instance *i)
-{
-    const struct former *former = i->app->former;
-    return former != NULL && instance_is_outdated(i) && i->configured_at > former->configured_at;
+    return instance_differs(i, &i->app->current);
 }
 
 // ---- tasks ----
 
+bool instance_has_old_id(const struct instance *i)
+{
+    return i->incarnation == 0 && i->state != INSTANCE_SCHEDULED;
+}
+
 void instance_put_task_id(const struct instance *i, struct buf *out)
 {
-    if (adopt_has_old_id(i))
+    if (instance_has_old_id(i))
         buf_puts(out, i->id);
     else
         buf_printf(out, "%s." APP_TASK ".%u", i->id, i->incarnation);
 }
 
+static struct instance *find_by_old_id(const struct marathon *m, const char *task_id)
+{
+    if (m->inheritance == NULL)
+        return NULL;
+    const char *dot = strrchr(task_id, '.');
+    struct instance *i = map_get(&m->fleet->instances, task_id);
+    if (i != NULL)
+        return instance_has_old_id(i) && i->task_count == 0 ? i : NULL;
+    i = dot != NULL ? map_get_n(&m->fleet->instances, task_id, (size_t)(dot - task_id)) : NULL;
+    return i != NULL && instance_has_old_id(i) && pod_find_task(i, task_id) != NULL ? i : NULL;
+}
+
 struct instance *instance_of_task(const struct marathon *m, const char *task_id,
                                   uint32_t *ret_incarnation)
 {
-    struct instance *old = adopt_find_old(m, task_id);
+    struct instance *old = find_by_old_id(m, task_id);
     if (old != NULL) {
         *ret_incarnation = 0;
         return old;
@@ -258,7 +262,7 @@ struct instance *instance_of_task(const struct marathon *m, const char *task_id,
     uint64_t number;
     if (name == NULL || text_parse_u64(last + 1, &number, NULL) < 0)
         return NULL;
-    struct instance *i = map_get_n(&m->instances, task_id, (size_t)(name - task_id));
+    struct instance *i = map_get_n(&m->fleet->instances, task_id, (size_t)(name - task_id));
     bool is_apps = (size_t)(last - name) == sizeof("." APP_TASK) - 1 &&
                    strncmp(name, "." APP_TASK, sizeof("." APP_TASK) - 1) == 0;
     if (i == NULL || (i->task_count > 0 ? pod_find_task(i, task_id) == NULL : !is_apps))
@@ -291,8 +295,8 @@ static void send_kill(struct marathon *m, const struct instance *i)
     kill.task_id = &task_id;
     kill.agent_id = &agent_id;
     // Mesos' executors count the grace period from the first kill.
-    int64_t grace_ms = i->app->definition->task_kill_grace_period_seconds * 1000;
-    if (i->due_at != 0 && (i->due_at - i->killed_at < grace_ms || i->app->run != NULL))
+    int64_t grace_ms = i->app->current.definition->task_kill_grace_period_seconds * 1000;
+    if (i->due_at != 0 && (i->due_at - i->killed_at < grace_ms || i->app->owner->extends_grace))
         kill.kill_policy = task_kill_policy((i->due_at - i->killed_at) * NS_PER_MS, arena);
     call.kill = &kill;
     for (size_t at = 0; (task_id.value = instance_next_task_id(i, &at, arena)) != NULL;)
@@ -320,8 +324,8 @@ void instance_kill(struct marathon *m, struct instance *i, bool for_good)
         return;
     i->app->stopping_count += for_good && !i->is_stopping;
     i->is_stopping = i->is_stopping || for_good;
-    marathon_keep(m, "instance", i->id);
-    marathon_touch(m, i->app);
+    instance_keep(i);
+    app_touch(i->app);
     if (i->is_killing)
         return;
     i->is_killing = true;
@@ -345,7 +349,7 @@ void instance_hurry(struct marathon *m, struct instance *i, int64_t within_ms)
 {
     bool was_killing = i->is_killing;
     i->due_at = marathon_now_ms(m) + within_ms;
-    marathon_keep(m, "instance", i->id);
+    instance_keep(i);
     if (was_killing)
         instance_kill_again(m, i);
     instance_kill(m, i, true);
@@ -353,21 +357,17 @@ void instance_hurry(struct marathon *m, struct instance *i, int64_t within_ms)
 
 void instance_forget_task(struct marathon *m, struct instance *i)
 {
-    if (i->is_stopping) {
+    if (i->is_stopping)
         instance_remove(m, i);
-    } else if ((i->app->job_run != NULL || i->app->run != NULL) && i->state != INSTANCE_SCHEDULED) {
-        job_run_forget_task(m, i);
-    } else if (i->state != INSTANCE_SCHEDULED) {
-        instance_clear_task(i);
-        instance_set_state(m, i, INSTANCE_SCHEDULED);
-    }
+    else if (i->state != INSTANCE_SCHEDULED)
+        i->app->owner->lose_task(i);
 }
 
 // ---- time ----
 
 void instance_set_timer(struct marathon *m, struct instance *i)
 {
-    const struct spec *spec = &i->app->spec;
+    const struct spec *spec = &i->app->current.spec;
     int64_t after = INT64_MAX;
     if (i->state == INSTANCE_UNREACHABLE || i->state == INSTANCE_INACTIVE) {
         int64_t limit = i->state == INSTANCE_UNREACHABLE ? spec->inactive_ns : spec->expunge_ns;
@@ -379,7 +379,7 @@ void instance_set_timer(struct marathon *m, struct instance *i)
     } else if (i->state >= INSTANCE_PROVISIONED && i->state <= INSTANCE_STARTING) {
         after = m->options.launch_timeout_ns;
     } else if (i->state == INSTANCE_RUNNING && i->readiness == READINESS_PENDING) {
-        after = 0; // instance_probe sets the later times
+        after = 0; // readiness_probe sets the later times
     }
     if (after == INT64_MAX)
         timer_cancel(&m->timers, &i->timer);
@@ -400,7 +400,7 @@ static void on_timer(struct timer *timer, struct instant now)
     } else if (i->is_killing) {
         instance_kill_again(m, i);
     } else if (i->state == INSTANCE_RUNNING) {
-        instance_probe(m, i);
+        readiness_probe(m, i);
     } else if (i->state != INSTANCE_SCHEDULED) {
         // The launch has timed out. Another agent may do better.
         instance_kill(m, i, false);

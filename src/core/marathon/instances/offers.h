@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The offers of a round, and the steps of placing an instance. offers.c places apps with them, and
-// run_place.c submitted runs.
+// The master's offers. One round shows the same offers to all waiting apps, and may take several
+// steps. Owners with a queue of their own then get what is left. At last, each offer is accepted,
+// or declined for a long time; REVIVE brings it back when there is something new to place
+// (queue.h).
 
 #pragma once
 
-#include "marathon/internal.h"
+#include "marathon/instances/app.h"
+#include "marathon/state/state.h"
 #include "model/resources.h"
 
 struct port_range {
@@ -34,26 +37,20 @@ struct offer {
     enum why why;
 };
 
-// The state while one app is being placed.
-struct placing {
-    struct marathon *marathon;
-    struct app *app;
-    struct tally *tallies; // one per constraint
-    bool may_allow_again;  // GROUP_BY may later allow an agent that it has refused
-    bool has_old;          // the tallies count instances that are outdated or stopping
-    bool is_refused;       // a launch was too large, and the next would be too
-    size_t looks;
-};
+// ---- the master's events ----
+void offers_take(struct marathon *m, const Mesos__V1__Scheduler__Event__Offers *offers);
+void offers_rescind(struct marathon *m, const char *offer_id);
+void offers_drop(struct marathon *m); // all of them, without an answer
 
-void placing_begin(struct placing *p, struct app *app);
-void placing_end(struct placing *p);
-enum why placing_look(struct placing *p, struct offer *o); // why the offer does not fit
-struct offer *placing_choose(struct placing *p);           // NULL: none fits
-// Counts an instance on the offer's agent, for the constraints.
-void placing_count(struct placing *p, struct offer *o);
-// Gives the instance its agent, ports and resources. Returns NULL if these are not there after all.
-struct resources *placing_take(struct placing *p, struct instance *i, struct offer *o);
-// Launches the instance's task on the resources `found`.
-void placing_start(struct placing *p, struct instance *i, struct offer *o,
-                   const struct resources *found);
-void marathon_release_offers(struct marathon *m); // the kept ones join the next round
+// ---- a round ----
+bool offers_need_step(const struct marathon *m);
+// Begins or continues a round, for the apps in the queue. Returns true once they have all seen the
+// offers. The caller may then place more, and must call offers_end_round.
+bool offers_place_queue(struct marathon *m);
+struct list *offers_of_round(const struct marathon *m); // struct offer
+bool offers_allow_launch(const struct marathon *m);     // false: this round has launched enough
+void offers_count_launches(struct marathon *m, size_t count);
+void offers_end_round(struct marathon *m);    // answers the offers
+void offers_release_kept(struct marathon *m); // they join the next round
+// Fails the launches that were too large to be sent. Call it while no app is being placed.
+void refusals_report(struct marathon *m);

@@ -5,9 +5,10 @@
 // in that sandbox.
 
 #include "base/check.h"
-#include "marathon/definition/check.h"
 #include "marathon/definition/pod.h"
 #include "marathon/definition/secret.h"
+#include "marathon/instances/pod_tasks.h"
+#include "marathon/instances/task.h"
 #include "model/resources.h"
 #include "model/value.h"
 
@@ -124,15 +125,15 @@ static Mesos__V1__ContainerInfo *make_container(const Marathon__App *pod,
 }
 
 // `first` is the index of the container's first port among the pod's ports.
-static Mesos__V1__TaskInfo *make_task(struct pool *pool, const struct instance *i,
+static Mesos__V1__TaskInfo *make_task(struct pool *pool, const struct launch *l,
                                       const struct pod_task *task,
                                       const Marathon__PodContainer *container, size_t first,
                                       const char *executor_id)
 {
-    const Marathon__App *pod = i->app->definition;
+    const Marathon__App *pod = l->version->definition;
     struct arena *arena = pool->arena;
     AUTO_BUF struct buf id = BUF_INIT;
-    pod_put_task_id(i, task, &id);
+    pod_put_task_id(l->instance, task, &id);
     Mesos__V1__TaskInfo *info = WIRE_NEW(arena, Mesos__V1__TaskInfo, mesos__v1__task_info);
     info->name = arena_strdup(arena, task->name);
     info->task_id = WIRE_NEW(arena, Mesos__V1__TaskID, mesos__v1__task_id);
@@ -140,12 +141,12 @@ static Mesos__V1__TaskInfo *make_task(struct pool *pool, const struct instance *
     info->resources = take(pool, pod_amounts_of(container), &info->n_resources);
     task_add_limits(info, container->resource_limits, arena);
     info->command = make_command(pod, container, arena);
-    info->command->environment = task_pod_environment(pool->marathon, i, container,
-                                                      info->task_id->value, executor_id, arena);
+    info->command->environment =
+        task_pod_environment(l, container, info->task_id->value, executor_id, arena);
     info->container = make_container(pod, container, arena);
-    info->health_check = pod_health_make(i, container, arena);
+    info->health_check = pod_health_make(l, container, arena);
     info->labels = task_labels(container->labels, container->n_labels, 0, arena);
-    info->discovery = task_discovery(i, first, container->n_endpoints, arena);
+    info->discovery = task_discovery(l, first, container->n_endpoints, arena);
     if (WIRE_GET(container->lifecycle, has_kill_grace_period_seconds))
         info->kill_policy = task_kill_policy(
             time_from_ns(container->lifecycle->kill_grace_period_seconds * (double)NS_PER_S),
@@ -155,10 +156,10 @@ static Mesos__V1__TaskInfo *make_task(struct pool *pool, const struct instance *
 
 // ---- the executor ----
 
-static Mesos__V1__ExecutorInfo *make_executor(struct pool *pool, const struct instance *i,
+static Mesos__V1__ExecutorInfo *make_executor(struct pool *pool, const struct launch *l,
                                               const char *id)
 {
-    const Marathon__App *pod = i->app->definition;
+    const Marathon__App *pod = l->version->definition;
     struct arena *arena = pool->arena;
     Mesos__V1__ExecutorInfo *executor =
         WIRE_NEW(arena, Mesos__V1__ExecutorInfo, mesos__v1__executor_info);
@@ -172,25 +173,27 @@ static Mesos__V1__ExecutorInfo *make_executor(struct pool *pool, const struct in
     executor->n_resources =
         resources_to_proto(pool->left, arena, RESOURCES_OLD_FORM, false, &executor->resources);
     executor->labels = task_labels(pod->labels, pod->n_labels, 0, arena);
-    if (i->app->spec.mode != NETWORK_HOST || pod->linux_info != NULL) {
+    if (l->version->spec.mode != NETWORK_HOST || pod->linux_info != NULL) {
         executor->container = WIRE_NEW(arena, Mesos__V1__ContainerInfo, mesos__v1__container_info);
         executor->container->type = CONTAINER(TYPE__MESOS);
         executor->container->linux_info = task_linux_info(pod->linux_info, arena);
     }
-    if (i->app->spec.mode != NETWORK_HOST)
-        task_add_networks(i, executor->container, arena);
+    if (l->version->spec.mode != NETWORK_HOST)
+        task_add_networks(l, executor->container, arena);
     return executor;
 }
 
-Mesos__V1__Offer__Operation *pod_make_launch(const struct marathon *m, const struct instance *i,
+Mesos__V1__Offer__Operation *pod_make_launch(const struct launch *l,
                                              const Mesos__V1__AgentID *agent_id,
                                              const struct resources *found, struct arena *arena)
 {
     AUTO_RESOURCES struct resources *left = resources_copy(found);
-    struct pool pool = {.marathon = m, .spec = &i->app->spec, .left = left, .arena = arena};
+    struct pool pool = {
+        .marathon = l->instance->marathon, .spec = &l->version->spec, .left = left, .arena = arena};
     // The id has the incarnation, because the next launch may reach the agent before this executor
     // has gone.
-    const char *executor_id = arena_printf(arena, "%s.%u", i->id, i->incarnation);
+    const char *executor_id =
+        arena_printf(arena, "%s.%u", l->instance->id, l->instance->incarnation);
     Mesos__V1__Offer__Operation *operation =
         WIRE_NEW(arena, Mesos__V1__Offer__Operation, mesos__v1__offer__operation);
     Mesos__V1__Offer__Operation__LaunchGroup *launch = operation->launch_group = WIRE_NEW(
@@ -199,15 +202,16 @@ Mesos__V1__Offer__Operation *pod_make_launch(const struct marathon *m, const str
     operation->type = MESOS__V1__OFFER__OPERATION__TYPE__LAUNCH_GROUP;
     launch->task_group = WIRE_NEW(arena, Mesos__V1__TaskGroupInfo, mesos__v1__task_group_info);
     launch->task_group->tasks =
-        arena_calloc(arena, i->task_count, sizeof(*launch->task_group->tasks));
+        arena_calloc(arena, l->instance->task_count, sizeof(*launch->task_group->tasks));
     size_t port = 0;
-    WIRE_FOREACH (i->app->definition, containers, one) {
+    WIRE_FOREACH (l->version->definition, containers, one) {
         size_t at = launch->task_group->n_tasks++;
-        Mesos__V1__TaskInfo *task = make_task(&pool, i, &i->tasks[at], one, port, executor_id);
+        Mesos__V1__TaskInfo *task =
+            make_task(&pool, l, &l->instance->tasks[at], one, port, executor_id);
         task->agent_id = (Mesos__V1__AgentID *)(uintptr_t)agent_id;
         launch->task_group->tasks[at] = task;
         port += one->n_endpoints;
     }
-    launch->executor = make_executor(&pool, i, executor_id); // it takes what is left
+    launch->executor = make_executor(&pool, l, executor_id); // it takes what is left
     return operation;
 }

@@ -1,27 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The tasks of a pod's instance, one per container. The instance runs when every task runs or has
-// finished. If one task fails or is killed, the others are killed too. The instance has ended when
-// no task is left.
+// A pod's instance runs when every task runs or has finished. If one task fails or is killed, the
+// others are killed too. The instance has ended when no task is left.
+
+#include "marathon/instances/pod_tasks.h"
 
 #include <string.h>
 
-#include "base/mem.h"
 #include "base/utf8.h"
-#include "marathon/adopt.h"
-#include "marathon/definition/pod.h"
+#include "marathon/instances/fleet.h"
+#include "marathon/instances/instances.h"
 #include "model/task_state.h"
-
-#define TASK(NAME) MESOS__V1__TASK_STATE__TASK_##NAME
 
 enum { HISTORY_COUNT_MAX = 10, MESSAGE_SIZE_MAX = 1000 };
 
 // ---- life cycle ----
 
-void pod_start_tasks(struct instance *i)
+void pod_start_tasks(struct instance *i, const Marathon__App *pod)
 {
-    i->tasks = mem_calloc(i->app->definition->n_containers, sizeof(*i->tasks));
-    WIRE_FOREACH (i->app->definition, containers, one)
+    i->tasks = mem_calloc(pod->n_containers, sizeof(*i->tasks));
+    WIRE_FOREACH (pod, containers, one)
         i->tasks[i->task_count++] = (struct pod_task){
             .name = mem_strdup(one->name),
             .state = TASK(STAGING),
@@ -48,7 +46,7 @@ bool pod_task_is_over(const struct pod_task *task)
 
 void pod_put_task_id(const struct instance *i, const struct pod_task *task, struct buf *out)
 {
-    if (adopt_has_old_id(i))
+    if (instance_has_old_id(i))
         buf_printf(out, "%s.%s", i->id, task->name);
     else
         buf_printf(out, "%s.%s.%u", i->id, task->name, i->incarnation);
@@ -147,7 +145,7 @@ Mesos__V1__TaskStatus pod_take_status(struct marathon *m, struct instance *i, st
         size_t size = text != NULL ? utf8_whole_size(text, strnlen(text, MESSAGE_SIZE_MAX)) : 0;
         mem_free(task->message);
         task->message = text != NULL ? mem_strndup(text, size) : NULL;
-        marathon_keep(m, "instance", i->id);
+        instance_keep(i);
     }
     set_whole(i, &whole);
     return whole;
@@ -248,5 +246,5 @@ void pod_note_end(struct marathon *m, const struct instance *i)
     json_array_close(&w);
     mem_free(pod->failure);
     pod->failure = buf_take(&text);
-    marathon_keep(m, "failure", pod->id);
+    marathon_keep(m, &stored_failure, pod->id);
 }

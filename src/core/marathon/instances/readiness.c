@@ -5,18 +5,18 @@
 
 #include <string.h>
 
-#include "base/mem.h"
-#include "marathon/internal.h"
+#include "marathon/instances/fleet.h"
+#include "marathon/instances/health.h"
 
 enum { BODY_SIZE_MAX = 16 * 1024 }; // of a preserved response
 
-void instance_probe(struct marathon *m, struct instance *i)
+void readiness_probe(struct marathon *m, struct instance *i)
 {
-    const struct spec *spec = &i->app->spec;
+    const struct spec *spec = &i->app->current.spec;
     if (spec->readiness == NULL || spec->readiness_port >= i->port_count) {
         // The current definition has no such check.
         i->readiness = READINESS_SHOWN;
-        marathon_touch(m, i->app);
+        app_touch(i->app);
         return;
     }
     int32_t port = i->ports[spec->readiness_port];
@@ -36,46 +36,43 @@ void instance_probe(struct marathon *m, struct instance *i)
     m->effects.probe(m->ctx, &probe);
 }
 
-void marathon_take_probe(struct marathon *m, const char *id, int status, const char *type,
-                         const char *body, struct instant now)
+void readiness_take_answer(struct marathon *m, const char *id, int status, const char *type,
+                           const char *body)
 {
-    m->now = now;
-    if (autoscale_take_answer(m, id, status, body) || health_take_answer(m, id, status, body))
-        return;
-    struct instance *i = map_get(&m->instances, id);
+    struct instance *i = map_get(&m->fleet->instances, id);
     if (i == NULL || i->readiness != READINESS_PENDING || i->state != INSTANCE_RUNNING ||
-        i->app->spec.readiness == NULL)
+        i->app->current.spec.readiness == NULL)
         return;
     mem_free(i->probe_type);
     mem_free(i->probe_body);
     i->probe_type = i->probe_body = NULL;
     i->probe_status = status;
-    if (status != 0 && i->app->spec.readiness->preserve_last_response) {
+    if (status != 0 && i->app->current.spec.readiness->preserve_last_response) {
         i->probe_type = mem_strdup(type != NULL ? type : "");
         i->probe_body = mem_strndup(body, strnlen(body, BODY_SIZE_MAX));
     }
     bool is_ready = false;
-    WIRE_FOREACH (i->app->spec.readiness, http_status_codes_for_ready, one)
+    WIRE_FOREACH (i->app->current.spec.readiness, http_status_codes_for_ready, one)
         is_ready = is_ready || one == status;
     if (!is_ready)
         return;
     i->readiness = READINESS_SHOWN;
     instance_set_timer(m, i);
-    marathon_keep(m, "instance", i->id);
-    marathon_touch(m, i->app);
+    instance_keep(i);
+    app_touch(i->app);
 }
 
 void show_readiness(const struct app *app, struct json_writer *w)
 {
     json_array_open(w);
-    if (app != NULL && app->spec.readiness != NULL) {
+    if (app != NULL && app->current.spec.readiness != NULL) {
         LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i) {
             if (i->readiness == READINESS_NOT_ASKED || i->state == INSTANCE_SCHEDULED)
                 continue;
             AUTO_BUF struct buf id = BUF_INIT;
             instance_put_task_id(i, &id);
             json_object_open(w);
-            JSON_KEY_STRING(w, "name", app->spec.readiness->name);
+            JSON_KEY_STRING(w, "name", app->current.spec.readiness->name);
             JSON_KEY_STRING(w, "taskId", id.data);
             JSON_KEY_BOOL(w, "ready", i->readiness == READINESS_SHOWN);
             if (i->probe_body != NULL) {

@@ -5,8 +5,9 @@
 // fails here instead, with TASK_ERROR, and its app backs off as after any failure.
 
 #include "base/log.h"
-#include "base/mem.h"
-#include "marathon/internal.h"
+#include "marathon/instances/fleet.h"
+#include "marathon/instances/offer_parts.h"
+#include "marathon/instances/status.h"
 #include "model/validate.h"
 
 enum {
@@ -17,6 +18,21 @@ enum {
     CONTAINER_SIZE_MIN = 4096,
 };
 
+struct refusals {
+    size_t round_size;  // bytes of this round's launches
+    struct map reasons; // id of an instance -> why its launch is not sent
+};
+
+void refusals_begin(struct marathon *m)
+{
+    m->refusals = arena_zalloc(m->arena, sizeof(*m->refusals));
+}
+
+void refusals_begin_round(struct marathon *m)
+{
+    m->refusals->round_size = 0;
+}
+
 static bool fits(struct marathon *m, const struct instance *i, const char *what, size_t size,
                  size_t most)
 {
@@ -26,7 +42,7 @@ static bool fits(struct marathon *m, const struct instance *i, const char *what,
                            "takes at most %zu",
                            what, size, most);
     log_warning("Cannot launch '%s': %s", i->app->id, why);
-    mem_free(map_put(&m->refusals, i->id, why));
+    mem_free(map_put(&m->refusals->reasons, i->id, why));
     return false;
 }
 
@@ -36,7 +52,7 @@ bool refusal_check_task(struct marathon *m, const struct instance *i,
     size_t size = protobuf_c_message_get_packed_size(&task->base);
     if (!fits(m, i, "task", size, VALIDATE_TASK_SIZE_MAX))
         return false;
-    m->round_size += size;
+    m->refusals->round_size += size;
     return true;
 }
 
@@ -52,18 +68,18 @@ bool refusal_check_pod(struct marathon *m, const struct instance *i,
     if (!fits(m, i, "pod", size, POD_SIZE_MAX))
         return false;
     size_t least = group->n_tasks * CONTAINER_SIZE_MIN;
-    m->round_size += size > least ? size : least;
+    m->refusals->round_size += size > least ? size : least;
     return true;
 }
 
 bool refusal_is_round_full(const struct marathon *m)
 {
-    return m->round_size >= ROUND_SIZE_MAX;
+    return m->refusals->round_size >= ROUND_SIZE_MAX;
 }
 
-void refusal_report(struct marathon *m)
+void refusals_report(struct marathon *m)
 {
-    MAP_FOREACH (&m->refusals, entry) {
+    MAP_FOREACH (&m->refusals->reasons, entry) {
         AUTO_ARENA struct arena *arena = arena_new(0, 0);
         Mesos__V1__TaskID id = MESOS__V1__TASK_ID__INIT;
         Mesos__V1__TaskStatus status = MESOS__V1__TASK_STATUS__INIT;
@@ -73,10 +89,11 @@ void refusal_report(struct marathon *m)
         // The last status may free the instance.
         const struct instance *i;
         size_t at = 0;
-        while ((i = map_get(&m->instances, entry->key)) != NULL && i->state != INSTANCE_SCHEDULED &&
+        while ((i = map_get(&m->fleet->instances, entry->key)) != NULL &&
+               i->state != INSTANCE_SCHEDULED &&
                (id.value = instance_next_task_id(i, &at, arena)) != NULL)
-            marathon_take_status(m, &status);
+            status_take(m, &status);
         mem_free(entry->value);
     }
-    map_free(&m->refusals);
+    map_free(&m->refusals->reasons);
 }

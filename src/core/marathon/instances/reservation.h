@@ -15,79 +15,29 @@
 
 #pragma once
 
-#include "marathon/internal.h"
-#include "model/resources.h"
+#include "marathon/instances/instance.h"
 
-struct kept_volume {
-    char *path; // in the sandbox
-    char *uuid;
-    char *id; // of the persistent volume
-};
-
-struct reservation {
-    char *id; // in its labels
-    struct marathon *marathon;
-    struct app *app;         // NULL: it is to be freed
-    struct list in_app;      // those without an instance come first
-    struct instance *holder; // NULL: none
-    char *role, *agent_id;
-    bool is_used;  // a task was launched on it, so it may hold data
-    int64_t since; // ms: when it was requested, or given up
-    size_t volume_count;
-    struct kept_volume *volumes;
-    size_t value_count; // one per constraint
-    char **values;      // the agent's values; NULL where it has none
-    struct timer timer;
-};
-
-// ---- life cycle ----
-// Gives the instance an idle reservation of its app, if there is one.
-void reservation_take_over(struct instance *i);
-void reservation_add_value(struct reservation *r, const char *value); // `value` may be NULL
-void reservation_use(struct reservation *r); // call when a task is launched on it
-// Detaches the reservation from an instance that is being removed.
-void reservation_leave(struct instance *i);
+// ---- what an app's owner decides ----
 void reservation_wipe(struct instance *i); // frees its reservation once its task has ended
 void reservation_wipe_all(struct app *app);
 // Lets the instance go elsewhere, and destroys nothing: the machine may return with its volumes.
 void reservation_abandon(struct instance *i);
-bool reservation_holds_data(const struct app *app); // some task was launched on its volumes
-void reservation_free(struct reservation *r);       // only forgets it; tells the master nothing
+// Names what `definition` would change of the app's reserved resources. Returns NULL if nothing.
+const char *reservation_find_difference(const struct app *app, const Marathon__App *definition);
 // Call when a deleted app is created again before it is gone. Its old reservations are given up,
 // unless the new definition needs the same resources.
 void reservation_wipe_unfit(struct app *app, const Marathon__App *definition);
-// Returns -EINVAL if a change would alter the resources that an app has reserved.
-int reservation_check_changes(const struct marathon *m, const struct change_set *set,
-                              struct error *err);
-
-// ---- offers ----
-// Returns whether the resource is reserved for one instance, by this or any other Marathon.
-bool reservation_has(const Mesos__V1__Resource *resource);
-// Copies the reservation's resources from the offer into the arena, and returns their number.
-// Returns 0 if a volume is missing.
-size_t reservation_find(const struct reservation *r, const Mesos__V1__Offer *offer,
-                        struct arena *arena, Mesos__V1__Resource ***ret_resources);
-// Returns whether the offer has all reserved amounts besides the volumes. Some are missing while a
-// task or its executor is still ending.
-bool reservation_is_whole(const struct spec *spec, Mesos__V1__Resource *const *kept, size_t count);
-// Chooses a disk from the offer for each PATH or MOUNT volume. The entries for root volumes are
-// NULL. Returns false if some volume finds no disk.
-bool reservation_find_disks(const struct spec *spec, const Mesos__V1__Offer *offer,
-                            struct arena *arena, Mesos__V1__Resource ***ret_disks);
-// Creates a reservation for the instance from unreserved resources and disks, and subtracts the
-// disks from the offer. Returns RESERVE and CREATE operations in the arena.
-enum { RESERVATION_OPERATIONS = 2 };
-void reservation_make(struct instance *i, const Mesos__V1__Offer *offer,
-                      const struct resources *found, Mesos__V1__Resource **disks,
-                      struct arena *arena,
-                      Mesos__V1__Offer__Operation *ret_operations[RESERVATION_OPERATIONS]);
-// Handles the status of one of these operations.
-void reservation_take_status(struct marathon *m, const Mesos__V1__OperationStatus *status);
-// Builds the operations that free the offer's abandoned reservations. Returns their number.
-size_t reservation_sweep(struct marathon *m, const Mesos__V1__Offer *offer, struct arena *arena,
-                         Mesos__V1__Offer__Operation *ret_operations[RESERVATION_OPERATIONS]);
-
-// ---- storage and the API ----
-char *reservation_store(const struct reservation *r);
-void reservation_restore(struct marathon *m, const char *id, const struct json_tree *stored);
+bool reservation_holds_data(const struct app *app); // some task was launched on its volumes
+// Returns the id of the agent on which the instance's volumes may hold data, or NULL.
+const char *reservation_agent_with_data(const struct instance *i);
 void reservation_show(const struct instance *i, struct json_writer *w); // a list: "localVolumes"
+
+// ---- all of them ----
+const struct map *reservations_all(const struct marathon *m); // by id
+// Sets the framework id for the labels of all reservations, unless one has been set before.
+void reservations_set_label(struct marathon *m, const char *framework_id);
+bool reservations_have_label(const struct marathon *m);
+void reservations_add_roles(const struct marathon *m, struct map *roles); // as keys
+void reservation_restore(struct marathon *m, const char *id, const struct json_tree *stored);
+// Takes the status of an operation that creates a reservation.
+void reservation_take_status(struct marathon *m, const Mesos__V1__OperationStatus *status);

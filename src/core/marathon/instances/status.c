@@ -3,22 +3,26 @@
 // Task status updates and reconciliation. An update is acknowledged in the step that stores its
 // effect.
 
+#include "marathon/instances/status.h"
+
 #include "base/log.h"
-#include "base/mem.h"
-#include "marathon/definition/check.h"
-#include "marathon/definition/pod.h"
-#include "marathon/instances/inherit.h"
-#include "marathon/instances/reservation.h"
-#include "marathon/runs/run.h"
+#include "marathon/instances/fleet.h"
+#include "marathon/instances/pod_tasks.h"
 #include "model/task_state.h"
 
-#define TASK(NAME) MESOS__V1__TASK_STATE__TASK_##NAME
 #define ASK_AGAIN_NS (10 * NS_PER_S) // reconcile again this soon after TASK_UNKNOWN
 #define ASK_FIRST_NS (5 * NS_PER_S)  // the first pause before unanswered tasks are reconciled again
 #define ASK_PAUSE_MAX_NS (30 * NS_PER_S)
 #define UNKNOWN_MAX_NS (60 * NS_PER_S) // time for its agent to reach a new master
 
 enum { ASKED_MAX = 50000 }; // tasks in one call, so that the master takes its size
+
+struct reconciler {
+    struct marathon *marathon;
+    struct timer timer;     // for the next reconciliation of all tasks
+    struct timer ask_timer; // reconciles the unanswered instances again
+    int64_t ask_pause_ns;
+};
 
 static void ask_later(struct marathon *m, int64_t pause_ns);
 
@@ -56,7 +60,7 @@ static const char *end_condition(Mesos__V1__TaskState state)
     }
 }
 
-void marathon_kill_task(struct marathon *m, const char *task_id, const char *agent_id)
+void status_kill_stray(struct marathon *m, const char *task_id, const char *agent_id)
 {
     Mesos__V1__TaskID task = MESOS__V1__TASK_ID__INIT;
     Mesos__V1__AgentID agent = MESOS__V1__AGENT_ID__INIT;
@@ -82,79 +86,20 @@ static void end_unknown(struct marathon *m, const Mesos__V1__TaskStatus *status)
         return;
     log_info("Killing task %s: it was given up, or is newer than the stored state",
              status->task_id->value);
-    marathon_kill_task(m, status->task_id->value,
-                       status->agent_id != NULL ? status->agent_id->value : NULL);
+    status_kill_stray(m, status->task_id->value,
+                      status->agent_id != NULL ? status->agent_id->value : NULL);
 }
 
-// ---- the end of a task ----
-
-static void note_failure(const struct instance *i, const Mesos__V1__TaskStatus *status)
+void status_note_end(const struct instance *i, const Mesos__V1__TaskStatus *status)
 {
-    AUTO_FREE char *why =
-        i->is_condemned ? mem_printf("Killed since its health check failed: %s", health_cause(i))
-                        : NULL;
-    struct task_failure failure = {
-        .task_id = status->task_id->value,
-        .state = task_state_name(status->state),
-        .message = why != NULL ? why : status->message,
-        .host = i->host,
-        .agent_id = i->agent_id,
-        .version = i->version,
-    };
-    if (i->task_count > 0)
-        pod_note_end(i->marathon, i);
-    else
-        app_note_failure(i->app, &failure);
-}
-
-static void end_task(struct marathon *m, struct instance *i, const Mesos__V1__TaskStatus *status)
-{
-    if (i->app->run != NULL && run_awaits_update(status))
-        return;
-    if (i->app->job_run != NULL || i->app->run != NULL) {
-        m->ended++;
-        event_instance_changed(m, i, end_condition(status->state));
-        if (i->app->run != NULL)
-            run_take_end(i, status);
-        else
-            job_run_take_end(m, i, status);
-        return;
-    }
-    bool was_killed = status->state == TASK(KILLED);
-    bool is_unhealthy =
-        was_killed && (i->is_condemned || (status->has_healthy && !status->healthy));
-    // If the offer expired before the launch arrived, the app has not failed.
-    bool was_late = status->has_reason &&
-                    status->reason == MESOS__V1__TASK_STATUS__REASON__REASON_INVALID_OFFERS;
-    bool is_pod = i->task_count > 0;
-    m->ended++;
-    if ((!was_killed && (is_pod || status->state != TASK(FINISHED)) && !was_late) || is_unhealthy)
-        note_failure(i, status);
-    if (is_pod && status->state == TASK(UNKNOWN)) { // its other tasks may still run
-        i->is_killing = true;
-        instance_kill_again(m, i);
-    }
-    event_instance_changed(m, i, end_condition(status->state));
-    if (status->state == TASK(GONE_BY_OPERATOR))
-        reservation_abandon(i);
-    // A daemon's instance is removed with its agent.
-    bool is_gone = i->app->spec.is_daemon &&
-                   (status->state == TASK(GONE) || status->state == TASK(GONE_BY_OPERATOR));
-    if (i->is_stopping || is_gone) {
-        instance_remove(m, i);
-        return;
-    }
-    if ((!was_killed && !was_late) || is_unhealthy)
-        app_delay(i->app);
-    instance_clear_task(i);
-    instance_set_state(m, i, INSTANCE_SCHEDULED);
+    i->marathon->fleet->ended++;
+    event_instance_changed(i->marathon, i, end_condition(status->state));
 }
 
 // ---- live tasks ----
 
 // Records the container's addresses in all its networks.
-static void take_addresses(struct marathon *m, struct instance *i,
-                           const Mesos__V1__TaskStatus *status)
+static void take_addresses(struct instance *i, const Mesos__V1__TaskStatus *status)
 {
     const Mesos__V1__ContainerStatus *container = status->container_status;
     if (container == NULL || i->address_count > 0)
@@ -169,7 +114,7 @@ static void take_addresses(struct marathon *m, struct instance *i,
                     mem_strdup(network->ip_addresses[at]->ip_address);
     }
     if (i->address_count > 0)
-        marathon_keep(m, "instance", i->id);
+        instance_keep(i);
 }
 
 static void move(struct marathon *m, struct instance *i, enum instance_state state)
@@ -201,9 +146,9 @@ static void lose_sight(struct marathon *m, struct instance *i, const Mesos__V1__
 
 static void reconcile_soon(struct marathon *m)
 {
-    if (!timer_is_set(&m->reconcile_timer) ||
-        m->reconcile_timer.deadline > m->now.mono + ASK_AGAIN_NS)
-        timer_set(&m->timers, &m->reconcile_timer, m->now.mono + ASK_AGAIN_NS);
+    if (!timer_is_set(&m->reconciler->timer) ||
+        m->reconciler->timer.deadline > m->now.mono + ASK_AGAIN_NS)
+        timer_set(&m->timers, &m->reconciler->timer, m->now.mono + ASK_AGAIN_NS);
 }
 
 // Handles TASK_UNKNOWN. A new master may not know the agent yet, so wait a while. A task that never
@@ -213,7 +158,7 @@ static void miss_task(struct marathon *m, struct instance *i, const Mesos__V1__T
     if (i->unknown_since == 0)
         i->unknown_since = m->now.mono;
     if (i->state == INSTANCE_PROVISIONED || m->now.mono - i->unknown_since >= UNKNOWN_MAX_NS)
-        end_task(m, i, status);
+        i->app->owner->take_end(i, status);
     else
         reconcile_soon(m);
 }
@@ -226,7 +171,7 @@ static void take(struct marathon *m, struct instance *i, const Mesos__V1__TaskSt
     }
     i->unknown_since = 0;
     if (task_state_is_terminal(status->state)) {
-        end_task(m, i, status);
+        i->app->owner->take_end(i, status);
         return;
     }
     switch (status->state) {
@@ -237,7 +182,7 @@ static void take(struct marathon *m, struct instance *i, const Mesos__V1__TaskSt
         move(m, i, INSTANCE_STARTING);
         break;
     case TASK(RUNNING):
-        take_addresses(m, i, status);
+        take_addresses(i, status);
         move(m, i, INSTANCE_RUNNING);
         health_take_status(m, i, status);
         task_check_take(i, status);
@@ -247,7 +192,7 @@ static void take(struct marathon *m, struct instance *i, const Mesos__V1__TaskSt
             i->is_killing = true;
             i->killed_at = marathon_now_ms(m);
             instance_set_timer(m, i);
-            marathon_touch(m, i->app);
+            app_touch(i->app);
         }
         break;
     case TASK(UNREACHABLE):
@@ -258,7 +203,7 @@ static void take(struct marathon *m, struct instance *i, const Mesos__V1__TaskSt
     }
 }
 
-void marathon_take_status(struct marathon *m, const Mesos__V1__TaskStatus *status)
+void status_take(struct marathon *m, const Mesos__V1__TaskStatus *status)
 {
     uint32_t incarnation = 0;
     struct instance *i = instance_of_task(m, status->task_id->value, &incarnation);
@@ -267,13 +212,11 @@ void marathon_take_status(struct marathon *m, const Mesos__V1__TaskStatus *statu
     } else {
         struct pod_task *task = pod_find_task(i, status->task_id->value);
         Mesos__V1__TaskState known = task != NULL ? task->state : instance_task_state(i);
-        bool is_answer = status->has_reason &&
-                         status->reason == MESOS__V1__TASK_STATUS__REASON__REASON_RECONCILIATION;
+        bool is_answer = status_has_reason(status, REASON(RECONCILIATION));
         // The update for a returning agent has no health, but the answer to a reconciliation does.
-        i->is_unanswered =
-            i->has_check && !status->has_healthy && status->has_reason &&
-            status->reason == MESOS__V1__TASK_STATUS__REASON__REASON_AGENT_REREGISTERED;
-        if (i->is_unanswered && !timer_is_set(&m->ask_timer))
+        i->is_unanswered = i->has_check && !status->has_healthy &&
+                           status_has_reason(status, REASON(AGENT_REREGISTERED));
+        if (i->is_unanswered && !timer_is_set(&m->reconciler->ask_timer))
             ask_later(m, ASK_FIRST_NS);
         if (!is_answer || status->state != known)
             event_status(m, i, status);
@@ -316,7 +259,7 @@ static void ask_unanswered(struct marathon *m, int64_t pause_ns)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     Mesos__V1__Scheduler__Call__Reconcile body = MESOS__V1__SCHEDULER__CALL__RECONCILE__INIT;
-    MAP_FOREACH (&m->instances, entry) {
+    MAP_FOREACH (&m->fleet->instances, entry) {
         const struct instance *i = entry->value;
         size_t at = 0;
         if (i->state == INSTANCE_SCHEDULED || !i->is_unanswered)
@@ -337,32 +280,50 @@ static void ask_unanswered(struct marathon *m, int64_t pause_ns)
 
 static void on_ask_timer(struct timer *timer, struct instant now)
 {
-    struct marathon *m = CONTAINER_OF(timer, struct marathon, ask_timer);
+    struct marathon *m = CONTAINER_OF(timer, struct reconciler, ask_timer)->marathon;
     m->now = now;
     if (m->is_subscribed)
-        ask_unanswered(m, 2 * m->ask_pause_ns);
+        ask_unanswered(m, 2 * m->reconciler->ask_pause_ns);
 }
 
 static void ask_later(struct marathon *m, int64_t pause_ns)
 {
-    m->ask_pause_ns = pause_ns < ASK_PAUSE_MAX_NS ? pause_ns : ASK_PAUSE_MAX_NS;
-    m->ask_timer.run = on_ask_timer;
-    timer_set(&m->timers, &m->ask_timer, m->now.mono + m->ask_pause_ns);
+    m->reconciler->ask_pause_ns = pause_ns < ASK_PAUSE_MAX_NS ? pause_ns : ASK_PAUSE_MAX_NS;
+    timer_set(&m->timers, &m->reconciler->ask_timer, m->now.mono + m->reconciler->ask_pause_ns);
 }
 
-void marathon_reconcile(struct marathon *m)
+void status_reconcile(struct marathon *m)
 {
     Mesos__V1__Scheduler__Call__Reconcile all = MESOS__V1__SCHEDULER__CALL__RECONCILE__INIT;
-    timer_set(&m->timers, &m->reconcile_timer, time_add(m->now.mono, m->options.reconcile_ns));
+    timer_set(&m->timers, &m->reconciler->timer, time_add(m->now.mono, m->options.reconcile_ns));
     if (!m->is_subscribed)
         return;
     if (inherit_reconcile(m))
         reconcile_soon(m);
     // The empty list asks about all tasks that the master knows, including any that we do not.
     send_reconcile(m, &all);
-    MAP_FOREACH (&m->instances, entry)
+    MAP_FOREACH (&m->fleet->instances, entry)
         ((struct instance *)entry->value)->is_unanswered = true;
     ask_unanswered(m, ASK_FIRST_NS);
-    MAP_FOREACH (&m->instances, entry)
+    MAP_FOREACH (&m->fleet->instances, entry)
         instance_kill_again(m, entry->value);
+}
+
+void status_stop_reconciling(struct marathon *m)
+{
+    timer_cancel(&m->timers, &m->reconciler->timer);
+}
+
+static void on_timer(struct timer *timer, struct instant now)
+{
+    struct marathon *m = CONTAINER_OF(timer, struct reconciler, timer)->marathon;
+    m->now = now;
+    status_reconcile(m);
+}
+
+void reconciler_begin(struct marathon *m)
+{
+    m->reconciler = arena_zalloc(m->arena, sizeof(*m->reconciler));
+    *m->reconciler =
+        (struct reconciler){.marathon = m, .timer.run = on_timer, .ask_timer.run = on_ask_timer};
 }

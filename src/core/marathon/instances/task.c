@@ -2,14 +2,14 @@
 //
 // Builds the TaskInfo for an app's instance.
 
+#include "marathon/instances/task.h"
+
 #include <string.h>
 
-#include "marathon/definition/check.h"
 #include "marathon/definition/id.h"
 #include "marathon/definition/secret.h"
 #include "marathon/definition/volume.h"
-#include "marathon/jobs/job.h"
-#include "marathon/runs/run.h"
+#include "marathon/instances/owner.h"
 
 #define CONTAINER(NAME) MESOS__V1__CONTAINER_INFO__##NAME
 
@@ -34,11 +34,12 @@ Mesos__V1__Labels *task_labels(Marathon__TextEntry *const *from, size_t count, s
 
 // ---- ports ----
 
-int32_t task_inner_port(const struct instance *i, size_t at)
+int32_t task_inner_port(const struct launch *l, size_t at)
 {
-    const struct spec_port *port = &i->app->spec.ports[at];
-    return i->app->spec.mode != NETWORK_HOST && port->container_port > 0 ? port->container_port
-                                                                         : i->ports[at];
+    const struct spec_port *port = &l->version->spec.ports[at];
+    return l->version->spec.mode != NETWORK_HOST && port->container_port > 0
+               ? port->container_port
+               : l->instance->ports[at];
 }
 
 // Splits "udp,tcp" into two protocols.
@@ -54,23 +55,24 @@ static size_t protocols_of(const struct spec_port *port, const char *ret_protoco
     return count;
 }
 
-Mesos__V1__DiscoveryInfo *task_discovery(const struct instance *i, size_t first, size_t count,
+Mesos__V1__DiscoveryInfo *task_discovery(const struct launch *l, size_t first, size_t count,
                                          struct arena *arena)
 {
-    const struct spec *spec = &i->app->spec;
+    const struct spec *spec = &l->version->spec;
     Mesos__V1__DiscoveryInfo *discovery =
         WIRE_NEW(arena, Mesos__V1__DiscoveryInfo, mesos__v1__discovery_info);
     discovery->visibility = MESOS__V1__DISCOVERY_INFO__VISIBILITY__FRAMEWORK;
-    discovery->name = id_reverse(arena, i->app->id);
+    discovery->name = id_reverse(arena, l->instance->app->id);
     discovery->ports = WIRE_NEW(arena, Mesos__V1__Ports, mesos__v1__ports);
     discovery->ports->ports = arena_calloc(arena, 2 * count + 1, sizeof(*discovery->ports->ports));
     for (size_t at = first; at < first + count; at++) {
         const char *protocols[2];
         size_t protocol_count = protocols_of(&spec->ports[at], protocols);
-        bool is_host = i->ports[at] > 0;
+        bool is_host = l->instance->ports[at] > 0;
         for (size_t p = 0; p < protocol_count; p++) {
             Mesos__V1__Port *port = WIRE_NEW(arena, Mesos__V1__Port, mesos__v1__port);
-            port->number = (uint32_t)(is_host ? i->ports[at] : spec->ports[at].container_port);
+            port->number =
+                (uint32_t)(is_host ? l->instance->ports[at] : spec->ports[at].container_port);
             port->name = TEXT(spec->ports[at].name);
             port->protocol = TEXT(protocols[p]);
             port->labels = task_labels(spec->ports[at].labels, spec->ports[at].n_labels, 2, arena);
@@ -178,24 +180,24 @@ static bool is_in_network(const struct spec_port *port, const Marathon__Network 
     return is_in;
 }
 
-static Mesos__V1__NetworkInfo *make_network(const struct instance *i,
+static Mesos__V1__NetworkInfo *make_network(const struct launch *l,
                                             const Marathon__Network *network, bool is_docker,
                                             struct arena *arena)
 {
-    const struct spec *spec = &i->app->spec;
+    const struct spec *spec = &l->version->spec;
     Mesos__V1__NetworkInfo *info = WIRE_NEW(arena, Mesos__V1__NetworkInfo, mesos__v1__network_info);
     info->name = spec->mode == NETWORK_BRIDGE ? TEXT("mesos-bridge") : network->name;
     info->labels = task_labels(network->labels, network->n_labels, 0, arena);
     WIRE_RESERVE(arena, info, port_mappings, 2 * spec->port_count);
     for (size_t at = 0; !is_docker && at < spec->port_count; at++) {
         const char *protocols[2];
-        bool is_here = i->ports[at] > 0 && is_in_network(&spec->ports[at], network);
+        bool is_here = l->instance->ports[at] > 0 && is_in_network(&spec->ports[at], network);
         size_t count = is_here ? protocols_of(&spec->ports[at], protocols) : 0;
         for (size_t p = 0; p < count; p++) {
             Mesos__V1__NetworkInfo__PortMapping *mapping = WIRE_NEW(
                 arena, Mesos__V1__NetworkInfo__PortMapping, mesos__v1__network_info__port_mapping);
-            mapping->host_port = (uint32_t)i->ports[at];
-            mapping->container_port = (uint32_t)task_inner_port(i, at);
+            mapping->host_port = (uint32_t)l->instance->ports[at];
+            mapping->container_port = (uint32_t)task_inner_port(l, at);
             mapping->protocol = TEXT(protocols[p]);
             info->port_mappings[info->n_port_mappings++] = mapping;
         }
@@ -203,13 +205,13 @@ static Mesos__V1__NetworkInfo *make_network(const struct instance *i,
     return info;
 }
 
-void task_add_networks(const struct instance *i, Mesos__V1__ContainerInfo *container,
+void task_add_networks(const struct launch *l, Mesos__V1__ContainerInfo *container,
                        struct arena *arena)
 {
     bool is_docker = container->type == CONTAINER(TYPE__DOCKER);
-    WIRE_RESERVE(arena, container, network_infos, i->app->definition->n_networks);
-    WIRE_FOREACH (i->app->definition, networks, one)
-        WIRE_PUSH(container, network_infos, make_network(i, one, is_docker, arena));
+    WIRE_RESERVE(arena, container, network_infos, l->version->definition->n_networks);
+    WIRE_FOREACH (l->version->definition, networks, one)
+        WIRE_PUSH(container, network_infos, make_network(l, one, is_docker, arena));
 }
 
 static void add_parameter(Mesos__V1__ContainerInfo__DockerInfo *docker, const char *key,
@@ -221,11 +223,11 @@ static void add_parameter(Mesos__V1__ContainerInfo__DockerInfo *docker, const ch
     docker->parameters[docker->n_parameters++] = parameter;
 }
 
-static Mesos__V1__ContainerInfo__DockerInfo *make_docker(const struct instance *i,
+static Mesos__V1__ContainerInfo__DockerInfo *make_docker(const struct launch *l,
                                                          const Marathon__Docker *from,
                                                          const char *task_id, struct arena *arena)
 {
-    const struct spec *spec = &i->app->spec;
+    const struct spec *spec = &l->version->spec;
     Mesos__V1__ContainerInfo__DockerInfo *docker = WIRE_NEW(
         arena, Mesos__V1__ContainerInfo__DockerInfo, mesos__v1__container_info__docker_info);
     docker->image = from->image;
@@ -242,13 +244,13 @@ static Mesos__V1__ContainerInfo__DockerInfo *make_docker(const struct instance *
     WIRE_RESERVE(arena, docker, port_mappings, 2 * spec->port_count);
     for (size_t at = 0; spec->mode != NETWORK_HOST && at < spec->port_count; at++) {
         const char *protocols[2];
-        size_t count = i->ports[at] > 0 ? protocols_of(&spec->ports[at], protocols) : 0;
+        size_t count = l->instance->ports[at] > 0 ? protocols_of(&spec->ports[at], protocols) : 0;
         for (size_t p = 0; p < count; p++) {
             Mesos__V1__ContainerInfo__DockerInfo__PortMapping *mapping =
                 WIRE_NEW(arena, Mesos__V1__ContainerInfo__DockerInfo__PortMapping,
                          mesos__v1__container_info__docker_info__port_mapping);
-            mapping->host_port = (uint32_t)i->ports[at];
-            mapping->container_port = (uint32_t)task_inner_port(i, at);
+            mapping->host_port = (uint32_t)l->instance->ports[at];
+            mapping->container_port = (uint32_t)task_inner_port(l, at);
             mapping->protocol = TEXT(protocols[p]);
             docker->port_mappings[docker->n_port_mappings++] = mapping;
         }
@@ -270,10 +272,10 @@ Mesos__V1__Image *task_image(const Marathon__App *app, const char *name,
 }
 
 // Returns NULL if the app needs no ContainerInfo.
-static Mesos__V1__ContainerInfo *make_container(const struct instance *i, const char *task_id,
+static Mesos__V1__ContainerInfo *make_container(const struct launch *l, const char *task_id,
                                                 struct arena *arena)
 {
-    const Marathon__App *app = i->app->definition;
+    const Marathon__App *app = l->version->definition;
     const Marathon__Docker *docker = WIRE_GET(app->container, docker);
     if (app->container == NULL && !app->tty)
         return NULL;
@@ -284,7 +286,7 @@ static Mesos__V1__ContainerInfo *make_container(const struct instance *i, const 
     volumes_add(container, app, arena);
     container->linux_info = task_linux_info(WIRE_GET(app->container, linux_info), arena);
     if (is_docker) {
-        container->docker = make_docker(i, docker, task_id, arena);
+        container->docker = make_docker(l, docker, task_id, arena);
     } else if (docker != NULL) {
         container->mesos = WIRE_NEW(arena, Mesos__V1__ContainerInfo__MesosInfo,
                                     mesos__v1__container_info__mesos_info);
@@ -292,8 +294,9 @@ static Mesos__V1__ContainerInfo *make_container(const struct instance *i, const 
             task_image(app, docker->image, docker->pull_config, docker->force_pull_image, arena);
     }
     // Docker's own bridge has no name.
-    if (i->app->spec.mode != NETWORK_HOST && !(is_docker && i->app->spec.mode == NETWORK_BRIDGE))
-        task_add_networks(i, container, arena);
+    if (l->version->spec.mode != NETWORK_HOST &&
+        !(is_docker && l->version->spec.mode == NETWORK_BRIDGE))
+        task_add_networks(l, container, arena);
     if (app->tty)
         container->tty_info = WIRE_NEW(arena, Mesos__V1__TTYInfo, mesos__v1__ttyinfo);
     return container;
@@ -309,41 +312,44 @@ Mesos__V1__KillPolicy *task_kill_policy(int64_t grace_ns, struct arena *arena)
     return policy;
 }
 
-Mesos__V1__TaskInfo *task_make(const struct marathon *m, const struct instance *i,
-                               const Mesos__V1__AgentID *agent_id, struct arena *arena)
+void task_add_shell_variables(const struct launch *launch, Mesos__V1__TaskInfo *task,
+                              struct arena *arena)
 {
-    const Marathon__App *app = i->app->definition;
+    const struct marathon *m = launch->instance->marathon;
+    if (m->effects.add_variables != NULL)
+        m->effects.add_variables(m->ctx, task->command->environment, arena);
+}
+
+void task_limit_time(Mesos__V1__TaskInfo *task, int64_t seconds, struct arena *arena)
+{
+    if (seconds <= 0)
+        return;
+    task->max_completion_time = WIRE_NEW(arena, Mesos__V1__DurationInfo, mesos__v1__duration_info);
+    task->max_completion_time->nanoseconds = time_from_s(seconds);
+}
+
+Mesos__V1__TaskInfo *task_make(const struct launch *l, const Mesos__V1__AgentID *agent_id,
+                               struct arena *arena)
+{
+    const Marathon__App *app = l->version->definition;
     AUTO_BUF struct buf id = BUF_INIT;
-    instance_put_task_id(i, &id);
+    instance_put_task_id(l->instance, &id);
     Mesos__V1__TaskInfo *task = WIRE_NEW(arena, Mesos__V1__TaskInfo, mesos__v1__task_info);
-    task->name = id_reverse(arena, i->app->id);
+    task->name = id_reverse(arena, l->instance->app->id);
     task->task_id = WIRE_NEW(arena, Mesos__V1__TaskID, mesos__v1__task_id);
     task->task_id->value = arena_strdup(arena, id.data);
     task->agent_id = (Mesos__V1__AgentID *)(uintptr_t)agent_id;
     task->command = make_command(app, arena);
-    task->command->environment = task_environment(m, i, task->task_id->value, arena);
-    if (m->effects.add_variables != NULL && i->app->run == NULL)
-        m->effects.add_variables(m->ctx, task->command->environment, arena);
-    task->container = make_container(i, task->task_id->value, arena);
-    task->health_check = app_health_make(i, arena);
-    task->check = task_check_make(i, arena);
+    task->command->environment = task_environment(l, task->task_id->value, arena);
+    task->container = make_container(l, task->task_id->value, arena);
+    task->health_check = app_health_make(l, arena);
+    task->check = task_check_make(l, arena);
     task_add_limits(task, app->resource_limits, arena);
     task->labels = task_labels(app->labels, app->n_labels, 0, arena);
-    task->discovery = task_discovery(i, 0, i->app->spec.port_count, arena);
+    task->discovery = task_discovery(l, 0, l->version->spec.port_count, arena);
     if (app->has_task_kill_grace_period_seconds)
         task->kill_policy =
             task_kill_policy(time_from_s(app->task_kill_grace_period_seconds), arena);
-    const struct job_run *job_run = i->app->job_run;
-    const struct run *run = i->app->run;
-    int64_t most = job_run != NULL ? job_run->job->definition->run->max_completion_time
-                   : run != NULL   ? run->given->run->max_completion_time
-                                   : 0;
-    if (run != NULL)
-        run_complete_task(i, task, arena);
-    if (most > 0) {
-        task->max_completion_time =
-            WIRE_NEW(arena, Mesos__V1__DurationInfo, mesos__v1__duration_info);
-        task->max_completion_time->nanoseconds = time_from_s(most);
-    }
+    l->instance->app->owner->complete_task(l, task, arena);
     return task;
 }

@@ -3,10 +3,8 @@
 // The offers that an app could not use in its last round, for /v2/queue?embed=lastUnusedOffers.
 // Many apps may refuse the same offer, so they share its JSON text.
 
-#include <string.h>
-
-#include "base/mem.h"
-#include "marathon/internal.h"
+#include "marathon/instances/fleet.h"
+#include "marathon/instances/queue.h"
 
 enum { UNUSED_MAX = 100 }; // per app
 
@@ -91,7 +89,7 @@ struct offer_text *offer_text_drop(struct offer_text *text)
 void unused_note(struct app *app, const Mesos__V1__Offer *offer, struct offer_text **text,
                  enum why why)
 {
-    if (why == WHY_NOT || app->unused_count == UNUSED_MAX || app->is_hidden)
+    if (why == WHY_NOT || app->unused_count == UNUSED_MAX || !app->owner->shows_unused_offers)
         return;
     if (*text == NULL) {
         AUTO_BUF struct buf json = BUF_INIT;
@@ -114,6 +112,24 @@ void unused_clear(struct app *app)
         offer_text_drop(app->unused[i].text);
     mem_free(TAKE_PTR(app->unused));
     app->unused_count = 0;
+}
+
+static const char *const why_names[WHY_COUNT] = {
+    [WHY_ROLE] = "UnfulfilledRole",
+    [WHY_CONSTRAINT] = "UnfulfilledConstraint",
+    [WHY_RESERVATION] = "NoCorrespondingReservationFound",
+    [WHY_MAINTENANCE] = "AgentMaintenance",
+    [WHY_CPUS] = "InsufficientCpus",
+    [WHY_MEMORY] = "InsufficientMemory",
+    [WHY_DISK] = "InsufficientDisk",
+    [WHY_GPUS] = "InsufficientGpus",
+    [WHY_PORTS] = "InsufficientPorts",
+    [WHY_SCARCE] = "DeclinedScarceResources",
+};
+
+const char *why_name(enum why why)
+{
+    return why_names[why];
 }
 
 void show_unused(const struct app *app, struct json_writer *w)

@@ -11,19 +11,29 @@
 // the agents where the most can become free, so that the room is in one place. Instances that are
 // already stopping are hurried before any others are killed.
 
+#include "marathon/instances/yield.h"
+
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
+#include "marathon/instances/fleet.h"
+#include "marathon/instances/queue.h"
 #include "marathon/instances/room.h"
-#include "marathon/runs/run.h"
 #include "model/value.h"
 
 #define LOOK_NS (10 * NS_PER_S)
 #define LOOK_AGAIN_NS (5 * NS_PER_S) // during a shortage, which may be brief
 
+struct yielding {
+    struct marathon *marathon;
+    struct timer timer; // for the next query about other roles' guarantees
+    bool is_looking;    // that query is in flight
+    bool was_short;     // the last query found too little room for them
+};
+
 struct elastic {
     struct app *app;
+    const struct yielder *yielder;
     struct amounts size;  // of an instance
     struct amounts need;  // the unmet part of other roles' guarantees
     struct amounts room;  // free resources, on agents where an instance would fit
@@ -35,15 +45,14 @@ struct elastic {
 
 struct candidate {
     struct instance *instance;
-    struct elastic *owner;
+    struct elastic *elastic;
     struct room_agent *agent;
 };
 
 struct look {
-    struct marathon *marathon;
     struct room *room;
     struct amounts *owed; // per role, without what its subroles are owed
-    size_t elastic_count;
+    size_t elastic_count, elastic_capacity;
     struct elastic *elastics;
     struct map agents; // id -> struct room_agent
     size_t candidate_count;
@@ -126,12 +135,16 @@ static void add_free(struct look *l, struct room_agent *agent, const struct amou
         count_free(&l->elastics[i], &agent->free, 1);
 }
 
-static void add_elastic(struct look *l, struct app *app)
+void yield_consider(struct look *l, struct app *app, size_t least)
 {
-    const struct spec *spec = &app->spec;
+    const struct spec *spec = &app->current.spec;
+    if (l->elastic_count == l->elastic_capacity) {
+        l->elastic_capacity = 2 * l->elastic_capacity + 4;
+        l->elastics = mem_realloc_array(l->elastics, l->elastic_capacity, sizeof(*l->elastics));
+    }
     struct elastic *e = &l->elastics[l->elastic_count++];
     const double sizes[ROOM_KINDS] = {spec->cpus, spec->mem, spec->disk, spec->gpus};
-    *e = (struct elastic){.app = app, .least = app->run != NULL ? 0 : autoscale_least(app)};
+    *e = (struct elastic){.app = app, .yielder = app->owner->yielder, .least = least};
     for (size_t i = 0; i < ROOM_KINDS; i++)
         e->size.of[i] = scalar_from_double(sizes[i]);
     // Skip the app's own role and its ancestors: the app's instances count towards their
@@ -152,7 +165,7 @@ static void add_elastic(struct look *l, struct app *app)
 static struct room_share *share_of(const struct candidate *c)
 {
     for (size_t i = 0; i < c->agent->share_count; i++)
-        if (strcmp(c->agent->shares[i].role, c->owner->app->spec.role) == 0)
+        if (strcmp(c->agent->shares[i].role, c->elastic->app->current.spec.role) == 0)
             return &c->agent->shares[i];
     return NULL;
 }
@@ -162,7 +175,7 @@ static struct room_share *share_of(const struct candidate *c)
 static void add_candidates(struct look *l, struct elastic *e)
 {
     LIST_FOREACH (&e->app->instances, struct instance, in_app, i) {
-        struct candidate c = {.instance = i, .owner = e};
+        struct candidate c = {.instance = i, .elastic = e};
         bool is_launched = i->state >= INSTANCE_PROVISIONED && i->state <= INSTANCE_RUNNING;
         e->launched += is_launched && !i->is_stopping;
         c.agent = is_launched ? map_get(&l->agents, i->agent_id) : NULL;
@@ -170,7 +183,7 @@ static void add_candidates(struct look *l, struct elastic *e)
         if (share == NULL || !contains(&share->amounts, &e->size))
             continue;
         add(&share->amounts, &e->size, -1);
-        if (e->app->run != NULL ? i->is_killing : i->is_stopping && i->due_at != 0)
+        if (e->yielder->is_leaving(i))
             add_free(l, c.agent, &e->size);
         else
             l->candidates[l->candidate_count++] = c;
@@ -180,7 +193,7 @@ static void add_candidates(struct look *l, struct elastic *e)
 // Rates how much of the shortage the candidate's agent could cover.
 static double worth_of(const struct candidate *c)
 {
-    const struct amounts *need = &c->owner->need;
+    const struct amounts *need = &c->elastic->need;
     double worth = 0;
     for (size_t i = 0; i < ROOM_KINDS; i++) {
         double part = need->of[i] > 0 ? (double)c->agent->most.of[i] / (double)need->of[i] : 0;
@@ -214,7 +227,8 @@ static bool keeps_own(const struct look *l, const struct elastic *e)
     const struct room *room = l->room;
     for (size_t i = 0; i < room->role_count; i++) {
         const struct room_role *role = &room->roles[i];
-        if (!room_is_in(e->app->spec.role, role->name) || room_is_in(e->claimant, role->name))
+        if (!room_is_in(e->app->current.spec.role, role->name) ||
+            room_is_in(e->claimant, role->name))
             continue;
         for (size_t kind = 0; kind < ROOM_KINDS; kind++)
             if (e->size.of[kind] > 0 && role->guarantee.of[kind] > 0 &&
@@ -224,21 +238,19 @@ static bool keeps_own(const struct look *l, const struct elastic *e)
     return true;
 }
 
-// During an upgrade, only instances that are already stopping may go.
 static bool may_go(const struct look *l, const struct candidate *c)
 {
-    const struct elastic *e = c->owner;
-    if (e->app->run != NULL) // it may have gone with another rank
-        return !c->instance->is_killing && keeps_own(l, e);
-    bool is_changing = app_is_changing(e->app) && e->app->plan != PLAN_SCALE;
-    return c->instance->is_stopping || (!is_changing && e->launched > e->least && keeps_own(l, e));
+    const struct elastic *e = c->elastic;
+    if (c->instance->is_stopping)
+        return true; // it is only hurried
+    return e->launched > e->least && e->yielder->may_give(c->instance) && keeps_own(l, e);
 }
 
 static void count_given(struct look *l, const struct elastic *e, const struct instance *i)
 {
     struct room_agent *agent = map_get(&l->agents, i->agent_id);
     for (size_t at = 0; at < l->room->role_count; at++)
-        if (room_is_in(e->app->spec.role, l->room->roles[at].name))
+        if (room_is_in(e->app->current.spec.role, l->room->roles[at].name))
             add(&l->room->roles[at].held, &e->size, -1);
     if (agent != NULL)
         add_free(l, agent, &e->size);
@@ -247,19 +259,15 @@ static void count_given(struct look *l, const struct elastic *e, const struct in
 
 static void give(struct look *l, const struct candidate *c)
 {
-    struct elastic *e = c->owner;
+    struct elastic *e = c->elastic;
     count_given(l, e, c->instance);
-    if (e->app->run != NULL) {
-        LIST_FOREACH (&c->instance->ranks, struct instance, ranks, other)
-            count_given(l, e, other);
-        run_yield(c->instance);
-        return;
-    }
+    LIST_FOREACH (&c->instance->ranks, struct instance, ranks, other)
+        count_given(l, e, other);
     if (!c->instance->is_stopping) {
         e->launched--;
         e->has_given = true;
     }
-    instance_hurry(l->marathon, c->instance, autoscale_yield_ms(e->app));
+    e->yielder->give(c->instance);
 }
 
 static void give_back(struct look *l)
@@ -267,19 +275,19 @@ static void give_back(struct look *l)
     for (size_t i = 0; i < l->room->agent_count; i++)
         l->room->agents[i].most = l->room->agents[i].free;
     for (size_t i = 0; i < l->candidate_count; i++)
-        add(&l->candidates[i].agent->most, &l->candidates[i].owner->size, 1);
+        add(&l->candidates[i].agent->most, &l->candidates[i].elastic->size, 1);
     qsort(l->candidates, l->candidate_count, sizeof(*l->candidates), compare);
     for (size_t i = 0; i < l->candidate_count; i++) {
         const struct candidate *c = &l->candidates[i];
-        if (is_lacking(c->owner) && may_go(l, c))
+        if (is_lacking(c->elastic) && may_go(l, c))
             give(l, c);
     }
     // Lower `instances` to those that were launched. The waiting ones would find no room anyway.
     for (size_t i = 0; i < l->elastic_count; i++) {
         struct elastic *e = &l->elastics[i];
         size_t count = e->launched > e->least ? e->launched : e->least;
-        if (e->has_given)
-            autoscale_set_number(e->app, (uint32_t)count);
+        if (e->has_given && e->yielder->set_number != NULL)
+            e->yielder->set_number(e->app, count);
     }
 }
 
@@ -297,26 +305,15 @@ static const char *who_comes_first(const struct elastic *e)
 // Returns how many instances are to make room.
 static size_t decide(struct marathon *m, struct room *room)
 {
-    struct look l = {.marathon = m, .room = room};
+    struct look l = {.room = room};
     size_t instance_count = 0;
     bool is_short = false;
-    l.elastics =
-        arena_calloc(room->arena, m->apps.count + m->runs->active.count + 1, sizeof(*l.elastics));
     find_owed(&l);
-    MAP_FOREACH (&m->apps, entry) {
-        struct app *app = entry->value;
-        if (app->autoscale == NULL)
-            continue;
-        add_elastic(&l, app);
-        instance_count += app->instance_count;
-    }
-    TREE_FOREACH (&m->runs->active, node) {
-        struct run *b = CONTAINER_OF(node, struct run, in_active);
-        if (!b->yields || (b->app == NULL && !b->in_heads.is_in))
-            continue;
-        add_elastic(&l, run_app(b));
-        instance_count += b->app->instance_count;
-    }
+    OWNERS_FOREACH (m, owner)
+        if (owner->yielder != NULL)
+            owner->yielder->list_elastic(m, &l);
+    for (size_t i = 0; i < l.elastic_count; i++)
+        instance_count += l.elastics[i].app->instance_count;
     l.candidates = arena_calloc(room->arena, instance_count + 1, sizeof(*l.candidates));
     for (size_t i = 0; i < room->agent_count; i++)
         map_put(&l.agents, room->agents[i].id, &room->agents[i]);
@@ -324,68 +321,77 @@ static size_t decide(struct marathon *m, struct room *room)
         add_candidates(&l, &l.elastics[i]);
     for (size_t i = 0; i < l.elastic_count; i++)
         is_short = is_short || is_lacking(&l.elastics[i]);
-    if (is_short && m->was_short)
+    if (is_short && m->yielding->was_short)
         give_back(&l);
     for (size_t i = 0; i < l.elastic_count; i++) {
-        struct app *app = l.elastics[i].app;
         const char *first = who_comes_first(&l.elastics[i]);
-        if (app->run == NULL)
-            autoscale_wait_for(app, first);
-        else if (first != NULL)
-            map_put(&m->runs->yielding, app->run->kind, m);
+        if (first != NULL)
+            l.elastics[i].yielder->wait_for(l.elastics[i].app, first);
     }
     map_free(&l.agents);
-    m->was_short = is_short;
+    mem_free(l.elastics);
+    m->yielding->was_short = is_short;
     return l.given;
 }
 
-void marathon_ask_too(const struct marathon *m, struct room *room)
+// Returns whether launches had been held back.
+static bool stop_waiting(struct marathon *m)
 {
-    LIST_FOREACH ((struct list *)&m->waiting, struct app, waiting, app)
-        if (!daemon_is_complete(app))
-            room_note_asking(room, app->spec.role);
-    TREE_FOREACH (&m->runs->heads, node)
-        room_note_asking(room, CONTAINER_OF(node, struct run, in_heads)->role);
+    bool were_held = false;
+    OWNERS_FOREACH (m, owner)
+        if (owner->yielder != NULL)
+            were_held |= owner->yielder->stop_waiting(m);
+    return were_held;
 }
 
 size_t marathon_take_room(struct marathon *m, struct room *room, struct instant now)
 {
+    struct yielding *y = m->yielding;
     m->now = now;
-    m->is_looking = false;
-    m->was_short = m->was_short && room != NULL;
-    m->wants_revival = m->wants_revival || m->runs->yielding.count > 0;
-    map_clear(&m->runs->yielding);
+    y->is_looking = false;
+    y->was_short = y->was_short && room != NULL;
+    if (stop_waiting(m))
+        queue_want_offers(m);
     size_t given = room != NULL ? decide(m, room) : 0;
-    MAP_FOREACH (&m->apps, entry)
-        if (room == NULL)
-            autoscale_wait_for(entry->value, NULL); // no claims are known
-    if (m->wants_revival)
-        timer_set(&m->timers, &m->revive_timer, now.mono);
-    timer_set(&m->timers, &m->look_timer,
-              time_add(now.mono, m->was_short ? LOOK_AGAIN_NS : LOOK_NS));
+    queue_wake(m);
+    timer_set(&m->timers, &y->timer, time_add(now.mono, y->was_short ? LOOK_AGAIN_NS : LOOK_NS));
     return given;
 }
 
-static void on_look_timer(struct timer *timer, struct instant now)
+// ---- looking ----
+
+static bool has_elastic(const struct marathon *m)
 {
-    struct marathon *m = CONTAINER_OF(timer, struct marathon, look_timer);
-    bool is_needed = m->runs->yield_count > 0;
+    OWNERS_FOREACH (m, owner)
+        if (owner->yielder != NULL && owner->yielder->has_elastic(m))
+            return true;
+    return false;
+}
+
+static void on_timer(struct timer *timer, struct instant now)
+{
+    struct yielding *y = CONTAINER_OF(timer, struct yielding, timer);
+    struct marathon *m = y->marathon;
     m->now = now;
-    MAP_FOREACH (&m->apps, entry)
-        is_needed = is_needed || ((const struct app *)entry->value)->autoscale != NULL;
-    m->is_looking = is_needed && m->is_subscribed;
-    if (!is_needed)
-        map_clear(&m->runs->yielding);
-    if (m->is_looking)
+    if (!has_elastic(m)) {
+        stop_waiting(m);
+    } else if (m->is_subscribed) {
+        y->is_looking = true;
         m->effects.look(m->ctx);
-    else if (is_needed)
-        timer_set(&m->timers, &m->look_timer, time_add(now.mono, LOOK_NS));
+    } else {
+        timer_set(&m->timers, &y->timer, time_add(now.mono, LOOK_NS));
+    }
 }
 
 void yield_begin(struct marathon *m)
 {
-    if (m->effects.look == NULL || m->is_looking || timer_is_set(&m->look_timer))
-        return;
-    m->look_timer.run = on_look_timer;
-    timer_set(&m->timers, &m->look_timer, time_add(m->now.mono, LOOK_NS));
+    struct yielding *y = m->yielding;
+    if (m->effects.look != NULL && !y->is_looking && !timer_is_set(&y->timer))
+        timer_set(&m->timers, &y->timer, time_add(m->now.mono, LOOK_NS));
+}
+
+void yielding_begin(struct marathon *m)
+{
+    m->yielding = arena_zalloc(m->arena, sizeof(*m->yielding));
+    *m->yielding = (struct yielding){.marathon = m, .timer.run = on_timer};
 }

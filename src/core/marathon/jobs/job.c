@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "base/mem.h"
+#include "marathon/jobs/jobs.h"
 
 enum {
     MS_PER_S = 1000,
@@ -20,7 +20,7 @@ static void on_due(struct timer *timer, struct instant now);
 
 struct job *job_find(const struct marathon *m, const char *id)
 {
-    struct job *job = map_get(&m->jobs, id);
+    struct job *job = map_get(&m->jobs->by_id, id);
     return job != NULL && !job->is_removed ? job : NULL;
 }
 
@@ -34,7 +34,7 @@ static struct job *job_new(struct marathon *m, const char *id)
     job->left = -1;
     list_init(&job->active);
     list_init(&job->ended);
-    CHECK(map_put(&m->jobs, id, job) == NULL);
+    CHECK(map_put(&m->jobs->by_id, id, job) == NULL);
     return job;
 }
 
@@ -46,8 +46,8 @@ void job_free(struct job *job)
     LIST_FOREACH (&job->ended, struct job_run, in_job, ended)
         job_run_free(ended);
     timer_cancel(&m->timers, &job->timer);
-    map_remove(&m->jobs, job->id);
-    marathon_keep(m, "job", job->id);
+    map_remove(&m->jobs->by_id, job->id);
+    marathon_keep(m, &stored_job, job->id);
     map_free(&job->done);
     map_free(&job->runs);
     arena_free(job->arena);
@@ -55,25 +55,32 @@ void job_free(struct job *job)
     mem_free(job);
 }
 
+void jobs_begin(struct marathon *m)
+{
+    m->jobs = arena_zalloc(m->arena, sizeof(*m->jobs));
+}
+
+bool jobs_exist(const struct marathon *m)
+{
+    return m->jobs->by_id.count > 0;
+}
+
 void jobs_free(struct marathon *m)
 {
-    MAP_FOREACH (&m->jobs, entry)
+    MAP_FOREACH (&m->jobs->by_id, entry)
         job_free(entry->value);
-    map_free(&m->jobs);
-    map_free(&m->run_apps);
-    LIST_FOREACH (&m->touched, struct app, touched, app)
-        if (app->is_hidden) // its run ended in this step
-            app_free(app);
-    MAP_FOREACH (&m->zones, entry)
+    map_free(&m->jobs->by_id);
+    map_free(&m->jobs->apps);
+    MAP_FOREACH (&m->jobs->zones, entry)
         mem_free(entry->value);
-    map_free(&m->zones);
+    map_free(&m->jobs->zones);
 }
 
 void job_remove(struct job *job)
 {
     job->is_removed = true;
     timer_cancel(&job->marathon->timers, &job->timer);
-    marathon_keep(job->marathon, "job", job->id);
+    marathon_keep(job->marathon, &stored_job, job->id);
     if (job->active_count == 0) {
         job_free(job);
         return;
@@ -95,7 +102,7 @@ int marathon_add_zone(struct marathon *m, const char *name, const void *bytes, s
     int r = zone_read(zone + 1, size, &found, err);
     if (r == 0) {
         *zone = found;
-        zone = map_put(&m->zones, name, zone);
+        zone = map_put(&m->jobs->zones, name, zone);
     }
     mem_free(zone);
     return r;
@@ -143,7 +150,7 @@ static void set_due(struct job *job, int64_t due)
 {
     job->due = due;
     job->due_since = marathon_now_ms(job->marathon);
-    marathon_keep(job->marathon, "job", job->id);
+    marathon_keep(job->marathon, &stored_job, job->id);
 }
 
 // Returns how far the clock must go back before the job follows it. A job that runs at least hourly
@@ -162,9 +169,9 @@ static void on_due(struct timer *timer, struct instant instant)
     struct marathon *m = job->marathon;
     m->now = instant;
     // Thousands of jobs may be due at midnight. Those beyond DUE_MAX start a moment later.
-    m->due_count = m->due_at == instant.mono ? m->due_count + 1 : 1;
-    m->due_at = instant.mono;
-    if (m->due_count > DUE_MAX) {
+    m->jobs->due_count = m->jobs->due_at == instant.mono ? m->jobs->due_count + 1 : 1;
+    m->jobs->due_at = instant.mono;
+    if (m->jobs->due_count > DUE_MAX) {
         timer_set(&m->timers, &job->timer, instant.mono + NS_PER_MS);
         return;
     }
@@ -204,7 +211,7 @@ static void begin_schedule(struct job *job)
 struct job *job_define(struct marathon *m, const Marathon__Job *definition)
 {
     const char *id = definition->id;
-    struct job *job = map_get(&m->jobs, id);
+    struct job *job = map_get(&m->jobs->by_id, id);
     bool is_new = job == NULL;
     if (is_new)
         job = job_new(m, id);
@@ -224,7 +231,7 @@ struct job *job_define(struct marathon *m, const Marathon__Job *definition)
     MAP_FOREACH (&job->done, entry)
         if (!job_follows(job, entry->key))
             map_remove(&job->done, entry->key);
-    marathon_keep(m, "job", job->id);
+    marathon_keep(m, &stored_job, job->id);
     job_set_timer(job);
     return job;
 }
@@ -245,19 +252,19 @@ static void start_if_ready(struct job *job)
         job->definition->disabled || (job->active_count > 0 && job_is_alone(job)))
         return;
     map_clear(&job->done);
-    marathon_keep(job->marathon, "job", job->id);
+    marathon_keep(job->marathon, &stored_job, job->id);
     job_run_start(job, NULL, 0, NULL);
 }
 
 static void tell_followers(const struct job *job)
 {
     struct marathon *m = job->marathon;
-    MAP_FOREACH (&m->jobs, entry) {
+    MAP_FOREACH (&m->jobs->by_id, entry) {
         struct job *child = entry->value;
         if (!job_follows(child, job->id))
             continue;
         map_put(&child->done, job->id, child);
-        marathon_keep(m, "job", child->id);
+        marathon_keep(m, &stored_job, child->id);
         start_if_ready(child);
     }
 }
@@ -267,7 +274,7 @@ void job_note_success(struct job *job)
     job->successes++;
     job->failures_in_row = 0;
     job->last_success = marathon_now_ms(job->marathon);
-    marathon_keep(job->marathon, "job", job->id);
+    marathon_keep(job->marathon, &stored_job, job->id);
     if (!job->is_removed)
         tell_followers(job);
 }
@@ -280,7 +287,7 @@ void job_note_end(struct job *job, const struct job_run *run)
         job->failures++;
         job->failures_in_row++;
         job->last_failure = marathon_now_ms(job->marathon);
-        marathon_keep(job->marathon, "job", job->id);
+        marathon_keep(job->marathon, &stored_job, job->id);
         if (!job->is_removed && !run->is_stopping && job->definition->soft_error)
             tell_followers(job);
     }

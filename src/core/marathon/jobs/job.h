@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Jobs: programs that run to completion, on a schedule or on request. Each run has a hidden app
-// with one instance, so runs are placed, watched and killed like any instance. job_run.c decides
-// what the end of a task means for the run.
+// Jobs: programs that run to completion, on a schedule or on request. Each run has an app of its
+// own with one instance, so runs are placed, watched and killed like any instance. job_run.c
+// decides what the end of a task means for the run.
 //
 //   STARTING ──its task is launched──> ACTIVE ──> SUCCESS, FAILED
 //       ^                                 │
@@ -10,7 +10,7 @@
 
 #pragma once
 
-#include "marathon/internal.h"
+#include "marathon/instances/instance.h"
 #include "marathon/jobs/cron.h"
 
 enum { JOB_ID_SIZE_MAX = 150 }; // a task id contains it
@@ -71,6 +71,14 @@ struct job_run {
     struct timer timer;     // for its deadlines
 };
 
+struct jobs {
+    struct map by_id; // struct job
+    struct map apps;  // id -> struct app, of the runs that are active
+    struct map zones; // name -> struct zone
+    int64_t due_at;   // monotonic: when a job's timer last fired
+    size_t due_count; // how many fired at that moment
+};
+
 // ---- job.c ----
 struct job *job_find(const struct marathon *m, const char *id); // NULL for a removed job, too
 // Creates the job, or replaces its definition. `definition` is normalized.
@@ -107,9 +115,6 @@ Marathon__Job *job_definition_read(struct problems *p, const struct json_tree *g
 // Fills in the defaults, and checks the rules that span several fields. Returns false if there are
 // problems.
 bool job_definition_normalize(struct marathon *m, struct problems *p, Marathon__Job *job);
-void job_check_container(struct problems *p, const Marathon__Run *run);
-// Converts a `run` to an app, which is not normalized yet.
-Marathon__App *job_app_make(struct problems *p, const Marathon__Run *given, const char *app_id);
 // Builds the definition of a run's app.
 Marathon__App *job_app_read(struct marathon *m, struct problems *p, const Marathon__Job *definition,
                             const char *app_id, const char *arguments);

@@ -5,8 +5,6 @@
 #include <math.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "marathon/jobs/job.h"
 
 enum {

@@ -5,55 +5,10 @@
 
 #include <string.h>
 
+#include "marathon/definition/job_app.h"
 #include "marathon/jobs/job.h"
 
-enum { AWAY_SECONDS = 300 };
-
 // ---- the app of a run ----
-
-// EQ is the former name of IS. Metronome ignores a constraint without a value.
-static void add_constraints(struct problems *p, Marathon__App *app, const Marathon__Run *run)
-{
-    WIRE_RESERVE(p->arena, app, constraints, run->placement->n_constraints);
-    WIRE_FOREACH (run->placement, constraints, one) {
-        if (doc_filled(one->value) == NULL)
-            continue;
-        Marathon__Constraint *made = WIRE_NEW(p->arena, Marathon__Constraint, marathon__constraint);
-        char *words[] = {one->attribute, strcmp(one->op, "EQ") == 0 ? TEXT("IS") : one->op,
-                         one->value};
-        made->words = arena_dup(p->arena, words, sizeof(words));
-        made->n_words = 3;
-        constraint_check(p, &made, PLACE_ITEM(NULL, "run/constraints", app->n_constraints));
-        WIRE_PUSH(app, constraints, made);
-    }
-}
-
-static Marathon__Container *make_container(struct arena *arena, const Marathon__Run *run)
-{
-    bool is_plain = run->docker == NULL && run->ucr == NULL;
-    bool is_on_host = run->n_networks == 0 || strcmp(run->networks[0]->mode, "host") == 0;
-    if (is_plain && run->n_volumes == 0 && is_on_host)
-        return NULL;
-    Marathon__Container *container = WIRE_NEW(arena, Marathon__Container, marathon__container);
-    container->type = TEXT(run->docker != NULL ? "DOCKER" : "MESOS");
-    container->port_mappings = (void *)shape_empty_list;
-    WIRE_SHARE(container, volumes, run, volumes);
-    if (is_plain)
-        return container;
-    Marathon__Docker *docker = container->docker =
-        WIRE_NEW(arena, Marathon__Docker, marathon__docker);
-    if (run->docker != NULL) {
-        docker->image = run->docker->image;
-        docker->force_pull_image = run->docker->force_pull_image;
-        docker->privileged = run->docker->privileged;
-        WIRE_SHARE(docker, parameters, run->docker, parameters);
-    } else {
-        docker->image = run->ucr->image->id;
-        docker->force_pull_image = run->ucr->image->force_pull;
-        docker->privileged = run->ucr->privileged;
-    }
-    return container;
-}
 
 // Appends the arguments to `cmd`, or else splits them at spaces and adds them to `args`.
 static void add_arguments(struct arena *arena, Marathon__App *app, const char *arguments)
@@ -68,37 +23,6 @@ static void add_arguments(struct arena *arena, Marathon__App *app, const char *a
         WIRE_PUSH(app, args, arena_strndup(arena, at, size));
         at += size;
     }
-}
-
-Marathon__App *job_app_make(struct problems *p, const Marathon__Run *given, const char *app_id)
-{
-    const Marathon__Run *run = WIRE_COPY(p->arena, Marathon__Run, given);
-    Marathon__App *app = WIRE_NEW(p->arena, Marathon__App, marathon__app);
-    app->id = TEXT(app_id);
-    app->cpus = run->cpus;
-    app->mem = run->mem;
-    app->disk = run->disk;
-    app->gpus = run->gpus;
-    app->cmd = run->cmd;
-    app->user = run->user;
-    app->has_task_kill_grace_period_seconds = run->has_task_kill_grace_period_seconds;
-    app->task_kill_grace_period_seconds = run->task_kill_grace_period_seconds;
-    WIRE_SHARE(app, args, run, args);
-    WIRE_SHARE(app, env, run, env);
-    WIRE_SHARE(app, fetch, run, artifacts);
-    WIRE_SHARE(app, secrets, run, secrets);
-    WIRE_SHARE(app, networks, run, networks);
-    add_constraints(p, app, run);
-    app->container = make_container(p->arena, run);
-    app->port_definitions = (void *)shape_empty_list;
-    if (run->restart->has_delay_seconds) {
-        app->backoff_seconds = app->max_launch_delay_seconds = (double)run->restart->delay_seconds;
-        app->backoff_factor = 1;
-    }
-    app->unreachable_strategy = WIRE_NEW(p->arena, Marathon__Unreachable, marathon__unreachable);
-    app->unreachable_strategy->inactive_after_seconds = AWAY_SECONDS;
-    app->unreachable_strategy->expunge_after_seconds = 2L * AWAY_SECONDS;
-    return app;
 }
 
 Marathon__App *job_app_read(struct marathon *m, struct problems *p, const Marathon__Job *definition,
@@ -158,7 +82,7 @@ static void check_schedules(struct marathon *m, struct problems *p, Marathon__Jo
     WIRE_FOREACH (job, schedules, one) {
         const char *zone = one->timezone, *text = one->cron;
         const struct zone *found;
-        if (!zone_find(&m->zones, zone, &found))
+        if (!zone_find(&m->jobs->zones, zone, &found))
             problem_add_member(p, PLACE_ITEM(NULL, "schedules", one_index), "timezone",
                                "no time zone is called '%s'; names are like Europe/London", zone);
         if (text_starts_with(text, "R") && strstr(text, "//") != NULL) { // an empty start means now
@@ -175,21 +99,6 @@ Marathon__Job *job_definition_read(struct problems *p, const struct json_tree *g
 {
     Marathon__Job *job = shape_read(p, &shape_job, doc_with_text(p->arena, given, "id", id), NULL);
     return p->details == NULL ? job : NULL;
-}
-
-void job_check_container(struct problems *p, const Marathon__Run *run)
-{
-    // The data of other volumes would have no owner after the run.
-    WIRE_FOREACH (run, volumes, one)
-        if (one->persistent != NULL || one->external != NULL)
-            problem_add_member(p, PLACE_ITEM(NULL, "run/volumes", one_index),
-                               one->persistent != NULL ? "persistent" : "external",
-                               "is for apps: jobs have volumes of the host");
-    const Marathon__JobDocker *docker = WIRE_GET(run, docker);
-    WIRE_FOREACH (docker, parameters, one)
-        if (strcmp(one->key, "name") == 0)
-            problem_add_member(p, NULL, "run/docker/parameters",
-                               "cannot have 'name': Mesos names containers itself");
 }
 
 bool job_definition_normalize(struct marathon *m, struct problems *p, Marathon__Job *job)
@@ -221,7 +130,7 @@ void schedule_read(const struct marathon *m, const Marathon__Job *definition,
     s.is_enabled = from->enabled;
     s.is_alone = strcmp(from->concurrency_policy, "FORBID") == 0;
     // With an unknown time zone the job does not run, rather than run at the wrong time.
-    s.is_there = s.is_there && zone_find(&m->zones, from->timezone, &s.zone);
+    s.is_there = s.is_there && zone_find(&m->jobs->zones, from->timezone, &s.zone);
     s.deadline_ms = from->starting_deadline_seconds * 1000;
     *ret_schedule = s;
 }

@@ -6,11 +6,15 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/mem.h"
+#include "base/check.h"
+#include "marathon/instances/instances.h"
+#include "marathon/instances/launch.h"
+#include "marathon/instances/placing.h"
+#include "marathon/instances/queue.h"
+#include "marathon/instances/status.h"
 #include "marathon/jobs/job.h"
+#include "marathon/jobs/jobs.h"
 #include "model/task_state.h"
-
-#define TASK(NAME) MESOS__V1__TASK_STATE__TASK_##NAME
 
 enum {
     HISTORY_MAX = 50, // ended runs that are kept: this many successes, and as many failures
@@ -18,6 +22,13 @@ enum {
 };
 
 static void on_limit(struct timer *timer, struct instant now);
+
+// Returns NULL once the run has ended.
+static struct job_run *job_run_of(const struct app *app)
+{
+    CHECK(app->owner == &jobs_owner);
+    return app->of;
+}
 
 // ---- life cycle ----
 
@@ -35,7 +46,7 @@ static struct job_run *job_run_new(struct job *job, const char *id)
 static void keep(const struct job_run *run)
 {
     AUTO_FREE char *key = mem_printf("%s/%s", run->job->id, run->id);
-    marathon_keep(run->job->marathon, "run", key);
+    marathon_keep(run->job->marathon, &stored_job_run, key);
 }
 
 // The app is freed in the next step, because the caller may still use it.
@@ -45,11 +56,11 @@ static void let_app_go(struct job_run *run)
     struct app *app = run->app;
     if (app == NULL)
         return;
-    map_remove(&m->run_apps, app->id);
+    map_remove(&m->jobs->apps, app->id);
     run->app = NULL;
-    app->job_run = NULL;
+    app->of = NULL;
     app->is_removed = true;
-    marathon_touch(m, app);
+    app_touch(app);
 }
 
 void job_run_free(struct job_run *run)
@@ -106,10 +117,10 @@ static void give_app(struct job_run *run, const Marathon__App *definition, int64
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     struct marathon *m = run->job->marathon;
-    run->app = app_new_of_run(m, app_id(run->job, run->id, arena), run);
-    run->app->version = run->app->configured_at = run->app->scaled_at = version;
+    run->app = app_new(m, app_id(run->job, run->id, arena), &jobs_owner, run);
+    run->app->current.time = run->app->current.configured_at = version;
     app_define(run->app, definition);
-    map_put(&m->run_apps, run->app->id, run->app);
+    map_put(&m->jobs->apps, run->app->id, run->app);
 }
 
 struct job_run *job_run_start(struct job *job, const char *arguments, int64_t start_by,
@@ -134,11 +145,9 @@ struct job_run *job_run_start(struct job *job, const char *arguments, int64_t st
     list_append(&job->active, &run->in_job);
     job->active_count++;
     give_app(run, definition, marathon_next_version(m));
-    instance_add(m, run->app);
-    if (job->definition->high_priority) {
-        list_remove(&run->app->waiting);
-        list_prepend(&m->waiting, &run->app->waiting);
-    }
+    instance_add(run->app);
+    if (job->definition->high_priority)
+        queue_put_first(run->app);
     keep(run);
     job_run_set_timer(run);
     return run;
@@ -246,40 +255,24 @@ static void note_task(struct job_run *run, const struct instance *i, const char 
 
 static void try_again(struct job_run *run, struct instance *i)
 {
-    struct marathon *m = run->job->marathon;
-    instance_clear_task(i);
-    instance_set_state(m, i, INSTANCE_SCHEDULED);
+    instance_start_again(i);
     keep(run);
     job_run_set_timer(run);
 }
 
-bool instance_never_ran(const struct instance *i, const Mesos__V1__TaskStatus *status)
+static void take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
 {
-    // Reconciliation found no such task.
-    bool is_unknown =
-        status->state == TASK(UNKNOWN) ||
-        ((status->state == TASK(GONE) || status->state == TASK(LOST)) && status->has_reason &&
-         status->reason == MESOS__V1__TASK_STATUS__REASON__REASON_RECONCILIATION);
-    // An agent that has forgotten a task calls it dropped, even if it has run.
-    if (status->state == TASK(DROPPED))
-        return i->started_at == 0 && i->state != INSTANCE_STARTING;
-    return (i->state == INSTANCE_PROVISIONED && is_unknown) ||
-           (i->started_at == 0 && i->is_killing && status->state == TASK(KILLED));
-}
-
-void job_run_take_end(struct marathon *m, struct instance *i, const Mesos__V1__TaskStatus *status)
-{
-    struct job_run *run = i->app->job_run;
-    bool was_late = status->has_reason &&
-                    status->reason == MESOS__V1__TASK_STATUS__REASON__REASON_INVALID_OFFERS;
-    if (status->state == TASK(FINISHED)) {
+    struct job_run *run = job_run_of(i->app);
+    struct outcome outcome = outcome_of(i, status);
+    status_note_end(i, status);
+    if (outcome.kind == OUTCOME_FINISHED) {
         note_task(run, i, status->task_id->value, status->state);
-        instance_remove(m, i);
+        instance_remove(i->marathon, i);
         finish(run, true);
         return;
     }
-    if (!run->is_stopping && (was_late || instance_never_ran(i, status))) {
-        if (!was_late)
+    if (!run->is_stopping && (outcome.kind == OUTCOME_LATE || outcome.kind == OUTCOME_NEVER_RAN)) {
+        if (outcome.kind != OUTCOME_LATE)
             app_delay(i->app);
         try_again(run, i);
         return;
@@ -291,14 +284,11 @@ void job_run_take_end(struct marathon *m, struct instance *i, const Mesos__V1__T
         try_again(run, i);
         return;
     }
-    const char *why = status->message != NULL && status->message[0] != '\0'
-                          ? status->message
-                          : task_state_name(status->state);
-    instance_remove(m, i);
-    fail(run, why);
+    instance_remove(i->marathon, i);
+    fail(run, outcome.message[0] != '\0' ? outcome.message : task_state_name(status->state));
 }
 
-static void lose_task(struct marathon *m, struct job_run *run, struct instance *i)
+static void give_task_up(struct marathon *m, struct job_run *run, struct instance *i)
 {
     AUTO_BUF struct buf id = BUF_INIT;
     instance_put_task_id(i, &id);
@@ -312,19 +302,13 @@ static void lose_task(struct marathon *m, struct job_run *run, struct instance *
     fail(run, "its agent was away for too long");
 }
 
-void job_run_forget_task(struct marathon *m, struct instance *i)
-{
-    i->unreachable_at = marathon_now_ms(m);
-    instance_set_state(m, i, INSTANCE_INACTIVE); // job_run_settle handles it in the next step
-}
-
-void job_run_settle(struct marathon *m, struct job_run *run)
+static void settle_run(struct job_run *run)
 {
     struct instance *i = (struct instance *)job_run_instance(run);
     if (i == NULL)
         fail(run, "its task was given up");
     else if (i->state == INSTANCE_INACTIVE)
-        lose_task(m, run, i);
+        give_task_up(i->marathon, run, i);
 }
 
 void job_run_stop(struct job_run *run, const char *why)
@@ -383,3 +367,61 @@ static void on_limit(struct timer *timer, struct instant now)
         job_run_stop(run, run->failures == 0 ? "it could not be started in time"
                                              : "it failed, and could not be started again in time");
 }
+
+// ---- as an owner ----
+
+static struct app *find_app(const struct marathon *m, const char *id)
+{
+    return map_get(&m->jobs->apps, id);
+}
+
+static void settle(struct app *app)
+{
+    struct job_run *run = job_run_of(app);
+    if (run != NULL)
+        settle_run(run);
+    if (app->is_removed && app->instance_count == 0)
+        app_free(app);
+}
+
+static size_t place(struct app *app, size_t *room)
+{
+    struct placing p;
+    placing_begin(&p, app, &app->current);
+    placing_fill(&p, room);
+    placing_end(&p);
+    return p.looks;
+}
+
+// Sets the variables that Chronos gives to a job's task.
+static void set_variables(const struct instance *i, struct variables *v)
+{
+    const struct job_run *run = job_run_of(i->app);
+    const Marathon__Job *job = run->job->definition;
+    variables_set(v, "CHRONOS_JOB_NAME", run->job->id);
+    variables_set(v, "CHRONOS_JOB_OWNER", job->owner != NULL ? job->owner : "");
+    variables_set_count(v, "CHRONOS_JOB_RUN_TIME", run->created_at);
+    variables_set_count(v, "CHRONOS_JOB_RUN_ATTEMPT", run->failures);
+    variables_set_amount(v, "CHRONOS_RESOURCE_CPU", job->run->cpus);
+    variables_set_amount(v, "CHRONOS_RESOURCE_MEM", job->run->mem);
+    variables_set_amount(v, "CHRONOS_RESOURCE_DISK", job->run->disk);
+}
+
+static void complete_task(const struct launch *launch, Mesos__V1__TaskInfo *task,
+                          struct arena *arena)
+{
+    const struct job_run *run = job_run_of(launch->instance->app);
+    task_add_shell_variables(launch, task, arena);
+    task_limit_time(task, run->job->definition->run->max_completion_time, arena);
+}
+
+const struct owner jobs_owner = {
+    .instance_kind = &stored_instance,
+    .find = find_app,
+    .settle = settle,
+    .place = place,
+    .set_variables = set_variables,
+    .complete_task = complete_task,
+    .take_end = take_end,
+    .lose_task = instance_set_inactive, // settle_run takes it from there
+};

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The stored form of jobs, in JSON. store.c has the other keys.
+// The stored form of jobs, in JSON.
 //
 //   job/ID       {"definition", "due", "dueSince", "left", "removed", "done"} and the counters
 //   run/ID/RUN   a run and its tasks; an active one also has its "app" and that app's "version"
@@ -8,8 +8,8 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "marathon/jobs/job.h"
+#include "marathon/jobs/jobs.h"
 
 // ---- writing ----
 
@@ -50,8 +50,8 @@ static char *job_run_store(const struct job_run *run)
     if (run->is_stopping)
         JSON_KEY_BOOL(&w, "stopping", true);
     if (run->app != NULL) {
-        DOC_KEY_RAW(&w, "app", run->app->stored);
-        JSON_KEY_I64(&w, "version", run->app->version);
+        DOC_KEY_RAW(&w, "app", run->app->current.stored);
+        JSON_KEY_I64(&w, "version", run->app->current.time);
     } else {
         JSON_KEY_I64(&w, "completed", run->completed_at);
         JSON_KEY_BOOL(&w, "success", run->is_success);
@@ -70,25 +70,34 @@ static char *job_run_store(const struct job_run *run)
     return buf_take(&text);
 }
 
-char *job_value_of(const struct marathon *m, const char *key)
+static char *write_job(const struct marathon *m, const char *id)
 {
-    const char *id = strchr(key, '/') + 1;
-    const char *slash = strchr(id, '/');
-    const struct job *job =
-        slash != NULL ? map_get_n(&m->jobs, id, (size_t)(slash - id)) : map_get(&m->jobs, id);
-    if (job == NULL || slash == NULL)
-        return job != NULL ? job_store(job) : NULL;
-    const struct job_run *run = job_run_find(job, slash + 1);
+    const struct job *job = map_get(&m->jobs->by_id, id);
+    return job != NULL ? job_store(job) : NULL;
+}
+
+// `ids` is "JOB/RUN". Returns NULL if there is no such job.
+static struct job *find_job_of(const struct marathon *m, const char *ids)
+{
+    const char *slash = strchr(ids, '/');
+    return slash != NULL ? map_get_n(&m->jobs->by_id, ids, (size_t)(slash - ids)) : NULL;
+}
+
+static char *write_run(const struct marathon *m, const char *id)
+{
+    const struct job *job = find_job_of(m, id);
+    const struct job_run *run = job != NULL ? job_run_find(job, strchr(id, '/') + 1) : NULL;
     return run != NULL ? job_run_store(run) : NULL;
 }
 
 // ---- reading ----
 
-int job_read(struct marathon *m, const char *id, const struct json_tree *json, struct error *err)
+static int read_job(struct marathon *m, const struct stored_record *record, struct error *err)
 {
+    const struct json_tree *json = record->json;
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     Marathon__Job *definition = shape_load(arena, &shape_job, json_tree_get(json, "definition"));
-    if (!text_is_equal(WIRE_GET(definition, id), id))
+    if (!text_is_equal(WIRE_GET(definition, id), record->id))
         return error_set(err, -EBADMSG, "it has no definition");
     shape_complete(arena, &shape_job, definition);
     struct job *job = job_define(m, definition);
@@ -108,16 +117,16 @@ int job_read(struct marathon *m, const char *id, const struct json_tree *json, s
     return 0;
 }
 
-int job_run_read(struct marathon *m, const char *ids, const struct json_tree *json,
-                 struct error *err)
+static int read_run(struct marathon *m, const struct stored_record *record, struct error *err)
 {
-    const char *slash = strchr(ids, '/');
-    struct job *job = slash != NULL ? map_get_n(&m->jobs, ids, (size_t)(slash - ids)) : NULL;
+    const struct json_tree *json = record->json;
+    struct job *job = find_job_of(m, record->id);
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     const Marathon__App *app = definition_load(arena, json_tree_get(json, "app"));
     if (job == NULL)
         return error_set(err, -EBADMSG, "it is of no job");
-    struct job_run *run = job_run_restore(job, slash + 1, app, json_tree_integer(json, "version"));
+    struct job_run *run =
+        job_run_restore(job, strchr(record->id, '/') + 1, app, json_tree_integer(json, "version"));
     const struct json_tree *tasks = json_tree_get(json, "tasks");
     run->created_at = json_tree_integer(json, "created");
     run->start_by = json_tree_integer(json, "startBy");
@@ -137,9 +146,23 @@ int job_run_read(struct marathon *m, const char *ids, const struct json_tree *js
     return 0;
 }
 
+const struct stored_kind stored_job = {
+    .prefix = "job",
+    .id = STORED_BY_NAME,
+    .write = write_job,
+    .read = read_job,
+};
+
+const struct stored_kind stored_job_run = {
+    .prefix = "run",
+    .id = STORED_BY_NAME,
+    .write = write_run,
+    .read = read_run,
+};
+
 void jobs_resume(struct marathon *m)
 {
-    MAP_FOREACH (&m->jobs, entry) {
+    MAP_FOREACH (&m->jobs->by_id, entry) {
         struct job *job = entry->value;
         LIST_FOREACH (&job->active, struct job_run, in_job, run)
             job_run_set_timer(run);

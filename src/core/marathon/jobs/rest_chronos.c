@@ -4,9 +4,8 @@
 
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "marathon/jobs/job.h"
+#include "marathon/jobs/jobs.h"
 #include "marathon/state/rest.h"
 
 static void refuse(struct rest_call *c, const char *message)
@@ -79,7 +78,7 @@ static void list(struct rest_call *c, bool is_search)
     }
     rest_open(c, &w);
     json_array_open(&w);
-    MAP_FOREACH (&c->marathon->jobs, entry) {
+    MAP_FOREACH (&c->marathon->jobs->by_id, entry) {
         const struct job *job = entry->value;
         if (job->is_removed || (is_search && !is_searched(c, job)))
             continue;
@@ -115,7 +114,7 @@ static void summarize(struct rest_call *c)
     struct json_writer w;
     rest_open_object(c, &w);
     DOC_OPEN_ARRAY(&w, "jobs");
-    MAP_FOREACH (&c->marathon->jobs, entry) {
+    MAP_FOREACH (&c->marathon->jobs->by_id, entry) {
         const struct job *job = entry->value;
         const Marathon__Schedule *schedule = job_schedule(job->definition);
         if (job->is_removed)
@@ -141,7 +140,7 @@ static void draw(struct rest_call *c, bool is_dot)
     c->answer->is_text = true;
     if (is_dot)
         buf_puts(out, "digraph G {\n");
-    MAP_FOREACH (&c->marathon->jobs, entry) {
+    MAP_FOREACH (&c->marathon->jobs->by_id, entry) {
         const struct job *job = entry->value;
         if (job->is_removed)
             continue;
@@ -151,7 +150,7 @@ static void draw(struct rest_call *c, bool is_dot)
             buf_printf(out, "node,%s,%s,%s\n", job->id, last_state(job),
                        current_state(job, c->arena));
     }
-    MAP_FOREACH (&c->marathon->jobs, child)
+    MAP_FOREACH (&c->marathon->jobs->by_id, child)
         WIRE_FOREACH (((struct job *)child->value)->definition, dependencies, one)
             buf_printf(out, is_dot ? "  \"%s\" -> \"%s\";\n" : "link,%s,%s\n", one->id, child->key);
     if (is_dot)
@@ -175,7 +174,7 @@ static void define(struct rest_call *c, bool is_dependent)
     const Marathon__Job *definition = chronos_read(c->marathon, &p, given);
     const char *id = definition != NULL ? definition->id : "";
     warn_of_unknown(c, definition != NULL ? id : "job", p.unknown);
-    const struct job *former = map_get(&c->marathon->jobs, id);
+    const struct job *former = map_get(&c->marathon->jobs->by_id, id);
     if (definition == NULL || !job_check_parents(c->marathon, definition, &p)) {
         refuse_problems(c, &p);
     } else if (former != NULL && former->is_removed) {
@@ -243,7 +242,7 @@ static void handle_job(struct rest_call *c, const char *name)
         else
             c->answer->status = 204;
     } else if (rest_is(c, "DELETE")) {
-        MAP_FOREACH (&c->marathon->jobs, entry)
+        MAP_FOREACH (&c->marathon->jobs->by_id, entry)
             if (job_follows(entry->value, job->id))
                 pass_on(c->marathon, job, entry->value, c->arena);
         job_remove(job);

@@ -4,9 +4,8 @@
 
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "marathon/jobs/job.h"
+#include "marathon/jobs/jobs.h"
 #include "marathon/state/rest.h"
 
 enum { PARTS_MAX = 6 }; // of a path: "prod.email/runs/20260131103000Ab3dE/actions/stop"
@@ -103,7 +102,7 @@ static struct job *take_job(const struct jobs_call *c, const struct job *former,
         rest_refuse(c->rest, &p);
         return NULL;
     }
-    if (former == NULL && map_has(&m->jobs, definition->id)) {
+    if (former == NULL && map_has(&m->jobs->by_id, definition->id)) {
         marathon_answer_error(c->rest->answer, 409, "Job with this id already exists");
         return NULL;
     }
@@ -145,7 +144,7 @@ static bool read_embedded(const struct jobs_call *c, unsigned *ret_what)
 
 static void delete_job(const struct jobs_call *c, struct job *job)
 {
-    MAP_FOREACH (&c->rest->marathon->jobs, entry) {
+    MAP_FOREACH (&c->rest->marathon->jobs->by_id, entry) {
         if (job_follows(entry->value, job->id)) {
             marathon_answer_error(c->rest->answer, 409, "Job '%s' follows this one", entry->key);
             return;
@@ -188,7 +187,7 @@ static void handle_jobs(const struct jobs_call *c)
             return;
         rest_open(c->rest, &w);
         json_array_open(&w);
-        MAP_FOREACH (&c->rest->marathon->jobs, entry)
+        MAP_FOREACH (&c->rest->marathon->jobs->by_id, entry)
             if (!((struct job *)entry->value)->is_removed)
                 show_job(entry->value, what, &w);
         json_array_close(&w);
@@ -356,7 +355,7 @@ void rest_job_queue(struct rest_call *c)
     }
     rest_open(c, &w);
     json_array_open(&w);
-    MAP_FOREACH (&c->marathon->jobs, entry) {
+    MAP_FOREACH (&c->marathon->jobs->by_id, entry) {
         const struct job *job = entry->value;
         bool is_open = false;
         LIST_FOREACH ((struct list *)&job->active, struct job_run, in_job, run) {

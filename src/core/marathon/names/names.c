@@ -8,10 +8,9 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "marathon/definition/id.h"
-#include "marathon/definition/pod.h"
+#include "marathon/instances/pod_tasks.h"
+#include "marathon/names/names_text.h"
 
 enum {
     SUFFIX_MAX = 150, // of "marathon.mesos", so that a task's name always fits before it
@@ -123,8 +122,6 @@ int names_begin(struct marathon *m, const char *domain, const char *framework, u
     m->names->framework = arena_strdup(m->arena, labels.data);
     m->names->ttl = ttl;
     prng_seed(&m->names->prng, ~m->options.seed);
-    MAP_FOREACH (&m->apps, entry)
-        names_add(entry->value);
     return 0;
 }
 
@@ -159,12 +156,12 @@ static struct layout *layout_new(const struct spec *spec, struct arena *arena)
 // Uses the current definition if the task's own has expired.
 static struct layout *layout_read(const struct instance *i, struct arena *arena)
 {
-    const struct app_version *kept =
+    const struct kept_version *kept =
         instance_is_outdated(i) ? app_version_at(i->app, i->version) : NULL;
     AUTO_ARENA struct arena *scratch = kept != NULL ? arena_new(0, 0) : NULL;
     const Marathon__App *definition = app_parse(WIRE_GET(kept, text), scratch);
     if (definition == NULL)
-        return layout_new(&i->app->spec, arena);
+        return layout_new(&i->app->current.spec, arena);
     struct spec spec;
     spec_read(scratch, definition, &spec);
     struct layout *layout = layout_new(&spec, arena);

@@ -5,17 +5,11 @@
 
 #pragma once
 
-#include "base/arena.h"
 #include "base/error.h"
 #include "marathon/names/dns.h"
 
 struct app;
 struct marathon;
-
-// Turns the names on. `domain` is in lower case. Returns -EINVAL if it and the framework's name
-// make no name that has room for those of tasks.
-int names_begin(struct marathon *m, const char *domain, const char *framework, uint32_t ttl,
-                struct error *err);
 
 // The hosts that only the shell knows.
 struct names_hosts {
@@ -26,13 +20,9 @@ struct names_hosts {
 void names_answer(struct marathon *m, const struct names_hosts *hosts,
                   const struct dns_query *query, struct buf *out);
 
-// For the core. All three do nothing while the names are off.
+// For the core. The last three do nothing while the names are off. See marathon_begin_names.
+int names_begin(struct marathon *m, const char *domain, const char *framework, uint32_t ttl,
+                struct error *err);
 void names_add(struct app *app);
 void names_remove(struct app *app);
 void names_free(struct marathon *m); // after the apps have gone
-
-// ---- names_text.c ----
-// Makes one label of any text: "Web.Shop" becomes "web-shop". It may be empty.
-char *names_label(struct arena *arena, const char *text);
-// Returns the five letters that stand for a task's id.
-char *names_hash(struct arena *arena, const char *task_id);

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// The parts of DNS names that are computed from texts. They must equal those of mesos-dns.
+
+#include "marathon/names/names_text.h"
 
 #include <string.h>
 
 #include "base/text.h"
-#include "marathon/names/names.h"
+#include "marathon/names/dns.h"
 
 char *names_label(struct arena *arena, const char *text)
 {

@@ -4,7 +4,6 @@
 
 #include <stdlib.h>
 
-#include "base/mem.h"
 #include "marathon/runs/run.h"
 #include "marathon/state/rest.h"
 #include "model/task_order.h"
@@ -147,7 +146,7 @@ static void submit(struct rest_call *c)
         return;
     }
     m->runs->last_number += run->indices.count;
-    marathon_keep(m, "batches", "");
+    marathon_keep(m, &stored_last_number, "");
     run_keep(run);
     run_add(run);
     run_begin(run);

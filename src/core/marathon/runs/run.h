@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Submitted runs (docs/runs-api.md). Their stored keys begin with "batch".
+// The records of submitted runs, and what this room's files call in each other.
 //
 // A run is one definition, a bitmap of the elements that may start, and pages of small records
-// for those that have. Only a running element has instances, one per node, in a hidden app. So its
-// tasks are watched, reconciled and killed like any other.
+// for those that have. Only a running element has instances, one per node, in an app of the run. So
+// its tasks are watched, reconciled and killed like any other.
 //
 //   PENDING ──offers──> RUNNING ──its fate is decided──> COMPLETING ──no task is left──> its fate
 //      ^                                                                                    │
@@ -15,9 +15,11 @@
 
 #pragma once
 
+#include "base/check.h"
 #include "base/tree.h"
-#include "marathon/internal.h"
+#include "marathon/instances/launch.h"
 #include "marathon/runs/indices.h"
+#include "marathon/runs/runs.h"
 
 #define RUN_TASK_PREFIX "Run." // no app and no job can have such an instance
 
@@ -153,6 +155,12 @@ static inline bool element_has_ended(const struct element *e)
     return e->state >= ELEMENT_COMPLETED;
 }
 
+static inline struct run *run_of(const struct app *app)
+{
+    CHECK(app->owner == &runs_owner);
+    return app->of;
+}
+
 static inline uint32_t run_running(const struct run *run)
 {
     return run->counts[ELEMENT_RUNNING] + run->counts[ELEMENT_COMPLETING];
@@ -164,11 +172,6 @@ static inline uint32_t run_page_count(const struct run *run)
 }
 
 // ---- run.c ----
-void runs_begin(struct marathon *m);
-void runs_free(struct marathon *m);
-void runs_resume(struct marathon *m); // call when the stored state is loaded
-bool runs_have_work(const struct marathon *m);
-void runs_settle(struct marathon *m);
 // Registers a run whose definition is read. Its elements are pending, but none is ready before
 // run_begin.
 void run_add(struct run *run);
@@ -200,7 +203,6 @@ struct app *run_app(struct run *run); // makes `app` and `given`, if need be
 void run_drop_app(struct run *run);
 
 // ---- run_wait.c ----
-bool runs_wait(const struct marathon *m); // whether an element waits for offers
 // The master offers what a task has freed, and that is enough for most runs. Returns whether one
 // that waits needs to see the other agents, too.
 bool runs_need_all_offers(const struct marathon *m);
@@ -219,16 +221,14 @@ int run_compare_heads(const struct tree_node *x, const struct tree_node *y);
 // ---- run_element.c ----
 const char *run_instance_id(const struct run *run, uint32_t position, uint32_t rank,
                             struct arena *arena);
-// Returns the element's instance of the lowest rank, or NULL.
 bool run_has_launched(const struct marathon *m, const char *task_id); // a run that is stored has
 // Makes sure that no new run gets the number of this task from a lost state. Ignores other tasks.
 void runs_skip_numbers(struct marathon *m, const char *task_id);
+// Returns the element's instance of the lowest rank, or NULL.
 struct instance *run_instance(const struct run *run, uint32_t position);
 void run_note_launch(struct instance *first); // also for a stored one
 void run_note_state(struct instance *i);
-// Returns whether the status lacks the exit code, and the update that has it is still to come.
-bool run_awaits_update(const Mesos__V1__TaskStatus *status);
-void run_take_end(struct instance *i, const Mesos__V1__TaskStatus *status); // frees the instance
+void run_take_end(struct instance *i, const Mesos__V1__TaskStatus *status); // may free it
 void run_examine(struct run *run, uint32_t position);                       // a launched element
 void run_yield(struct instance *i);                                         // and its other ranks
 // Each returns whether it applied to the element. `by` may be NULL.
@@ -237,19 +237,13 @@ bool run_hold(struct run *run, uint32_t position, bool is_held);
 bool run_requeue(struct run *run, uint32_t position, bool is_held);
 bool run_signal(struct run *run, uint32_t position, const char *order);
 
-// ---- run_place.c ----
-void runs_place(struct marathon *m); // on what the apps have left of the round's offers
-
 // ---- run_task.c ----
-void run_complete_task(const struct instance *i, Mesos__V1__TaskInfo *task, struct arena *arena);
+void run_complete_task(const struct launch *launch, Mesos__V1__TaskInfo *task, struct arena *arena);
 bool run_is_pattern(const char *path); // whether all its % signs are known
 
 // ---- run_store.c ----
 char *run_store(const struct marathon *m, const Marathon__Submission *given, const char *user,
                 const char *owner); // the caller frees it
-char *run_value_of(const struct marathon *m, const char *key);
-int run_read(struct marathon *m, const struct marathon_item *item, const struct json_tree *json,
-             struct error *err);
 void run_keep(const struct run *run);
 void run_keep_page(const struct run *run, uint32_t page);
 

@@ -4,8 +4,7 @@
 // its definition only as text.
 
 #include "base/base64.h"
-#include "base/mem.h"
-#include "marathon/jobs/job.h"
+#include "marathon/definition/job_app.h"
 #include "marathon/runs/run.h"
 #include "model/validate.h"
 #include "model/value.h"
@@ -301,9 +300,8 @@ struct app *run_app(struct run *run)
     const char *id = arena_printf(scratch, "/Run/%llu", (unsigned long long)run->number);
     run->arena = arena_new(0, 0);
     run->given = load(run->arena, doc_parse(run->arena, run->stored));
-    run->app = app_new_of_run(run->marathon, id, NULL);
-    run->app->run = run;
-    run->app->version = run->app->configured_at = run->app->scaled_at = run->submitted_at;
+    run->app = app_new(run->marathon, id, &runs_owner, run);
+    run->app->current.time = run->app->current.configured_at = run->submitted_at;
     app_define(run->app, make_app(run->marathon, &ignored, run->given, id, true));
     return run->app;
 }

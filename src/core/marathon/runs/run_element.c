@@ -6,12 +6,10 @@
 
 #include <stdlib.h>
 
-#include "base/mem.h"
+#include "marathon/instances/status.h"
 #include "marathon/runs/run.h"
 #include "model/task_order.h"
 
-#define TASK(NAME) MESOS__V1__TASK_STATE__TASK_##NAME
-#define REASON(NAME) MESOS__V1__TASK_STATUS__REASON__REASON_##NAME
 #define START_AGAIN_NS (2 * NS_PER_S) // messages to executors may get lost
 
 // A run keeps this many different messages, so that its elements stay small.
@@ -74,7 +72,7 @@ void runs_skip_numbers(struct marathon *m, const char *task_id)
     if (last <= m->runs->last_number)
         return;
     m->runs->last_number = last;
-    marathon_keep(m, "batches", "");
+    marathon_keep(m, &stored_last_number, "");
 }
 
 struct instance *run_instance(const struct run *run, uint32_t position)
@@ -82,14 +80,14 @@ struct instance *run_instance(const struct run *run, uint32_t position)
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     struct instance *i = NULL;
     for (uint32_t rank = 0; rank < run->nodes && i == NULL; rank++)
-        i = map_get(&run->marathon->instances, run_instance_id(run, position, rank, arena));
+        i = map_get(instances_all(run->marathon), run_instance_id(run, position, rank, arena));
     return i;
 }
 
 // On one node the instance's own record has all this, so the page need not be written.
 void run_note_launch(struct instance *first)
 {
-    struct run *run = first->app->run;
+    struct run *run = run_of(first->app);
     struct element *e = run->nodes > 1 ? run_change(run, first->position)
                                        : run_change_unstored(run, first->position);
     AUTO_BUF struct buf place = BUF_INIT;
@@ -107,7 +105,7 @@ void run_note_launch(struct instance *first)
 
 void run_note_state(struct instance *i)
 {
-    struct run *run = i->app->run;
+    struct run *run = run_of(i->app);
     if (i->state == INSTANCE_RUNNING) {
         run_mark_begun(run, run_change_unstored(run, i->position));
         run_tell_followers(run, i->position);
@@ -212,68 +210,67 @@ static bool is_gathering(struct instance *first)
     return false;
 }
 
-static enum element_state find_fate(struct instance *i, const Mesos__V1__TaskStatus *status)
+static enum element_state find_fate(struct instance *i, const struct outcome *outcome)
 {
-    int reason = status->has_reason ? (int)status->reason : -1;
-    bool is_lost = status->state != TASK(FAILED) && status->state != TASK(ERROR) &&
-                   (status->state != TASK(KILLED) || reason == REASON(AGENT_DRAINING));
-    // An agent that restarts ends the tasks that it had not handed to their executors.
-    bool was_not_handed = i->state == INSTANCE_PROVISIONED && reason == REASON(AGENT_RESTARTED);
-    if (reason == REASON(INVALID_OFFERS) || was_not_handed || instance_never_ran(i, status) ||
-        (is_lost && i->app->run->nodes > 1 && is_gathering(i)))
-        return ELEMENT_PENDING;
-    if (reason == REASON(MAX_COMPLETION_TIME_REACHED))
+    if (outcome->kind == OUTCOME_LATE || outcome->kind == OUTCOME_NEVER_RAN ||
+        outcome->kind == OUTCOME_NOT_HANDED)
+        return ELEMENT_PENDING; // its command has not run
+    if (outcome->is_lost && run_of(i->app)->nodes > 1 && is_gathering(i))
+        return ELEMENT_PENDING; // nor has it while a rank is missing
+    if (outcome->kind == OUTCOME_OUT_OF_TIME)
         return ELEMENT_TIMEOUT;
-    if (reason == REASON(CONTAINER_LIMITATION_MEMORY))
+    if (outcome->kind == OUTCOME_OUT_OF_MEMORY)
         return ELEMENT_OUT_OF_MEMORY;
-    return is_lost                         ? ELEMENT_NODE_FAIL
-           : status->state == TASK(KILLED) ? ELEMENT_CANCELLED
-                                           : ELEMENT_FAILED;
+    if (outcome->is_lost)
+        return ELEMENT_NODE_FAIL;
+    return outcome->kind == OUTCOME_KILLED ? ELEMENT_CANCELLED : ELEMENT_FAILED;
 }
 
-// Reads an executor's "Command exited with status 7". Returns whether the message says no more.
-static bool take_exit(struct element *e, const char *message)
+static void take_exit(struct element *e, const struct outcome *outcome)
 {
-    static const char exited[] = " exited with status ", signalled[] = " terminated with signal ";
-    const char *rest = message + strcspn(message, " ");
-    if (!text_starts_with(message, "Command ") && !text_starts_with(message, "Container "))
-        return false;
-    if (text_starts_with(rest, exited))
-        e->exit_code = (uint8_t)strtol(rest + strlen(exited), NULL, 10);
-    else if (text_starts_with(rest, signalled))
-        e->signal = (uint8_t)signal_of_description(rest + strlen(signalled));
+    if (outcome->exit == EXIT_UNKNOWN)
+        return;
+    if (outcome->exit == EXIT_WITH_CODE)
+        e->exit_code = outcome->number;
     else
-        return false;
+        e->signal = outcome->number;
     e->flags |= ELEMENT_HAS_EXIT;
-    return strchr(message, ':') == NULL && (e->exit_code != 0 || e->signal != 0);
 }
 
-bool run_awaits_update(const Mesos__V1__TaskStatus *status)
+// The first task of a running element to end without success decides its fate.
+static void take_failure(struct run *run, struct instance *i, const struct outcome *outcome)
 {
-    return status->state == TASK(FAILED) && status->has_reason &&
-           status->reason == REASON(RECONCILIATION);
+    struct element *e = decide(run, i->position, find_fate(i, outcome));
+    if (e->fate == ELEMENT_PENDING) {
+        if (outcome->kind != OUTCOME_LATE)
+            run_pause(run);
+        return;
+    }
+    take_exit(e, outcome);
+    if (outcome->message[0] != '\0' && !outcome->is_only_exit)
+        set_message(run, e, outcome->message);
+    if (e->fate == ELEMENT_CANCELLED)
+        e->flags |= ELEMENT_WAS_KILLED;
 }
 
 void run_take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
 {
-    struct run *run = i->app->run;
+    if (status->state == TASK(FAILED) && status_has_reason(status, REASON(RECONCILIATION)))
+        return; // this lacks the exit code, and the update that has it is still to come
+    status_note_end(i, status);
+    struct run *run = run_of(i->app);
     struct element *e = run_change(run, i->position);
-    const char *message = status->message != NULL ? status->message : "";
-    if (status->state == TASK(FINISHED)) {
+    struct outcome outcome = outcome_of(i, status);
+    if (outcome.kind == OUTCOME_FINISHED) {
         bool is_decisive = run->nodes == 1 || (run->ends_with_first && i->rank == 0);
         // An element that finishes before it could make room does not start again.
         bool was_yielding = i->due_at != 0 && e->fate == ELEMENT_PENDING;
         if (is_decisive && (e->state == ELEMENT_RUNNING || was_yielding))
             decide(run, i->position, ELEMENT_COMPLETED);
     } else if (e->state == ELEMENT_RUNNING) {
-        decide(run, i->position, find_fate(i, status));
-        if (e->fate != ELEMENT_PENDING && !take_exit(e, message) && message[0] != '\0')
-            set_message(run, e, message);
-        e->flags |= e->fate == ELEMENT_CANCELLED ? ELEMENT_WAS_KILLED : 0;
-        if (e->fate == ELEMENT_PENDING && status->reason != REASON(INVALID_OFFERS))
-            run_pause(run);
+        take_failure(run, i, &outcome);
     } else if (e->fate == ELEMENT_CANCELLED && i->rank == 0) {
-        take_exit(e, message);
+        take_exit(e, &outcome);
     }
     run_touch_element(run, i->position);
     instance_remove(run->marathon, i);
@@ -341,7 +338,7 @@ void run_examine(struct run *run, uint32_t position)
 
 void run_yield(struct instance *first)
 {
-    struct run *run = first->app->run;
+    struct run *run = run_of(first->app);
     if (run_element(run, first->position)->state == ELEMENT_RUNNING)
         decide(run, first->position, ELEMENT_PENDING)->attempt++;
     RANKS_FOREACH (first, i) {

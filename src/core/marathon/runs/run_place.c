@@ -13,9 +13,9 @@
 
 #include <stdlib.h>
 
-#include "base/mem.h"
 #include "marathon/instances/inherit.h"
-#include "marathon/instances/offers.h"
+#include "marathon/instances/placing.h"
+#include "marathon/instances/queue.h"
 #include "marathon/runs/run.h"
 
 #define KEEP_NS NS_PER_S             // how long offers are kept
@@ -58,7 +58,7 @@ static bool has_room(const struct size *size, const struct run *run)
 static void find_most(struct round *r)
 {
     r->most = (struct size){0};
-    LIST_FOREACH (&r->marathon->offers, struct offer, link, o) {
+    LIST_FOREACH (offers_of_round(r->marathon), struct offer, link, o) {
         struct size size = size_of(o);
         r->most.cpus = size.cpus > r->most.cpus ? size.cpus : r->most.cpus;
         r->most.mem = size.mem > r->most.mem ? size.mem : r->most.mem;
@@ -104,9 +104,9 @@ static bool launch(struct placing *p, struct run *run, struct offer **offers)
 static void on_keep_timer(struct timer *timer, struct instant now)
 {
     struct runs *all = CONTAINER_OF(timer, struct runs, keep_timer);
-    marathon_release_offers(all->marathon);
+    offers_release_kept(all->marathon);
     if (now.mono >= all->keep_until + KEEP_PAUSE_NS)
-        all->marathon->wants_revival = true;
+        queue_want_offers(all->marathon);
 }
 
 static void keep_offers(struct marathon *m, struct offer **offers, size_t count)
@@ -114,7 +114,7 @@ static void keep_offers(struct marathon *m, struct offer **offers, size_t count)
     struct runs *all = m->runs;
     if (all->keep_until == 0 || m->now.mono >= all->keep_until + KEEP_PAUSE_NS) {
         all->keep_until = m->now.mono + KEEP_NS;
-        m->wants_revival = true; // for the agents that were declined
+        queue_want_offers(m); // for the agents that were declined
     }
     bool is_keeping = m->now.mono < all->keep_until;
     for (size_t i = 0; i < count; i++)
@@ -129,8 +129,8 @@ static bool place_on_several(struct run *run)
     struct map agents = MAP_INIT;
     AUTO_FREE struct offer **offers = mem_calloc(run->nodes, sizeof(*offers));
     size_t count = 0;
-    placing_begin(&p, run->app);
-    LIST_FOREACH (&run->marathon->offers, struct offer, link, o) {
+    placing_begin(&p, run->app, &run->app->current);
+    LIST_FOREACH (offers_of_round(run->marathon), struct offer, link, o) {
         if (count == run->nodes || o->is_claimed || placing_look(&p, o) != WHY_NOT ||
             map_put(&agents, o->offer->agent_id->value, o) != NULL)
             continue;
@@ -153,13 +153,12 @@ static size_t place(struct run *run)
     size_t count = 0;
     if (inherit_room(run_app(run)) == 0)
         return 0;
-    placing_begin(&p, run->app);
-    while (run->ready_count > 0 && run_running(run) < run->max_running && m->launch_room > 0) {
+    placing_begin(&p, run->app, &run->app->current);
+    while (run->ready_count > 0 && run_running(run) < run->max_running && offers_allow_launch(m)) {
         struct offer *o = run->nodes == 1 ? placing_choose(&p) : NULL;
         if (run->nodes == 1 ? o == NULL || !launch(&p, run, &o) : !place_on_several(run))
             break;
-        bool is_full = refusal_is_round_full(m) || m->launch_room < run->nodes;
-        m->launch_room = is_full ? 0 : m->launch_room - run->nodes;
+        offers_count_launches(m, run->nodes);
         count++;
     }
     placing_end(&p);
@@ -183,13 +182,14 @@ static struct site *add_to_site(struct round *r, const char *agent_id, struct si
 
 static void find_sites(struct round *r)
 {
-    MAP_FOREACH (&r->marathon->instances, entry) {
+    MAP_FOREACH (instances_all(r->marathon), entry) {
         const struct instance *i = entry->value;
-        const struct run *run = i->app->run;
-        if (run != NULL && i->state < INSTANCE_UNREACHABLE)
-            add_to_site(r, i->agent_id, (struct size){run->cpus, run->mem, run->gpus});
+        if (i->app->owner != &runs_owner || i->state >= INSTANCE_UNREACHABLE)
+            continue;
+        const struct run *run = run_of(i->app);
+        add_to_site(r, i->agent_id, (struct size){run->cpus, run->mem, run->gpus});
     }
-    LIST_FOREACH (&r->marathon->offers, struct offer, link, o) {
+    LIST_FOREACH (offers_of_round(r->marathon), struct offer, link, o) {
         struct site *site = add_to_site(r, o->offer->agent_id->value, size_of(o));
         site->offer = o;
         site->free_cpus += size_of(o).cpus;
@@ -212,7 +212,8 @@ static bool claim(struct round *r, struct run *run)
     if (r->sites.count == 0)
         find_sites(r);
     AUTO_FREE struct site *chosen = mem_calloc(r->sites.count + 1, sizeof(*chosen));
-    placing_begin(&p, run_app(run));
+    struct app *app = run_app(run);
+    placing_begin(&p, app, &app->current);
     MAP_FOREACH (&r->sites, entry) {
         const struct site *site = entry->value;
         enum why why = site->offer != NULL ? placing_look(&p, site->offer) : WHY_NOT;
@@ -222,7 +223,7 @@ static bool claim(struct round *r, struct run *run)
         if (site->offer != NULL)
             chosen[count++] = *site;
         else // only an offer would tell the agent's attributes
-            unseen += run->app->spec.constraint_count == 0;
+            unseen += run->app->current.spec.constraint_count == 0;
     }
     placing_end(&p);
     if (count + unseen < run->nodes)
@@ -257,7 +258,7 @@ void runs_place(struct marathon *m)
     all->has_claim = had_claim && runs_wait(m) && r.most.cpus == 0;
     // Every task needs some CPU, so a round on a full cluster ends at once.
     for (struct tree_node *node = all->heads.first;
-         node != NULL && m->launch_room > 0 && r.most.cpus > 0;) {
+         node != NULL && offers_allow_launch(m) && r.most.cpus > 0;) {
         struct run *run = CONTAINER_OF(node, struct run, in_heads);
         node = node->next;
         if (run->yields && map_has(&all->yielding, run->kind))
@@ -275,6 +276,6 @@ void runs_place(struct marathon *m)
         }
     }
     if (had_claim && !all->has_claim)
-        m->wants_revival = true; // for the agents that were claimed
+        queue_want_offers(m); // for the agents that were claimed
     map_free(&r.sites);
 }

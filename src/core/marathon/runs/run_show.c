@@ -2,7 +2,6 @@
 //
 // Runs and their elements as the API shows them.
 
-#include "base/mem.h"
 #include "marathon/runs/run.h"
 
 const char *const element_state_names[ELEMENT_STATES] = {

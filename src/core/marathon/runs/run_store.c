@@ -5,7 +5,7 @@
 //   batches                  {"last"}: the last number that was given out
 //   batch/NUMBER             {"submitted", "user", "owner", "definition"}; it never changes
 //   batch-page/NUMBER/PAGE   {"rows", "texts"}: 64 elements, once one of them has changed
-//   batch-task/ID            an instance, as in store.c
+//   batch-task/ID            an instance, as instances/instance_store.c writes it
 //
 // A row is a list of numbers, in the order of `enum column`. It stands for one or more equal
 // elements. The launch of an element on one node writes only its instance, and its end only deletes
@@ -15,7 +15,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/mem.h"
 #include "marathon/runs/run.h"
 
 enum column {
@@ -57,7 +56,7 @@ void run_keep(const struct run *run)
 {
     char id[32];
     text_format(id, sizeof(id), "%llu", (unsigned long long)run->number);
-    marathon_keep(run->marathon, "batch", id);
+    marathon_keep(run->marathon, &stored_run, id);
 }
 
 // An action on a large array changes the elements of a page in a row.
@@ -70,7 +69,7 @@ void run_keep_page(const struct run *run, uint32_t page)
         return;
     m->runs->kept_page = first;
     text_format(id, sizeof(id), "%llu/%u", (unsigned long long)run->number, page);
-    marathon_keep(m, "batch-page", id);
+    marathon_keep(m, &stored_page, id);
 }
 
 char *run_store(const struct marathon *m, const Marathon__Submission *given, const char *user,
@@ -158,17 +157,25 @@ static struct run *find(const struct marathon *m, const char *text, uint64_t *re
     return run != NULL && run->number == number ? run : NULL;
 }
 
-char *run_value_of(const struct marathon *m, const char *key)
+static char *write_last_number(const struct marathon *m, const char *id)
+{
+    (void)id;
+    return mem_printf("{\"last\":%llu}", (unsigned long long)m->runs->last_number);
+}
+
+static char *write_run(const struct marathon *m, const char *id)
+{
+    uint64_t unused;
+    const struct run *run = find(m, id, &unused);
+    return run != NULL ? mem_strdup(run->stored) : NULL;
+}
+
+static char *write_page(const struct marathon *m, const char *id)
 {
     uint64_t page;
+    const struct run *run = find(m, id, &page);
     m->runs->kept_page = 0;
-    if (strcmp(key, "batches") == 0)
-        return mem_printf("{\"last\":%llu}", (unsigned long long)m->runs->last_number);
-    const struct run *run = find(m, strchr(key, '/') + 1, &page);
-    if (run == NULL)
-        return NULL;
-    return text_starts_with(key, "batch/") ? mem_strdup(run->stored)
-                                           : store_page(run, (uint32_t)page);
+    return run != NULL ? store_page(run, (uint32_t)page) : NULL;
 }
 
 // ---- reading ----
@@ -200,7 +207,7 @@ static void read_element(struct run *run, uint32_t position, const int64_t row[C
     run_count(run, e, (enum element_state)row[COLUMN_STATE]);
 }
 
-static bool read_page(struct run *run, uint64_t page, const struct json_tree *json)
+static bool load_page(struct run *run, uint64_t page, const struct json_tree *json)
 {
     uint64_t at = page * PAGE_ELEMENTS;
     if (page >= run_page_count(run))
@@ -223,7 +230,7 @@ static bool read_page(struct run *run, uint64_t page, const struct json_tree *js
     return true;
 }
 
-static bool read_task(struct marathon *m, const char *id, const struct json_tree *json)
+static bool load_task(struct marathon *m, const char *id, const struct json_tree *json)
 {
     uint64_t index;
     uint32_t position;
@@ -256,26 +263,70 @@ static bool read_task(struct marathon *m, const char *id, const struct json_tree
     return true;
 }
 
-int run_read(struct marathon *m, const struct marathon_item *item, const struct json_tree *json,
-             struct error *err)
+static int refuse(struct error *err)
 {
-    const char *rest = strchr(item->key, '/');
-    uint64_t page;
-    bool is_good = true;
-    if (rest == NULL) {
-        m->runs->last_number = (uint64_t)json_tree_integer(json, "last");
-    } else if (text_starts_with(item->key, "batch/")) {
-        uint64_t number = strtoull(rest + 1, NULL, 10);
-        struct run *run =
-            run_find(m, number) == NULL ? run_new(m, number, item->value, item->size, json) : NULL;
-        is_good = run != NULL;
-        if (is_good)
-            run_add(run);
-    } else if (text_starts_with(item->key, "batch-page/")) {
-        struct run *run = find(m, rest + 1, &page);
-        is_good = run != NULL && read_page(run, page, json);
-    } else {
-        is_good = read_task(m, rest + 1, json);
-    }
-    return is_good ? 0 : error_set(err, -EBADMSG, "it is damaged, or belongs to no run");
+    return error_set(err, -EBADMSG, "it is damaged, or belongs to no run");
 }
+
+static int read_last_number(struct marathon *m, const struct stored_record *record,
+                            struct error *err)
+{
+    (void)err;
+    m->runs->last_number = (uint64_t)json_tree_integer(record->json, "last");
+    return 0;
+}
+
+static int read_run(struct marathon *m, const struct stored_record *record, struct error *err)
+{
+    uint64_t number = strtoull(record->id, NULL, 10);
+    if (run_find(m, number) != NULL)
+        return refuse(err);
+    struct run *run = run_new(m, number, record->bytes, record->size, record->json);
+    if (run == NULL)
+        return refuse(err);
+    run_add(run);
+    return 0;
+}
+
+static int read_page(struct marathon *m, const struct stored_record *record, struct error *err)
+{
+    uint64_t page;
+    struct run *run = find(m, record->id, &page);
+    return run != NULL && load_page(run, page, record->json) ? 0 : refuse(err);
+}
+
+static int read_task(struct marathon *m, const struct stored_record *record, struct error *err)
+{
+    return load_task(m, record->id, record->json) ? 0 : refuse(err);
+}
+
+// ---- the kinds ----
+
+const struct stored_kind stored_last_number = {
+    .prefix = "batches",
+    .id = STORED_ALONE,
+    .write = write_last_number,
+    .read = read_last_number,
+};
+
+const struct stored_kind stored_run = {
+    .prefix = "batch",
+    .id = STORED_BY_NAME,
+    .write = write_run,
+    .read = read_run,
+};
+
+const struct stored_kind stored_page = {
+    .prefix = "batch-page",
+    .id = STORED_BY_NAME,
+    .write = write_page,
+    .read = read_page,
+};
+
+// Not "instance", because an earlier release would refuse an instance without an app.
+const struct stored_kind stored_run_task = {
+    .prefix = "batch-task",
+    .id = STORED_BY_NAME,
+    .write = instance_write,
+    .read = read_task,
+};

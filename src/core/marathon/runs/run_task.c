@@ -5,9 +5,6 @@
 // by the program. That needs nothing new of the agent, and works in any container with a shell.
 // Users' texts reach that shell only in single quotes or in variables.
 
-#include <stdlib.h>
-
-#include "base/mem.h"
 #include "marathon/runs/run.h"
 #include "model/task_order.h"
 
@@ -242,9 +239,10 @@ static void start_through_shell(struct making *t)
     command->value = TEXT("/bin/sh");
 }
 
-void run_complete_task(const struct instance *i, Mesos__V1__TaskInfo *task, struct arena *arena)
+void run_complete_task(const struct launch *launch, Mesos__V1__TaskInfo *task, struct arena *arena)
 {
-    const struct run *run = i->app->run;
+    const struct instance *i = launch->instance;
+    const struct run *run = run_of(i->app);
     struct making t = {
         .instance = i,
         .run = run,
@@ -255,6 +253,7 @@ void run_complete_task(const struct instance *i, Mesos__V1__TaskInfo *task, stru
     };
     task->name = run->name;
     task->discovery = NULL;
+    task_limit_time(task, run->given->run->max_completion_time, arena);
     set_variables(&t);
     if (run->given->expand_args && t.command->n_arguments > 0) {
         WIRE_RESERVE(arena, t.command, arguments, 1); // a copy, because the app has the list

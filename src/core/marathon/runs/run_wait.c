@@ -8,8 +8,9 @@
 // Runs that fit the same offers share a queue. A round of offers looks only at the first run
 // of each queue, so its cost does not grow with the number that wait.
 
-#include "base/mem.h"
+#include "marathon/instances/queue.h"
 #include "marathon/runs/run.h"
+#include "marathon/runs/runs.h"
 
 #define PAUSE_NS NS_PER_S
 
@@ -74,7 +75,7 @@ static void set_queued(struct run *run, bool is_queued)
             tree_insert(&all->heads, &head->in_heads);
         // Offers that were declined may fit a new kind, or have been claimed by this run.
         if (former == NULL || run->stuck_since != 0)
-            run->marathon->wants_revival = true;
+            queue_want_offers(run->marathon);
     }
     if (!is_queued)
         leave(&all->queues, run->kind, &run->in_queue);

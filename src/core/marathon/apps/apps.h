@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Users' apps and pods, with their groups and deployments. Others see only this header.
+
+#pragma once
+
+#include "marathon/instances/owner.h"
+
+struct rest_call;
+
+extern const struct owner apps_owner;
+
+// ---- life cycle ----
+void apps_begin(struct marathon *m);
+void apps_resume(struct marathon *m);        // call when the stored state is loaded
+void deployments_resume(struct marathon *m); // call after all owners have resumed
+void apps_free(struct marathon *m);
+
+// ---- a step ----
+bool deployments_have_moved(const struct marathon *m); // an app of some has been settled
+void deployments_advance(struct marathon *m);          // those that have moved; may touch apps
+// Takes a probe's result. Returns false if `id` is not an autoscaling request's.
+bool autoscale_take_answer(struct marathon *m, const char *id, int status, const char *body);
+
+// ---- questions ----
+const struct map *apps_all(const struct marathon *m); // id -> struct app, also the removed ones
+struct app *app_find(const struct marathon *m, const char *id);   // NULL for a removed app, too
+void apps_add_roles(const struct marathon *m, struct map *roles); // as keys
+void apps_count(const struct marathon *m, struct marathon_counts *counts);
+void deployments_cancel(struct marathon *m, const char *id); // if there is one; without a rollback
+
+// ---- the API ----
+void rest_apps(struct rest_call *c);
+void rest_pods(struct rest_call *c);
+void rest_groups(struct rest_call *c);
+void rest_tasks(struct rest_call *c);
+void rest_queue(struct rest_call *c);
+void rest_deployments(struct rest_call *c);
+void rest_subscribers(struct rest_call *c);
+
+// ---- what it stores ----
+extern const struct stored_kind stored_app, stored_group, stored_deployment, stored_past;
+extern const struct stored_kind stored_subscribers;

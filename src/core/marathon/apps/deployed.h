@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// An app or a pod that a user has deployed. The instances room has its definition and its
+// instances. This is the rest: what deployments are doing to it, and how it scales.
+
+#pragma once
+
+#include "base/check.h"
+#include "marathon/apps/apps.h"
+
+enum plan_type { PLAN_NONE, PLAN_STOP, PLAN_START, PLAN_SCALE, PLAN_RESTART };
+
+struct apps {
+    struct map by_id;       // struct app
+    struct map groups;      // id -> struct app_group; without "/", which always exists
+    struct map enforcing;   // see struct definition_rules
+    struct map deployments; // id -> struct deployment
+    struct list moved;      // deployments to advance, once for all their apps
+    struct map subscribers; // URL -> any value: events are sent there
+};
+
+struct deployed {
+    int64_t scaled_at;           // `lastScalingAt`
+    struct changed_app *change;  // the entry of the deployment that changes its definition; or NULL
+    struct changed_app *scaling; // the same for a deployment that changes only its number
+    enum plan_type plan;         // what `change` does to it; NONE before its step
+    struct former *former;       // NULL: all instances may have the current definition
+    struct autoscale *autoscale; // NULL: no autoscaling
+    int64_t owed_since;    // monotonic: since when a daemon's instances wait for their agents; or 0
+    int64_t crowded_since; // monotonic: since when only its old instances are in the way; or 0
+    char *unknown;         // the unknown fields of its last request, as a JSON list; NULL: none
+    char *undone; // what the service has undone or held back since the last change; NULL: nothing
+};
+
+static inline struct deployed *deployed(const struct app *app)
+{
+    CHECK(app->owner == &apps_owner);
+    return app->of;
+}
+
+// ---- deployed.c ----
+struct app *deployed_find(const struct marathon *m, const char *id); // also a removed one; or NULL
+struct app *deployed_new(struct marathon *m, const char *id);
+void deployed_define(struct app *app, const Marathon__App *definition); // as app_define
+void app_set_instances(struct app *app, size_t count); // in place: no new version, no deployment
+// Logs what the service has done by itself, and shows it as a warning of the app.
+void app_note_undone(struct app *app, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+
+// ---- deployed_store.c: the caller frees these ----
+char *app_store(const struct app *app);
+char *app_store_whole(const struct app *app); // the same, with its former definition
+
+// ---- deployed_tasks.c: members of apps_owner ----
+size_t deployed_place(struct app *app, size_t *room);
+void deployed_take_end(struct instance *i, const Mesos__V1__TaskStatus *status);

@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The stored form of an app or a pod:
+//
+//   {"definition", "version", "scaled", "configured", "removed"}
+//   "former", "part"   during a change in steps: the former version in the same form, and the step
+//   "unknown"          the unknown fields of its last request
+//   "undone"           what the service has undone since
+
+#include <errno.h>
+
+#include "marathon/apps/steps.h"
+
+char *app_store(const struct app *app)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    struct json_writer w;
+    doc_begin(&w, &text);
+    DOC_KEY_RAW(&w, "definition", app->current.stored);
+    JSON_KEY_I64(&w, "version", app->current.time);
+    JSON_KEY_I64(&w, "scaled", deployed(app)->scaled_at);
+    JSON_KEY_I64(&w, "configured", app->current.configured_at);
+    if (app->is_removed)
+        JSON_KEY_BOOL(&w, "removed", true);
+    json_object_close(&w);
+    return buf_take(&text);
+}
+
+char *app_store_whole(const struct app *app)
+{
+    const struct deployed *own = deployed(app);
+    AUTO_FREE char *text = app_store(app);
+    AUTO_BUF struct buf whole = BUF_INIT;
+    buf_append(&whole, text, strlen(text) - 1); // without the closing brace
+    if (own->former != NULL)
+        buf_printf(&whole, ",\"former\":%s,\"part\":%zu", own->former->text, own->former->part);
+    if (own->unknown != NULL)
+        buf_printf(&whole, ",\"unknown\":%s", own->unknown);
+    if (own->undone != NULL) {
+        struct json_writer w;
+        buf_puts(&whole, ",\"undone\":");
+        json_begin(&w, &whole);
+        json_string(&w, own->undone);
+    }
+    buf_putc(&whole, '}');
+    return buf_take(&whole);
+}
+
+static char *write_app(const struct marathon *m, const char *id)
+{
+    const struct app *app = deployed_find(m, id);
+    return app != NULL ? app_store_whole(app) : NULL;
+}
+
+static int read_app(struct marathon *m, const struct stored_record *record, struct error *err)
+{
+    const struct json_tree *json = record->json;
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    const Marathon__App *definition = definition_load(arena, json_tree_get(json, "definition"));
+    if (definition == NULL)
+        return error_set(err, -EBADMSG, "it has no definition");
+    struct app *app = deployed_find(m, record->id);
+    if (app == NULL)
+        app = deployed_new(m, record->id);
+    struct deployed *own = deployed(app);
+    deployed_define(app, definition);
+    app->current.time = json_tree_integer(json, "version");
+    own->scaled_at = json_tree_integer(json, "scaled");
+    app->current.configured_at = json_tree_integer(json, "configured");
+    app->is_removed = json_tree_is_true(json, "removed");
+    mem_free(own->unknown);
+    own->unknown = doc_print(json_tree_get(json, "unknown"));
+    mem_free(own->undone);
+    own->undone = mem_strdup(doc_filled(json_tree_text(json, "undone")));
+    steps_read_former(app, json);
+    marathon_note_version(m, app->current.time);
+    return 0;
+}
+
+const struct stored_kind stored_app = {
+    .prefix = "app",
+    .id = STORED_BY_PATH,
+    .write = write_app,
+    .read = read_app,
+};

@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Which version an app's waiting instances get, and what follows when a task ends.
+
+#include "marathon/apps/neighbours.h"
+#include "marathon/apps/steps.h"
+#include "marathon/instances/health.h"
+#include "marathon/instances/pod_tasks.h"
+#include "marathon/instances/reservation.h"
+#include "marathon/instances/status.h"
+#include "model/task_state.h"
+
+// ---- placing ----
+
+static void begin(struct placing *p, struct app *app, const struct version *version)
+{
+    placing_begin(p, app, version);
+    p->asks_readiness = deployed(app)->change != NULL || deployed(app)->scaling != NULL;
+}
+
+// Call when instances found no agent. Looks whether only old instances were in their way.
+static size_t place_beside_old(struct app *app, const struct version *version, size_t *room)
+{
+    struct placing p;
+    begin(&p, app, version);
+    if (neighbours_may_share(app, version))
+        placing_fill(&p, room);
+    else if (placing_choose(&p) != NULL)
+        neighbours_note_crowded(app, version);
+    placing_end(&p);
+    return p.looks;
+}
+
+// Gives that version to at most `count` instances. Returns how many offers were examined.
+static size_t place(struct app *app, const struct version *version, size_t count, size_t *room)
+{
+    struct placing p;
+    size_t allowed = count < *room ? count : *room, left = allowed;
+    begin(&p, app, version);
+    bool has_old = neighbours_count_old(&p);
+    placing_fill(&p, &left);
+    placing_end(&p);
+    if (has_old && left == allowed && placing_has_room(&p, left))
+        p.looks += place_beside_old(app, version, &left);
+    *room -= allowed - left;
+    return p.looks;
+}
+
+// During a change in steps, some instances get the former version.
+size_t deployed_place(struct app *app, size_t *room)
+{
+    size_t waiting = app->scheduled_count, fresh = steps_room(app);
+    size_t looks = place(app, &app->current, fresh, room);
+    if (waiting > fresh && *room > 0)
+        looks += place(app, steps_former_version(app), waiting - fresh, room);
+    return looks;
+}
+
+// ---- the end of a task ----
+
+// Returns whether the end counts against the app, so that it backs off.
+static bool is_apps_fault(const struct instance *i, const Mesos__V1__TaskStatus *status)
+{
+    if (status->state == TASK(KILLED)) // only if that was for its health
+        return i->is_condemned || (status->has_healthy && !status->healthy);
+    return !status_has_reason(status, REASON(INVALID_OFFERS)); // the offer had merely expired
+}
+
+static void note_failure(const struct instance *i, const Mesos__V1__TaskStatus *status)
+{
+    AUTO_FREE char *why =
+        i->is_condemned ? mem_printf("Killed since its health check failed: %s", health_cause(i))
+                        : NULL;
+    struct task_failure failure = {
+        .task_id = status->task_id->value,
+        .state = task_state_name(status->state),
+        .message = why != NULL ? why : status->message,
+        .host = i->host,
+        .agent_id = i->agent_id,
+        .version = i->version,
+    };
+    if (i->task_count > 0)
+        pod_note_end(i->marathon, i);
+    else
+        app_note_failure(i->app, &failure);
+}
+
+static void leave_volumes(struct instance *i)
+{
+    const char *agent_id = reservation_agent_with_data(i);
+    if (agent_id != NULL)
+        app_note_undone(i->app, "the agent %s was marked as gone, so its instance gets new volumes",
+                        agent_id);
+    reservation_abandon(i);
+}
+
+void deployed_take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
+{
+    struct marathon *m = i->marathon;
+    bool is_fault = is_apps_fault(i, status), is_pod = i->task_count > 0;
+    bool is_agent_gone = status->state == TASK(GONE) || status->state == TASK(GONE_BY_OPERATOR);
+    if (is_fault && (is_pod || status->state != TASK(FINISHED)))
+        note_failure(i, status);
+    if (is_pod && status->state == TASK(UNKNOWN)) { // its other tasks may still run
+        i->is_killing = true;
+        instance_kill_again(m, i);
+    }
+    status_note_end(i, status);
+    if (status->state == TASK(GONE_BY_OPERATOR))
+        leave_volumes(i);
+    // A daemon's instance is removed with its agent.
+    if (i->is_stopping || (is_agent_gone && i->app->current.spec.is_daemon)) {
+        instance_remove(m, i);
+        return;
+    }
+    if (is_fault)
+        app_delay(i->app);
+    instance_start_again(i);
+}

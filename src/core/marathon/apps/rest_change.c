@@ -1,0 +1,191 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "marathon/apps/rest_change.h"
+
+#include "marathon/apps/show.h"
+#include "marathon/definition/id.h"
+
+// ---- lookup ----
+
+struct app *rest_find_app(struct rest_call *c, const char *id)
+{
+    struct app *app = app_find(c->marathon, id);
+    if (app != NULL && !app->current.spec.is_pod)
+        return app;
+    marathon_answer_error(c->answer, 404, "App '%s' does not exist", id);
+    return NULL;
+}
+
+void rest_show_version(struct rest_call *c, const struct app *app)
+{
+    int64_t version;
+    struct json_writer w;
+    const struct json_tree *stored = marathon_parse_time(c->item, &version) == 0
+                                         ? app_read_version(app, version, c->arena)
+                                         : NULL;
+    if (stored == NULL) {
+        marathon_answer_error(c->answer, 404, "%s '%s' does not exist in version %s",
+                              app->current.spec.is_pod ? "Pod" : "App", app->id, c->item);
+        return;
+    }
+    rest_open(c, &w);
+    show_stored(stored, c->arena, &w);
+}
+
+unsigned rest_embedded(const struct rest_call *c)
+{
+    static const struct {
+        const char *name;
+        unsigned what;
+    } parts[] = {
+        {"tasks", SHOW_TASKS},
+        {"readiness", SHOW_READINESS},
+        {"lastTaskFailure", SHOW_FAILURE},
+        {"failures", SHOW_FAILURE},
+        {"earlierTaskFailures", SHOW_EARLIER},
+        {"taskStats", SHOW_STATS},
+    };
+    unsigned what = 0;
+    size_t at = 0;
+    for (const char *one; (one = rest_query_next(c, "embed", &at)) != NULL;) {
+        static const char *const prefixes[] = {"group.apps.", "apps.", "app."};
+        for (size_t i = 0; i < ARRAY_COUNT(prefixes); i++)
+            if (text_starts_with(one, prefixes[i])) {
+                one += strlen(prefixes[i]);
+                break;
+            }
+        for (size_t i = 0; i < ARRAY_COUNT(parts); i++)
+            if (strcmp(parts[i].name, one) == 0)
+                what |= parts[i].what;
+    }
+    return what;
+}
+
+// ---- changes ----
+
+// Makes a change that restores the app's definition of version `time`, with today's number.
+static bool read_old_version(struct rest_call *c, const struct app *app, const char *time,
+                             struct change *ret_change)
+{
+    int64_t version;
+    if (marathon_parse_time(time, &version) < 0) {
+        marathon_answer_error(c->answer, 422, "'%s' is not a valid version", time);
+        return false;
+    }
+    const struct kept_version *kept = app != NULL ? app_version_find(app, version) : NULL;
+    ret_change->definition = app_parse(WIRE_GET(kept, text), c->arena);
+    if (app == NULL || ret_change->definition == NULL) {
+        marathon_answer_error(c->answer, 404, "App '%s' does not exist in version %s",
+                              ret_change->id, time);
+        return false;
+    }
+    plan_set_number(ret_change->definition, app->current.spec.instances, c->arena);
+    return true;
+}
+
+static bool is_version_only(const struct json_tree *given)
+{
+    JSON_TREE_FOREACH (given, one)
+        if (strcmp(one->key, "version") != 0 && strcmp(one->key, "id") != 0 &&
+            one->type != JSON_TREE_NULL)
+            return false;
+    return json_tree_get(given, "version")->type == JSON_TREE_TEXT;
+}
+
+static bool is_number_only(const struct json_tree *given)
+{
+    return json_tree_has(given, "instances") && given->count == 1U + json_tree_has(given, "id");
+}
+
+// Makes a change that sets the number of `valid`. The rest stays exactly as it is, even if today's
+// defaults would differ.
+static struct change scale_to(const struct app *app, const Marathon__App *valid,
+                              struct arena *arena)
+{
+    struct change change = {.id = arena_strdup(arena, app->id),
+                            .definition = definition_copy(arena, app->current.definition),
+                            .is_scaling = true};
+    change.definition->instances = valid->instances;
+    return change;
+}
+
+bool rest_read_app(struct rest_call *c, struct rest_update *update, struct change *ret_change)
+{
+    struct marathon *m = c->marathon;
+    struct problems problems = {.arena = c->arena};
+    struct error err;
+    const char *id = update->id;
+    const char *text = json_tree_text(update->given, "id");
+    if (id == NULL && text[0] != '\0' && id_resolve(c->arena, update->base, text, &id, &err) < 0)
+        id = NULL; // definition_read reports it
+    const struct app *app = id != NULL ? app_find(m, id) : NULL;
+    if (app != NULL && app->current.spec.is_daemon && update->is_partial &&
+        update->given->count == 1 &&
+        json_tree_get(update->given, "instances")->type == JSON_TREE_NUMBER) {
+        marathon_answer_error(
+            c->answer, 422, "App '%s' runs once on every agent: there is no number to be set", id);
+        return false;
+    }
+    *ret_change = (struct change){.id = id};
+    if (app != NULL && app->current.spec.is_pod) {
+        answer_invalid(c->answer, "Applications and Pods may not share the same id");
+        return false;
+    }
+    if (id != NULL && is_version_only(update->given))
+        return read_old_version(c, app, json_tree_text(update->given, "version"), ret_change);
+    struct definition_order order = {
+        .base = update->base,
+        .id = update->id,
+        .former = app != NULL && update->is_partial ? app->current.definition : NULL,
+    };
+    bool is_scaling = order.former != NULL && is_number_only(update->given);
+    const struct json_tree *container = json_tree_get(update->given, "container");
+    bool has_mappings =
+        json_tree_get(container, "portMappings")->count > 0 ||
+        json_tree_get(json_tree_get(container, "docker"), "portMappings")->count > 0;
+    struct definition_rules rules = m->rules;
+    if (order.former != NULL && !json_tree_has(update->given, "role"))
+        rules.enforcing = NULL; // an existing app keeps its role
+    ret_change->definition =
+        definition_read(&problems, &rules, update->given, &order, update->place);
+    warn_of_unknown(c, id != NULL ? id : "app", problems.unknown);
+    if (rest_refuse(c, &problems))
+        return false;
+    ret_change->id = ret_change->definition->id;
+    ret_change->dependencies = json_tree_get(update->given, "dependencies");
+    ret_change->unknown = problems.unknown;
+    ret_change->is_copy = json_tree_has(update->given, "version");
+    ret_change->is_written = !ret_change->is_copy;
+    if (definition_mode(ret_change->definition) == NETWORK_HOST && has_mappings)
+        rest_warn(c, "%s: 'portMappings' are dropped, because the app is in the host's network",
+                  ret_change->id);
+    if (is_scaling)
+        *ret_change = scale_to(app, ret_change->definition, c->arena);
+    return true;
+}
+
+bool rest_change(struct rest_call *c, struct change *changes, size_t count,
+                 const struct map *groups)
+{
+    struct change_set set = {
+        .arena = c->arena,
+        .changes = changes,
+        .count = count,
+        .groups = groups,
+        .is_forced = rest_is_set(c, "force", false),
+        .keeps_tasks = !rest_is_set(c, "restart", true),
+        .is_dry = rest_is_preview(c),
+    };
+    if (!change_make(c->marathon, &set, c->answer))
+        return false;
+    for (size_t i = 0; i < count; i++) {
+        struct app *app = app_find(c->marathon, changes[i].id);
+        if (app == NULL || changes[i].definition == NULL)
+            continue;
+        event_api_post(c->marathon, c->request, app);
+        warnings_keep_unknown(app, &changes[i]);
+        warn_of_app(c, app);
+    }
+    event_group_change(c->marathon);
+    return true;
+}

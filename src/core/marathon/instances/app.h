@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// An app, as far as its instances need it: a definition, the instances, their place in the queue,
+// and the back-off. Users' apps and pods are such apps. So is each run of a job, and each submitted
+// run that has tasks. The app's owner decides which instances there are (owner.h).
+
+#pragma once
+
+#include "marathon/definition/spec.h"
+#include "marathon/state/state.h"
+
+struct owner;
+
+// Why an offer was not used, in the order of the checks.
+enum why {
+    WHY_NOT, // it fits
+    WHY_ROLE,
+    WHY_CONSTRAINT,
+    WHY_RESERVATION,
+    WHY_MAINTENANCE,
+    WHY_CPUS,
+    WHY_MEMORY,
+    WHY_DISK,
+    WHY_GPUS,
+    WHY_PORTS,
+    WHY_SCARCE,
+    WHY_COUNT,
+};
+
+// A definition, and all that is derived from it.
+struct version {
+    int64_t time;          // ms since 1970; unique. The API calls it "version"
+    int64_t configured_at; // `lastConfigChangeAt`; a task with another one is outdated
+    struct arena *arena;   // of the rest; NULL: there is no definition yet
+    Marathon__App *definition;
+    char *shown;  // the definition's members as JSON, because clients often list all apps
+    char *stored; // its stored form
+    struct spec spec;
+    struct health_plan *health; // NULL: it has no checks
+};
+
+// An earlier version, or the current one, as it is stored.
+struct kept_version {
+    int64_t time;
+    char *text;
+};
+
+struct app {
+    char *id;
+    struct marathon *marathon;
+    const struct owner *owner;
+    void *of; // the owner's own record
+    struct version current;
+    bool is_removed; // its owner frees it with its last instance
+    size_t version_count;
+    struct kept_version *versions;  // the oldest first
+    struct health_plan *old_health; // caches the checks of one of them
+    struct list touched;            // in a list of the fleet: something has changed
+    // The instances.
+    struct list instances; // those that are SCHEDULED come first
+    size_t instance_count;
+    size_t stopping_count;    // instances with `is_stopping`
+    size_t inactive_count;    // instances that are INACTIVE
+    size_t scheduled_count;   // instances that are SCHEDULED
+    struct list reservations; // those without an instance come first
+    int64_t volumes_due_at;   // monotonic: until when it waits for inherited volumes; 0: not yet
+    // Failures.
+    char *failure;          // the last one, as JSON; NULL: none
+    char *earlier_failures; // NULL: none
+    int64_t delay_ns;       // before the next launch; 0: none
+    int64_t delayed_until;  // monotonic
+    int64_t last_end;       // monotonic: when a task last ended unasked
+    struct timer timer;     // fires when the delay is over
+    // The queue.
+    struct list waiting;                  // in the queue, while instances wait for offers
+    int64_t waiting_since;                // ms
+    uint64_t round;                       // the last round of offers that it has seen
+    uint64_t offers[WHY_COUNT];           // the offers seen while it waits, by outcome
+    uint64_t last_offers[WHY_COUNT];      // the same for the last round only
+    int64_t last_unused_at, last_used_at; // ms; 0: never
+    int64_t lacking_at; // monotonic: when an agent last had too little room; 0: never
+    size_t unused_count;
+    struct unused_offer *unused; // some of the last round's unused offers
+};
+
+// ---- app.c ----
+struct app *app_new(struct marathon *m, const char *id, const struct owner *owner, void *of);
+void app_free(struct app *app); // it must have no instance
+// Replaces the app's definition by a copy of a normalized one.
+void app_define(struct app *app, const Marathon__App *definition);
+void app_touch(struct app *app); // its owner settles it in this step
+// Touches the app again by that monotonic time, and asks for offers then.
+void app_wake(struct app *app, int64_t deadline);
+// Adds as many instances as this step allows, and touches the app in the next step for the rest.
+void app_add_instances(struct app *app, size_t count);
+void app_delay(struct app *app); // backs off, after a task has ended unasked
+void app_reset_delay(struct app *app);
+bool app_is_delayed(const struct app *app);
+struct app_tally {
+    size_t staged, running, healthy, unhealthy;
+};
+struct app_tally app_count(const struct app *app);
+
+// ---- versions.c ----
+// Gives the version a copy of a normalized definition. Its times stay.
+void version_define(struct version *version, const Marathon__App *definition);
+void version_clear(struct version *version); // frees what it holds
+// Adds the current version to the kept ones. `text` is a JSON object with a member "definition".
+// `is_scaling`: only the number has changed.
+void app_keep_version(struct app *app, const char *text, bool is_scaling);
+const struct kept_version *app_version_find(const struct app *app, int64_t time); // or NULL
+// Returns the newest version that is not later than `time`, or NULL.
+const struct kept_version *app_version_at(const struct app *app, int64_t time);
+// Reads the definition from such a text. Returns NULL if `text` is NULL or has none.
+Marathon__App *app_parse(const char *text, struct arena *arena);
+// Parses a kept version's text. Returns NULL if it is not kept.
+struct json_tree *app_read_version(const struct app *app, int64_t time, struct arena *arena);
+
+// ---- failures.c ----
+struct task_failure {
+    const char *task_id, *state, *message, *host, *agent_id;
+    int64_t version;
+};
+void app_note_failure(struct app *app, const struct task_failure *failure); // `lastTaskFailure`

@@ -1,0 +1,116 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Private to this room: all instances, their owners, and what the room's files call in each other.
+
+#pragma once
+
+#include "marathon/instances/owner.h"
+
+struct pod_task;
+
+struct fleet {
+    const struct owner *const *owners; // ends with NULL
+    struct map instances;              // id -> struct instance
+    struct list touched;               // struct app
+    struct list later;                 // apps that count as touched in the next step
+    size_t add_room;                   // how many more instances this step may create
+    bool holds_launches;
+    uint64_t launched, ended; // tasks, since the start
+};
+
+#define OWNERS_FOREACH(m, one)                                                                     \
+    for (const struct owner *const *one##_at_ = (m)->fleet->owners, *one;                          \
+         (one = *one##_at_) != NULL; one##_at_++)
+
+// ---- instances.c ----
+struct app *fleet_find_app(const struct marathon *m, const char *id); // also a removed one; or NULL
+
+// ---- versions.c, failures.c: each also deletes the stored keys ----
+void versions_free(struct app *app);
+void failures_free(struct app *app);
+
+// ---- instance.c ----
+// Like instance_add, while that version is being placed.
+struct instance *instance_add_as(struct app *app, const struct version *version);
+// Registers an instance from the store. The caller has set its members.
+void instance_restore(struct marathon *m, struct instance *i, enum instance_state state);
+// Gives up a task for which no final status will come. May free the instance.
+void instance_forget_task(struct marathon *m, struct instance *i);
+void instance_clear_task(struct instance *i);
+void instance_set_timer(struct marathon *m, struct instance *i); // sets the timeout for its state
+const char *instance_draw_id(const struct app *app, struct arena *arena);
+// Before version 1.7, Marathon's task ids had no incarnation. Such a task has the incarnation 0.
+// An app's instance then has the id of its task, and a pod's task is "<instance>.<container>".
+bool instance_has_old_id(const struct instance *i);
+// Iterates over the ids of its tasks that have not ended. Start with *at = 0; NULL is the end.
+char *instance_next_task_id(const struct instance *i, size_t *at, struct arena *arena);
+
+// ---- status.c ----
+void reconciler_begin(struct marathon *m);
+// Kills a task that belongs to no instance. `agent_id` may be NULL.
+void status_kill_stray(struct marathon *m, const char *task_id, const char *agent_id);
+
+// ---- pod_tasks.c ----
+void pod_start_tasks(struct instance *i, const Marathon__App *pod); // each container is STAGING
+void pod_free_tasks(struct instance *i);
+struct pod_task *pod_find_task(const struct instance *i, const char *task_id); // NULL: none
+// Records one task's status. Returns the status of the whole instance, as if that were one task.
+// The result's pointers are valid until the instance changes.
+Mesos__V1__TaskStatus pod_take_status(struct marathon *m, struct instance *i, struct pod_task *task,
+                                      const Mesos__V1__TaskStatus *status);
+void pod_store_tasks(const struct instance *i, struct json_writer *w); // key and value, or nothing
+void pod_restore_tasks(struct instance *i, const struct json_tree *stored);
+
+// ---- health.c, readiness.c, task_checks.c ----
+// Reads a definition's checks. Its tasks share the plan. Returns NULL if there are no checks.
+struct health_plan *health_plan_new(const Marathon__App *definition, int64_t version);
+struct health_plan *health_plan_drop(struct health_plan *plan);       // NULL is fine; returns NULL
+void health_begin(struct instance *i, const struct version *version); // for a new task
+void health_recover(struct instance *i); // for a stored instance that has checks
+void health_clear(struct instance *i);
+void health_follow(struct marathon *m, struct instance *i); // call when its state has changed
+// Takes the executor's result.
+void health_take_status(struct marathon *m, struct instance *i,
+                        const Mesos__V1__TaskStatus *status);
+// Takes a probe's result. Returns false if `id` is not a health check's.
+bool health_take_answer(struct marathon *m, const char *id, int status, const char *text);
+void readiness_probe(struct marathon *m, struct instance *i);
+void readiness_take_answer(struct marathon *m, const char *id, int status, const char *type,
+                           const char *body);
+void task_check_take(struct instance *i, const Mesos__V1__TaskStatus *status); // `checkResult`
+
+// ---- queue.c ----
+void queue_begin(struct marathon *m);
+void queue_enter(struct app *app);              // it has a new SCHEDULED instance
+void queue_leave(struct app *app);              // it has none any more
+void queue_note_freed_room(struct marathon *m); // an instance is gone
+void queue_wake(struct marathon *m);            // makes a step due if offers are wanted
+
+// ---- unused.c ----
+struct offer_text; // an offer as JSON, shared by the apps that could not use it
+struct offer_text *offer_text_drop(struct offer_text *text); // NULL is fine; returns NULL
+// Records that the app could not use the offer. Creates `*text` if that is NULL.
+void unused_note(struct app *app, const Mesos__V1__Offer *offer, struct offer_text **text,
+                 enum why why);
+void unused_clear(struct app *app);
+
+// ---- inherit.c ----
+void inherit_free(struct marathon *m);
+// Takes the status of a task that belongs to no instance. Returns whether the task is inherited.
+bool inherit_take_status(struct marathon *m, const Mesos__V1__TaskStatus *status);
+// Call at each reconciliation. Returns whether the next one should follow soon.
+bool inherit_reconcile(struct marathon *m);
+// Returns false while the app's former persistent volumes may still be offered.
+bool inherit_may_reserve(struct app *app);
+
+// ---- yield.c ----
+void yielding_begin(struct marathon *m);
+
+// ---- events.c ----
+void event_instance_added(struct marathon *m, const struct instance *i, int64_t version);
+void event_instance_changed(struct marathon *m, const struct instance *i, const char *condition);
+void event_status(struct marathon *m, const struct instance *i,
+                  const Mesos__V1__TaskStatus *status);
+// Reports the end of a task that belongs to no instance.
+void event_unknown_end(struct marathon *m, const char *task_id, const char *condition);
+void event_health(struct marathon *m, const struct instance *i);

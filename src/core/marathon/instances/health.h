@@ -1,0 +1,13 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The results of an instance's health and readiness checks, for the API.
+
+#pragma once
+
+#include "marathon/instances/instance.h"
+
+const char *health_cause(const struct instance *i); // of the last failure; "": unknown
+void show_health(const struct instance *i, struct json_writer *w); // a list
+void show_readiness(const struct app *app, struct json_writer *w); // a list; `app` may be NULL
+// Publishes that the app has other health checks now.
+void event_checks(struct marathon *m, const struct app *app, bool had_some);

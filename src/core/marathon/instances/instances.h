@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the core's top calls to create, step, load and free this room.
+
+#pragma once
+
+#include "marathon/instances/owner.h"
+
+// `owners` ends with NULL, and must outlive the core.
+void instances_begin(struct marathon *m, const struct owner *const *owners);
+void instances_free(struct marathon *m); // after the owners have freed their apps
+
+// ---- a step ----
+void instances_begin_step(struct marathon *m);
+bool instances_are_touched(const struct marathon *m);
+void instances_settle(struct marathon *m); // has the owners settle all touched apps
+void instances_end_step(struct marathon *m);
+
+// `others_wait`: an owner has work that waits outside the queue.
+void instances_hold_launches(struct marathon *m, bool is_held, bool others_wait);
+void instances_forget_tasks(struct marathon *m); // the master has ended them all
+// Takes the result of a health or readiness check, as marathon_take_probe does.
+void instances_take_probe(struct marathon *m, const char *id, int status, const char *type,
+                          const char *body);
+void instances_count(const struct marathon *m, struct marathon_counts *counts);
+
+// ---- what it stores ----
+extern const struct stored_kind stored_version, stored_failure, stored_earlier, stored_instance;
+extern const struct stored_kind stored_reservation, stored_reserver, stored_freed;
+extern const struct stored_kind stored_inheritance;

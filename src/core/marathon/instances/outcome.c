@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Reads from a final status how a task has ended. Its owner decides what follows from that.
+
+#include <stdlib.h>
+
+#include "marathon/instances/status.h"
+#include "model/task_order.h"
+
+static bool never_ran(const struct instance *i, const Mesos__V1__TaskStatus *status)
+{
+    // An agent that has forgotten a task calls it dropped, even if it has run.
+    if (status->state == TASK(DROPPED))
+        return i->started_at == 0 && i->state != INSTANCE_STARTING;
+    if (status->state == TASK(KILLED)) // we killed it before it reported a start
+        return i->is_killing && i->started_at == 0;
+    if (i->state != INSTANCE_PROVISIONED)
+        return false;                                               // an agent has had it
+    if (status->state == TASK(GONE) || status->state == TASK(LOST)) // the master has no such task
+        return status_has_reason(status, REASON(RECONCILIATION));
+    return status->state == TASK(UNKNOWN);
+}
+
+static enum outcome_kind find_kind(const struct instance *i, const Mesos__V1__TaskStatus *status)
+{
+    if (status->state == TASK(FINISHED))
+        return OUTCOME_FINISHED;
+    if (status_has_reason(status, REASON(INVALID_OFFERS)))
+        return OUTCOME_LATE;
+    if (never_ran(i, status))
+        return OUTCOME_NEVER_RAN;
+    // An agent that restarts ends the tasks that it had not handed to their executors.
+    if (i->state == INSTANCE_PROVISIONED && status_has_reason(status, REASON(AGENT_RESTARTED)))
+        return OUTCOME_NOT_HANDED;
+    if (status_has_reason(status, REASON(MAX_COMPLETION_TIME_REACHED)))
+        return OUTCOME_OUT_OF_TIME;
+    if (status_has_reason(status, REASON(CONTAINER_LIMITATION_MEMORY)))
+        return OUTCOME_OUT_OF_MEMORY;
+    return status->state == TASK(KILLED) ? OUTCOME_KILLED : OUTCOME_FAILED;
+}
+
+static bool is_lost(const Mesos__V1__TaskStatus *status)
+{
+    if (status->state == TASK(KILLED))
+        return status_has_reason(status, REASON(AGENT_DRAINING));
+    return status->state != TASK(FINISHED) && status->state != TASK(FAILED) &&
+           status->state != TASK(ERROR);
+}
+
+// Reads an executor's "Command exited with status 7".
+static void read_exit(struct outcome *outcome)
+{
+    static const char exited[] = " exited with status ", signalled[] = " terminated with signal ";
+    const char *message = outcome->message, *rest = message + strcspn(message, " ");
+    if (!text_starts_with(message, "Command ") && !text_starts_with(message, "Container "))
+        return;
+    if (text_starts_with(rest, exited)) {
+        outcome->exit = EXIT_WITH_CODE;
+        outcome->number = (uint8_t)strtol(rest + strlen(exited), NULL, 10);
+    } else if (text_starts_with(rest, signalled)) {
+        outcome->exit = EXIT_BY_SIGNAL;
+        outcome->number = (uint8_t)signal_of_description(rest + strlen(signalled));
+    }
+    outcome->is_only_exit = outcome->number != 0 && strchr(message, ':') == NULL;
+}
+
+struct outcome outcome_of(const struct instance *i, const Mesos__V1__TaskStatus *status)
+{
+    struct outcome outcome = {
+        .kind = find_kind(i, status),
+        .is_lost = is_lost(status),
+        .message = status->message != NULL ? status->message : "",
+    };
+    read_exit(&outcome);
+    return outcome;
+}

@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Who decides about an app's instances. There are three owners: users' apps and pods, jobs, and
+// submitted runs. Each fills in one table. This room calls into the rooms above it only through
+// that table, and never asks which owner it is dealing with.
+
+#pragma once
+
+#include "marathon/instances/instance.h"
+#include "marathon/state/stored.h"
+
+struct launch;
+struct variables;
+struct yielder;
+
+// A member may be NULL or false, unless its comment says "required".
+struct owner {
+    // Required: the kind of key that its instances are stored under.
+    const struct stored_kind *instance_kind;
+    bool shows_unused_offers; // the API shows the offers that its apps could not use
+    bool extends_grace;       // a kill's deadline holds even beyond the definition's grace period
+
+    // ---- its apps ----
+    struct app *(*find)(const struct marathon *m, const char *id); // also a removed one; or NULL
+    // Starts and stops instances, after the app was touched. May free the app.
+    void (*settle)(struct app *app);
+    // Launches at most *room waiting instances, and lowers *room. Returns how many offers it has
+    // examined. Required if the owner calls instance_add.
+    size_t (*place)(struct app *app, size_t *room);
+    void (*free)(struct app *app); // the app is being freed
+
+    // ---- their tasks ----
+    // Adds to a task's environment. The definition's own variables override these.
+    void (*set_variables)(const struct instance *i, struct variables *variables);
+    // Required: completes a task that is about to be sent. Is not called for pods.
+    void (*complete_task)(const struct launch *launch, Mesos__V1__TaskInfo *task,
+                          struct arena *arena);
+    void (*take_state)(struct instance *i); // its state has changed
+    // Required: the task has ended. Calls status_note_end, unless it waits for a better status. May
+    // free the instance.
+    void (*take_end)(struct instance *i, const Mesos__V1__TaskStatus *status);
+    // Required: no final status will come for the task, which was not being stopped.
+    void (*lose_task)(struct instance *i);
+
+    // ---- resources ----
+    // Returns whether it has work outside the queue that needs the declined offers back whenever a
+    // task ends.
+    bool (*needs_all_offers)(const struct marathon *m);
+    const struct yielder *yielder; // how it makes room for other roles (yield.h)
+
+    // ---- after a loss of the state (inherit.h) ----
+    void (*note_inherited)(struct app *app); // the app has got tasks or volumes from before
+    // For an owner whose task ids name no app. It has all of these or none.
+    const char *task_prefix;
+    const char *name; // for the log
+    // Returns false for a task that is from before the loss.
+    bool (*has_launched)(const struct marathon *m, const char *task_id);
+    void (*note_inherited_task)(struct marathon *m, const char *task_id);
+};

@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Places instances on the offers of a round. An instance goes to the agent with the fewest
+// instances of its app. One with persistent volumes goes to the agent that has them.
+
+#pragma once
+
+#include "marathon/instances/instance.h"
+#include "marathon/instances/offers.h"
+
+// The state while instances of one app get one version.
+struct placing {
+    struct marathon *marathon;
+    struct app *app;
+    const struct version *version;
+    struct tally *tallies; // one per constraint; the owner may add to them
+    bool asks_readiness;   // new tasks must pass their readiness check; the owner may set it
+    bool may_allow_again;  // GROUP_BY may later allow an agent that it has refused
+    bool is_refused;       // a launch was too large, and the next would be too
+    size_t looks;          // offers that were examined
+};
+
+// ---- fit.c ----
+// Counts the app's instances that have that version's configuration, for its constraints.
+void placing_begin(struct placing *p, struct app *app, const struct version *version);
+void placing_end(struct placing *p);
+enum why placing_look(struct placing *p, struct offer *o); // why the offer does not fit
+struct offer *placing_choose(struct placing *p);           // NULL: none fits
+// Counts an instance on the offer's agent, for the constraints.
+void placing_count(struct placing *p, struct offer *o);
+
+// ---- placing.c ----
+// Places at most *room of the app's SCHEDULED instances, and lowers *room.
+void placing_fill(struct placing *p, size_t *room);
+bool placing_has_room(const struct placing *p, size_t room); // whether another launch may follow
+// The two halves of a launch, for an owner that chooses the offers itself. The first gives the
+// instance its agent, ports and resources. It returns NULL if these are not there after all.
+struct resources *placing_take(struct placing *p, struct instance *i, struct offer *o);
+void placing_start(struct placing *p, struct instance *i, struct offer *o,
+                   const struct resources *found);

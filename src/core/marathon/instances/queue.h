@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The apps whose instances wait for offers, and whether the service wants offers. REVIVE asks the
+// master for them, including declined ones. SUPPRESS stops them while nothing waits.
+
+#pragma once
+
+#include "marathon/instances/app.h"
+
+struct list *queue_apps(const struct marathon *m); // struct app, by its member `waiting`
+void queue_put_first(struct app *app);             // it must be in the queue
+// Returns true for a daemon app in which only the spare instance waits.
+bool queue_has_only_spare(const struct app *app);
+
+void queue_want_offers(struct marathon *m);       // something new is to be placed
+void queue_note_unsuppressed(struct marathon *m); // the master has forgotten the last SUPPRESS
+// Sends REVIVE or SUPPRESS, as needed. `others_wait`: an owner has work outside the queue.
+void queue_ask_for_offers(struct marathon *m, bool others_wait);
+
+// ---- unused.c ----
+const char *why_name(enum why why);                             // its name in the API
+void show_unused(const struct app *app, struct json_writer *w); // key and value

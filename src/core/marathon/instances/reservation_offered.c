@@ -1,0 +1,245 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Finds reservations in offers: those that instances launch on, those that an app gets back after a
+// loss of the state, and those that are to be freed.
+
+#include "base/log.h"
+#include "marathon/definition/id.h"
+#include "marathon/instances/fleet.h"
+#include "marathon/instances/freed.h"
+#include "marathon/instances/instances.h"
+#include "marathon/instances/reservation_parts.h"
+#include "model/value.h"
+
+#define FREED_NS (10 * NS_PER_S) // a freed one that stays away for this long is gone
+
+// ---- what is offered ----
+
+// Returns the value of a reservation's label, or NULL.
+static const char *label_of(const Mesos__V1__Resource *resource, const char *key)
+{
+    const Mesos__V1__Resource__ReservationInfo *info =
+        resource->n_reservations > 0 ? resource->reservations[resource->n_reservations - 1]
+                                     : resource->reservation;
+    const Mesos__V1__Labels *labels = info != NULL ? info->labels : NULL;
+    for (size_t i = 0; labels != NULL && i < labels->n_labels; i++)
+        if (strcmp(labels->labels[i]->key, key) == 0)
+            return labels->labels[i]->value;
+    return NULL;
+}
+
+bool reservation_has(const Mesos__V1__Resource *resource)
+{
+    return label_of(resource, TASK_LABEL) != NULL;
+}
+
+// Returns the reservation's id if this service made it, and NULL otherwise.
+static const char *own_label(const struct marathon *m, const Mesos__V1__Resource *resource)
+{
+    const char *framework = label_of(resource, FRAMEWORK_LABEL);
+    return framework != NULL && m->reservations->reserver != NULL &&
+                   strcmp(framework, m->reservations->reserver) == 0
+               ? label_of(resource, TASK_LABEL)
+               : NULL;
+}
+
+static bool is_volume(const Mesos__V1__Resource *resource)
+{
+    return resource->disk != NULL && resource->disk->persistence != NULL;
+}
+
+// Marathon has a pod's volume at another path than our launches expect.
+static void correct_path(const struct reservation *r, Mesos__V1__Resource *resource,
+                         struct arena *arena)
+{
+    for (size_t i = 0; is_volume(resource) && resource->disk->volume != NULL && i < r->volume_count;
+         i++)
+        if (strcmp(r->volumes[i].id, resource->disk->persistence->id) == 0)
+            resource->disk->volume->container_path = arena_strdup(arena, r->volumes[i].path);
+}
+
+size_t reservation_find(const struct reservation *r, const Mesos__V1__Offer *offer,
+                        struct arena *arena, Mesos__V1__Resource ***ret_resources)
+{
+    Mesos__V1__Resource **found = arena_calloc(arena, offer->n_resources + 1, sizeof(*found));
+    size_t count = 0, volumes = 0;
+    if (strcmp(offer->agent_id->value, r->agent_id) != 0)
+        return 0;
+    for (size_t i = 0; i < offer->n_resources; i++) {
+        const char *label = own_label(r->marathon, offer->resources[i]);
+        if (label == NULL || strcmp(label, r->id) != 0)
+            continue;
+        found[count] = WIRE_COPY(arena, Mesos__V1__Resource, offer->resources[i]);
+        correct_path(r, found[count], arena);
+        found[count++]->allocation_info = NULL; // the master fills it in
+        volumes += is_volume(offer->resources[i]);
+    }
+    *ret_resources = found;
+    return volumes == r->volume_count ? count : 0;
+}
+
+static int64_t sum_of(Mesos__V1__Resource *const *kept, size_t count, const char *name)
+{
+    int64_t sum = 0;
+    for (size_t i = 0; i < count; i++)
+        if (strcmp(kept[i]->name, name) == 0 && kept[i]->scalar != NULL && kept[i]->disk == NULL)
+            sum += scalar_from_double(kept[i]->scalar->value);
+    return sum;
+}
+
+bool reservation_is_whole(const struct spec *spec, Mesos__V1__Resource *const *kept, size_t count)
+{
+    return sum_of(kept, count, "cpus") >= scalar_from_double(spec->cpus) &&
+           sum_of(kept, count, "mem") >= scalar_from_double(spec->mem) &&
+           sum_of(kept, count, "disk") >= scalar_from_double(spec->disk) &&
+           sum_of(kept, count, "gpus") >= scalar_from_double(spec->gpus);
+}
+
+// ---- freeing ----
+
+static bool has_volume(const struct reservation *r, const Mesos__V1__Resource *resource)
+{
+    for (size_t i = 0; is_volume(resource) && i < r->volume_count; i++)
+        if (strcmp(r->volumes[i].id, resource->disk->persistence->id) == 0)
+            return true;
+    return false;
+}
+
+// Follows volumes to their agent's new id, which it gets when an operator resets its state. The
+// tasks that ran there have ended.
+static void follow_agent(struct marathon *m, const Mesos__V1__Offer *offer)
+{
+    for (size_t i = 0; i < offer->n_resources; i++) {
+        const char *label = own_label(m, offer->resources[i]);
+        struct reservation *r = label != NULL ? map_get(&m->reservations->by_id, label) : NULL;
+        if (r == NULL || r->app == NULL || strcmp(r->agent_id, offer->agent_id->value) == 0 ||
+            !has_volume(r, offer->resources[i]))
+            continue;
+        mem_free(r->agent_id);
+        r->agent_id = mem_strdup(offer->agent_id->value);
+        marathon_keep(m, &stored_reservation, r->id);
+        if (r->holder != NULL)
+            instance_forget_task(m, r->holder);
+    }
+}
+
+// Marathon has a pod's volume at its bare name.
+static bool is_at(const char *offered, const char *path)
+{
+    const char *slash = strrchr(path, '/');
+    return strcmp(offered, path) == 0 || (slash != NULL && strcmp(offered, slash + 1) == 0);
+}
+
+// Returns the offer's volume at `path` of the reservation `label`, or NULL.
+static const Mesos__V1__Resource *find_volume(const struct marathon *m,
+                                              const Mesos__V1__Offer *offer, const char *label,
+                                              const char *path)
+{
+    for (size_t i = 0; i < offer->n_resources; i++) {
+        const Mesos__V1__Resource *one = offer->resources[i];
+        if (is_volume(one) && text_is_equal(own_label(m, one), label) &&
+            one->disk->volume != NULL && is_at(one->disk->volume->container_path, path))
+            return one;
+    }
+    return NULL;
+}
+
+// Gives a reservation that the state does not know back to its app, if the app is defined and the
+// volumes match.
+static void inherit(struct marathon *m, const Mesos__V1__Offer *offer, const char *label,
+                    struct arena *arena)
+{
+    const char *app_id = id_of_label(arena, label);
+    struct app *app = app_id != NULL ? fleet_find_app(m, app_id) : NULL;
+    if (app == NULL || app->is_removed || app->current.spec.volume_count == 0)
+        return;
+    for (size_t i = 0; i < app->current.spec.volume_count; i++)
+        if (find_volume(m, offer, label, app->current.spec.volumes[i].path) == NULL)
+            return;
+    struct reservation *r = reservation_new(m, label);
+    r->app = app;
+    r->role = mem_strdup(app->current.spec.role);
+    r->agent_id = mem_strdup(offer->agent_id->value);
+    r->since = marathon_now_ms(m);
+    r->volumes = mem_calloc(app->current.spec.volume_count, sizeof(*r->volumes));
+    for (; r->volume_count < app->current.spec.volume_count; r->volume_count++) {
+        const char *path = app->current.spec.volumes[r->volume_count].path;
+        const char *id = find_volume(m, offer, label, path)->disk->persistence->id;
+        const char *mark = strrchr(id, '#');
+        r->volumes[r->volume_count] =
+            (struct kept_volume){.path = mem_strdup(path),
+                                 .uuid = mem_strdup(mark != NULL ? mark + 1 : id),
+                                 .id = mem_strdup(id)};
+    }
+    list_prepend(&app->reservations, &r->in_app);
+    reservation_use(r);
+    if (m->inheritance != NULL && app->owner->note_inherited != NULL)
+        app->owner->note_inherited(app);
+    log_info("'%s' has its volumes on %s back", app->id, offer->hostname);
+}
+
+static bool is_kept(struct marathon *m, const Mesos__V1__Offer *offer, const char *label,
+                    struct arena *arena)
+{
+    struct reservation *r = map_get(&m->reservations->by_id, label);
+    if (r != NULL && r->app == NULL) { // wait and see whether it is offered again
+        timer_set(&m->timers, &r->timer, time_add(m->now.mono, FREED_NS));
+        return false;
+    }
+    if (r != NULL)
+        return true;
+    if (freed_has(m, label))
+        return false;
+    inherit(m, offer, label, arena); // the state was lost, or is an older copy
+    if (!map_has(&m->reservations->by_id, label) &&
+        map_put(&m->reservations->strays, label, m) == NULL)
+        log_warning("The reservation %s on %s may hold data, and no app claims it. It is kept "
+                    "until its app is defined again, or until you destroy it at the master",
+                    label, offer->hostname);
+    return true;
+}
+
+size_t reservation_sweep(struct marathon *m, const Mesos__V1__Offer *offer, struct arena *arena,
+                         Mesos__V1__Offer__Operation *ret_operations[RESERVATION_OPERATIONS])
+{
+    Mesos__V1__Offer__Operation__Destroy *destroy = NULL;
+    Mesos__V1__Offer__Operation__Unreserve *unreserve = NULL;
+    size_t count = 0;
+    follow_agent(m, offer);
+    for (size_t i = 0; i < offer->n_resources; i++) {
+        const char *label = own_label(m, offer->resources[i]);
+        if (label == NULL || is_kept(m, offer, label, arena))
+            continue;
+        if (unreserve == NULL) {
+            destroy = WIRE_NEW(arena, Mesos__V1__Offer__Operation__Destroy,
+                               mesos__v1__offer__operation__destroy);
+            destroy->volumes = arena_calloc(arena, offer->n_resources, sizeof(*destroy->volumes));
+            unreserve = WIRE_NEW(arena, Mesos__V1__Offer__Operation__Unreserve,
+                                 mesos__v1__offer__operation__unreserve);
+            unreserve->resources =
+                arena_calloc(arena, offer->n_resources, sizeof(*unreserve->resources));
+        }
+        Mesos__V1__Resource *resource = WIRE_COPY(arena, Mesos__V1__Resource, offer->resources[i]);
+        resource->allocation_info = NULL;
+        if (is_volume(resource)) {
+            destroy->volumes[destroy->n_volumes++] = resource;
+            resource = WIRE_COPY(arena, Mesos__V1__Resource, resource);
+            resource->disk->persistence = NULL; // as the disk is after DESTROY
+            resource->disk->volume = NULL;
+            if (resource->disk->source == NULL)
+                resource->disk = NULL;
+        }
+        unreserve->resources[unreserve->n_resources++] = resource;
+    }
+    if (destroy != NULL && destroy->n_volumes > 0) {
+        ret_operations[count] =
+            reservation_new_operation(MESOS__V1__OFFER__OPERATION__TYPE__DESTROY, arena);
+        ret_operations[count++]->destroy = destroy;
+    }
+    if (unreserve != NULL) {
+        ret_operations[count] =
+            reservation_new_operation(MESOS__V1__OFFER__OPERATION__TYPE__UNRESERVE, arena);
+        ret_operations[count++]->unreserve = unreserve;
+    }
+    return count;
+}

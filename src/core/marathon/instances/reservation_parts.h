@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Private to this room: the record of a reservation, and what placing does with it.
+
+#pragma once
+
+#include "marathon/instances/reservation.h"
+#include "model/resources.h"
+
+#define FRAMEWORK_LABEL "marathon_framework_id"
+#define TASK_LABEL "marathon_task_id"
+
+enum { RESERVATION_OPERATIONS = 2 }; // to create one, or to free those of an offer
+
+struct kept_volume {
+    char *path; // in the sandbox
+    char *uuid;
+    char *id; // of the persistent volume
+};
+
+struct reservation {
+    char *id; // in its labels
+    struct marathon *marathon;
+    struct app *app;         // NULL: it is to be freed
+    struct list in_app;      // those without an instance come first
+    struct instance *holder; // NULL: none
+    char *role, *agent_id;
+    bool is_used;  // a task was launched on it, so it may hold data
+    int64_t since; // ms: when it was requested, or given up
+    size_t volume_count;
+    struct kept_volume *volumes;
+    size_t value_count; // one per constraint
+    char **values;      // the agent's values; NULL where it has none
+    struct timer timer;
+};
+
+struct reservations {
+    struct map by_id;      // struct reservation
+    size_t freeing_count;  // of those, how many wait to be freed
+    struct map freed;      // id of one that was given up -> when (freed.c)
+    struct map strays;     // id of one that is not stored -> any value: it was logged
+    char *reserver;        // the framework id in their labels; NULL: none yet
+    bool asks_no_feedback; // an agent has refused operation feedback
+};
+
+// ---- reservation.c ----
+void reservations_begin(struct marathon *m);
+void reservations_free(struct marathon *m);
+bool reservations_wait(const struct marathon *m); // for offers, to be freed
+struct reservation *reservation_new(struct marathon *m, const char *id);
+void reservation_free(struct reservation *r);      // only forgets it; tells the master nothing
+void reservation_set_timer(struct reservation *r); // sets the timeout for its state
+void reservation_give_up(struct reservation *r);   // it is freed when it is next offered
+// Gives the instance an idle reservation of its app, if there is one.
+void reservation_take_over(struct instance *i);
+void reservation_add_value(struct reservation *r, const char *value); // `value` may be NULL
+void reservation_use(struct reservation *r); // call when a task is launched on it
+// Detaches the reservation from an instance that is being removed.
+void reservation_leave(struct instance *i);
+
+// ---- reservation_offered.c ----
+// Returns whether the resource is reserved for one instance, by this or any other Marathon.
+bool reservation_has(const Mesos__V1__Resource *resource);
+// Copies the reservation's resources from the offer into the arena, and returns their number.
+// Returns 0 if a volume is missing.
+size_t reservation_find(const struct reservation *r, const Mesos__V1__Offer *offer,
+                        struct arena *arena, Mesos__V1__Resource ***ret_resources);
+// Returns whether the offer has all reserved amounts besides the volumes. Some are missing while a
+// task or its executor is still ending.
+bool reservation_is_whole(const struct spec *spec, Mesos__V1__Resource *const *kept, size_t count);
+// Builds the operations that free the offer's abandoned reservations. Returns their number.
+size_t reservation_sweep(struct marathon *m, const Mesos__V1__Offer *offer, struct arena *arena,
+                         Mesos__V1__Offer__Operation *ret_operations[RESERVATION_OPERATIONS]);
+
+// ---- reservation_make.c ----
+// Chooses a disk from the offer for each PATH or MOUNT volume. The entries for root volumes are
+// NULL. Returns false if some volume finds no disk.
+bool reservation_find_disks(const struct spec *spec, const Mesos__V1__Offer *offer,
+                            struct arena *arena, Mesos__V1__Resource ***ret_disks);
+// Creates a reservation for the instance from unreserved resources and disks, and subtracts the
+// disks from the offer. Returns RESERVE and CREATE operations in the arena.
+void reservation_make(struct instance *i, const struct spec *spec, const Mesos__V1__Offer *offer,
+                      const struct resources *found, Mesos__V1__Resource **disks,
+                      struct arena *arena,
+                      Mesos__V1__Offer__Operation *ret_operations[RESERVATION_OPERATIONS]);
+Mesos__V1__Offer__Operation *reservation_new_operation(Mesos__V1__Offer__Operation__Type type,
+                                                       struct arena *arena);

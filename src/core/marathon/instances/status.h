@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Status updates, reconciliation, and what the end of a task means.
+
+#pragma once
+
+#include "marathon/instances/instance.h"
+
+#define REASON(NAME) MESOS__V1__TASK_STATUS__REASON__REASON_##NAME
+
+// ---- status.c ----
+void status_take(struct marathon *m, const Mesos__V1__TaskStatus *status);
+void status_reconcile(struct marathon *m); // now, and then at intervals
+void status_stop_reconciling(struct marathon *m);
+// Counts the end of the task, and publishes it.
+void status_note_end(const struct instance *i, const Mesos__V1__TaskStatus *status);
+
+static inline bool status_has_reason(const Mesos__V1__TaskStatus *status,
+                                     Mesos__V1__TaskStatus__Reason reason)
+{
+    return status->has_reason && status->reason == reason;
+}
+
+// ---- outcome.c ----
+enum outcome_kind {
+    OUTCOME_FINISHED,
+    OUTCOME_LATE,       // its offer had expired, so it never ran
+    OUTCOME_NEVER_RAN,  // the launch reached no agent, or the task was killed before it ran
+    OUTCOME_NOT_HANDED, // its agent restarted before it gave the task to an executor
+    OUTCOME_OUT_OF_TIME,
+    OUTCOME_OUT_OF_MEMORY,
+    OUTCOME_KILLED,
+    OUTCOME_FAILED, // any other end
+};
+
+struct outcome {
+    enum outcome_kind kind;
+    bool is_lost; // the cluster ended it: neither the task itself nor a kill did
+    enum { EXIT_UNKNOWN, EXIT_WITH_CODE, EXIT_BY_SIGNAL } exit;
+    uint8_t number;      // that code or signal
+    const char *message; // the status's; "": none
+    bool is_only_exit;   // the message says no more than how it exited
+};
+
+// Tells how the instance's task has ended. `status` is terminal, or TASK_UNKNOWN.
+struct outcome outcome_of(const struct instance *i, const Mesos__V1__TaskStatus *status);

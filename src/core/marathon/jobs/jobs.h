@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Jobs, with the APIs of Metronome and Chronos. This is all that the core's top sees of them.
+
+#pragma once
+
+#include "marathon/instances/owner.h"
+
+struct rest_call;
+
+extern const struct owner jobs_owner;
+
+// ---- life cycle ----
+void jobs_begin(struct marathon *m);
+void jobs_resume(struct marathon *m); // call when the stored state is loaded
+void jobs_free(struct marathon *m);
+bool jobs_exist(const struct marathon *m);
+
+// ---- the API ----
+void rest_jobs(struct rest_call *c);
+void rest_job_queue(struct rest_call *c);
+void rest_chronos(struct rest_call *c);
+
+// ---- what it stores ----
+extern const struct stored_kind stored_job, stored_job_run;

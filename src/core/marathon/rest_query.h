@@ -1,0 +1,10 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The check of a request that changes something, before its handler runs.
+
+#pragma once
+
+#include "marathon/state/rest.h"
+
+// Returns false after it has answered 400, for what may narrow a change but would be ignored.
+bool rest_check_request(struct rest_call *c);

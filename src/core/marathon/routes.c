@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Marathon's REST API without HTTP: a request goes in, an answer comes out. This file finds the
+// handler for a path. The handlers are in the rooms' rest_*.c files.
+
+#include "base/check.h"
+#include "marathon/apps/apps.h"
+#include "marathon/jobs/jobs.h"
+#include "marathon/rest_query.h"
+#include "marathon/runs/runs.h"
+
+static const struct route {
+    const char *path;
+    void (*handler)(struct rest_call *c);
+    // The verbs that may follow an id, with spaces around each. NULL: the handler parses the path.
+    const char *verbs;
+} routes[] = {
+    {"/v2/apps", rest_apps, " restart tasks versions "},
+    {"/v2/pods", rest_pods, NULL},
+    {"/v2/groups", rest_groups, " apps versions "},
+    {"/v2/tasks", rest_tasks, " "},
+    {"/v2/queue", rest_queue, " delay "},
+    {"/v2/deployments", rest_deployments, " continue "},
+    {"/v2/eventSubscriptions", rest_subscribers, " "},
+    {"/v1/jobs", rest_jobs, NULL},
+    {"/v1/runs", rest_runs, NULL},
+    {"/v0/scheduled-jobs", rest_jobs, NULL},
+    {"/v1/scheduled-jobs", rest_jobs, NULL},
+    {"/v1/queue", rest_job_queue, NULL},
+    {"/v1/scheduler", rest_chronos, NULL},
+    {"/scheduler", rest_chronos, NULL},
+};
+
+static bool is_verb(const struct route *route, const char *text)
+{
+    size_t size = strlen(text);
+    const char *found = size > 0 ? strstr(route->verbs, text) : NULL;
+    return found != NULL && found > route->verbs && found[-1] == ' ' && found[size] == ' ';
+}
+
+static char *cut_last(char *path)
+{
+    size_t size = strlen(path);
+    while (size > 0 && path[size - 1] == '/')
+        path[--size] = '\0';
+    char *slash = strrchr(path, '/');
+    return slash != NULL ? slash + 1 : path;
+}
+
+// Splits "/shop/web/versions/T" into an id, a verb and an item.
+static bool split(struct rest_call *c, const struct route *route)
+{
+    char *path = arena_strdup(c->arena, c->request->path + strlen(route->path));
+    char *last = cut_last(path);
+    if (is_verb(route, last)) {
+        c->verb = last;
+        last[-1] = '\0';
+    } else if (last > path + 1) {
+        char *before = arena_strndup(c->arena, path, (size_t)(last - path) - 1);
+        char *verb = cut_last(before);
+        if (is_verb(route, verb) && strcmp(verb, "restart") != 0 && strcmp(verb, "delay") != 0) {
+            c->item = last;
+            c->verb = verb;
+            verb[-1] = '\0';
+            path = before;
+        }
+    }
+    size_t size = strlen(path);
+    if (size >= 2 && strcmp(path + size - 2, "/*") == 0) { // all apps of a group
+        path[size - 1] = '\0';
+        c->is_group = true;
+    }
+    return rest_read_id(c, path);
+}
+
+void marathon_request(struct marathon *m, const struct marathon_request *request,
+                      struct marathon_answer *answer, struct instant now)
+{
+    CHECK(m->magic == MARATHON_MAGIC);
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct rest_call c = {.marathon = m, .request = request, .answer = answer, .arena = arena};
+    m->now = now;
+    *answer = (struct marathon_answer){0};
+    for (size_t i = 0; i < ARRAY_COUNT(routes); i++) {
+        size_t size = strlen(routes[i].path);
+        if (strncmp(request->path, routes[i].path, size) != 0 ||
+            strchr("/:", request->path[size]) == NULL)
+            continue;
+        if ((routes[i].verbs == NULL || split(&c, &routes[i])) && rest_check_request(&c))
+            routes[i].handler(&c);
+        rest_add_warnings(&c);
+        return;
+    }
+    rest_refuse_path(&c);
+}

@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Runs as the owner of their instances, and what the core's top asks about them.
+
+#include "marathon/instances/room.h"
+#include "marathon/instances/yield.h"
+#include "marathon/runs/run.h"
+
+// ---- making room for other roles: runs with `yields` ----
+
+static bool has_elastic(const struct marathon *m)
+{
+    return m->runs->yield_count > 0;
+}
+
+static void list_elastic(struct marathon *m, struct look *look)
+{
+    TREE_FOREACH (&m->runs->active, node) {
+        struct run *run = CONTAINER_OF(node, struct run, in_active);
+        if (run->yields && (run->app != NULL || run->in_heads.is_in))
+            yield_consider(look, run_app(run), 0);
+    }
+}
+
+static bool is_leaving(const struct instance *i)
+{
+    return i->is_killing;
+}
+
+static bool may_give(const struct instance *i)
+{
+    return !i->is_killing; // it may have gone with another rank
+}
+
+static void wait_for(struct app *app, const char *role)
+{
+    (void)role;
+    map_put(&app->marathon->runs->yielding, run_of(app)->kind, app->marathon);
+}
+
+static bool stop_waiting(struct marathon *m)
+{
+    bool had_some = m->runs->yielding.count > 0;
+    map_clear(&m->runs->yielding);
+    return had_some;
+}
+
+static const struct yielder yielder = {
+    .has_elastic = has_elastic,
+    .list_elastic = list_elastic,
+    .is_leaving = is_leaving,
+    .may_give = may_give,
+    .give = run_yield,
+    .wait_for = wait_for,
+    .stop_waiting = stop_waiting,
+};
+
+// ---- the table ----
+
+// It has no `settle` and no `place`, because runs have their own lists: see runs_settle and
+// runs_place.
+const struct owner runs_owner = {
+    .instance_kind = &stored_run_task,
+    .extends_grace = true,
+    .complete_task = run_complete_task,
+    .take_state = run_note_state,
+    .take_end = run_take_end,
+    .lose_task = instance_set_inactive, // run_examine takes it from there
+    .needs_all_offers = runs_need_all_offers,
+    .yielder = &yielder,
+    .task_prefix = RUN_TASK_PREFIX,
+    .name = "Submitted runs",
+    .has_launched = run_has_launched,
+    .note_inherited_task = runs_skip_numbers,
+};
+
+// ---- questions ----
+
+void runs_add_roles(const struct marathon *m, struct map *roles)
+{
+    MAP_FOREACH (&m->runs->roles, entry)
+        map_put(roles, entry->key, entry->value);
+}
+
+void runs_note_asking(const struct marathon *m, struct room *room)
+{
+    TREE_FOREACH (&m->runs->heads, node)
+        room_note_asking(room, CONTAINER_OF(node, struct run, in_heads)->role);
+}
+
+void runs_count(const struct marathon *m, struct marathon_counts *counts)
+{
+    TREE_FOREACH (&m->runs->active, node) {
+        const struct run *run = CONTAINER_OF(node, struct run, in_active);
+        counts->running += run->app != NULL ? app_count(run->app).running : 0;
+    }
+}

@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Submitted runs and arrays (docs/runs-api.md). This is all that the core's top sees of them.
+
+#pragma once
+
+#include "marathon/instances/owner.h"
+
+struct rest_call;
+struct room;
+
+extern const struct owner runs_owner;
+
+// ---- life cycle ----
+void runs_begin(struct marathon *m);
+void runs_resume(struct marathon *m); // call when the stored state is loaded
+void runs_free(struct marathon *m);
+
+// ---- a step ----
+bool runs_have_work(const struct marathon *m);
+void runs_settle(struct marathon *m);
+bool runs_wait(const struct marathon *m); // whether an element waits for offers
+void runs_place(struct marathon *m);      // on what the apps have left of the round's offers
+
+// ---- questions ----
+void runs_add_roles(const struct marathon *m, struct map *roles);   // as keys
+void runs_note_asking(const struct marathon *m, struct room *room); // the roles in which they wait
+void runs_count(const struct marathon *m, struct marathon_counts *counts);
+
+// ---- the API ----
+void rest_runs(struct rest_call *c);
+
+// ---- what it stores ----
+extern const struct stored_kind stored_last_number, stored_run, stored_page, stored_run_task;

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The root of the core's state. It holds what every room needs, and a pointer to each room's parts.
+// Only the named file or room knows what is behind such a pointer.
+
+#pragma once
+
+#include "base/arena.h"
+#include "base/list.h"
+#include "base/map.h"
+#include "base/prng.h"
+#include "marathon/definition/definition.h"
+#include "marathon/marathon.h"
+
+#define MARATHON_MAGIC UINT32_C(0x4d524148)
+
+struct marathon {
+    uint32_t magic;
+    struct marathon_effects effects;
+    void *ctx;
+    struct arena *arena; // of the options and the parts
+    struct marathon_options options;
+    struct definition_rules rules;
+    struct prng prng;
+    struct instant now;
+    struct timers timers;
+    int64_t last_version;
+    // The store.
+    bool is_recovered;    // the stored state has been loaded
+    struct map unwritten; // key -> struct stored_kind: to be written at the end of the step
+    // The master.
+    char *framework_id; // "" while there is none
+    char *region;       // the master's; NULL: it has none
+    bool is_subscribed;
+    bool may_have_other_roles;
+    // The parts.
+    struct fleet *fleet;               // instances/
+    struct queue *queue;               // instances/queue.c
+    struct offers *offers;             // instances/offers.c
+    struct refusals *refusals;         // instances/refusal.c
+    struct reconciler *reconciler;     // instances/status.c
+    struct reservations *reservations; // instances/reservation*.c
+    struct inheritance *inheritance;   // instances/inherit.c; NULL: no framework was taken over
+    struct yielding *yielding;         // instances/yield.c
+    struct names *names;               // names/names.c; NULL: DNS is off
+    struct apps *apps;                 // apps/
+    struct history *history;           // apps/history.c
+    struct jobs *jobs;                 // jobs/
+    struct runs *runs;                 // runs/
+    struct roles *roles;               // roles.c
+};
+
+int64_t marathon_now_ms(const struct marathon *m);
+// Returns the time since `*since`. If that lies in the future, the clock was set back, and `*since`
+// is reset to now.
+int64_t marathon_age_ms(const struct marathon *m, int64_t *since);
+// Returns a version that is later than all earlier ones.
+int64_t marathon_next_version(struct marathon *m);
+void marathon_note_version(struct marathon *m, int64_t version); // one that was stored
+// Call when an object gains or loses that role, which may be NULL.
+void marathon_note_role(struct marathon *m, const char *role);
+void marathon_call(struct marathon *m, Mesos__V1__Scheduler__Call *call,
+                   Mesos__V1__Scheduler__Call__Type type);
