@@ -42,6 +42,26 @@ static int compare_ended(const struct tree_node *x, const struct tree_node *y)
                                       : run_compare_numbers(a, b);
 }
 
+void runs_join(struct map *groups, const char *key, struct tree_node *node,
+               tree_compare_fn *compare)
+{
+    struct tree *group = map_get(groups, key);
+    if (group == NULL) {
+        group = mem_zalloc(sizeof(*group));
+        *group = TREE_INIT(compare);
+        map_put(groups, key, group);
+    }
+    tree_insert(group, node);
+}
+
+void runs_leave(struct map *groups, const char *key, struct tree_node *node)
+{
+    struct tree *group = map_get(groups, key);
+    tree_remove(group, node);
+    if (group->count == 0)
+        mem_free(map_remove(groups, key));
+}
+
 struct tree_node *runs_seek(const struct runs *all, bool is_active, uint64_t number)
 {
     struct tree_node *found = NULL;

@@ -87,6 +87,7 @@ struct condition {
 struct run {
     struct marathon *marathon;
     uint64_t number; // element `position` has the number `number + position`
+    uint64_t turn;   // its place in the order of starts, since it last joined its queue
     struct tree_node in_all, in_active, in_ended;
     struct tree_node in_queue, in_heads, in_namesakes;
     struct list touched;
@@ -134,7 +135,7 @@ struct runs {
     struct tree all, active; // by number
     struct tree ended;       // by the time of the end
     struct map queues;       // kind -> struct tree of the runs that have an element to start
-    struct tree heads;       // the first run of each queue, by number
+    struct tree heads;       // the first run of each queue, by turn
     struct map namesakes;    // user and name -> struct tree of the active runs
     struct map roles;        // role -> how many active runs have it
     struct map notes;        // text -> struct note
@@ -180,6 +181,11 @@ void run_free(struct run *run);
 void run_touch(struct run *run);
 // Has the element looked at by runs_settle: its conditions, or else its instances.
 void run_touch_element(struct run *run, uint32_t position);
+int run_compare_numbers(const struct run *a, const struct run *b);
+// `groups` maps a key to a tree of runs, which exists while it is not empty.
+void runs_join(struct map *groups, const char *key, struct tree_node *node,
+               tree_compare_fn *compare);
+void runs_leave(struct map *groups, const char *key, struct tree_node *node);
 // Returns the first run in `all` or `active` with an element of at least that number, or NULL.
 struct tree_node *runs_seek(const struct runs *all, bool is_active, uint64_t number);
 struct run *run_find(const struct marathon *m, uint64_t number); // by any element's number
@@ -203,9 +209,6 @@ struct app *run_app(struct run *run); // makes `app` and `given`, if need be
 void run_drop_app(struct run *run);
 
 // ---- run_wait.c ----
-// The master offers what a task has freed, and that is enough for most runs. Returns whether one
-// that waits needs to see the other agents, too.
-bool runs_need_all_offers(const struct marathon *m);
 void run_link(struct run *run); // to its parents and namesakes, while it is active
 void run_unlink(struct run *run);
 void run_refresh(struct run *run, uint32_t position);        // decides whether the element is ready
@@ -215,8 +218,15 @@ void run_delay(struct run *run, uint32_t position); // the element has ELEMENT_I
 void run_pause(struct run *run);
 uint32_t run_next_ready(struct run *run);                         // there must be one
 const char *run_reason(const struct run *run, uint32_t position); // why the element waits
-int run_compare_numbers(const struct run *a, const struct run *b);
+
+// ---- run_queue.c ----
+void run_set_queued(struct run *run, bool is_queued);
 int run_compare_heads(const struct tree_node *x, const struct tree_node *y);
+// Returns the first head whose turn comes after the run's, or NULL. The run need not be a head.
+struct tree_node *run_next_head(const struct run *run);
+// The master offers what a task has freed, and that is enough for most runs. Returns whether one
+// that waits needs to see the other agents, too.
+bool runs_need_all_offers(const struct marathon *m);
 
 // ---- run_element.c ----
 const char *run_instance_id(const struct run *run, uint32_t position, uint32_t rank,

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Places the elements of runs, the lowest number first. A run that does not fit lets later
+// Places the elements of runs, in the order of their turns. A run that does not fit lets later
 // ones pass.
 //
 // An element on several nodes is placed within one round or not at all, so it never sits on a part
@@ -236,17 +236,6 @@ static bool claim(struct round *r, struct run *run)
 
 // ---- a round ----
 
-static struct tree_node *head_after(const struct runs *all, uint64_t number)
-{
-    struct tree_node *found = NULL;
-    for (struct tree_node *at = all->heads.root; at != NULL;) {
-        bool is_later = CONTAINER_OF(at, struct run, in_heads)->number > number;
-        found = is_later ? at : found;
-        at = is_later ? at->left : at->right;
-    }
-    return found;
-}
-
 void runs_place(struct marathon *m)
 {
     struct runs *all = m->runs;
@@ -266,7 +255,7 @@ void runs_place(struct marathon *m)
         if (has_room(&r.most, run) && place(run) > 0) {
             run->stuck_since = 0;
             run_review(run);
-            node = head_after(all, run->number); // the next one of its queue may have become a head
+            node = run_next_head(run); // the next one of its queue may have become a head
             find_most(&r);
         } else if (run->stuck_since == 0) {
             run->stuck_since = m->now.mono;

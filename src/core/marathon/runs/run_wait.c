@@ -5,93 +5,20 @@
 // conditions are true, and it is below its limit.
 //
 // Conditions are read from the parents' current state, so they need no stored state of their own.
-// Runs that fit the same offers share a queue. A round of offers looks only at the first run
-// of each queue, so its cost does not grow with the number that wait.
 
-#include "marathon/instances/queue.h"
 #include "marathon/runs/run.h"
-#include "marathon/runs/runs.h"
 
 #define PAUSE_NS NS_PER_S
 
 enum { DELAY_STEP_MS = 100 }; // the least time between two looks at a run's retries
 
-// ---- sorted groups of runs ----
-
-static int compare_queued(const struct tree_node *x, const struct tree_node *y)
-{
-    return run_compare_numbers(CONTAINER_OF(x, struct run, in_queue),
-                               CONTAINER_OF(y, struct run, in_queue));
-}
+// ---- conditions ----
 
 static int compare_namesakes(const struct tree_node *x, const struct tree_node *y)
 {
     return run_compare_numbers(CONTAINER_OF(x, struct run, in_namesakes),
                                CONTAINER_OF(y, struct run, in_namesakes));
 }
-
-int run_compare_heads(const struct tree_node *x, const struct tree_node *y)
-{
-    return run_compare_numbers(CONTAINER_OF(x, struct run, in_heads),
-                               CONTAINER_OF(y, struct run, in_heads));
-}
-
-static void join(struct map *groups, const char *key, struct tree_node *node,
-                 tree_compare_fn *compare)
-{
-    struct tree *group = map_get(groups, key);
-    if (group == NULL) {
-        group = mem_zalloc(sizeof(*group));
-        *group = TREE_INIT(compare);
-        map_put(groups, key, group);
-    }
-    tree_insert(group, node);
-}
-
-static void leave(struct map *groups, const char *key, struct tree_node *node)
-{
-    struct tree *group = map_get(groups, key);
-    tree_remove(group, node);
-    if (group->count == 0)
-        mem_free(map_remove(groups, key));
-}
-
-static void set_queued(struct run *run, bool is_queued)
-{
-    struct runs *all = run->marathon->runs;
-    if (run->in_queue.is_in == is_queued)
-        return;
-    if (run->is_picky)
-        all->picky_count = is_queued ? all->picky_count + 1 : all->picky_count - 1;
-    if (is_queued)
-        join(&all->queues, run->kind, &run->in_queue, compare_queued);
-    if (run->in_queue.previous == NULL) { // it becomes the head, or has been
-        struct tree_node *node = run->in_queue.next;
-        struct run *next = node != NULL ? CONTAINER_OF(node, struct run, in_queue) : NULL;
-        struct run *former = is_queued ? next : run, *head = is_queued ? run : next;
-        if (former != NULL)
-            tree_remove(&all->heads, &former->in_heads);
-        if (head != NULL)
-            tree_insert(&all->heads, &head->in_heads);
-        // Offers that were declined may fit a new kind, or have been claimed by this run.
-        if (former == NULL || run->stuck_since != 0)
-            queue_want_offers(run->marathon);
-    }
-    if (!is_queued)
-        leave(&all->queues, run->kind, &run->in_queue);
-}
-
-bool runs_wait(const struct marathon *m)
-{
-    return m->runs->heads.count > 0;
-}
-
-bool runs_need_all_offers(const struct marathon *m)
-{
-    return m->runs->picky_count > 0 || m->runs->has_claim;
-}
-
-// ---- conditions ----
 
 static char *name_key(const struct run *run)
 {
@@ -101,7 +28,7 @@ static char *name_key(const struct run *run)
 void run_link(struct run *run)
 {
     AUTO_FREE char *key = name_key(run);
-    join(&run->marathon->runs->namesakes, key, &run->in_namesakes, compare_namesakes);
+    runs_join(&run->marathon->runs->namesakes, key, &run->in_namesakes, compare_namesakes);
     if (run->in_namesakes.next != NULL)
         run_touch(CONTAINER_OF(run->in_namesakes.next, struct run, in_namesakes));
     for (size_t i = 0; i < run->condition_count; i++) {
@@ -117,10 +44,10 @@ void run_link(struct run *run)
 void run_unlink(struct run *run)
 {
     AUTO_FREE char *key = name_key(run);
-    set_queued(run, false);
+    run_set_queued(run, false);
     if (run->in_namesakes.next != NULL)
         run_touch(CONTAINER_OF(run->in_namesakes.next, struct run, in_namesakes));
-    leave(&run->marathon->runs->namesakes, key, &run->in_namesakes);
+    runs_leave(&run->marathon->runs->namesakes, key, &run->in_namesakes);
     for (size_t i = 0; i < run->condition_count; i++) {
         if (run->conditions[i].parent != NULL)
             list_remove(&run->conditions[i].link);
@@ -239,8 +166,9 @@ void run_review(struct run *run)
     for (uint32_t at = 0; is_hopeless && run->counts[ELEMENT_PENDING] > 0; at++)
         if (run_element(run, at)->state == ELEMENT_PENDING)
             give_up(run, at);
-    set_queued(run, run->verdict == VERDICT_TRUE && run->ready_count > 0 &&
-                        run_running(run) < run->max_running && !timer_is_set(&run->pause_timer));
+    run_set_queued(run, run->verdict == VERDICT_TRUE && run->ready_count > 0 &&
+                            run_running(run) < run->max_running &&
+                            !timer_is_set(&run->pause_timer));
     if (!run->in_queue.is_in)
         run->stuck_since = 0;
     if (run->outline == outline_run(run))
