@@ -6,6 +6,7 @@
 
 #include <stdlib.h>
 
+#include "base/utf8.h"
 #include "marathon/instances/status.h"
 #include "marathon/runs/run.h"
 #include "model/task_order.h"
@@ -138,9 +139,9 @@ static void send_order(const struct instance *i, const char *order)
 
 static void set_message(struct run *run, struct element *e, const char *text)
 {
-    size_t size = strlen(text) < MESSAGE_SIZE_MAX ? strlen(text) : MESSAGE_SIZE_MAX;
-    while (size > 0 && (text[size] & 0xc0) == 0x80) // keeps a character whole
-        size--;
+    size_t size = strlen(text);
+    if (size > MESSAGE_SIZE_MAX)
+        size = utf8_whole_size(text, MESSAGE_SIZE_MAX);
     AUTO_FREE char *cut = mem_strndup(text, size);
     bool is_new = !map_has(&run->marathon->runs->notes, cut);
     if (is_new && run->note_count == MESSAGES_MAX)

@@ -5,6 +5,7 @@
 // by the program. That needs nothing new of the agent, and works in any container with a shell.
 // Users' texts reach that shell only in single quotes or in variables.
 
+#include "base/utf8.h"
 #include "marathon/runs/run.h"
 #include "model/task_order.h"
 
@@ -134,22 +135,11 @@ static char *fill_argument(const struct making *t, const char *text)
 
 // ---- the shell ----
 
-static void put_quoted(struct buf *out, const char *text)
-{
-    buf_putc(out, '\'');
-    for (; *text != '\0'; text++)
-        if (*text == '\'')
-            buf_puts(out, "'\\''");
-        else
-            buf_putc(out, *text);
-    buf_putc(out, '\'');
-}
-
 // Ends the last command. If that fails, the executor adds the words to the task's message.
 static void put_failure(struct making *t, const char *what, const char *path)
 {
     buf_puts(&t->shell, " || fail ");
-    put_quoted(&t->shell, arena_printf(t->arena, "%s %s", what, path));
+    text_put_word(&t->shell, arena_printf(t->arena, "%s %s", what, path));
     buf_putc(&t->shell, '\n');
 }
 
@@ -159,9 +149,7 @@ static void add_file(struct making *t, const Marathon__RunFile *file)
     unsigned first = t->piece_count;
     buf_puts(&t->shell, "printf %s ''");
     for (size_t left = strlen(text), size; left > 0; left -= size, text += size) {
-        size = left < PIECE_SIZE ? left : PIECE_SIZE;
-        while (size > PIECE_SIZE - 4 && (text[size] & 0xc0) == 0x80) // keeps a character whole
-            size--;
+        size = left > PIECE_SIZE ? utf8_whole_size(text, PIECE_SIZE) : left;
         char *name = arena_printf(t->arena, "MESOS_JOB_PIECE%u", t->piece_count++);
         WIRE_RESERVE(t->arena, t->command->environment, variables, 1);
         set(t, name, arena_strndup(t->arena, text, size));
@@ -169,10 +157,10 @@ static void add_file(struct making *t, const Marathon__RunFile *file)
     }
     buf_puts(&t->shell,
              file->text != NULL ? " >\"$MESOS_SANDBOX\"/" : " | base64 -d >\"$MESOS_SANDBOX\"/");
-    put_quoted(&t->shell, file->name);
+    text_put_word(&t->shell, file->name);
     if (file->executable) {
         buf_puts(&t->shell, " && command -p chmod +x \"$MESOS_SANDBOX\"/");
-        put_quoted(&t->shell, file->name);
+        text_put_word(&t->shell, file->name);
     }
     put_failure(t, "cannot write", file->name);
     for (; first < t->piece_count; first++)
@@ -185,7 +173,7 @@ static void add_output(struct making *t, int fd, const char *path)
     const struct run *run = t->run;
     bool appends = run->given->append_output || t->element->attempt > 0 || run->nodes > 1;
     buf_printf(&t->shell, "command exec %d%s", fd, appends ? ">>" : ">");
-    put_quoted(&t->shell, path);
+    text_put_word(&t->shell, path);
     put_failure(t, "cannot write", path);
 }
 
@@ -201,7 +189,7 @@ static void prepare(struct making *t)
                         .name = TEXT(SCRIPT_NAME), .text = given->script, .executable = true});
     if (given->work_dir != NULL) {
         buf_puts(&t->shell, "cd ");
-        put_quoted(&t->shell, given->work_dir);
+        text_put_word(&t->shell, given->work_dir);
         put_failure(t, "cannot enter", given->work_dir);
     }
     if (out != NULL)
