@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The checks that look at code instead of running it.  checks.py [--results FILE] [CHECK ...]
 
-Each check is one test: it prints what it found and is good when it found nothing. `purity` and `clients` read build/, and
-`tidy` reads the commands in build-asan/: tests/run builds both first.
+Each check is one test: it prints what it found and is good when it found nothing. `purity`, `rooms` and `clients` read build/,
+and `tidy` reads the commands in build-asan/: tests/run builds both first.
 """
 
 import concurrent.futures
@@ -19,6 +19,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
 import linters  # noqa: E402
 import purity  # noqa: E402
+import rooms  # noqa: E402
 
 # A room may include only rooms that stand before it here, and itself.
 ORDER = ["base", "wire", "core/model", "core/auth", "core/allocator", "core/master", "core/agent", "core/marathon",
@@ -101,6 +102,11 @@ def check_purity_sees():
     symbols = ["clock_gettime", "time", "socket", "open", "fopen", "pthread_create", "getrandom", "rand",
                "getenv", "uv_timer_start", "printf", "malloc"]
     return ["%s passes for pure" % s for s in symbols if purity.is_allowed(s)]
+
+
+def check_rooms():
+    """No room of the services core calls or includes what stands above it, or what is private to another."""
+    return rooms.find_faults(ROOT, os.path.join(ROOT, "build"))
 
 
 def check_clients():
@@ -203,6 +209,8 @@ CHECKS = {
     "gate": check_gate,
     "purity-sees": check_purity_sees,
     "purity": check_purity,
+    "rooms-see": rooms.check_rooms_see,
+    "rooms": check_rooms,
     "clients": check_clients,
     "format": check_format,
     "heads": check_heads,

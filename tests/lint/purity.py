@@ -7,6 +7,7 @@ depend on their arguments alone. `nm` tells.
 """
 
 import glob
+import json
 import os
 import subprocess
 
@@ -43,10 +44,17 @@ def is_allowed(symbol):
     return symbol in ALLOWED or symbol.startswith(("protobuf_c_", "pcre2_", "raft_", "__ubsan_", "__asan_", "__sanitizer_"))
 
 
-def list_symbols(objects, option):
-    """Per object, the names that nm prints with `option`."""
+def list_objects(build):
+    """Pairs of a source and its object. A build folder also keeps the objects of sources that are gone."""
+    with open(os.path.join(build, "compile_commands.json"), encoding="utf-8") as file:
+        commands = json.load(file)
+    return [tuple(os.path.realpath(os.path.join(c["directory"], c[key])) for key in ("file", "output")) for c in commands]
+
+
+def list_symbols(objects, *options):
+    """Per object, the names that nm prints with `options`."""
     symbols = {path: set() for path in objects}
-    output = subprocess.run(["nm", "-A", "-P", option] + objects, check=True, stdout=subprocess.PIPE,
+    output = subprocess.run(["nm", "-A", "-P", *options] + objects, check=True, stdout=subprocess.PIPE,
                             encoding="utf-8").stdout
     for line in output.splitlines():
         path, rest = line.split(": ", 1)
@@ -56,10 +64,11 @@ def list_symbols(objects, option):
 
 def find_impurities(build):
     objects = {}
+    current = {made for _, made in list_objects(build)}
     for folder in BELOW + CORES:
         for path in sorted(glob.glob(os.path.join(build, "src", folder, "lib*.a.p", "*.o"))):
             name = folder + os.path.basename(path)
-            if name not in IMPURE_OBJECTS:
+            if name not in IMPURE_OBJECTS and os.path.realpath(path) in current:
                 objects[path] = name
     missing = [core for core in CORES if not any(name.startswith(core) for name in objects.values())]
     found = ["no object of %s was found in %s" % (core, build) for core in missing]

@@ -6,7 +6,6 @@
 
 #include "marathon/instances/queue.h"
 #include "marathon/runs/run.h"
-#include "marathon/runs/runs.h"
 
 // ---- the order ----
 
