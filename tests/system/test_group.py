@@ -131,6 +131,14 @@ def test_passwords_and_tls(cluster, certificates, speak_tls):
     wait_for_text(cluster.path("audit"), "it lacks the login of --group_credential")
     assert "s3cret" not in first.read_log() + first.get("/flags").text
 
+    write(cluster, "group", "members newer")
+    for member in masters.members[:2]:
+        member.send_signal(signal.SIGHUP)
+    wait_for(lambda: "needs another --group_credential" in masters.status(third).get("obstacle", ""), 30, "the third to be out")
+    shutil.copy(secret, wrong)
+    third.send_signal(signal.SIGHUP)
+    masters.wait_whole()
+
 
 @pytest.mark.parametrize("frame, text", [(struct.pack(">II", 5, 1) + b"hello", "Closing the member's link"),
                                          (struct.pack(">II", 2 << 20, 1), "")], ids=["malformed", "large"])

@@ -263,11 +263,22 @@ void member_links_accept(struct member_links *links, struct http_request *r)
 
 // ---- life ----
 
+// With another password, all links log in again. A member that has only the former one is out.
 static void take_login(void *ctx, const char *header)
 {
     struct member_links *links = ctx;
+    if (text_is_equal(header, links->authorization))
+        return;
     mem_free(links->authorization);
     links->authorization = mem_strdup(header);
+    LIST_FOREACH (&links->callers, struct caller, place, caller)
+        caller_free(caller);
+    MAP_FOREACH (&links->peers, entry) {
+        struct peer *peer = entry->value;
+        link_free(peer->link);
+        peer->is_open = false;
+        peer_connect(peer);
+    }
 }
 
 int member_links_new(struct env *env, const char *credential, bool is_plain,
