@@ -5,6 +5,8 @@ import base64
 import signal
 import socket
 
+import pytest
+
 import harness
 from cli import Cli
 from harness import make_task, wait_for
@@ -52,3 +54,11 @@ def test_a_session_in_a_task_ends(cluster, master, tmp_path):
     assert sessions["eve"].communicate(timeout=20 * harness.PATIENCE)[0] == b""
     (tmp_path / "go").touch()
     assert sessions["ann"].communicate(timeout=20 * harness.PATIENCE)[0] == b"still in\n"
+
+
+@pytest.mark.parametrize("secret", ["!", "*", "!$6$salt$" + "x" * 86, "$apr1$saltsalt$" + "x" * 22])
+def test_a_disabled_login_is_no_password(cluster, tmp_path, secret):
+    logins = tmp_path / "logins"
+    logins.write_text("ann pw\neve %s\n" % secret)
+    master = cluster.start_master(credentials=logins, authenticate_http_readonly=True)
+    assert [master.get("/flags", login=login).status for login in ("ann:pw", "eve:" + secret)] == [200, 401]

@@ -17,11 +17,14 @@
 // ---- files ----
 
 // Recognizes crypt(3) hashes such as "$6$salt$hash". A short password with such a prefix is not
-// one.
+// one. The marks of a disabled login in /etc/shadow count as hashes, which no password fits.
 static bool is_hash(const char *secret)
 {
-    static const char *const prefixes[] = {"$1$", "$2a$", "$2b$", "$2x$", "$2y$",   "$5$",
-                                           "$6$", "$7$",  "$y$",  "$gy$", "$sha1$", "$md5"};
+    static const char *const prefixes[] = {"$1$", "$2a$", "$2b$", "$2x$",   "$2y$", "$5$",   "$6$",
+                                           "$7$", "$y$",  "$gy$", "$sha1$", "$md5", "$apr1$"};
+    if (strlen(secret) <= 2 && strspn(secret, "!*") == strlen(secret))
+        return true;
+    secret += secret[0] == '!';
     for (size_t i = 0; i < ARRAY_COUNT(prefixes); i++)
         if (text_starts_with(secret, prefixes[i]))
             return strlen(secret) >= 30 && strpbrk(secret, " \t\n") == NULL;

@@ -32,6 +32,9 @@ static void test_files(void **state)
          {"\xc3\xa9", "c:d e", false}},
         {"a b\n\n  c\t d  \n", 2, {"c", "d", false}},
         {"a " HASH, 1, {"a", HASH, true}},
+        {"a !" HASH, 1, {"a", "!" HASH, true}},
+        {"a *", 1, {"a", "*", true}},
+        {"a !word", 1, {"a", "!word", false}},
         {"a $6$short", 1, {"a", "$6$short", false}},
         {"a b\na b", 2, {"a", "b", false}},
     };
