@@ -60,6 +60,7 @@ def test_start_reload_and_the_journal(lab):
     assert read_journal(m1, "mesos-master", "warning").startswith("W")
     assert m1.check(f"systemctl show -p MainPID {UNITS}") == before
     m1.check(f"test $(pgrep -cx logger) = 0; kill -0 {pid}")
+    m1.check(f"for round in $(seq 8); do systemctl restart mesos-slave; done; kill -0 {pid}")
 
     def count_files(process):
         return m1.check(f"prlimit --nofile --noheadings -o SOFT --pid {process}").strip()
