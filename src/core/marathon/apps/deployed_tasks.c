@@ -3,6 +3,7 @@
 // Which version an app's waiting instances get, and what follows when a task ends.
 
 #include "marathon/apps/neighbours.h"
+#include "marathon/apps/settle.h"
 #include "marathon/apps/steps.h"
 #include "marathon/instances/health.h"
 #include "marathon/instances/pod_tasks.h"
@@ -115,5 +116,9 @@ void deployed_take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
     }
     if (is_fault)
         app_delay(i->app);
-    instance_start_again(i);
+    // An inactive one has been replaced, and would now be one too many.
+    if (i->state == INSTANCE_INACTIVE && app_count_alive(i->app) >= i->app->current.spec.instances)
+        instance_remove(m, i);
+    else
+        instance_start_again(i);
 }

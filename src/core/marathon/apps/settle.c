@@ -76,7 +76,7 @@ static size_t least(size_t a, size_t b)
 }
 
 // Uses the counters instead of walking the list, because most apps need no change.
-static size_t count_alive(const struct app *app)
+size_t app_count_alive(const struct app *app)
 {
     return app->instance_count - app->stopping_count - app->inactive_count;
 }
@@ -112,7 +112,7 @@ struct census app_census(const struct app *app)
         c.fresh += is_alive && !is_old;
         c.fresh_ready += is_ready && !is_old;
     }
-    CHECK(c.alive == count_alive(app));
+    CHECK(c.alive == app_count_alive(app));
     return c;
 }
 
@@ -137,7 +137,7 @@ static bool is_launched_fresh(const struct instance *i)
 static void shrink_share(struct marathon *m, struct app *app)
 {
     size_t wanted = app->current.spec.instances;
-    if (deployed(app)->former == NULL || count_alive(app) <= wanted)
+    if (deployed(app)->former == NULL || app_count_alive(app) <= wanted)
         return;
     struct census c = app_census(app);
     size_t surplus = above(c.fresh - c.waiting, steps_target(app, wanted));
@@ -148,7 +148,7 @@ static void shrink_share(struct marathon *m, struct app *app)
 // instance would have two after scaling down and up again, or after a rollback.
 static void scale(struct marathon *m, struct app *app)
 {
-    size_t alive = count_alive(app), wanted = app->current.spec.instances;
+    size_t alive = app_count_alive(app), wanted = app->current.spec.instances;
     size_t most = (size_t)floor((double)wanted * (1 + app->current.spec.maximum_over));
     size_t total = app->instance_count - app->inactive_count;
     if (alive < wanted && total < most)

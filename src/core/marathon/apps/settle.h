@@ -20,6 +20,7 @@ struct census {
     size_t ending;
 };
 struct census app_census(const struct app *app);
+size_t app_count_alive(const struct app *app); // the same as its `alive`, without a walk
 // Kills the `count` least important instances for which `choose` is true. They start again unless
 // `for_good` is set.
 void app_end_some(struct marathon *m, struct app *app, size_t count,
