@@ -314,6 +314,7 @@ def test_an_empty_file_opens_no_door(etc, role, name):
     ("master", "MESOS_ACLS= /etc/passwd", "acls"), ("slave", "MESOS_AUTHENTICATE_HTTP_READONLY= true", "authenticate_http_readonly"),
     ("marathon", "MARATHON_HTTP_CREDENTIALS=ann:xy&z=7", "http_credentials"), ("master", "IP=$(cat /nowhere)", "ip"),
     ("marathon", "MESOSPHERE_HTTP_CREDENTIALS=a:b&c=7", "http_credentials"), ("master", "if true; then :; fi\nIP=$NOPE", "ip"),
+    ("master", "if true; then :; fi # note\nIP=$NOPE\n# or unset IP", "ip"), ("master", "case a in\n a) : ;; esac\nIP=$NOPE", "ip"),
     ("marathon", "export IP=$NOPE", "http_address"), ("slave", "LIBPROCESS_SSL_ENABLED=$NOPE", "ssl_enabled")])
 def test_a_lock_that_comes_out_empty_stops_the_start(etc, role, line, flag):
     etc.write("etc/default/mesos-" + role, line + "\n")

@@ -332,7 +332,7 @@ static void on_compared(struct env_work *work)
     struct http_request *r = w->request;
     w->comparison = NULL;
     if (!c->is_right) {
-        if (c->is_broken)
+        if (c->is_broken && strchr("!*", c->hash[0]) == NULL) // those disable it on purpose
             log_error(
                 "Nobody can log in as '%s': its secret looks hashed, and is cut off or damaged",
                 c->user->base.name);

@@ -34,9 +34,9 @@ typedef enum service_state service_describe_fn(void *ctx, struct buf *out);
 // env_run, during which systemd is kept up to date.
 int service_run(struct env *env, service_describe_fn *describe, void *ctx);
 
-// The outcome of the last SIGHUP ends the status line: "; reload 3 has read its files", or ";
-// reload 3 failed at the rules". mesos-init-wrapper waits for it. A reload is over when each of its
-// parts is.
+// The outcome of the last SIGHUP ends the status line, where mesos-init-wrapper waits for it:
+// "; reload 3 has read its files", or "; reload 3 failed at the rules".
+// A reload is over when each of its parts is.
 void service_reload_begin(void); // and with it one part
 void service_reload_add_part(void);
 void service_reload_fail(const char *what); // a constant text, since every user can read it

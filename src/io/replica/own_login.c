@@ -68,7 +68,7 @@ static void done(struct env_work *work)
     login->reading = NULL;
     if (reading->header != NULL) {
         login->take(login->ctx, reading->header);
-        log_info("Read --%s anew, for the next connection", login->flag);
+        log_info("Read --%s anew", login->flag);
     } else {
         log_error("Flag '%s': %s. The former one goes on", login->flag, reading->err.text);
         service_reload_fail("its own login");

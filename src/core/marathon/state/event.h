@@ -6,7 +6,6 @@
 
 #include "marathon/state/state.h"
 
-// ---- events.c ----
 struct event {
     struct marathon *marathon;
     const char *type;
