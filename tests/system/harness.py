@@ -667,8 +667,13 @@ class Cluster:
 
     def wait_registered(self, agent, master=None, timeout=10.0):
         master = master or self.masters[-1]
-        return wait_for(lambda: agent.serves() and self.find_registration(agent, master), timeout,
-                        "%s to register; its log:\n%s" % (agent.name, agent.read_log()))
+
+        def find():
+            try:
+                return agent.serves() and self.find_registration(agent, master)
+            except json.JSONDecodeError:  # a redirect: the master does not lead yet
+                return None
+        return wait_for(find, timeout, "%s to register; its log:\n%s" % (agent.name, agent.read_log()))
 
     def scheduler(self, master=None, subscribe=True, client=Scheduler, **framework):
         scheduler = client((master or self.masters[-1]).address, **framework)

@@ -134,7 +134,10 @@ def test_passwords_and_tls(cluster, certificates, speak_tls):
     write(cluster, "group", "members newer")
     for member in masters.members[:2]:
         member.send_signal(signal.SIGHUP)
-    wait_for(lambda: "needs another --group_credential" in masters.status(third).get("obstacle", ""), 30, "the third to be out")
+
+    def count_reachable():  # the third may have been the leader, which then holds all requests
+        return sum(seat["reachable"] for seat in masters.status(masters.wait_leader(masters.members[:2])).get("members", []))
+    wait_for(lambda: count_reachable() == 2, 30, "the third to be out")
     shutil.copy(secret, wrong)
     third.send_signal(signal.SIGHUP)
     masters.wait_whole()
