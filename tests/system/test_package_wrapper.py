@@ -512,3 +512,50 @@ def test_the_packaged_limit_on_files_is_for_tasks(etc):
     assert etc.run("slave")["files"] == 8192
     etc.write("etc/default/mesos-master", 'ULIMIT="-n 8192"\n')
     assert etc.start("master").communicate(timeout=20)[0] == "8192\n"
+
+
+# ---- a daemon that nobody has set up, beside a locked one ----
+
+FORGOTTEN = [("slave", "etc/mesos-master/?authenticate_agents", ""), ("slave", "etc/mesos-master/authenticate_slaves", "true\n"),
+             ("slave", "etc/default/mesos-master", "MESOS_AUTHENTICATE_AGENTS=true\n"),
+             ("master", "etc/mesos-agent/credential", "/etc/mesos/credential\n")]
+
+
+def install_anew(etc):
+    subprocess.run([os.path.join(ROOT, "packaging", "first-settings"), etc.root], check=True)
+
+
+@pytest.mark.parametrize("role, path, text", FORGOTTEN)
+def test_a_forgotten_daemon_does_not_start_open(etc, role, path, text):
+    install_anew(etc)
+    etc.write(path, text)
+    process = etc.start(role)
+    complaint = process.communicate(timeout=20)[1]
+    assert process.returncode == 1 and not os.path.exists(etc.told)
+    assert "systemctl disable --now mesos-" + role in complaint
+    os.unlink(complaint.split("remove ")[1].rstrip(".\n"))
+    etc.run(role)
+
+
+@pytest.mark.parametrize("role, path, text", FORGOTTEN)
+def test_a_daemon_that_has_run_is_not_forgotten(etc, role, path, text):
+    install_anew(etc)
+    etc.run(role)
+    etc.write(path, text)
+    etc.run(role)
+
+
+def test_daemons_that_are_both_set_up_start(etc):
+    install_anew(etc)
+    etc.write("etc/mesos-master/?authenticate_agents", "")
+    etc.write("etc/mesos-master/credentials", "/etc/mesos/credentials")
+    etc.write("etc/mesos-slave/credential", "/etc/mesos/credential")
+    etc.run("slave")
+    etc.run("master")
+
+
+def test_an_open_agent_starts_beside_a_master_that_takes_it(etc):
+    install_anew(etc)
+    etc.write("etc/mesos-master/authenticate_agents", "false")
+    etc.write("etc/mesos-master/credentials", "/etc/mesos/credentials")
+    etc.run("slave")
