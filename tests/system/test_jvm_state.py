@@ -229,7 +229,7 @@ def test_a_log_in_zookeeper(cluster, programs, zk, version):
     other.ask("writer", "four")
     zk.nodes[0].start()
     other.wait("= writer", 60)
-    other.call("writer", "five")
+    other.call("writer", "five", "12")  # an election gives up after 5 s, and ZooKeeper may take longer to start
     assert int(other.call("append", "five", "h")) in (11, 12)
     log.end()
     other.end()
