@@ -44,6 +44,7 @@ struct exec_task {
     int64_t run_ns;      // 0: until it is killed
     bool has_check;      // of health, whose results are told
     bool has_health, is_healthy;
+    bool awaits_start; // its command begins on an order of its framework
 };
 
 struct container {

@@ -10,10 +10,12 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "model/task_order.h"
 #include "model/task_state.h"
 #include "proto/executor.pb-c.h"
 #include "sim/container.h"
 #include "sim/ledger.h"
+#include "sim/services.h"
 
 #define CALL(NAME) MESOS__V1__EXECUTOR__CALL__TYPE__##NAME
 #define STATE(NAME) MESOS__V1__TASK_STATE__TASK_##NAME
@@ -256,9 +258,12 @@ static void task_moves(struct timer *timer, struct instant now)
     case STATE(STARTING):
         say(task, STATE(STARTING));
         task->next = STATE(RUNNING);
-        after(sim, timer, draw_spread(sim, NS_PER_MS, NS_PER_S));
+        if (!task->awaits_start)
+            after(sim, timer, draw_spread(sim, NS_PER_MS, NS_PER_S));
         break;
     case STATE(RUNNING):
+        if (work_has_task(task->id))
+            work_books_begin_command(sim->services, task->id);
         say(task, STATE(RUNNING));
         task->next = STATE(FINISHED);
         if (task->run_ns > 0)
@@ -304,6 +309,34 @@ static struct exec_task *find_task(struct container *c, const char *id)
     return NULL;
 }
 
+// A task of a run or a job. Those that come in the second phase are short, so that it has a bound.
+static void read_work(struct exec_task *task, const Mesos__V1__TaskInfo *info)
+{
+    const char *command = info->command->value;
+    if (!text_starts_with(command, WORK_COMMAND))
+        return;
+    CHECK(text_parse_i64(command + strlen(WORK_COMMAND), &task->run_ns, NULL) == 0);
+    if (task->container->host->sim->calm)
+        task->run_ns = NS_PER_S;
+    task->awaits_start = work_variable(info, TASK_ORDER_VARIABLE) != NULL;
+    if (task->awaits_start)
+        task->next = STATE(STARTING);
+}
+
+// Returns whether the message was the order to start.
+static bool take_start(struct container *c, const ProtobufCBinaryData *message)
+{
+    struct exec_task *task = find_task(c, c->executor_id);
+    if (message->len != strlen(TASK_ORDER_START) ||
+        memcmp(message->data, TASK_ORDER_START, message->len) != 0)
+        return false;
+    if (task != NULL && task->awaits_start && !task->has_ended && task->next == STATE(RUNNING)) {
+        task->awaits_start = false;
+        after(c->host->sim, &task->timer, NS_PER_MS);
+    }
+    return true;
+}
+
 static void take_launch(struct container *c, const Mesos__V1__TaskInfo *info)
 {
     struct sim *sim = c->host->sim;
@@ -326,6 +359,8 @@ static void take_launch(struct container *c, const Mesos__V1__TaskInfo *info)
     task->has_check = info->health_check != NULL;
     task->timer.run = task_moves;
     task->next = chance(sim, 0.7) ? STATE(STARTING) : STATE(RUNNING);
+    if (work_has_task(task->id))
+        read_work(task, info);
     timer_cancel(&sim->timers, &c->idle);
     after(sim, &task->timer, draw_spread(sim, NS_PER_MS, 100 * NS_PER_MS));
 }
@@ -335,9 +370,11 @@ static void take_group(struct container *c, const Mesos__V1__TaskGroupInfo *grou
 {
     struct sim *sim = c->host->sim;
     for (size_t i = 0; i < group->n_tasks; i++) {
-        unsigned long size = 0;
+        unsigned long size = 2; // of the service's pod
         const Mesos__V1__TaskInfo *task = group->tasks[i];
-        REQUIRE(sim, sscanf(task->name, "one of %lu", &size) == 1 && size == group->n_tasks,
+        bool has_size =
+            work_has_task(task->task_id->value) || sscanf(task->name, "one of %lu", &size) == 1;
+        REQUIRE(sim, has_size && size == group->n_tasks,
                 "executor %s is given a group of %zu tasks, and %s is %s", c->executor_id,
                 group->n_tasks, task->task_id->value, task->name);
         take_launch(c, task);
@@ -406,6 +443,8 @@ static void take_event(struct container *c, const Mesos__V1__Executor__Event *ev
         take_shutdown(c);
         break;
     case MESOS__V1__EXECUTOR__EVENT__TYPE__MESSAGE: {
+        if (take_start(c, &event->message->data))
+            break;
         // It answers with the same.
         Mesos__V1__Executor__Call *call = make_call(c, CALL(MESSAGE));
         Mesos__V1__Executor__Call__Message body = MESOS__V1__EXECUTOR__CALL__MESSAGE__INIT;

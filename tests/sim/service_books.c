@@ -169,6 +169,10 @@ static void note_launch(struct service_host *host, const Mesos__V1__TaskInfo *in
 {
     struct services *s = host->all;
     const char *task_id = info->task_id->value;
+    if (work_has_task(task_id)) {
+        work_books_launch(s, info);
+        return;
+    }
     struct launched_task *task = map_get(&s->tasks, task_id);
     if (task == NULL) {
         task = mem_zalloc(sizeof(*task));
@@ -206,34 +210,53 @@ static void note_kill(struct service_host *host, const char *task_id)
             service_app_id(belief->app), left, task_id, least_of(wish));
 }
 
-void service_books_call(struct service_host *host, const Mesos__V1__Scheduler__Call *call)
+typedef void launch_fn(struct service_host *host, const Mesos__V1__TaskInfo *info);
+
+static void visit_launches(struct service_host *host, const Mesos__V1__Scheduler__Call *call,
+                           launch_fn *visit)
 {
-    settle(host);
-    if (call->kill != NULL)
-        note_kill(host, call->kill->task_id->value);
     for (size_t i = 0; call->accept != NULL && i < call->accept->n_operations; i++) {
-        const Mesos__V1__Offer__Operation__Launch *launch = call->accept->operations[i]->launch;
-        for (size_t k = 0; launch != NULL && k < launch->n_task_infos; k++)
-            note_launch(host, launch->task_infos[k]);
+        const Mesos__V1__Offer__Operation *operation = call->accept->operations[i];
+        const Mesos__V1__Offer__Operation__LaunchGroup *group = operation->launch_group;
+        for (size_t k = 0; operation->launch != NULL && k < operation->launch->n_task_infos; k++)
+            visit(host, operation->launch->task_infos[k]);
+        for (size_t k = 0; group != NULL && k < group->task_group->n_tasks; k++)
+            visit(host, group->task_group->tasks[k]);
     }
 }
 
-void service_books_sent(struct services *s, const Mesos__V1__Scheduler__Call *call)
+void service_books_call(struct service_host *host, const Mesos__V1__Scheduler__Call *call)
 {
-    for (size_t i = 0; call->accept != NULL && i < call->accept->n_operations; i++) {
-        const Mesos__V1__Offer__Operation__Launch *launch = call->accept->operations[i]->launch;
-        for (size_t k = 0; launch != NULL && k < launch->n_task_infos; k++) {
-            const char *task_id = launch->task_infos[k]->task_id->value;
-            struct launched_task *task = map_get(&s->tasks, task_id);
-            REQUIRE(s->sim, !task->is_sent, "task %s is launched twice", task_id);
-            task->is_sent = true;
-        }
+    settle(host);
+    if (call->kill != NULL && !work_has_task(call->kill->task_id->value))
+        note_kill(host, call->kill->task_id->value);
+    visit_launches(host, call, note_launch);
+}
+
+static void note_sent(struct service_host *host, const Mesos__V1__TaskInfo *info)
+{
+    const char *task_id = info->task_id->value;
+    if (work_has_task(task_id)) {
+        work_books_sent(host, info);
+        return;
     }
+    struct launched_task *task = map_get(&host->all->tasks, task_id);
+    REQUIRE(host->all->sim, !task->is_sent, "task %s is launched twice", task_id);
+    task->is_sent = true;
+}
+
+void service_books_sent(struct service_host *host, const Mesos__V1__Scheduler__Call *call)
+{
+    visit_launches(host, call, note_sent);
 }
 
 void service_books_update(struct service_host *host, const Mesos__V1__TaskStatus *status)
 {
     const char *task_id = status->task_id->value;
+    if (work_has_task(task_id)) {
+        work_books_update(host->all, status);
+        return;
+    }
     struct launched_task *task = map_get(&host->all->tasks, task_id);
     REQUIRE(host->all->sim, task != NULL, "a service hears of task %s, which is not its own",
             task_id);
@@ -292,7 +315,7 @@ static struct census take_census(struct service_host *host)
         LIST_FOREACH (&sim->agents[i].containers, struct container, link, c)
             if (services_are(sim, c->framework_id) && !c->has_ended)
                 LIST_FOREACH (&c->tasks, struct exec_task, link, task)
-                    if (!task->has_ended)
+                    if (!task->has_ended && !work_has_task(task->id))
                         count_task(host, task, &known, &census);
     map_free(&known);
     return census;
@@ -340,7 +363,7 @@ const char *services_lack(struct sim *sim)
             return arena_printf(sim->scratch, "app %s has %zu instances of %zu",
                                 service_app_id(app), census.running[app], wanted);
     }
-    return NULL;
+    return s->has_work ? work_lack(host) : NULL;
 }
 
 const char *services_lack_drain(struct sim *sim)

@@ -19,8 +19,8 @@
 // What the core asked for: a call, or the answer to a user.
 struct service_effect {
     struct list link;
-    bool is_answer;
-    uint64_t number; // of an answer
+    service_told_fn *told; // NULL: it is a call
+    uint64_t number;       // of an answer
     Mesos__V1__Scheduler__Call__Type call;
     struct buf bytes;
 };
@@ -86,8 +86,8 @@ static void free_batch(struct service_batch *batch)
 static void let_go(struct service_host *host, struct list *effects)
 {
     LIST_FOREACH (effects, struct service_effect, link, e) {
-        if (e->is_answer)
-            users_told(host, e->number);
+        if (e->told != NULL)
+            e->told(host, e->number);
         else
             service_link_send(host, e->call, &e->bytes);
         free_effect(e);
@@ -112,10 +112,10 @@ static void on_call(void *ctx, const Mesos__V1__Scheduler__Call *call)
     service_books_call(host, call);
 }
 
-void service_answer_later(struct service_host *host, uint64_t number)
+void service_answer_later(struct service_host *host, service_told_fn *told, uint64_t number)
 {
     struct service_effect *e = mem_zalloc(sizeof(*e));
-    e->is_answer = true;
+    e->told = told;
     e->number = number;
     list_append(&host->effects, &e->link);
     service_host_touch(host);
@@ -553,7 +553,7 @@ static void init_host(struct services *s, size_t index)
     start_later(host, service_spread(s, NS_PER_MS, 5 * NS_PER_S));
 }
 
-void services_begin(struct sim *sim)
+void services_begin(struct sim *sim, bool has_work)
 {
     static const double timeouts[] = {604800, 604800, 60};
     struct services *s = mem_zalloc(sizeof(*s));
@@ -573,6 +573,10 @@ void services_begin(struct sim *sim)
     s->trouble.run = trouble;
     after(sim, &s->act, service_spread(s, NS_PER_S, 20 * NS_PER_S));
     after(sim, &s->trouble, service_spread(s, 10 * NS_PER_S, 10 * NS_PER_MIN));
+    s->has_work = has_work;
+    s->work.run = work_act;
+    if (has_work)
+        after(sim, &s->work, service_spread(s, NS_PER_S, 20 * NS_PER_S));
 }
 
 void services_free(struct sim *sim)
@@ -590,6 +594,7 @@ void services_free(struct sim *sim)
         net_crash_host(sim, number_of(host), true);
     }
     timer_cancel(&sim->timers, &s->act);
+    timer_cancel(&sim->timers, &s->work);
     timer_cancel(&sim->timers, &s->trouble);
     users_free(s);
     disk_free(&s->disk);
@@ -619,7 +624,10 @@ void services_leave(struct sim *sim)
     struct services *s = sim->services;
     if (s == NULL)
         return;
+    if (s->has_work)
+        work_check_history(service_leading(s));
     s->is_gone = true;
+    timer_cancel(&sim->timers, &s->work);
     timer_cancel(&sim->timers, &s->act);
     for (size_t i = 0; i < s->host_count; i++)
         if (s->hosts[i].core != NULL)

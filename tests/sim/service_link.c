@@ -73,7 +73,7 @@ static void on_calls_closed(void *ctx)
 }
 
 // What the ledgers want to know of a call that goes out.
-static void note_call(const struct service_host *host, const struct buf *bytes)
+static void note_call(struct service_host *host, const struct buf *bytes)
 {
     struct sim *sim = host->all->sim;
     ProtobufCMessage *message;
@@ -81,7 +81,7 @@ static void note_call(const struct service_host *host, const struct buf *bytes)
                       bytes->size, &message, NULL) == 0);
     const Mesos__V1__Scheduler__Call *call = (const void *)message;
     const Mesos__V1__Scheduler__Call__Acknowledge *body = call->acknowledge;
-    service_books_sent(host->all, call);
+    service_books_sent(host, call);
     if (body != NULL)
         ledger_update_acknowledged(sim->ledger, marathon_framework_id(host->core),
                                    body->agent_id->value, body->task_id->value, body->uuid.data);

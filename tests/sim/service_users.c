@@ -87,7 +87,7 @@ static void forget_before(struct services *s, uint64_t number)
     }
 }
 
-void users_told(struct service_host *host, uint64_t number)
+static void users_told(struct service_host *host, uint64_t number)
 {
     struct services *s = host->all;
     if (number == 0)
@@ -453,7 +453,7 @@ static void take_answer(struct service_host *host, struct order *o,
     REQUIRE(s->sim, app == SERVICE_APPS, "after %s %s (%d) app %s is %s, and shall be %s",
             o->method, o->path, answer->status, apps[app].id, describe(s, &seen.of[app]),
             describe(s, &host->wishes.of[app]));
-    service_answer_later(host, number);
+    service_answer_later(host, users_told, number);
 }
 
 static void ask(struct service_host *host, struct order *o, bool is_forced)
@@ -572,6 +572,7 @@ void users_forget(struct services *s)
     struct wishes nothing = {0};
     add_to_history(s, &nothing);
     s->taker = 0;
+    map_clear(&s->confirmed_runs);
     MAP_FOREACH (&s->versions, entry)
         mem_free(entry->value);
     map_clear(&s->versions);
@@ -594,5 +595,7 @@ void users_free(struct services *s)
         mem_free(version->value);
     map_free(&s->deployments);
     map_free(&s->versions);
+    map_free(&s->confirmed_runs);
     service_books_free_tasks(s);
+    work_books_free(s);
 }

@@ -11,6 +11,10 @@
 #include "sim/sim.h"
 #include "wire/json_tree.h"
 
+#define WORK_JOB "chore"
+#define WORK_POD "pair"
+#define WORK_COMMAND "work " // followed by the nanoseconds that it takes
+
 enum { SERVICE_HOSTS_MAX = 3, SERVICE_APPS = 6, FRACTIONS = 3 };
 
 // What an app is to be, as far as users change it.
@@ -94,12 +98,18 @@ struct services {
     struct map deployments; // id -> struct course
     struct map versions;    // "app/time" -> struct app_wish
     struct map tasks;       // id -> struct launched_task, of the whole run
+    // ---- runs, a job and a pod: work_users.c, work_books.c ----
+    bool has_work;
+    struct timer work;
+    unsigned last_run;         // its name
+    struct map confirmed_runs; // their names
+    struct map work_tasks;     // id -> struct work_task
 };
 
 extern const double service_fractions[FRACTIONS];
 
 // ---- service_host.c ----
-void services_begin(struct sim *sim);
+void services_begin(struct sim *sim, bool has_work);
 void services_free(struct sim *sim); // harmless where there are none
 void services_calm(struct sim *sim); // nothing fails any more
 // Ends all that it has, and then for good.
@@ -118,8 +128,9 @@ void service_host_touch(struct service_host *host);
 void service_host_give_up(struct service_host *host, const char *why);
 // The process that leads and can hear; NULL: none. More than one may believe so.
 struct service_host *service_leading(const struct services *s);
-// The answer to a user goes out once what was written is durable: users_told is called then.
-void service_answer_later(struct service_host *host, uint64_t number);
+// The answer to a user goes out once what was written is durable: `told` is called then.
+typedef void service_told_fn(struct service_host *host, uint64_t number);
+void service_answer_later(struct service_host *host, service_told_fn *told, uint64_t number);
 
 // ---- service_link.c ----
 void service_link_begin(struct service_host *host); // from now on it is tried until it works
@@ -131,7 +142,6 @@ void service_link_send(struct service_host *host, Mesos__V1__Scheduler__Call__Ty
 void users_init(struct services *s);
 void users_free(struct services *s);
 void users_act(struct timer *timer, struct instant now);
-void users_told(struct service_host *host, uint64_t number);
 // A process has read the state: all that counts must be in it.
 void users_look_at_read(struct service_host *host);
 void users_forget(struct services *s);
@@ -147,10 +157,30 @@ void service_books_begin(struct service_host *host); // of a new process that ha
 void service_books_free(struct service_host *host);
 void service_books_clear(struct service_host *host); // the framework's tasks are gone
 void service_books_call(struct service_host *host, const Mesos__V1__Scheduler__Call *call);
-void service_books_sent(struct services *s, const Mesos__V1__Scheduler__Call *call);
+void service_books_sent(struct service_host *host, const Mesos__V1__Scheduler__Call *call);
 void service_books_update(struct service_host *host, const Mesos__V1__TaskStatus *status);
 void service_books_change(struct service_host *host, const struct wishes *before);
 void service_books_free_tasks(struct services *s);
 // What runs on the agents is as users want it, or what lacks. NULL: all is well.
 const char *services_lack(struct sim *sim);
 const char *services_lack_drain(struct sim *sim);
+
+// ---- work_users.c ----
+void work_act(struct timer *timer, struct instant now);
+// The pod runs as it is defined, and all runs have ended. Else returns what lacks.
+const char *work_lack(struct service_host *host);
+// No confirmed run is missing, and no element is COMPLETED without cause.
+void work_check_history(struct service_host *host);
+
+// ---- work_books.c ----
+bool work_has_task(const char *task_id); // it is a run's, the job's or the pod's
+const char *work_variable(const Mesos__V1__TaskInfo *info, const char *name); // NULL: none
+void work_books_free(struct services *s);
+void work_books_launch(struct services *s, const Mesos__V1__TaskInfo *info); // the core wants it
+void work_books_sent(struct service_host *host, const Mesos__V1__TaskInfo *info);
+void work_books_update(struct services *s, const Mesos__V1__TaskStatus *status);
+void work_books_cancel(struct services *s, const char *run);
+void work_books_begin_command(struct services *s, const char *task_id); // on an agent
+bool work_books_has_finished(const struct services *s, const char *task_id);
+// Counts the pod's running tasks. Returns the id of one with another command, or NULL.
+const char *work_books_count_pod(struct services *s, const char *command, size_t *ret_running);

@@ -219,7 +219,13 @@ static bool has_services(const struct sim *sim, const struct sim_options *option
            (options->services || sim->seed % 16 == 11 || sim->seed % 16 == 15);
 }
 
-// Likewise.
+// Half of those worlds also have runs, a job and a pod.
+static bool has_work(const struct sim *sim, const struct sim_options *options)
+{
+    return options->services || sim->seed % 32 == 11 || sim->seed % 32 == 31;
+}
+
+// By the seed, too.
 static void choose_group(struct sim *sim, const struct sim_options *options)
 {
     struct config *c = &sim->config;
@@ -259,7 +265,7 @@ static struct sim *begin(uint64_t seed, const struct sim_options *options, uint6
     for (size_t i = 0; i < sim->config.framework_count; i++)
         framework_init(sim, i);
     if (has_services(sim, options))
-        services_begin(sim);
+        services_begin(sim, has_work(sim, options));
     faults_begin(sim);
     TRACE(sim, "%zu masters%s, %zu agents, %zu frameworks, %.0f s of trouble",
           sim->config.master_count, sim->config.has_zoo ? " with ZooKeeper" : "",

@@ -1,0 +1,270 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Books of the tasks of runs, of the job and of the pod. No element runs twice at once, and a job's
+// run counts as an element. That is checked twice: when the service launches a task, against what
+// it was told, and when a command begins, against what really runs on the agents.
+//
+// A task that the service had to give up may run on. is_given_up() lists those cases.
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/text.h"
+#include "model/task_state.h"
+#include "sim/container.h"
+#include "sim/services.h"
+
+#define TASK(NAME) MESOS__V1__TASK_STATE__TASK_##NAME
+#define AWAY_NS (299 * NS_PER_S) // the service waits five minutes, and rounds
+
+struct work_task {
+    char *id, *command;
+    char *run;          // the name of its run; "": it has none
+    char *element;      // the same for all tasks of an element
+    char *framework_id; // NULL until it is sent
+    char *agent_id;
+    long launch;             // counts the launches of its element
+    long attempt;            // -1: it is a job's or the pod's
+    int64_t clock_offset_ns; // wall time less monotonic time, at its launch
+    int64_t away_since;      // wall time at which it first was unreachable; 0: never
+    bool is_cancelled;       // a user has cancelled a part of its run since
+    bool is_told_over, is_told_lost, is_told_finished;
+    bool has_begun;
+};
+
+static bool is_pods(const char *task_id)
+{
+    return text_starts_with(task_id, WORK_POD ".");
+}
+
+bool work_has_task(const char *task_id)
+{
+    return text_starts_with(task_id, "Run.") || text_starts_with(task_id, WORK_JOB "_") ||
+           is_pods(task_id);
+}
+
+const char *work_variable(const Mesos__V1__TaskInfo *info, const char *name)
+{
+    const Mesos__V1__Environment *all = info->command->environment;
+    for (size_t i = 0; all != NULL && i < all->n_variables; i++)
+        if (strcmp(all->variables[i]->name, name) == 0)
+            return all->variables[i]->value;
+    return NULL;
+}
+
+static void free_task(struct work_task *task)
+{
+    if (task == NULL)
+        return;
+    mem_free(task->id);
+    mem_free(task->command);
+    mem_free(task->run);
+    mem_free(task->element);
+    mem_free(task->framework_id);
+    mem_free(task->agent_id);
+    mem_free(task);
+}
+
+void work_books_free(struct services *s)
+{
+    MAP_FOREACH (&s->work_tasks, entry)
+        free_task(entry->value);
+    map_free(&s->work_tasks);
+}
+
+// ---- the rules ----
+
+// Returns whether the service may start `next` although `task` may still run.
+static bool is_given_up(const struct sim *sim, const struct work_task *task,
+                        const struct work_task *next)
+{
+    // The master has said that it is gone or lost, or that it knows no such task.
+    if (task->is_told_lost)
+        return true;
+    // Its framework was removed.
+    if (strcmp(task->framework_id, next->framework_id) != 0)
+        return true;
+    if (task->away_since == 0)
+        return false;
+    // A cancellation does not wait for an agent that is away, and a requeue may follow it.
+    if (task->is_cancelled)
+        return true;
+    // The clock has jumped, so nobody knows for how long it has been away.
+    if (sim->now.wall - sim->now.mono != task->clock_offset_ns)
+        return true;
+    return sim->now.wall - task->away_since >= AWAY_NS;
+}
+
+static bool is_of_same_element(const struct work_task *a, const struct work_task *b)
+{
+    return a != b && a->framework_id != NULL && b->framework_id != NULL &&
+           strcmp(a->element, b->element) == 0;
+}
+
+static void check_launch(struct services *s, const struct work_task *task)
+{
+    MAP_FOREACH (&s->work_tasks, entry) {
+        const struct work_task *other = entry->value;
+        if (!is_of_same_element(other, task) || other->launch > task->launch)
+            continue;
+        if (other->launch == task->launch) {
+            mark(s->sim, MARK_ELEMENT_ON_SEVERAL);
+            REQUIRE(s->sim, strcmp(other->agent_id, task->agent_id) != 0,
+                    "the ranks %s and %s have the same agent", other->id, task->id);
+            continue;
+        }
+        mark(s->sim, MARK_ELEMENT_LAUNCHED_AGAIN);
+        REQUIRE(s->sim, other->is_told_over || is_given_up(s->sim, other, task),
+                "task %s is launched, and %s may still run", task->id, other->id);
+    }
+}
+
+typedef void visit_fn(struct services *s, const struct exec_task *task, void *ctx);
+
+static void visit_live_tasks(struct services *s, visit_fn *visit, void *ctx)
+{
+    for (size_t i = 0; i < s->sim->config.agent_count; i++)
+        LIST_FOREACH (&s->sim->agents[i].containers, struct container, link, c)
+            LIST_FOREACH (&c->tasks, struct exec_task, link, task)
+                if (c->is_alive && !task->has_ended && work_has_task(task->id))
+                    visit(s, task, ctx);
+}
+
+static void check_beside(struct services *s, const struct exec_task *live, void *ctx)
+{
+    const struct work_task *task = ctx, *other = map_get(&s->work_tasks, live->id);
+    if (!other->has_begun || !is_of_same_element(other, task) || other->launch == task->launch)
+        return;
+    mark(s->sim, MARK_ELEMENT_BESIDE_GIVEN_UP);
+    REQUIRE(s->sim,
+            other->launch < task->launch ? is_given_up(s->sim, other, task)
+                                         : is_given_up(s->sim, task, other),
+            "the tasks %s and %s run at once", other->id, task->id);
+}
+
+// Once the service has heard that an attempt runs, only a retry or a requeue starts it again.
+static void check_attempt(struct services *s, const struct work_task *task)
+{
+    MAP_FOREACH (&s->work_tasks, entry) {
+        const struct work_task *other = entry->value;
+        if (is_of_same_element(other, task) && other->launch < task->launch && other->has_begun)
+            REQUIRE(s->sim, other->attempt != task->attempt || is_given_up(s->sim, other, task),
+                    "task %s repeats attempt %ld, which %s has made", task->id, task->attempt,
+                    other->id);
+    }
+}
+
+void work_books_begin_command(struct services *s, const char *task_id)
+{
+    struct work_task *task = map_get(&s->work_tasks, task_id);
+    REQUIRE(s->sim, task != NULL, "task %s runs, and nobody launched it", task_id);
+    task->has_begun = true;
+    if (is_pods(task_id)) {
+        mark(s->sim, MARK_POD_RAN);
+        return;
+    }
+    visit_live_tasks(s, check_beside, task);
+    if (task->attempt >= 0)
+        check_attempt(s, task);
+    else
+        mark(s->sim, MARK_JOB_RAN);
+}
+
+// ---- what the service does and hears ----
+
+void work_books_launch(struct services *s, const Mesos__V1__TaskInfo *info)
+{
+    const char *id = info->task_id->value, *launch = strrchr(id, '.');
+    const char *attempt = work_variable(info, "MESOS_JOB_ATTEMPT");
+    bool is_runs = text_starts_with(id, "Run.");
+    struct work_task *task = map_get(&s->work_tasks, id);
+    // A process that was followed by another may want it again, and never comes to say so.
+    if (task != NULL && task->framework_id != NULL)
+        return;
+    task = mem_alloc(sizeof(*task));
+    *task = (struct work_task){
+        .id = mem_strdup(id),
+        .command = mem_strdup(info->command->value),
+        .run = mem_strdup(is_runs ? info->name : ""),
+        .element = is_runs ? mem_printf("%s_%s", info->name, work_variable(info, "MESOS_JOB_INDEX"))
+                           : mem_strndup(id, (size_t)(launch - id)),
+        .launch = strtol(launch + 1, NULL, 10),
+        .attempt = is_runs ? strtol(attempt, NULL, 10) : -1,
+        .clock_offset_ns = s->sim->now.wall - s->sim->now.mono,
+    };
+    struct work_task *former = map_put(&s->work_tasks, id, task);
+    if (former != NULL) { // the service may have heard of it by then
+        task->is_told_over = former->is_told_over;
+        task->is_told_lost = former->is_told_lost;
+    }
+    free_task(former);
+}
+
+void work_books_sent(struct service_host *host, const Mesos__V1__TaskInfo *info)
+{
+    struct services *s = host->all;
+    struct work_task *task = map_get(&s->work_tasks, info->task_id->value);
+    REQUIRE(s->sim, task->framework_id == NULL, "task %s is launched twice", task->id);
+    task->framework_id = mem_strdup(marathon_framework_id(host->core));
+    task->agent_id = mem_strdup(info->agent_id->value);
+    if (!is_pods(task->id))
+        check_launch(s, task);
+}
+
+void work_books_update(struct services *s, const Mesos__V1__TaskStatus *status)
+{
+    struct work_task *task = map_get(&s->work_tasks, status->task_id->value);
+    REQUIRE(s->sim, task != NULL, "a service hears of task %s, which is not its own",
+            status->task_id->value);
+    Mesos__V1__TaskState state = status->state;
+    task->is_told_over |= task_state_is_terminal(state);
+    task->is_told_finished |= state == TASK(FINISHED);
+    task->is_told_lost |= state == TASK(UNKNOWN) || state == TASK(LOST) || state == TASK(GONE) ||
+                          state == TASK(GONE_BY_OPERATOR);
+    if (state != TASK(UNREACHABLE))
+        return;
+    int64_t since =
+        status->unreachable_time != NULL ? status->unreachable_time->nanoseconds : s->sim->now.wall;
+    if (task->away_since == 0 || since < task->away_since)
+        task->away_since = since;
+}
+
+void work_books_cancel(struct services *s, const char *run)
+{
+    MAP_FOREACH (&s->work_tasks, entry) {
+        struct work_task *task = entry->value;
+        task->is_cancelled |= strcmp(task->run, run) == 0;
+    }
+}
+
+// ---- the end ----
+
+bool work_books_has_finished(const struct services *s, const char *task_id)
+{
+    const struct work_task *task = map_get(&s->work_tasks, task_id);
+    return task != NULL && task->has_begun && task->is_told_finished;
+}
+
+struct pod_census {
+    const char *command, *odd;
+    size_t running;
+};
+
+static void count_pod_task(struct services *s, const struct exec_task *live, void *ctx)
+{
+    struct pod_census *census = ctx;
+    const struct work_task *task = map_get(&s->work_tasks, live->id);
+    if (!is_pods(live->id) || !services_are(s->sim, live->container->framework_id))
+        return;
+    census->running += executor_is_running(live);
+    if (strcmp(task->command, census->command) != 0)
+        census->odd = task->id;
+}
+
+const char *work_books_count_pod(struct services *s, const char *command, size_t *ret_running)
+{
+    struct pod_census census = {.command = command};
+    visit_live_tasks(s, count_pod_task, &census);
+    *ret_running = census.running;
+    return census.odd;
+}
