@@ -87,6 +87,20 @@ static void forget_before(struct services *s, uint64_t number)
     }
 }
 
+// Users know a version only from a response that has reached them. The version of a lost change is
+// free again, and a service whose clock was set back gives it to another change.
+static void learn_version(struct services *s, const struct wishes *told)
+{
+    if (told->version[0] == '\0')
+        return;
+    const char *key =
+        arena_printf(s->sim->scratch, "%s %s", apps[told->versioned].id, told->version);
+    struct app_wish *copy = mem_alloc(sizeof(*copy));
+    *copy = told->of[told->versioned];
+    REQUIRE(s->sim, !map_has(&s->versions, key), "users are told of version %s twice", key);
+    map_put(&s->versions, key, copy);
+}
+
 static void users_told(struct service_host *host, uint64_t number)
 {
     struct services *s = host->all;
@@ -96,6 +110,9 @@ static void users_told(struct service_host *host, uint64_t number)
             "service %zu, which leads no more, tells a user that change %llu counts", host->index,
             (unsigned long long)number);
     TRACE(s->sim, "a user hears that change %llu counts", (unsigned long long)number);
+    LIST_FOREACH (&s->history, struct wishes, link, one)
+        if (one->number == number && host->env->number > s->sim->registry.forgot_at)
+            learn_version(s, one);
     forget_before(s, number);
 }
 
@@ -410,18 +427,16 @@ static bool revert(struct services *s, struct service_host *host, struct order *
 
 // ---- asking ----
 
-static void note_version(struct services *s, const struct order *o,
-                         const struct marathon_answer *answer)
+static void note_version(struct services *s, struct order *o, const struct marathon_answer *answer)
 {
+    o->after.version[0] = '\0';
+    o->after.versioned = o->versioned;
+    if (o->versioned == SERVICE_APPS)
+        return;
     struct json_tree *json = NULL;
     char *text = arena_dup(s->sim->scratch, answer->body.data, answer->body.size);
     CHECK(json_tree_read(s->sim->scratch, text, answer->body.size, &json, NULL) == 0);
-    struct app_wish *copy = mem_alloc(sizeof(*copy));
-    *copy = o->after.of[o->versioned];
-    mem_free(map_put(&s->versions,
-                     arena_printf(s->sim->scratch, "%s %s", apps[o->versioned].id,
-                                  json_tree_text(json, "version")),
-                     copy));
+    snprintf(o->after.version, sizeof(o->after.version), "%s", json_tree_text(json, "version"));
 }
 
 static void take_answer(struct service_host *host, struct order *o,
@@ -438,8 +453,7 @@ static void take_answer(struct service_host *host, struct order *o,
         course->before = before;
         memcpy(course->defines, o->defines, sizeof(course->defines));
         mem_free(map_put(&s->deployments, answer->deployment, course));
-        if (o->versioned < SERVICE_APPS)
-            note_version(s, o, answer);
+        note_version(s, o, answer);
         host->wishes = o->after;
         // One whose state another has read meanwhile can never keep it.
         if (host->env->number == s->owner)

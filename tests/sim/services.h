@@ -30,6 +30,9 @@ struct wishes {
     struct list link; // in the history
     uint64_t number;
     struct app_wish of[SERVICE_APPS];
+    // The response to the change that led to them names this version of that app. "": none
+    char version[32];
+    size_t versioned;
 };
 
 // An instance, as a process of the service must believe it to be.
@@ -96,7 +99,7 @@ struct services {
     uint64_t taker;         // process that took the state in ZooKeeper over last; 0: none
     unsigned last_command;  // number of one
     struct map deployments; // id -> struct course
-    struct map versions;    // "app/time" -> struct app_wish
+    struct map versions;    // "app time" -> struct app_wish; those that users were told
     struct map tasks;       // id -> struct launched_task, of the whole run
     // ---- runs, a job and a pod: work_users.c, work_books.c ----
     bool has_work;

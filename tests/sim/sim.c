@@ -222,7 +222,7 @@ static bool has_services(const struct sim *sim, const struct sim_options *option
 // Half of those worlds also have runs, a job and a pod.
 static bool has_work(const struct sim *sim, const struct sim_options *options)
 {
-    return options->services || sim->seed % 32 == 11 || sim->seed % 32 == 31;
+    return options->services || sim->seed % 64 >= 32;
 }
 
 // By the seed, too.

@@ -6,10 +6,13 @@ test('sim-seeds', program_targets['mesos-sim'], suite: 'unit', timeout: 600,
   args: ['--first=1', sanitized ? '--seeds=20' : '--seeds=40'])
 test('sim-more-seeds', program_targets['mesos-sim'], suite: 'long', timeout: 600, args: ['--first=41', '--seeds=160'])
 # Seeds that once failed. The part `sim` of tests/run adds some that follow from the commit.
-foreach seed : [159, 552, 605, 911, 924, 936, 1046, 1123, 1214, 1295, 1341, 1436, 1456, 1468, 1584, 1658, 1790, 2827, 4873, 6815]
+foreach seed : [159, 552, 605, 911, 924, 936, 1046, 1123, 1214, 1295, 1341, 1436, 1456, 1468, 1584, 1658, 1790, 4873, 7391]
   test('sim-seed-@0@'.format(seed), program_targets['mesos-sim'], suite: 'long', timeout: 600, args: ['--seed=@0@'.format(seed)])
 endforeach
-test('sim-services-1253', program_targets['mesos-sim'], suite: 'long', timeout: 600, args: ['--services', '--seed=1253'])
+foreach seed : [1253, 2827]
+  test('sim-services-@0@'.format(seed), program_targets['mesos-sim'], suite: 'long', timeout: 600,
+    args: ['--services', '--seed=@0@'.format(seed)])
+endforeach
 test('sim-replay', program_targets['mesos-sim'], suite: 'unit', timeout: 600,
   args: ['--first=2001', sanitized ? '--seeds=2' : '--seeds=10', '--replay'])
 test('sim-groups', program_targets['mesos-sim'], suite: 'unit', timeout: 600,
