@@ -18,6 +18,9 @@
     FLAG_ROW(struct master_flags, member, #member, NULL, type, text, options, help)
 #define ALIAS(member, old, type, text, help)                                                       \
     FLAG_ROW(struct master_flags, member, #member, old, type, text, 0, help)
+// A flag whose value is a member of struct replica_options.
+#define PLACE(name, member, type, text, options, help)                                             \
+    FLAG_ROW(struct master_flags, place.member, name, NULL, type, text, options, help)
 
 static const struct flag rows[] = {
     FLAG_ROW(struct master_flags, daemon.port, "port", NULL, FLAG_INT, "5050", 0,
@@ -31,17 +34,17 @@ static const struct flag rows[] = {
     ROW(quorum, FLAG_SIZE, NULL, 0,
         "The number of registry replicas that make a majority. Needed with --zk, as in Mesos; "
         "what counts is the quorum of ZooKeeper's own servers."),
-    ROW(registry_fetch_timeout, FLAG_DURATION, "1mins", 0,
-        "How long reading the registry may take before the master ends; with ZooKeeper, how long "
-        "that may say nothing meanwhile."),
-    ROW(registry_store_timeout, FLAG_DURATION, "20secs", 0,
-        "How long writing to the registry may take before the master ends. While its disk is "
-        "full, it tries again and again, so long."),
-    ROW(zk, FLAG_TEXT, NULL, FLAG_URL | FLAG_OWN_FILE,
-        "Where masters elect their leader: zk://host1:port1,host2:port2,.../path, "
-        "zk://user:password@host:port/path, or file:// and the path of a file that has it. Not "
-        "given, nor --masters: this master is the only one. With --masters, the group takes over "
-        "the registry that is there, and then only announces its leader there."),
+    PLACE("registry_fetch_timeout", fetch_timeout_ns, FLAG_DURATION, "1mins", 0,
+          "How long reading the registry may take before the master ends; with ZooKeeper, how long "
+          "that may say nothing meanwhile."),
+    PLACE("registry_store_timeout", store_timeout_ns, FLAG_DURATION, "20secs", 0,
+          "How long writing to the registry may take before the master ends. While its disk is "
+          "full, it tries again and again, so long."),
+    PLACE("zk", zk, FLAG_TEXT, NULL, FLAG_URL | FLAG_OWN_FILE,
+          "Where masters elect their leader: zk://host1:port1,host2:port2,.../path, "
+          "zk://user:password@host:port/path, or file:// and the path of a file that has it. Not "
+          "given, nor --masters: this master is the only one. With --masters, the group takes over "
+          "the registry that is there, and then only announces its leader there."),
     ROW(join_mesos, FLAG_BOOL, "false", 0,
         "Not in Mesos. With --zk: stand for election beside masters of Apache Mesos, to take their "
         "cluster over. This master first copies their leader's registry, and keeps the copy up to "
@@ -55,20 +58,22 @@ static const struct flag rows[] = {
         "shown. "
         "It replaces this master's registry, once. A path, or file:// and a path. 'none' lets this "
         "master begin with an empty registry although --work_dir has that of Apache Mesos."),
-    ROW(masters, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
+    PLACE(
+        "masters", members, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
         "Not in Mesos. All masters of a group, this one too: m1,m2,m3, or with ports m1:5051. They "
         "elect their leader and keep the registry among themselves, without ZooKeeper."),
-    ROW(group_credential, FLAG_TEXT, NULL, FLAG_OWN_FILE | FLAG_NOT_EMPTY,
-        "Not in Mesos. With --masters: a file with a principal and its secret, the same for all "
-        "members. "
-        "They show it to each other. Required if any login is. A path, or file:// and a path. "
-        "SIGHUP reads it anew."),
-    ROW(leave_group, FLAG_BOOL, "false", 0,
+    PLACE("group_credential", credential, FLAG_TEXT, NULL, FLAG_OWN_FILE | FLAG_NOT_EMPTY,
+          "Not in Mesos. With --masters: a file with a principal and its secret, the same for all "
+          "members. "
+          "They show it to each other. Required if any login is. A path, or file:// and a path. "
+          "SIGHUP reads it anew."),
+    PLACE(
+        "leave_group", leaves_group, FLAG_BOOL, "false", 0,
         "Not in Mesos. Moves the registry out of a stopped group: from this member's group.db into "
         "registry.db, or with --zk into ZooKeeper. It does nothing if there is no group.db."),
-    ROW(election_timeout, FLAG_DURATION, "2secs", 0,
-        "Not in Mesos. With --masters: how long the leader may be silent before the others elect "
-        "another. They do not wait for this if its connections close."),
+    PLACE("election_timeout", election_timeout_ns, FLAG_DURATION, "2secs", 0,
+          "Not in Mesos. With --masters: how long the leader may be silent before the others elect "
+          "another. They do not wait for this if its connections close."),
     ROW(cluster, FLAG_TEXT, NULL, FLAG_NOT_EMPTY, "The cluster's name, for people."),
     ROW(roles, FLAG_TEXT, NULL, 0, "The only roles that frameworks may have, comma separated."),
     ROW(weights, FLAG_TEXT, NULL, 0, "\"role=weight,role=weight\": shares between roles."),

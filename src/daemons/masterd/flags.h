@@ -11,6 +11,7 @@
 
 #include "api/daemon_flags.h"
 #include "api/gate.h"
+#include "replica/replica.h"
 
 enum { MASTER_FLAGS_MISSING_MAX = 64 };
 
@@ -18,14 +19,8 @@ struct master_flags {
     struct daemon_flags daemon;
     char *work_dir;
     char *registry;
-    uint64_t quorum; // 0: not given
-    int64_t registry_fetch_timeout;
-    int64_t registry_store_timeout;
-    char *zk;      // NULL: no ZooKeeper
-    char *masters; // NULL: no group
-    char *group_credential;
-    bool leave_group;
-    int64_t election_timeout;
+    uint64_t quorum;              // 0: not given
+    struct replica_options place; // the flags of the registry's place; places.c fills in the rest
     char *cluster;
     char *roles;
     char *weights;

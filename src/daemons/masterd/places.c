@@ -9,16 +9,17 @@
 #include "base/log.h"
 #include "base/mem.h"
 
-static int check_durable(const struct master_flags *f, struct error *err)
+static int check_durable(const struct master_flags *f, const struct replica_options *o,
+                         struct error *err)
 {
-    bool is_in_zookeeper = f->zk != NULL && f->masters == NULL;
-    if (!is_in_zookeeper && (f->work_dir == NULL || f->work_dir[0] == '\0'))
+    bool is_in_zookeeper = o->zk != NULL && o->members == NULL;
+    if (replica_needs_work_dir(o) && (f->work_dir == NULL || f->work_dir[0] == '\0'))
         return error_set(err, -EINVAL, "--work_dir needed for replicated log based registry");
     if (is_in_zookeeper && f->quorum == 0)
         return error_set(err, -EINVAL,
                          "Need to specify --quorum for replicated log based registry when using "
                          "ZooKeeper");
-    if (f->registry_fetch_timeout <= 0 || f->registry_store_timeout <= 0)
+    if (o->fetch_timeout_ns <= 0 || o->store_timeout_ns <= 0)
         return error_set(err, -EINVAL,
                          "Flags 'registry_fetch_timeout' and 'registry_store_timeout' must be "
                          "greater than 0");
@@ -34,31 +35,27 @@ static bool has_logins(const struct master_flags *f)
     return false;
 }
 
+// Completes the options by what other flags say.
 static struct replica_options describe(const struct master_flags *f)
 {
     const struct daemon_flags *d = &f->daemon;
-    return (struct replica_options){
-        .content = "registry",
-        .work_dir = f->work_dir,
-        .file_name = "registry.db",
-        .is_in_memory = strcmp(f->registry, "in_memory") == 0,
-        .must_exist = !f->log_auto_initialize,
-        .fetch_timeout_ns = f->registry_fetch_timeout,
-        .store_timeout_ns = f->registry_store_timeout,
-        .zk = f->zk,
-        .zk_session_timeout_ns = d->zk_session_timeout,
-        .members = f->masters,
-        .members_flag = "masters",
-        .log_name = "group.db",
-        .self = {.listen_ip = d->ip != NULL ? d->ip : "0.0.0.0",
-                 .advertise_ip = d->advertise_ip,
-                 .hostname = d->hostname,
-                 .port = (uint16_t)(d->advertise_port != 0 ? d->advertise_port : d->port)},
-        .credential = f->group_credential,
-        .needs_credential = has_logins(f),
-        .election_timeout_ns = f->election_timeout,
-        .leaves_group = f->leave_group,
+    struct replica_options o = f->place;
+    o.content = "registry";
+    o.work_dir = f->work_dir;
+    o.file_name = "registry.db";
+    o.is_in_memory = strcmp(f->registry, "in_memory") == 0;
+    o.must_exist = !f->log_auto_initialize;
+    o.zk_session_timeout_ns = d->zk_session_timeout;
+    o.members_flag = "masters";
+    o.log_name = "group.db";
+    o.self = (struct member_self){
+        .listen_ip = d->ip != NULL ? d->ip : "0.0.0.0",
+        .advertise_ip = d->advertise_ip,
+        .hostname = d->hostname,
+        .port = (uint16_t)(d->advertise_port != 0 ? d->advertise_port : d->port),
     };
+    o.needs_credential = has_logins(f);
+    return o;
 }
 
 static int check_move(const struct master_flags *f, bool is_in_memory, struct error *err)
@@ -67,7 +64,7 @@ static int check_move(const struct master_flags *f, bool is_in_memory, struct er
         return error_set(err, -EINVAL, "--mesos_credential is only for --join_mesos");
     if (!f->join_mesos)
         return 0;
-    if (f->zk == NULL || f->masters != NULL || f->mesos_registry != NULL)
+    if (f->place.zk == NULL || f->place.members != NULL || f->mesos_registry != NULL)
         return error_set(err, -EINVAL,
                          "--join_mesos needs the --zk of Mesos' masters, and goes with neither "
                          "--masters nor --mesos_registry. Without ZooKeeper, use --mesos_registry");
@@ -85,7 +82,7 @@ int master_place_check(const struct master_flags *flags, struct error *err)
                          flags->registry);
     int r = check_move(flags, options.is_in_memory, err);
     if (r == 0 && !options.is_in_memory)
-        r = check_durable(flags, err);
+        r = check_durable(flags, &options, err);
     return r < 0 ? r : replica_check(&options, err);
 }
 
@@ -105,8 +102,7 @@ int master_place_open(struct env *env, const struct master_flags *flags,
                       struct replica **ret_replica, struct error *err)
 {
     struct replica_options options = describe(flags);
-    if (!options.is_in_memory && (options.zk == NULL || options.members != NULL) &&
-        flags->mesos_registry == NULL)
+    if (replica_needs_work_dir(&options) && flags->mesos_registry == NULL)
         warn_of_mesos_log(flags->work_dir);
     return replica_open(env, &options, ret_replica, err);
 }

@@ -27,7 +27,10 @@
 struct member;
 struct replica;
 
-// The texts must outlive the replica.
+// The places, each with a file in places/. The first one that the options choose is taken.
+#define REPLICA_PLACES(ROW) ROW(group) ROW(memory) ROW(zookeeper) ROW(alone)
+
+// The master's flags are parsed straight into this. The texts must outlive the replica.
 struct replica_options {
     const char *content;   // for messages: "registry", "state"
     const char *work_dir;  // not needed in memory or in ZooKeeper
@@ -55,8 +58,11 @@ struct replica_options {
     void (*apply_large)(struct store *store, const struct store_item *item);
 };
 
-// Checks the options of a group. It touches nothing, so a parser of flags can call it.
+// Checks the options of the place that they name. It touches nothing, so a parser of flags can call
+// it.
 int replica_check(const struct replica_options *options, struct error *err);
+// Whether that place keeps its store in the work_dir.
+bool replica_needs_work_dir(const struct replica_options *options);
 // Opens the place that the options name, and logs which it is. It may block.
 int replica_open(struct env *env, const struct replica_options *options,
                  struct replica **ret_replica, struct error *err);

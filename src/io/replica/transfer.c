@@ -17,6 +17,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "replica/places/place.h"
 #include "replica/zookeeper/store_zookeeper.h"
 
 #define MARK_KEY "moved_to_group"
@@ -173,9 +174,8 @@ static void take_from_zookeeper(struct transfer *t)
     touch(t);
 }
 
-void transfer_note_announced(void *ctx, const char *znode, const struct error *why)
+void transfer_note_announced(struct transfer *t, const char *znode, const struct error *why)
 {
-    struct transfer *t = ctx;
     mem_free(t->znode);
     t->znode = mem_strdup(znode);
     if (why != NULL)
@@ -310,7 +310,7 @@ void transfer_load(struct transfer *t, store_loaded_fn *loaded, void *ctx)
     t->ctx = ctx;
     if (o->members != NULL)
         store_load(t->store, on_group_loaded, t);
-    else if (o->zk != NULL && !o->is_in_memory)
+    else if (place_of(o) == &place_zookeeper)
         store_load(t->store, on_zookeeper_loaded, t);
     else
         store_load(t->store, loaded, ctx);

@@ -49,7 +49,7 @@ struct transfer *transfer_end(struct transfer *transfer);
 const struct transfer_items *transfer_founding(const struct transfer *transfer);
 // Takes each leader that the place reports. `has_founded`: see struct group_status.
 void transfer_note_leader(struct transfer *transfer, bool is_self, bool has_founded);
-// An announced_fn (announce.h), whose ctx is the transfer.
-void transfer_note_announced(void *ctx, const char *znode, const struct error *why);
+// Takes what an announced_fn gets (announce.h).
+void transfer_note_announced(struct transfer *transfer, const char *znode, const struct error *why);
 // Like store_load, after any move that is due.
 void transfer_load(struct transfer *transfer, store_loaded_fn *loaded, void *ctx);

@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "replica/member/member_internal.h"
+#include "replica/places/place.h"
 #include "replica/transfer.h"
 #include "store/backend.h"
 
@@ -242,7 +243,7 @@ int transfer_prepare(const struct replica_options *o, struct transfer_items *ret
     if (o->members != NULL && o->leaves_group)
         return error_set(err, -EINVAL, "--leave_group and --%s exclude each other",
                          o->members_flag);
-    if (o->is_in_memory || o->work_dir == NULL || o->work_dir[0] == '\0')
+    if (!place_of(o)->has_transfers || o->work_dir == NULL || o->work_dir[0] == '\0')
         return o->leaves_group ? error_set(err, -EINVAL,
                                            "--leave_group needs the member's --work_dir, and a "
                                            "durable place for the %s",

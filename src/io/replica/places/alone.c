@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The place of a process that is the only one: an SQLite file. It takes what no other place does.
+
+#include <errno.h>
+#include <unistd.h>
+
+#include "base/fd.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "replica/places/place.h"
+#include "store/store_threaded.h"
+
+static bool is_chosen(const struct replica_options *o)
+{
+    (void)o;
+    return true;
+}
+
+int place_open_file(const struct replica *replica, const char *name, bool has_large_values,
+                    struct store **ret_store, struct error *err)
+{
+    const struct replica_options *o = &replica->options;
+    int r = path_make_directories(o->work_dir, 0755, err);
+    if (r < 0)
+        return error_wrap(err, r, "Failed to make --work_dir");
+    AUTO_FREE char *path = mem_printf("%s/%s", o->work_dir, name);
+    if (o->must_exist && access(path, F_OK) != 0)
+        return error_set(err, -ENOENT,
+                         "There is no %s at %s, and with --no-log_auto_initialize none is made",
+                         o->content, path);
+    const struct store_threaded_options options = {
+        .path = path,
+        .fetch_timeout_ns = o->fetch_timeout_ns,
+        .store_timeout_ns = o->store_timeout_ns,
+        .has_large_values = has_large_values,
+    };
+    r = store_threaded_open(replica->env, &options, ret_store, err);
+    if (r < 0)
+        return error_wrap(err, r, "Failed to open the %s", o->content);
+    log_info("The %s is kept in %s", o->content, path);
+    return 0;
+}
+
+static int open_alone(struct replica *replica, struct error *err)
+{
+    const struct replica_options *o = &replica->options;
+    return place_open_file(replica, o->file_name, o->has_large_values, &replica->store, err);
+}
+
+const struct place place_alone = {
+    .name = "--work_dir",
+    .is_chosen = is_chosen,
+    .open = open_alone,
+    .lead = &lead_by_election,
+    .needs_work_dir = true,
+    .has_transfers = true,
+};
