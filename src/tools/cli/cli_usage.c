@@ -10,9 +10,9 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/cli_commands.h"
-#include "proto/usage.pb-c.h"
+#include "model/figures.h"
 
-enum { KEY_COUNT_MAX = 3, FIGURE_COUNT = 8 };
+enum { KEY_COUNT_MAX = 3 };
 
 // The master takes durations and seconds since 1970, so a date becomes the latter.
 static int put_time(struct cli *cli, const char *flag, struct buf *target, struct error *err)
@@ -80,62 +80,88 @@ static void print_cell(struct cli *cli, const char *text)
     cli_print("%s,", quote);
 }
 
+static void print_figure(struct figure figure)
+{
+    if (figure.is_set && figure.unit == FIGURE_COUNT)
+        cli_print("%llu", (unsigned long long)figure.count);
+    else if (figure.is_set)
+        cli_print("%.*f", figure.unit == FIGURE_MEGABYTES ? 1 : 6, figure.amount);
+}
+
 static void print_csv(struct cli *cli, const Meseta__Usage__Report *report)
 {
+    size_t count = figures_count();
     for (size_t i = 0; i < report->n_by; i++)
         print_cell(cli, report->by[i]);
-    cli_print("tasks,failed,cpu_hours,gpu_hours,mem_gb_hours,used_cpu_hours,measured_cpu_hours,"
-              "peak_mem_mb\n");
+    for (size_t i = 0; i < count; i++)
+        cli_print("%s%s", figures_get(NULL, i).name, i + 1 < count ? "," : "\n");
     for (size_t i = 0; i < report->n_rows; i++) {
         const Meseta__Usage__Report__Row *row = report->rows[i];
         for (size_t k = 0; k < row->n_keys; k++)
             print_cell(cli, row->keys[k]);
-        cli_print("%llu,%llu,%.6f,%.6f,%.6f,%.6f,%.6f,%.1f\n", (unsigned long long)row->tasks,
-                  (unsigned long long)row->failed, row->cpu_hours, row->gpu_hours,
-                  row->mem_gb_hours, row->used_cpu_hours, row->measured_cpu_hours,
-                  row->peak_mem_mb);
+        for (size_t k = 0; k < count; k++) {
+            print_figure(figures_get(row, k));
+            cli_print("%s", k + 1 < count ? "," : "\n");
+        }
     }
 }
 
-static void add_hours(struct cli_table *table, double hours)
+// The table shows this figure as the share of it that was used.
+#define MEASURED "measured_cpu_hours"
+
+// "cpu_hours" becomes "CPU-HOURS".
+static const char *title_of(struct cli *cli, const char *name)
 {
-    if (hours > 0 && hours < 0.005)
-        cli_table_add(table, "<0.01");
-    else
-        cli_table_addf(table, "%.2f", hours);
+    static const char *const shorter[][2] = {{"mem_gb_hours", "GB-HOURS"},
+                                             {"used_cpu_hours", "USED-CPU"},
+                                             {MEASURED, "USED%"},
+                                             {"peak_mem_mb", "PEAK-MEM"}};
+    for (size_t i = 0; i < ARRAY_COUNT(shorter); i++)
+        if (strcmp(name, shorter[i][0]) == 0)
+            return shorter[i][1];
+    char *title = arena_strdup(cli->arena, cli_clean(cli->arena, name));
+    for (char *at = title; *at != '\0'; at++)
+        if (*at >= 'a' && *at <= 'z')
+            *at = (char)(*at - 'a' + 'A');
+        else if (*at == '_')
+            *at = '-';
+    return title;
+}
+
+// NULL: there is nothing to show.
+static const char *cell_of(struct cli *cli, const Meseta__Usage__Report__Row *row, size_t index)
+{
+    const struct figure figure = figures_get(row, index);
+    const double amount = figure.amount;
+    if (!figure.is_set)
+        return NULL;
+    if (strcmp(figure.name, MEASURED) == 0)
+        return amount > 0 ? arena_printf(cli->arena, "%.0f%%", 100 * row->used_cpu_hours / amount)
+                          : NULL;
+    if (figure.unit == FIGURE_COUNT)
+        return arena_printf(cli->arena, "%llu", (unsigned long long)figure.count);
+    if (figure.unit == FIGURE_MEGABYTES)
+        return amount > 0 ? cli_text_megabytes(cli->arena, amount) : NULL;
+    return amount > 0 && amount < 0.005 ? "<0.01" : arena_printf(cli->arena, "%.2f", amount);
 }
 
 static void print_table(struct cli *cli, const Meseta__Usage__Report *report)
 {
-    static const char *const titles[FIGURE_COUNT] = {
-        "TASKS", "FAILED", "CPU-HOURS", "GPU-HOURS", "GB-HOURS", "USED-CPU", "USED%", "PEAK-MEM"};
-    struct cli_column columns[KEY_COUNT_MAX + FIGURE_COUNT];
+    struct cli_column *columns =
+        arena_calloc(cli->arena, report->n_by + figures_count(), sizeof(*columns));
     size_t count = 0;
-    for (; count < report->n_by; count++) {
-        char *title = arena_strdup(cli->arena, cli_clean(cli->arena, report->by[count]));
-        for (char *at = title; *at != '\0'; at++)
-            *at = (char)(*at >= 'a' && *at <= 'z' ? *at - 'a' + 'A' : *at);
-        columns[count] = (struct cli_column){title, CLI_COLUMN_TEXT};
-    }
-    for (size_t i = 0; i < FIGURE_COUNT; i++)
-        columns[count++] = (struct cli_column){titles[i], CLI_COLUMN_NUMBER};
+    for (size_t i = 0; i < report->n_by; i++)
+        columns[count++] = (struct cli_column){title_of(cli, report->by[i]), CLI_COLUMN_TEXT};
+    for (size_t i = 0; i < figures_count(); i++)
+        columns[count++] =
+            (struct cli_column){title_of(cli, figures_get(NULL, i).name), CLI_COLUMN_NUMBER};
     struct cli_table *table = cli_table_new(cli, columns, count);
     for (size_t i = 0; i < report->n_rows; i++) {
         const Meseta__Usage__Report__Row *row = report->rows[i];
         for (size_t k = 0; k < row->n_keys; k++)
             cli_table_add(table, row->keys[k]);
-        cli_table_addf(table, "%llu", (unsigned long long)row->tasks);
-        cli_table_addf(table, "%llu", (unsigned long long)row->failed);
-        add_hours(table, row->cpu_hours);
-        add_hours(table, row->gpu_hours);
-        add_hours(table, row->mem_gb_hours);
-        add_hours(table, row->used_cpu_hours);
-        if (row->measured_cpu_hours > 0)
-            cli_table_addf(table, "%.0f%%", 100 * row->used_cpu_hours / row->measured_cpu_hours);
-        else
-            cli_table_add(table, NULL);
-        cli_table_add(table, row->peak_mem_mb > 0 ? cli_text_megabytes(cli->arena, row->peak_mem_mb)
-                                                  : NULL);
+        for (size_t k = 0; k < figures_count(); k++)
+            cli_table_add(table, cell_of(cli, row, k));
     }
     cli_table_print_or(table, "No task has ended in that period.");
 }

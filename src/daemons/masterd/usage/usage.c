@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "masterd/usage/ended.h"
+#include "model/figures.h"
 #include "net/http_client.h"
 #include "store/ended.h"
 #include "wire/wire.h"
@@ -93,14 +94,7 @@ static void add_row(struct report *report, const report_row *from)
             row->keys[row->n_keys] = arena_strdup(arena, from->keys[row->n_keys]);
         map_put(&report->rows, key.data, row);
     }
-    row->tasks += from->tasks;
-    row->failed += from->failed;
-    row->cpu_hours += from->cpu_hours;
-    row->gpu_hours += from->gpu_hours;
-    row->mem_gb_hours += from->mem_gb_hours;
-    row->used_cpu_hours += from->used_cpu_hours;
-    row->measured_cpu_hours += from->measured_cpu_hours;
-    row->peak_mem_mb = fmax(row->peak_mem_mb, from->peak_mem_mb);
+    figures_add(row, from);
 }
 
 // A row that has the keys of its owners counts only if the client may see these.
