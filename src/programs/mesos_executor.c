@@ -26,7 +26,7 @@
 #include "executor_flags.h"
 #include "model/framework.h"
 #include "model/image_runtime.h"
-#include "model/task_order.h"
+#include "model/task_message.h"
 #include "one_task.h"
 #include "task_process.h"
 #include "wire/wire.h"
@@ -344,19 +344,19 @@ static void launch(struct one_task *t)
     struct command_executor *e = CONTAINER_OF(t, struct command_executor, one);
     one_task_add_checks(t, has_image() ? NULL : e->launcher_dir, NULL);
     one_task_report_state(t, MESOS__V1__TASK_STATE__TASK_STARTING);
-    if (has_variable(t->task->command, TASK_ORDER_VARIABLE, "message"))
+    if (has_variable(t->task->command, TASK_MESSAGE_VARIABLE, "message"))
         t->phase = TASK_WAITS;
     else
         start(t);
 }
 
-// model/task_order.h lists the messages. Others are ignored, as by Mesos' executor.
+// model/task_message.h lists the messages. Others are ignored, as by Mesos' executor.
 static void take_message(struct one_task *t, const ProtobufCBinaryData *data)
 {
     struct command_executor *e = CONTAINER_OF(t, struct command_executor, one);
     struct task_signal signal;
-    if (t->phase == TASK_WAITS && data->len == strlen(TASK_ORDER_START) &&
-        memcmp(data->data, TASK_ORDER_START, data->len) == 0)
+    if (t->phase == TASK_WAITS && data->len == strlen(TASK_MESSAGE_START) &&
+        memcmp(data->data, TASK_MESSAGE_START, data->len) == 0)
         start(t);
     if (t->phase != TASK_RUNS || !task_signal_read(data->data, data->len, &signal))
         return;

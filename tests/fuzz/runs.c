@@ -4,7 +4,7 @@
 // takes looks the same after a restart.
 
 #include "marathon/runs/indices.h"
-#include "model/task_order.h"
+#include "model/task_message.h"
 #include "service.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -22,7 +22,7 @@
 #include "mpirun/job.h"
 #include "wire/wire.h"
 
-#define ORDER_NAME "mesos-mpirun.sh" // in the sandbox
+#define SCRIPT_NAME "mesos-mpirun.sh" // in the sandbox
 
 // ---- addresses ----
 
@@ -135,7 +135,7 @@ static Mesos__V1__CommandInfo *make_command(const struct job *job, size_t i, str
 {
     Mesos__V1__CommandInfo *command =
         WIRE_NEW(arena, Mesos__V1__CommandInfo, mesos__v1__command_info);
-    command->value = arena_strdup(arena, "exec /bin/sh ./" ORDER_NAME);
+    command->value = arena_strdup(arena, "exec /bin/sh ./" SCRIPT_NAME);
     command->has_shell = true;
     command->shell = true;
     command->uris = arena_calloc(arena, job->files->count + 1, sizeof(*command->uris));
@@ -146,8 +146,9 @@ static Mesos__V1__CommandInfo *make_command(const struct job *job, size_t i, str
         add_uri(command, arena, &uri, job->files->items[k].name, job->files->items[k].is_program);
     }
     buf_clear(&uri);
-    serve_put_order_uri(job->serve, i, &uri); // last, so asking for it means the files have arrived
-    add_uri(command, arena, &uri, ORDER_NAME, false);
+    serve_put_script_uri(job->serve, i,
+                         &uri); // last, so asking for it means the files have arrived
+    add_uri(command, arena, &uri, SCRIPT_NAME, false);
     return command;
 }
 
@@ -290,7 +291,7 @@ int job_start_mpiexec(struct job *job, void (*on_exit)(void *ctx, pid_t pid, int
     struct mpirun_slot *slots = arena_calloc(job->arena, job->seat_count, sizeof(*slots));
     for (size_t i = 0; i < job->seat_count; i++)
         slots[i] = (struct mpirun_slot){job->seats[i].label, job->seats[i].ranks};
-    struct mpirun_order order = {
+    struct mpirun_job_spec spec = {
         .mpi = job->mpi,
         .options = job->options,
         .directory = job->directory,
@@ -303,7 +304,7 @@ int job_start_mpiexec(struct job *job, void (*on_exit)(void *ctx, pid_t pid, int
         .ranks = job->ranks,
     };
     char **arguments, **environment;
-    int r = mpirun_mpi_command(&order, job->arena, environ, &arguments, &environment, err);
+    int r = mpirun_mpi_command(&spec, job->arena, environ, &arguments, &environment, err);
     if (r < 0)
         return r;
     static const int fds[] = {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO};
@@ -370,6 +371,6 @@ int job_launch(void *ctx, const char *label, const char *command, const char **r
     if (job->seats[i].has_name)
         put_own_name(&script, label);
     buf_printf(&script, "%s%s\n", job->mpi->kind == MPIRUN_OPENMPI ? apart : "", command);
-    serve_give_order(job->serve, i, script.data);
+    serve_give_script(job->serve, i, script.data);
     return (int)i;
 }

@@ -7,8 +7,8 @@
 //    PAUSED <───────┘
 //
 // WAITING: we hold offers until all ranks fit, or decline them after a while.
-// BEGINNING: each chosen agent (a "place") runs one task, which fetches a shell script (its
-// "order") from us. No script is sent until all places have asked, so no user code runs early.
+// BEGINNING: each chosen agent (a "place") runs one task, which fetches a shell script
+// from us. No script is sent until all places have asked, so no user code runs early.
 // RUNNING: mpiexec runs locally, and each place gets the command of its MPI proxy as its script.
 
 #pragma once

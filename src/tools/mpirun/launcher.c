@@ -51,17 +51,17 @@ int mpirun_launcher_main(const char *own_path, int argc, char *const argv[])
         i++;
     if (i + 1 >= argc)
         return EXIT_NO_PLACE;
-    AUTO_BUF struct buf order = BUF_INIT;
-    buf_puts(&order, argv[i++]);
-    buf_putc(&order, '\n');
+    AUTO_BUF struct buf command = BUF_INIT;
+    buf_puts(&command, argv[i++]);
+    buf_putc(&command, '\n');
     for (int first = i; i < argc; i++) // join the words as ssh does, for a remote shell
-        buf_printf(&order, "%s%s", i > first ? " " : "", argv[i]);
+        buf_printf(&command, "%s%s", i > first ? " " : "", argv[i]);
     AUTO_BUF struct buf request = BUF_INIT;
     buf_printf(&request,
                "POST /launch HTTP/1.1\r\nHost: here\r\nConnection: close\r\n"
                "Content-Type: text/plain\r\nContent-Length: %zu\r\n\r\n",
-               order.size);
-    buf_append(&request, order.data, order.size);
+               command.size);
+    buf_append(&request, command.data, command.size);
     AUTO_CLOSE int fd = connect_beside(own_path);
     if (fd < 0 || !send_all(fd, &request))
         return EXIT_NO_PLACE;

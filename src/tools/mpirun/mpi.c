@@ -179,12 +179,12 @@ int mpirun_mpi_find(const struct mpirun_options *o, struct mpirun_mpi *ret_mpi, 
 
 // ---- its command line ----
 
-static int write_hosts(const struct mpirun_order *order, const char *path, struct error *err)
+static int write_hosts(const struct mpirun_job_spec *spec, const char *path, struct error *err)
 {
     AUTO_BUF struct buf text = BUF_INIT;
-    const char *form = order->mpi->kind == MPIRUN_MPICH ? "%s:%lld\n" : "%s slots=%lld\n";
-    for (size_t i = 0; i < order->slot_count; i++)
-        buf_printf(&text, form, order->slots[i].label, (long long)order->slots[i].ranks);
+    const char *form = spec->mpi->kind == MPIRUN_MPICH ? "%s:%lld\n" : "%s slots=%lld\n";
+    for (size_t i = 0; i < spec->slot_count; i++)
+        buf_printf(&text, form, spec->slots[i].label, (long long)spec->slots[i].ranks);
     return file_write(path, text.data, text.size, err);
 }
 
@@ -200,10 +200,10 @@ static void put(struct list_of_texts *list, const char *text)
 }
 
 // Adds the user's words. Options of mpiexec may precede the program, and ":" begins another one.
-static void put_programs(const struct mpirun_order *order, struct list_of_texts *list)
+static void put_programs(const struct mpirun_job_spec *spec, struct list_of_texts *list)
 {
-    const struct mpirun_options *o = order->options;
-    bool is_mpich = order->mpi->kind == MPIRUN_MPICH;
+    const struct mpirun_options *o = spec->options;
+    bool is_mpich = spec->mpi->kind == MPIRUN_MPICH;
     // Hydra never closes the standard input of ranks other than 0. Open MPI gives them /dev/null.
     if (is_mpich && o->words[0][0] != '-') {
         put(list, "/bin/sh");
@@ -217,25 +217,25 @@ static void put_programs(const struct mpirun_order *order, struct list_of_texts 
             put(list, "-x");
             put(list, "PATH");
         }
-        put(list, i == 0 && order->program != NULL ? order->program : o->words[i]);
+        put(list, i == 0 && spec->program != NULL ? spec->program : o->words[i]);
     }
 }
 
-static void put_arguments(const struct mpirun_order *order, const char *hosts,
+static void put_arguments(const struct mpirun_job_spec *spec, const char *hosts,
                           struct list_of_texts *list)
 {
-    const struct mpirun_options *o = order->options;
-    put(list, order->mpi->mpiexec);
-    if (order->mpi->kind == MPIRUN_MPICH) {
+    const struct mpirun_options *o = spec->options;
+    put(list, spec->mpi->mpiexec);
+    if (spec->mpi->kind == MPIRUN_MPICH) {
         put(list, "-launcher");
         put(list, "rsh"); // like ssh, but faster with several agents on one machine
         put(list, "-launcher-exec");
-        put(list, order->launcher);
+        put(list, spec->launcher);
         put(list, "-localhost");
-        put(list, order->ip);
+        put(list, spec->ip);
         put(list, "-f");
         put(list, hosts);
-        if (order->has_false_labels)
+        if (spec->has_false_labels)
             put(list, "-disable-hostname-propagation");
     } else {
         put(list, "--leave-session-attached"); // a daemon that detached would end its task
@@ -251,9 +251,9 @@ static void put_arguments(const struct mpirun_order *order, const char *hosts,
         o->has_own_options && (strcmp(o->words[0], "-n") == 0 || strcmp(o->words[0], "-np") == 0);
     if (!has_counts) {
         put(list, "-n");
-        put(list, arena_printf(list->arena, "%lld", (long long)order->ranks));
+        put(list, arena_printf(list->arena, "%lld", (long long)spec->ranks));
     }
-    put_programs(order, list);
+    put_programs(spec, list);
 }
 
 // Variables from another launcher, or from an enclosing job, would override our settings.
@@ -268,17 +268,17 @@ static bool is_in_the_way(const char *variable)
     return false;
 }
 
-static void put_openmpi_variables(const struct mpirun_order *order, struct list_of_texts *list)
+static void put_openmpi_variables(const struct mpirun_job_spec *spec, struct list_of_texts *list)
 {
     const struct {
         const char *name;
         const char *value;
     } rows[] = {
-        {"OMPI_MCA_plm_rsh_agent", order->launcher},
+        {"OMPI_MCA_plm_rsh_agent", spec->launcher},
         {"OMPI_MCA_plm_rsh_no_tree_spawn", "1"},
         {"OMPI_MCA_orte_keep_fqdn_hostnames", "1"},
         {"PRTE_MCA_plm", "ssh"},
-        {"PRTE_MCA_plm_ssh_agent", order->launcher},
+        {"PRTE_MCA_plm_ssh_agent", spec->launcher},
         {"PRTE_MCA_plm_ssh_no_tree_spawn", "1"},
         {"PRTE_MCA_prte_keep_fqdn_hostnames", "1"},
         // Don't bind: every daemon would pick the first processors, which other tasks may be using.
@@ -291,7 +291,7 @@ static void put_openmpi_variables(const struct mpirun_order *order, struct list_
         put(list, arena_printf(list->arena, "%s=%s", rows[i].name, rows[i].value));
     // Open MPI 4 uses loopback only when told to. Version 5's daemons can't use it if the machine
     // has another interface.
-    if (text_starts_with(order->ip, "127.")) {
+    if (text_starts_with(spec->ip, "127.")) {
         put(list, "OMPI_MCA_oob_tcp_if_include=lo");
         put(list, "OMPI_MCA_btl_tcp_if_include=lo");
     }
@@ -303,13 +303,13 @@ static void put_openmpi_variables(const struct mpirun_order *order, struct list_
     }
 }
 
-int mpirun_mpi_command(const struct mpirun_order *order, struct arena *arena,
+int mpirun_mpi_command(const struct mpirun_job_spec *spec, struct arena *arena,
                        char *const environment[], char ***ret_arguments, char ***ret_environment,
                        struct error *err)
 {
     enum { OWN_MAX = 32 };
-    AUTO_FREE char *hosts = mem_printf("%s/hosts", order->directory);
-    int r = write_hosts(order, hosts, err);
+    AUTO_FREE char *hosts = mem_printf("%s/hosts", spec->directory);
+    int r = write_hosts(spec, hosts, err);
     if (r < 0)
         return r;
     struct list_of_texts arguments = {arena, NULL, 0};
@@ -317,14 +317,14 @@ int mpirun_mpi_command(const struct mpirun_order *order, struct arena *arena,
     size_t count = 0;
     while (environment[count] != NULL)
         count++;
-    arguments.items = arena_calloc(arena, 3 * order->options->word_count + OWN_MAX, sizeof(char *));
+    arguments.items = arena_calloc(arena, 3 * spec->options->word_count + OWN_MAX, sizeof(char *));
     variables.items = arena_calloc(arena, count + OWN_MAX, sizeof(char *));
-    put_arguments(order, hosts, &arguments);
+    put_arguments(spec, hosts, &arguments);
     // Our variables come first, because the first of two equal names counts.
-    if (order->mpi->kind == MPIRUN_MPICH)
+    if (spec->mpi->kind == MPIRUN_MPICH)
         put(&variables, "HYDRA_LAUNCHER_AUTOFORK=0");
     else
-        put_openmpi_variables(order, &variables);
+        put_openmpi_variables(spec, &variables);
     for (size_t i = 0; i < count; i++)
         if (!is_in_the_way(environment[i]))
             put(&variables, environment[i]);

@@ -76,7 +76,7 @@ struct mpirun_slot {
     const char *label;
     int64_t ranks;
 };
-struct mpirun_order {
+struct mpirun_job_spec {
     const struct mpirun_mpi *mpi;
     const struct mpirun_options *options;
     const char *directory; // temporary; holds the hostfile and the launcher
@@ -89,7 +89,7 @@ struct mpirun_order {
     int64_t ranks;
 };
 // Builds mpiexec's NULL-terminated arguments and environment in the arena, and writes its hostfile.
-int mpirun_mpi_command(const struct mpirun_order *order, struct arena *arena,
+int mpirun_mpi_command(const struct mpirun_job_spec *spec, struct arena *arena,
                        char *const environment[], char ***ret_arguments, char ***ret_environment,
                        struct error *err);
 

@@ -28,7 +28,7 @@
 enum { KEY_SIZE = 16, URI_IP_SIZE = 64 };
 
 struct waiting {
-    struct http_stream *order;   // the agent's open request for its script, or NULL
+    struct http_stream *script;  // the agent's open request for its script, or NULL
     struct http_request *launch; // the launcher's open request, or NULL
     bool has_come;               // the agent has made some request
 };
@@ -50,12 +50,12 @@ struct serve {
 
 // ---- agents ----
 
-static void on_order_closed(void *ctx, struct http_stream *stream)
+static void on_script_closed(void *ctx, struct http_stream *stream)
 {
     struct serve *s = CHECK_CAST(serve, SERVE_MAGIC, ctx);
     for (size_t i = 0; i < s->place_count; i++) {
-        if (s->places[i].order == stream) {
-            s->places[i].order = NULL;
+        if (s->places[i].script == stream) {
+            s->places[i].script = NULL;
             s->callbacks.on_place_gone(s->ctx, i);
         }
     }
@@ -66,18 +66,18 @@ static void run_news(struct timer *timer, struct instant now)
     (void)now;
     struct serve *s = CONTAINER_OF(timer, struct serve, news_timer);
     for (size_t i = 0; i < s->place_count; i++)
-        if (s->places[i].order != NULL)
-            http_stream_send(s->places[i].order, NEWS, strlen(NEWS));
+        if (s->places[i].script != NULL)
+            http_stream_send(s->places[i].script, NEWS, strlen(NEWS));
     env_timer_set(s->env, &s->news_timer, NEWS_NS);
 }
 
-static void answer_order(struct serve *s, struct http_request *r, size_t place)
+static void answer_script(struct serve *s, struct http_request *r, size_t place)
 {
-    if (s->places[place].order != NULL) { // a duplicate request
+    if (s->places[place].script != NULL) { // a duplicate request
         http_respond_text(r, 409, "Somebody waits for it already");
         return;
     }
-    s->places[place].order = http_respond_stream(r, TEXT_TYPE, NULL, 0, on_order_closed, s);
+    s->places[place].script = http_respond_stream(r, TEXT_TYPE, NULL, 0, on_script_closed, s);
     s->callbacks.on_place(s->ctx, place);
 }
 
@@ -109,14 +109,14 @@ static void handle_agent(void *ctx, struct http_request *r)
     path += key_size + (size_t)end;
     s->places[place].has_come = true;
     if (strcmp(path, "order") == 0)
-        answer_order(s, r, place);
+        answer_script(s, r, place);
     else if (sscanf(path, "file/%u/", &file) == 1 && file < s->files->count)
         answer_file(r, &s->files->items[file]);
     else
         http_respond_status(r, 404);
 }
 
-void serve_put_order_uri(const struct serve *s, size_t place, struct buf *out)
+void serve_put_script_uri(const struct serve *s, size_t place, struct buf *out)
 {
     buf_printf(out, "%s/%zu/order", s->base, place);
 }
@@ -132,10 +132,10 @@ bool serve_has_come(const struct serve *s, size_t place)
     return s->places[place].has_come;
 }
 
-void serve_give_order(struct serve *s, size_t place, const char *script)
+void serve_give_script(struct serve *s, size_t place, const char *script)
 {
     CHECK(place < s->place_count);
-    struct http_stream *stream = TAKE_PTR(s->places[place].order);
+    struct http_stream *stream = TAKE_PTR(s->places[place].script);
     if (stream == NULL)
         return;
     http_stream_send(stream, script, strlen(script));

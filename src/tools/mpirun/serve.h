@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// mesos-mpirun's two HTTP servers. Over TCP, each agent fetches the copied files and its script
-// (its "order"). The script is held back until all agents have asked. Over a Unix socket, each
+// mesos-mpirun's two HTTP servers. Over TCP, each agent fetches the copied files and its script.
+// The script is held back until all agents have asked. Over a Unix socket, each
 // launcher (launcher.c) submits a place's command and waits for its exit status.
 
 #pragma once
@@ -15,7 +15,7 @@
 struct serve;
 
 struct serve_callbacks {
-    // The agent of this place asked for its script, and waits for serve_give_order.
+    // The agent of this place asked for its script, and waits for serve_give_script.
     void (*on_place)(void *ctx, size_t place);
     // That agent disconnected before it got the script.
     void (*on_place_gone)(void *ctx, size_t place);
@@ -37,11 +37,11 @@ int serve_new(struct env *env, const struct serve_options *options,
 struct serve *serve_free(struct serve *serve); // NULL is fine; returns NULL
 
 // These write the URL of a place's script, and of one of its files.
-void serve_put_order_uri(const struct serve *serve, size_t place, struct buf *out);
+void serve_put_script_uri(const struct serve *serve, size_t place, struct buf *out);
 void serve_put_file_uri(const struct serve *serve, size_t place, size_t file, struct buf *out);
 // Returns true once the place's agent has requested either.
 bool serve_has_come(const struct serve *serve, size_t place);
 
-void serve_give_order(struct serve *serve, size_t place, const char *script);
+void serve_give_script(struct serve *serve, size_t place, const char *script);
 // Sends the exit status to the place's launcher, if one is waiting.
 void serve_end_launch(struct serve *serve, size_t place, int status);

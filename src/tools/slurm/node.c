@@ -35,17 +35,17 @@ static const char *variable(const char *name)
     return value != NULL ? value : "";
 }
 
-static int read_order(struct node *node, struct error *err)
+static int read_spec(struct node *node, struct error *err)
 {
     AUTO_BUF struct buf text = BUF_INIT;
     const char *part;
-    for (int i = 0; (part = getenv(arena_printf(node->arena, SLURM_ORDER "%d", i))) != NULL; i++)
+    for (int i = 0; (part = getenv(arena_printf(node->arena, SLURM_SPEC "%d", i))) != NULL; i++)
         buf_puts(&text, part);
     AUTO_FREE char *data = mem_alloc(text.size + 3);
     ssize_t size = text.size > 0 ? base64_decode(text.data, text.size, data) : 0;
-    node->order = words_unpack(node->arena, data, size > 0 ? (size_t)size : 0);
+    node->spec = words_unpack(node->arena, data, size > 0 ? (size_t)size : 0);
     struct words hosts = words_split(node->arena, getenv("MESOS_JOB_HOSTS"), ',');
-    node->key = words_get(&node->order, "key");
+    node->key = words_get(&node->spec, "key");
     node->job = variable("MESOS_JOB_ELEMENT_ID");
     node->rank = strtoul(variable("MESOS_JOB_RANK"), NULL, 10);
     node->count = hosts.count;
@@ -53,7 +53,7 @@ static int read_order(struct node *node, struct error *err)
         return error_set(err, -EINVAL, "This program is a part of the jobs of sbatch and srun");
     node->name = hosts.items[node->rank];
     node->context = arena_printf(node->arena, "%s %zu", node->job, node->rank);
-    node->cpus = words_get_number(&node->order, "cpus");
+    node->cpus = words_get_number(&node->spec, "cpus");
     node->free_cpus = arena_calloc(node->arena, node->count, sizeof(*node->free_cpus));
     for (size_t i = 0; i < node->count; i++)
         node->free_cpus[i] = node->cpus;
@@ -107,9 +107,9 @@ static void make_own_variables(struct node *node)
 
 static void make_environment(struct node *node, const struct words *addresses)
 {
-    struct words *all = &node->environment, given = words_select(&node->order, "env");
+    struct words *all = &node->environment, given = words_select(&node->spec, "env");
     *all = given;
-    if (words_get(&node->order, "login") != NULL) {
+    if (words_get(&node->spec, "login") != NULL) {
         *all = read_login(node);
         WORDS_FOREACH (&given, pair)
             words_put(all, pair);
@@ -134,7 +134,7 @@ static void make_environment(struct node *node, const struct words *addresses)
     words_putf(all, SLURM_KEY "=%s", node->key);
     words_putf(all, SLURM_HOSTS "=%s", words_join(&hosts, ","));
     words_putf(all, SLURM_NODES "=%s", words_join(addresses, ","));
-    if (words_get(&node->order, "array") != NULL) {
+    if (words_get(&node->spec, "array") != NULL) {
         words_putf(all, "SLURM_ARRAY_JOB_ID=%s", variable("MESOS_JOB_ID"));
         words_putf(all, "SLURM_ARRAY_TASK_ID=%s", variable("MESOS_JOB_INDEX"));
         words_putf(all, "SLURM_ARRAY_TASK_COUNT=%s", variable("MESOS_JOB_COUNT"));
@@ -165,7 +165,7 @@ static int listen_for_srun(struct node *node, struct words *addresses, struct er
 
 // ---- children ----
 
-void node_enter_child(const struct node *node, const struct words *order, const int fds[3])
+void node_enter_child(const struct node *node, const struct words *spec, const int fds[3])
 {
     sigset_t none;
     sigemptyset(&none);
@@ -174,8 +174,8 @@ void node_enter_child(const struct node *node, const struct words *order, const 
     for (int i = 0; i < 3; i++)
         dup2(fds[i], i);
     slurm_allow_many_files(false);
-    umask((mode_t)words_get_number(order, "umask"));
-    const char *folder = words_get(order, "cwd");
+    umask((mode_t)words_get_number(spec, "umask"));
+    const char *folder = words_get(spec, "cwd");
     if (folder != NULL && chdir(folder) < 0) {
         fprintf(stderr, "slurmstepd-%s: error: couldn't chdir to `%s': %s: going to /tmp instead\n",
                 node->name, folder, strerror(errno));
@@ -184,10 +184,10 @@ void node_enter_child(const struct node *node, const struct words *order, const 
     }
 }
 
-void node_execute(const struct node *node, const char *program, const struct words *order,
+void node_execute(const struct node *node, const char *program, const struct words *spec,
                   const struct words *environment)
 {
-    struct words args = {.arena = node->arena}, given = words_select(order, "arg");
+    struct words args = {.arena = node->arena}, given = words_select(spec, "arg");
     if (program != NULL || given.count == 0)
         words_add(&args, program != NULL ? program : "");
     WORDS_FOREACH (&given, arg)
@@ -200,31 +200,31 @@ void node_execute(const struct node *node, const char *program, const struct wor
     _exit(code);
 }
 
-// Opens the file that the order names under `name`. Returns the descriptor, or -errno.
+// Opens the file that the spec names under `name`. Returns the descriptor, or -errno.
 static int open_stream(struct node *node, const char *name, int flags, struct error *err)
 {
     struct words values = slurm_pattern_values(&node->environment, "batch");
     words_addf(&values, "N=%s", node->name);
     words_add(&values, "n=0");
     words_add(&values, "t=0");
-    const char *path = slurm_expand(&values, words_get(&node->order, name));
+    const char *path = slurm_expand(&values, words_get(&node->spec, name));
     if (path[0] != '/')
-        path = arena_printf(node->arena, "%s/%s", words_get(&node->order, "cwd"), path);
+        path = arena_printf(node->arena, "%s/%s", words_get(&node->spec, "cwd"), path);
     int fd = open(path, flags | O_CLOEXEC | O_NOCTTY, 0666);
     return fd >= 0 ? fd : error_errno(err, -errno, "Could not open std%s file %s", name, path);
 }
 
 static int start_script(struct node *node, struct error *err)
 {
-    const char *text = words_get(&node->order, "script");
+    const char *text = words_get(&node->spec, "script");
     AUTO_FREE char *sandbox = getcwd(NULL, 0);
     const char *path = arena_printf(node->arena, "%s/slurm_script", sandbox);
     umask(077);
     int r = file_write(path, text, strlen(text), err);
     if (r < 0 || chmod(path, 0700) < 0)
         return r < 0 ? r : error_errno(err, -errno, "%s", path);
-    umask((mode_t)words_get_number(&node->order, "umask"));
-    bool appends = words_get(&node->order, "append") != NULL ||
+    umask((mode_t)words_get_number(&node->spec, "umask"));
+    bool appends = words_get(&node->spec, "append") != NULL ||
                    words_get(&node->environment, "SLURM_RESTART_COUNT") != NULL;
     int flags = O_WRONLY | O_CREAT | O_APPEND | (appends ? 0 : O_TRUNC);
     AUTO_CLOSE int in = open_stream(node, "in", O_RDONLY, err);
@@ -235,9 +235,9 @@ static int start_script(struct node *node, struct error *err)
     node->notes = notes;
     node->script = fork();
     if (node->script == 0) {
-        node_enter_child(node, &node->order, (int[]){in, out, notes});
+        node_enter_child(node, &node->spec, (int[]){in, out, notes});
         words_putf(&node->environment, "SLURM_TASK_PID=%d", (int)getpid());
-        node_execute(node, path, &node->order, &node->environment);
+        node_execute(node, path, &node->spec, &node->environment);
     }
     return node->script > 0 ? 0 : error_errno(err, -errno, "Cannot start the script");
 }
@@ -245,7 +245,7 @@ static int start_script(struct node *node, struct error *err)
 // srun outside a job has asked for this job, and waits for it to call.
 static int call_srun(struct node *node, struct error *err)
 {
-    int fd = slurm_connect(words_get(&node->order, "srun"), err);
+    int fd = slurm_connect(words_get(&node->spec, "srun"), err);
     if (fd >= 0)
         node_steps_add(node, fd, true);
     return fd < 0 ? fd : 0;
@@ -319,9 +319,9 @@ static int64_t now_ms(void)
 static void serve(struct node *node, int signals, int listener)
 {
     AUTO_BUF struct buf polls = BUF_INIT;
-    int warning = (int)words_get_number(&node->order, "signal");
-    int64_t warning_time = now_ms() + 1000 * words_get_number(&node->order, "signal_after");
-    bool is_ending = false, has_script = words_get(&node->order, "script") != NULL;
+    int warning = (int)words_get_number(&node->spec, "signal");
+    int64_t warning_time = now_ms() + 1000 * words_get_number(&node->spec, "signal_after");
+    bool is_ending = false, has_script = words_get(&node->spec, "script") != NULL;
     // Steps get their grace period. When a script ends by itself, its steps end with it.
     while (!(node->is_over || (is_ending && node->rank > 0)) ||
            ((is_ending || !has_script) && node_steps_are_busy(node))) {
@@ -342,7 +342,7 @@ static void serve(struct node *node, int signals, int listener)
         else if (fd >= 0)
             node_steps_add(node, fd, false);
         if (warning != 0 && now_ms() >= warning_time) {
-            send_signal(node, words_get_number(&node->order, "signal_to"), warning);
+            send_signal(node, words_get_number(&node->spec, "signal_to"), warning);
             warning = 0;
         }
     }
@@ -378,9 +378,9 @@ static int run(struct node *node, struct error *err)
     if (signals < 0)
         return error_errno(err, -errno, "Cannot wait for signals");
     slurm_allow_many_files(true);
-    int r = node->rank > 0                              ? 0
-            : words_get(&node->order, "script") != NULL ? start_script(node, err)
-                                                        : call_srun(node, err);
+    int r = node->rank > 0                             ? 0
+            : words_get(&node->spec, "script") != NULL ? start_script(node, err)
+                                                       : call_srun(node, err);
     if (r == 0)
         serve(node, signals, listener);
     return r;
@@ -390,7 +390,7 @@ int slurm_node_main(void)
 {
     struct node node = {.arena = arena_new(0, 0), .notes = STDERR_FILENO};
     struct error err;
-    int r = read_order(&node, &err);
+    int r = read_spec(&node, &err);
     if (r < 0)
         node.status = W_EXITCODE(2, 0);
     else if ((r = run(&node, &err)) < 0)

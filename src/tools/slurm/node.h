@@ -14,7 +14,7 @@ struct node_step;
 
 struct node {
     struct arena *arena;
-    struct words order;       // from sbatch
+    struct words spec;        // from sbatch
     struct words environment; // of the script
     struct words own;         // the variables that describe this node; every task gets them
     const char *name, *job, *key, *context;
@@ -32,10 +32,10 @@ struct node {
 
 int slurm_node_main(void);
 // Prepares a child for exec: signals, limits, a session of its own, and the work directory.
-void node_enter_child(const struct node *node, const struct words *order, const int fds[3]);
-// Executes the order's arguments after `program`, which may be NULL. It does not return.
+void node_enter_child(const struct node *node, const struct words *spec, const int fds[3]);
+// Executes the spec's arguments after `program`, which may be NULL. It does not return.
 __attribute__((noreturn)) void node_execute(const struct node *node, const char *program,
-                                            const struct words *order,
+                                            const struct words *spec,
                                             const struct words *environment);
 
 // ---- steps ----

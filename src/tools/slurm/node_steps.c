@@ -45,7 +45,7 @@ struct node_step {
     struct slurm_wish wish; // after ASK
     int64_t *granted;       // tasks of each node
 
-    struct words order; // after START
+    struct words spec; // after START
     struct task *tasks;
     size_t task_count, running;
     uint32_t first; // the number of the first task
@@ -125,8 +125,8 @@ static void take_wish(struct node *node, struct node_step *step, const struct wo
 static bool make_streams(const struct node_step *step, bool is_terminal, int own[3], int theirs[3])
 {
     if (is_terminal) {
-        struct winsize size = {.ws_row = (unsigned short)words_get_number(&step->order, "rows"),
-                               .ws_col = (unsigned short)words_get_number(&step->order, "columns")};
+        struct winsize size = {.ws_row = (unsigned short)words_get_number(&step->spec, "rows"),
+                               .ws_col = (unsigned short)words_get_number(&step->spec, "columns")};
         if (openpty(&own[1], &theirs[0], NULL, NULL, &size) < 0)
             return false;
         own[0] = dup(own[1]);
@@ -151,26 +151,26 @@ static bool make_streams(const struct node_step *step, bool is_terminal, int own
 static void become_task(const struct node *node, const struct node_step *step, size_t index,
                         const int fds[3])
 {
-    node_enter_child(node, &step->order, fds);
+    node_enter_child(node, &step->spec, fds);
     if (step->is_terminal && index == 0)
         ioctl(STDIN_FILENO, TIOCSCTTY, 0);
     struct words environment = node->environment;
     if (!step->is_script) {
-        environment = words_select(&step->order, "env");
+        environment = words_select(&step->spec, "env");
         WORDS_FOREACH (&node->own, pair)
             words_put(&environment, pair);
         words_putf(&environment, "SLURM_PROCID=%zu", step->first + index);
         words_putf(&environment, "SLURM_LOCALID=%zu", index);
         words_putf(&environment, "SLURM_TASK_PID=%d", (int)getpid());
     }
-    node_execute(node, NULL, &step->order, &environment);
+    node_execute(node, NULL, &step->spec, &environment);
 }
 
 static void start_tasks(struct node *node, struct node_step *step, uint32_t first)
 {
-    int64_t count = words_get_number(&step->order, "tasks");
+    int64_t count = words_get_number(&step->spec, "tasks");
     step->first = first;
-    step->is_terminal = words_get(&step->order, "rows") != NULL;
+    step->is_terminal = words_get(&step->spec, "rows") != NULL;
     errno = E2BIG;
     bool is_good = count > 0 && count <= TASKS_MAX;
     step->tasks = arena_calloc(step->arena, is_good ? (size_t)count : 1, sizeof(*step->tasks));
@@ -238,11 +238,11 @@ static void write_input(struct node_step *step)
 
 static void take_frame(struct node *node, struct node_step *step, const struct slurm_frame *frame)
 {
-    bool is_new = step->order.arena == NULL;
+    bool is_new = step->spec.arena == NULL;
     if ((frame->type == SLURM_ASK || frame->type == SLURM_START) && is_new) {
-        step->order = words_unpack(step->arena, frame->data, frame->size);
+        step->spec = words_unpack(step->arena, frame->data, frame->size);
         if (frame->type == SLURM_ASK)
-            take_wish(node, step, &step->order);
+            take_wish(node, step, &step->spec);
         else
             start_tasks(node, step, frame->task);
     } else if (frame->type == SLURM_INPUT && frame->size > 0) {
@@ -373,7 +373,7 @@ void node_steps_tell(struct node *node, const char *what)
             continue;
         const char *text =
             arena_printf(step->arena, "slurmstepd-%s: error: *** STEP %s.%" PRId64 " %s ***\n",
-                         node->name, node->job, words_get_number(&step->order, "step"), what);
+                         node->name, node->job, words_get_number(&step->spec, "step"), what);
         slurm_link_send(&step->link, SLURM_ERROR, 0, text, strlen(text));
     }
 }

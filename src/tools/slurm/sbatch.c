@@ -90,28 +90,28 @@ static const char *stream_of(const struct slurm_options *o, const char *name, co
                                            : path;
 }
 
-static struct words make_order(struct slurm *s, const char *script, bool appends)
+static struct words make_spec(struct slurm *s, const char *script, bool appends)
 {
     const struct slurm_options *o = &s->options;
-    struct words order = {.arena = s->arena}, exported = slurm_option_list(o, "export");
+    struct words spec = {.arena = s->arena}, exported = slurm_option_list(o, "export");
     const char *out =
         stream_of(o, "output", slurm_has(o, "array") ? "slurm-%A_%a.out" : "slurm-%j.out");
-    words_addf(&order, "key=%s", slurm_random_text(s->arena));
-    words_addf(&order, "script=%s", script);
+    words_addf(&spec, "key=%s", slurm_random_text(s->arena));
+    words_addf(&spec, "script=%s", script);
     for (size_t i = 1; i < o->words.count; i++)
-        words_addf(&order, "arg=%s", o->words.items[i]);
+        words_addf(&spec, "arg=%s", o->words.items[i]);
     if (slurm_has(o, "chdir"))
-        words_addf(&order, "cwd=%s", absolute(s->arena, slurm_option(o, "chdir")));
-    words_addf(&order, "in=%s", stream_of(o, "input", "/dev/null"));
-    words_addf(&order, "out=%s", out);
-    words_addf(&order, "err=%s", stream_of(o, "error", out));
+        words_addf(&spec, "cwd=%s", absolute(s->arena, slurm_option(o, "chdir")));
+    words_addf(&spec, "in=%s", stream_of(o, "input", "/dev/null"));
+    words_addf(&spec, "out=%s", out);
+    words_addf(&spec, "err=%s", stream_of(o, "error", out));
     if (appends)
-        words_add(&order, "append=1");
+        words_add(&spec, "append=1");
     if (slurm_has(o, "get-user-env") ||
         (exported.count > 0 && !words_has(&exported, "ALL") && !words_has(&exported, "all") &&
          !words_has(&exported, "NIL")))
-        words_add(&order, "login=1");
-    return order;
+        words_add(&spec, "login=1");
+    return spec;
 }
 
 // Returns SLURM_BAD_OPTION after saying what is wrong.
@@ -158,13 +158,13 @@ static int run(struct slurm *s, struct error *err)
         r = read_options(s, script, &needs);
     if (r != 0)
         return r;
-    struct words order = make_order(s, script, needs.appends);
+    struct words spec = make_spec(s, script, needs.appends);
     int64_t number;
     r = slurm_submit(s, &needs,
                      path != NULL      ? basename(path)
                      : wrapped != NULL ? "wrap"
                                        : "sbatch",
-                     path != NULL ? absolute(s->arena, path) : NULL, &order, &number, err);
+                     path != NULL ? absolute(s->arena, path) : NULL, &spec, &number, err);
     if (r != 0)
         return r == CLI_ERROR_UNREACHABLE ? r : error_wrap(err, r, "Batch job submission failed");
     if (slurm_has(o, "parsable"))

@@ -196,9 +196,9 @@ int slurm_parse_dependency(struct arena *arena, const char *text, struct json_tr
 // The variables that --export passes on.
 struct words slurm_export(const char *option, const struct words *environment);
 
-// Submits a job. `order` says what its first node runs, and is completed from the options.
+// Submits a job. `spec` says what its first node runs, and is completed from the options.
 int slurm_submit(struct slurm *s, const struct slurm_needs *needs, const char *name,
-                 const char *command, struct words *order, int64_t *ret_number, struct error *err);
+                 const char *command, struct words *spec, int64_t *ret_number, struct error *err);
 
 // ---- the tasks of srun (srun_tasks.c) ----
 
@@ -210,8 +210,8 @@ struct slurm_part { // of a step, on one node
     bool has_input; // they have yet to read it
 };
 int slurm_output_flags(const struct slurm *s, const struct slurm_needs *needs); // for open
-// Starts the tasks by `order`, and carries their input, output and signals until all have ended.
+// Starts the tasks by `spec`, and carries their input, output and signals until all have ended.
 // Returns the highest exit status. Without a `step`, the one task is an srun that does all else.
 int slurm_run_tasks(struct slurm *s, const struct slurm_needs *needs, const char *step,
-                    struct slurm_part *parts, size_t count, const struct words *order,
+                    struct slurm_part *parts, size_t count, const struct words *spec,
                     struct error *err);

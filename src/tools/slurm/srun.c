@@ -40,17 +40,17 @@ struct step {
     int64_t tasks;
 };
 
-static struct words make_order(const struct slurm *s, const char *const *args)
+static struct words make_spec(const struct slurm *s, const char *const *args)
 {
-    struct words order = {.arena = s->arena};
+    struct words spec = {.arena = s->arena};
     AUTO_FREE char *here = getcwd(NULL, 0);
     mode_t mask = umask(0);
     umask(mask);
-    words_addf(&order, "umask=%u", (unsigned)mask);
-    words_addf(&order, "cwd=%s", here != NULL ? here : "/");
+    words_addf(&spec, "umask=%u", (unsigned)mask);
+    words_addf(&spec, "cwd=%s", here != NULL ? here : "/");
     for (; *args != NULL; args++)
-        words_addf(&order, "arg=%s", *args);
-    return order;
+        words_addf(&spec, "arg=%s", *args);
+    return spec;
 }
 
 // The other nodes of a job may start a moment after the first.
@@ -307,21 +307,21 @@ static int become_mpiexec(struct step *step, const struct mpirun_mpi *mpi, struc
 static int start_tasks(struct step *step, struct error *err)
 {
     struct slurm *s = step->s;
-    struct words order = make_order(s, s->options.words.items), v = make_variables(step);
+    struct words spec = make_spec(s, s->options.words.items), v = make_variables(step);
     const char *folder = slurm_option(&s->options, "chdir");
     if (folder != NULL)
-        words_putf(&order, "cwd=%s%s%s", folder[0] != '/' ? words_get(&order, "cwd") : "",
+        words_putf(&spec, "cwd=%s%s%s", folder[0] != '/' ? words_get(&spec, "cwd") : "",
                    folder[0] != '/' ? "/" : "", folder);
-    words_addf(&order, "step=%s", step->number);
+    words_addf(&spec, "step=%s", step->number);
     words_putf(&v, "SLURM_STEP_ID=%s", step->number);
     words_putf(&v, "SLURM_STEPID=%s", step->number);
     WORDS_FOREACH (&v, pair)
-        words_addf(&order, "env=%s", pair);
+        words_addf(&spec, "env=%s", pair);
     int r = 0;
     for (size_t i = 0; i < step->count && r == 0; i++)
         r = open_link(step, step->parts[i].node, &step->parts[i].link, err);
     if (r == 0)
-        r = slurm_run_tasks(s, &step->needs, step->number, step->parts, step->count, &order, err);
+        r = slurm_run_tasks(s, &step->needs, step->number, step->parts, step->count, &spec, err);
     for (size_t i = 0; i < step->count; i++)
         slurm_link_close(&step->parts[i].link);
     return r;
@@ -450,24 +450,24 @@ static int run_as_job(struct step *step, struct error *err)
     sigaddset(&ending, SIGHUP);
     sigprocmask(SIG_BLOCK, &ending, NULL);
     AUTO_CLOSE int signals = signalfd(-1, &ending, SFD_CLOEXEC);
-    struct words order = {.arena = s->arena}, args = {.arena = s->arena};
+    struct words spec = {.arena = s->arena}, args = {.arena = s->arena};
     step->key = slurm_random_text(s->arena);
-    words_addf(&order, "key=%s", step->key);
-    words_addf(&order, "srun=%s", address);
-    words_add(&order, "env=" SLURM_OWN_JOB "=1");
+    words_addf(&spec, "key=%s", step->key);
+    words_addf(&spec, "srun=%s", address);
+    words_add(&spec, "env=" SLURM_OWN_JOB "=1");
     int64_t number;
     struct slurm_part part = {.name = "the job's first node", .tasks = 1, .link.fd = -1};
-    int r = slurm_submit(s, &step->needs, basename(program), program, &order, &number, err);
+    int r = slurm_submit(s, &step->needs, basename(program), program, &spec, &number, err);
     if (r != 0)
         return r == CLI_ERROR_UNREACHABLE ? r : error_wrap(err, r, "Unable to allocate resources");
     AUTO_FREE char *folder = path_own_directory();
     words_addf(&args, "%s/slurm/srun", folder);
     for (const char *const *at = s->args; *at != NULL; at++)
         words_add(&args, *at);
-    order = make_order(s, args.items);
+    spec = make_spec(s, args.items);
     r = await_job(step, listener, signals, number, &part.link, err);
     if (r == 0)
-        r = slurm_run_tasks(s, &(struct slurm_needs){0}, NULL, &part, 1, &order, err);
+        r = slurm_run_tasks(s, &(struct slurm_needs){0}, NULL, &part, 1, &spec, err);
     slurm_link_close(&part.link);
     return r;
 }

@@ -266,26 +266,26 @@ static void start_part(const struct tasks *t, size_t index, size_t first,
 {
     struct slurm_part *part = &t->parts[index];
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    struct words order = {.arena = arena}, numbers = {.arena = arena};
+    struct words spec = {.arena = arena}, numbers = {.arena = arena};
     for (size_t i = 0; i < (size_t)part->tasks; i++)
         words_addf(&numbers, "%zu", first + i);
     WORDS_FOREACH (common, pair)
         if (!text_starts_with(pair, "env=SLURM_NODEID=") &&
             !text_starts_with(pair, "env=SLURM_GTIDS="))
-            words_add(&order, pair);
-    words_addf(&order, "env=SLURM_NODEID=%zu", index);
-    words_addf(&order, "env=SLURM_GTIDS=%s", words_join(&numbers, ","));
-    words_addf(&order, "tasks=%" PRId64, part->tasks);
+            words_add(&spec, pair);
+    words_addf(&spec, "env=SLURM_NODEID=%zu", index);
+    words_addf(&spec, "env=SLURM_GTIDS=%s", words_join(&numbers, ","));
+    words_addf(&spec, "tasks=%" PRId64, part->tasks);
     if (index == 0 && slurm_has(&t->s->options, "pty")) {
         struct winsize size = {.ws_row = 24, .ws_col = 80};
         ioctl(STDIN_FILENO, TIOCGWINSZ, &size);
-        words_addf(&order, "rows=%u", size.ws_row);
-        words_addf(&order, "columns=%u", size.ws_col);
+        words_addf(&spec, "rows=%u", size.ws_row);
+        words_addf(&spec, "columns=%u", size.ws_col);
     }
-    slurm_link_send_words(&part->link, SLURM_START, (uint32_t)first, &order);
+    slurm_link_send_words(&part->link, SLURM_START, (uint32_t)first, &spec);
 }
 
-static int start(struct tasks *t, const struct slurm_needs *needs, const struct words *order,
+static int start(struct tasks *t, const struct slurm_needs *needs, const struct words *spec,
                  struct error *err)
 {
     const char *input = slurm_option(&t->s->options, "input");
@@ -296,7 +296,7 @@ static int start(struct tasks *t, const struct slurm_needs *needs, const struct 
             "--input: all tasks read the same file, so %%t, %%n and %%N are not possible");
     int flags = slurm_output_flags(t->s, needs);
     for (size_t i = 0, at = 0; i < t->part_count; i++) {
-        start_part(t, i, at, order);
+        start_part(t, i, at, spec);
         for (int64_t k = 0; k < t->parts[i].tasks; k++, at++) {
             struct task *task = &t->items[at];
             task->part = &t->parts[i];
@@ -315,7 +315,7 @@ static int start(struct tasks *t, const struct slurm_needs *needs, const struct 
 }
 
 int slurm_run_tasks(struct slurm *s, const struct slurm_needs *needs, const char *step,
-                    struct slurm_part *parts, size_t count, const struct words *order,
+                    struct slurm_part *parts, size_t count, const struct words *spec,
                     struct error *err)
 {
     static const int passed[] = {SIGHUP,  SIGINT,  SIGQUIT, SIGTERM,
@@ -347,7 +347,7 @@ int slurm_run_tasks(struct slurm *s, const struct slurm_needs *needs, const char
         cfmakeraw(&raw);
         tcsetattr(STDIN_FILENO, TCSANOW, &raw);
     }
-    int r = start(&t, needs, order, err);
+    int r = start(&t, needs, spec, err);
     if (r == 0)
         r = carry(&t, signals, err);
     if (is_raw)

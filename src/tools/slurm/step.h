@@ -9,10 +9,10 @@
 
 // ---- variables ----
 
-// sbatch packs a job's *order* (README.md), encodes it in base64, and cuts it into the variables
-// MESOS_SLURM_ORDER_0, _1 and so on. Linux limits the size of each.
-#define SLURM_ORDER "MESOS_SLURM_ORDER_"
-enum { SLURM_ORDER_PART_SIZE = 96 * 1024 };
+// sbatch packs a job's *spec* (README.md), encodes it in base64, and cuts it into the variables
+// MESOS_SLURM_ORDER_0, _1 and so on. Linux limits the size of each. Waiting jobs have these names.
+#define SLURM_SPEC "MESOS_SLURM_ORDER_"
+enum { SLURM_SPEC_PART_SIZE = 96 * 1024 };
 
 // The processes of a job find these.
 #define SLURM_KEY "MESOS_SLURM_KEY"     // the job's secret

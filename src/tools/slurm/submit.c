@@ -19,7 +19,7 @@
 #include "slurm/slurm.h"
 
 #define NO_SUCH_NODES "Requested node configuration is not available"
-enum { ORDER_SIZE_MAX = 560 * 1000, NODES_MAX = 1000 }; // the service's limits, before base64
+enum { SPEC_SIZE_MAX = 560 * 1000, NODES_MAX = 1000 }; // the service's limits, before base64
 
 struct job {
     struct slurm *s;
@@ -271,7 +271,7 @@ static int choose_size(struct job *job, struct error *err)
 
 // ---- when it runs ----
 
-static int put_array(struct job *job, struct words *order, struct error *err)
+static int put_array(struct job *job, struct words *spec, struct error *err)
 {
     const char *text = slurm_option(&job->s->options, "array");
     if (text == NULL)
@@ -285,7 +285,7 @@ static int put_array(struct job *job, struct words *order, struct error *err)
         return error_set(err, -EINVAL, "Invalid job array specification");
     set_text(job, job->definition, "array", list);
     set_number(job, job->definition, "maxRunning", limit);
-    words_add(order, "array=1");
+    words_add(spec, "array=1");
     words_putf(&job->variables, "SLURM_ARRAY_TASK_MIN=%" PRId64, indices.min);
     words_putf(&job->variables, "SLURM_ARRAY_TASK_MAX=%" PRId64, indices.max);
     words_putf(&job->variables, "SLURM_ARRAY_TASK_STEP=%" PRId64, indices.step);
@@ -421,43 +421,43 @@ static void put_variables(struct job *job, const char *name, const char *here)
             words_putf(v, "%s=%" PRId64, numbers[i].name, numbers[i].value);
 }
 
-static int put_order(struct job *job, struct words *order, struct error *err)
+static int put_spec(struct job *job, struct words *spec, struct error *err)
 {
     struct arena *arena = job->s->arena;
     const struct slurm_needs *n = job->needs;
     mode_t mask = umask(0);
     umask(mask);
-    words_addf(order, "umask=%u", (unsigned)mask);
-    words_addf(order, "cpus=%" PRId64, job->cpus);
+    words_addf(spec, "umask=%u", (unsigned)mask);
+    words_addf(spec, "cpus=%" PRId64, job->cpus);
     if (n->signal != 0 && n->limit > 0) {
-        words_addf(order, "signal=%d", n->signal);
-        words_addf(order, "signal_to=%d", n->signal_to);
+        words_addf(spec, "signal=%d", n->signal);
+        words_addf(spec, "signal_to=%d", n->signal_to);
         // At once it would meet a job that cannot yet catch it.
-        words_addf(order, "signal_after=%" PRId64,
+        words_addf(spec, "signal_after=%" PRId64,
                    n->limit > n->signal_before ? n->limit - n->signal_before : n->limit / 2);
     }
     WORDS_FOREACH (&job->variables, pair)
-        words_addf(order, "env=%s", pair);
+        words_addf(spec, "env=%s", pair);
     AUTO_BUF struct buf packed = BUF_INIT;
     AUTO_BUF struct buf text = BUF_INIT;
-    words_pack(order, &packed);
-    if (packed.size > ORDER_SIZE_MAX)
+    words_pack(spec, &packed);
+    if (packed.size > SPEC_SIZE_MAX)
         return error_set(err, -E2BIG,
                          "The script and the variables have %zu bytes; the limit is %d",
-                         packed.size, ORDER_SIZE_MAX);
+                         packed.size, SPEC_SIZE_MAX);
     base64_encode(packed.data, packed.size, &text);
     struct json_tree *env = add_member(job, job->run, "env", JSON_TREE_OBJECT);
-    for (size_t at = 0; at < text.size; at += SLURM_ORDER_PART_SIZE)
+    for (size_t at = 0; at < text.size; at += SLURM_SPEC_PART_SIZE)
         set_text(
-            job, env, arena_printf(arena, SLURM_ORDER "%zu", at / SLURM_ORDER_PART_SIZE),
-            arena_strndup(arena, text.data + at, strnlen(text.data + at, SLURM_ORDER_PART_SIZE)));
+            job, env, arena_printf(arena, SLURM_SPEC "%zu", at / SLURM_SPEC_PART_SIZE),
+            arena_strndup(arena, text.data + at, strnlen(text.data + at, SLURM_SPEC_PART_SIZE)));
     set_text(job, env, "MESOS_SIGTERM_TO", "first");
     set_text(job, env, "MESOS_GRACE_AT_LIMIT", "1");
     set_text(job, env, "TZ", words_get(&job->s->environment, "TZ"));
     return 0;
 }
 
-static void put_run(struct job *job, const char *name, const struct words *order)
+static void put_run(struct job *job, const char *name, const struct words *spec)
 {
     static const char *const notes[] = {"account",    "comment",    "qos",       "wckey",
                                         "dependency", "constraint", "partition", "cpus-per-task"};
@@ -483,15 +483,15 @@ static void put_run(struct job *job, const char *name, const struct words *order
     for (size_t i = 0; i < ARRAY_COUNT(notes); i++)
         set_label(job, notes[i], slurm_option(&s->options, notes[i]));
     set_label(job, "tasks", arena_printf(s->arena, "%" PRId64, job->tasks));
-    set_label(job, "chdir", words_get(order, "cwd"));
-    set_label(job, "stdout", words_get(order, "out"));
-    set_label(job, "stderr", words_get(order, "err"));
-    if (slurm_has(&s->options, "no-requeue") || words_get(order, "srun") != NULL)
+    set_label(job, "chdir", words_get(spec, "cwd"));
+    set_label(job, "stdout", words_get(spec, "out"));
+    set_label(job, "stderr", words_get(spec, "err"));
+    if (slurm_has(&s->options, "no-requeue") || words_get(spec, "srun") != NULL)
         set_label(job, "no-requeue", "1");
 }
 
 int slurm_submit(struct slurm *s, const struct slurm_needs *needs, const char *name,
-                 const char *command, struct words *order, int64_t *ret_number, struct error *err)
+                 const char *command, struct words *spec, int64_t *ret_number, struct error *err)
 {
     const struct slurm_options *o = &s->options;
     const char *partition = slurm_option(o, "partition");
@@ -507,9 +507,9 @@ int slurm_submit(struct slurm *s, const struct slurm_needs *needs, const char *n
     AUTO_FREE char *here = getcwd(NULL, 0);
     if (here == NULL)
         return error_errno(err, -errno, "getcwd failed");
-    if (words_get(order, "cwd") == NULL)
-        words_addf(order, "cwd=%s", here);
-    int r = put_array(&job, order, err);
+    if (words_get(spec, "cwd") == NULL)
+        words_addf(spec, "cwd=%s", here);
+    int r = put_array(&job, spec, err);
     if (r == 0)
         r = put_dependency(&job, err);
     if (r == 0)
@@ -519,10 +519,10 @@ int slurm_submit(struct slurm *s, const struct slurm_needs *needs, const char *n
     if (r != 0)
         return r;
     put_variables(&job, name, here);
-    put_run(&job, name, order);
+    put_run(&job, name, spec);
     set_label(&job, "command", command);
     struct json_tree *answer;
-    r = put_order(&job, order, err);
+    r = put_spec(&job, spec, err);
     if (r == 0)
         r = slurm_ask(s, "/v1/runs", job.definition, &answer, err);
     if (r == 0)

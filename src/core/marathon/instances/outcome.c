@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "marathon/instances/status.h"
-#include "model/task_order.h"
+#include "model/task_message.h"
 
 static bool never_ran(const struct instance *i, const Mesos__V1__TaskStatus *status)
 {

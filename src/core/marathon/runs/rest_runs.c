@@ -6,7 +6,7 @@
 
 #include "marathon/runs/run.h"
 #include "marathon/state/rest.h"
-#include "model/task_order.h"
+#include "model/task_message.h"
 
 enum {
     DEFINITION_SIZE_MAX = 768 * 1024,
@@ -386,7 +386,7 @@ static void read_signal(struct problems *p, struct run *run, struct action *a)
                                  .is_for_all = text_is_equal(given->to, "all"),
                                  .has_value = given->has_value,
                                  .value = (int)given->value};
-    char order[TASK_ORDER_SIZE];
+    char order[TASK_MESSAGE_SIZE];
     if (signal.number == 0)
         problem_add_member(p, NULL, "signal",
                            "must be a signal's name, such as USR1, or its number");

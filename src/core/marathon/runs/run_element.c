@@ -9,7 +9,7 @@
 #include "base/utf8.h"
 #include "marathon/instances/status.h"
 #include "marathon/runs/run.h"
-#include "model/task_order.h"
+#include "model/task_message.h"
 
 #define START_AGAIN_NS (2 * NS_PER_S) // messages to executors may get lost
 
@@ -302,7 +302,7 @@ static void start_together(struct run *run, struct instance *first)
     RANKS_FOREACH (first, i) {
         if (i->state != INSTANCE_STARTING || i->is_killing)
             continue;
-        send_order(i, TASK_ORDER_START);
+        send_order(i, TASK_MESSAGE_START);
         run->start_timer.run = on_start_timer;
         if (!timer_is_set(&run->start_timer))
             timer_set(&m->timers, &run->start_timer, m->now.mono + START_AGAIN_NS);

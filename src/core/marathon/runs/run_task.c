@@ -7,7 +7,7 @@
 
 #include "base/utf8.h"
 #include "marathon/runs/run.h"
-#include "model/task_order.h"
+#include "model/task_message.h"
 
 #define SCRIPT_NAME ".script"
 #define PATTERN_LETTERS "AjatxuN%"
@@ -75,7 +75,7 @@ static void set_variables(struct making *t)
     set_number(t, "MESOS_JOB_NODES", run->nodes);
     set_ranks(t);
     if (run->nodes > 1)
-        set(t, TASK_ORDER_VARIABLE, "message");
+        set(t, TASK_MESSAGE_VARIABLE, "message");
 }
 
 // ---- patterns ----

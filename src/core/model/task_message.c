@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "model/task_order.h"
+#include "model/task_message.h"
 
 #include <signal.h>
 #include <stdio.h>
@@ -49,19 +49,19 @@ static const struct {
     {SIGSYS, "SYS", "Bad system call"},
 };
 
-const char *task_signal_write(const struct task_signal *signal, char out[TASK_ORDER_SIZE])
+const char *task_signal_write(const struct task_signal *signal, char out[TASK_MESSAGE_SIZE])
 {
     if (signal->has_value)
-        snprintf(out, TASK_ORDER_SIZE, "signal %d first %d", signal->number, signal->value);
+        snprintf(out, TASK_MESSAGE_SIZE, "signal %d first %d", signal->number, signal->value);
     else
-        snprintf(out, TASK_ORDER_SIZE, "signal %d %s", signal->number,
+        snprintf(out, TASK_MESSAGE_SIZE, "signal %d %s", signal->number,
                  signal->is_for_all ? "all" : "first");
     return out;
 }
 
 bool task_signal_read(const void *data, size_t size, struct task_signal *ret_signal)
 {
-    char text[TASK_ORDER_SIZE] = "", again[TASK_ORDER_SIZE], target[6] = "";
+    char text[TASK_MESSAGE_SIZE] = "", again[TASK_MESSAGE_SIZE], target[6] = "";
     if (size == 0 || size >= sizeof(text))
         return false;
     memcpy(text, data, size);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Orders that a framework sends to mesos-executor as framework messages:
+// The framework messages that mesos-executor obeys:
 //
 //   start                  starts the command of a task that has MESOS_START_ON=message
 //   signal N first [VALUE] sends signal N to the task's first process; with a value, by sigqueue
@@ -11,10 +11,10 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#define TASK_ORDER_VARIABLE "MESOS_START_ON"
-#define TASK_ORDER_START "start"
+#define TASK_MESSAGE_VARIABLE "MESOS_START_ON"
+#define TASK_MESSAGE_START "start"
 
-enum { TASK_ORDER_SIZE = 48 };
+enum { TASK_MESSAGE_SIZE = 48 };
 
 struct task_signal {
     int number;
@@ -23,7 +23,7 @@ struct task_signal {
     int value;
 };
 
-const char *task_signal_write(const struct task_signal *signal, char out[TASK_ORDER_SIZE]);
+const char *task_signal_write(const struct task_signal *signal, char out[TASK_MESSAGE_SIZE]);
 bool task_signal_read(const void *data, size_t size, struct task_signal *ret_signal);
 
 // Each returns 0 for an unknown signal.
