@@ -26,7 +26,7 @@
 #include "env/machine.h"
 #include "local_flags.h"
 #include "local_process.h"
-#include "net/http_client.h"
+#include "net/http_ask.h"
 #include "net/tls.h"
 #include "task_process.h"
 
@@ -62,8 +62,7 @@ struct local {
     bool has_own_work_dir;        // made by us, so removed by us
     struct http_client *http;     // to the master
     struct http_client *marathon; // NULL until it has been started
-    struct buf snapshot;          // the response being read
-    int snapshot_status;
+    struct http_answer snapshot;  // the response being read
     struct timer poll_timer;
     struct timer deadline_timer; // LOCAL_STARTS: give up; LOCAL_ENDS: kill
     int status;
@@ -175,20 +174,6 @@ static void print_addresses(const struct local *l)
     printf("Ready\n");
 }
 
-static void on_head(void *ctx, struct http_call *call, int status)
-{
-    (void)call;
-    struct local *l = CHECK_CAST(local, LOCAL_MAGIC, ctx);
-    l->snapshot_status = status;
-}
-
-static void on_data(void *ctx, struct http_call *call, const void *data, size_t size)
-{
-    (void)call;
-    struct local *l = CHECK_CAST(local, LOCAL_MAGIC, ctx);
-    buf_append(&l->snapshot, data, size);
-}
-
 // How many agents the master counts as active, by its metrics.
 static unsigned active_agents(const struct buf *snapshot)
 {
@@ -229,21 +214,20 @@ static bool is_step_done(struct local *l)
 {
     if (l->step == STEP_SUBSCRIBED) {
         return ++l->subscribe_polls > SUBSCRIBE_POLLS_MAX ||
-               (l->snapshot.data != NULL &&
-                strstr(l->snapshot.data, "\"webui_url\":\"http") != NULL);
+               (l->snapshot.body.data != NULL &&
+                strstr(l->snapshot.body.data, "\"webui_url\":\"http") != NULL);
     }
     return l->step != STEP_AGENTS ||
-           active_agents(&l->snapshot) >= (unsigned)l->options->num_slaves;
+           active_agents(&l->snapshot.body) >= (unsigned)l->options->num_slaves;
 }
 
-static void on_end(void *ctx, struct http_call *call, const struct error *err)
+static void on_end(void *ctx, const struct error *err)
 {
-    (void)call;
     struct local *l = CHECK_CAST(local, LOCAL_MAGIC, ctx);
     struct error why;
     if (l->phase != LOCAL_STARTS)
         return;
-    if (err != NULL || l->snapshot_status != 200 || !is_step_done(l)) {
+    if (err != NULL || l->snapshot.status != 200 || !is_step_done(l)) {
         env_timer_set(l->env, &l->poll_timer, POLL_INTERVAL_NS);
     } else if (l->step == STEP_AGENTS) {
         l->phase = LOCAL_SERVES;
@@ -259,16 +243,13 @@ static void on_end(void *ctx, struct http_call *call, const struct error *err)
 
 static void ask(struct local *l)
 {
-    static const struct http_call_callbacks callbacks = {
-        .on_head = on_head, .on_data = on_data, .on_end = on_end};
     static const char *const targets[] = {[STEP_MASTER] = "/metrics/snapshot",
                                           [STEP_MARATHON] = "/v2/deployments",
                                           [STEP_SUBSCRIBED] = "/frameworks",
                                           [STEP_AGENTS] = "/metrics/snapshot"};
     struct http_call_options options = {.method = "GET", .target = targets[l->step]};
-    buf_clear(&l->snapshot);
-    l->snapshot_status = 0;
-    http_client_send(l->step == STEP_MARATHON ? l->marathon : l->http, &options, &callbacks, l);
+    http_client_ask(l->step == STEP_MARATHON ? l->marathon : l->http, &options, &l->snapshot,
+                    on_end, l);
 }
 
 static void run_poll(struct timer *timer, struct instant now)
@@ -310,7 +291,7 @@ static void local_init(struct local *l)
     l->deadline_timer.run = run_deadline;
     l->process_count = 1 + (size_t)l->options->num_slaves + l->options->marathon;
     l->processes = mem_calloc(l->process_count, sizeof(*l->processes));
-    buf_init(&l->snapshot, SNAPSHOT_SIZE_MAX);
+    buf_init(&l->snapshot.body, SNAPSHOT_SIZE_MAX);
     env_on_signal(l->env, SIGINT, on_signal, l);
     env_on_signal(l->env, SIGTERM, on_signal, l);
     env_on_signal(l->env, SIGHUP, on_signal, l);
@@ -321,7 +302,7 @@ static void local_finish(struct local *l)
 {
     l->http = http_client_free(l->http);
     l->marathon = http_client_free(l->marathon);
-    buf_free(&l->snapshot);
+    buf_free(&l->snapshot.body);
     env_timer_cancel(l->env, &l->poll_timer);
     env_timer_cancel(l->env, &l->deadline_timer);
     struct error err = {0};

@@ -12,7 +12,7 @@
 #include "base/mem.h"
 #include "marathon/instances/room.h"
 #include "marathond/internal.h"
-#include "net/http_client.h"
+#include "net/http_ask.h"
 
 #define PATIENCE_NS (20 * NS_PER_S) // the timeout of one request
 
@@ -25,8 +25,7 @@ struct look {
     struct timer timer;
     enum look_step { LOOK_ROLES, LOOK_METRICS, LOOK_AGENTS } step;
     bool is_reading;
-    int status;
-    struct buf answer;
+    struct http_answer answer;
     struct room *room;
     char *own_id; // the framework's
     int result;   // of parsing
@@ -35,7 +34,7 @@ struct look {
 
 static void free_look(struct look *look)
 {
-    buf_free(&look->answer);
+    buf_free(&look->answer.body);
     room_free(look->room);
     mem_free(look->own_id);
     mem_free(look);
@@ -72,11 +71,11 @@ static void finish(struct look *look, const char *why)
 static void read_answer(struct env_work *work)
 {
     struct look *look = CONTAINER_OF(work, struct look, work);
-    const char *text = look->answer.size > 0 ? look->answer.data : "";
+    const char *text = look->answer.body.size > 0 ? look->answer.body.data : "";
     look->result = look->step == LOOK_ROLES ? room_read_roles(look->room, text, &look->err)
                    : look->step == LOOK_METRICS
                        ? room_read_metrics(look->room, text, look->own_id, &look->err)
-                       : room_read_agents(look->room, text, look->answer.size, &look->err);
+                       : room_read_agents(look->room, text, look->answer.body.size, &look->err);
 }
 
 static void ask(struct look *look);
@@ -107,27 +106,10 @@ static const char *const names[] = {
     [LOOK_AGENTS] = "GET_AGENTS",
 };
 
-static void on_head(void *ctx, struct http_call *call, int status)
+static void on_end(void *ctx, const struct error *err)
 {
-    (void)call;
-    ((struct look *)ctx)->status = status;
-}
-
-static void on_data(void *ctx, struct http_call *call, const void *data, size_t size)
-{
-    (void)call;
     struct look *look = ctx;
-    if (look->answer.size + size <= ANSWER_SIZE_MAX)
-        buf_append(&look->answer, data, size);
-    else
-        look->status = 0;
-}
-
-static void on_end(void *ctx, struct http_call *call, const struct error *err)
-{
-    (void)call;
-    struct look *look = ctx;
-    if (err == NULL && look->status == 200) {
+    if (err == NULL && look->answer.status == 200 && !look->answer.body.overflow) {
         env_timer_cancel(look->server->env, &look->timer);
         look->client = http_client_free(look->client);
         look->is_reading = true;
@@ -136,9 +118,10 @@ static void on_end(void *ctx, struct http_call *call, const struct error *err)
         return;
     }
     AUTO_FREE char *text =
-        err != NULL         ? mem_strdup(err->text)
-        : look->status == 0 ? mem_strdup("its answer is too long")
-                            : mem_printf("%s has the status %d", names[look->step], look->status);
+        err != NULL ? mem_strdup(err->text)
+        : look->answer.body.overflow
+            ? mem_strdup("its answer is too long")
+            : mem_printf("%s has the status %d", names[look->step], look->answer.status);
     finish(look, text);
 }
 
@@ -151,8 +134,6 @@ static void on_time_over(struct timer *timer, struct instant now)
 
 static void ask(struct look *look)
 {
-    static const struct http_call_callbacks callbacks = {
-        .on_head = on_head, .on_data = on_data, .on_end = on_end};
     static const char get_agents[] = "{\"type\":\"GET_AGENTS\"}";
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     struct marathon_server *server = look->server;
@@ -161,7 +142,7 @@ static void ask(struct look *look)
     struct http_header headers[4] = {{"Accept", "application/json"}, {"Connection", "close"}};
     size_t count = 2;
     bool is_call = look->step == LOOK_AGENTS;
-    buf_clear(&look->answer);
+    look->answer.body.limit = ANSWER_SIZE_MAX;
     if (server->scheduler == NULL || !scheduler_master(server->scheduler, &master)) {
         env_timer_set(server->env, &look->timer, 0);
         return;
@@ -183,7 +164,7 @@ static void ask(struct look *look)
     };
     look->client = http_client_new(server->env, master.host, master.port);
     env_timeout_set(server->env, &look->timer, PATIENCE_NS);
-    http_client_send(look->client, &options, &callbacks, look);
+    http_client_ask(look->client, &options, &look->answer, on_end, look);
 }
 
 void look_ask(void *ctx)

@@ -16,7 +16,7 @@
 #include "marathon/names/names.h"
 #include "marathond/dns_socket.h"
 #include "marathond/internal.h"
-#include "net/http_client.h"
+#include "net/http_ask.h"
 
 #define MESSAGE_TYPE "application/dns-message"
 #define KEY_HEADER "X-Marathon-Key"
@@ -47,8 +47,7 @@ struct name_relay {
     struct name_server *names;
     struct dns_request *request;
     struct dns_query query;
-    int status;
-    struct buf response;
+    struct http_answer answer;
 };
 
 struct memory {
@@ -109,40 +108,27 @@ static void reply_from_memory(struct name_server *names, struct dns_request *req
 static void end_relay(struct name_relay *relay, bool is_answered)
 {
     if (is_answered)
-        dns_reply(relay->request, &relay->response);
+        dns_reply(relay->request, &relay->answer.body);
     else
         reply_from_memory(relay->names, relay->request, &relay->query);
     list_remove(&relay->link);
     relay->names->relay_count--;
-    buf_free(&relay->response);
+    buf_free(&relay->answer.body);
     mem_free(relay);
 }
 
-static void on_head(void *ctx, struct http_call *call, int status)
+static void on_end(void *ctx, const struct error *err)
 {
-    (void)call;
-    ((struct name_relay *)ctx)->status = status;
-}
-
-static void on_data(void *ctx, struct http_call *call, const void *data, size_t size)
-{
-    (void)call;
-    buf_append(&((struct name_relay *)ctx)->response, data, size);
-}
-
-static void on_end(void *ctx, struct http_call *call, const struct error *err)
-{
-    (void)call;
     struct name_relay *relay = ctx;
     struct name_server *names = relay->names;
-    const struct buf *response = &relay->response;
-    bool has_failed = err != NULL || relay->status != 200;
+    const struct buf *response = &relay->answer.body;
+    bool has_failed = err != NULL || relay->answer.status != 200;
     if (has_failed && !names->is_failing)
         log_warning("The leading service does not answer DNS queries, so earlier answers are "
                     "repeated: %s",
-                    err != NULL            ? err->text
-                    : relay->status == 404 ? "it runs without --dns_port"
-                                           : http_reason(relay->status));
+                    err != NULL                   ? err->text
+                    : relay->answer.status == 404 ? "it runs without --dns_port"
+                                                  : http_reason(relay->answer.status));
     if (has_failed)
         names->paused_until = env_now(names->server->env).mono + PAUSE_NS;
     names->is_failing = has_failed;
@@ -157,7 +143,6 @@ static void on_end(void *ctx, struct http_call *call, const struct error *err)
 static bool ask_leader(struct name_server *names, struct dns_request *request,
                        const struct dns_query *query, const void *data, size_t size)
 {
-    static const struct http_call_callbacks callbacks = {on_head, on_data, on_end};
     struct marathon_server *server = names->server;
     if (server->leads || names->relay_count == RELAYS_MAX ||
         env_now(server->env).mono < names->paused_until)
@@ -177,10 +162,10 @@ static bool ask_leader(struct name_server *names, struct dns_request *request,
                                         .timeout_ns = PATIENCE_NS};
     struct name_relay *relay = mem_zalloc(sizeof(*relay));
     *relay = (struct name_relay){.names = names, .request = request, .query = *query};
-    buf_init(&relay->response, query->size_max);
+    buf_init(&relay->answer.body, query->size_max);
     list_append(&names->relays, &relay->link);
     names->relay_count++;
-    http_client_send(names->client, &options, &callbacks, relay);
+    http_client_ask(names->client, &options, &relay->answer, on_end, relay);
     return true;
 }
 

@@ -14,7 +14,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "marathond/internal.h"
-#include "net/http_client.h"
+#include "net/http_ask.h"
 #include "proto/master.pb-c.h"
 #include "replica/member/member.h"
 #include "wire/wire.h"
@@ -31,8 +31,7 @@ struct search {
     struct timer timer; // for the next request, or the timeout of this one
     int64_t end;        // monotonic
     int64_t pause_ns;
-    int status;
-    struct buf answer;
+    struct http_answer answer;
     struct map warned; // ids of the frameworks that were logged; "" for a failed request
     char *found;       // the predecessor's id; NULL: none yet
 };
@@ -93,12 +92,12 @@ static int read_answer(struct search *s, struct error *err)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     ProtobufCMessage *message;
-    if (s->status != 200)
-        return error_set(err, -EPROTO, "GET_FRAMEWORKS has the status %d", s->status);
-    if (s->answer.overflow)
+    if (s->answer.status != 200)
+        return error_set(err, -EPROTO, "GET_FRAMEWORKS has the status %d", s->answer.status);
+    if (s->answer.body.overflow)
         return error_set(err, -EMSGSIZE, "its answer is too long");
-    int r = wire_decode(&mesos__v1__master__response__descriptor, arena, s->answer.data,
-                        s->answer.size, &message, err);
+    int r = wire_decode(&mesos__v1__master__response__descriptor, arena, s->answer.body.data,
+                        s->answer.body.size, &message, err);
     if (r < 0)
         return r;
     const Mesos__V1__Master__Response *response = (const void *)message;
@@ -122,7 +121,7 @@ static void finish(struct search *s, const char *why)
     struct marathon_server *server = s->server;
     s->client = http_client_free(s->client);
     env_timer_cancel(server->env, &s->timer);
-    buf_free(&s->answer);
+    buf_free(&s->answer.body);
     if (why != NULL && map_put(&s->warned, "", s) == NULL)
         log_warning("Cannot ask the master whether tasks of an earlier state still run: %s", why);
     marathon_hold_launches(server->core, s->found != NULL);
@@ -139,21 +138,8 @@ static void finish(struct search *s, const char *why)
 
 // ---- requests ----
 
-static void on_head(void *ctx, struct http_call *call, int status)
+static void on_end(void *ctx, const struct error *err)
 {
-    (void)call;
-    ((struct search *)ctx)->status = status;
-}
-
-static void on_data(void *ctx, struct http_call *call, const void *data, size_t size)
-{
-    (void)call;
-    buf_append(&((struct search *)ctx)->answer, data, size);
-}
-
-static void on_end(void *ctx, struct http_call *call, const struct error *err)
-{
-    (void)call;
     struct error own = {0};
     if (err != NULL)
         own = *err;
@@ -162,7 +148,6 @@ static void on_end(void *ctx, struct http_call *call, const struct error *err)
 
 static void ask(struct search *s)
 {
-    static const struct http_call_callbacks callbacks = {on_head, on_data, on_end};
     static const char body[] = "{\"type\":\"GET_FRAMEWORKS\"}";
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     struct marathon_server *server = s->server;
@@ -183,10 +168,10 @@ static void ask(struct search *s)
         .body_size = strlen(body),
         .timeout_ns = PATIENCE_NS,
     };
-    buf_init(&s->answer, ANSWER_SIZE_MAX);
+    buf_init(&s->answer.body, ANSWER_SIZE_MAX);
     s->client = http_client_new(server->env, master.host, master.port);
     env_timer_set(server->env, &s->timer, PATIENCE_NS);
-    http_client_send(s->client, &options, &callbacks, s);
+    http_client_ask(s->client, &options, &s->answer, on_end, s);
 }
 
 static void on_timer(struct timer *timer, struct instant now)
@@ -214,7 +199,7 @@ void predecessor_ask(struct marathon_server *server)
     if (s == NULL)
         return;
     s->client = http_client_free(s->client);
-    buf_free(&s->answer);
+    buf_free(&s->answer.body);
     mem_free(TAKE_PTR(s->found)); // the teardown was lost
     if (s->end == 0)
         s->end = env_now(server->env).mono + SEARCH_NS;
@@ -244,7 +229,7 @@ void predecessor_free(struct marathon_server *server)
         return;
     env_timer_cancel(server->env, &s->timer);
     http_client_free(s->client);
-    buf_free(&s->answer);
+    buf_free(&s->answer.body);
     map_free(&s->warned);
     mem_free(s->found);
     mem_free(s);

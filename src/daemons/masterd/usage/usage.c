@@ -12,7 +12,7 @@
 #include "base/text.h"
 #include "masterd/usage/ended.h"
 #include "model/figures.h"
-#include "net/http_client.h"
+#include "net/http_ask.h"
 #include "store/ended.h"
 #include "wire/wire.h"
 
@@ -39,8 +39,7 @@ struct peer {
     const char *address;
     struct http_client *client;
     bool is_done;
-    int status;
-    struct buf body;
+    struct http_answer answer;
 };
 
 // Lives in the request's arena.
@@ -69,7 +68,7 @@ static void end_report(void *ctx, struct http_request *r)
         env_work_forget(&report->own->work);
     for (size_t i = 0; i < report->peer_count; i++) {
         http_client_free(report->peers[i].client);
-        buf_free(&report->peers[i].body);
+        buf_free(&report->peers[i].answer.body);
     }
     env_timer_cancel(report->server->env, &report->timer);
     map_free(&report->rows);
@@ -176,36 +175,22 @@ static void miss(struct peer *peer, const char *why)
     peer->is_done = true;
 }
 
-static void on_peer_head(void *ctx, struct http_call *call, int status)
+static void on_peer_end(void *ctx, const struct error *err)
 {
-    (void)call;
-    ((struct peer *)ctx)->status = status;
-}
-
-static void on_peer_data(void *ctx, struct http_call *call, const void *data, size_t size)
-{
-    (void)call;
-    struct peer *peer = ctx;
-    if (peer->body.size < PEER_BODY_MAX)
-        buf_append(&peer->body, data, size);
-}
-
-static void on_peer_end(void *ctx, struct http_call *call, const struct error *err)
-{
-    (void)call;
     struct peer *peer = ctx;
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     ProtobufCMessage *part;
     struct error own;
     if (peer->is_done)
         return;
-    buf_puts(&peer->body, "");
+    buf_puts(&peer->answer.body, "");
     if (err != NULL)
         miss(peer, err->text);
-    else if (peer->status != 200)
-        miss(peer, arena_printf(arena, "status %d %s", peer->status, peer->body.data));
-    else if (wire_json_decode(&meseta__usage__report__descriptor, arena, peer->body.data,
-                              peer->body.size, &part, &own) < 0)
+    else if (peer->answer.status != 200)
+        miss(peer,
+             arena_printf(arena, "status %d %s", peer->answer.status, peer->answer.body.data));
+    else if (wire_json_decode(&meseta__usage__report__descriptor, arena, peer->answer.body.data,
+                              peer->answer.body.size, &part, &own) < 0)
         miss(peer, own.text);
     else
         add_part(peer->report, (const void *)part);
@@ -225,7 +210,6 @@ static void on_peers_late(struct timer *timer, struct instant now)
 
 static void ask_peer(void *ctx, const char *address)
 {
-    static const struct http_call_callbacks callbacks = {on_peer_head, on_peer_data, on_peer_end};
     struct report *report = ctx;
     struct http_request *r = report->http;
     const char *colon = strrchr(address, ':');
@@ -233,6 +217,7 @@ static void ask_peer(void *ctx, const char *address)
         return;
     struct peer *peer = &report->peers[report->peer_count++];
     peer->report = report;
+    buf_init(&peer->answer.body, PEER_BODY_MAX);
     peer->address = arena_strdup(http_arena(r), address);
     peer->client = http_client_new(report->server->env,
                                    arena_strndup(http_arena(r), address, (size_t)(colon - address)),
@@ -254,7 +239,7 @@ static void ask_peer(void *ctx, const char *address)
         .headers = &login,
         .header_count = login.value != NULL,
     };
-    http_client_send(peer->client, &call, &callbacks, peer);
+    http_client_ask(peer->client, &call, &peer->answer, on_peer_end, peer);
 }
 
 // ---- the request ----
