@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "agent/internal.h"
+#include "base/utf8.h"
 #include "wire/wire.h"
 
 // The resources of a generated executor, as in Mesos.
@@ -22,10 +23,7 @@ enum { SHOWN_MAX = 15, CUT = 12 };
 // messages.
 static int cut_at(const char *text)
 {
-    int size = CUT;
-    while (size > 0 && ((unsigned char)text[size] & 0xc0) == 0x80)
-        size--;
-    return size;
+    return (int)utf8_whole_size(text, CUT);
 }
 
 // "sh -c 'exit 0'", cut like Mesos does: at most 15 bytes of the command.

@@ -16,6 +16,7 @@
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/utf8.h"
 #include "masterd/views/sight.h"
 #include "store/ended.h"
 #include "wire/wire.h"
@@ -137,10 +138,7 @@ static const char *keep(struct batch *b, const char *text, const char *before)
     text = text != NULL ? text : "";
     if (before != NULL && strcmp(text, before) == 0)
         return before;
-    size_t size = strnlen(text, TEXT_SIZE_MAX);
-    while (size > 0 && (text[size] & 0xc0) == 0x80)
-        size--;
-    return arena_strndup(b->arena, text, size);
+    return arena_strndup(b->arena, text, utf8_whole_size(text, strnlen(text, TEXT_SIZE_MAX)));
 }
 
 // An executor writes its own timestamps, and some write nonsense.
