@@ -120,6 +120,18 @@ def check_clients():
     return ["%s has both clients" % name for name in both - excused] + ["%s needs no excuse" % name for name in excused - both]
 
 
+def check_slurm_names():
+    """Each option that Slurm's commands ask for is in a table. Shared code asks for options that its command lacks, so a run cannot tell."""
+    texts = {path: read(path) for path in find_sources() if "src/tools/slurm/" in path}
+    rows = r'\{"([\w-]+)", (?:0|\'.\'), SLURM_|(?:\{\.name = |BOTH\(|SBATCH\(|SRUN\()"([\w-]+)"'
+    known = {"".join(row) for text in texts.values() for row in re.findall(rows, text)}
+    asked = [(path, name) for path, text in texts.items()
+             for name in re.findall(r'\bslurm_(?:has|option|option_list|option_refuse)\([^,()]+,\s*"([^"]*)"', text)]
+    if not asked:
+        return ["found no question for an option"]
+    return ["%s: no command has the option --%s" % row for row in asked if row[1] not in known]
+
+
 def check_format():
     """clang-format 19 leaves every file as it is."""
     output = run(["clang-format-19", "--dry-run", "--Werror"] + list(find_sources()))
@@ -216,6 +228,7 @@ CHECKS = {
     "heads": check_heads,
     "plants": check_plants,
     "scripts": check_scripts,
+    "slurm-names": check_slurm_names,
     "tidy": check_tidy,
     "version": check_version,
     "linters-see": linters.check_linters_see,
