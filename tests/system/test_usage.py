@@ -54,6 +54,10 @@ def test_each_ended_task_is_a_row(cluster, master, agent):
     lines = list(csv.DictReader(cli("usage --by=framework,state --csv --since=2020-01-01").splitlines()))
     assert [(line["framework"], line["state"]) for line in lines] == [
         ("'=lab, \"one\"", "TASK_FAILED"), ("'=lab, \"one\"", "TASK_FINISHED")]
+    # A new figure comes after these.
+    assert list(row)[:9] == ["ROLE", "TASKS", "FAILED", "CPU-HOURS", "GPU-HOURS", "GB-HOURS", "USED-CPU", "USED%", "PEAK-MEM"]
+    assert list(lines[0])[2:10] == ["tasks", "failed", "cpu_hours", "gpu_hours", "mem_gb_hours", "used_cpu_hours", "measured_cpu_hours",
+                                    "peak_mem_mb"]
     (sums,) = cli.json("usage --by=user --role=physics")["rows"]
     assert sums["keys"] == [busy["user"]]
     assert sums["cpu_hours"] == pytest.approx((0.5 * busy["seconds"] + 0.1 * bad["seconds"]) / 3600)
