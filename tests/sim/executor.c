@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "base/text.h"
-#include "model/task_order.h"
+#include "model/task_message.h"
 #include "model/task_state.h"
 #include "proto/executor.pb-c.h"
 #include "sim/container.h"
@@ -318,7 +318,7 @@ static void read_work(struct exec_task *task, const Mesos__V1__TaskInfo *info)
     CHECK(text_parse_i64(command + strlen(WORK_COMMAND), &task->run_ns, NULL) == 0);
     if (task->container->host->sim->calm)
         task->run_ns = NS_PER_S;
-    task->awaits_start = work_variable(info, TASK_ORDER_VARIABLE) != NULL;
+    task->awaits_start = work_variable(info, TASK_MESSAGE_VARIABLE) != NULL;
     if (task->awaits_start)
         task->next = STATE(STARTING);
 }
@@ -327,8 +327,8 @@ static void read_work(struct exec_task *task, const Mesos__V1__TaskInfo *info)
 static bool take_start(struct container *c, const ProtobufCBinaryData *message)
 {
     struct exec_task *task = find_task(c, c->executor_id);
-    if (message->len != strlen(TASK_ORDER_START) ||
-        memcmp(message->data, TASK_ORDER_START, message->len) != 0)
+    if (message->len != strlen(TASK_MESSAGE_START) ||
+        memcmp(message->data, TASK_MESSAGE_START, message->len) != 0)
         return false;
     if (task != NULL && task->awaits_start && !task->has_ended && task->next == STATE(RUNNING)) {
         task->awaits_start = false;
