@@ -103,6 +103,11 @@ refuse_mistakes() {
     if [[ ${flags[work_dir]:-} == @(*[[:blank:]]#*|*$'\n'*|[\"\']*) && ! -d ${flags[work_dir]} ]]; then
         fail "${sources[work_dir]} must have one folder's name, without quotes. Put a comment on a line of its own."
     fi
+    # The default node is the same for all clusters of one ZooKeeper, and released installations have their state in it.
+    if [[ $role == marathon && -z ${sources[zk]:-} && ${flags[master]:-} == zk://* && ${flags[master]} != */mesos &&
+        ${flags[zk]:-} == "${flags[master]%/*}/mesos-marathon" ]]; then
+        say "its state is in the node mesos-marathon of ZooKeeper. If another cluster uses that too, name another in /etc/mesos-marathon/zk."
+    fi
     if [ "$role" != slave ] && [ -z "${ZK+set}" ] && ! is_set zk && grep -qs '^zk://' "$root/etc/mesos/zk"; then
         say "nothing sets ZK, so this daemon keeps no state in the ZooKeeper of $root/etc/mesos/zk. See /etc/default/${settings[-1]}."
     fi

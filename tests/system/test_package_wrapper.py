@@ -559,3 +559,12 @@ def test_an_open_agent_starts_beside_a_master_that_takes_it(etc):
     etc.write("etc/mesos-master/authenticate_agents", "false")
     etc.write("etc/mesos-master/credentials", "/etc/mesos/credentials")
     etc.run("slave")
+
+
+@pytest.mark.parametrize("node, own, is_warned", [("mesos", None, False), ("two", None, True), ("two", "mesos-marathon", False)])
+def test_a_service_whose_node_another_cluster_may_use(etc, node, own, is_warned):
+    etc.write("etc/default/mesos-marathon", "MASTER=zk://z:2181/%s\nZK=zk://z:2181/mesos-marathon\n" % node)
+    if own:
+        etc.write("etc/mesos-marathon/zk", "zk://z:2181/" + own)
+    assert "--zk=zk://z:2181/mesos-marathon" in etc.arguments("marathon")
+    assert ("If another cluster uses that too" in etc.stderr) == is_warned

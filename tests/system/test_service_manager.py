@@ -68,7 +68,8 @@ def test_the_status_tells_how_a_reload_went(cluster, master, make_manager, tmp_p
     users.write_text("ann pw\n")
     service = Marathon(cluster, master, http_users=users).launch(manager.variables)
     manager.wait("READY=1")
-    for text, outcome in ("# nobody\n", "; reload 1 failed at the passwords"), ("bob pw\n", "; reload 2 has read its files"):
+    for text, outcome in (("# nobody\n", "; reload 1 failed at the passwords"),
+                          ("bob pw\n", "; reload 2 has read its files, but no new settings")):
         users.write_text(text)
         service.process.send_signal(signal.SIGHUP)
         manager.wait(outcome)

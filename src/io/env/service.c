@@ -171,7 +171,7 @@ static void put_reload(struct buf *out)
     if (reloads.failed != NULL)
         buf_printf(out, "; reload %u failed at %s", reloads.ended, reloads.failed);
     else if (reloads.ended > 0)
-        buf_printf(out, "; reload %u has read its files", reloads.ended);
+        buf_printf(out, "; reload %u has read its files, but no new settings", reloads.ended);
 }
 
 static void on_look_due(struct timer *timer, struct instant now)

@@ -35,7 +35,7 @@ typedef enum service_state service_describe_fn(void *ctx, struct buf *out);
 int service_run(struct env *env, service_describe_fn *describe, void *ctx);
 
 // The outcome of the last SIGHUP ends the status line, where mesos-init-wrapper waits for it:
-// "; reload 3 has read its files", or "; reload 3 failed at the rules".
+// "; reload 3 has read its files, but no new settings", or "; reload 3 failed at the rules".
 // A reload is over when each of its parts is.
 void service_reload_begin(void); // and with it one part
 void service_reload_add_part(void);
