@@ -143,6 +143,36 @@ def test_passwords_and_tls(cluster, certificates, speak_tls):
     masters.wait_whole()
 
 
+@pytest.mark.parametrize("difference", ["another password", "the only password", "the only TLS"])
+def test_no_recovery_while_the_others_run(cluster, certificates, speak_tls, difference):
+    flags = {"group_credential": write(cluster, "group", "members s3cret")} if difference == "another password" else {}
+    masters = Masters(cluster, **flags)
+    masters.set_weight("kept", 3)
+    odd = masters.others(masters.wait_whole())[0]
+    others = masters.others(odd)
+    odd.kill()
+    if difference == "the only TLS":
+        odd.environment.update(certificates.settings())
+        speak_tls()
+    else:
+        odd.flags["group_credential"] = write(cluster, "wrong", "members other")
+    odd.restart()
+
+    def recover():
+        answer = masters.try_one(odd, "POST", "/members/recover")
+        return answer if answer is not None and "Try again" not in answer.text and "reading its log" not in answer.text else None
+    answer = wait_for(recover, 30, "a verdict")
+    assert answer.status == 409 and "second leader" in answer.text and "the same --group_credential" in answer.text
+    obstacle = wait_for(lambda: masters.status(odd).get("obstacle"), 30, "the obstacle")
+    assert "passwords or TLS settings differ" in obstacle and "recover" not in obstacle
+
+    for master in others:
+        master.kill()
+    wait_for(lambda: "recover the group" in masters.status(odd).get("obstacle", ""), 30, "the loss to be noticed")
+    assert wait_for(recover, 30, "a verdict").status == 200
+    assert masters.weights([odd]) == {"kept": 3}
+
+
 @pytest.mark.parametrize("frame, text", [(struct.pack(">II", 5, 1) + b"hello", "Closing the member's link"),
                                          (struct.pack(">II", 2 << 20, 1), "")], ids=["malformed", "large"])
 def test_a_bad_message_closes_its_link(cluster, frame, text):

@@ -161,9 +161,11 @@ struct group_status {
     uint64_t term;
     uint64_t applied_index;
     size_t key_count;
-    size_t byte_count; // of keys and values
-    bool is_removed;   // the leader does not list this member
-    bool has_founded;  // this process has founded the group, from its `founding`
+    size_t byte_count;  // of keys and values
+    bool is_removed;    // the leader does not list this member
+    bool has_founded;   // this process has founded the group, from its `founding`
+    size_t voter_count; // with those that have lost their disks
+    size_t heard_count; // the voters that could elect a leader now
     size_t member_count;
     struct group_member members[GROUP_MEMBERS_MAX + 1]; // one more during a replacement
 };
@@ -176,7 +178,8 @@ void group_put_obstacle(const struct group *group, struct buf *out);
 // The way on when a majority is lost for ever. This member founds a new group from all that it has,
 // and leads it alone. The other addresses of `group_options.members` are awaited, and join when
 // they start with empty disks. Changes that never reached this member are lost.
-// -EBUSY: a leader is known or a majority answers. -ENOENT: this member has no state.
+// -EBUSY: a majority answers, or a leader is known, also that of an earlier recovery.
+// -ENOENT: this member has no state.
 int group_recover(struct group *group, int64_t now, struct error *err);
 
 // Reads the state out of a stopped member's local store, with every batch in its log, and passes it

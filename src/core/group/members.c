@@ -301,6 +301,10 @@ static int check_recovery(const struct group *g, struct error *err)
     if (near > voters / 2)
         return error_set(err, -EBUSY, "%zu of %zu voters answer, and can elect a leader", near,
                          voters);
+    if (g->clock < g->claimed_until)
+        return error_set(err, -EBUSY,
+                         "The leader of another group lists this member, probably after a "
+                         "recovery. Start this member with an empty disk, or stop that leader");
     if (g->clock < g->tuning.election_timeout_ns)
         return error_set(err, -EBUSY,
                          "This member has just started, and still looks for the others. "
@@ -350,6 +354,7 @@ void group_status(const struct group *g, struct group_status *ret_status)
         .is_removed = g->is_removed,
         .has_founded = g->has_founded,
     };
+    ret_status->voter_count = group_count_voters(g, NULL, &ret_status->heard_count);
     const struct roster *roster = g->group_id != 0 ? &g->roster : &g->listed;
     for (size_t i = 0; i < roster->count; i++) {
         const struct seat *seat = &roster->seats[i];

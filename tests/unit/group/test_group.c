@@ -319,6 +319,11 @@ static void the_last_member_recovers(void **state)
     machine_start(third);
     run_s(20);
     assert_obstacle(second, "start this member with an empty disk");
+    machine_kill(third, true, 0);
+    run_s(10);
+    assert_int_equal(group_recover(second->group, machine_now(second), &err), -EBUSY);
+    assert_non_null(strstr(err.text, "The leader of another group"));
+    machine_start(third);
     for (size_t i = 1; i < 3; i++) {
         machine_kill(after(last, i), true, 1);
         machine_empty_disk(after(last, i));

@@ -375,12 +375,31 @@ const char *member_loss(const struct member *m)
                     : "a majority of the group does not follow this member";
 }
 
+// Whether the voters that the core hears are a majority only together with those that the links
+// show. Those may have a leader of their own, so they are not lost.
+static bool is_shut_out(const struct member *m, const struct group_status *status,
+                        enum member_presence least)
+{
+    size_t count = status->heard_count, half = status->voter_count / 2;
+    for (size_t i = 0; i < status->member_count; i++) {
+        const struct group_member *one = &status->members[i];
+        if (one->role == GROUP_VOTER && !one->is_reachable &&
+            member_links_presence(m->links, one->address) >= least)
+            count++;
+    }
+    return status->heard_count <= half && count > half;
+}
+
 void member_put_obstacle(const struct member *m, struct buf *out)
 {
     struct group_status status;
     member_status(m, &status);
     if (m->group == NULL)
         buf_puts(out, "this member is reading its log");
+    else if (is_shut_out(m, &status, MEMBER_PRESENT))
+        buf_puts(out, "a majority of the voters runs, but this member does not hear them. Their "
+                      "passwords or TLS settings differ, or a firewall blocks one direction. Give "
+                      "all members the same --group_credential");
     else
         group_put_obstacle(m->group, out);
     for (size_t i = 0; i < status.member_count; i++) {
@@ -424,6 +443,19 @@ int member_recover(struct member *m, struct error *err)
 {
     if (m->group == NULL)
         return error_set(err, -EBUSY, "This member is still reading its log");
+    struct group_status status;
+    member_status(m, &status);
+    if (is_shut_out(m, &status, MEMBER_PRESENT)) {
+        AUTO_BUF struct buf why = BUF_INIT;
+        member_put_obstacle(m, &why);
+        return error_set(err, -EBUSY,
+                         "A recovery could make a second leader: %s. If the others have lost "
+                         "their disks, stop them first",
+                         why.data);
+    }
+    if (is_shut_out(m, &status, MEMBER_AWAITED))
+        return error_set(err, -EBUSY,
+                         "This member still looks for the others. Try again in some seconds");
     int r = group_recover(m->group, clock_now(), err);
     if (r == 0)
         log_warning("Founding a new group from this member's state, as an operator has asked");

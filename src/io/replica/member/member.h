@@ -50,5 +50,5 @@ void member_watch(struct member *member, void (*on_change)(void *ctx), void *ctx
 // See group_change. Only for the leader.
 void member_change(struct member *member, const char *added, const char *removed,
                    group_done_fn *done, void *ctx);
-// See group_recover.
+// See group_recover. Also -EBUSY while a majority runs that this member does not hear.
 int member_recover(struct member *member, struct error *err);

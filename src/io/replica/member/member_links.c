@@ -22,6 +22,7 @@
 #define SILENCE_NS (4 * NS_PER_S)
 #define PAUSE_MIN_NS (50 * NS_PER_MS) // before the next try; it doubles
 #define PAUSE_MAX_NS (500 * NS_PER_MS)
+#define VERDICT_NS (2 * NS_PER_S) // a member that runs has refused a link by then
 #define UNUSED_NS (30 * NS_PER_S) // a member that got no message for so long is forgotten
 
 enum {
@@ -52,7 +53,9 @@ struct peer {
     int64_t pause_ns;
     int64_t used_at;
     int64_t asked_at; // the first message since the last receipt, on the listening clock; 0: none
+    int64_t connected_at; // when the last try began
     bool is_open;
+    bool refuses; // the last try has failed at the password or at TLS
     char *problem;
 };
 
@@ -95,6 +98,7 @@ static void on_open(void *ctx, struct link *link)
     (void)link;
     struct peer *peer = ctx;
     peer->is_open = true;
+    peer->refuses = false;
     peer->asked_at = 0;
 }
 
@@ -115,11 +119,13 @@ static void on_receipt(void *ctx, struct link *link, uint32_t channel, const voi
 
 static void on_peer_closed(void *ctx, struct link *link, const struct error *err)
 {
+    struct peer *peer = ctx;
     int status = link_refusal(link);
-    peer_fail(ctx, status == 401   ? "it needs another --group_credential than this member has"
-                   : status == 404 ? "it does not run as a member of a group"
-                   : status == 426 ? "it speaks TLS only (--ssl_enabled)"
-                                   : err->text);
+    peer->refuses = status == 401 || status == 426 || err->code == -EPROTO;
+    peer_fail(peer, status == 401   ? "it needs another --group_credential than this member has"
+                    : status == 404 ? "it does not run as a member of a group"
+                    : status == 426 ? "it speaks TLS only (--ssl_enabled)"
+                                    : err->text);
 }
 
 static void peer_connect(struct peer *peer)
@@ -127,6 +133,7 @@ static void peer_connect(struct peer *peer)
     static const struct link_callbacks callbacks = {on_open, on_receipt, on_peer_closed};
     struct member_links *links = peer->links;
     peer->link = link_connect(links->env, peer->name.host, peer->name.port, &callbacks, peer);
+    peer->connected_at = env_now(links->env).mono;
     link_make_vital(peer->link, MEMBER_LINK_PATH, 0);
     if (links->is_plain)
         link_speak_plainly(peer->link);
@@ -183,6 +190,22 @@ const char *member_links_problem(const struct member_links *links, const char *n
 {
     const struct peer *peer = map_get(&links->peers, name);
     return peer != NULL ? peer->problem : NULL;
+}
+
+enum member_presence member_links_presence(const struct member_links *links, const char *name)
+{
+    const struct peer *peer = map_get(&links->peers, name);
+    struct instant now = env_now(links->env);
+    if (peer == NULL)
+        return MEMBER_ABSENT;
+    if (peer->refuses)
+        return MEMBER_PRESENT;
+    if (peer->is_open) {
+        bool is_late = peer->asked_at != 0 && time_listened(now) - peer->asked_at > 2 * RECEIPT_NS;
+        return is_late ? MEMBER_ABSENT : MEMBER_PRESENT;
+    }
+    bool is_first_try = peer->problem == NULL && now.mono - peer->connected_at < VERDICT_NS;
+    return is_first_try ? MEMBER_AWAITED : MEMBER_ABSENT;
 }
 
 uint64_t member_links_dropped(const struct member_links *links)

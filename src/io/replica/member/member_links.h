@@ -42,5 +42,12 @@ void member_links_accept(struct member_links *links, struct http_request *r);
 
 // Why the last link to that member has failed. NULL: it works, or was never needed.
 const char *member_links_problem(const struct member_links *links, const char *name);
+// What the link shows of a member, whether its own messages arrive or not.
+enum member_presence {
+    MEMBER_ABSENT,
+    MEMBER_AWAITED, // the first try has just begun
+    MEMBER_PRESENT, // it takes our messages, or refuses our password or our TLS
+};
+enum member_presence member_links_presence(const struct member_links *links, const char *name);
 // How many messages were dropped because their link was down or full.
 uint64_t member_links_dropped(const struct member_links *links);
