@@ -102,6 +102,45 @@ def test_events_are_sent(marathon):
             assert "/last" not in one.apps()
 
 
+@pytest.mark.parametrize("revoked", ["", "ann !\n"], ids=["gone", "disabled"])
+def test_nothing_is_sent_while_the_maker_has_no_login(cluster, master, tmp_path, revoked):
+    users = tmp_path / "users"
+    users.write_text("ann pw\nbob pw\n")
+
+    def set_users(text):
+        count = marathon.read_log().count("Read the credentials anew")
+        users.write_text(text + "bob pw\n")
+        marathon.process.send_signal(signal.SIGHUP)
+        wait_for(lambda: marathon.read_log().count("Read the credentials anew") > count)
+
+    with Subscriber() as anns, Subscriber() as unowned:
+        marathon = Marathon(cluster, master, http_users=users, http_endpoints=unowned.url)
+        marathon.login = "ann:pw"
+        marathon.start()
+        for one in anns, unowned:
+            assert ask(marathon, "POST", one.url).status == 200
+        marathon.login = "bob:pw"
+        set_users(revoked)
+        make_apps(marathon, ["/a", "/b"])
+        wait_for(lambda: unowned.apps() == ["/a", "/b"])
+        assert anns.apps() == []
+        assert marathon.read_log().count("while the login of its maker 'ann' is gone or disabled") == 1
+        marathon.kill()
+        marathon.start()
+        make_apps(marathon, ["/c"])
+        assert sorted(urls(marathon)) == sorted([anns.url, unowned.url])
+
+        set_users("ann other\n")
+        make_apps(marathon, ["/d"])
+        wait_for(lambda: "/d" in anns.apps())
+        set_users(revoked)
+        make_apps(marathon, ["/e"])
+        assert ask(marathon, "POST", anns.url).status == 200  # bob takes it over
+        make_apps(marathon, ["/f"])
+        wait_for(lambda: "/f" in anns.apps())
+        assert anns.apps() == ["/d", "/f"]
+
+
 def test_who_does_not_answer(marathon):
     """It holds up nobody, and is dropped; one that refuses, likewise."""
     marathon.start()

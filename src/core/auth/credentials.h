@@ -25,6 +25,12 @@ int credentials_parse(struct arena *arena, const char *text, struct credential *
 int credential_parse(struct arena *arena, const char *text, struct credential *ret_credential,
                      struct error *err);
 
+// Whether a hashed secret has the mark of a disabled login, as in /etc/shadow.
+static inline bool credential_is_disabled(const char *hash)
+{
+    return hash[0] == '!' || hash[0] == '*';
+}
+
 // Parses the value of an "Authorization: Basic ..." header into the arena. Returns false for
 // anything else.
 bool credential_from_header(struct arena *arena, const char *value,

@@ -131,12 +131,14 @@ int marathon_begin_names(struct marathon *m, const char *domain, const char *fra
                          uint32_t ttl, struct error *err);
 
 // ---- subscribers to events ----
-// The map's keys are the URLs. They stay valid until a subscriber is added or removed.
+// The map's keys are the URLs. A value is the name of the subscription's maker, or "". Both stay
+// valid until a subscription changes.
 struct map;
 const struct map *marathon_subscribers(const struct marathon *m);
-// Subscribing twice is harmless. Returns -EINVAL if the URL is too long, and -ENOSPC if there are
-// too many.
-int marathon_subscribe(struct marathon *m, const char *url, struct instant now, struct error *err);
+// `maker` is a user's name, or NULL. Subscribing again replaces the maker, if there is one. Returns
+// -EINVAL if the URL is too long, and -ENOSPC if there are too many.
+int marathon_subscribe(struct marathon *m, const char *url, const char *maker, struct instant now,
+                       struct error *err);
 void marathon_unsubscribe(struct marathon *m, const char *url, struct instant now);
 
 // ---- time ----

@@ -2,10 +2,12 @@
 //
 // POSTs events to the subscribed URLs, in order and one at a time for each URL. An event that gets
 // no response is retried with a growing back-off; a refused one is not. A subscriber that fails for
-// too long is dropped. Each subscriber's queue is bounded, and drops its oldest events.
+// too long is dropped. Each subscriber's queue is bounded, and drops its oldest events. A
+// subscriber gets nothing while the login of its maker is gone or disabled.
 
 #include <string.h>
 
+#include "auth/credentials.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "marathond/asker.h"
@@ -33,6 +35,7 @@ struct subscriber {
     struct list events; // struct waiting_event
     size_t count, size; // of `events`
     bool is_full;       // the overflow has been logged
+    bool is_barred;     // its maker has no login, which has been logged
     uint64_t lost;      // events dropped since the last success
     const struct question *sent;
     uint64_t failures;     // since the last success
@@ -81,14 +84,44 @@ static void add_event(struct subscriber *s, struct buf json, bool is_first)
 
 static void on_answer(void *ctx, struct question *q);
 
+// `maker` is "" for a subscription without one. Without logins, everybody may read the events.
+static bool has_login(const struct marathon_server *server, const char *maker)
+{
+    bool is_hashed;
+    if (maker[0] == '\0' || !api_router_is_closed(server->router, API_REALM_READONLY))
+        return true;
+    const char *secret = api_router_secret(server->router, maker, &is_hashed);
+    return secret != NULL && !(is_hashed && credential_is_disabled(secret));
+}
+
+// Drops the waiting events if the maker has no login. Failures from before do not count later.
+static void check_maker(struct subscriber *s, const char *maker)
+{
+    bool was_barred = s->is_barred;
+    s->is_barred = !has_login(s->server, maker);
+    if (was_barred && !s->is_barred)
+        log_info("Events are sent to %s again: its maker has a login", s->shown);
+    if (!s->is_barred)
+        return;
+    if (!was_barred)
+        log_warning("No events are sent to %s while the login of its maker '%s' is gone or "
+                    "disabled. Another user can subscribe it again, or delete it",
+                    s->shown, maker);
+    LIST_FOREACH (&s->events, struct waiting_event, link, e)
+        free_event(s, e);
+    s->failures = 0;
+}
+
 // May free the subscriber.
 static void send_next(struct subscriber *s)
 {
     struct marathon_server *server = s->server;
-    if (!map_has(marathon_subscribers(server->core), s->url)) {
+    const char *maker = map_get(marathon_subscribers(server->core), s->url);
+    if (maker == NULL) {
         free_subscriber(s); // it has unsubscribed
         return;
     }
+    check_maker(s, maker);
     if (s->sent != NULL || list_is_empty(&s->events) || timer_is_set(&s->pause))
         return;
     if (server->caller == NULL)
@@ -217,7 +250,7 @@ void callbacks_add_endpoints(struct marathon_server *server)
     struct error err;
     for (char *rest = NULL, *url = strtok_r(list, ", ", &rest); url != NULL;
          url = strtok_r(NULL, ", ", &rest))
-        if (marathon_subscribe(server->core, url, env_now(server->env), &err) < 0)
+        if (marathon_subscribe(server->core, url, NULL, env_now(server->env), &err) < 0)
             log_warning("--http_endpoints: %s", err.text);
 }
 

@@ -39,6 +39,8 @@ void apps_free(struct marathon *m)
     map_free(&m->apps->groups);
     map_free(&m->apps->enforcing);
     map_free(&m->apps->deployments);
+    MAP_FOREACH (&m->apps->subscribers, entry)
+        mem_free(entry->value);
     map_free(&m->apps->subscribers);
 }
 

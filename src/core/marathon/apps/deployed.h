@@ -16,7 +16,7 @@ struct apps {
     struct map enforcing;   // see struct definition_rules
     struct map deployments; // id -> struct deployment
     struct list moved;      // deployments to advance, once for all their apps
-    struct map subscribers; // URL -> any value: events are sent there
+    struct map subscribers; // URL that gets events -> its maker's name, or ""
 };
 
 struct deployed {

@@ -2,6 +2,9 @@
 //
 // /v2/eventSubscriptions: the URLs that events are POSTed to. The core stores them, and the shell
 // sends the events.
+//
+// The stored value is a list of the URLs. After them comes {"url":…,"maker":…} for each URL that a
+// user has subscribed. Earlier releases skip those objects.
 
 #include <errno.h>
 #include <string.h>
@@ -17,12 +20,15 @@ const struct map *marathon_subscribers(const struct marathon *m)
     return &m->apps->subscribers;
 }
 
-static void put_all(const struct marathon *m, struct json_writer *w)
+static void put_urls(const struct marathon *m, struct json_writer *w)
 {
-    json_array_open(w);
     MAP_FOREACH (&m->apps->subscribers, entry)
         json_string(w, entry->key);
-    json_array_close(w);
+}
+
+static void set_maker(struct marathon *m, const char *url, const char *maker)
+{
+    mem_free(map_put(&m->apps->subscribers, url, mem_strdup(maker)));
 }
 
 static char *write_subscribers(const struct marathon *m, const char *id)
@@ -33,7 +39,18 @@ static char *write_subscribers(const struct marathon *m, const char *id)
     if (m->apps->subscribers.count == 0)
         return NULL;
     json_begin(&w, &text);
-    put_all(m, &w);
+    json_array_open(&w);
+    put_urls(m, &w);
+    MAP_FOREACH (&m->apps->subscribers, entry) {
+        const char *maker = entry->value;
+        if (maker[0] == '\0')
+            continue;
+        json_object_open(&w);
+        JSON_KEY_STRING(&w, "url", entry->key);
+        JSON_KEY_STRING(&w, "maker", maker);
+        json_object_close(&w);
+    }
+    json_array_close(&w);
     return buf_take(&text);
 }
 
@@ -41,9 +58,12 @@ static int read_subscribers(struct marathon *m, const struct stored_record *reco
                             struct error *err)
 {
     (void)err;
-    JSON_TREE_FOREACH (record->json, one)
+    JSON_TREE_FOREACH (record->json, one) {
         if (one->type == JSON_TREE_TEXT)
-            map_put(&m->apps->subscribers, one->text, m);
+            set_maker(m, one->text, "");
+        else if (map_has(&m->apps->subscribers, json_tree_text(one, "url")))
+            set_maker(m, json_tree_text(one, "url"), json_tree_text(one, "maker"));
+    }
     return 0;
 }
 
@@ -54,18 +74,22 @@ const struct stored_kind stored_subscribers = {
     .read = read_subscribers,
 };
 
-int marathon_subscribe(struct marathon *m, const char *url, struct instant now, struct error *err)
+int marathon_subscribe(struct marathon *m, const char *url, const char *maker, struct instant now,
+                       struct error *err)
 {
+    const char *former = map_get(&m->apps->subscribers, url);
     m->now = now;
-    if (map_has(&m->apps->subscribers, url))
+    if (maker == NULL)
+        maker = "";
+    if (former != NULL && (former[0] == '\0' || strcmp(former, maker) == 0))
         return 0;
     if (strlen(url) > URL_SIZE_MAX)
         return error_set(err, -EINVAL, "'callbackUrl' has more than %d characters", URL_SIZE_MAX);
-    if (m->apps->subscribers.count >= SUBSCRIBERS_MAX)
+    if (former == NULL && m->apps->subscribers.count >= SUBSCRIBERS_MAX)
         return error_set(err, -ENOSPC,
                          "Events are sent to %d URLs already, which is the most: end one first",
                          SUBSCRIBERS_MAX);
-    map_put(&m->apps->subscribers, url, m);
+    set_maker(m, url, maker);
     marathon_keep(m, &stored_subscribers, "");
     return 0;
 }
@@ -73,7 +97,8 @@ int marathon_subscribe(struct marathon *m, const char *url, struct instant now, 
 void marathon_unsubscribe(struct marathon *m, const char *url, struct instant now)
 {
     m->now = now;
-    if (map_remove(&m->apps->subscribers, url) != NULL)
+    AUTO_FREE char *maker = map_remove(&m->apps->subscribers, url);
+    if (maker != NULL)
         marathon_keep(m, &stored_subscribers, "");
 }
 
@@ -113,14 +138,16 @@ void rest_subscribers(struct rest_call *c)
     } else if (rest_is_get(c)) {
         rest_open_object(c, &w);
         JSON_KEY(&w, "callbackUrls");
-        put_all(m, &w);
+        json_array_open(&w);
+        put_urls(m, &w);
+        json_array_close(&w);
         json_object_close(&w);
     } else if (!is_post && !rest_is(c, "DELETE")) {
         rest_refuse_method(c, "GET, POST, DELETE");
     } else if (url == NULL || url[0] == '\0') {
         marathon_answer_error(c->answer, 422, "The query has no 'callbackUrl', as in %s",
                               "/v2/eventSubscriptions?callbackUrl=http://host:port/path");
-    } else if (is_post && marathon_subscribe(m, url, m->now, &err) < 0) {
+    } else if (is_post && marathon_subscribe(m, url, c->request->login, m->now, &err) < 0) {
         marathon_answer_error(c->answer, 422, "%s", err.text);
     } else {
         if (!is_post)
