@@ -191,6 +191,20 @@ void marathon_take_event(struct marathon *m, const Mesos__V1__Scheduler__Event *
     }
 }
 
+void marathon_repeat_demand(struct marathon *m)
+{
+    queue_note_unsuppressed(m);
+    queue_want_offers(m);
+    queue_wake(m);
+}
+
+void marathon_repeat_reconciliation(struct marathon *m, struct instant now)
+{
+    m->now = now;
+    if (m->is_subscribed)
+        status_reconcile(m);
+}
+
 void marathon_disconnected(struct marathon *m, struct instant now)
 {
     m->now = now;

@@ -112,6 +112,9 @@ void marathon_ask_too(const struct marathon *m, struct room *room);
 // Takes the result of `look`, or NULL if that failed. Modifies `room`, but the caller still owns
 // it. Returns how many instances were told to make room.
 size_t marathon_take_room(struct marathon *m, struct room *room, struct instant now);
+// After the master has refused a call: the next step sends REVIVE or SUPPRESS, whichever is right.
+void marathon_repeat_demand(struct marathon *m);
+void marathon_repeat_reconciliation(struct marathon *m, struct instant now);
 // Call when the master has removed the framework and its tasks. The next subscription gets a new
 // id.
 void marathon_forget_framework(struct marathon *m, struct instant now);

@@ -13,6 +13,9 @@
 #include "model/contact.h"
 #include "wire/wire.h"
 
+#define REPEAT_MIN_NS NS_PER_S // before refused calls are repeated; it doubles
+#define REPEAT_MAX_NS (30 * NS_PER_S)
+
 static void on_event(void *ctx, const Mesos__V1__Scheduler__Event *event)
 {
     struct marathon_server *server = ctx;
@@ -130,6 +133,36 @@ static void on_refused(void *ctx, const struct error *why)
     server_touch(server);
 }
 
+// The calls are made anew from the present state, because later ones may have overtaken them.
+static void on_repeat_due(struct timer *timer, struct instant now)
+{
+    struct marathon_server *server = CONTAINER_OF(timer, struct marathon_server, repeat.timer);
+    server->repeat.done_at = now.mono;
+    if (server->repeat.has_update)
+        subscribe_with_roles(server, true);
+    if (server->repeat.has_reconcile)
+        marathon_repeat_reconciliation(server->core, now);
+    if (server->repeat.has_teardown)
+        predecessor_repeat_teardown(server);
+    server->repeat.has_update = server->repeat.has_reconcile = server->repeat.has_teardown = false;
+    // Also after an update, which lifts the suppression.
+    marathon_repeat_demand(server->core);
+    server_touch(server);
+}
+
+static void repeat_later(struct marathon_server *server)
+{
+    struct repeat *r = &server->repeat;
+    if (timer_is_set(&r->timer))
+        return;
+    if (r->pause_ns == 0 || env_now(server->env).mono - r->done_at > REPEAT_MAX_NS)
+        r->pause_ns = REPEAT_MIN_NS;
+    else
+        r->pause_ns = r->pause_ns < REPEAT_MAX_NS / 2 ? 2 * r->pause_ns : REPEAT_MAX_NS;
+    r->timer.run = on_repeat_due;
+    env_timer_set(server->env, &r->timer, r->pause_ns);
+}
+
 static void on_call_refused(void *ctx, Mesos__V1__Scheduler__Call__Type type, int status,
                             const char *text)
 {
@@ -143,10 +176,33 @@ static void on_call_refused(void *ctx, Mesos__V1__Scheduler__Call__Type type, in
     log_warning("The master refused a call %s (%d): %s",
                 wire_enum_name(&mesos__v1__scheduler__call__type__descriptor, (int)type), status,
                 text);
-    // The call's offers are unanswered, and its tasks unknown. A new subscription settles both.
-    if (type == MESOS__V1__SCHEDULER__CALL__TYPE__ACCEPT ||
-        type == MESOS__V1__SCHEDULER__CALL__TYPE__DECLINE)
+    switch (type) {
+    case MESOS__V1__SCHEDULER__CALL__TYPE__ACCEPT:
+    case MESOS__V1__SCHEDULER__CALL__TYPE__DECLINE:
+        // The call's offers are unanswered, and its tasks unknown. A new subscription settles both.
         scheduler_reconnect(server->scheduler);
+        break;
+    case MESOS__V1__SCHEDULER__CALL__TYPE__UPDATE_FRAMEWORK:
+        server->repeat.has_update = true;
+        repeat_later(server);
+        break;
+    case MESOS__V1__SCHEDULER__CALL__TYPE__RECONCILE:
+        server->repeat.has_reconcile = true;
+        repeat_later(server);
+        break;
+    case MESOS__V1__SCHEDULER__CALL__TYPE__REVIVE:
+    case MESOS__V1__SCHEDULER__CALL__TYPE__SUPPRESS:
+        repeat_later(server);
+        break;
+    case MESOS__V1__SCHEDULER__CALL__TYPE__TEARDOWN:
+        server->repeat.has_teardown = true;
+        repeat_later(server);
+        break;
+    default:
+        // The core repeats a kill and an order to start, and the agent an update that was not
+        // acknowledged. A user's signal is lost.
+        break;
+    }
 }
 
 static void add_label(Mesos__V1__Labels *labels, const char *key, char *value, struct arena *arena)

@@ -21,6 +21,14 @@
 
 enum { HOST_SIZE = 256 };
 
+// What waits to be sent again, after the master has refused it.
+struct repeat {
+    struct timer timer;
+    int64_t pause_ns; // the last one; 0: there was none
+    int64_t done_at;  // monotonic
+    bool has_update, has_reconcile, has_teardown;
+};
+
 struct marathon_server {
     uint32_t magic;
     struct env *env;
@@ -59,6 +67,7 @@ struct marathon_server {
     struct name_server *names;      // NULL: DNS is off
     bool is_blind;                  // that query fails, which has been logged
     struct map refused_roles;       // roles that the current master refuses to this framework
+    struct repeat repeat;           // calls that the master has refused
     bool leads, recovered;
     bool is_lost;           // the master is unreachable, which has been logged
     bool is_displaced;      // another service has our framework id
@@ -145,6 +154,7 @@ void predecessor_begin(struct marathon_server *server); // call if the state has
 void predecessor_ask(struct marathon_server *server);   // call after each subscription
 // Call when the master has removed the framework. Returns false if there is none to take over.
 bool predecessor_take_over(struct marathon_server *server);
+void predecessor_repeat_teardown(struct marathon_server *server); // if the master has refused it
 void predecessor_free(struct marathon_server *server);
 
 // ---- packages.c ----

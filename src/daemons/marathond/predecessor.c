@@ -208,6 +208,12 @@ void predecessor_ask(struct marathon_server *server)
     ask(s);
 }
 
+void predecessor_repeat_teardown(struct marathon_server *server)
+{
+    if (server->search != NULL && server->search->found != NULL)
+        tear_down(server->search);
+}
+
 bool predecessor_take_over(struct marathon_server *server)
 {
     const char *id = server->search != NULL ? server->search->found : NULL;

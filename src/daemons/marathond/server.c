@@ -575,6 +575,7 @@ struct marathon_server *marathon_server_free(struct marathon_server *server)
     env_timer_cancel(server->env, &server->late);
     env_timer_cancel(server->env, &server->abdicate);
     env_timer_cancel(server->env, &server->logging);
+    env_timer_cancel(server->env, &server->repeat.timer);
     env_hook_cancel(&server->turn);
     // Pending batches will never be durable. Their clients get 503.
     LIST_FOREACH (&server->batches, struct batch, link, batch) {
