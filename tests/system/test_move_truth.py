@@ -63,6 +63,12 @@ def test_a_leader_names_the_rule_that_is_missing(cluster):
     cli.Cli(cluster, cluster.start_master(acls=strict("view_flags"))).fails("move", cli.DENIED, rule("view_flags"))
 
 
+def test_a_missing_login_is_explained(cluster, tmp_path):
+    (tmp_path / "logins").write_text("ann pw\n")
+    master = cluster.start_master(credentials=tmp_path / "logins", authenticate_http_readonly=True, login="ann:pw")
+    cli.Cli(cluster, master.address).fails("move", cli.DENIED, "To log in, set master.principal and master.secret")
+
+
 def test_the_acls_of_mesos_are_judged_before_it_stops(cluster, serve):
     master = serve("master", login="jörg:secret")
     master.set_agents()

@@ -88,6 +88,16 @@ def test_a_daemon_that_waits_for_others_is_ready_and_says_so(cluster, make_manag
     assert third.wait("READY=1") == "READY=1\nSTATUS=Leading, and waiting for a master"
 
 
+def test_an_agent_says_that_its_login_is_refused(cluster, make_manager, tmp_path):
+    (tmp_path / "logins").write_text("agent right\n")
+    (tmp_path / "login").write_text("agent wrong\n")
+    master, manager = cluster.start_master(credentials=tmp_path / "logins", authenticate_agents=True), make_manager()
+    cluster.start_agent(wait=False, environment=manager.variables, credential=tmp_path / "login")
+    manager.wait("STATUS=Refused by the master: it wants another login (--credential)")
+    master.stop()
+    manager.wait("STATUS=Waiting for a master")
+
+
 def test_a_master_that_executes_itself_anew_goes_on_reporting(cluster, make_manager):
     managers = [make_manager() for _ in range(3)]
     group = Masters(cluster, [{"environment": {**manager.variables, "MESETA_LOG_PRIORITIES": "yes"}} for manager in managers])

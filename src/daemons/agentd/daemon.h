@@ -374,6 +374,8 @@ void agent_link_send(struct agent_link *link, const Meseta__Link__ToMaster *mess
 // Sends an encoded message on the connection with that number, or drops it if that one has closed.
 void agent_link_send_bytes(struct agent_link *link, uint64_t connection, const struct buf *message);
 uint64_t agent_link_connection(const struct agent_link *link); // the open one; 0: there is none
+// Why the master has refused the last try, or NULL.
+const char *agent_link_refusal(const struct agent_link *link);
 // Drops the connection and starts again from --master. on_close is called later.
 void agent_link_reconnect(struct agent_link *link);
 // From this call on, the link does not reconnect.

@@ -38,6 +38,7 @@ struct agent_link {
     bool is_open;
     uint64_t connection; // number of the last connection that opened
     bool is_stopping;    // no more tries
+    int refusal;         // the HTTP status that ended the last try; 0: none
     unsigned failures;   // since the last open connection
     struct timer retry;
     struct env_hook dropped; // on_close after agent_link_reconnect
@@ -63,6 +64,7 @@ static void on_open(void *ctx, struct link *link)
     struct agent_link *l = ctx;
     l->is_open = true;
     l->connection++;
+    l->refusal = 0;
     l->failures = 0;
     l->redirects = 0;
     l->delay_ns = RETRY_MIN_NS;
@@ -101,6 +103,8 @@ static void on_close(void *ctx, struct link *link, const struct error *err)
 {
     struct agent_link *l = ctx;
     bool was_open = l->is_open;
+    if (err == NULL || err->code != -EREMCHG)
+        l->refusal = link_refusal(link);
     link_free(link);
     l->link = NULL;
     l->is_open = false;
@@ -255,6 +259,22 @@ void agent_link_send_bytes(struct agent_link *l, uint64_t connection, const stru
 uint64_t agent_link_connection(const struct agent_link *l)
 {
     return l->is_open ? l->connection : 0;
+}
+
+const char *agent_link_refusal(const struct agent_link *l)
+{
+    switch (l->refusal) {
+    case 401:
+        return "it wants another login (--credential)";
+    case 403:
+        return "it forbids this agent (its --acls)";
+    case 404:
+        return "it is no master of Meseta";
+    case 426:
+        return "it speaks TLS only (--ssl_enabled)";
+    default:
+        return NULL;
+    }
 }
 
 void agent_link_stop(struct agent_link *l)

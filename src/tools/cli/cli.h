@@ -209,7 +209,12 @@ typedef bool cli_answer_fn(void *ctx, size_t index, const struct cli_answer *ans
 void cli_http_ask_many(const struct cli_request *requests, size_t count, cli_answer_fn *on_answer,
                        void *ctx);
 // Turns a response's status into an error, or 0 for 200 and 202. The text starts with `who`.
-int cli_http_check(const struct cli_answer *answer, const char *who, struct error *err);
+// After a 401 it ends with `login`, which is one of these.
+#define CLI_MASTER_LOGIN "set master.principal and master.secret with `mesos config KEY VALUE`"
+#define CLI_AGENT_LOGIN "set agent.principal and agent.secret with `mesos config KEY VALUE`"
+#define CLI_SERVICE_LOGIN "set MARATHON_HTTP_CREDENTIALS=user:password"
+int cli_http_check(const struct cli_answer *answer, const char *who, const char *login,
+                   struct error *err);
 
 // ---- masters and agents (cli_master.c) ----
 

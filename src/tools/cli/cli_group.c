@@ -74,7 +74,8 @@ static int ask(struct cli *cli, const struct address *member, const char *target
             return r;
         if (ret_answer->status != 307 || i == REDIRECTS_MAX || ret_answer->location == NULL ||
             address_parse_location(ret_answer->location, &at, NULL) < 0)
-            return cli_http_check(ret_answer, address_text(&at, name), err);
+            return cli_http_check(ret_answer, address_text(&at, name),
+                                  is_service(cli) ? CLI_SERVICE_LOGIN : CLI_MASTER_LOGIN, err);
     }
 }
 

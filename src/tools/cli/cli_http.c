@@ -307,7 +307,8 @@ void cli_http_ask_many(const struct cli_request *requests, size_t count, cli_ans
     curl_multi_cleanup(multi);
 }
 
-int cli_http_check(const struct cli_answer *answer, const char *who, struct error *err)
+int cli_http_check(const struct cli_answer *answer, const char *who, const char *login,
+                   struct error *err)
 {
     int status = answer->status;
     if (status == 200 || status == 202)
@@ -318,7 +319,8 @@ int cli_http_check(const struct cli_answer *answer, const char *who, struct erro
                : status == 404                ? CLI_ERROR_NOT_FOUND
                : status == 503                ? CLI_ERROR_UNREACHABLE
                                               : CLI_ERROR_FAILED;
+    AUTO_FREE char *hint = status == 401 ? mem_printf(". To log in, %s", login) : mem_strdup("");
     if (text[0] == '\0')
-        return error_set(err, code, "%s answers with status %d", who, status);
-    return error_set(err, code, "%s: %s (status %d)", who, text, status);
+        return error_set(err, code, "%s answers with status %d%s", who, status, hint);
+    return error_set(err, code, "%s: %s (status %d)%s", who, text, status, hint);
 }

@@ -433,7 +433,7 @@ static void finish_output(struct io *io, CURLcode code)
         struct cli_answer answer = {.status = status,
                                     .body = io->refusal.size > 0 ? io->refusal.data : "",
                                     .size = io->refusal.size};
-        cli_http_check(&answer, "The agent", &io->err);
+        cli_http_check(&answer, "The agent", CLI_AGENT_LOGIN, &io->err);
     } else if (code != CURLE_OK) {
         cli_curl_error(code, io->output_error, io->options->agent, &io->err);
         cli_wrap(&io->err, CLI_ERROR_UNREACHABLE, "Cannot reach the agent");

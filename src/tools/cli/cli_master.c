@@ -70,7 +70,8 @@ static int ask_at(struct cli *cli, const struct address *address, struct cli_req
         if (r != 0)
             return r;
         if (ret_answer->status == 503) {
-            cli_http_check(ret_answer, arena_printf(cli->arena, "%s:%u", at.host, at.port), err);
+            cli_http_check(ret_answer, arena_printf(cli->arena, "%s:%u", at.host, at.port),
+                           CLI_MASTER_LOGIN, err);
             return 1;
         }
         if (ret_answer->status != 307 && ret_answer->status != 308) {
@@ -145,7 +146,7 @@ int cli_master_ask(struct cli *cli, struct cli_request *request, struct cli_answ
     } else {
         r = ask_around(cli, request, ret_answer, err);
     }
-    return r != 0 ? r : cli_http_check(ret_answer, "The master", err);
+    return r != 0 ? r : cli_http_check(ret_answer, "The master", CLI_MASTER_LOGIN, err);
 }
 
 int cli_master_get(struct cli *cli, const char *target, struct cli_answer *ret_answer,
@@ -201,7 +202,7 @@ int cli_agent_ask(struct cli *cli, struct cli_request *request, struct cli_answe
     request->secret = cli->config.agent_secret;
     int r = cli_http_ask(cli, request, ret_answer, err);
     return r < 0 ? cli_wrap(err, r, "Cannot reach the agent")
-                 : cli_http_check(ret_answer, "The agent", err);
+                 : cli_http_check(ret_answer, "The agent", CLI_AGENT_LOGIN, err);
 }
 
 int cli_agent_call(struct cli *cli, const struct address *address,

@@ -80,7 +80,7 @@ int cli_sandbox_get(struct cli_sandbox *sandbox, const char *endpoint, const cha
     if (!sandbox->is_by_master) {
         r = cli_http_ask(cli, &request, ret_answer, &direct);
         if (r == 0)
-            return cli_http_check(ret_answer, "The agent", err);
+            return cli_http_check(ret_answer, "The agent", CLI_AGENT_LOGIN, err);
         if (ret_answer->has_begun || !goes_by_master(sandbox, r, &direct))
             return error_set(err, r, "%s", direct.text);
     }

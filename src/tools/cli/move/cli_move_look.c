@@ -113,7 +113,7 @@ static int ask_master(struct move *m, const char *name, const char *target,
     if (r == 0)
         r = cli_http_ask(m->cli, &request, &answer, err);
     if (r == 0)
-        r = cli_http_check(&answer, "It", err);
+        r = cli_http_check(&answer, "It", CLI_MASTER_LOGIN, err);
     return r != 0 ? r : read_json(m, &answer, target, ret_json, err);
 }
 
