@@ -193,9 +193,7 @@ void marathon_take_event(struct marathon *m, const Mesos__V1__Scheduler__Event *
 
 void marathon_repeat_demand(struct marathon *m)
 {
-    queue_note_unsuppressed(m);
-    queue_want_offers(m);
-    queue_wake(m);
+    queue_repeat(m);
 }
 
 void marathon_repeat_reconciliation(struct marathon *m, struct instant now)

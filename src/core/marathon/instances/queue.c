@@ -90,6 +90,13 @@ void queue_note_unsuppressed(struct marathon *m)
     m->queue->is_suppressed = false;
 }
 
+void queue_repeat(struct marathon *m)
+{
+    queue_note_unsuppressed(m);
+    queue_want_offers(m);
+    queue_wake(m);
+}
+
 static bool may_use_freed_room(const struct marathon *m)
 {
     OWNERS_FOREACH (m, owner)
