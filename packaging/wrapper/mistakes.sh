@@ -74,7 +74,13 @@ refuse_forgotten_daemon() {
     for lock in "${locks[@]}"; do
         ! is_set "$lock" || return 0
     done
-    "$BASH" "$0" --root="$root" --has-agent-logins $other 2>/dev/null || return 0
+    "$BASH" "$0" --root="$root" --has-agent-logins $other 2>/dev/null
+    case $? in
+    0) ;;
+    3) return 0 ;;
+    *) fail "the settings of mesos-$other cannot be read, and may have a lock that mesos-$role lacks." \
+        "'mesos-init-wrapper $other' says why. Mend them, or remove $mark." ;;
+    esac
     fail "this machine's mesos-$other is set up for logins, but its mesos-$role is not, and would let anybody in." \
         "Give it --${locks[0]}, or switch it off: systemctl disable --now mesos-$role. To start it open, remove $mark."
 }

@@ -9,7 +9,7 @@ reload() { # unit
     before=$(systemctl show --property=StatusText --value "$1")
     kill -HUP "$MAINPID" || exit 1
     # A power cut must not bring a revoked login back. The whole file system may have much else to write.
-    find /etc/mesos /etc/mesos-* \( -type f -o -type d \) -exec sync {} + 2>/dev/null
+    timeout 20 find -L /etc/mesos /etc/mesos-* \( -type f -o -type d \) -exec sync {} + 2>/dev/null
     deadline=$((SECONDS + 60))
     if [ -z "$before" ]; then
         say "this daemon is of an earlier release. Only its log tells whether it has taken the files."

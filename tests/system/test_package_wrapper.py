@@ -568,3 +568,11 @@ def test_a_service_whose_node_another_cluster_may_use(etc, node, own, is_warned)
         etc.write("etc/mesos-marathon/zk", "zk://z:2181/" + own)
     assert "--zk=zk://z:2181/mesos-marathon" in etc.arguments("marathon")
     assert ("If another cluster uses that too" in etc.stderr) == is_warned
+
+
+def test_a_forgotten_agent_beside_a_master_whose_settings_are_broken(etc):
+    install_anew(etc)
+    os.symlink("/missing/credentials", os.path.join(etc.root, "etc/mesos-master/credentials"))
+    process = etc.start("slave")
+    assert "the settings of mesos-master cannot be read" in process.communicate(timeout=20)[1]
+    assert process.returncode == 1 and not os.path.exists(etc.told)
