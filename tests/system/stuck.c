@@ -2,7 +2,8 @@
 //
 // What hangs for as long as the file exists that STUCK_FILE names. As libnss_stuck.so.2: a name
 // service that knows the user "far", who is nobody, and looks for user 54321. By LD_PRELOAD: a disk
-// on which nothing can be removed; nor moved while the file of STUCK_MOVES exists.
+// on which nothing can be removed; nor moved while the file of STUCK_MOVES exists. The
+// environments of processes cannot be read while the file of STUCK_ENVIRONMENTS exists.
 
 #define _GNU_SOURCE
 #include <errno.h>
@@ -10,6 +11,7 @@
 #include <grp.h>
 #include <nss.h>
 #include <pwd.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -80,4 +82,16 @@ int rename(const char *from, const char *to)
 {
     wait_here("STUCK_MOVES");
     return (int)syscall(SYS_renameat2, AT_FDCWD, from, AT_FDCWD, to, 0);
+}
+
+int open64(const char *path, int flags, ...)
+{
+    va_list rest;
+    va_start(rest, flags);
+    unsigned mode =
+        (flags & O_CREAT) || (flags & O_TMPFILE) == O_TMPFILE ? va_arg(rest, unsigned) : 0;
+    va_end(rest);
+    if (strncmp(path, "/proc/", 6) == 0 && strstr(path, "/environ") != NULL)
+        wait_here("STUCK_ENVIRONMENTS");
+    return (int)syscall(SYS_openat, AT_FDCWD, path, flags, mode);
 }

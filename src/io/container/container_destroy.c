@@ -118,14 +118,15 @@ void container_on_exit(void *ctx, pid_t pid, int status)
 // ---- the take-down ----
 
 // Returns 0 if nothing is left but the unreaped first process, 1 to be called again later,
-// CGROUP_MORE to be called again at once, or an error.
-static int take_down(struct container *container, struct error *err)
+// CGROUP_MORE to be called again at once, or an error. Without `has_loop` it may block.
+static int take_down(struct container *container, bool has_loop, struct error *err)
 {
     int code = 0;
     if (container->cgroup != NULL)
         code = cgroup_take_down(container->cgroup, err);
     else if (container->session != NULL && !container->is_swept)
-        code = session_take_down(container->session, err);
+        code = has_loop ? session_take_down_step(container->session, container->owner->env, err)
+                        : session_take_down(container->session, err);
     if (code == 0) {
         container_unwatch(container, &container->oom);
         container->cgroup = cgroup_free(container->cgroup);
@@ -178,7 +179,7 @@ static void on_step(struct timer *timer, struct instant now)
         container_begin_destroy(child);
     int code = ISOLATE(container, clean, &err);
     if (code == 0)
-        code = list_is_empty(&container->children) ? take_down(container, &err) : 1;
+        code = list_is_empty(&container->children) ? take_down(container, true, &err) : 1;
     if (code == 0 && container->child != NULL)
         (void)kill(container->pid, SIGKILL);
     else if (code == 0)
@@ -207,7 +208,7 @@ static void on_step(struct timer *timer, struct instant now)
 bool container_take_down_now(struct container *container)
 {
     end_helper(container);
-    if (ISOLATE(container, clean, NULL) != 0 || take_down(container, NULL) != 0)
+    if (ISOLATE(container, clean, NULL) != 0 || take_down(container, false, NULL) != 0)
         return false;
     if (container->child != NULL)
         (void)kill(container->pid, SIGKILL);

@@ -15,6 +15,7 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "container/process.h"
+#include "env/env.h"
 
 enum {
     STOP_ROUNDS_MAX = 16,
@@ -56,11 +57,35 @@ struct session {
     struct process *processes; // the last scan
     size_t process_count;
     struct session_usage usage; // the last measurement
+    struct search *search;      // the one that is under way, or NULL
+    struct search *searched;    // the last one that has ended, or NULL
 };
+
+// Finds the processes whose environments name the container. It runs on a thread, because reading
+// an environment waits for as long as that process is stuck in the kernel with its memory locked.
+struct search {
+    struct env_work work;
+    struct session *owner;
+    struct session *copy; // the thread's own; its processes are the result
+    bool is_last;         // no member was alive when it began
+    bool has_found;
+    struct error err; // the code is 0 if it has seen all processes
+};
+
+static void search_free(struct env_work *work)
+{
+    struct search *search = CONTAINER_OF(work, struct search, work);
+    session_free(search->copy);
+    mem_free(search);
+}
 
 struct session *session_free(struct session *session)
 {
     if (session != NULL) {
+        if (session->search != NULL)
+            env_work_forget(&session->search->work);
+        if (session->searched != NULL)
+            search_free(&session->searched->work);
         mem_free(session->mark);
         mem_free(session->inner_mark);
         mem_free(session->known);
@@ -174,6 +199,25 @@ static void find_named(struct session *session)
         // Nested containers count too: without their run files nothing else finds them.
         process->named = process_has_variable(process->pid, session->mark, false) ||
                          process_has_variable(process->pid, session->inner_mark, true);
+    }
+}
+
+static int compare_pids(const void *a, const void *b)
+{
+    return ((const struct process *)a)->pid - ((const struct process *)b)->pid;
+}
+
+// Like find_named, but by the result of the last search.
+static void recall_named(struct session *session)
+{
+    if (session->searched == NULL || !session->searched->has_found)
+        return;
+    const struct session *seen = session->searched->copy;
+    for (size_t i = 0; i < session->process_count; i++) {
+        struct process *process = &session->processes[i];
+        const struct process *same =
+            bsearch(process, seen->processes, seen->process_count, sizeof(*same), compare_pids);
+        process->named = same != NULL && same->named && same->start_ticks == process->start_ticks;
     }
 }
 
@@ -305,25 +349,29 @@ static void signal_members(const struct session *session, int signal)
 }
 
 // Counts the living members. A result of 0 is checked twice, because pids may have wrapped around.
-static int count_living(struct session *session, size_t *ret_alive, struct error *err)
+static int count_living(struct session *session, bool may_wait, size_t *ret_alive,
+                        struct error *err)
 {
     *ret_alive = 0;
     for (int look = 0; look < 2 && *ret_alive == 0; look++) {
         int code = scan(session, err);
         if (code < 0)
             return code;
-        find_named(session);
+        if (may_wait)
+            find_named(session);
+        else
+            recall_named(session);
         *ret_alive = mark_members(session);
     }
     return 0;
 }
 
-int session_take_down(struct session *session, struct error *err)
+static int take_down(struct session *session, bool may_wait, struct error *err)
 {
     size_t before = 0;
     for (int round = 0; round < STOP_ROUNDS_MAX; round++) {
         size_t alive;
-        int code = count_living(session, &alive, err);
+        int code = count_living(session, may_wait, &alive, err);
         if (code < 0)
             return code;
         if (alive == 0)
@@ -335,6 +383,66 @@ int session_take_down(struct session *session, struct error *err)
         before = alive;
     }
     signal_members(session, SIGKILL);
+    return 1;
+}
+
+int session_take_down(struct session *session, struct error *err)
+{
+    return take_down(session, true, err);
+}
+
+// ---- the take-down on a loop ----
+
+// Stops what it finds at once, so that it is still there when the loop looks.
+static void search_on_thread(struct env_work *work)
+{
+    struct search *search = CONTAINER_OF(work, struct search, work);
+    struct session *copy = search->copy;
+    for (int look = 0; look < 2 && !search->has_found && scan(copy, &search->err) == 0; look++) {
+        find_named(copy);
+        for (size_t i = 0; i < copy->process_count; i++) {
+            if (!copy->processes[i].named)
+                continue;
+            (void)kill(copy->processes[i].pid, SIGSTOP);
+            search->has_found = true;
+        }
+    }
+}
+
+static void on_searched(struct env_work *work)
+{
+    struct session *session = CONTAINER_OF(work, struct search, work)->owner;
+    if (session->searched != NULL)
+        search_free(&session->searched->work);
+    session->searched = TAKE_PTR(session->search);
+}
+
+static void begin_search(struct session *session, struct env *env, bool is_last)
+{
+    struct search *search = session->search = mem_alloc(sizeof(*search));
+    *search = (struct search){
+        .work = {.run = search_on_thread, .done = on_searched, .drop = search_free},
+        .owner = session,
+        .copy = session_new(0, session->mark + strlen(SANDBOX_NAME)),
+        .is_last = is_last,
+    };
+    search->copy->start_ticks = session->start_ticks;
+    // That pool is idle here: its other work needs cgroups.
+    env_work_start(env, ENV_POOL_PORTS, &search->work);
+}
+
+int session_take_down_step(struct session *session, struct env *env, struct error *err)
+{
+    const struct search *ended = session->searched;
+    if (session->search != NULL && session->search->is_last)
+        return 1;
+    if (ended != NULL && ended->is_last && !ended->has_found && ended->err.code == 0)
+        return 0;
+    int code = take_down(session, false, err);
+    if (code < 0 || session->mark == NULL)
+        return code;
+    if (session->search == NULL && !does_leader_live(session))
+        begin_search(session, env, code == 0);
     return 1;
 }
 
@@ -369,11 +477,6 @@ struct session_usage session_ask_usage(const struct session *session)
     return (struct session_usage){.leader = session->leader,
                                   .leader_gone = session->leader_gone,
                                   .start_ticks = session->start_ticks};
-}
-
-static int compare_pids(const void *a, const void *b)
-{
-    return ((const struct process *)a)->pid - ((const struct process *)b)->pid;
 }
 
 static int compare_leaders(const void *a, const void *b)

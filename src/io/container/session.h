@@ -15,6 +15,7 @@
 #include "base/error.h"
 #include "proto/mesos.pb-c.h"
 
+struct env;
 struct session;
 
 // `leader` is the living supervisor, a subreaper, or 0 if it has ended. `sandbox` must be unique to
@@ -25,8 +26,10 @@ struct session *session_free(struct session *session); // NULL is fine; returns 
 void session_leader_gone(struct session *session);
 
 // Stops all members until no new ones appear, then kills them. 0: no process is left. 1: call it
-// again a little later.
+// again a little later. It reads other processes' environments, which may block.
 int session_take_down(struct session *session, struct error *err);
+// The same for a running loop: a thread reads the environments.
+int session_take_down_step(struct session *session, struct env *env, struct error *err);
 
 // Adds a process's CPU time if `cpu`, and its resident memory if `memory`.
 void session_add_usage(pid_t pid, bool cpu, bool memory, Mesos__V1__ResourceStatistics *statistics);
