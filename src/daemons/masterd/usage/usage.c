@@ -183,14 +183,16 @@ static void on_peer_end(void *ctx, const struct error *err)
     struct error own;
     if (peer->is_done)
         return;
-    buf_puts(&peer->answer.body, "");
+    const struct buf *body = &peer->answer.body;
+    const char *text = body->size > 0 ? body->data : "";
     if (err != NULL)
         miss(peer, err->text);
     else if (peer->answer.status != 200)
-        miss(peer,
-             arena_printf(arena, "status %d %s", peer->answer.status, peer->answer.body.data));
-    else if (wire_json_decode(&meseta__usage__report__descriptor, arena, peer->answer.body.data,
-                              peer->answer.body.size, &part, &own) < 0)
+        miss(peer, arena_printf(arena, "status %d %s", peer->answer.status, text));
+    else if (body->overflow)
+        miss(peer, "its answer is too long");
+    else if (wire_json_decode(&meseta__usage__report__descriptor, arena, text, body->size, &part,
+                              &own) < 0)
         miss(peer, own.text);
     else
         add_part(peer->report, (const void *)part);
