@@ -203,6 +203,9 @@ static void pass_on(struct marathon *m, const struct job *job, struct job *child
             WIRE_PUSH(definition, dependencies, one);
     if (definition->n_dependencies == 0)
         WIRE_SHARE(definition, schedules, parent, schedules);
+    // Neither a child that is switched off nor a schedule that is used up may start a run.
+    if (definition->n_schedules > 0 && (definition->disabled || job->left == 0))
+        WIRE_SET(definition->schedules[0], enabled, false);
     if (job_definition_normalize(m, &p, definition))
         job_define(m, definition);
 }
