@@ -307,6 +307,19 @@ def test_a_file_that_the_group_does_not_take_is_named(cluster):
 
 
 @needs_zookeeper
+def test_one_start_without_zookeeper_does_not_hide_its_registry(cluster, ensemble):
+    url = ensemble.url("/forgotten")
+    master = cluster.start_master(registry="replicated_log", zk=url, quorum=1)
+    read_weights(master)
+    master.stop()
+    master.flags = {**master.flags, "zk": None}
+    master.restart()
+    assert "was last kept in ZooKeeper, and without --zk" in master.read_log()
+    master.stop()
+    refuses(master, "Delete the one that does not count", zk=url, masters=master.address)
+
+
+@needs_zookeeper
 def test_masters_leave_zookeeper_and_return(cluster, ensemble):
     url = ensemble.url("/moved")
     flags = {"registry": "replicated_log", "zk": url, "quorum": 1, "zk_session_timeout": "10secs"}

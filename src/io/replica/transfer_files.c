@@ -257,10 +257,17 @@ int transfer_prepare(const struct replica_options *o, struct transfer_items *ret
     };
     if (o->members != NULL)
         return prepare_group(o, &paths, ret_items, err);
-    int r = exists(paths.log) ? leave_group(o, &paths, ret_items, err) : 0;
-    if (r == 0 && o->zk != NULL)
+    bool was_member = exists(paths.log);
+    int r = was_member ? leave_group(o, &paths, ret_items, err) : 0;
+    if (r != 0)
+        return r;
+    if (o->zk != NULL)
         leave_note(o, paths.note);
-    else if (r == 0)
+    else if (was_member)
         unlink(paths.note);
-    return r;
+    else if (exists(paths.note))
+        log_warning("The %s was last kept in ZooKeeper, and without --zk this daemon does not use "
+                    "it. If that is meant, delete %s",
+                    o->content, paths.note);
+    return 0;
 }
