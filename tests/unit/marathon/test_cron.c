@@ -67,6 +67,17 @@ static const struct {
      {"2026-01-02T00:00:00Z", "2026-01-03T00:00:00Z", "2026-01-04T00:00:00Z",
       "2026-01-09T00:00:00Z"}},
     {"0 0 * * 7", NULL, "2026-01-01T00:00:00Z", {"2026-01-04T00:00:00Z"}},
+    {"10-50/20 0 * * *",
+     NULL,
+     "2026-01-01T00:40:00Z",
+     {"2026-01-01T00:50:00Z", "2026-01-02T00:10:00Z"}},
+    {"59 23 31 dec *", NULL, "2026-01-01", {"2026-12-31T23:59:00Z"}},
+    {"0 0 */10 */5 *", NULL, "2026-01-22", {"2026-01-31", "2026-06-01", "2026-06-11"}},
+    {" 0\t0 * *  0-0 ", NULL, "2026-01-01", {"2026-01-04", "2026-01-11"}},
+    {"0 0 * * Tue,wed,thu,sat",
+     NULL,
+     "2026-01-01",
+     {"2026-01-03", "2026-01-06", "2026-01-07", "2026-01-08"}},
     // Day and weekday both: the first Monday, Friday the 13th.
     {"0 9 1-7 * mon",
      NULL,
@@ -81,6 +92,12 @@ static const struct {
     // In a zone.
     {"0 9 * * *", KOLKATA, "2026-01-01T00:00:00Z", {"2026-01-01T03:30:00Z"}},
     {"0 9 * * *", SYDNEY, "2026-04-03T12:00:00Z", {"2026-04-03T22:00:00Z", "2026-04-04T23:00:00Z"}},
+    {"15 * * * *", KOLKATA, "2026-01-01T00:00:00Z", {"2026-01-01T00:45:00Z"}},
+    {"0 * * * mon",
+     NEW_YORK,
+     "2026-01-06T03:30:00Z",
+     {"2026-01-06T04:00:00Z", "2026-01-12T05:00:00Z"}},
+    {"0 22 1 * *", NEW_YORK, "2026-01-02T01:00:00Z", {"2026-01-02T03:00:00Z"}},
     // The hour from 2 to 3 is left out: what lies in it comes right behind it, once.
     {"30 2 * * *",
      BERLIN,
@@ -130,6 +147,9 @@ static const struct {
      "2026-01-31T10:00:00Z",
      {"2026-02-28T10:00:00Z", "2026-03-31T10:00:00Z", "2026-04-30T10:00:00Z"}},
     {"R/2026-01-01T00:00:00Z/P1Y2M3DT4H", NULL, "2026-01-01", {"2027-03-04T04:00:00Z"}},
+    {"R/2026-01-01T00:00:07Z/P2W", NULL, "2026-01-02", {"2026-01-15T00:00:07Z"}},
+    {"R/2026-01-01T00:00:00Z/PT1H2M3S", NULL, "2026-01-01", {"2026-01-01T01:02:03Z"}},
+    {"R/2026-01-01T00:00:00Z/P1DT1H", NULL, "2026-01-03", {"2026-01-03T02:00:00Z"}},
     // Days follow the clock, hours do not.
     {"R/2026-03-28T09:00:00/P1D",
      BERLIN,
@@ -178,6 +198,74 @@ static void test_never(void **state)
     assert_true(repetition_next(&r, NULL, time_of("2026-01-01")) == INT64_MAX);
 }
 
+static void test_times(void **state)
+{
+    (void)state;
+    static const char *const same[] = {
+        "2026-01-01T12:00:00Z",     "2026-01-01t12:00z",         "2026-01-01T12:00:00.999Z",
+        "2026-01-01T12:00:00,5Z",   "2026-01-01T17:30:00+05:30", "2026-01-01T08:30:00-03:30",
+        "2026-01-01T08:30:00-0330", "2026-01-01T14:00+02",
+    };
+    int64_t time;
+    bool is_local;
+    for (size_t i = 0; i < ARRAY_COUNT(same); i++) {
+        assert_int_equal(time_read(same[i], &time, &is_local, NULL), 0);
+        assert_int_equal(time, 1767268800);
+        assert_false(is_local);
+    }
+    assert_int_equal(time_read("1970-01-01T00:00:09", &time, &is_local, NULL), 0);
+    assert_true(time == 9 && is_local);
+    struct repetition r;
+    assert_int_equal(repetition_read("R123456789//P100Y", &r, NULL), 0);
+    assert_true(r.count == 123456789 && !r.has_start);
+}
+
+static void test_names_of_zones(void **state)
+{
+    (void)state;
+    static const char *const names[][2] = {
+        {"europe/BERLIN", "Europe/Berlin"},
+        {"pst", "America/Los_Angeles"},
+        {"CST", "America/Chicago"},
+        {"IST", "Asia/Kolkata"},
+        {"JST", "Asia/Tokyo"},
+        {"EST", "Etc/GMT+5"},
+        {"GMT+2", "Etc/GMT-2"},
+        {"utc-2", "Etc/GMT+2"},
+        {"+03:00", "Etc/GMT-3"},
+    };
+    static const char *const unknown[] = {"BST", "GMT+2:30", "GMT+2x", "GMT2", "Europe", ""};
+    struct zone zones[ARRAY_COUNT(names)];
+    struct map all = MAP_INIT;
+    const struct zone *found;
+    for (size_t i = 0; i < ARRAY_COUNT(names); i++)
+        map_put(&all, names[i][1], &zones[i]);
+    for (size_t i = 0; i < ARRAY_COUNT(names); i++)
+        assert_true(zone_find(&all, names[i][0], &found) && found == &zones[i]);
+    for (size_t i = 0; i < ARRAY_COUNT(unknown); i++)
+        assert_false(zone_find(&all, unknown[i], &found));
+    assert_true(zone_find(&all, "utc", &found) && found == NULL);
+    map_free(&all);
+}
+
+// The C library reads a rule in TZ, too. Each change is on a full or a half hour.
+static void test_rules(void **state)
+{
+    (void)state;
+    static const char *const rules[] = {BERLIN, SYDNEY, LORD_HOWE, "AAA3BBB,J60/1:30,J300",
+                                        "AAA3BBB,59,300/-1"};
+    for (size_t i = 0; i < ARRAY_COUNT(rules); i++) {
+        char file[ZONE_FILE_SIZE_MAX];
+        struct zone zone = read_rule(rules[i], file);
+        setenv("TZ", rules[i], 1);
+        tzset();
+        for (time_t at = time_of("2027-01-01"), end = time_of("2029-01-01"); at < end; at += 1800) {
+            struct tm tm;
+            assert_int_equal(zone_offset(&zone, at), localtime_r(&at, &tm)->tm_gmtoff);
+        }
+    }
+}
+
 static void test_refused(void **state)
 {
     (void)state;
@@ -209,6 +297,17 @@ static void test_refused(void **state)
         {"R/yesterday/PT1H", "no time"},
         {"R/2026-02-30/PT1H", "no time"},
         {"R/2026-01-01T25:00:00Z/PT1H", "no time"},
+        {"R/2026-13-01/PT1H", "no time"},
+        {"R/2026-01-01T10:60Z/PT1H", "no time"},
+        {"R/2026-01-01T10:00:00.Z/PT1H", "no time"},
+        {"R/2026-01-01T10:00+24:00/PT1H", "no time"},
+        {"R/2026-01-01T10:00+01:60/PT1H", "no time"},
+        {"R/2026-01-01T10:00Zx/PT1H", "no time"},
+        {"R/2026-01-01/P1D1D", "no period"},
+        {"R/2026-01-01/PTH", "no period"},
+        {"R/2026-01-01/P36601D", "hundred years"},
+        {"R/2026-01-01/PT900000H", "hundred years"},
+        {"R2/2026-01-01/P0D", "no length"},
         {"R/1969-12-31/PT1H", "before 1970"},
         {"R/2026-01-01/P", "no period"},
         {"R/2026-01-01/PT", "no period"},
@@ -285,9 +384,10 @@ static void test_damaged_zones(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_next),          cmocka_unit_test(test_never),
-        cmocka_unit_test(test_refused),       cmocka_unit_test(test_system_zones),
-        cmocka_unit_test(test_damaged_zones),
+        cmocka_unit_test(test_next),           cmocka_unit_test(test_never),
+        cmocka_unit_test(test_refused),        cmocka_unit_test(test_system_zones),
+        cmocka_unit_test(test_damaged_zones),  cmocka_unit_test(test_times),
+        cmocka_unit_test(test_names_of_zones), cmocka_unit_test(test_rules),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -9,126 +9,7 @@
 #include "base/prng.h"
 #include "base/text.h"
 #include "marathon/runs/run.h"
-#include "world.h"
-
-#define TASK(NAME) MESOS__V1__TASK_STATE__TASK_##NAME
-#define REASON(NAME) MESOS__V1__TASK_STATUS__REASON__REASON_##NAME
-
-static bool restarts;
-
-// Agents have 4 cpus each.
-static void open_world(struct world *w, size_t agents, void **state)
-{
-    restarts = *state != NULL;
-    world_open(w, agents);
-    w->is_exact = true;
-}
-
-// JSON with single quotes, which need no backslashes.
-static int post(struct world *w, const char *path, const char *body)
-{
-    char *json = arena_strdup(w->arena, body);
-    for (char *at = json; (at = strchr(at, '\'')) != NULL; at++)
-        *at = '"';
-    return world_ask(w, "POST", path, json);
-}
-
-static const char *show_all(struct world *w)
-{
-    world_get(w, "/v1/runs?embed=elements");
-    return arena_strdup(w->arena, w->answer.body.data);
-}
-
-static void turn(struct world *w, unsigned count)
-{
-    for (; count > 0; count--) {
-        world_turn(w, 1);
-        if (!restarts)
-            continue;
-        const char *before = show_all(w);
-        world_crash(w);
-        assert_string_equal(show_all(w), before);
-    }
-}
-
-// `run` and `more` are further members, each with a comma in front.
-static unsigned submit(struct world *w, const char *run, const char *more)
-{
-    const char *body = arena_printf(w->arena, "{'run':{'cmd':'work'%s}%s}", run, more);
-    if (post(w, "/v1/runs", body) != 201)
-        fail_msg("%s: %s", body, w->answer.body.data);
-    return (unsigned)json_tree_integer(w->json, "number");
-}
-
-static int64_t act(struct world *w, const char *id, const char *action, const char *body)
-{
-    assert_int_equal(post(w, arena_printf(w->arena, "/v1/runs/%s/actions/%s", id, action), body),
-                     200);
-    return json_tree_integer(w->json, "changed");
-}
-
-static const struct json_tree *elements_of(struct world *w, unsigned number)
-{
-    return json_tree_get(world_get(w, arena_printf(w->arena, "/v1/runs/%u?embed=elements", number)),
-                         "elements");
-}
-
-// A letter for each element: its state, or in small letters why it waits.
-static const char *letters(struct world *w, unsigned number)
-{
-    static const char *const words[] = {
-        "R RUNNING",    "G COMPLETING", "C COMPLETED",     "F FAILED",
-        "X CANCELLED",  "T TIMEOUT",    "M OUT_OF_MEMORY", "N NODE_FAIL",
-        "r Resources",  "h Held",       "d Dependency",    "n DependencyNeverSatisfied",
-        "m MaxRunning", "w RetryDelay"};
-    const struct json_tree *elements = elements_of(w, number);
-    char *text = arena_calloc(w->arena, elements->count + 1, 1), *at = text;
-    JSON_TREE_FOREACH (elements, one) {
-        const char *word =
-            json_tree_text(one, doc_is(one, "state", "PENDING") ? "reason" : "state");
-        for (size_t i = 0; i < ARRAY_COUNT(words); i++)
-            *at = strcmp(words[i] + 2, word) == 0 ? words[i][0] : *at;
-        at++;
-    }
-    return text;
-}
-
-#define EXPECT(w, number, text) assert_string_equal(letters((w), (number)), (text))
-
-static long variable(const struct world_task *task, const char *name)
-{
-    return strtol(world_variable(task, name), NULL, 10);
-}
-
-// The live task of the element with that number.
-static struct world_task *task_of(struct world *w, unsigned number, unsigned rank)
-{
-    for (size_t i = 0; i < w->task_count; i++)
-        if (!w->tasks[i].is_over && variable(&w->tasks[i], "MESOS_JOB_ELEMENT_ID") == number &&
-            variable(&w->tasks[i], "MESOS_JOB_RANK") == rank)
-            return &w->tasks[i];
-    fail_msg("element %u has no task of rank %u", number, rank);
-    return NULL;
-}
-
-static void exit_task(struct world *w, struct world_task *task, int code)
-{
-    task->message = arena_printf(w->arena, "Command exited with status %d", code);
-    world_end_task(w, task, code == 0 ? TASK(FINISHED) : TASK(FAILED));
-}
-
-static void end(struct world *w, unsigned number, int code)
-{
-    exit_task(w, task_of(w, number, 0), code);
-    turn(w, 3);
-}
-
-static void skip_time(struct world *w, int64_t seconds)
-{
-    w->now.wall += seconds * NS_PER_S;
-    w->now.mono += seconds * NS_PER_S;
-    world_turn(w, 3);
-}
+#include "run_stories.h"
 
 // ---- arrays ----
 
@@ -640,25 +521,6 @@ static void test_what_only_writers_may_name(void **state)
     world_close(&w);
 }
 
-// "1:1,2 5:5": the runs of all pages, each with the numbers of its elements.
-static const char *ask(struct world *w, const char *query)
-{
-    AUTO_BUF struct buf text = BUF_INIT;
-    int64_t from = 0;
-    do {
-        const struct json_tree *page =
-            world_get(w, arena_printf(w->arena, "/v1/runs?%s&from=%lld", query, (long long)from));
-        JSON_TREE_FOREACH (json_tree_get(page, "runs"), run) {
-            buf_printf(&text, " %s", json_tree_get(run, "number")->text);
-            JSON_TREE_FOREACH (json_tree_get(run, "elements"), one)
-                buf_printf(&text, "%c%s", one == json_tree_get(run, "elements")->first ? ':' : ',',
-                           json_tree_get(one, "number")->text);
-        }
-        from = json_tree_integer(page, "next");
-    } while (from != 0);
-    return text.size > 0 ? arena_strdup(w->arena, text.data + 1) : "";
-}
-
 static void test_query(void **state)
 {
     struct world w;
@@ -815,12 +677,6 @@ static void test_exactly_once(void **state)
         world_close(&w);
     }
 }
-
-#define TWICE(test)                                                                                \
-    cmocka_unit_test(test),                                                                        \
-    {                                                                                              \
-        #test " with restarts", test, NULL, NULL, &restarts                                        \
-    }
 
 int main(void)
 {

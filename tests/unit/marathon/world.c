@@ -646,7 +646,7 @@ int world_ask(struct world *w, const char *method, const char *path, const char 
         .size = body != NULL ? strlen(body) : 0,
         .client = "127.0.0.1",
         .login = w->login,
-        .is_limited = w->login != NULL,
+        .is_limited = w->login != NULL && !w->is_writer,
     };
     marathon_answer_free(&w->answer);
     marathon_request(w->core, &request, &w->answer, w->now);

@@ -76,7 +76,8 @@ struct world {
     // As a real master: an end is told until it is acknowledged, and answers have their reason.
     bool is_exact;
     bool is_answering; // a reconciliation
-    const char *login; // of requests; such a user is no writer. NULL: none
+    const char *login; // of requests; NULL: none
+    bool is_writer;    // that user is one of --http_writers
     unsigned group_count;
     bool wants_offers;
     bool is_connected;
