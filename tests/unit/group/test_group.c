@@ -3,119 +3,7 @@
 // Single stories of a group, in the simulator's world, whose checks run all the while. Times are
 // simulated.
 
-#include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stdio.h>
-#include <string.h>
-
-#include <cmocka.h>
-
-#include "sim/group_world.h"
-
-static struct sim_result result;
-static struct site world, *const site = &world;
-static struct machine *const m = world.machines;
-
-struct outcome {
-    bool is_done;
-    int result;
-    struct error err;
-    size_t count, bytes;
-};
-
-static void on_done(void *ctx, int code, const struct error *err)
-{
-    struct outcome *outcome = ctx;
-    *outcome = (struct outcome){.is_done = true, .result = code};
-    if (code < 0)
-        outcome->err = *err;
-}
-
-static void on_loaded(void *ctx, int code, const struct group_item *items, size_t count,
-                      const struct error *err)
-{
-    struct outcome *outcome = ctx;
-    on_done(ctx, code, err);
-    outcome->count = count;
-    for (size_t i = 0; i < count; i++)
-        outcome->bytes += items[i].size;
-}
-
-static void run_s(int64_t seconds)
-{
-    site_run(site, seconds * NS_PER_S);
-}
-
-static int wait_for(struct machine *machine, struct outcome *outcome)
-{
-    assert_false(outcome->is_done);
-    machine_turn(machine);
-    for (int i = 0; i < 10000 && !outcome->is_done; i++)
-        site_run(site, NS_PER_MS);
-    assert_true(outcome->is_done);
-    return outcome->result;
-}
-
-static struct machine *found(uint64_t seed, size_t count)
-{
-    site_init(site, seed, count, &result);
-    for (size_t i = 0; i < count; i++)
-        machine_start(&m[i]);
-    site_settle(site);
-    run_s(1);
-    return site_leader(site);
-}
-
-static struct machine *after(const struct machine *machine, size_t steps)
-{
-    return &m[((size_t)(machine - m) + steps) % 3];
-}
-
-static int tear_down(void **state)
-{
-    (void)state;
-    site_free(site);
-    return 0;
-}
-
-static void assert_obstacle(const struct machine *machine, const char *words)
-{
-    AUTO_BUF struct buf text = BUF_INIT;
-    group_put_obstacle(machine->group, &text);
-    if (strstr(text.data, words) == NULL)
-        fail_msg("'%s' lacks '%s'", text.data, words);
-}
-
-static int change(struct machine *leader, const char *added, const char *removed)
-{
-    struct outcome outcome = {0};
-    group_change(leader->group, added, removed, on_done, &outcome);
-    return wait_for(leader, &outcome);
-}
-
-// The roles as letters, in the order of the roster.
-static const char *roles_of(const struct machine *machine)
-{
-    static char text[4 * ROSTER_MAX + 1];
-    struct group_status status;
-    group_status(machine->group, &status);
-    for (size_t i = 0; i < status.member_count; i++)
-        snprintf(text + 3 * i, 4, "%.2s%c", status.members[i].address,
-                 "VLA"[status.members[i].role]);
-    return text;
-}
-
-static int64_t ms_until_next_leader(const struct machine *former)
-{
-    int64_t ms = 0;
-    for (const struct machine *next;
-         (next = site_leader(site)) == NULL || next == former || !next->has_loaded; ms++) {
-        assert_true(ms < 10000);
-        site_run(site, NS_PER_MS);
-    }
-    return ms;
-}
+#include "stories.h"
 
 static void founding_needs_all_members_and_one_list(void **state)
 {
@@ -385,15 +273,6 @@ static void a_large_state_travels_in_small_messages(void **state)
     assert_in_range(leader->group->log_bytes, 0, 8 << 20);
 }
 
-static void assert_refused(const struct group_options *options, int code, const char *words)
-{
-    struct group *group = NULL;
-    struct error err;
-    assert_int_equal(group_new(options, &(struct group_effects){0}, NULL, 0, &group, &err), code);
-    if (strstr(err.text, words) == NULL)
-        fail_msg("'%s' lacks '%s'", err.text, words);
-}
-
 static void bad_options_and_disks_are_named(void **state)
 {
     (void)state;
@@ -420,8 +299,6 @@ static void bad_options_and_disks_are_named(void **state)
     assert_int_equal(group_unpack(NULL, 0, on_loaded, NULL, NULL), -ENOENT);
     assert_int_equal(group_receive(m[0].group, "\1\1\0", 3, machine_now(&m[0]), NULL), -EBADMSG);
 }
-
-#define STORY(name) cmocka_unit_test_teardown(name, tear_down)
 
 int main(void)
 {

@@ -8,6 +8,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
@@ -48,6 +49,7 @@ static void test_bad_lists(void **state)
         if (strstr(err.text, rows[i][1]) == NULL)
             fail_msg("%s: %s", rows[i][0], err.text);
     }
+    assert_int_equal(member_names_parse("a,b,c,d,e,f,g,h,i", 5050, &list, &err), 0);
     char name[MEMBER_HOST_SIZE + 1] = "";
     memset(name, 'a', MEMBER_HOST_SIZE);
     assert_int_equal(member_names_parse(name, 65535, &list, &err), -EINVAL);
@@ -70,6 +72,7 @@ static void test_which_entry_is_this_process(void **state)
         {"127.0.0.9,192.0.2.1", {"0.0.0.0", NULL, NULL, 1}, "127.0.0.9:1"},
         {"127.0.0.1,127.0.0.2", {"0.0.0.0", NULL, NULL, 1}, "both 127.0.0.1:1 and 127.0.0.2:1"},
         {"127.0.0.1,127.0.0.2", {"127.0.0.3", NULL, NULL, 1}, "no entry"},
+        {"127.0.0.9,192.0.2.1", {"::", NULL, NULL, 1}, "127.0.0.9:1"},
         {"127.0.0.1:2", {"127.0.0.1", NULL, NULL, 1}, "no entry"},
     };
     struct env *env;
@@ -87,12 +90,33 @@ static void test_which_entry_is_this_process(void **state)
     env_free(env);
 }
 
+// No name is looked up for that.
+static void test_the_name_of_the_machine_is_this_process(void **state)
+{
+    (void)state;
+    char own[MEMBER_HOST_SIZE] = "";
+    struct env *env;
+    struct member_names list;
+    size_t index;
+    assert_int_equal(gethostname(own, sizeof(own) - 1), 0);
+    own[strcspn(own, ".")] = '\0';
+    AUTO_FREE char *text = mem_printf("192.0.2.1,%s,%sx,%s:2", own, own, own);
+    if (member_names_parse(text, 1, &list, NULL) < 0)
+        skip(); // no member can have such a name
+    assert_int_equal(env_new(&env, NULL), 0);
+    const struct member_self self = {"0.0.0.0", NULL, NULL, 1};
+    assert_int_equal(member_names_find_self(env, &list, &self, &index, NULL), 0);
+    assert_true(list.names[index].port == 1 && strcasecmp(list.names[index].host, own) == 0);
+    env_free(env);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_list_is_spelled_in_one_way),
         cmocka_unit_test(test_bad_lists),
         cmocka_unit_test(test_which_entry_is_this_process),
+        cmocka_unit_test(test_the_name_of_the_machine_is_this_process),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
