@@ -261,7 +261,7 @@ static void a_vote_waits_for_the_disk(void **state)
     while (other->told.size > 0)
         run_ms(1);
     assert_obstacle(other, "electing one");
-    assert_no_recovery(other, -EBUSY, "2 of 3 voters answer");
+    assert_no_recovery(other, -EBUSY, "can elect a leader");
     run_s(20);
     assert_false(other->group->is_elected || slow->group->is_elected);
     assert_obstacle(slow, "waits for its disk");

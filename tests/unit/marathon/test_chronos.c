@@ -267,7 +267,30 @@ static void test_what_children_inherit(void **state)
               "[{'id':'b'},{'dependencies':[],'schedules':[{'cron':'R/2030-01-01T00:00:00Z/P1D'}]},"
               "{'dependencies':[{'id':'b'}],'schedules':[]}]");
     assert_int_equal(count_active(&w, "e"), 0);
+    expect_at(&w, "/scheduler/job/d", "{'disabled':false}");
     world_close(&w);
+}
+
+// The parent's schedule must not start a child that is switched off, or begin its count anew.
+static void test_an_inherited_schedule_starts_nothing_by_surprise(void **state)
+{
+    static const char *const rows[][2] = {
+        {"'schedule':'R/2020-01-01T00:00:00Z/P1D'", "'disabled':true"},
+        {"'schedule':'R1/2020-01-01T00:00:00Z/P1D'", "'disabled':false"},
+    };
+    for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
+        struct world w;
+        open_world(&w, 1, state);
+        define(&w, "a", FORMAT(&w, "'command':'x',%s", rows[i][0]));
+        turn(&w, 3);
+        end(&w, "a", TASK(FINISHED));
+        define(&w, "b", FORMAT(&w, "'command':'x','parents':['a'],%s", rows[i][1]));
+        expect_answer(&w, "DELETE", "/scheduler/job/a", "", 204, "");
+        pass(&w, DAY);
+        assert_int_equal(w.task_count, 1);
+        expect_at(&w, "/scheduler/job/b", "{'disabled':true}");
+        world_close(&w);
+    }
 }
 
 int main(void)
@@ -280,6 +303,7 @@ int main(void)
         TWICE(test_states_and_counters),
         cmocka_unit_test(test_search),
         TWICE(test_what_children_inherit),
+        TWICE(test_an_inherited_schedule_starts_nothing_by_surprise),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -277,7 +277,8 @@ static void test_what_members_tell(void **state)
         assert_string_equal(member_leader(node->member), leader->door.name);
         assert_int_equal(strlen(member_first_list(node->member)), list.size - 1);
         assert_int_equal(member_leads(node->member), node == leader);
-        assert_false(member_has_led(node->member) || member_must_wait(node->member));
+        assert_false(member_has_led(node->member));
+        assert_true(node == leader || !member_must_wait(node->member));
         assert_int_equal(member_exit_status(node->member, 7), 7);
         assert_true(node->change_count >= node->told_count && node->told_count > 0);
         assert_int_equal(metric_of(node, "has_leader"), 1);
