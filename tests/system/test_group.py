@@ -1,14 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
 """Masters and services in a group: standbys, the calls under /members, passwords, TLS, names and disks."""
 
+import contextlib
 import os
 import pathlib
 import shutil
 import signal
 import socket
+import socketserver
 import sqlite3
 import struct
 import subprocess
+import threading
 
 import pytest
 
@@ -171,6 +174,41 @@ def test_no_recovery_while_the_others_run(cluster, certificates, speak_tls, diff
     wait_for(lambda: "recover the group" in masters.status(odd).get("obstacle", ""), 30, "the loss to be noticed")
     assert wait_for(recover, 30, "a verdict").status == 200
     assert masters.weights([odd]) == {"kept": 3}
+
+
+def test_no_recovery_at_the_moment_when_the_others_fall_silent(cluster):
+    places = [{"group_credential": write(cluster, "group-%d" % n, "members s3cret")} for n in range(3)]
+    masters = Masters(cluster, places)
+    odd = masters.others(masters.wait_whole())[0]
+    write(cluster, "group-%d" % masters.members.index(odd), "members other")
+    odd.send_signal(signal.SIGHUP)
+
+    def is_shut_out():
+        answer = masters.try_one(odd, "POST", "/members/recover")
+        assert answer is None or answer.status == 409
+        return answer is not None and "second leader" in answer.text
+    wait_for(is_shut_out, 30, "the refusal")
+
+
+def test_other_programs_at_the_addresses_of_lost_members(cluster):
+    class Stranger(socketserver.BaseRequestHandler):
+        def handle(self):
+            self.request.recv(4096)
+            self.request.sendall(b"This is no HTTP\r\n\r\n")
+
+    masters = Masters(cluster)
+    last = masters.others(masters.wait_whole())[0]
+    with contextlib.ExitStack() as stack:
+        for master in masters.others(last):
+            master.kill()
+            server = stack.enter_context(socketserver.TCPServer(("127.0.0.1", master.flags["port"]), Stranger, bind_and_activate=False))
+            server.allow_reuse_address = True
+            server.server_bind()
+            server.server_activate()
+            threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
+            stack.callback(server.shutdown)
+        wait_for(lambda: masters.status(last).get("obstacle", "").count("HTTP") == 2, 30, "the strangers to be asked")
+        wait_for(lambda: last.post("/members/recover").status == 200, 30, "the recovery")
 
 
 @pytest.mark.parametrize("frame, text", [(struct.pack(">II", 5, 1) + b"hello", "Closing the member's link"),

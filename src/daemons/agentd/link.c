@@ -267,7 +267,7 @@ const char *agent_link_refusal(const struct agent_link *l)
     case 401:
         return "it wants another login (--credential)";
     case 403:
-        return "it forbids this agent (its --acls)";
+        return "it forbids this agent (its --acls or --firewall_rules)";
     case 404:
         return "it is no master of Meseta";
     case 426:

@@ -327,7 +327,7 @@ static void take_answer(struct link *link, const char *data, size_t size)
     enum answer_result result = answer_feed(link->answer, data, size, &used);
     int status = link->answer->parser.status_code;
     if (result == ANSWER_IS_BAD) {
-        link_fail(link, -EPROTO, link->answer->bad_text);
+        link_fail(link, -EBADMSG, link->answer->bad_text);
     } else if (result == ANSWER_IS_WHOLE && status == 101) {
         link_open(link);
         if (link->callbacks.on_open != NULL)

@@ -445,12 +445,19 @@ int member_recover(struct member *m, struct error *err)
         return error_set(err, -EBUSY, "This member is still reading its log");
     struct group_status status;
     member_status(m, &status);
+    // The core's next look at the clock may find them silent, before the links were asked.
+    if (status.heard_count > status.voter_count / 2 && m->leader_name != NULL)
+        return error_set(err, -EBUSY, "The group has a leader, %s", m->leader_name);
+    if (status.heard_count > status.voter_count / 2)
+        return error_set(err, -EBUSY, "%zu of %zu voters answer, and can elect a leader",
+                         status.heard_count, status.voter_count);
     if (is_shut_out(m, &status, MEMBER_PRESENT)) {
         AUTO_BUF struct buf why = BUF_INIT;
         member_put_obstacle(m, &why);
         return error_set(err, -EBUSY,
                          "A recovery could make a second leader: %s. If the others have lost "
-                         "their disks, stop them first",
+                         "their disks, or other programs answer at their addresses, first stop "
+                         "those, or block the way to them",
                          why.data);
     }
     if (is_shut_out(m, &status, MEMBER_AWAITED))
