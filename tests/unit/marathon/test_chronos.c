@@ -293,6 +293,23 @@ static void test_an_inherited_schedule_starts_nothing_by_surprise(void **state)
     }
 }
 
+static void test_an_inherited_schedule_goes_on_where_it_was(void **state)
+{
+    struct world w;
+    open_world(&w, 1, state);
+    define(&w, "a", "'command':'x','schedule':'R2/2020-01-01T00:00:00Z/P1D'");
+    turn(&w, 3);
+    end(&w, "a", TASK(FINISHED));
+    follow(&w, "b", "'a'");
+    expect_answer(&w, "DELETE", "/scheduler/job/a", "", 204, "");
+    turn(&w, 3);
+    assert_int_equal(w.task_count, 1);
+    pass(&w, DAY);
+    assert_int_equal(w.task_count, 2);
+    expect_at(&w, "/scheduler/job/b", "{'disabled':true}"); // it has no runs left
+    world_close(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -304,6 +321,7 @@ int main(void)
         cmocka_unit_test(test_search),
         TWICE(test_what_children_inherit),
         TWICE(test_an_inherited_schedule_starts_nothing_by_surprise),
+        TWICE(test_an_inherited_schedule_goes_on_where_it_was),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

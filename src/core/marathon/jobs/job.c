@@ -236,6 +236,13 @@ struct job *job_define(struct marathon *m, const Marathon__Job *definition)
     return job;
 }
 
+void job_continue_schedule(struct job *job, const struct job *former)
+{
+    job->left = former->left;
+    set_due(job, former->due);
+    job_set_timer(job);
+}
+
 // ---- jobs that depend on others ----
 
 bool job_follows(const struct job *job, const char *id)

@@ -83,6 +83,8 @@ struct jobs {
 struct job *job_find(const struct marathon *m, const char *id); // NULL for a removed job, too
 // Creates the job, or replaces its definition. `definition` is normalized.
 struct job *job_define(struct marathon *m, const Marathon__Job *definition);
+// The job has got the other one's schedule, and goes on where that one was.
+void job_continue_schedule(struct job *job, const struct job *former);
 void job_remove(struct job *job); // and stops its runs
 void job_free(struct job *job);
 bool job_follows(const struct job *job, const char *id);

@@ -203,11 +203,14 @@ static void pass_on(struct marathon *m, const struct job *job, struct job *child
             WIRE_PUSH(definition, dependencies, one);
     if (definition->n_dependencies == 0)
         WIRE_SHARE(definition, schedules, parent, schedules);
-    // Neither a child that is switched off nor a schedule that is used up may start a run.
-    if (definition->n_schedules > 0 && (definition->disabled || job->left == 0))
+    bool inherits = definition->n_dependencies == 0 && definition->n_schedules > 0;
+    if (inherits && definition->disabled)
         WIRE_SET(definition->schedules[0], enabled, false);
-    if (job_definition_normalize(m, &p, definition))
-        job_define(m, definition);
+    if (!job_definition_normalize(m, &p, definition))
+        return;
+    job_define(m, definition);
+    if (inherits)
+        job_continue_schedule(child, job);
 }
 
 static void stop_runs(struct rest_call *c, struct job *job)
