@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -69,7 +70,8 @@ struct search {
     struct session *copy; // the thread's own; its processes are the result
     bool is_last;         // no member was alive when it began
     bool has_found;
-    struct error err; // the code is 0 if it has seen all processes
+    atomic_bool is_over; // the owner is gone, and a new container may have its sandbox
+    struct error err;    // the code is 0 if it has seen all processes
 };
 
 static void search_free(struct env_work *work)
@@ -82,8 +84,10 @@ static void search_free(struct env_work *work)
 struct session *session_free(struct session *session)
 {
     if (session != NULL) {
-        if (session->search != NULL)
+        if (session->search != NULL) {
+            session->search->is_over = true;
             env_work_forget(&session->search->work);
+        }
         if (session->searched != NULL)
             search_free(&session->searched->work);
         mem_free(session->mark);
@@ -188,18 +192,21 @@ static bool does_leader_live(const struct session *session)
     return false;
 }
 
+static bool is_named(const struct session *session, const struct process *process)
+{
+    if (process->start_ticks < session->start_ticks || process->state == 'Z')
+        return false;
+    // Nested containers count too: without their run files nothing else finds them.
+    return process_has_variable(process->pid, session->mark, false) ||
+           process_has_variable(process->pid, session->inner_mark, true);
+}
+
 static void find_named(struct session *session)
 {
     if (session->mark == NULL || does_leader_live(session))
         return;
-    for (size_t i = 0; i < session->process_count; i++) {
-        struct process *process = &session->processes[i];
-        if (process->start_ticks < session->start_ticks || process->state == 'Z')
-            continue;
-        // Nested containers count too: without their run files nothing else finds them.
-        process->named = process_has_variable(process->pid, session->mark, false) ||
-                         process_has_variable(process->pid, session->inner_mark, true);
-    }
+    for (size_t i = 0; i < session->process_count; i++)
+        session->processes[i].named = is_named(session, &session->processes[i]);
 }
 
 static int compare_pids(const void *a, const void *b)
@@ -393,18 +400,29 @@ int session_take_down(struct session *session, struct error *err)
 
 // ---- the take-down on a loop ----
 
+// Another process may have got the pid while the search waited.
+static bool is_still_there(const struct process *process)
+{
+    char name[32];
+    snprintf(name, sizeof(name), "/proc/%d", (int)process->pid);
+    struct process now;
+    return read_process(AT_FDCWD, name, &now) == 0 && now.start_ticks == process->start_ticks;
+}
+
 // Stops what it finds at once, so that it is still there when the loop looks.
 static void search_on_thread(struct env_work *work)
 {
     struct search *search = CONTAINER_OF(work, struct search, work);
     struct session *copy = search->copy;
     for (int look = 0; look < 2 && !search->has_found && scan(copy, &search->err) == 0; look++) {
-        find_named(copy);
         for (size_t i = 0; i < copy->process_count; i++) {
-            if (!copy->processes[i].named)
-                continue;
-            (void)kill(copy->processes[i].pid, SIGSTOP);
-            search->has_found = true;
+            struct process *process = &copy->processes[i];
+            process->named = is_named(copy, process);
+            if (search->is_over)
+                return;
+            search->has_found |= process->named;
+            if (process->named && is_still_there(process))
+                (void)kill(process->pid, SIGSTOP);
         }
     }
 }
@@ -427,8 +445,7 @@ static void begin_search(struct session *session, struct env *env, bool is_last)
         .is_last = is_last,
     };
     search->copy->start_ticks = session->start_ticks;
-    // That pool is idle here: its other work needs cgroups.
-    env_work_start(env, ENV_POOL_PORTS, &search->work);
+    env_work_start(env, ENV_POOL_STRAYS, &search->work);
 }
 
 int session_take_down_step(struct session *session, struct env *env, struct error *err)

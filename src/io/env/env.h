@@ -105,6 +105,7 @@ enum env_pool {
     ENV_POOL_SECRETS,    // hashing passwords
     ENV_POOL_USAGE,      // reading the usage of all processes from /proc
     ENV_POOL_PORTS,      // finding the ports that containers listen on
+    ENV_POOL_STRAYS,     // finding the processes of a container by their environments
     ENV_POOL_ANSWERS,    // processing long responses from other servers, and reports
     ENV_POOL_ENDED,      // writing the file of ended tasks
     ENV_POOL_COUNT,
