@@ -10,6 +10,7 @@ reload() { # unit
     kill -HUP "$MAINPID" || exit 1
     # A power cut must not bring a revoked login back. The whole file system may have much else to write.
     timeout 20 find -L /etc/mesos /etc/mesos-* \( -type f -o -type d \) -exec sync {} + 2>/dev/null
+    [ $? != 124 ] || say "the settings are not yet on the disk. A power cut may bring the former ones back."
     deadline=$((SECONDS + 60))
     if [ -z "$before" ]; then
         say "this daemon is of an earlier release. Only its log tells whether it has taken the files."

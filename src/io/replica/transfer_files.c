@@ -220,6 +220,8 @@ static int leave_group(const struct replica_options *o, const struct paths *path
                       o->content, paths->log, o->members_flag, o->content);
     } else if (o->zk == NULL) {
         r = write_file(o, paths, &state, err);
+        if (r == 0)
+            unlink(paths->note);
     } else {
         *ret_items = state;
         return 0;
@@ -257,14 +259,11 @@ int transfer_prepare(const struct replica_options *o, struct transfer_items *ret
     };
     if (o->members != NULL)
         return prepare_group(o, &paths, ret_items, err);
-    bool was_member = exists(paths.log);
-    int r = was_member ? leave_group(o, &paths, ret_items, err) : 0;
+    int r = exists(paths.log) ? leave_group(o, &paths, ret_items, err) : 0;
     if (r != 0)
         return r;
     if (o->zk != NULL)
         leave_note(o, paths.note);
-    else if (was_member)
-        unlink(paths.note);
     else if (exists(paths.note))
         log_warning("The %s was last kept in ZooKeeper, and without --zk this daemon does not use "
                     "it. If that is meant, delete %s",
