@@ -65,24 +65,30 @@ has_agent_logins() {
     fi
 }
 
+has_any_login() {
+    if [ "$role" = master ]; then
+        is_set credentials
+    else
+        is_set credential || is_set http_credentials
+    fi
+}
+
 # The package starts a master and an agent at boot, also where only one of them was set up. The other one would be open.
-# first-settings leaves a mark for each, which the first start removes.
+# first-settings leaves a mark for each, which the first start without logins removes.
 refuse_forgotten_daemon() {
-    local mark=$root/var/lib/mesos/.$role-never-ran other=master locks=(credential http_credentials) lock
+    local mark=$root/var/lib/mesos/.$role-never-ran-open other=master
     [ -e "$mark" ] || return 0
-    [ "$role" = slave ] || other=slave locks=(credentials)
-    for lock in "${locks[@]}"; do
-        ! is_set "$lock" || return 0
-    done
+    ! has_any_login || return 0
+    [ "$role" = slave ] || other=slave
     "$BASH" "$0" --root="$root" --has-agent-logins $other 2>/dev/null
     case $? in
-    0) ;;
     3) return 0 ;;
-    *) fail "the settings of mesos-$other cannot be read, and may have a lock that mesos-$role lacks." \
-        "'mesos-init-wrapper $other' says why. Mend them, or remove $mark." ;;
+    0) say "this machine's mesos-$other is set up for logins, but its mesos-$role is not, and would let anybody in." ;;
+    *) say "the settings of mesos-$other cannot be read, and may have a lock that mesos-$role lacks. 'mesos-init-wrapper $other' says why." ;;
     esac
-    fail "this machine's mesos-$other is set up for logins, but its mesos-$role is not, and would let anybody in." \
-        "Give it --${locks[0]}, or switch it off: systemctl disable --now mesos-$role. To start it open, remove $mark."
+    say "switch it off: systemctl disable --now mesos-$role. Or give it all the settings of \"Lock a cluster\" in" \
+        "/usr/share/doc/meseta/security.md, and then start it. To start it open, remove $mark."
+    exit 78 # the units do not try again, or the daemon would start when half of its settings are written
 }
 
 refuse_mistakes() {

@@ -78,6 +78,17 @@ def test_start_reload_and_the_journal(lab):
     m1.check(f"{script} restart; kill -0 {pid}; RUNLEVEL=6 {script} stop; test -e /var/tmp/saved; test ! -e /proc/{pid}")
 
 
+def test_a_forgotten_agent_stays_off_until_it_is_started(lab):
+    m1 = lab.boot("m1")
+    m1.install()
+    m1.check("echo 'agent pw' >/root/logins; cd /etc/mesos-master; echo /root/logins >credentials; touch '?authenticate_agents'")
+    m1.reboot()
+    m1.wait("systemctl is-active mesos-master && systemctl is-failed mesos-slave")  # not "activating": it waits for no second try
+    assert "would let anybody in" in read_journal(m1, "mesos-slave", "warning")
+    m1.check("echo /root/logins >/etc/mesos-slave/credential; systemctl start mesos-slave")
+    assert len(list_agents(m1)) == 1
+
+
 def test_a_shutdown_ends_tasks_and_tells_the_master(lab):
     m1, m2 = lab.boot("m1"), lab.boot("m2")
     m1.install()

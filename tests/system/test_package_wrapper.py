@@ -531,7 +531,7 @@ def test_a_forgotten_daemon_does_not_start_open(etc, role, path, text):
     etc.write(path, text)
     process = etc.start(role)
     complaint = process.communicate(timeout=20)[1]
-    assert process.returncode == 1 and not os.path.exists(etc.told)
+    assert process.returncode == 78 and not os.path.exists(etc.told)
     assert "systemctl disable --now mesos-" + role in complaint
     os.unlink(complaint.split("remove ")[1].rstrip(".\n"))
     etc.run(role)
@@ -575,4 +575,14 @@ def test_a_forgotten_agent_beside_a_master_whose_settings_are_broken(etc):
     os.symlink("/missing/credentials", os.path.join(etc.root, "etc/mesos-master/credentials"))
     process = etc.start("slave")
     assert "the settings of mesos-master cannot be read" in process.communicate(timeout=20)[1]
-    assert process.returncode == 1 and not os.path.exists(etc.told)
+    assert process.returncode == 78 and not os.path.exists(etc.told)
+
+
+def test_a_start_with_logins_does_not_use_up_the_guard(etc):
+    install_anew(etc)
+    etc.write("etc/mesos-master/?authenticate_agents", "")
+    etc.write("etc/mesos-slave/credential", "/missing")
+    etc.run("slave")
+    etc.remove("etc/mesos-slave/credential")
+    process = etc.start("slave")
+    assert "would let anybody in" in process.communicate(timeout=20)[1] and process.returncode == 78
