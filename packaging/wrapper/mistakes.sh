@@ -74,9 +74,9 @@ has_any_login() {
 }
 
 # The package starts a master and an agent at boot, also where only one of them was set up. The other one would be open.
-# first-settings leaves a mark for each, which the first start without logins removes.
+# first-settings leaves a mark for each, which goes when that daemon has come up without logins.
 refuse_forgotten_daemon() {
-    local mark=$root/var/lib/mesos/.$role-never-ran-open other=master
+    local other=master
     [ -e "$mark" ] || return 0
     ! has_any_login || return 0
     [ "$role" = slave ] || other=slave
@@ -84,7 +84,8 @@ refuse_forgotten_daemon() {
     case $? in
     3) return 0 ;;
     0) say "this machine's mesos-$other is set up for logins, but its mesos-$role is not, and would let anybody in." ;;
-    *) say "the settings of mesos-$other cannot be read, and may have a lock that mesos-$role lacks. 'mesos-init-wrapper $other' says why." ;;
+    *) fail "the settings of mesos-$other cannot be read, and may have a lock that mesos-$role lacks. Mend them:" \
+        "'mesos-init-wrapper --has-agent-logins $other' says what is wrong." ;;
     esac
     say "switch it off: systemctl disable --now mesos-$role. Or give it all the settings of \"Lock a cluster\" in" \
         "/usr/share/doc/meseta/security.md, and then start it. To start it open, remove $mark."

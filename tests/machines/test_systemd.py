@@ -88,6 +88,11 @@ def test_a_forgotten_agent_stays_off_until_it_is_started(lab):
     m1.check("echo /root/logins >/etc/mesos-slave/credential; systemctl start mesos-slave")
     assert len(list_agents(m1)) == 1
 
+    # Only a daemon that has come up without logins counts as one that is meant to be open.
+    m1.check("rm /etc/mesos-master/credentials /etc/mesos-master/?authenticate_agents /etc/mesos-slave/credential")
+    assert m1.run("echo bogus >/etc/mesos-slave/port; systemctl restart mesos-slave")[0] == 1
+    m1.check("systemctl restart mesos-master; cd /var/lib/mesos; test -e .slave-never-ran-open; test ! -e .master-never-ran-open")
+
 
 def test_a_shutdown_ends_tasks_and_tells_the_master(lab):
     m1, m2 = lab.boot("m1"), lab.boot("m2")

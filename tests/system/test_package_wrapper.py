@@ -540,9 +540,18 @@ def test_a_forgotten_daemon_does_not_start_open(etc, role, path, text):
 @pytest.mark.parametrize("role, path, text", FORGOTTEN)
 def test_a_daemon_that_has_run_is_not_forgotten(etc, role, path, text):
     install_anew(etc)
-    etc.run(role)
+    assert etc.start("--started", role).communicate(timeout=20) == ("", "")
     etc.write(path, text)
     etc.run(role)
+
+
+@pytest.mark.parametrize("role, path, text", FORGOTTEN)
+def test_a_daemon_that_never_came_up_has_not_run(etc, role, path, text):
+    install_anew(etc)
+    etc.run(role)
+    etc.write(path, text)
+    process = etc.start(role)
+    assert "would let anybody in" in process.communicate(timeout=20)[1] and process.returncode == 78
 
 
 def test_daemons_that_are_both_set_up_start(etc):
@@ -575,14 +584,14 @@ def test_a_forgotten_agent_beside_a_master_whose_settings_are_broken(etc):
     os.symlink("/missing/credentials", os.path.join(etc.root, "etc/mesos-master/credentials"))
     process = etc.start("slave")
     assert "the settings of mesos-master cannot be read" in process.communicate(timeout=20)[1]
-    assert process.returncode == 78 and not os.path.exists(etc.told)
+    assert process.returncode == 1 and not os.path.exists(etc.told)
 
 
 def test_a_start_with_logins_does_not_use_up_the_guard(etc):
     install_anew(etc)
     etc.write("etc/mesos-master/?authenticate_agents", "")
     etc.write("etc/mesos-slave/credential", "/missing")
-    etc.run("slave")
+    etc.start("--started", "slave").communicate(timeout=20)
     etc.remove("etc/mesos-slave/credential")
     process = etc.start("slave")
     assert "would let anybody in" in process.communicate(timeout=20)[1] and process.returncode == 78
