@@ -127,4 +127,102 @@ static inline void assert_refused(const struct group_options *options, int code,
         fail_msg("'%s' lacks '%s'", err.text, words);
 }
 
+static inline void run_ms(int64_t ms)
+{
+    site_run(site, ms * NS_PER_MS);
+}
+
+static inline void cut(const struct machine *x, const struct machine *y, int64_t seconds)
+{
+    site->cut_until[x - m][y - m] = site->cut_until[y - m][x - m] = site->now + seconds * NS_PER_S;
+}
+
+static inline void isolate(const struct machine *x, int64_t seconds)
+{
+    for (size_t i = 0; i < MACHINES; i++)
+        cut(x, &m[i], seconds);
+}
+
+static inline void hang_disk(struct machine *machine)
+{
+    machine->slow_until = INT64_MAX;
+    machine->slow_ns = 100000 * NS_PER_S;
+}
+
+static inline bool has_lease(const struct machine *machine)
+{
+    return group_has_lease(machine->group, machine_now(machine));
+}
+
+static inline struct group_status status_of(const struct machine *machine)
+{
+    struct group_status status;
+    group_status(machine->group, &status);
+    return status;
+}
+
+static inline struct group_member seen_by(const struct machine *machine,
+                                          const struct machine *other)
+{
+    struct group_status status = status_of(machine);
+    size_t i = 0;
+    while (i < status.member_count && strcmp(status.members[i].address, other->address) != 0)
+        i++;
+    assert_true(i < status.member_count);
+    return status.members[i];
+}
+
+static inline void assert_no_recovery(struct machine *machine, int code, const char *words)
+{
+    struct error err;
+    assert_int_equal(group_recover(machine->group, machine_now(machine), &err), code);
+    if (strstr(err.text, words) == NULL)
+        fail_msg("'%s' lacks '%s'", err.text, words);
+}
+
+static inline void recover(struct machine *machine)
+{
+    assert_int_equal(group_recover(machine->group, machine_now(machine), NULL), 0);
+    site->group_id = 0;
+}
+
+// The new member has the state, but its disk hangs before it can catch up.
+static inline void add_learner(struct machine *leader, struct machine *learner)
+{
+    assert_int_equal(change(leader, learner->address, NULL), 0);
+    machine_start(learner);
+    for (int i = 0; learner->group->group_id == 0 || learner->write.size > 0; i++) {
+        assert_true(i < 100000);
+        site_run(site, 100 * NS_PER_US);
+    }
+    hang_disk(learner);
+    run_s(1);
+    assert_int_equal(seen_by(leader, learner).role, GROUP_LEARNER);
+}
+
+// A message as `from` would send it to `to` now.
+static inline struct message from_to(const struct machine *from, const struct machine *to,
+                                     enum message_type type)
+{
+    return (struct message){.type = type,
+                            .group_id = from->group->group_id,
+                            .from_id = from->group->id,
+                            .to_id = to->group->id,
+                            .term = from->group->term,
+                            .from = from->address};
+}
+
+// Returns how many messages the member has queued in response.
+static inline size_t tell(struct machine *to, const struct message *message)
+{
+    AUTO_BUF struct buf bytes = BUF_INIT;
+    struct list *outbox = &to->group->outbox, *last = outbox->previous;
+    size_t count = 0;
+    group_put_message(&bytes, message);
+    assert_int_equal(group_receive(to->group, bytes.data, bytes.size, machine_now(to), NULL), 0);
+    for (; last->next != outbox; last = last->next)
+        count++;
+    return count;
+}
+
 #define STORY(name) cmocka_unit_test_teardown(name, tear_down)

@@ -5,103 +5,6 @@
 
 #include "stories.h"
 
-static void run_ms(int64_t ms)
-{
-    site_run(site, ms * NS_PER_MS);
-}
-
-static void cut(const struct machine *x, const struct machine *y, int64_t seconds)
-{
-    site->cut_until[x - m][y - m] = site->cut_until[y - m][x - m] = site->now + seconds * NS_PER_S;
-}
-
-static void isolate(const struct machine *x, int64_t seconds)
-{
-    for (size_t i = 0; i < MACHINES; i++)
-        cut(x, &m[i], seconds);
-}
-
-static void hang_disk(struct machine *machine)
-{
-    machine->slow_until = INT64_MAX;
-    machine->slow_ns = 100000 * NS_PER_S;
-}
-
-static bool has_lease(const struct machine *machine)
-{
-    return group_has_lease(machine->group, machine_now(machine));
-}
-
-static struct group_status status_of(const struct machine *machine)
-{
-    struct group_status status;
-    group_status(machine->group, &status);
-    return status;
-}
-
-static struct group_member seen_by(const struct machine *machine, const struct machine *other)
-{
-    struct group_status status = status_of(machine);
-    size_t i = 0;
-    while (i < status.member_count && strcmp(status.members[i].address, other->address) != 0)
-        i++;
-    assert_true(i < status.member_count);
-    return status.members[i];
-}
-
-static void assert_no_recovery(struct machine *machine, int code, const char *words)
-{
-    struct error err;
-    assert_int_equal(group_recover(machine->group, machine_now(machine), &err), code);
-    if (strstr(err.text, words) == NULL)
-        fail_msg("'%s' lacks '%s'", err.text, words);
-}
-
-static void recover(struct machine *machine)
-{
-    assert_int_equal(group_recover(machine->group, machine_now(machine), NULL), 0);
-    site->group_id = 0;
-}
-
-// The new member has the state, but its disk hangs before it can catch up.
-static void add_learner(struct machine *leader, struct machine *learner)
-{
-    assert_int_equal(change(leader, learner->address, NULL), 0);
-    machine_start(learner);
-    for (int i = 0; learner->group->group_id == 0 || learner->write.size > 0; i++) {
-        assert_true(i < 100000);
-        site_run(site, 100 * NS_PER_US);
-    }
-    hang_disk(learner);
-    run_s(1);
-    assert_int_equal(seen_by(leader, learner).role, GROUP_LEARNER);
-}
-
-// A message as `from` would send it to `to` now.
-static struct message from_to(const struct machine *from, const struct machine *to,
-                              enum message_type type)
-{
-    return (struct message){.type = type,
-                            .group_id = from->group->group_id,
-                            .from_id = from->group->id,
-                            .to_id = to->group->id,
-                            .term = from->group->term,
-                            .from = from->address};
-}
-
-// Returns how many messages the member has queued in response.
-static size_t tell(struct machine *to, const struct message *message)
-{
-    AUTO_BUF struct buf bytes = BUF_INIT;
-    struct list *outbox = &to->group->outbox, *last = outbox->previous;
-    size_t count = 0;
-    group_put_message(&bytes, message);
-    assert_int_equal(group_receive(to->group, bytes.data, bytes.size, machine_now(to), NULL), 0);
-    for (; last->next != outbox; last = last->next)
-        count++;
-    return count;
-}
-
 // ---- the lease ----
 
 static void the_lease_ends_before_the_promises(void **state)
@@ -242,11 +145,15 @@ static void messages_for_others_count_for_nothing(void **state)
         append.to_id += fault == 1;
         append.term -= fault == 2;
         append.group_id += fault == 3;
-        append.term += fault == 3;
         append.from = fault == 4 ? follower->address : append.from;
         append.from_id = fault == 5 ? follower->group->id : append.from_id;
         assert_int_equal(tell(follower, &append), fault == 0);
     }
+    struct message foreign = from_to(leader, follower, MESSAGE_APPEND);
+    foreign.append.previous_index = foreign.append.previous_term = 1;
+    foreign.group_id++;
+    foreign.term++;
+    tell(follower, &foreign);
     assert_int_equal(follower->group->term, term);
 }
 

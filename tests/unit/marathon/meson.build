@@ -8,7 +8,7 @@ foreach name : ['autoscale', 'daemon', 'deployment', 'events', 'fields', 'forms'
   test('marathon-' + name, executable('test_marathon_' + name, 'test_' + name + '.c', 'world.c', dependencies: [marathon_dep, cmocka_dep]),
     suite: 'unit', timeout: 120)
 endforeach
-foreach name : ['chronos', 'job_rules', 'run_api', 'run_rules', 'run_task']
+foreach name : ['chronos', 'job_rules', 'run_api', 'run_place', 'run_rules', 'run_task']
   test('marathon-' + name.replace('_', '-'),
     executable('test_marathon_' + name, 'test_' + name + '.c', 'world.c', dependencies: [marathon_dep, cmocka_dep]), suite: 'unit', timeout: 120)
 endforeach

@@ -31,7 +31,8 @@ static void test_fields(void **state)
          "'schedules':[{'cron':'R1/2023-11-14T22:13:20.000Z/PT24H','concurrencyPolicy':'FORBID',"
          "'startingDeadlineSeconds':86400,'enabled':true}]",
          "'shell':true,'arguments':[],'concurrent':false,'disabled':false,'softError':false,"
-         "'highPriority':false,'scheduleTimeZone':'','lastSuccess':'','container':null"},
+         "'highPriority':false,'scheduleTimeZone':'','lastSuccess':'','container':null,"
+         "'executor':'','executorFlags':'','taskInfoData':'','dataProcessingJobType':false"},
         {"'command':'x','cpus':2,'mem':3,'disk':4,'retries':0,'runAsUser':'ann','maxCompletionTime'"
          ":5,"
          "'owner':'o','ownerName':'n','description':'d','softError':true",
@@ -52,13 +53,20 @@ static void test_fields(void **state)
         {"'command':'ftp://h/a'", "'run':{'artifacts':[{'uri':'ftp://h/a'}]}",
          "'command':'\\'./a\\''"},
         {"'command':'http GET http://h/a'", "'run':{'artifacts':[]}", NULL},
+        {"'command':'./get=http://h/a'", "'run':{'artifacts':[]}", NULL},
+        {"'container':{'image':'i'}", "'run':{'cmd':null}", "'container':{'networkInfos':[]}"},
+        {"'command':'x','schedule':'R0/2030-01-01T09:00:00.000Z/P1D'", "", NULL},
+        {"'command':'x','schedule':'0 9 * * *','scheduleTimeZone':'Europe/Berlin'", "", NULL},
+        {"'command':'x','schedule':'R/2030-01-01/PT1H','scheduleTimeZone':'Europe/Berlin'", "",
+         "'schedule':'R/2030-01-01T00:00:00.000+01:00/PT1H'"},
         {"'command':'httpd'", "'run':{'artifacts':[]}", NULL},
         {"'command':'x','uris':['u','v','w'],'fetch':[{'uri':'u','extract':false,'cache':true,"
          "'output_file':'f'},{'uri':'v','executable':true}]",
          "'run':{'artifacts':[{'uri':'u','extract':false,'executable':false,'cache':true,'destPath'"
          ":'f'},"
          "{'extract':true,'executable':true,'cache':false},{'uri':'w'}]}",
-         "'uris':['u','v','w'],'fetch':[{'extract':false,'executable':false,'cache':true,'output_"
+         "'uris':['u','v','w'],'fetch':[{'uri':'u','extract':false,'executable':false,'cache':true,"
+         "'output_"
          "file':'f'},"
          "{'extract':true,'executable':true,'cache':false},{}]"},
         {"'command':'x','environmentVariables':[{'name':'A','value':'1'}],"
@@ -152,6 +160,7 @@ static void test_refused_fields(void **state)
     for (size_t i = 0; i < ARRAY_COUNT(rows); i++)
         expect_answer(&w, "POST", "/scheduler/iso8601",
                       FORMAT(&w, "{'command':'x',%s}", rows[i][0]), 400, rows[i][1]);
+    expect_json(&w, w.json, "{'status':'Bad Request'}");
     define(&w, "a", "'command':'x'");
     follow(&w, "b", "'a'");
     expect_answer(&w, "PUT", "/scheduler/dependency", "{'name':'a','command':'x','parents':['b']}",
@@ -210,6 +219,8 @@ static void test_states_and_counters(void **state)
               "{'successCount':1,'errorCount':2,'errorsSinceLastSuccess':0,'lastSuccess':'2023-11-"
               "14T22:13:23.800Z'}");
     expect_at(&w, "/scheduler/jobs/summary", "{'jobs':[{'status':'success'},{'state':'queued'}]}");
+    expect_answer(&w, "PUT", "/scheduler/job/success/b", "", 200, "");
+    expect_at(&w, "/scheduler/jobs/summary", "{'jobs':[{},{'status':'success'}]}");
     skip_time(&w, 1);
     run_once(&w, "a", TASK(FAILED));
     expect_at(&w, "/scheduler/jobs/summary", "{'jobs':[{'status':'failure'},{}]}");
@@ -221,11 +232,17 @@ static void test_states_and_counters(void **state)
 static void test_search(void **state)
 {
     static const char *const rows[][2] = {
-        {"name=LOAD", "load reload"},     {"command=sum", "load"},
-        {"command=LOADER", "reload"},     {"name=load&command=sum", "load"},
-        {"any=sum", "load sum"},          {"name=reload&any=sum", "load reload sum"},
-        {"name=reload&any=", "reload"},   {"limit=2", "load reload"},
-        {"name=load&offset=1", "reload"}, {"offset=1&limit=2", "reload sum"},
+        {"name=LOAD", "load reload"},
+        {"command=sum", "load"},
+        {"command=LOADER", "reload"},
+        {"name=load&command=sum", "load"},
+        {"any=sum", "load sum"},
+        {"name=reload&any=sum", "load reload sum"},
+        {"command=loader&any=sum", "load reload sum"},
+        {"name=reload&any=", "reload"},
+        {"limit=2", "load reload"},
+        {"name=load&offset=1", "reload"},
+        {"offset=1&limit=2", "reload sum"},
     };
     struct world w;
     open_world(&w, 0, state);

@@ -252,7 +252,11 @@ static void test_names_of_zones(void **state)
 static void test_rules(void **state)
 {
     (void)state;
-    static const char *const rules[] = {BERLIN, SYDNEY, LORD_HOWE, "AAA3BBB,J60/1:30,J300",
+    static const char *const rules[] = {BERLIN,
+                                        SYDNEY,
+                                        LORD_HOWE,
+                                        "AAA3BBB,J60/1:30,J300",
+                                        "AAA3BBB,J59,J300",
                                         "AAA3BBB,59,300/-1"};
     for (size_t i = 0; i < ARRAY_COUNT(rules); i++) {
         char file[ZONE_FILE_SIZE_MAX];
@@ -297,6 +301,20 @@ static void test_refused(void **state)
         {"R/yesterday/PT1H", "no time"},
         {"R/2026-02-30/PT1H", "no time"},
         {"R/2026-01-01T25:00:00Z/PT1H", "no time"},
+        {"5-0 * * * *", "backwards"},
+        {"* * * * 5-1", "backwards"},
+        {"*-5 * * * *", "no minute"},
+        {"*/ * * * *", "step"},
+        {"0000000000000000000000000000000000000001 * * * *", "too long"},
+        {"R/2026x01-01/PT1H", "no time"},
+        {"R/2026-01x01/PT1H", "no time"},
+        {"R/2026-01-01T10x00/PT1H", "no time"},
+        {"R/2026-01-01T10:/PT1H", "no time"},
+        {"R/2026-01-01T10:00:60/PT1H", "no time"},
+        {"Rx2026-01-01/PT1H", "no repetition"},
+        {"R/2026-01-01/X1D", "no period"},
+        {"R/2026-01-01/P1DT", "no period"},
+        {"R/2026-01-01/PT1HT1M", "no period"},
         {"R/2026-13-01/PT1H", "no time"},
         {"R/2026-01-01T10:60Z/PT1H", "no time"},
         {"R/2026-01-01T10:00:00.Z/PT1H", "no time"},
@@ -358,6 +376,10 @@ static void test_system_zones(void **state)
                 fail_msg("%s at %lld: %ld is expected, and not %d", names[i], (long long)at,
                          tm.tm_gmtoff, zone_offset(&zone, at));
         }
+        if (i == 0) { // the very second of a change
+            assert_int_equal(zone_offset(&zone, time_of("1990-03-25T00:59:59Z")), 3600);
+            assert_int_equal(zone_offset(&zone, time_of("1990-03-25T01:00:00Z")), 7200);
+        }
         compared++;
     }
     if (compared == 0)
@@ -375,8 +397,26 @@ static void test_damaged_zones(void **state)
         AUTO_FREE char *copy = mem_dup(file, cut + 1);
         assert_true(zone_read(copy, cut, &zone, NULL) < 0);
     }
-    static const char *const rules[] = {
-        "CE-1", "CET", "CET-1CEST", "CET-1CEST,M13.1.0,M3.5.0", "CET-1CEST,M3.5.0", "CET-1x"};
+    // The two marks, the version, and in the second header the counts of leap seconds and offsets.
+    static const size_t changes[][2] = {{0, 'x'},     {51, 'x'},    {4, 0},
+                                        {51 + 31, 1}, {51 + 39, 0}, {102, 'x'}};
+    for (size_t i = 0; i < ARRAY_COUNT(changes); i++) {
+        AUTO_FREE char *copy = mem_dup(file, size);
+        copy[changes[i][0]] = (char)changes[i][1];
+        assert_true(zone_read(copy, size, &zone, NULL) < 0);
+    }
+    assert_int_equal(zone_read(file, zone_file("", file), &zone, NULL), 0);
+    assert_false(zone.has_rule);
+    static const char *const rules[] = {"CE-1",
+                                        "CET",
+                                        "CET-1CEST",
+                                        "CET-1CEST,M13.1.0,M3.5.0",
+                                        "CET-1CEST,M3.5.0",
+                                        "CET-1x",
+                                        "CET-1CEST,M0.1.0,M3.5.0",
+                                        "CET-1CEST,M3.0.0,M3.5.0",
+                                        "CET-1CEST,M3.5.0,M10.5.0x",
+                                        "CET-0001"};
     for (size_t i = 0; i < ARRAY_COUNT(rules); i++)
         assert_true(zone_read(file, zone_file(rules[i], file), &zone, NULL) < 0);
 }

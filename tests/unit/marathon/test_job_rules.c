@@ -44,6 +44,7 @@ static void test_a_stopped_run_is_not_retried(void **state)
         turn(&w, 3);
         expect_at(&w, run, "{'completedAt':null}");
         assert_true(w.tasks[0].is_killed);
+        expect_json(&w, w.json, FORMAT(&w, "{'tasks':[{'id':'%s'}]}", w.tasks[0].id));
         end(&w, "j", ends[i / 2]);
         expect_at(&w, run, "{'status':'FAILED','message':'it was stopped by a user'}");
         pass(&w, MINUTE);
@@ -121,6 +122,7 @@ static void test_retries_are_counted(void **state)
     expect_at(&w, run,
               "{'status':'FAILED','message':'its agent was away for too long','tasks':["
               "{'status':'TASK_FAILED'},{'status':'TASK_LOST'},{'status':'TASK_LOST'}]}");
+    expect_json(&w, json_tree_get(w.json, "tasks")->last, FORMAT(&w, "{'id':'%s'}", w.tasks[2].id));
     world_close(&w);
 }
 
@@ -297,6 +299,39 @@ static void test_a_removed_job_waits_for_its_tasks(void **state)
     world_close(&w);
 }
 
+static void test_a_removal_is_stored_before_any_run_has_ended(void **state)
+{
+    struct world w;
+    open_world(&w, 1, state);
+    w.ends_slowly = true;
+    create(&w, "az-09_AZ", "", "");
+    const char *run = start(&w, "az-09_AZ");
+    turn(&w, 3);
+    assert_true(text_starts_with(w.tasks[0].id, "az-09_AZ_"));
+    stop(&w, run);
+    turn(&w, 1);
+    expect_answer(&w, "DELETE", "/v1/jobs/az-09_AZ?stopCurrentJobRuns=true", "", 200, "");
+    turn(&w, 1);
+    expect_at(&w, "/v1/jobs", "[]");
+    end(&w, "az-09_AZ", TASK(KILLED));
+    MAP_FOREACH (&w.stored, entry)
+        assert_null(strstr(entry->key, "az-09"));
+    world_close(&w);
+}
+
+static void test_the_role_of_a_group_is_not_that_of_a_job(void **state)
+{
+    struct world w;
+    open_world(&w, 1, state);
+    assert_int_equal(post(&w, "/v2/groups", "{'id':'/dev','enforceRole':true}"), 201);
+    create(&w, "dev.report", "", "");
+    start(&w, "dev.report");
+    turn(&w, 3);
+    assert_int_equal(w.role_count, 1);
+    assert_int_equal(world_count(&w, NULL), 1);
+    world_close(&w);
+}
+
 static void test_high_priority_goes_first(void **state)
 {
     struct world w;
@@ -328,13 +363,14 @@ static void test_a_changed_schedule_counts_at_once(void **state)
     struct world w;
     open_world(&w, 1, state);
     create(&w, "j", "", "");
-    expect_answer(&w, "POST", "/v1/jobs/j/schedules", "{'id':'s','cron':'0 9 * * *'}", 201, "");
+    expect_answer(&w, "POST", "/v1/jobs/j/schedules", "{'id':'s','cron':'0 9 * * *'}", 201,
+                  "nextRunAt");
     expect_next(&w, "2023-11-15T09:00");
     set_schedule(&w, "'cron':'0 9 * * *','timezone':'Europe/Berlin'");
     expect_next(&w, "2023-11-15T08:00");
     set_schedule(&w, "'cron':'0 7 * * *','timezone':'Europe/Berlin'");
     turn(&w, 1);
-    replace(&w, "j", "", ",'schedules':[{'id':'t','cron':'* * * * *'}]"); // that is left out
+    replace(&w, "j", "", ",'schedules':[{'id':'t','cron':'wrong'}]"); // that is left out
     expect_next(&w, "2023-11-15T06:00");
     expect_answer(&w, "PUT", "/v0/scheduled-jobs/j",
                   definition(&w, "j", "", ",'schedules':[{'id':'s','cron':'0 5 * * *'}]"), 200, "");
@@ -410,6 +446,21 @@ static void test_the_earlier_deadline_counts(void **state)
             "{'history':{'failedFinishedRuns':[{'message':'it could not be started in time'}]}}");
         world_close(&w);
     }
+}
+
+static void test_a_deadline_follows_the_clock(void **state)
+{
+    struct world w;
+    open_world(&w, 0, state);
+    create(&w, "j", ",'maxLaunchDelay':100", "");
+    start(&w, "j");
+    turn(&w, 1);
+    w.now.wall -= 50 * NS_PER_S;
+    pass(&w, 120);
+    assert_int_equal(count_active(&w, "j"), 1);
+    pass(&w, 40);
+    assert_int_equal(count_active(&w, "j"), 0);
+    world_close(&w);
 }
 
 static void test_a_clock_that_is_set_back(void **state)
@@ -531,6 +582,9 @@ static void test_bad_definitions(void **state)
         {"a ", "", "/id"},
         {"a .b", "", "/id"},
         {"a$", "", "/id"},
+        {"a{", "", "/id"},
+        {"a[", "", "/id"},
+        {"a:", "", "/id"},
         {"j", ",'dependencies':[{'id':'old'},{'id':'old'}]", "twice"},
         {"j", ",'dependencies':[{'id':'old'}],'schedules':[{'id':'s','cron':'* * * * *'}]",
          "of its own"},
@@ -547,6 +601,12 @@ static void test_bad_definitions(void **state)
     expect_answer(&w, "POST", "/v1/jobs", definition(&w, repeat(&w, "a", 151, ""), "", ""), 422,
                   "150");
     create(&w, repeat(&w, "a", 150, ""), "", "");
+    expect_answer(&w, "POST", "/v1/jobs/old/schedules", "{", 400, "JSON");
+    expect_answer(&w, "POST", "/v1/jobs/old/schedules", "{'id':'s','cron':'0 9 * * *','zone':'x'}",
+                  201, "is ignored");
+    expect_answer(&w, "PUT", "/v1/jobs/old", "{'run':{'cmd':5}}", 422, "/run/cmd");
+    create(&w, "k", ",'restart':{'tries':1}", "");
+    assert_non_null(strstr(w.answer.body.data, "is ignored"));
     create(&w, "Az-09_#", "", ",'dependencies':[{'id':'old'}]");
     expect_answer(&w, "POST", "/v1/jobs/Az-09_#/schedules", "{'id':'s','cron':'* * * * *'}", 422,
                   "of its own");
@@ -570,6 +630,10 @@ static void test_wrong_paths_and_methods_change_nothing(void **state)
         {"POST", "/v1/scheduled-jobs/j/runs", 404},
         {"DELETE", "/v1/jobs/j?stopCurrentJobRuns=false", 409},
         {"GET", "/v1/jobs/j?embed=hist", 400},
+        {"GET", "/v1/jobs/j?embed=mystery", 400},
+        {"GET", "/v1/jobs/j/runs/1/2/3/4/5/6/7/8", 404},
+        {"DELETE", "/scheduler/task/kill/nobody", 400},
+        {"POST", "/scheduler/iso8601", 400},
         {"POST", "/v1/queue", 405},
         {"GET", "/scheduler/task/kill/j", 405},
         {"GET", "/scheduler/job/success/j", 405},
@@ -597,6 +661,21 @@ static void test_wrong_paths_and_methods_change_nothing(void **state)
     world_close(&w);
 }
 
+static void test_damaged_records_are_refused(void **state)
+{
+    static const struct marathon_item items[] = {{"job/j", "{}", 2}, {"run/j/1", "{}", 2}};
+    struct world w;
+    open_world(&w, 0, state);
+    for (size_t i = 0; i < ARRAY_COUNT(items); i++) {
+        struct error err;
+        struct marathon *core = marathon_new(&w.options, &(struct marathon_effects){0}, NULL);
+        assert_true(marathon_recover(core, &items[i], 1, w.now, &err) < 0);
+        assert_non_null(strstr(err.text, items[i].key));
+        marathon_free(core);
+    }
+    world_close(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -611,11 +690,14 @@ int main(void)
         TWICE(test_the_task_of_a_run),
         TWICE(test_a_waiting_run_keeps_its_command),
         TWICE(test_a_removed_job_waits_for_its_tasks),
+        TWICE(test_a_removal_is_stored_before_any_run_has_ended),
+        TWICE(test_the_role_of_a_group_is_not_that_of_a_job),
         TWICE(test_high_priority_goes_first),
         TWICE(test_a_changed_schedule_counts_at_once),
         TWICE(test_a_paused_schedule_makes_up_for_nothing),
         TWICE(test_a_repetition_counts_only_its_own_starts),
         TWICE(test_the_earlier_deadline_counts),
+        TWICE(test_a_deadline_follows_the_clock),
         TWICE(test_a_clock_that_is_set_back),
         cmocka_unit_test(test_a_job_does_not_run_in_an_unknown_zone),
         TWICE(test_which_ends_start_a_follower),
@@ -623,6 +705,7 @@ int main(void)
         TWICE(test_only_the_present_parents_count),
         cmocka_unit_test(test_bad_definitions),
         cmocka_unit_test(test_wrong_paths_and_methods_change_nothing),
+        cmocka_unit_test(test_damaged_records_are_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

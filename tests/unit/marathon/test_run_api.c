@@ -66,6 +66,9 @@ static void test_what_does_not_go_together(void **state)
         {"'cmd':'x'", ",'stdout':''", "/stdout"},
         {"'cmd':'x'", ",'array':'1x'", "/array"},
         {"'cmd':'x'", ",'array':'1-'", "/array"},
+        {"'cmd':'x'", ",'array':'18446744073709551617'", "/array"},
+        {"'cmd':'x'", ",'stdout':'%5'", "/stdout"},
+        {"'cmd':'x','args':['y']", "", "/run"},
         {"'cmd':'x'", ",'after':[{'run':1,'index':0,'each':true}]", "one element"},
         {"'cmd':'x'", ",'after':[{'run':2,'each':true}]", "one element"},
         {"'cmd':'x'", ",'after':[{'run':1,'index':1}]", "index 1"},
@@ -87,6 +90,9 @@ static void test_what_does_not_go_together(void **state)
         expect_submission(&w, rows[i][0], rows[i][1], 422, rows[i][2]);
     expect_submission(&w, "'cmd':'x','networks':[{'mode':'host'}]", ",'ports':1", 201, "");
     assert_string_equal(w.answer.location, "/v1/runs/3");
+    expect_submission(&w, "", ",'script':'x','stdout':'o'", 201, "");
+    expect_submission(&w, "'cmd':'x'", ",'after':[{'run':2,'index':0}]", 201, "\"index\":0");
+    expect_answer(&w, "POST", "/v1/runs", "{", 400, "JSON");
     world_close(&w);
 }
 
@@ -152,6 +158,8 @@ static void test_bad_actions_change_nothing(void **state)
         {"1/actions/cancel", "{'indices':'3-1'}", 422, "/indices"},
         {"1/actions/cancel", "{'indices':''}", 422, "/indices"},
         {"1/actions/cancel", "{'index':'1'}", 422, "no field"},
+        {"1/actions/cancel", "[]", 422, ""},
+        {"1/actions/signal", "{'signal':true}", 422, "/signal"},
         {"1/actions/cancel", "{", 400, "JSON"},
         {"1/actions/cancel", "{'signal':'TERM'}", 422, "for signal"},
         {"1/actions/cancel", "{'to':'all'}", 422, "for signal"},
@@ -329,6 +337,8 @@ static void test_damaged_records_are_refused(void **state)
     static const char *const rows[][2] = {
         {"batch/2", NULL}, // a number of the first run
         {"batch/9", "{}"},
+        {"batch/9", "{'definition':{'run':{'cmd':'x'}}}"},
+        {"batch/9", "{'definition':{'run':{'cmd':'x'},'role':'*','array':'x'}}"},
         {"batch-page/9/0", "{'rows':[[1,0]]}"},
         {"batch-page/2/0", "{'rows':[[1,0]]}"},
         {"batch-page/1/1", "{'rows':[]}"},
@@ -356,6 +366,70 @@ static void test_damaged_records_are_refused(void **state)
     world_close(&w);
 }
 
+static void test_equal_elements_share_a_row(void **state)
+{
+    struct world w;
+    open_world(&w, 0, state);
+    submit(&w, "", ",'array':'1-64'");
+    act(&w, "1", "cancel", "{'by':'ann'}");
+    world_store(&w);
+    expect_json(&w, doc_parse(w.arena, map_get(&w.stored, "batch-page/1/0")),
+                "{'rows':[[64,5,0,4,0,0,0,0,0,0,1,0,1]],'texts':['ann']}");
+    world_close(&w);
+}
+
+static void test_a_run_outlasts_a_change_of_flags(void **state)
+{
+    struct world w;
+    (void)state;
+    world_open_as(&w, 1, "*", "cpus:4;mem:4096;gpus:1");
+    allow_gpus(&w);
+    submit(&w, ",'gpus':1", "");
+    world_store(&w);
+    w.options.has_gpus = false;
+    world_crash(&w);
+    world_turn(&w, 3);
+    EXPECT(&w, 1, "R");
+    world_close(&w);
+}
+
+// ---- queries and bounds of many runs ----
+
+static void test_pages_of_runs(void **state)
+{
+    struct world w;
+    open_world(&w, 0, state);
+    submit(&w, "", ",'array':'7,1,9,3'");
+    submit(&w, "", "");
+    submit(&w, "", "");
+    expect_at(&w, "/v1/runs?limit=2", "{'runs':[{'next':null},{}],'next':6}");
+    expect_at(
+        &w, "/v1/runs?limit=2&embed=elements,definition",
+        "{'runs':[{'definition':{},'next':null,'elements':[{'index':1},{'index':3}]}],'next':3}");
+    expect_at(&w, "/v1/runs?limit=1&embed=definition,elements&id=2,4",
+              "{'runs':[{'definition':{},'elements':[{'index':3}]}],'next':4}");
+    assert_string_equal(ask(&w, "embed=elements&id=6,1_1,1,5"), "1:1,2,3,4 5:5 6:6");
+    assert_string_equal(ask(&w, "embed=elements&id=1,1_1,4,4"), "1:1,2,3,4");
+    world_close(&w);
+}
+
+static void test_only_so_many_runs_may_wait(void **state)
+{
+    struct world w;
+    open_world(&w, 0, state);
+    submit(&w, "", "");
+    w.core->runs->active.count += 99998; // to submit them would take seconds
+    submit(&w, "", "");
+    expect_submission(&w, "'cmd':'x'", "", 429, "Too much");
+    w.core->runs->active.count -= 99998;
+    // What has ended counts as far as the history has no room for it.
+    w.core->runs->ended_size += 1 << 30;
+    submit(&w, "", "");
+    w.core->runs->ended_size += w.options.history_size;
+    expect_submission(&w, "'cmd':'x'", "", 429, "Too much");
+    world_close(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -370,6 +444,10 @@ int main(void)
         cmocka_unit_test(test_answers_are_bounded),
         TWICE(test_running_elements_are_counted),
         cmocka_unit_test(test_damaged_records_are_refused),
+        cmocka_unit_test(test_equal_elements_share_a_row),
+        cmocka_unit_test(test_a_run_outlasts_a_change_of_flags),
+        cmocka_unit_test(test_pages_of_runs),
+        cmocka_unit_test(test_only_so_many_runs_may_wait),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The single rules by which elements of submitted runs wait, start and end.
+// The single rules by which elements of submitted runs wait and end.
 
 #include "marathon/runs/run.h"
 #include "run_stories.h"
@@ -549,189 +549,6 @@ static void test_cancelled_elements_keep_their_differences(void **state)
     world_close(&w);
 }
 
-// ---- the order of starts ----
-
-static void test_an_early_element_goes_first_again(void **state)
-{
-    struct world w;
-    open_world(&w, 1, state);
-    submit(&w, ",'cpus':4", ",'array':'1-200'");
-    act(&w, "1", "cancel", "{'indices':'1-130'}");
-    turn(&w, 3);
-    act(&w, "70", "requeue", "");
-    end(&w, 131, 0);
-    end(&w, 70, 0);
-    EXPECT(&w, 132, "R");
-    world_close(&w);
-}
-
-static void test_an_earlier_run_goes_first_again(void **state)
-{
-    struct world w;
-    open_world(&w, 1, state);
-    submit(&w, ",'cpus':4", ",'hold':true");
-    submit(&w, ",'cpus':3", ",'hold':true");
-    submit(&w, ",'cpus':4", "");
-    submit(&w, ",'cpus':4", "");
-    turn(&w, 3);
-    act(&w, "2", "release", "");
-    act(&w, "1", "release", "");
-    static const unsigned order[] = {3, 1, 2, 4};
-    for (size_t i = 0; i < ARRAY_COUNT(order); i++)
-        end(&w, order[i], 0);
-    world_close(&w);
-}
-
-static void test_a_run_that_does_not_fit_holds_up_no_other(void **state)
-{
-    static const char *const rows[][3] = {
-        // What the first run has in `run` and beside it; what the second one has in `run`.
-        {",'cpus':5", "", ""},
-        {",'mem':5000", "", ""},
-        {",'disk':2000", "", ""},
-        {",'gpus':1", "", ""},
-        {"", ",'ports':3", ""},
-        {"", ",'nodes':2", ""},
-        {",'placement':{'constraints':[{'attribute':'rack','operator':'IS','value':'a9'}]}", "",
-         ",'placement':{'constraints':[{'attribute':'rack','operator':'IS','value':'a0'}]}"},
-        {",'placement':{'constraints':[{'attribute':'rack','operator':'UNLIKE','value':'a0'}]}", "",
-         ",'placement':{'constraints':[{'attribute':'rack','operator':'LIKE','value':'a0'}]}"},
-        {",'placement':{'constraints':[{'attribute':'room','operator':'IS','value':'a0'}]}", "",
-         ",'placement':{'constraints':[{'attribute':'rack','operator':'IS','value':'a0'}]}"},
-    };
-    (void)state;
-    for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
-        struct world w;
-        world_open_as(&w, 1, "*", "cpus:4;mem:4096;disk:1000;ports:[31000-31001]");
-        allow_gpus(&w);
-        w.has_racks = true;
-        submit(&w, rows[i][0], rows[i][1]);
-        world_turn(&w, 20); // the agent is declined
-        submit(&w, rows[i][2], "");
-        world_turn(&w, 3);
-        if (strcmp(ask(&w, "state=running"), "2") != 0)
-            fail_msg("%s%s", rows[i][0], rows[i][1]);
-        world_close(&w);
-    }
-}
-
-static void test_a_run_fits_exactly(void **state)
-{
-    struct world w;
-    (void)state;
-    world_open_as(&w, 2, "*", "cpus:4;mem:4096;disk:1000;gpus:2");
-    allow_gpus(&w);
-    world_use(&w, 1, "cpus:3;mem:4000;gpus:2", false);
-    submit(&w, ",'cpus':4,'mem':4096,'disk':1000,'gpus':2", "");
-    submit(&w, ",'cpus':1,'mem':96", ",'role':'lab'");
-    world_turn(&w, 6);
-    assert_string_equal(ask(&w, "state=running"), "1 2");
-    world_close(&w);
-}
-
-// ---- claims ----
-
-static void free_one_cpu(struct world *w, unsigned agent)
-{
-    size_t i = 0;
-    while (w->tasks[i].is_over || w->tasks[i].agent != agent)
-        i++;
-    exit_task(w, &w->tasks[i], 0);
-    world_turn(w, 3);
-}
-
-// Fills the agents with small tasks. The next run has the number 100.
-static void fill(struct world *w, size_t agents, void **state)
-{
-    open_world(w, agents, state);
-    allow_gpus(w);
-    w->has_racks = true;
-    submit(w, "", ",'array':'1-99'");
-    world_turn(w, 3);
-    act(w, "1", "cancel", "{'states':['pending']}");
-}
-
-static void test_a_claim_begins_after_a_minute_and_ends_with_its_run(void **state)
-{
-    static const char *const rows[] = {",'cpus':4", ",'mem':4096"};
-    for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
-        struct world w;
-        fill(&w, 1, state);
-        submit(&w, rows[i], "");
-        submit(&w, "", ",'array':'1-3'");
-        free_one_cpu(&w, 0);
-        skip_time(&w, 55);
-        free_one_cpu(&w, 0);
-        EXPECT(&w, 101, "RRr");
-        skip_time(&w, 10);
-        free_one_cpu(&w, 0);
-        EXPECT(&w, 101, "RRr");
-        act(&w, "100", "hold", "");
-        world_turn(&w, 3);
-        EXPECT(&w, 101, "RRR");
-        act(&w, "100", "release", ""); // its minute begins anew
-        submit(&w, "", "");
-        free_one_cpu(&w, 0);
-        EXPECT(&w, 104, "R");
-        world_close(&w);
-    }
-}
-
-static void test_a_run_claims_the_freest_agent_and_no_more(void **state)
-{
-    struct world w;
-    fill(&w, 2, state);
-    submit(&w, ",'cpus':4", "");
-    submit(&w, ",'cpus':3.5", ""); // only the first that is stuck may claim
-    free_one_cpu(&w, 0);
-    free_one_cpu(&w, 1);
-    free_one_cpu(&w, 1);
-    skip_time(&w, 65);
-    unsigned pair = submit(&w, "", ",'nodes':2");
-    unsigned small = submit(&w, "", ",'array':'1-3'");
-    world_turn(&w, 60);
-    EXPECT(&w, pair, "r");
-    EXPECT(&w, small, "Rrr");
-    assert_int_equal(task_of(&w, small, 0)->agent, 0);
-    world_close(&w);
-}
-
-static void test_a_run_claims_no_agent_that_is_of_no_use(void **state)
-{
-    static const char *const rows[] = {
-        ",'cpus':4,'placement':{'constraints':[{'attribute':'rack','operator':'IS','value':'a9'}]}",
-        ",'cpus':4,'mem':5000",
-        ",'cpus':4,'gpus':1",
-    };
-    for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
-        struct world w;
-        fill(&w, 2, state);
-        submit(&w, rows[i], "");
-        free_one_cpu(&w, 0);
-        skip_time(&w, 65);
-        submit(&w, "", "");
-        world_turn(&w, 3);
-        EXPECT(&w, 101, "R");
-        world_close(&w);
-    }
-}
-
-// An app's task does not end by itself.
-static void test_a_run_does_not_count_on_the_room_of_apps(void **state)
-{
-    struct world w;
-    open_world(&w, 1, state);
-    assert_int_equal(post(&w, "/v2/apps", "{'id':'/web','cmd':'x','cpus':1}"), 201);
-    world_turn(&w, 5);
-    submit(&w, ",'cpus':4", "");
-    world_turn(&w, 5);
-    skip_time(&w, 65);
-    submit(&w, "", "");
-    world_turn(&w, 3);
-    EXPECT(&w, 2, "R");
-    world_close(&w);
-}
-
 // ---- a lost state ----
 
 static void test_numbers_of_inherited_tasks_stay_used(void **state)
@@ -789,6 +606,76 @@ static void test_nothing_starts_while_launches_are_held(void **state)
     world_close(&w);
 }
 
+// ---- ends and orders ----
+
+static void test_a_launched_task_may_have_run(void **state)
+{
+    struct world w;
+    open_world(&w, 2, state);
+    w.holds_tasks = true;
+    submit(&w, "", "");
+    submit(&w, "", ",'nodes':2");
+    turn(&w, 3);
+    end_as(&w, task_of(&w, 1, 0), TASK(GONE_BY_OPERATOR), 0, NULL);
+    end_as(&w, task_of(&w, 2, 1), TASK(FAILED), 0, "No such image");
+    turn(&w, 30);
+    EXPECT(&w, 1, "N");
+    expect_element(&w, 2, "{'state':'FAILED','message':'No such image'}");
+    world_close(&w);
+}
+
+static void test_the_first_failure_gives_the_exit_code(void **state)
+{
+    struct world w;
+    open_world(&w, 2, state);
+    submit(&w, "", ",'nodes':2");
+    turn(&w, 5);
+    exit_task(&w, task_of(&w, 1, 1), 5);
+    exit_task(&w, task_of(&w, 1, 0), 6);
+    turn(&w, 1);
+    expect_element(&w, 1, "{'exitCode':5}");
+    world_close(&w);
+}
+
+static void test_elements_that_end_together_keep_their_exit_codes(void **state)
+{
+    struct world w;
+    open_world(&w, 1, state);
+    submit(&w, "", ",'array':'1-2'");
+    turn(&w, 3);
+    exit_task(&w, task_of(&w, 1, 0), 5);
+    exit_task(&w, task_of(&w, 2, 0), 6);
+    turn(&w, 1);
+    expect_at(&w, "/v1/runs/1?embed=elements", "{'elements':[{'exitCode':5},{'exitCode':6}]}");
+    assert_true(w.core->runs->ended_size > sizeof(struct run) + 2 * sizeof(struct element));
+    world_close(&w);
+}
+
+static void test_the_order_to_start_goes_to_waiting_tasks(void **state)
+{
+    struct world w;
+    open_world(&w, 2, state);
+    w.holds_tasks = true;
+    submit(&w, "", ",'nodes':2");
+    world_turn(&w, 3);
+    w.tasks[1].is_sick = true; // it stays staging
+    w.holds_tasks = false;
+    world_turn(&w, 3);
+    assert_int_equal(act(&w, "1", "signal", "{'signal':'KILL'}"), 1);
+    world_store(&w);
+    assert_string_equal(w.tasks[0].order, "signal 9 first");
+    w.tasks[0].order = NULL;
+    w.tasks[1].is_sick = false;
+    world_turn(&w, 1); // the order does not wait for a timer
+    assert_true(w.tasks[0].order != NULL && w.tasks[1].order != NULL);
+    w.tasks[1].order = NULL;
+    world_turn(&w, 1);
+    w.tasks[0].order = "none";
+    world_turn(&w, 30);
+    assert_string_equal(w.tasks[0].order, "none");
+    world_close(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -815,17 +702,13 @@ int main(void)
         TWICE(test_a_parent_stays_while_anything_waits_for_it),
         TWICE(test_an_expired_run_leaves_nothing),
         TWICE(test_cancelled_elements_keep_their_differences),
-        TWICE(test_an_early_element_goes_first_again),
-        TWICE(test_an_earlier_run_goes_first_again),
-        cmocka_unit_test(test_a_run_that_does_not_fit_holds_up_no_other),
-        cmocka_unit_test(test_a_run_fits_exactly),
-        cmocka_unit_test(test_a_claim_begins_after_a_minute_and_ends_with_its_run),
-        cmocka_unit_test(test_a_run_claims_the_freest_agent_and_no_more),
-        cmocka_unit_test(test_a_run_claims_no_agent_that_is_of_no_use),
-        cmocka_unit_test(test_a_run_does_not_count_on_the_room_of_apps),
         cmocka_unit_test(test_numbers_of_inherited_tasks_stay_used),
         cmocka_unit_test(test_an_inherited_task_is_not_taken_for_a_new_one),
         cmocka_unit_test(test_nothing_starts_while_launches_are_held),
+        TWICE(test_a_launched_task_may_have_run),
+        TWICE(test_the_first_failure_gives_the_exit_code),
+        TWICE(test_elements_that_end_together_keep_their_exit_codes),
+        cmocka_unit_test(test_the_order_to_start_goes_to_waiting_tasks),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -333,7 +333,8 @@ static void take_call(struct world *w, const Mesos__V1__Scheduler__Call *call)
         break;
     case CALL(MESSAGE): {
         struct world_task *task = find(w, call->message->executor_id->value);
-        if (task != NULL)
+        if (task != NULL &&
+            text_is_equal(call->message->agent_id->value, w->agents[task->agent].name))
             task->order =
                 arena_strndup(w->arena, (char *)call->message->data.data, call->message->data.len);
         break;
