@@ -356,6 +356,36 @@ static void test_unreachable(void **state)
     world_close(&w);
 }
 
+// An instance that was replaced does not start again, even while its app waits for a step.
+static void test_replaced_and_gone(void **state)
+{
+    (void)state;
+    static const char shop[] =
+        "{\"apps\":[{\"id\":\"db\",\"cmd\":\"%s\"},{\"id\":\"web\",\"cmd\":\"%s\","
+        "\"dependencies\":[\"db\"],"
+        "\"unreachableStrategy\":{\"inactiveAfterSeconds\":60,\"expungeAfterSeconds\":600}}]}";
+    struct world w;
+    world_open(&w, 2);
+    const char *body = arena_printf(w.arena, shop, "old", "old");
+    assert_int_equal(world_ask(&w, "PUT", "/v2/groups/shop", body) / 100, 2);
+    world_pass(&w, 20);
+    struct world_task *replaced = world_task(&w, "/shop/web", 0);
+    world_lose_agent(&w, replaced->agent);
+    world_pass(&w, 90);
+    expect_settled(&w);
+    assert_int_equal(world_count(&w, "/shop/web"), 1);
+
+    w.holds_tasks = true; // so the step of /shop/db does not end
+    body = arena_printf(w.arena, shop, "new", "new");
+    assert_int_equal(world_ask(&w, "PUT", "/v2/groups/shop", body), 200);
+    world_pass(&w, 5);
+    world_end_task(&w, replaced, TASK(GONE));
+    world_pass(&w, 20);
+    assert_int_equal(world_count(&w, "/shop/web"), 1);
+    assert_string_equal(world_task(&w, "/shop/web", 0)->info->command->value, "old");
+    world_close(&w);
+}
+
 static void test_constraint(void **state)
 {
     (void)state;
@@ -585,14 +615,23 @@ static void test_filters(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_life),        cmocka_unit_test(test_failure),
-        cmocka_unit_test(test_upgrade),     cmocka_unit_test(test_locks),
-        cmocka_unit_test(test_revert),      cmocka_unit_test(test_restart_taken_back),
-        cmocka_unit_test(test_health),      cmocka_unit_test(test_readiness),
-        cmocka_unit_test(test_unreachable), cmocka_unit_test(test_constraint),
-        cmocka_unit_test(test_group),       cmocka_unit_test(test_kills),
-        cmocka_unit_test(test_too_many),    cmocka_unit_test(test_kill_twice),
-        cmocka_unit_test(test_versions),    cmocka_unit_test(test_filters),
+        cmocka_unit_test(test_life),
+        cmocka_unit_test(test_failure),
+        cmocka_unit_test(test_upgrade),
+        cmocka_unit_test(test_locks),
+        cmocka_unit_test(test_revert),
+        cmocka_unit_test(test_restart_taken_back),
+        cmocka_unit_test(test_health),
+        cmocka_unit_test(test_readiness),
+        cmocka_unit_test(test_unreachable),
+        cmocka_unit_test(test_constraint),
+        cmocka_unit_test(test_group),
+        cmocka_unit_test(test_kills),
+        cmocka_unit_test(test_too_many),
+        cmocka_unit_test(test_kill_twice),
+        cmocka_unit_test(test_versions),
+        cmocka_unit_test(test_filters),
+        cmocka_unit_test(test_replaced_and_gone),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

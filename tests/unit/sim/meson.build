@@ -4,12 +4,13 @@ test('sim-jobs', executable('test_sim_jobs', 'test_jobs.c', dependencies: [sim_d
 sanitized = get_option('b_sanitize') != 'none'
 test('sim-seeds', program_targets['mesos-sim'], suite: 'unit', timeout: 600,
   args: ['--first=1', sanitized ? '--seeds=20' : '--seeds=40'])
+test('sim-services', program_targets['mesos-sim'], suite: 'unit', timeout: 600, args: ['--services', '--seeds=3'])
 test('sim-more-seeds', program_targets['mesos-sim'], suite: 'long', timeout: 600, args: ['--first=41', '--seeds=160'])
 # Seeds that once failed. The part `sim` of tests/run adds some that follow from the commit.
-foreach seed : [159, 552, 605, 911, 924, 936, 1046, 1123, 1214, 1295, 1341, 1436, 1456, 1468, 1584, 1658, 1790, 4873, 7391]
+foreach seed : [552, 605, 911, 924, 936, 1046, 1123, 1214, 1295, 1341, 1436, 1456, 1468, 1584, 1658, 1790, 4873, 7391]
   test('sim-seed-@0@'.format(seed), program_targets['mesos-sim'], suite: 'long', timeout: 600, args: ['--seed=@0@'.format(seed)])
 endforeach
-foreach seed : [1253, 2827]
+foreach seed : [159, 2827]
   test('sim-services-@0@'.format(seed), program_targets['mesos-sim'], suite: 'long', timeout: 600,
     args: ['--services', '--seed=@0@'.format(seed)])
 endforeach
