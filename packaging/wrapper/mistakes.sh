@@ -50,51 +50,8 @@ refuse_lost_lock() { # variable
     fail "$1 comes out empty in ${lost[$1]}, so nothing sets --$flag. Put its value into single quotes with no blank before, or remove the line."
 }
 
-is_on() { # flag
-    local variable=MESOS_${1^^}
-    [ -z "${switches[no-$1]:-}" ] || return 1
-    [[ -n ${switches[$1]:-} || ${flags[$1]:-${!variable:-}} == @(true|1) ]]
-}
-
-# Whether these settings are for a cluster whose agents log in.
-has_agent_logins() {
-    if [ "$role" = master ]; then
-        is_on authenticate_agents || is_on authenticate_slaves
-    else
-        is_set credential
-    fi
-}
-
-has_any_login() {
-    if [ "$role" = master ]; then
-        is_set credentials
-    else
-        is_set credential || is_set http_credentials
-    fi
-}
-
-# The package starts a master and an agent at boot, also where only one of them was set up. The other one would be open.
-# first-settings leaves a mark for each, which goes when that daemon has come up without logins.
-refuse_forgotten_daemon() {
-    local other=master
-    [ -e "$mark" ] || return 0
-    ! has_any_login || return 0
-    [ "$role" = slave ] || other=slave
-    "$BASH" "$0" --root="$root" --has-agent-logins $other 2>/dev/null
-    case $? in
-    3) return 0 ;;
-    0) say "this machine's mesos-$other is set up for logins, but its mesos-$role is not, and would let anybody in." ;;
-    *) fail "the settings of mesos-$other cannot be read, and may have a lock that mesos-$role lacks. Mend them:" \
-        "'mesos-init-wrapper --has-agent-logins $other' says what is wrong." ;;
-    esac
-    say "switch it off: systemctl disable --now mesos-$role. Or give it all the settings of \"Lock a cluster\" in" \
-        "/usr/share/doc/meseta/security.md, and then start it. To start it open, remove $mark."
-    exit 78 # the units do not try again, or the daemon would start when half of its settings are written
-}
-
 refuse_mistakes() {
     local path name
-    refuse_forgotten_daemon
     if [ "$role" = marathon ]; then # it does not read that file
         while read -r name; do
             is_set "$(guess_flag "$name")" || ! is_lock "$(guess_flag "$name")" ||

@@ -91,7 +91,7 @@ def test_a_forgotten_agent_stays_off_until_it_is_started(lab):
     # Only a daemon that has come up without logins counts as one that is meant to be open.
     m1.check("rm /etc/mesos-master/credentials /etc/mesos-master/?authenticate_agents /etc/mesos-slave/credential")
     assert m1.run("echo bogus >/etc/mesos-slave/port; systemctl restart mesos-slave")[0] == 1
-    m1.check("systemctl restart mesos-master; cd /var/lib/mesos; test -e .slave-never-ran-open; test ! -e .master-never-ran-open")
+    m1.check("systemctl restart mesos-master; cd /var/lib/meseta; test -e slave-never-ran-open; test ! -e master-never-ran-open")
 
 
 def test_a_shutdown_ends_tasks_and_tells_the_master(lab):

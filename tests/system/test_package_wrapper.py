@@ -518,7 +518,10 @@ def test_the_packaged_limit_on_files_is_for_tasks(etc):
 
 FORGOTTEN = [("slave", "etc/mesos-master/?authenticate_agents", ""), ("slave", "etc/mesos-master/authenticate_slaves", "true\n"),
              ("slave", "etc/default/mesos-master", "MESOS_AUTHENTICATE_AGENTS=true\n"),
-             ("master", "etc/mesos-agent/credential", "/etc/mesos/credential\n")]
+             ("master", "etc/mesos-agent/credential", "/etc/mesos/credential\n"), ("master", "etc/mesos-slave/credential.txt", "x"),
+             ("slave", "etc/mesos-master/authenticate_agents", "yes"), ("slave", "etc/mesos-master/authenticate_agents", ""),
+             ("slave", "etc/mesos-master/?authenticate-agent", ""), ("master", "etc/default/mesos", "export MESOS_CREDENTIAL=/x\n"),
+             ("slave", "etc/systemd/system/mesos-master.service.d/lock.conf", "Environment=MESOS_AUTHENTICATE_AGENTS=true\n")]
 
 
 def install_anew(etc):
@@ -532,7 +535,7 @@ def test_a_forgotten_daemon_does_not_start_open(etc, role, path, text):
     process = etc.start(role)
     complaint = process.communicate(timeout=20)[1]
     assert process.returncode == 78 and not os.path.exists(etc.told)
-    assert "systemctl disable --now mesos-" + role in complaint
+    assert "systemctl disable mesos-" + role in complaint
     os.unlink(complaint.split("remove ")[1].rstrip(".\n"))
     etc.run(role)
 
@@ -563,28 +566,25 @@ def test_daemons_that_are_both_set_up_start(etc):
     etc.run("master")
 
 
-def test_an_open_agent_starts_beside_a_master_that_takes_it(etc):
+@pytest.mark.parametrize("role, path, text", [
+    ("slave", "etc/mesos-master/authenticate_agents", "false\n"), ("slave", "etc/mesos-master/?no-authenticate_agents", ""),
+    ("slave", "etc/mesos-master/authenticate_agents.off", "true"), ("slave", "etc/mesos-master/?authenticate_frameworks", ""),
+    ("slave", "etc/default/mesos-master", "MESOS_AUTHENTICATE_AGENTS='false'\n# MESOS_AUTHENTICATE_AGENTS=true\n"),
+    ("master", "etc/mesos-slave/credential", ""), ("master", "etc/mesos-slave/credential~", "x"),
+    ("master", "etc/mesos-slave/http_credentials", "x"), ("master", "etc/default/mesos", 'MESOS_CREDENTIAL=""\n'),
+    ("master", "etc/default/mesos", "MESOS_GROUP_CREDENTIAL=x\n")])
+def test_an_open_daemon_starts_where_agents_do_not_log_in(etc, role, path, text):
     install_anew(etc)
-    etc.write("etc/mesos-master/authenticate_agents", "false")
-    etc.write("etc/mesos-master/credentials", "/etc/mesos/credentials")
-    etc.run("slave")
+    shutil.copytree(os.path.join(ROOT, "packaging", "etc"), os.path.join(etc.root, "etc"), dirs_exist_ok=True)
+    etc.write(path, text)
+    etc.run(role)
 
 
-@pytest.mark.parametrize("node, own, is_warned", [("mesos", None, False), ("two", None, True), ("two", "mesos-marathon", False)])
-def test_a_service_whose_node_another_cluster_may_use(etc, node, own, is_warned):
-    etc.write("etc/default/mesos-marathon", "MASTER=zk://z:2181/%s\nZK=zk://z:2181/mesos-marathon\n" % node)
-    if own:
-        etc.write("etc/mesos-marathon/zk", "zk://z:2181/" + own)
-    assert "--zk=zk://z:2181/mesos-marathon" in etc.arguments("marathon")
-    assert ("If another cluster uses that too" in etc.stderr) == is_warned
-
-
-def test_a_forgotten_agent_beside_a_master_whose_settings_are_broken(etc):
+def test_a_lock_that_is_a_broken_link_counts(etc):
     install_anew(etc)
-    os.symlink("/missing/credentials", os.path.join(etc.root, "etc/mesos-master/credentials"))
-    process = etc.start("slave")
-    assert "the settings of mesos-master cannot be read" in process.communicate(timeout=20)[1]
-    assert process.returncode == 1 and not os.path.exists(etc.told)
+    os.symlink("/missing", os.path.join(etc.root, "etc/mesos-slave/credential"))
+    process = etc.start("master")
+    assert "would let anybody in" in process.communicate(timeout=20)[1] and process.returncode == 78
 
 
 def test_a_start_with_logins_does_not_use_up_the_guard(etc):

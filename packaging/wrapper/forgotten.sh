@@ -1,0 +1,46 @@
+# SPDX-License-Identifier: Apache-2.0
+#
+# Part of mesos-init-wrapper: keeps a daemon that nobody has set up from starting beside a locked one. The package starts a master and
+# an agent at boot. first-settings leaves a mark for each, which goes when that daemon has come up without logins.
+# shellcheck shell=bash disable=SC2154 # the parts share their variables
+
+has_any_login() {
+    if [ "$role" = master ]; then
+        is_set credentials
+    else
+        is_set credential || is_set http_credentials
+    fi
+}
+
+# Prints a file of these services that names the flag, unless it switches the flag off.
+# It goes by words, not by the settings that result, so a lock with a mistake in it counts too.
+find_mention() { # pattern of the flag, pattern of the values for off, services
+    local flag=$1 off=$2 service path
+    for service in "${@:3}"; do
+        for path in "$root/etc/$service"/*; do
+            grep -qiP "^\W*(mesos.)?$flag" <<<"${path##*/}" || continue
+            if [[ $path == *.off ]] || is_leftover "${path##*/}"; then continue; fi
+            if [[ -f $path && $(read_text "$path") =~ ^($off)$ ]]; then continue; fi
+            echo "$path"
+            return
+        done
+        grep -RlsiP "^[^#]*(MESOS_|--)$flag(?!s?=[\"']*($off)[\"']*(\s|$))" "$root"/etc/default/{mesos,"$service"} \
+            "$root/etc/systemd/system/$service".service{,.d} | grep -m 1 . && return
+    done
+    return 1
+}
+
+refuse_forgotten_daemon() {
+    local lock
+    [ -e "$mark" ] || return 0
+    ! has_any_login || return 0
+    if [ "$role" = master ]; then
+        lock=$(find_mention 'credential(?!s)' '' mesos-slave mesos-agent) || return 0
+    else
+        lock=$(find_mention 'authenticate.(agent|slave)' 'false|0' mesos-master) || return 0
+    fi
+    say "$lock says that agents log in, but mesos-$role has no logins, and would let anybody in."
+    say "switch it off: systemctl disable mesos-$role; systemctl reset-failed mesos-$role. Or give it all the settings of" \
+        "\"Lock a cluster\" in /usr/share/doc/meseta/security.md, and then start it. To start it open, remove $mark."
+    exit 78 # the units do not try again, or the daemon would start when half of its settings are written
+}
