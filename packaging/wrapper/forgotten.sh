@@ -8,7 +8,7 @@ has_any_login() {
     if [ "$role" = master ]; then
         is_set credentials
     else
-        is_set credential || is_set http_credentials
+        is_set credential
     fi
 }
 

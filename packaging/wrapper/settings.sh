@@ -17,6 +17,9 @@ read_text() { # path
     LC_ALL=C IFS= read -r -d '' -n 2 start <"$1"
     if [[ $start == $'\xff\xfe' || $start == $'\xfe\xff' ]]; then
         clean "$(iconv -f UTF-16 -t UTF-8 <"$1")"
+    elif IFS= read -r -d '' start <"$1"; then
+        say "$1 has null bytes, which are left out. A power cut may have damaged it."
+        clean "$(tr -d '\0' <"$1")"
     else
         clean "$(<"$1")"
     fi

@@ -587,6 +587,19 @@ def test_a_lock_that_is_a_broken_link_counts(etc):
     assert "would let anybody in" in process.communicate(timeout=20)[1] and process.returncode == 78
 
 
+def test_a_shared_list_of_logins_does_not_set_up_an_agent(etc):
+    install_anew(etc)
+    etc.write("etc/default/mesos", "MESOS_AUTHENTICATE_AGENTS=true\nMESOS_HTTP_CREDENTIALS=/etc/mesos/credentials\n")
+    process = etc.start("slave")
+    assert "would let anybody in" in process.communicate(timeout=20)[1] and process.returncode == 78
+
+
+def test_null_bytes_in_a_setting_are_named(etc):
+    path = etc.write("etc/mesos-master/cluster", "lab\n\0\0")
+    assert etc.arguments("master") == ["--cluster=lab"]
+    assert path + " has null bytes" in etc.stderr and "warning" not in etc.stderr
+
+
 def test_a_start_with_logins_does_not_use_up_the_guard(etc):
     install_anew(etc)
     etc.write("etc/mesos-master/?authenticate_agents", "")

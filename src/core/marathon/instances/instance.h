@@ -8,7 +8,8 @@
 //                                              UNREACHABLE <──────────┘
 //                                                   │ inactiveAfterSeconds
 //                                                   v
-//                                               INACTIVE ──> gone (expungeAfterSeconds)
+//                                               INACTIVE ──> gone (expungeAfterSeconds, or its task
+//                                                            ended and the app has enough others)
 
 #pragma once
 
