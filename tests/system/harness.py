@@ -104,7 +104,7 @@ def wait_for(condition, timeout=10.0, what="it"):
         if value:
             return value
         if time.monotonic() > deadline:
-            raise AssertionError("waited %.0f s for %s" % (timeout * PATIENCE, what))
+            raise AssertionError("waited %.0f s for %s" % (timeout * PATIENCE, what() if callable(what) else what))
         time.sleep(0.02)
 
 
@@ -528,7 +528,7 @@ class Daemon:
             return False
 
     def wait_serving(self, timeout=10.0):
-        wait_for(self.serves, timeout, self.name + " to serve; its log:\n" + self.read_log())
+        wait_for(self.serves, timeout, lambda: self.name + " to serve; its log:\n" + self.read_log())
         return self
 
     def send_signal(self, number):
@@ -673,7 +673,7 @@ class Cluster:
                 return agent.serves() and self.find_registration(agent, master)
             except json.JSONDecodeError:  # a redirect: the master does not lead yet
                 return None
-        return wait_for(find, timeout, "%s to register; its log:\n%s" % (agent.name, agent.read_log()))
+        return wait_for(find, timeout, lambda: "%s to register; its log:\n%s" % (agent.name, agent.read_log()))
 
     def scheduler(self, master=None, subscribe=True, client=Scheduler, **framework):
         scheduler = client((master or self.masters[-1]).address, **framework)

@@ -212,10 +212,12 @@ class World:
         write(flags["network_cni_plugins_dir"] + "/refuse", "#!/bin/sh\ntest $CNI_COMMAND != ADD\n")
         self.disk = {**scalar("disk", 10), "disk": {"source": {"type": "PATH", "path": {"root": flags["resources"]}}}}
         flags["resources"] = json.dumps([scalar("cpus", 8), scalar("mem", 4096), scalar("disk", 1024), self.disk])
-        return self.cluster.start_agent(
-            self.master, environment={"PATH": programs + ":" + os.environ["PATH"]}, containerizers="docker,mesos",
+        agent = self.cluster.start_agent(
+            self.master, wait=False, environment={"PATH": programs + ":" + os.environ["PATH"]}, containerizers="docker,mesos",
             isolation="posix/cpu,posix/mem,filesystem/linux,linux/seccomp,docker/volume", image_providers="docker",
             http_executor_domain_sockets=True, authenticate_http_executors=True, docker_remove_delay="1secs", **flags)
+        self.cluster.wait_registered(agent, timeout=60)  # each of its paths is served by a slow program
+        return agent
 
     def launch(self, one):
         self.scheduler.launch(self.scheduler.take_offer(), [one], refuse_seconds=0)

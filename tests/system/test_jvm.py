@@ -122,6 +122,7 @@ def test_an_executor_outlives_its_agent(cluster, master, programs, version):
     agent.kill()
     agent.restart()
     wait_for(lambda: said() == ["disconnected", "reregistered 127.0.0.1"], 60)
+    wait_for(lambda: "Reregistered with master" in agent.read_log())  # until then, the master drops a message
     framework.call("message", "java", "abort")
     assert framework.wait("executorLost") == "executorLost java true %d" % (7 << 8)
     assert said()[2:] == ["abort DRIVER_ABORTED", "run DRIVER_ABORTED"]

@@ -377,6 +377,7 @@ def test_leaders(cluster, master, agents):
         first.kill()
         wait_for(lambda: second.ask("GET", "/v2/leader").text == json.dumps({"leader": second.address}, separators=(",", ":")), 40)
         wait_for(lambda: second.ask("GET", "/v2/apps").status == 200, 20)
+        wait_for(lambda: not second.get("/v2/deployments"), 30)  # the first one may have died before it stored that one's end
         second.change("PUT", "/v2/apps/web", {"instances": 3})
         after = running(master)
         assert len(after) == 3 and set(before) < set(after)
