@@ -617,6 +617,21 @@ static void a_follower_catches_up_in_small_messages_without_a_pause(void **state
     assert_in_range(behind->group->batch.size, 4 << 20, 5 << 20);
 }
 
+// After a restart, a follower does not know yet that its entries are committed.
+static void an_entry_of_an_earlier_term_is_not_taken_for_forgotten(void **state)
+{
+    (void)state;
+    struct machine *follower = found_quiet(27, 3), *leader = after(follower, 1);
+    uint64_t id = follower->group->id, index = group_log_last(follower->group);
+    hand_over_to(leader);
+    machine_kill(follower, false, 0);
+    machine_start(follower);
+    group_peer_find(leader->group, follower->address)->match = index;
+    run_ms(2);
+    assert_true(follower->group->promise_end > 600 * NS_PER_MS); // the leader's hello has come
+    assert_int_equal(follower->group->id, id);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -646,6 +661,7 @@ int main(void)
         STORY(a_learner_votes_but_its_vote_counts_only_as_a_voter),
         STORY(only_a_true_acknowledgement_commits),
         STORY(a_follower_catches_up_in_small_messages_without_a_pause),
+        STORY(an_entry_of_an_earlier_term_is_not_taken_for_forgotten),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

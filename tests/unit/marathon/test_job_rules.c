@@ -285,6 +285,10 @@ static void test_a_removed_job_waits_for_its_tasks(void **state)
     end(&w, "j", TASK(KILLED));
     expect_answer(&w, "GET", "/v1/jobs/j", "", 404, "");
     expect_at(&w, "/v1/jobs", "[]");
+    expect_answer(&w, "POST", "/v1/jobs/j/runs", "", 404, "");
+    expect_answer(&w, "PUT", "/scheduler/job/j", "", 400, "not found");
+    expect_answer(&w, "POST", "/v1/jobs", definition(&w, "k", "", ",'dependencies':[{'id':'j'}]"),
+                  422, "no job");
     expect_at(&w, "/scheduler/jobs", "[]");
     expect_at(&w, "/scheduler/jobs/summary", "{'jobs':[]}");
     expect_answer(&w, "GET", "/scheduler/graph/dot", "", 200, "digraph G {\n}");
@@ -365,6 +369,7 @@ static void test_a_changed_schedule_counts_at_once(void **state)
     create(&w, "j", "", "");
     expect_answer(&w, "POST", "/v1/jobs/j/schedules", "{'id':'s','cron':'0 9 * * *'}", 201,
                   "nextRunAt");
+    expect_answer(&w, "POST", "/v1/jobs/j/schedules", "{'id':'t','cron':'0 8 * * *'}", 409, "");
     expect_next(&w, "2023-11-15T09:00");
     set_schedule(&w, "'cron':'0 9 * * *','timezone':'Europe/Berlin'");
     expect_next(&w, "2023-11-15T08:00");

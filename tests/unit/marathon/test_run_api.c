@@ -430,6 +430,77 @@ static void test_only_so_many_runs_may_wait(void **state)
     world_close(&w);
 }
 
+static void test_waiting_definitions_have_a_limit(void **state)
+{
+    struct world w;
+    open_world(&w, 0, state);
+    w.core->runs->active_size = (1 << 30) - 50000; // to submit that would take seconds
+    expect_submission(&w, "", FORMAT(&w, ",'script':'%030000d'", 0), 201, "");
+    submit(&w, "", FORMAT(&w, ",'labels':{'a':'%010000d'}", 0)); // these are kept twice
+    expect_submission(&w, "'cmd':'x'", "", 429, "Too much");
+    act(&w, "1", "cancel", "");
+    submit(&w, "", "");
+    world_close(&w);
+}
+
+static void test_the_service_gives_the_role_and_the_user(void **state)
+{
+    struct world w;
+    (void)state;
+    world_open_as(&w, 1, "eng", "cpus:4;mem:4096");
+    w.options.user = "nobody";
+    world_crash(&w);
+    submit(&w, "", "");
+    expect_json(&w, w.json, "{'role':'eng','user':'nobody'}");
+    w.login = "ann";
+    submit(&w, "", "");
+    expect_submission(&w, "'cmd':'x'", ",'role':'*'", 403, "a role");
+    world_turn(&w, 3);
+    assert_int_equal(w.role_count, 1);
+    assert_string_equal(task_of(&w, 1, 0)->info->command->user, "nobody");
+    assert_string_equal(task_of(&w, 2, 0)->info->command->user, "ann");
+    world_close(&w);
+}
+
+// scancel names its user, whatever the login is.
+static void test_who_has_cancelled(void **state)
+{
+    struct world w;
+    open_world(&w, 0, state);
+    submit(&w, ",'user':'ann'", ",'array':'0-3'");
+    act(&w, "1_0", "cancel", "");
+    w.login = "bob";
+    w.is_writer = true;
+    act(&w, "1_1", "cancel", "");
+    act(&w, "1_2", "cancel", "{'by':'eve'}");
+    act(&w, "1_3", "cancel", FORMAT(&w, "{'by':'%0501d'}", 0));
+    expect_at(&w, "/v1/runs/1?embed=elements",
+              FORMAT(&w,
+                     "{'elements':[{'cancelledBy':null},{'cancelledBy':'bob'},"
+                     "{'cancelledBy':'eve'},{'cancelledBy':'%0500d'}]}",
+                     0));
+    // A query goes by the user, and not by the owner.
+    submit(&w, ",'user':'ann'", "");
+    assert_string_equal(ask(&w, "user=ann"), "1 5");
+    assert_string_equal(ask(&w, "user=bob"), "");
+    world_close(&w);
+}
+
+// The stored differences need more than 32 bits.
+static void test_times_of_a_run_that_takes_months(void **state)
+{
+    struct world w;
+    open_world(&w, 1, state);
+    submit(&w, "", ",'hold':true");
+    skip_time(&w, 60L * 24 * 3600);
+    act(&w, "1", "release", "");
+    turn(&w, 3);
+    skip_time(&w, 60L * 24 * 3600);
+    end(&w, 1, 0);
+    assert_true(json_tree_integer(elements_of(&w, 1)->first, "ended") > 1710368000000);
+    world_close(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -448,6 +519,10 @@ int main(void)
         cmocka_unit_test(test_a_run_outlasts_a_change_of_flags),
         cmocka_unit_test(test_pages_of_runs),
         cmocka_unit_test(test_only_so_many_runs_may_wait),
+        cmocka_unit_test(test_waiting_definitions_have_a_limit),
+        cmocka_unit_test(test_the_service_gives_the_role_and_the_user),
+        cmocka_unit_test(test_who_has_cancelled),
+        TWICE(test_times_of_a_run_that_takes_months),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

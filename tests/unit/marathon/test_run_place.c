@@ -298,6 +298,66 @@ static void test_a_waiting_run_asks_for_the_guarantee_of_its_role(void **state)
     world_close(&w);
 }
 
+// Two agents of 4 cpus share a host.
+static void test_claims_go_by_agents_and_not_by_hosts(void **state)
+{
+    for (int cpus = 4; cpus <= 5; cpus++) {
+        struct world w;
+        open_world(&w, 2, state);
+        strcpy(w.agents[0].name, "a0@h");
+        strcpy(w.agents[1].name, "a1@h");
+        submit(&w, "", ",'array':'1-8'");
+        world_turn(&w, 3);
+        submit(&w, FORMAT(&w, ",'cpus':%d", cpus), "");
+        free_one_cpu(&w, 0);
+        skip_time(&w, 65);
+        submit(&w, "", "");
+        world_turn(&w, 3);
+        EXPECT(&w, 10, cpus == 4 ? "r" : "R");
+        world_close(&w);
+    }
+}
+
+static void test_one_round_takes_the_queues_in_order(void **state)
+{
+    for (unsigned kinds = 1; kinds <= 9; kinds += 4) {
+        struct world w;
+        open_world(&w, 1, state);
+        for (unsigned i = 0; i < 12; i++)
+            submit(&w, FORMAT(&w, ",'mem':%u", 10 + i % kinds), "");
+        world_turn(&w, 1);
+        assert_string_equal(ask(&w, "state=running"), "1 2 3 4");
+        world_close(&w);
+    }
+}
+
+// The agent has a part of each resource free, and a task of another run has the rest.
+static void test_a_run_claims_only_if_it_would_fit(void **state)
+{
+    static const struct {
+        const char *needs;
+        bool fits;
+    } rows[] = {
+        {",'gpus':2", true},      {",'gpus':3", false},  {",'cpus':8", true},
+        {",'cpus':8.001", false}, {",'mem':4096", true}, {",'mem':4097", false},
+    };
+    (void)state;
+    for (size_t i = 0; i < ARRAY_COUNT(rows); i++) {
+        struct world w;
+        world_open_as(&w, 1, "*", "cpus:8;mem:4096;gpus:2");
+        allow_gpus(&w);
+        submit(&w, ",'gpus':1", "");
+        world_turn(&w, 3);
+        submit(&w, rows[i].needs, "");
+        world_turn(&w, 3);
+        skip_time(&w, 65);
+        submit(&w, "", "");
+        world_turn(&w, 3);
+        EXPECT(&w, 3, rows[i].fits ? "r" : "R");
+        world_close(&w);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -316,6 +376,9 @@ int main(void)
         cmocka_unit_test(test_a_run_on_several_nodes_asks_for_the_other_agents),
         cmocka_unit_test(test_a_round_launches_only_so_many),
         cmocka_unit_test(test_a_waiting_run_asks_for_the_guarantee_of_its_role),
+        cmocka_unit_test(test_claims_go_by_agents_and_not_by_hosts),
+        cmocka_unit_test(test_one_round_takes_the_queues_in_order),
+        cmocka_unit_test(test_a_run_claims_only_if_it_would_fit),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

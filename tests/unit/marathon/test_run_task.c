@@ -255,6 +255,23 @@ static void test_the_index_in_arguments(void **state)
                         "./p0");
 }
 
+static void test_agents_hosts_and_addresses_are_told_apart(void **state)
+{
+    (void)state;
+    strcpy(w->agents[0].name, "a0@left");
+    strcpy(w->agents[1].name, "a1@right");
+    const struct world_task *task = launch("'cmd':'echo out'", ",'nodes':2,'stdout':'%N'");
+    assert_string_equal(world_variable(task, "MESOS_JOB_HOSTS"), "left,right");
+    assert_string_equal(world_variable(task, "MESOS_JOB_IPS"), "192.0.2.1,192.0.2.2");
+    assert_int_equal(task->state, TASK(RUNNING)); // the order to start has found its agent
+    expect_json(w, elements_of(w, 1)->first, "{'agentId':'a0@left','hosts':['left','right']}");
+    execute(task);
+    expect_file("left", "out\n");
+    strcpy(w->agents[1].name, "a1@left");
+    w->agents[1].is_offered = false;
+    launch("'cmd':'x'", ",'nodes':2"); // two agents on one host are two nodes
+}
+
 #define STORY(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -268,6 +285,7 @@ int main(void)
         STORY(test_the_work_directory),
         STORY(test_files_and_scripts),
         STORY(test_the_index_in_arguments),
+        STORY(test_agents_hosts_and_addresses_are_told_apart),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -364,6 +364,14 @@ static void add_rack(Mesos__V1__Offer *offer, char *name, struct arena *arena)
     offer->attributes[offer->n_attributes++] = rack;
 }
 
+static void add_host(Mesos__V1__Offer *offer, char *host, size_t agent, struct arena *arena)
+{
+    offer->hostname = host;
+    offer->url = WIRE_NEW(arena, Mesos__V1__URL, mesos__v1__url);
+    offer->url->address = WIRE_NEW(arena, Mesos__V1__Address, mesos__v1__address);
+    offer->url->address->ip = arena_printf(arena, "192.0.2.%zu", agent + 1);
+}
+
 static void offer(struct world *w)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
@@ -388,6 +396,8 @@ static void offer(struct world *w)
         one->agent_id = WIRE_NEW(arena, Mesos__V1__AgentID, mesos__v1__agent_id);
         one->agent_id->value = agent->name;
         one->hostname = agent->name;
+        if (strchr(agent->name, '@') != NULL)
+            add_host(one, strchr(agent->name, '@') + 1, i, arena);
         if (w->has_racks)
             add_rack(one, agent->name, arena);
         one->allocation_info = WIRE_NEW(arena, Mesos__V1__Resource__AllocationInfo,

@@ -47,7 +47,7 @@ struct world_probe {
 };
 
 struct world_agent {
-    char name[32];
+    char name[32];          // its id, and its host. "a0@h" is on the host h, and has an address
     struct resources *left; // with what is reserved, and volumes
     const char *role;       // that it was offered to last
     bool is_offered;

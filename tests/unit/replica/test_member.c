@@ -248,14 +248,14 @@ static void test_the_leader_has_a_store(void **state)
     (void)state;
     struct node *leader = found(3), *standby = after(leader, 1);
     struct outcome written = {0}, loaded = {0}, copied = {0}, refused = {0};
-    store_apply(leader->store, (struct store_item[]){{"a", "1", 1}, {"b", "2", 1}}, 2, NULL, NULL);
+    store_apply(leader->store, (struct store_item[]){{"a", "1", 1}, {"b", "", 0}}, 2, NULL, NULL);
     store_apply(leader->store, &(struct store_item){"a", NULL, 0}, 1, NULL, NULL);
     write_key(leader, &written);
     store_load(leader->store, on_loaded, &loaded);
     store_flush(leader->store);
     WAIT_FOR(loaded.is_done);
     assert_true(written.is_done && written.result == 0);
-    assert_string_equal(loaded.items, "b=2 first=1 key=value ");
+    assert_string_equal(loaded.items, "b= first=1 key=value ");
     for (size_t i = 0; i < 2; i++) {
         struct node *node = i == 0 ? leader : standby;
         store_copy(node->store, on_copied, i == 0 ? &copied : &refused);
@@ -264,6 +264,12 @@ static void test_the_leader_has_a_store(void **state)
     WAIT_FOR(copied.is_done && refused.is_done);
     assert_true(copied.result == 0 && copied.size > 0);
     assert_int_equal(refused.result, -ESTALE);
+    // A load that fails so must not look like an empty store.
+    refused = (struct outcome){0};
+    store_load(standby->store, on_loaded, &refused);
+    store_flush(standby->store);
+    run_ms(20);
+    assert_false(refused.is_done);
 }
 
 static void test_what_members_tell(void **state)
@@ -454,6 +460,15 @@ static void test_a_removed_leader_ends_and_never_leads_again(void **state)
     assert_true(leader->told_count == told && member_must_wait(leader->member));
 }
 
+// Else its lease would lapse between two turns.
+static void test_an_idle_leader_wakes_for_its_next_hello(void **state)
+{
+    (void)state;
+    found(1);
+    run_ms(200);
+    assert_true(timers_next(env_timers(env)) <= env_refresh_now(env).mono + 100 * NS_PER_MS);
+}
+
 #define STORY(name) cmocka_unit_test_teardown(name, tear_down)
 
 int main(void)
@@ -471,6 +486,7 @@ int main(void)
         STORY(test_a_leader_hands_over_before_it_leaves),
         STORY(test_a_leader_without_an_heir_leaves_all_the_same),
         STORY(test_a_removed_leader_ends_and_never_leads_again),
+        STORY(test_an_idle_leader_wakes_for_its_next_hello),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
