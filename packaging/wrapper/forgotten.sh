@@ -20,12 +20,12 @@ find_mention() { # pattern of the flag, pattern of the values for off, services
         for path in "$root/etc/$service"/*; do
             grep -qiP "^\W*(mesos.)?$flag" <<<"${path##*/}" || continue
             if [[ $path == *.off ]] || is_leftover "${path##*/}"; then continue; fi
-            if [[ -f $path && $(read_text "$path") =~ ^($off)$ ]]; then continue; fi
+            if [[ -f $path && $(drop_comments "$(read_text "$path")") =~ ^($off)$ ]]; then continue; fi
             echo "$path"
             return
         done
-        grep -RlsiP "^[^#]*(MESOS_|--)$flag(?!s?=[\"']*($off)[\"']*(\s|$))" "$root"/etc/default/{mesos,"$service"} \
-            "$root/etc/systemd/system/$service".service{,.d} | grep -m 1 . && return
+        grep -lsiP "^(?!\s*;)[^#]*(MESOS_|--)$flag(?!s?=[\"']*($off)[\"']*(\s|$))" "$root"/etc/default/{mesos,"$service"} \
+            "$root/etc/systemd/system/$service".service{,.d/*.conf} | grep -m 1 . && return
     done
     return 1
 }

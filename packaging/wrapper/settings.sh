@@ -54,8 +54,20 @@ refuse_broken_links() { # paths
     done
 }
 
+# The same holds for a file that a power cut has left with null bytes alone.
+refuse_zeroed_files() { # paths
+    local path
+    for path in "$@"; do
+        if [[ -f $path && -s $path && -r $path && ${path##*/} != *[!a-z0-9_-]* ]] && [ "$(tr -d '\0' <"$path" | wc -c)" = 0 ]; then
+            fail "$path has only null bytes, as after a power cut. Write its settings again."
+        fi
+    done
+}
+
 refuse_broken_links "${settings[@]/#/$root/etc/default/}" "$root"/etc/mesos{,/zk,/masters} "${folders[@]}"
+refuse_zeroed_files "${settings[@]/#/$root/etc/default/}" "$root"/etc/mesos/{zk,masters}
 for folder in "${folders[@]}"; do
+    refuse_zeroed_files "$folder"/*
     refuse_broken_links "$folder"/* "$folder"/{attributes,resources}/*
 done
 

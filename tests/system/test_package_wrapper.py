@@ -553,6 +553,7 @@ def test_a_daemon_that_never_came_up_has_not_run(etc, role, path, text):
     install_anew(etc)
     etc.run(role)
     etc.write(path, text)
+    etc.start("--started", role).communicate(timeout=20)  # as a unit of Type=simple does
     process = etc.start(role)
     assert "would let anybody in" in process.communicate(timeout=20)[1] and process.returncode == 78
 
@@ -570,6 +571,9 @@ def test_daemons_that_are_both_set_up_start(etc):
     ("slave", "etc/mesos-master/authenticate_agents", "false\n"), ("slave", "etc/mesos-master/?no-authenticate_agents", ""),
     ("slave", "etc/mesos-master/authenticate_agents.off", "true"), ("slave", "etc/mesos-master/?authenticate_frameworks", ""),
     ("slave", "etc/default/mesos-master", "MESOS_AUTHENTICATE_AGENTS='false'\n# MESOS_AUTHENTICATE_AGENTS=true\n"),
+    ("slave", "etc/mesos-master/authenticate_agents", "# later\nfalse\n"),
+    ("slave", "etc/systemd/system/mesos-master.service.d/lock.conf.off", "Environment=MESOS_AUTHENTICATE_AGENTS=true\n"),
+    ("slave", "etc/systemd/system/mesos-master.service.d/lock.conf", "; Environment=MESOS_AUTHENTICATE_AGENTS=true\n"),
     ("master", "etc/mesos-slave/credential", ""), ("master", "etc/mesos-slave/credential~", "x"),
     ("master", "etc/mesos-slave/http_credentials", "x"), ("master", "etc/default/mesos", 'MESOS_CREDENTIAL=""\n'),
     ("master", "etc/default/mesos", "MESOS_GROUP_CREDENTIAL=x\n")])
@@ -594,6 +598,13 @@ def test_a_shared_list_of_logins_does_not_set_up_an_agent(etc):
     assert "would let anybody in" in process.communicate(timeout=20)[1] and process.returncode == 78
 
 
+@pytest.mark.parametrize("name", ["default/mesos-master", "mesos-master/firewall_rules"])
+def test_a_zeroed_file_stops_the_start(etc, name):
+    path = etc.write("etc/" + name, "\0" * 40)
+    process = etc.start("master")
+    assert path + " has only null bytes" in process.communicate(timeout=20)[1] and process.returncode == 1
+
+
 def test_null_bytes_in_a_setting_are_named(etc):
     path = etc.write("etc/mesos-master/cluster", "lab\n\0\0")
     assert etc.arguments("master") == ["--cluster=lab"]
@@ -608,3 +619,12 @@ def test_a_start_with_logins_does_not_use_up_the_guard(etc):
     etc.remove("etc/mesos-slave/credential")
     process = etc.start("slave")
     assert "would let anybody in" in process.communicate(timeout=20)[1] and process.returncode == 78
+
+
+@pytest.mark.parametrize("node, own, is_warned", [("mesos", None, False), ("two", None, True), ("two", "mesos-marathon", False)])
+def test_a_service_whose_node_another_cluster_may_use(etc, node, own, is_warned):
+    etc.write("etc/default/mesos-marathon", "MASTER=zk://z:2181/%s\nZK=zk://z:2181/mesos-marathon\n" % node)
+    if own:
+        etc.write("etc/mesos-marathon/zk", "zk://z:2181/" + own)
+    assert "--zk=zk://z:2181/mesos-marathon" in etc.arguments("marathon")
+    assert ("If another cluster uses that too" in etc.stderr) == is_warned
