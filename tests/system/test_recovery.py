@@ -16,6 +16,7 @@ import time
 import pytest
 
 from harness import BIN, ROOT, TERMINAL, find_port, make_task, scalar, wait_for, wait_for_text
+from survivor import find_container_cgroups
 
 ROUNDS = int(os.environ.get("MESETA_RECOVERY_ROUNDS", "20"))
 
@@ -195,6 +196,21 @@ def test_shutdown_ends_all(cluster, master, agent, scheduler):
     assert scheduler.wait_end(task_id)["state"] == "TASK_LOST"
     assert come_back(cluster, agent)["id"] != agent_id
     assert agent.state()["frameworks"] == []
+
+
+@pytest.mark.root
+@pytest.mark.cgroups
+def test_an_agent_that_dies_while_it_tries_its_cgroups_leaves_none(cluster, master):
+    library = cluster.path("dies.so")
+    subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-o", library, "-"], check=True, text=True,
+                   input="#include <signal.h>\nint rmdir(const char *path) { return raise(SIGKILL); }")
+    agent = cluster.start_agent(master, launcher="linux", isolation="cgroups/cpu,cgroups/mem", wait=False,
+                                environment={"LD_PRELOAD": library, "ASAN_OPTIONS": "verify_asan_link_order=0"})
+    assert agent.process.wait(60) == -signal.SIGKILL
+    assert find_container_cgroups(cluster) != []
+    del agent.environment["LD_PRELOAD"]
+    agent.restart()
+    assert find_container_cgroups(cluster) == []
 
 
 @pytest.mark.root

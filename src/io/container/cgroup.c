@@ -197,14 +197,16 @@ static int use_v2(struct cgroup_driver *driver, const struct cgroup_mounts *moun
     }
 }
 
-// Fails at start if cgroups cannot be made, instead of failing every task.
+// Fails at start if cgroups cannot be made, instead of failing every task. The name is always the
+// same, so the next agent removes what a killed one has left. No container's id has a dot.
 static int check_writable(const struct cgroup_driver *driver, struct error *err)
 {
     for (size_t i = 0; i < driver->base_count; i++) {
-        AUTO_FREE char *path = mem_printf("%s/probe-%d", driver->bases[i].path, (int)getpid());
+        AUTO_FREE char *path = mem_printf("%s/agent.probe", driver->bases[i].path);
         if (mkdir(path, 0755) < 0 && errno != EEXIST)
             return refuse(driver->bases[i].path, -errno, err);
-        (void)rmdir(path);
+        if (rmdir(path) < 0 && (errno == EACCES || errno == EROFS)) // it was there before
+            return refuse(driver->bases[i].path, -errno, err);
     }
     return 0;
 }
