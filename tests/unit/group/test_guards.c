@@ -495,6 +495,64 @@ static void who_is_served_which_state(void **state)
     assert_int_equal(tell(leader, &fetch), 0);
 }
 
+// The sender's log has two changes of the members, and only the first is committed.
+static void a_fetched_state_has_the_members_of_its_time(void **state)
+{
+    (void)state;
+    site_init(site, 28, 5, &result);
+    site->tuning.compact_entries = 16;
+    for (size_t i = 0; i < 5; i++)
+        machine_start(&m[i]);
+    site_settle(site);
+    struct machine *former = site_leader(site), *behind = &m[former == m];
+    uint64_t last = group_log_last(behind->group);
+    machine_kill(behind, true, 0);
+    for (int i = 0; former->group->base <= last + 16; i++) {
+        assert_true(i < 100);
+        run_s(1);
+    }
+    site->write_every_ns = 0;
+    run_s(1);
+    assert_int_equal(change(former, "m5", NULL), 0);
+    for (size_t i = 0; i < 5; i++) {
+        if (&m[i] == former || &m[i] == behind)
+            continue;
+        cut(former, &m[i], 6);
+        cut(behind, &m[i], 6);
+    }
+    group_change(former->group, "m6", NULL, NULL, NULL);
+    machine_turn(former);
+    machine_start(behind);
+    run_s(1);
+    assert_int_equal(behind->group->base, former->group->applied); // it has fetched the state
+    assert_string_equal(roles_of(behind), "m0Vm1Vm2Vm3Vm4Vm5Am6A");
+    run_s(10); // the other three have elected a leader, who undoes the second change
+    assert_string_equal(roles_of(behind), "m0Vm1Vm2Vm3Vm4Vm5A");
+    machine_kill(behind, true, 0);
+    machine_start(behind);
+    assert_string_equal(roles_of(behind), "m0Vm1Vm2Vm3Vm4Vm5A");
+}
+
+// The sender knows of a later term, which has no entry yet.
+static void a_fetched_state_has_the_term_of_its_last_entry(void **state)
+{
+    (void)state;
+    struct machine *leader = found(29, 3), *sender = after(leader, 1), *behind = after(leader, 2);
+    uint64_t term = leader->group->term;
+    machine_kill(behind, true, 0);
+    run_s(1);
+    machine_kill(leader, true, 0);
+    machine_start(behind);
+    struct message hello = hello_of(behind, sender, 0);
+    hello.term++;
+    tell(sender, &hello);
+    hello = hello_of(sender, behind, 0);
+    group_fetch_start(behind->group, &hello);
+    run_ms(300);
+    assert_int_equal(behind->group->base, sender->group->applied);
+    assert_int_equal(behind->group->base_term, term);
+}
+
 // ---- the guards around libraft ----
 
 static struct message vote_request(const struct machine *from, const struct machine *to)
@@ -657,6 +715,8 @@ int main(void)
         STORY(a_fetch_waits_for_its_own_disk),
         STORY(an_older_state_replaces_no_log),
         STORY(who_is_served_which_state),
+        STORY(a_fetched_state_has_the_members_of_its_time),
+        STORY(a_fetched_state_has_the_term_of_its_last_entry),
         STORY(a_vote_outlasts_a_restart),
         STORY(a_learner_votes_but_its_vote_counts_only_as_a_voter),
         STORY(only_a_true_acknowledgement_commits),
