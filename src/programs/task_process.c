@@ -33,6 +33,8 @@ struct processes {
     struct process *items;
     size_t count;
     size_t capacity;
+    pid_t *living; // the descendants that are no zombies, each after its parent
+    size_t living_count;
 };
 
 int task_process_adopt_orphans(struct error *err)
@@ -69,6 +71,7 @@ static int compare_pids(const void *a, const void *b)
 static void mark_descendants(struct processes *all)
 {
     pid_t self = getpid();
+    all->living = mem_calloc(all->count, sizeof(*all->living));
     bool changed = true;
     while (changed) {
         changed = false;
@@ -82,6 +85,8 @@ static void mark_descendants(struct processes *all)
             if (one->parent == self || (parent != NULL && parent->is_descendant)) {
                 one->is_descendant = true;
                 changed = true;
+                if (!one->is_zombie)
+                    all->living[all->living_count++] = one->pid;
             }
         }
     }
@@ -111,6 +116,12 @@ static void scan(struct processes *all)
         qsort(all->items, all->count, sizeof(*all->items), compare_pids);
         mark_descendants(all);
     }
+}
+
+static void processes_free(struct processes *all)
+{
+    mem_free(all->items);
+    mem_free(all->living);
 }
 
 static bool is_among(pid_t pid, const pid_t *pids, size_t count)
@@ -150,7 +161,7 @@ void task_process_reap_orphans(const pid_t *keep, size_t count)
     for (size_t i = 0; i < all.count; i++)
         if (all.items[i].parent == getpid() && !is_among(all.items[i].pid, keep, count))
             waitpid(all.items[i].pid, NULL, WNOHANG);
-    mem_free(all.items);
+    processes_free(&all);
 }
 
 bool task_process_has_children(void)
@@ -159,25 +170,33 @@ bool task_process_has_children(void)
     return waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) == 0;
 }
 
-unsigned task_process_signal_all(int signal, unsigned *ret_refused)
+// Returns how many got it.
+static unsigned signal_living(const struct processes *all, int signal, unsigned *ret_refused)
 {
-    unsigned refused = 0;
-    struct processes all = {0};
-    scan(&all);
     unsigned count = 0;
-    for (size_t i = 0; i < all.count; i++) {
-        if (!all.items[i].is_descendant || all.items[i].is_zombie)
-            continue;
-        if (kill(all.items[i].pid, signal) < 0) {
-            refused += errno == EPERM;
-            continue;
-        }
-        if (signal == SIGTERM)
-            kill(all.items[i].pid, SIGCONT); // a stopped process would not see it
-        count++;
-    }
+    unsigned refused = 0;
+    for (size_t i = 0; i < all->living_count; i++)
+        if (kill(all->living[i], signal) == 0)
+            count++;
+        else if (errno == EPERM)
+            refused++;
     if (ret_refused != NULL)
         *ret_refused = refused;
-    mem_free(all.items);
+    return count;
+}
+
+unsigned task_process_signal_all(int signal, unsigned *ret_refused)
+{
+    struct processes all = {0};
+    scan(&all);
+    // A process that runs could see another one end before its own signal comes. A script would
+    // then go on to its next command.
+    if (signal == SIGTERM || signal == SIGKILL)
+        signal_living(&all, SIGSTOP, NULL);
+    unsigned count = signal_living(&all, signal, ret_refused);
+    // Children go on first: a parent such as su would pass their stop on.
+    for (size_t i = all.living_count; i > 0 && signal == SIGTERM; i--)
+        kill(all.living[i - 1], SIGCONT);
+    processes_free(&all);
     return count;
 }

@@ -178,6 +178,18 @@ def test_kill(agent, runner):
     assert "with grace period of 3secs" in runner.text("stderr")
 
 
+@pytest.mark.parametrize("_attempt", range(4))
+def test_a_killed_task_does_not_go_on(agent, runner, _attempt):
+    """The end of a pipeline must not take the death of its beginning for the end of its input. Many processes lie between the two."""
+    process = runner.start(agent)
+    agent.launch(**shell("sleep 100 | { for i in $(seq 400); do sleep 100 & done; sh -c 'echo $$ > pid; read line; : > went-on'; :; }"))
+    read_pid(runner.sandbox / "pid", 60)
+    os.sched_setscheduler(process.pid, os.SCHED_IDLE, os.sched_param(0))  # each process that it wakes may run at once
+    agent.send("KILL", kill={"task_id": {"value": "t"}})
+    assert agent.wait_state("TASK_KILLED")["message"] == "Command terminated with signal Terminated"
+    assert not (runner.sandbox / "went-on").exists()
+
+
 def test_killing_state(runner):
     agent = FakeAgent(capabilities=[2])    # TASK_KILLING_STATE
     try:
