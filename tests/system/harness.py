@@ -480,6 +480,12 @@ def make_task(command=None, cpus=0.1, mem=32, task_id=None, **fields):
     return task
 
 
+def read_memory(pid):
+    """The resident memory of a process, in kB."""
+    with open("/proc/%d/status" % pid, encoding="ascii", errors="replace") as status:
+        return next(int(line.split()[1]) for line in status if line.startswith("VmRSS:"))
+
+
 class Daemon:
     """One running program with its log."""
 

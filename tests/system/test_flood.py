@@ -5,7 +5,9 @@ read brought, and no more."""
 import socket
 import threading
 
-from harness import wait_for
+import pytest
+
+from harness import BIN, read_memory, wait_for
 
 
 class Flood:
@@ -73,3 +75,18 @@ def test_a_flood_of_calls_starves_no_other(cluster):
     finally:
         for flood in floods:
             flood.stop()
+
+
+@pytest.mark.skipif("asan" in BIN, reason="the sanitizer has an allocator of its own")
+def test_the_memory_of_a_flood_is_given_back(cluster):
+    """Events pile up for a framework that reads none. What the master stores meanwhile lies behind them in the heap, and stays."""
+    master = cluster.start_master(max_event_stream_size="1GB")
+    flooder = cluster.scheduler(master, name="flooder")
+    flood = Flood(flooder)
+    try:
+        wait_for(lambda: read_memory(master.pid) > 200_000, 60, "the events to pile up")
+        cluster.scheduler(master, name="stays", labels={"labels": [{"key": "large", "value": "x" * 500_000}]})
+    finally:
+        flood.stop()
+    flooder.close()
+    wait_for(lambda: read_memory(master.pid) < 100_000, 20, "the memory to be given back")

@@ -12,7 +12,7 @@ import urllib.parse
 
 import pytest
 
-from harness import PATIENCE, make_task, post, wait_for
+from harness import PATIENCE, make_task, post, read_memory, wait_for
 
 BIG = 256 << 20
 
@@ -118,11 +118,6 @@ def test_what_a_task_runs(master, agent, scheduler, sandbox):
     assert agent.get("/task-command?task_id=x").status == 400
     # A page of another site does not read it.
     assert agent.get("/task-command?" + query).headers["Access-Control-Allow-Origin"] is None
-
-
-def read_memory(pid):
-    with open("/proc/%d/status" % pid, encoding="ascii") as status:
-        return next(int(line.split()[1]) for line in status if line.startswith("VmRSS:"))
 
 
 def open_download(master, agent_id, path):

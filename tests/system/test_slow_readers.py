@@ -12,9 +12,8 @@ import threading
 import urllib.request
 from types import SimpleNamespace
 
-from harness import get, post, wait_for
+from harness import get, post, read_memory, wait_for
 from test_flood import Flood
-from test_proxy import read_memory
 
 MEGABYTE = 1 << 20
 

@@ -15,7 +15,6 @@ import os
 import random
 import shutil
 import signal
-import statistics
 import subprocess
 import threading
 import time
@@ -421,21 +420,21 @@ class World:
 
     def measure(self):
         for daemon in self.masters + self.agents:
-            with open("/proc/%d/status" % daemon.pid, encoding="ascii", errors="replace") as file:
-                size = next(int(line.split()[1]) for line in file if line.startswith("VmRSS"))
+            size = harness.read_memory(daemon.pid)
             files = len(os.listdir("/proc/%d/fd" % daemon.pid))
             self.sizes.setdefault((daemon.name, daemon.pid), []).append((size, files))
 
     def check_sizes(self):
-        """Who lived through many calms has not grown from the first quarter of them to the last. Masters keep the memory that
-        they needed for a flood, up to 100 MB, which not every storm brings: they are compared from the middle on."""
+        """Who lived through many calms has not grown from the first quarter of them to the last. The least of each quarter
+        counts: a leak raises it, and the memory of a flood that has just ended does not. Masters keep a part of that memory, and
+        not every storm of the first half brings a flood: they are compared from the middle on."""
         for (name, _), seen in self.sizes.items():
             sizes = seen[len(seen) // 2:] if name.startswith("master") else seen
             quarter = len(sizes) // 4
             if quarter < 2:
                 continue
             for what, slack, values in (("kB of memory", 8000, [s for s, _ in sizes]), ("open files", 10, [f for _, f in sizes])):
-                first, last = (statistics.median(part) for part in (values[:quarter], values[-quarter:]))
+                first, last = (min(part) for part in (values[:quarter], values[-quarter:]))
                 self.say("%s: %d, then %d %s" % (name, first, last, what))
                 assert last <= 1.25 * first + slack, "%s grows: %s %s" % (name, values, what)
 

@@ -199,6 +199,9 @@ bool env_get_longest(const struct env *env, struct env_longest *ret_longest);
 
 // Tunes malloc for a program that may need hundreds of MiB (heap.c).
 void env_expect_large_heap(struct env *env);
+// Says that very many small blocks are being freed. Soon after the last such call, the free memory
+// goes back to the kernel.
+void env_note_heap_peak(struct env *env);
 
 // Logs to standard error, and with `directory` also to <directory>/<program>.INFO and the like.
 // Lines have glog's format: "I1123 11:58:31.123456 <thread id> file.c:123] text".

@@ -59,6 +59,7 @@ struct env {
     struct env_busy *busy;  // NULL: turns are not measured
     uintptr_t heap_from;    // start of the huge-page part of the heap; 0: not enabled
     uintptr_t heap_end;     // the heap's end at the last madvise
+    struct timer heap_peak; // set until a peak is over
     struct instant now;
     bool now_is_stale; // env_now must read the clocks again
     bool is_running;   // env_run is on the stack

@@ -3,6 +3,9 @@
 // Tunes malloc for a program that grows to hundreds of MiB and has large short peaks. Freed memory
 // is kept for reuse, and a large heap uses huge pages. With small pages, a master takes a quarter
 // longer for responses that list all tasks.
+//
+// malloc returns only the end of the heap by itself. One small thing that was allocated during a
+// peak would keep all of the peak's memory.
 
 #include <malloc.h>
 #include <sys/mman.h>
@@ -12,6 +15,7 @@
 
 // A small heap gets no huge pages, which would mostly be wasted. A large one grows in steps.
 enum { HEAP_SMALL = 8 << 20, HEAP_STEP = 16 << 20, HEAP_MMAP = 4 << 20, HUGE_PAGE = 2 << 20 };
+#define PEAK_OVER_NS (2 * NS_PER_S)
 
 void env_expect_large_heap(struct env *env)
 {
@@ -30,4 +34,17 @@ void env_heap_end_turn(struct env *env)
     env->heap_end = end;
     // If the kernel has no huge pages, this fails harmlessly.
     madvise((void *)env->heap_from, end - env->heap_from, MADV_HUGEPAGE);
+}
+
+static void give_back(struct timer *timer, struct instant now)
+{
+    (void)timer;
+    (void)now;
+    malloc_trim(HEAP_STEP);
+}
+
+void env_note_heap_peak(struct env *env)
+{
+    env->heap_peak.run = give_back;
+    env_timer_set(env, &env->heap_peak, PEAK_OVER_NS);
 }

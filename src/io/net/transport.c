@@ -27,6 +27,7 @@ enum {
     WRITE_SIZE_MAX = 512 * 1024, // bytes in one write, so that progress can be seen
     WRITES_MAX = 16,             // writes in one turn
     STUCK_FACTOR = 16,
+    PEAK_SIZE = 32 * 1024 * 1024, // so much in blocks of our own is worth giving back
     KEEP_ALIVE_S = 60,
 };
 
@@ -44,6 +45,7 @@ struct block {
 static _Thread_local char *read_buffer;
 static _Thread_local size_t open_count; // transports that were not closed
 static _Thread_local size_t all_queued; // bytes queued in all transports
+static _Thread_local size_t all_copied; // the capacity of all blocks that hold their own data
 
 static void flush(struct transport *t);
 static void read_late(struct env_input *input);
@@ -53,10 +55,15 @@ static void read_late(struct env_input *input);
 static void block_free(struct transport *t, struct block *block)
 {
     t->borrowed -= block->borrowed;
-    if (block->shared != NULL)
+    if (block->shared != NULL) {
         shared_bytes_drop(block->shared);
-    else if (block->data != (char *)(block + 1))
+    } else if (block->data != (char *)(block + 1)) {
         mem_free(block->data);
+    } else {
+        if (all_copied > PEAK_SIZE)
+            env_note_heap_peak(t->env);
+        all_copied -= block->capacity;
+    }
     mem_free(block);
 }
 
@@ -366,6 +373,7 @@ static char *add_block(struct transport *t, size_t size)
     if (capacity < size)
         capacity = size;
     struct block *block = mem_alloc(sizeof(*block) + capacity);
+    all_copied += capacity;
     append_block(t, block, (char *)(block + 1), capacity);
     return block->data;
 }
