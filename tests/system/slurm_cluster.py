@@ -40,7 +40,8 @@ def run_shell(script, environment, parent, timeout=60):
 
 
 class SlurmCluster:
-    """With `are_apart`, each agent has its own hostname and knows those of the others. That needs root."""
+    """With `are_apart`, each agent has its own hostname and knows those of the others. It also has its own /dev/shm, where the
+    workers of a cancelled job leave their semaphores. That needs root."""
 
     def __init__(self, cluster, count=3, are_apart=False, login=None):
         self.cluster = cluster
@@ -50,8 +51,8 @@ class SlurmCluster:
             file.write("127.0.0.1 localhost\n" + "".join("127.0.0.%d n%d\n" % (i + 1, i) for i in range(1, count + 1)))
         self.agents = []
         for i in range(1, count + 1):
-            apart = ["unshare", "--uts", "--mount", "sh", "-c", 'hostname n%d && mount --bind "$0" /etc/hosts && exec "$@"' % i,
-                     cluster.path("hosts")]
+            apart = ["unshare", "--uts", "--mount", "sh", "-c",
+                     'hostname n%d && mount --bind "$0" /etc/hosts && mount -t tmpfs shm /dev/shm && exec "$@"' % i, cluster.path("hosts")]
             ports = ",".join("%d-%d" % (port, port) for port in {find_port() for _ in range(3)})
             self.agents.append(cluster.start_agent(
                 self.master, wait=False, prefix=apart if are_apart else (), ip="127.0.0.%d" % (i + 1), hostname="n%d" % i,
