@@ -309,11 +309,10 @@ def torment(rig, kills, pace=1):
             t: [s["state"] for s in framework.updates.get(t, [])] for t in framework.live()}
     for task_id in framework.tasks:
         framework.check(task_id)
-    for pid in leftovers.find_processes_in(agent.flags["work_dir"]):
+    for pid, command in leftovers.find_processes_in(agent.flags["work_dir"]).items():
         # The custom executors wait for more.
-        with open("/proc/%d/cmdline" % pid, "rb") as file:
-            if EXECUTOR.encode() in file.read():
-                os.kill(pid, signal.SIGTERM)
+        if EXECUTOR in command:
+            os.kill(pid, signal.SIGTERM)
     settle(cluster, master, agent, framework)
     # What has been acknowledged is so for good.
     kill_agent(agent, framework)

@@ -98,4 +98,6 @@ def test_an_executor_of_the_old_wire_outlives_its_agent(cluster, master, agent, 
     scheduler.kill("long")
     assert scheduler.wait_end("long")["state"] == "TASK_KILLED"
     with open(os.path.join(cluster.sandbox(agent, scheduler.framework_id, "go"), "stdout"), encoding="utf-8") as file:
-        assert [json.loads(line)[0] for line in file][:2] == ["registered", "reregistered"]
+        events = [json.loads(line)[0] for line in file]
+    # The driver says "disconnected" only if it notices the agent's end before the new one calls.
+    assert [event for event in events if event != "disconnected"][:2] == ["registered", "reregistered"]

@@ -26,7 +26,9 @@ def test_a_stopped_master_gives_up_on_nobody(cluster):
     agent = cluster.start_agent()
     first = cluster.scheduler(failover_timeout=seconds)
     second = cluster.scheduler(subscribe=False, **first.framework)
-    agent.kill()
+    # An agent that ends before it has stored its id comes back as a new one, and the master removes the old one.
+    wait_for(lambda: agent.metrics()["slave/registered"] == 1, what="the agent to have its id")
+    agent.stop(signal.SIGTERM)
     first.close()
     wait_for(lambda: (seen := master.metrics())["master/slaves_disconnected"] == seen["master/frameworks_disconnected"] == 1,
              what="the master to miss both")
