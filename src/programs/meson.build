@@ -9,7 +9,7 @@ helper_dir = get_option('libexecdir') / 'mesos'
 program_aliases = {}
 # Started once for each command task: linked statically it starts in half the time and touches a third of the
 # pages. That needs the libraries as archives; without them, and under a sanitizer, it is linked as the others are.
-executor_sources = files('mesos_executor.c', 'executor_flags.c', 'one_task.c', 'task_process.c')
+executor_sources = files('mesos_executor.c', 'executor_flags.c', 'one_task.c')
 executor_deps = [check_dep, client_dep, model_dep, env_dep]
 executor_row = {'sources': executor_sources, 'dependencies': executor_deps}
 # The executor of task groups is linked the same way.
@@ -86,7 +86,7 @@ programs += {
 }
 programs += {
   'mesos-local': {
-    'sources': files('mesos_local.c', 'local_flags.c', 'local_process.c', 'task_process.c'),
+    'sources': files('mesos_local.c', 'local_flags.c', 'local_process.c'),
     'dependencies': [net_dep, env_dep, wire_dep],
   },
 }

@@ -23,12 +23,12 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "check/command.h"
+#include "env/task_process.h"
 #include "executor_flags.h"
 #include "model/framework.h"
 #include "model/image_runtime.h"
 #include "model/task_message.h"
 #include "one_task.h"
-#include "task_process.h"
 #include "wire/wire.h"
 
 #define KILL_GRACE_PERIOD_NS (3 * NS_PER_S)
@@ -241,11 +241,9 @@ static void end_at_once(struct one_task *t)
 {
     struct command_executor *e = CONTAINER_OF(t, struct command_executor, one);
     // A job of sbatch gets its grace period. A queued signal tells it why it has to end.
-    const Mesos__V1__KillPolicy *policy = t->task->kill_policy;
     int64_t grace_ns = 0;
-    if (t->phase == TASK_RUNS && policy != NULL && policy->grace_period != NULL &&
-        has_variable(t->task->command, "MESOS_GRACE_AT_LIMIT", "1")) {
-        grace_ns = policy->grace_period->nanoseconds > 0 ? policy->grace_period->nanoseconds : 0;
+    if (t->phase == TASK_RUNS && has_variable(t->task->command, "MESOS_GRACE_AT_LIMIT", "1")) {
+        grace_ns = one_task_grace_ns(t, NULL);
         sigqueue(e->pid, SIGTERM, (union sigval){0});
     } else {
         task_process_signal_all(SIGTERM, NULL);

@@ -24,11 +24,11 @@
 #include "base/text.h"
 #include "env/env.h"
 #include "env/machine.h"
+#include "env/task_process.h"
 #include "local_flags.h"
 #include "local_process.h"
 #include "net/http_ask.h"
 #include "net/tls.h"
-#include "task_process.h"
 
 #define POLL_INTERVAL_NS (50 * NS_PER_MS)
 #define START_TIMEOUT_NS (60 * NS_PER_S)

@@ -84,16 +84,21 @@ void one_task_report_end(struct one_task *t, Mesos__V1__TaskState state, const c
 
 // ---- killing ----
 
-// `override` (or NULL) wins over the task's own policy.
-static void kill_by_policy(struct one_task *t, const Mesos__V1__KillPolicy *override)
+int64_t one_task_grace_ns(const struct one_task *t, const Mesos__V1__KillPolicy *override)
 {
-    env_timer_cancel(t->env, &t->completion_timer);
     int64_t grace_ns = t->kill_grace_ns;
     if (override != NULL && override->grace_period != NULL)
         grace_ns = override->grace_period->nanoseconds;
     else if (t->task->kill_policy != NULL && t->task->kill_policy->grace_period != NULL)
         grace_ns = t->task->kill_policy->grace_period->nanoseconds;
-    grace_ns = grace_ns > 0 ? grace_ns : 0;
+    return grace_ns > 0 ? grace_ns : 0;
+}
+
+// `override` (or NULL) wins over the task's own policy.
+static void kill_by_policy(struct one_task *t, const Mesos__V1__KillPolicy *override)
+{
+    env_timer_cancel(t->env, &t->completion_timer);
+    int64_t grace_ns = one_task_grace_ns(t, override);
     AUTO_BUF struct buf text = BUF_INIT;
     text_put_duration(&text, grace_ns);
     log_info("Received kill for task %s with grace period of %s", t->task->task_id->value,

@@ -72,3 +72,6 @@ void one_task_note_start(struct one_task *t);
 // Sends the terminal update; the program exits when it is acknowledged. `reason` may be 0.
 void one_task_report_end(struct one_task *t, Mesos__V1__TaskState state, const char *message,
                          Mesos__V1__TaskStatus__Reason reason);
+
+// The grace period of `override` (may be NULL), or else the task's, or else the default.
+int64_t one_task_grace_ns(const struct one_task *t, const Mesos__V1__KillPolicy *override);

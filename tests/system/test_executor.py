@@ -190,6 +190,17 @@ def test_a_killed_task_does_not_go_on(agent, runner, _attempt):
     assert not (runner.sandbox / "went-on").exists()
 
 
+def test_a_kill_reaches_what_is_just_being_started(agent, runner):
+    """The script ends when the pipe does, which each `sleep` holds open. One that got no SIGTERM would last until SIGKILL."""
+    runner.start(agent)
+    starter = "for i in $(seq 2000); do sleep 100 & [ $i != 200 ] || echo $$ > pid; done; wait"
+    agent.launch(kill_policy={"grace_period": {"nanoseconds": 10 * SECOND}},
+                 **shell("trap 'exit 7' TERM; (until [ -e deaf ]; do sleep 0.01; done; %s) | (trap '' TERM; : > deaf; cat)" % starter))
+    read_pid(runner.sandbox / "pid", 60)
+    agent.send("KILL", kill={"task_id": {"value": "t"}})
+    assert agent.wait_state("TASK_KILLED", 30)["message"] == "Command exited with status 7"
+
+
 def test_killing_state(runner):
     agent = FakeAgent(capabilities=[2])    # TASK_KILLING_STATE
     try:
@@ -308,6 +319,15 @@ def test_max_completion_time(agent, runner):
     failed = agent.wait_state("TASK_FAILED")
     assert 0.3 < time.monotonic() - start < 3
     assert failed["reason"] == 33          # REASON_MAX_COMPLETION_TIME_REACHED
+
+
+def test_the_grace_at_the_limit_has_a_default(agent, runner):
+    runner.start(agent)
+    task = shell("trap 'sleep 0.2; echo saved; kill $!; exit' TERM; sleep 100 & wait")
+    task["command"]["environment"] = {"variables": [{"name": "MESOS_GRACE_AT_LIMIT", "value": "1"}]}
+    agent.launch(max_completion_time={"nanoseconds": 2 * SECOND}, **task)
+    agent.wait_state("TASK_FAILED")
+    assert runner.text("stdout") == "saved\n"
 
 
 def test_max_completion_time_that_suffices(agent, runner):

@@ -47,8 +47,9 @@ def start_slurm(shared):
 
 @pytest.mark.parametrize("client", CLIENTS)
 def test_client(slurm, client):
+    """Jobs may take their whole grace period to leave: a worker of Dask hangs if SIGTERM meets it while it closes."""
     command, expected = CLIENTS[client]
     output = slurm.shell("""{ %s; } 2>client.log || tail -n 40 *.log
-        await '[ -z "$(squeue -h -t PD,R)" ]'""" % command, 120, PATH=PROGRAMS + ":" + slurm.environment["PATH"],
+        await '[ -z "$(squeue -h)" ]'""" % command, 120, PATH=PROGRAMS + ":" + slurm.environment["PATH"],
                          FROM=os.path.join(HERE, "slurm_clients"), TOIL_HISTORY="0", OPENBLAS_NUM_THREADS="1")
     assert output == expected

@@ -16,6 +16,7 @@ env_lib = static_library('meseta-env', files(
     'program.c',
     'service.c',
     'signals.c',
+    'task_process.c',
     'work.c',
   ), include_directories: inc, dependencies: [base_dep, uv_dep])
 env_dep = declare_dependency(link_with: env_lib, include_directories: inc, dependencies: [base_dep, uv_dep])

@@ -25,6 +25,7 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "env/task_process.h"
 
 #define PATH_DEFAULT "/usr/local/bin:/usr/bin:/bin"
 enum { LOGIN_S = 60, LOGIN_SIZE_MAX = 4 << 20, TICK_MS = 1000 };
@@ -255,11 +256,11 @@ static int call_srun(struct node *node, struct error *err)
 
 static void send_signal(struct node *node, enum slurm_target target, int signal)
 {
-    if (target != SLURM_TO_SCRIPT)
+    if (target == SLURM_TO_ALL)
+        task_process_signal_all(signal, NULL);
+    else if (target == SLURM_TO_STEPS)
         node_steps_signal(node, signal);
-    // A child that has not yet made its session is alone, and has its signals blocked.
-    if (target != SLURM_TO_STEPS && node->script > 0 &&
-        (target == SLURM_TO_SCRIPT || kill(-node->script, signal) < 0))
+    else if (node->script > 0)
         kill(node->script, signal);
 }
 
@@ -272,8 +273,7 @@ static void terminate(struct node *node, bool is_out_of_time)
         dprintf(node->notes, "slurmstepd-%s: error: *** JOB %s %s ***\n", node->name, node->job,
                 what);
     node_steps_tell(node, what);
-    send_signal(node, SLURM_TO_ALL, SIGCONT);
-    send_signal(node, SLURM_TO_ALL, SIGTERM);
+    send_signal(node, SLURM_TO_ALL, SIGTERM); // with SIGCONT
 }
 
 static void reap(struct node *node)
@@ -378,9 +378,12 @@ static int run(struct node *node, struct error *err)
     if (signals < 0)
         return error_errno(err, -errno, "Cannot wait for signals");
     slurm_allow_many_files(true);
-    int r = node->rank > 0                             ? 0
-            : words_get(&node->spec, "script") != NULL ? start_script(node, err)
-                                                       : call_srun(node, err);
+    int r = task_process_adopt_orphans(err);
+    if (r < 0)
+        return r;
+    r = node->rank > 0                             ? 0
+        : words_get(&node->spec, "script") != NULL ? start_script(node, err)
+                                                   : call_srun(node, err);
     if (r == 0)
         serve(node, signals, listener);
     return r;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The processes of a command task, as its executor sees them. The executor is a subreaper, so every
-// process that the task leaves behind becomes its child: "all descendants" is then all that the
-// task has.
+// The processes of a command task, as the program that runs it sees them. That is a subreaper, so
+// every process that the task leaves behind becomes its child: "all descendants" is then all that
+// the task has.
 
 #pragma once
 
@@ -20,7 +20,7 @@ void task_process_reap_orphans(const pid_t *keep, size_t count);
 // True while this process has any child, ended or not.
 bool task_process_has_children(void);
 
-// Sends `signal` to every living descendant, parents first, and returns how many got it. SIGTERM
+// Sends `signal` to every living descendant, and returns how many got it. SIGTERM
 // and SIGKILL reach all before any can act on them. *ret_refused (may be NULL) counts those that
 // belong to other users, as with sudo.
 unsigned task_process_signal_all(int signal, unsigned *ret_refused);

@@ -3,7 +3,7 @@
 // Walks /proc. The process tree may grow during the walk, so callers repeat a kill until nothing is
 // left.
 
-#include "task_process.h"
+#include "env/task_process.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -20,7 +20,7 @@
 #include "base/fd.h"
 #include "base/mem.h"
 
-enum { STAT_SIZE_MAX = 4096 };
+enum { STAT_SIZE_MAX = 4096, STOP_ROUNDS_MAX = 8, STOP_WAIT_MS = 1000 };
 
 struct process {
     pid_t pid;
@@ -122,6 +122,7 @@ static void processes_free(struct processes *all)
 {
     mem_free(all->items);
     mem_free(all->living);
+    *all = (struct processes){0};
 }
 
 static bool is_among(pid_t pid, const pid_t *pids, size_t count)
@@ -170,19 +171,55 @@ bool task_process_has_children(void)
     return waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) == 0;
 }
 
-// Returns how many got it.
+// Returns how many got it. Children go on before their parents: su, for one, passes a child's stop
+// on to itself.
 static unsigned signal_living(const struct processes *all, int signal, unsigned *ret_refused)
 {
     unsigned count = 0;
     unsigned refused = 0;
-    for (size_t i = 0; i < all->living_count; i++)
-        if (kill(all->living[i], signal) == 0)
+    for (size_t i = 0; i < all->living_count; i++) {
+        size_t at = signal == SIGCONT ? all->living_count - 1 - i : i;
+        if (kill(all->living[at], signal) == 0)
             count++;
         else if (errno == EPERM)
             refused++;
+    }
     if (ret_refused != NULL)
         *ret_refused = refused;
     return count;
+}
+
+static bool is_running(pid_t pid)
+{
+    char name[24];
+    snprintf(name, sizeof(name), "%d", (int)pid);
+    char state;
+    return read_parent(name, &state) != 0 && state == 'R';
+}
+
+// A process that is in the middle of a fork finishes that before it stops.
+static void wait_stopped(const struct processes *all, int *left_ms)
+{
+    for (size_t i = 0; i < all->living_count; i++)
+        for (; *left_ms > 0 && is_running(all->living[i]) && kill(all->living[i], 0) == 0;
+             --*left_ms)
+            usleep(1000);
+}
+
+// Stops the scanned processes, and those that they started meanwhile. Stopped ones start no more.
+static void stop_all(struct processes *all)
+{
+    unsigned before = 0;
+    int left_ms = STOP_WAIT_MS;
+    for (int round = 1;; round++) {
+        unsigned stopped = signal_living(all, SIGSTOP, NULL);
+        if (stopped == before || round == STOP_ROUNDS_MAX)
+            return;
+        before = stopped;
+        wait_stopped(all, &left_ms);
+        processes_free(all);
+        scan(all);
+    }
 }
 
 unsigned task_process_signal_all(int signal, unsigned *ret_refused)
@@ -191,12 +228,13 @@ unsigned task_process_signal_all(int signal, unsigned *ret_refused)
     scan(&all);
     // A process that runs could see another one end before its own signal comes. A script would
     // then go on to its next command.
-    if (signal == SIGTERM || signal == SIGKILL)
-        signal_living(&all, SIGSTOP, NULL);
+    if (signal == SIGTERM)
+        stop_all(&all);
+    else if (signal == SIGKILL)
+        signal_living(&all, SIGSTOP, NULL); // callers repeat this one
     unsigned count = signal_living(&all, signal, ret_refused);
-    // Children go on first: a parent such as su would pass their stop on.
-    for (size_t i = all.living_count; i > 0 && signal == SIGTERM; i--)
-        kill(all.living[i - 1], SIGCONT);
+    if (signal == SIGTERM)
+        signal_living(&all, SIGCONT, NULL);
     processes_free(&all);
     return count;
 }
