@@ -199,8 +199,8 @@ bool env_get_longest(const struct env *env, struct env_longest *ret_longest);
 
 // Tunes malloc for a program that may need hundreds of MiB (heap.c).
 void env_expect_large_heap(struct env *env);
-// Says that very many small blocks are being freed. Soon after the last such call, the free memory
-// goes back to the kernel.
+// Says that very many small blocks were freed. Soon after the last such call, a daemon (one that
+// called env_watch_turns) gives its free memory back to the kernel.
 void env_note_heap_peak(struct env *env);
 
 // Logs to standard error, and with `directory` also to <directory>/<program>.INFO and the like.

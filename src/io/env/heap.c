@@ -45,6 +45,8 @@ static void give_back(struct timer *timer, struct instant now)
 
 void env_note_heap_peak(struct env *env)
 {
+    if (env->busy == NULL)
+        return; // no daemon: the heap may be that of a program which loaded our library
     env->heap_peak.run = give_back;
     env_timer_set(env, &env->heap_peak, PEAK_OVER_NS);
 }

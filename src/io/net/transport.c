@@ -27,7 +27,7 @@ enum {
     WRITE_SIZE_MAX = 512 * 1024, // bytes in one write, so that progress can be seen
     WRITES_MAX = 16,             // writes in one turn
     STUCK_FACTOR = 16,
-    PEAK_SIZE = 32 * 1024 * 1024, // so much in blocks of our own is worth giving back
+    PEAK_SIZE = 32 * 1024 * 1024, // so much in freed blocks is worth giving back
     KEEP_ALIVE_S = 60,
 };
 
@@ -43,27 +43,36 @@ struct block {
 
 // Allocated on first use, because thread-local space is scarce in a library loaded by dlopen().
 static _Thread_local char *read_buffer;
-static _Thread_local size_t open_count; // transports that were not closed
-static _Thread_local size_t all_queued; // bytes queued in all transports
-static _Thread_local size_t all_copied; // the capacity of all blocks that hold their own data
+static _Thread_local size_t open_count;  // transports that were not closed
+static _Thread_local size_t all_queued;  // bytes queued in all transports
+static _Thread_local size_t all_copied;  // the capacity of all blocks that hold their own data
+static _Thread_local size_t copied_peak; // its maximum since the last env_note_heap_peak
 
 static void flush(struct transport *t);
 static void read_late(struct env_input *input);
 
 // ---- life ----
 
+static void count_freed(struct env *env, size_t capacity)
+{
+    if (copied_peak < all_copied)
+        copied_peak = all_copied;
+    all_copied -= capacity;
+    if (copied_peak - all_copied > PEAK_SIZE) {
+        copied_peak = all_copied;
+        env_note_heap_peak(env);
+    }
+}
+
 static void block_free(struct transport *t, struct block *block)
 {
     t->borrowed -= block->borrowed;
-    if (block->shared != NULL) {
+    if (block->shared != NULL)
         shared_bytes_drop(block->shared);
-    } else if (block->data != (char *)(block + 1)) {
+    else if (block->data != (char *)(block + 1))
         mem_free(block->data);
-    } else {
-        if (all_copied > PEAK_SIZE)
-            env_note_heap_peak(t->env);
-        all_copied -= block->capacity;
-    }
+    else
+        count_freed(t->env, block->capacity);
     mem_free(block);
 }
 
