@@ -67,7 +67,7 @@ refuse_zeroed_files() { # paths
 refuse_broken_links "${settings[@]/#/$root/etc/default/}" "$root"/etc/mesos{,/zk,/masters} "${folders[@]}"
 refuse_zeroed_files "${settings[@]/#/$root/etc/default/}" "$root"/etc/mesos/{zk,masters}
 for folder in "${folders[@]}"; do
-    refuse_zeroed_files "$folder"/*
+    refuse_zeroed_files "$folder"/* "$folder"/{attributes,resources}/*
     refuse_broken_links "$folder"/* "$folder"/{attributes,resources}/*
 done
 

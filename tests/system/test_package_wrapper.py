@@ -598,10 +598,11 @@ def test_a_shared_list_of_logins_does_not_set_up_an_agent(etc):
     assert "would let anybody in" in process.communicate(timeout=20)[1] and process.returncode == 78
 
 
-@pytest.mark.parametrize("name", ["default/mesos-master", "mesos-master/firewall_rules"])
-def test_a_zeroed_file_stops_the_start(etc, name):
+@pytest.mark.parametrize("daemon, name", [("master", "default/mesos-master"), ("master", "mesos-master/firewall_rules"),
+                                          ("slave", "mesos-slave/attributes/rack")])
+def test_a_zeroed_file_stops_the_start(etc, daemon, name):
     path = etc.write("etc/" + name, "\0" * 40)
-    process = etc.start("master")
+    process = etc.start(daemon)
     assert path + " has only null bytes" in process.communicate(timeout=20)[1] and process.returncode == 1
 
 

@@ -99,6 +99,7 @@ static inline int change(struct machine *leader, const char *added, const char *
 static inline const char *roles_of(const struct machine *machine)
 {
     static char text[4 * ROSTER_MAX + 1];
+    text[0] = '\0';
     struct group_status status;
     group_status(machine->group, &status);
     for (size_t i = 0; i < status.member_count; i++)

@@ -165,8 +165,10 @@ static void a_vote_waits_for_the_disk(void **state)
     run_s(1);
     hang_disk(slow);
     machine_kill(leader, true, 0);
-    while (other->told.size > 0)
+    for (int i = 0; other->told.size > 0; i++) {
+        assert_true(i < 20000);
         run_ms(1);
+    }
     assert_obstacle(other, "electing one");
     assert_no_recovery(other, -EBUSY, "can elect a leader");
     run_s(20);
@@ -459,6 +461,9 @@ static void an_old_answer_founds_nothing(void **state)
     machine_start(&m[2]);
     run_s(3);
     assert_int_equal(m[0].group->group_id, 0);
+    machine_start(&m[1]);
+    site_settle(site);
+    assert_int_not_equal(m[0].group->group_id, 0);
 }
 
 static void a_fetch_outlasts_its_source(void **state)

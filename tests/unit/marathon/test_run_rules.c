@@ -504,6 +504,14 @@ static void test_a_parent_stays_while_anything_waits_for_it(void **state)
     }
 }
 
+static bool has_stored_runs(struct world *w)
+{
+    MAP_FOREACH (&w->stored, entry)
+        if (text_starts_with(entry->key, "batch") && strchr(entry->key, '/') != NULL)
+            return true;
+    return false;
+}
+
 // The sums behind the limits must return to where they were.
 static void test_an_expired_run_leaves_nothing(void **state)
 {
@@ -519,10 +527,10 @@ static void test_an_expired_run_leaves_nothing(void **state)
     }
     const struct runs *all = w.core->runs;
     assert_int_equal(all->active_size + all->active_elements + all->yield_count, 0);
+    assert_true(has_stored_runs(&w));
     skip_time(&w, WEEK + 100);
     assert_int_equal(all->ended_size + all->notes.count + all->namesakes.count, 0);
-    MAP_FOREACH (&w.stored, entry)
-        assert_false(text_starts_with(entry->key, "batch") && strchr(entry->key, '/') != NULL);
+    assert_false(has_stored_runs(&w));
     world_close(&w);
 }
 
