@@ -43,12 +43,16 @@ is_leftover() { # name
     [[ $1 == *'~' || $1 == '#'* || $1 == *.@(swp|swo|bak|orig|rej|tmp|save) || $1 == *.@(dpkg|ucf)-* || $1 == *.rpm@(new|save|orig) ]]
 }
 
+# The names of flags are plain. Those of attributes and resources may be anything.
+names_a_setting() { # path
+    ! is_leftover "${1##*/}" && [[ ${1##*/} != *[!a-z0-9_?-]* || ${1%/*} == */@(attributes|resources) ]]
+}
+
 # Without the setting that such a link stands for, a daemon may ask for no password, or begin with an empty state.
 refuse_broken_links() { # paths
     local path
     for path in "$@"; do
-        if [ -L "$path" ] && [ ! -e "$path" ] && ! is_leftover "${path##*/}" &&
-            [[ ${path##*/} != *[!a-z0-9_?-]* || ${path%/*} == */@(attributes|resources) ]]; then
+        if [ -L "$path" ] && [ ! -e "$path" ] && names_a_setting "$path"; then
             fail "$path is a link to $(readlink "$path"), which is missing. Bring that back, or remove the link."
         fi
     done
@@ -58,7 +62,7 @@ refuse_broken_links() { # paths
 refuse_zeroed_files() { # paths
     local path
     for path in "$@"; do
-        if [[ -f $path && -s $path && -r $path && ${path##*/} != *[!a-z0-9_-]* ]] && [ "$(tr -d '\0' <"$path" | wc -c)" = 0 ]; then
+        if [[ -f $path && -s $path && -r $path && ${path##*/} != '?'* ]] && names_a_setting "$path" && [ "$(tr -d '\0' <"$path" | wc -c)" = 0 ]; then
             fail "$path has only null bytes, as after a power cut. Write its settings again."
         fi
     done
