@@ -232,7 +232,7 @@ static void kill_task(struct one_task *t, int64_t grace_ns)
     text_put_duration(&text, grace_ns);
     log_info("Scheduling escalation to SIGKILL in %s from now", text.data);
     e->one.is_killed = true;
-    e->kill_start = env_now(e->one.env).mono;
+    e->kill_start = env_refresh_now(e->one.env).mono;
     e->kill_deadline = time_add(e->kill_start, grace_ns);
     env_timer_set(e->one.env, &e->kill_timer, grace_ns);
 }
@@ -248,7 +248,7 @@ static void end_at_once(struct one_task *t)
     } else {
         task_process_signal_all(SIGTERM, NULL);
     }
-    e->kill_start = env_now(e->one.env).mono;
+    e->kill_start = env_refresh_now(e->one.env).mono;
     e->kill_deadline = time_add(e->kill_start, grace_ns);
     env_timer_set(e->one.env, &e->kill_timer, grace_ns);
 }

@@ -9,7 +9,8 @@ import time
 import pytest
 
 from fake_agent import FakeAgent
-from harness import BIN, wait_for_text
+from harness import BIN, wait_for, wait_for_text
+from leftovers import read_proc
 
 SECOND = 1_000_000_000
 
@@ -193,12 +194,43 @@ def test_a_killed_task_does_not_go_on(agent, runner, _attempt):
 def test_a_kill_reaches_what_is_just_being_started(agent, runner):
     """The script ends when the pipe does, which each `sleep` holds open. One that got no SIGTERM would last until SIGKILL."""
     runner.start(agent)
-    starter = "for i in $(seq 2000); do sleep 100 & [ $i != 200 ] || echo $$ > pid; done; wait"
+    starter = "for i in $(seq 2000); do sleep 100 & env true; [ $i != 20 ] || echo $$ > pid; done; wait"
     agent.launch(kill_policy={"grace_period": {"nanoseconds": 10 * SECOND}},
                  **shell("trap 'exit 7' TERM; (until [ -e deaf ]; do sleep 0.01; done; %s) | (trap '' TERM; : > deaf; cat)" % starter))
     read_pid(runner.sandbox / "pid", 60)
     agent.send("KILL", kill={"task_id": {"value": "t"}})
     assert agent.wait_state("TASK_KILLED", 30)["message"] == "Command exited with status 7"
+
+
+WITH_THREADS = """
+import ctypes, os, signal, sys, threading, time
+for _ in range(8):
+    threading.Thread(target=time.sleep, args=[100], daemon=True).start()
+%s
+"""
+READY = "print(os.getpid(), file=open('pid', 'w'), flush=True)"
+
+
+@pytest.mark.parametrize("_attempt", range(4))
+def test_sigterm_wakes_the_main_thread(agent, runner, _attempt):
+    """Python runs its handlers there. Of a process that was stopped, any thread may take the signal."""
+    runner.start(agent)
+    (runner.sandbox / "program.py").write_text(WITH_THREADS % ("signal.signal(15, lambda *_: sys.exit(7)); %s; time.sleep(100)" % READY))
+    agent.launch(kill_policy={"grace_period": {"nanoseconds": 10 * SECOND}}, **shell("exec python3 program.py"))
+    pid = read_pid(runner.sandbox / "pid", 30)
+    wait_for(lambda: all(b") S " in read_proc(pid, "task/%s/stat" % t) for t in os.listdir("/proc/%d/task" % pid)), what="all to sleep")
+    agent.send("KILL", kill={"task_id": {"value": "t"}})
+    assert agent.wait_state("TASK_KILLED", 30)["message"] == "Command exited with status 7"
+
+
+def test_kill_of_a_process_whose_main_thread_has_ended(agent, runner):
+    runner.start(agent)
+    (runner.sandbox / "program.py").write_text(WITH_THREADS % (READY + "; ctypes.CDLL(None).pthread_exit(0)"))
+    agent.launch(**shell("exec python3 program.py"))
+    pid = read_pid(runner.sandbox / "pid", 30)
+    wait_for(lambda: not is_alive(pid), what="it to look like a zombie")
+    agent.send("KILL", kill={"task_id": {"value": "t"}})
+    assert agent.wait_state("TASK_KILLED")["message"] == "Command terminated with signal Terminated"
 
 
 def test_killing_state(runner):

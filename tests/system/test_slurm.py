@@ -123,6 +123,12 @@ def test_the_signal_before_the_limit_and_the_grace_after_it(slurm):
     assert lines(output) == ["TIMEOUT|0:0", "ready", "warned", "DUE TO TIME LIMIT ***", "saved"]
 
 
+def test_a_cancel_reaches_a_daemon_of_the_script(slurm):
+    assert lines(slurm.shell("""echo 'trap "touch saved; exit" TERM; touch ready; while :; do sleep 0.1; done' > daemon.sh
+        id=$(submit -o out --wrap='setsid -f sh daemon.sh; touch left; sleep 1000'); await 'ls ready left'
+        scancel $id; ended $id; ls saved""")) == ["saved"]
+
+
 def test_a_killed_srun_takes_its_tasks_along_and_a_stranger_starts_none(slurm):
     folder, number = slurm.shell(r"""pwd; id=$(submit -N2 -o out --wrap='env -0 > variables
         srun sh -c "echo \$\$ >> tasks; exec sleep 1000" & echo $! > srun; wait; srun echo again; touch done; exec sleep 1000')

@@ -25,15 +25,16 @@ enum { STAT_SIZE_MAX = 4096, STOP_ROUNDS_MAX = 8, STOP_WAIT_MS = 1000 };
 struct process {
     pid_t pid;
     pid_t parent;
+    char state;
+    bool has_threads; // more than one
     bool is_descendant;
-    bool is_zombie;
 };
 
 struct processes {
     struct process *items;
     size_t count;
     size_t capacity;
-    pid_t *living; // the descendants that are no zombies, each after its parent
+    struct process *living; // the descendants that are no zombies, each after its parent
     size_t living_count;
 };
 
@@ -44,21 +45,26 @@ int task_process_adopt_orphans(struct error *err)
     return 0;
 }
 
-// The parent of a process, or 0 when it is gone. The name in the second field may hold anything,
-// so the fields are counted from its closing parenthesis.
-static pid_t read_parent(const char *pid, char *ret_state)
+// False if the process is gone or has no parent. The name in the second field may hold anything, so
+// the fields are counted from its closing parenthesis.
+static bool read_process(pid_t pid, struct process *ret)
 {
     char path[64];
-    snprintf(path, sizeof(path), "/proc/%.20s/stat", pid);
+    snprintf(path, sizeof(path), "/proc/%d/stat", (int)pid);
     AUTO_FREE char *data = NULL;
     size_t size;
     if (file_read(path, STAT_SIZE_MAX, &data, &size, NULL) < 0)
-        return 0;
+        return false;
     const char *end = strrchr(data, ')');
-    int parent = 0;
-    if (end == NULL || sscanf(end + 1, " %c %d", ret_state, &parent) != 2)
-        return 0;
-    return parent;
+    char state;
+    int parent, threads;
+    if (end == NULL ||
+        sscanf(end + 1, " %c %d %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %d",
+               &state, &parent, &threads) != 3)
+        return false;
+    *ret =
+        (struct process){.pid = pid, .parent = parent, .state = state, .has_threads = threads > 1};
+    return parent != 0;
 }
 
 static int compare_pids(const void *a, const void *b)
@@ -85,8 +91,9 @@ static void mark_descendants(struct processes *all)
             if (one->parent == self || (parent != NULL && parent->is_descendant)) {
                 one->is_descendant = true;
                 changed = true;
-                if (!one->is_zombie)
-                    all->living[all->living_count++] = one->pid;
+                // The state is that of the main thread, which the others may outlive.
+                if (one->state != 'Z' || one->has_threads)
+                    all->living[all->living_count++] = *one;
             }
         }
     }
@@ -100,16 +107,14 @@ static void scan(struct processes *all)
     for (struct dirent *entry; (entry = readdir(dir)) != NULL;) {
         if (entry->d_name[0] < '1' || entry->d_name[0] > '9')
             continue;
-        char state;
-        pid_t parent = read_parent(entry->d_name, &state);
-        if (parent == 0)
+        struct process process;
+        if (!read_process((pid_t)atoi(entry->d_name), &process))
             continue;
         if (all->count == all->capacity) {
             all->capacity = all->capacity > 0 ? all->capacity * 2 : 256;
             all->items = mem_realloc_array(all->items, all->capacity, sizeof(*all->items));
         }
-        all->items[all->count++] = (struct process){
-            .pid = (pid_t)atoi(entry->d_name), .parent = parent, .is_zombie = state == 'Z'};
+        all->items[all->count++] = process;
     }
     closedir(dir);
     if (all->count > 0) {
@@ -179,7 +184,7 @@ static unsigned signal_living(const struct processes *all, int signal, unsigned 
     unsigned refused = 0;
     for (size_t i = 0; i < all->living_count; i++) {
         size_t at = signal == SIGCONT ? all->living_count - 1 - i : i;
-        if (kill(all->living[at], signal) == 0)
+        if (kill(all->living[at].pid, signal) == 0)
             count++;
         else if (errno == EPERM)
             refused++;
@@ -189,34 +194,36 @@ static unsigned signal_living(const struct processes *all, int signal, unsigned 
     return count;
 }
 
-static bool is_running(pid_t pid)
+// Returns how many it has stopped. A process with threads goes on running before SIGTERM: the
+// kernel then gives that to the main thread. After a stop any thread may take it, and a handler in
+// Python would never run.
+static unsigned stop_living(const struct processes *all, int signal, int *left_ms)
 {
-    char name[24];
-    snprintf(name, sizeof(name), "%d", (int)pid);
-    char state;
-    return read_parent(name, &state) != 0 && state == 'R';
-}
-
-// A process that is in the middle of a fork finishes that before it stops.
-static void wait_stopped(const struct processes *all, int *left_ms)
-{
-    for (size_t i = 0; i < all->living_count; i++)
-        for (; *left_ms > 0 && is_running(all->living[i]) && kill(all->living[i], 0) == 0;
-             --*left_ms)
+    AUTO_FREE pid_t *stopped = mem_calloc(all->living_count + 1, sizeof(*stopped));
+    unsigned count = 0;
+    for (size_t i = 0; i < all->living_count; i++) {
+        const struct process *one = &all->living[i];
+        if ((signal == SIGKILL || !one->has_threads) && kill(one->pid, SIGSTOP) == 0)
+            stopped[count++] = one->pid;
+    }
+    // A process that is in the middle of a fork finishes that before it stops.
+    struct process now;
+    for (unsigned i = 0; i < count; i++)
+        for (; *left_ms > 0 && read_process(stopped[i], &now) && now.state == 'R'; --*left_ms)
             usleep(1000);
+    return count;
 }
 
 // Stops the scanned processes, and those that they started meanwhile. Stopped ones start no more.
-static void stop_all(struct processes *all)
+static void stop_all(struct processes *all, int signal)
 {
     unsigned before = 0;
     int left_ms = STOP_WAIT_MS;
     for (int round = 1;; round++) {
-        unsigned stopped = signal_living(all, SIGSTOP, NULL);
+        unsigned stopped = stop_living(all, signal, &left_ms);
         if (stopped == before || round == STOP_ROUNDS_MAX)
             return;
         before = stopped;
-        wait_stopped(all, &left_ms);
         processes_free(all);
         scan(all);
     }
@@ -228,10 +235,8 @@ unsigned task_process_signal_all(int signal, unsigned *ret_refused)
     scan(&all);
     // A process that runs could see another one end before its own signal comes. A script would
     // then go on to its next command.
-    if (signal == SIGTERM)
-        stop_all(&all);
-    else if (signal == SIGKILL)
-        signal_living(&all, SIGSTOP, NULL); // callers repeat this one
+    if (signal == SIGTERM || signal == SIGKILL)
+        stop_all(&all, signal);
     unsigned count = signal_living(&all, signal, ret_refused);
     if (signal == SIGTERM)
         signal_living(&all, SIGCONT, NULL);

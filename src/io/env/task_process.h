@@ -20,7 +20,7 @@ void task_process_reap_orphans(const pid_t *keep, size_t count);
 // True while this process has any child, ended or not.
 bool task_process_has_children(void);
 
-// Sends `signal` to every living descendant, and returns how many got it. SIGTERM
-// and SIGKILL reach all before any can act on them. *ret_refused (may be NULL) counts those that
-// belong to other users, as with sudo.
+// Sends `signal` to every living descendant, and returns how many got it. No script sees a child
+// end by SIGTERM or SIGKILL before it has the signal itself. That may take a second. *ret_refused
+// (may be NULL) counts those that belong to other users, as with sudo.
 unsigned task_process_signal_all(int signal, unsigned *ret_refused);

@@ -256,11 +256,15 @@ static int call_srun(struct node *node, struct error *err)
 
 static void send_signal(struct node *node, enum slurm_target target, int signal)
 {
-    if (target == SLURM_TO_ALL)
-        task_process_signal_all(signal, NULL);
-    else if (target == SLURM_TO_STEPS)
+    if (target == SLURM_TO_ALL && signal == SIGKILL) {
+        task_process_signal_all(SIGKILL, NULL);
+        return;
+    }
+    if (target != SLURM_TO_SCRIPT)
         node_steps_signal(node, signal);
-    else if (node->script > 0)
+    // A child that has not yet made its session is alone, and has its signals blocked.
+    if (target != SLURM_TO_STEPS && node->script > 0 &&
+        (target == SLURM_TO_SCRIPT || kill(-node->script, signal) < 0))
         kill(node->script, signal);
 }
 
@@ -273,7 +277,7 @@ static void terminate(struct node *node, bool is_out_of_time)
         dprintf(node->notes, "slurmstepd-%s: error: *** JOB %s %s ***\n", node->name, node->job,
                 what);
     node_steps_tell(node, what);
-    send_signal(node, SLURM_TO_ALL, SIGTERM); // with SIGCONT
+    task_process_signal_all(SIGTERM, NULL); // with SIGCONT
 }
 
 static void reap(struct node *node)
