@@ -211,16 +211,43 @@ for _ in range(8):
 READY = "print(os.getpid(), file=open('pid', 'w'), flush=True)"
 
 
-@pytest.mark.parametrize("_attempt", range(4))
-def test_sigterm_wakes_the_main_thread(agent, runner, _attempt):
+@pytest.mark.parametrize("is_stopped", [False, True] * 2)
+def test_sigterm_wakes_the_main_thread(agent, runner, is_stopped):
     """Python runs its handlers there. Of a process that was stopped, any thread may take the signal."""
     runner.start(agent)
     (runner.sandbox / "program.py").write_text(WITH_THREADS % ("signal.signal(15, lambda *_: sys.exit(7)); %s; time.sleep(100)" % READY))
     agent.launch(kill_policy={"grace_period": {"nanoseconds": 10 * SECOND}}, **shell("exec python3 program.py"))
     pid = read_pid(runner.sandbox / "pid", 30)
     wait_for(lambda: all(b") S " in read_proc(pid, "task/%s/stat" % t) for t in os.listdir("/proc/%d/task" % pid)), what="all to sleep")
+    if is_stopped:
+        os.kill(pid, signal.SIGSTOP)
     agent.send("KILL", kill={"task_id": {"value": "t"}})
     assert agent.wait_state("TASK_KILLED", 30)["message"] == "Command exited with status 7"
+
+
+def test_sigterm_that_the_main_thread_blocks_goes_to_another(agent, runner):
+    runner.start(agent)
+    (runner.sandbox / "program.py").write_text(WITH_THREADS % (
+        "signal.signal(15, print); signal.pthread_sigmask(signal.SIG_BLOCK, [15]); r, w = os.pipe(); os.set_blocking(w, False); "
+        "signal.set_wakeup_fd(w); %s; os.read(r, 1); os._exit(7)" % READY))
+    agent.launch(kill_policy={"grace_period": {"nanoseconds": 10 * SECOND}}, **shell("exec python3 program.py"))
+    read_pid(runner.sandbox / "pid", 30)
+    agent.send("KILL", kill={"task_id": {"value": "t"}})
+    assert agent.wait_state("TASK_KILLED", 30)["message"] == "Command exited with status 7"
+
+
+def test_a_kill_sends_no_hangup(agent, runner):
+    """The kernel sends SIGHUP to a process group that loses its last parent while it is stopped."""
+    process = runner.start(agent)
+    (runner.sandbox / "worker.sh").write_text(
+        "trap ': > saved; exit' TERM; for i in $(seq 100); do sleep 100 & done; echo $$ > pid; wait")
+    (runner.sandbox / "program.py").write_text(WITH_THREADS % "os.spawnlp(os.P_WAIT, 'timeout', 'timeout', '100', 'sh', 'worker.sh')")
+    agent.launch(kill_policy={"grace_period": {"nanoseconds": 10 * SECOND}}, **shell("exec python3 program.py"))
+    read_pid(runner.sandbox / "pid", 30)
+    os.sched_setscheduler(process.pid, os.SCHED_IDLE, os.sched_param(0))
+    agent.send("KILL", kill={"task_id": {"value": "t"}})
+    agent.wait_state("TASK_KILLED", 30)
+    assert (runner.sandbox / "saved").exists()
 
 
 def test_kill_of_a_process_whose_main_thread_has_ended(agent, runner):

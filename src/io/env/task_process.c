@@ -13,6 +13,7 @@
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -26,7 +27,8 @@ struct process {
     pid_t pid;
     pid_t parent;
     char state;
-    bool has_threads; // more than one
+    bool has_threads;       // more than one
+    bool main_handles_term; // SIGTERM has a handler, and the main thread does not block it
     bool is_descendant;
 };
 
@@ -58,12 +60,21 @@ static bool read_process(pid_t pid, struct process *ret)
     const char *end = strrchr(data, ')');
     char state;
     int parent, threads;
+    unsigned long blocked, caught;
+    // Fields 3, 4, 20, 32 and 34 of proc_pid_stat(5).
     if (end == NULL ||
-        sscanf(end + 1, " %c %d %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %d",
-               &state, &parent, &threads) != 3)
+        sscanf(end + 1,
+               " %c %d %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %d"
+               " %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %lu %*s %lu",
+               &state, &parent, &threads, &blocked, &caught) != 5)
         return false;
-    *ret =
-        (struct process){.pid = pid, .parent = parent, .state = state, .has_threads = threads > 1};
+    *ret = (struct process){
+        .pid = pid,
+        .parent = parent,
+        .state = state,
+        .has_threads = threads > 1,
+        .main_handles_term = state != 'Z' && (caught & ~blocked & 1UL << (SIGTERM - 1)) != 0,
+    };
     return parent != 0;
 }
 
@@ -176,15 +187,24 @@ bool task_process_has_children(void)
     return waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) == 0;
 }
 
-// Returns how many got it. Children go on before their parents: su, for one, passes a child's stop
-// on to itself.
+// The kernel prefers the main thread of a process that runs, but of a stopped one any thread may
+// take the signal. A handler in Python would then never run.
+static int signal_one(const struct process *one, int signal)
+{
+    if (signal == SIGTERM && one->has_threads && one->main_handles_term)
+        return (int)syscall(SYS_tgkill, one->pid, one->pid, signal);
+    return kill(one->pid, signal);
+}
+
+// Returns how many got it. Children go on before their parents: su passes a child's stop on to
+// itself, and a stopped process group gets SIGHUP when its parent ends.
 static unsigned signal_living(const struct processes *all, int signal, unsigned *ret_refused)
 {
     unsigned count = 0;
     unsigned refused = 0;
     for (size_t i = 0; i < all->living_count; i++) {
         size_t at = signal == SIGCONT ? all->living_count - 1 - i : i;
-        if (kill(all->living[at].pid, signal) == 0)
+        if (signal_one(&all->living[at], signal) == 0)
             count++;
         else if (errno == EPERM)
             refused++;
@@ -194,36 +214,30 @@ static unsigned signal_living(const struct processes *all, int signal, unsigned 
     return count;
 }
 
-// Returns how many it has stopped. A process with threads goes on running before SIGTERM: the
-// kernel then gives that to the main thread. After a stop any thread may take it, and a handler in
-// Python would never run.
-static unsigned stop_living(const struct processes *all, int signal, int *left_ms)
+// A process that is in the middle of a fork finishes that before it stops.
+static void wait_stopped(const struct processes *all, int *left_ms)
 {
-    AUTO_FREE pid_t *stopped = mem_calloc(all->living_count + 1, sizeof(*stopped));
-    unsigned count = 0;
     for (size_t i = 0; i < all->living_count; i++) {
-        const struct process *one = &all->living[i];
-        if ((signal == SIGKILL || !one->has_threads) && kill(one->pid, SIGSTOP) == 0)
-            stopped[count++] = one->pid;
-    }
-    // A process that is in the middle of a fork finishes that before it stops.
-    struct process now;
-    for (unsigned i = 0; i < count; i++)
-        for (; *left_ms > 0 && read_process(stopped[i], &now) && now.state == 'R'; --*left_ms)
+        pid_t pid = all->living[i].pid;
+        struct process now;
+        while (*left_ms > 0 && read_process(pid, &now) && now.state == 'R' && kill(pid, 0) == 0) {
             usleep(1000);
-    return count;
+            --*left_ms;
+        }
+    }
 }
 
 // Stops the scanned processes, and those that they started meanwhile. Stopped ones start no more.
-static void stop_all(struct processes *all, int signal)
+static void stop_all(struct processes *all)
 {
     unsigned before = 0;
     int left_ms = STOP_WAIT_MS;
     for (int round = 1;; round++) {
-        unsigned stopped = stop_living(all, signal, &left_ms);
+        unsigned stopped = signal_living(all, SIGSTOP, NULL);
         if (stopped == before || round == STOP_ROUNDS_MAX)
             return;
         before = stopped;
+        wait_stopped(all, &left_ms);
         processes_free(all);
         scan(all);
     }
@@ -236,7 +250,7 @@ unsigned task_process_signal_all(int signal, unsigned *ret_refused)
     // A process that runs could see another one end before its own signal comes. A script would
     // then go on to its next command.
     if (signal == SIGTERM || signal == SIGKILL)
-        stop_all(&all, signal);
+        stop_all(&all);
     unsigned count = signal_living(&all, signal, ret_refused);
     if (signal == SIGTERM)
         signal_living(&all, SIGCONT, NULL);
