@@ -240,7 +240,7 @@ def test_a_kill_sends_no_hangup(agent, runner):
     """The kernel sends SIGHUP to a process group that loses its last parent while it is stopped."""
     process = runner.start(agent)
     (runner.sandbox / "worker.sh").write_text(
-        "trap ': > saved; exit' TERM; for i in $(seq 100); do sleep 100 & done; echo $$ > pid; wait")
+        "for i in $(seq 800); do sleep 100 & done; trap ': > saved; exit' TERM; echo $$ > pid; wait")
     (runner.sandbox / "program.py").write_text(WITH_THREADS % "os.spawnlp(os.P_WAIT, 'timeout', 'timeout', '100', 'sh', 'worker.sh')")
     agent.launch(kill_policy={"grace_period": {"nanoseconds": 10 * SECOND}}, **shell("exec python3 program.py"))
     read_pid(runner.sandbox / "pid", 30)
