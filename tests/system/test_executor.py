@@ -236,7 +236,8 @@ def test_sigterm_that_the_main_thread_blocks_goes_to_another(agent, runner):
     assert agent.wait_state("TASK_KILLED", 30)["message"] == "Command exited with status 7"
 
 
-def test_a_kill_sends_no_hangup(agent, runner):
+@pytest.mark.parametrize("_attempt", range(3))
+def test_a_kill_sends_no_hangup(agent, runner, _attempt):
     """The kernel sends SIGHUP to a process group that loses its last parent while it is stopped."""
     process = runner.start(agent)
     (runner.sandbox / "worker.sh").write_text(
@@ -250,14 +251,16 @@ def test_a_kill_sends_no_hangup(agent, runner):
     assert (runner.sandbox / "saved").exists()
 
 
-def test_kill_of_a_process_whose_main_thread_has_ended(agent, runner):
+@pytest.mark.parametrize("handler, end", [("", "terminated with signal Terminated"),
+                                          ("libc.signal(15, libc._exit); ", "exited with status 15")])
+def test_kill_of_a_process_whose_main_thread_has_ended(agent, runner, handler, end):
     runner.start(agent)
-    (runner.sandbox / "program.py").write_text(WITH_THREADS % (READY + "; ctypes.CDLL(None).pthread_exit(0)"))
+    (runner.sandbox / "program.py").write_text(WITH_THREADS % ("libc = ctypes.CDLL(None); %s%s; libc.pthread_exit(0)" % (handler, READY)))
     agent.launch(**shell("exec python3 program.py"))
     pid = read_pid(runner.sandbox / "pid", 30)
     wait_for(lambda: not is_alive(pid), what="it to look like a zombie")
     agent.send("KILL", kill={"task_id": {"value": "t"}})
-    assert agent.wait_state("TASK_KILLED")["message"] == "Command terminated with signal Terminated"
+    assert agent.wait_state("TASK_KILLED")["message"] == "Command " + end
 
 
 def test_killing_state(runner):

@@ -214,7 +214,8 @@ static unsigned signal_living(const struct processes *all, int signal, unsigned 
     return count;
 }
 
-// A process that is in the middle of a fork finishes that before it stops.
+// A main thread that is in the middle of a fork finishes that before it stops. Processes of other
+// users take no signal, and are not waited for.
 static void wait_stopped(const struct processes *all, int *left_ms)
 {
     for (size_t i = 0; i < all->living_count; i++) {
