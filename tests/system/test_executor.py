@@ -211,6 +211,11 @@ for _ in range(8):
 READY = "print(os.getpid(), file=open('pid', 'w'), flush=True)"
 
 
+def wait_asleep(pid):
+    """Python misses a signal that comes just before it goes to sleep."""
+    wait_for(lambda: all(b") S " in read_proc(pid, "task/%s/stat" % t) for t in os.listdir("/proc/%d/task" % pid)), what="all to sleep")
+
+
 @pytest.mark.parametrize("is_stopped", [False, True] * 2)
 def test_sigterm_wakes_the_main_thread(agent, runner, is_stopped):
     """Python runs its handlers there. Of a process that was stopped, any thread may take the signal."""
@@ -218,7 +223,7 @@ def test_sigterm_wakes_the_main_thread(agent, runner, is_stopped):
     (runner.sandbox / "program.py").write_text(WITH_THREADS % ("signal.signal(15, lambda *_: sys.exit(7)); %s; time.sleep(100)" % READY))
     agent.launch(kill_policy={"grace_period": {"nanoseconds": 10 * SECOND}}, **shell("exec python3 program.py"))
     pid = read_pid(runner.sandbox / "pid", 30)
-    wait_for(lambda: all(b") S " in read_proc(pid, "task/%s/stat" % t) for t in os.listdir("/proc/%d/task" % pid)), what="all to sleep")
+    wait_asleep(pid)
     if is_stopped:
         os.kill(pid, signal.SIGSTOP)
     agent.send("KILL", kill={"task_id": {"value": "t"}})
@@ -234,6 +239,20 @@ def test_sigterm_that_the_main_thread_blocks_goes_to_another(agent, runner):
     read_pid(runner.sandbox / "pid", 30)
     agent.send("KILL", kill={"task_id": {"value": "t"}})
     assert agent.wait_state("TASK_KILLED", 30)["message"] == "Command exited with status 7"
+
+
+@pytest.mark.parametrize("wrapper", ["timeout 100 %s; :", "trap 'kill $!; wait $!' TERM; %s & wait"] * 2)
+def test_a_wrapper_that_passes_sigterm_on_makes_no_second_one(agent, runner, wrapper):
+    """A second one would end the program while it saves its work."""
+    runner.start(agent)
+    (runner.sandbox / "program.py").write_text(
+        "import os, signal, sys, time\nsignal.signal(15, lambda *_: sys.exit())\n"
+        "try: %s; time.sleep(100)\nfinally: time.sleep(0.3); print('saved')" % READY)
+    agent.launch(kill_policy={"grace_period": {"nanoseconds": 10 * SECOND}}, **shell(wrapper % "python3 program.py"))
+    wait_asleep(read_pid(runner.sandbox / "pid", 30))
+    agent.send("KILL", kill={"task_id": {"value": "t"}})
+    agent.wait_state("TASK_KILLED", 30)
+    assert runner.text("stdout") == "saved\n"
 
 
 @pytest.mark.parametrize("_attempt", range(3))

@@ -21,14 +21,17 @@
 #include "base/fd.h"
 #include "base/mem.h"
 
-enum { STAT_SIZE_MAX = 4096, STOP_ROUNDS_MAX = 8, STOP_WAIT_MS = 1000 };
+enum { STAT_SIZE_MAX = 4096, STOP_ROUNDS_MAX = 8, STOP_WAIT_MS = 1000, WRAPPER_WAIT_MS = 250 };
+#define TERM_BIT (1UL << (SIGTERM - 1))
 
 struct process {
     pid_t pid;
     pid_t parent;
+    pid_t group;
     char state;
-    bool has_threads;       // more than one
-    bool main_handles_term; // SIGTERM has a handler, and the main thread does not block it
+    bool has_threads;     // more than one
+    bool handles_term;    // SIGTERM has a handler
+    bool main_takes_term; // the main thread lives, and does not block SIGTERM
     bool is_descendant;
 };
 
@@ -59,21 +62,22 @@ static bool read_process(pid_t pid, struct process *ret)
         return false;
     const char *end = strrchr(data, ')');
     char state;
-    int parent, threads;
+    int parent, group, threads;
     unsigned long blocked, caught;
-    // Fields 3, 4, 20, 32 and 34 of proc_pid_stat(5).
-    if (end == NULL ||
-        sscanf(end + 1,
-               " %c %d %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %d"
-               " %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %lu %*s %lu",
-               &state, &parent, &threads, &blocked, &caught) != 5)
+    // Fields 3, 4, 5, 20, 32 and 34 of proc_pid_stat(5).
+    if (end == NULL || sscanf(end + 1,
+                              " %c %d %d %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %d"
+                              " %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %lu %*s %lu",
+                              &state, &parent, &group, &threads, &blocked, &caught) != 6)
         return false;
     *ret = (struct process){
         .pid = pid,
         .parent = parent,
+        .group = group,
         .state = state,
         .has_threads = threads > 1,
-        .main_handles_term = state != 'Z' && (caught & ~blocked & 1UL << (SIGTERM - 1)) != 0,
+        .handles_term = (caught & TERM_BIT) != 0,
+        .main_takes_term = state != 'Z' && (blocked & TERM_BIT) == 0,
     };
     return parent != 0;
 }
@@ -83,6 +87,12 @@ static int compare_pids(const void *a, const void *b)
     pid_t left = ((const struct process *)a)->pid;
     pid_t right = ((const struct process *)b)->pid;
     return left < right ? -1 : left > right;
+}
+
+static struct process *find_parent(const struct processes *all, const struct process *child)
+{
+    struct process key = {.pid = child->parent};
+    return bsearch(&key, all->items, all->count, sizeof(key), compare_pids);
 }
 
 static void mark_descendants(struct processes *all)
@@ -96,9 +106,7 @@ static void mark_descendants(struct processes *all)
             struct process *one = &all->items[i];
             if (one->is_descendant)
                 continue;
-            struct process key = {.pid = one->parent};
-            const struct process *parent =
-                bsearch(&key, all->items, all->count, sizeof(key), compare_pids);
+            const struct process *parent = find_parent(all, one);
             if (one->parent == self || (parent != NULL && parent->is_descendant)) {
                 one->is_descendant = true;
                 changed = true;
@@ -191,7 +199,7 @@ bool task_process_has_children(void)
 // take the signal. A handler in Python would then never run.
 static int signal_one(const struct process *one, int signal)
 {
-    if (signal == SIGTERM && one->has_threads && one->main_handles_term)
+    if (signal == SIGTERM && one->has_threads && one->handles_term && one->main_takes_term)
         return (int)syscall(SYS_tgkill, one->pid, one->pid, signal);
     return kill(one->pid, signal);
 }
@@ -214,17 +222,14 @@ static unsigned signal_living(const struct processes *all, int signal, unsigned 
     return count;
 }
 
-// A main thread that is in the middle of a fork finishes that before it stops. Processes of other
-// users take no signal, and are not waited for.
-static void wait_stopped(const struct processes *all, int *left_ms)
+// Waits until the main thread has stopped or sleeps. A process of another user takes no signal, and
+// is not waited for.
+static void wait_for_rest(pid_t pid, int *left_ms)
 {
-    for (size_t i = 0; i < all->living_count; i++) {
-        pid_t pid = all->living[i].pid;
-        struct process now;
-        while (*left_ms > 0 && read_process(pid, &now) && now.state == 'R' && kill(pid, 0) == 0) {
-            usleep(1000);
-            --*left_ms;
-        }
+    struct process now;
+    while (*left_ms > 0 && read_process(pid, &now) && now.state == 'R' && kill(pid, 0) == 0) {
+        usleep(1000);
+        --*left_ms;
     }
 }
 
@@ -238,9 +243,28 @@ static void stop_all(struct processes *all)
         if (stopped == before || round == STOP_ROUNDS_MAX)
             return;
         before = stopped;
-        wait_stopped(all, &left_ms);
+        for (size_t i = 0; i < all->living_count; i++)
+            wait_for_rest(all->living[i].pid, &left_ms); // it may be in the middle of a fork
         processes_free(all);
         scan(all);
+    }
+}
+
+// A wrapper such as timeout passes SIGTERM on. While its child is stopped, that one and ours become
+// one. A second signal would end many programs as they save their work.
+static void let_wrappers_go_on(const struct processes *all)
+{
+    int left_ms = WRAPPER_WAIT_MS;
+    for (size_t i = 0; i < all->living_count; i++) {
+        const struct process *child = &all->living[i];
+        struct process *parent = find_parent(all, child);
+        if (parent == NULL || !parent->is_descendant || parent->group != child->group)
+            continue;
+        if (parent->state != 'T' || !parent->handles_term || !child->handles_term)
+            continue;
+        parent->state = 'R';
+        kill(parent->pid, SIGCONT);
+        wait_for_rest(parent->pid, &left_ms);
     }
 }
 
@@ -253,8 +277,10 @@ unsigned task_process_signal_all(int signal, unsigned *ret_refused)
     if (signal == SIGTERM || signal == SIGKILL)
         stop_all(&all);
     unsigned count = signal_living(&all, signal, ret_refused);
-    if (signal == SIGTERM)
+    if (signal == SIGTERM) {
+        let_wrappers_go_on(&all);
         signal_living(&all, SIGCONT, NULL);
+    }
     processes_free(&all);
     return count;
 }
