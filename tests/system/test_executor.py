@@ -255,6 +255,20 @@ def test_a_wrapper_that_passes_sigterm_on_makes_no_second_one(agent, runner, wra
     assert runner.text("stdout") == "saved\n"
 
 
+@pytest.mark.parametrize("script", ["trap : EXIT; sh -c 'trap exit TERM; : > up; sleep 100' & until [ -e up ]; do sleep 0.01; done; "
+                                    "timeout 100 sh worker.sh & wait",
+                                    "set -m; bash -c 'trap exit TERM; sh worker.sh & wait' & wait"])
+def test_a_wrapper_that_exits_at_once_brings_no_hangup(agent, runner, script):
+    runner.start(agent)
+    (runner.sandbox / "worker.sh").write_text("trap ': > saved; exit' TERM; echo $$ > pid; while :; do sleep 0.1; done")
+    (runner.sandbox / "script").write_text(script)
+    agent.launch(kill_policy={"grace_period": {"nanoseconds": 10 * SECOND}}, **shell("exec bash script"))
+    read_pid(runner.sandbox / "pid", 30)
+    agent.send("KILL", kill={"task_id": {"value": "t"}})
+    agent.wait_state("TASK_KILLED", 30)
+    assert (runner.sandbox / "saved").exists()
+
+
 @pytest.mark.parametrize("_attempt", range(3))
 def test_a_kill_sends_no_hangup(agent, runner, _attempt):
     """The kernel sends SIGHUP to a process group that loses its last parent while it is stopped."""

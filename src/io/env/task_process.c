@@ -28,11 +28,14 @@ struct process {
     pid_t pid;
     pid_t parent;
     pid_t group;
+    pid_t session;
     char state;
     bool has_threads;     // more than one
     bool handles_term;    // SIGTERM has a handler
     bool main_takes_term; // the main thread lives, and does not block SIGTERM
+    bool is_timeout;      // the program of that name
     bool is_descendant;
+    bool is_continued;
 };
 
 struct processes {
@@ -62,18 +65,20 @@ static bool read_process(pid_t pid, struct process *ret)
         return false;
     const char *end = strrchr(data, ')');
     char state;
-    int parent, group, threads;
+    int parent, group, session, threads;
     unsigned long blocked, caught;
-    // Fields 3, 4, 5, 20, 32 and 34 of proc_pid_stat(5).
+    // Fields 3 to 6, 20, 32 and 34 of proc_pid_stat(5).
     if (end == NULL || sscanf(end + 1,
-                              " %c %d %d %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %d"
+                              " %c %d %d %d %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %d"
                               " %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %lu %*s %lu",
-                              &state, &parent, &group, &threads, &blocked, &caught) != 6)
+                              &state, &parent, &group, &session, &threads, &blocked, &caught) != 7)
         return false;
     *ret = (struct process){
         .pid = pid,
         .parent = parent,
         .group = group,
+        .session = session,
+        .is_timeout = strstr(data, " (timeout) ") != NULL,
         .state = state,
         .has_threads = threads > 1,
         .handles_term = (caught & TERM_BIT) != 0,
@@ -250,6 +255,22 @@ static void stop_all(struct processes *all)
     }
 }
 
+// The kernel sends SIGHUP to a stopped process group when it loses its last parent in another group
+// of its session. timeout makes such a group, but outlives its child.
+static bool may_hang_up_a_group(const struct processes *all, const struct process *one)
+{
+    const struct process *parent = find_parent(all, one);
+    if (parent != NULL && parent->session == one->session && parent->group != one->group &&
+        !one->is_timeout)
+        return true;
+    for (size_t i = 0; i < all->living_count; i++) {
+        const struct process *child = &all->living[i];
+        if (child->parent == one->pid && child->group != one->group)
+            return true;
+    }
+    return false;
+}
+
 // A wrapper such as timeout passes SIGTERM on. While its child is stopped, that one and ours become
 // one. A second signal would end many programs as they save their work.
 static void let_wrappers_go_on(const struct processes *all)
@@ -258,11 +279,13 @@ static void let_wrappers_go_on(const struct processes *all)
     for (size_t i = 0; i < all->living_count; i++) {
         const struct process *child = &all->living[i];
         struct process *parent = find_parent(all, child);
-        if (parent == NULL || !parent->is_descendant || parent->group != child->group)
+        if (parent == NULL || !parent->is_descendant || parent->is_continued)
             continue;
-        if (parent->state != 'T' || !parent->handles_term || !child->handles_term)
+        if (!parent->handles_term || !child->handles_term)
             continue;
-        parent->state = 'R';
+        if (may_hang_up_a_group(all, parent))
+            continue;
+        parent->is_continued = true;
         kill(parent->pid, SIGCONT);
         wait_for_rest(parent->pid, &left_ms);
     }
