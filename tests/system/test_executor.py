@@ -257,7 +257,8 @@ def test_a_wrapper_that_passes_sigterm_on_makes_no_second_one(agent, runner, wra
 
 @pytest.mark.parametrize("script", ["trap : EXIT; sh -c 'trap exit TERM; : > up; sleep 100' & until [ -e up ]; do sleep 0.01; done; "
                                     "timeout 100 sh worker.sh & wait",
-                                    "set -m; bash -c 'trap exit TERM; sh worker.sh & wait' & wait"])
+                                    "set -m; bash -c 'trap exit TERM; sh worker.sh & wait' & wait",
+                                    "timeout 100 bash -c 'trap : EXIT; timeout 100 sh worker.sh; :'; :"])
 def test_a_wrapper_that_exits_at_once_brings_no_hangup(agent, runner, script):
     runner.start(agent)
     (runner.sandbox / "worker.sh").write_text("trap ': > saved; exit' TERM; echo $$ > pid; while :; do sleep 0.1; done")

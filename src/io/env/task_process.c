@@ -256,7 +256,8 @@ static void stop_all(struct processes *all)
 }
 
 // The kernel sends SIGHUP to a stopped process group when it loses its last parent in another group
-// of its session. timeout makes such a group, but outlives its child.
+// of its session. timeout makes such a group, but outlives its child. `one` may wake its whole
+// group.
 static bool may_hang_up_a_group(const struct processes *all, const struct process *one)
 {
     const struct process *parent = find_parent(all, one);
@@ -265,7 +266,9 @@ static bool may_hang_up_a_group(const struct processes *all, const struct proces
         return true;
     for (size_t i = 0; i < all->living_count; i++) {
         const struct process *child = &all->living[i];
-        if (child->parent == one->pid && child->group != one->group)
+        parent = find_parent(all, child);
+        if (parent != NULL && parent->group == one->group && child->group != one->group &&
+            child->session == one->session)
             return true;
     }
     return false;
