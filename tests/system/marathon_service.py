@@ -75,7 +75,9 @@ class Marathon:
         """With --max_answers_size=1MB: who does not read answers is cut off, and others are answered again."""
         app = {"id": "/long", "cmd": "true", "cpus": 1000, "labels": {"text": "x" * 8000000}}
         answer = self.ask("POST", "/v2/apps", app, timeout=60)
-        assert answer.status == 201, answer.text
+        # A busy ZooKeeper may need more than the 5 s after which the service puts its client off.
+        assert answer.status == 201 or "This change is made when it can" in answer.text, answer.text
+        wait_for(lambda: self.ask("POST", "/v2/apps", {"id": "/long", "cmd": "true"}).status == 409, 60, "the end of the write")
         clients = []
 
         def is_refused():

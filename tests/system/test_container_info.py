@@ -60,6 +60,8 @@ def test_a_task_with_a_terminal(cluster, master, agent, is_durable):
     speaker = Input(agent, container_id).data("one\n")
     listener.wait("got one")
     if is_durable:
+        # A listener may be served before the file, and a killed agent writes no more.
+        wait_for(lambda: "got one" in output(cluster, agent, scheduler, task_id), 10, "the answer in the sandbox")
         agent.kill()
         agent.restart()
         cluster.wait_registered(agent, master)
