@@ -426,10 +426,10 @@ class World:
 
     def check_sizes(self):
         """Who lived through many calms has not grown from the first quarter of them to the last. The least of each quarter
-        counts: a leak raises it, and the memory of a flood that has just ended does not. Masters keep a part of that memory, and
-        not every storm of the first half brings a flood: they are compared from the middle on."""
+        counts: a leak raises it, and the memory of a flood that has just ended does not. Daemons keep a part of what their largest
+        load took, and not every storm brings one. So an agent's first quarter of calms is left out, and a master's first half."""
         for (name, _), seen in self.sizes.items():
-            sizes = seen[len(seen) // 2:] if name.startswith("master") else seen
+            sizes = seen[len(seen) // (2 if name.startswith("master") else 4):]
             quarter = len(sizes) // 4
             if quarter < 2:
                 continue
