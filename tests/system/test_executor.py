@@ -241,7 +241,8 @@ def test_sigterm_that_the_main_thread_blocks_goes_to_another(agent, runner):
     assert agent.wait_state("TASK_KILLED", 30)["message"] == "Command exited with status 7"
 
 
-@pytest.mark.parametrize("wrapper", ["timeout 100 %s; :", "trap 'kill $!; wait $!' TERM; %s & wait"] * 2)
+@pytest.mark.parametrize("wrapper", ["timeout 100 %s; :", "timeout 100 setsid %s; :", "trap 'kill $!; wait $!' TERM; %s & wait",
+                                     "timeout 100 sleep 100 & (trap 'kill $!; wait $!' TERM; %s & wait) & wait"] * 2)
 def test_a_wrapper_that_passes_sigterm_on_makes_no_second_one(agent, runner, wrapper):
     """A second one would end the program while it saves its work."""
     runner.start(agent)
@@ -258,7 +259,9 @@ def test_a_wrapper_that_passes_sigterm_on_makes_no_second_one(agent, runner, wra
 @pytest.mark.parametrize("script", ["trap : EXIT; sh -c 'trap exit TERM; : > up; sleep 100' & until [ -e up ]; do sleep 0.01; done; "
                                     "timeout 100 sh worker.sh & wait",
                                     "set -m; bash -c 'trap exit TERM; sh worker.sh & wait' & wait",
-                                    "timeout 100 bash -c 'trap : EXIT; timeout 100 sh worker.sh; :'; :"])
+                                    "timeout 100 bash -c 'trap : EXIT; timeout 100 sh worker.sh; :'; :",
+                                    "timeout 100 setsid bash -c 'trap : EXIT; timeout 100 sh worker.sh; :'; :",
+                                    "timeout 100 setsid timeout 100 bash -c 'trap : EXIT; timeout 100 sh worker.sh; :'; :"])
 def test_a_wrapper_that_exits_at_once_brings_no_hangup(agent, runner, script):
     runner.start(agent)
     (runner.sandbox / "worker.sh").write_text("trap ': > saved; exit' TERM; echo $$ > pid; while :; do sleep 0.1; done")

@@ -255,20 +255,36 @@ static void stop_all(struct processes *all)
     }
 }
 
+// Whether `other` may run once `one` goes on. timeout sends SIGCONT to its group and to its child,
+// which may be a timeout too.
+static bool may_wake(const struct processes *all, const struct process *one,
+                     const struct process *other)
+{
+    if (!one->is_timeout)
+        return other->pid == one->pid;
+    // The count ends the walk if reused pids make a circle.
+    for (size_t i = 0; other != NULL && i < all->living_count; i++) {
+        if (other->group == one->group)
+            return true;
+        other = find_parent(all, other);
+    }
+    return false;
+}
+
+static bool holds_group(const struct process *parent, const struct process *child)
+{
+    return parent != NULL && parent->session == child->session && parent->group != child->group;
+}
+
 // The kernel sends SIGHUP to a stopped process group when it loses its last parent in another group
-// of its session. timeout makes such a group, but outlives its child. `one` may wake its whole
-// group.
+// of its session. timeout makes such a group, but outlives its child.
 static bool may_hang_up_a_group(const struct processes *all, const struct process *one)
 {
-    const struct process *parent = find_parent(all, one);
-    if (parent != NULL && parent->session == one->session && parent->group != one->group &&
-        !one->is_timeout)
+    if (!one->is_timeout && holds_group(find_parent(all, one), one))
         return true;
     for (size_t i = 0; i < all->living_count; i++) {
-        const struct process *child = &all->living[i];
-        parent = find_parent(all, child);
-        if (parent != NULL && parent->group == one->group && child->group != one->group &&
-            child->session == one->session)
+        const struct process *parent = find_parent(all, &all->living[i]);
+        if (holds_group(parent, &all->living[i]) && may_wake(all, one, parent))
             return true;
     }
     return false;
