@@ -463,6 +463,10 @@ class World:
 
     def replace(self):
         """All programs by the present ones, as an upgrade is done: one daemon after the other, while tasks run."""
+        if released.RELEASE == "1":  # docs/upgrading.md: its agents cannot use the new helpers
+            for agent in self.agents:
+                self.kill(agent, signal.SIGTERM)
+                agent.process.wait(20 * PATIENCE)
         self.install(harness.BIN)
         for daemon in self.masters + self.agents:
             self.kill(daemon, signal.SIGTERM)

@@ -2,8 +2,8 @@
 //
 // An "order" is the list of instructions that the agent passes to a helper program on an inherited
 // descriptor. Each record is a tag, a size, that many bytes and a NUL. The agent resolves and
-// checks everything; the helper only carries it out. Both are from one build, so the format has no
-// versions.
+// checks everything; the helper only carries it out. During an upgrade, a running agent starts
+// the helpers of the next release. So a tag keeps its number and its meaning.
 
 #pragma once
 
@@ -83,6 +83,7 @@ enum order_tag {
     ORDER_ROOT_TALLY, // texts: further members of struct contain_root
     ORDER_ROOT_PROJECT,
 };
+_Static_assert(ORDER_ROOT_PROJECT == 51, "new tags go at the end");
 
 // In the run file, this letter starts the line with the pid of the supervised process. The line is
 // written before that process execs.
