@@ -261,6 +261,7 @@ def test_a_wrapper_that_passes_sigterm_on_makes_no_second_one(agent, runner, wra
                                     "set -m; bash -c 'trap exit TERM; sh worker.sh & wait' & wait",
                                     "timeout 100 bash -c 'trap : EXIT; timeout 100 sh worker.sh; :'; :",
                                     "timeout 100 setsid bash -c 'trap : EXIT; timeout 100 sh worker.sh; :'; :",
+                                    "trap 'kill -CONT $!; wait' TERM; bash -c 'trap : EXIT; timeout 100 sh worker.sh; :' & wait",
                                     "timeout 100 setsid timeout 100 bash -c 'trap : EXIT; timeout 100 sh worker.sh; :'; :"])
 def test_a_wrapper_that_exits_at_once_brings_no_hangup(agent, runner, script):
     runner.start(agent)

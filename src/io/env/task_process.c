@@ -255,16 +255,17 @@ static void stop_all(struct processes *all)
     }
 }
 
-// Whether `other` may run once `one` goes on. timeout sends SIGCONT to its group and to its child,
-// which may be a timeout too.
+// Whether `other` may run once `one` goes on. A wrapper such as sudo passes SIGCONT on to its
+// children. timeout also wakes its group, and its child in any group. That may be a wrapper again,
+// so all descendants count: a second SIGTERM does less harm than a hangup.
 static bool may_wake(const struct processes *all, const struct process *one,
                      const struct process *other)
 {
-    if (!one->is_timeout)
-        return other->pid == one->pid;
+    if (!one->is_timeout && other->group != one->group)
+        return false;
     // The count ends the walk if reused pids make a circle.
     for (size_t i = 0; other != NULL && i < all->living_count; i++) {
-        if (other->group == one->group)
+        if (one->is_timeout ? other->group == one->group : other->pid == one->pid)
             return true;
         other = find_parent(all, other);
     }
