@@ -5,6 +5,7 @@ import collections
 import glob
 import os
 import shutil
+import signal
 import subprocess
 
 import pytest
@@ -55,6 +56,19 @@ def test_a_release_has_its_licence_and_its_version(prefix):
     version = run(os.path.join(ROOT, "packaging/version")).partition("+")[0]
     assert version != "0.1.0"
     assert run(prefix / "sbin/mesos-master", "--version") == "mesos 1.11.0 (Meseta %s)\n" % version
+
+
+def test_the_build_of_the_packages_says_how_far_it_is(cluster):
+    log = cluster.path("build-deb.log")
+    with open(log, "w", encoding="utf-8") as file:
+        build = cluster.popen(["env", "BUILD_DEB=" + cluster.path("build-deb"), os.path.join(ROOT, "packaging/build-deb")],
+                              stdout=file, stderr=subprocess.STDOUT, start_new_session=True)
+    try:
+        wait_for_text(log, "build-deb: configuring")
+        wait_for_text(log, "\n[1/", 120)  # Ninja's count of steps
+    finally:
+        os.killpg(build.pid, signal.SIGTERM)
+        build.wait(30 * PATIENCE)
 
 
 def test_mesos_finds_the_catalogue_of_its_prefix(prefix, tmp_path):
