@@ -33,6 +33,7 @@
 
 #define KILL_GRACE_PERIOD_NS (3 * NS_PER_S)
 #define SWEEP_INTERVAL_NS (20 * NS_PER_MS)
+#define RELEASE_INTERVAL_NS (250 * NS_PER_MS)
 #define CAUSE_FILE "mesos-failure.txt"
 
 enum { CAUSE_SIZE_MAX = 500 };
@@ -46,6 +47,7 @@ struct command_executor {
     int64_t kill_deadline; // monotonic: the time of the SIGKILL
     struct timer kill_timer;
     struct timer sweep_timer;
+    struct timer release_timer;
 };
 
 // ---- the last update ----
@@ -152,6 +154,7 @@ static void on_task_exit(void *ctx, pid_t pid, int status)
     e->one.phase = TASK_SWEEPS;
     task_checks_stop(e->one.checks);
     env_timer_cancel(e->one.env, &e->kill_timer);
+    env_timer_cancel(e->one.env, &e->release_timer);
     env_timer_cancel(e->one.env, &e->one.completion_timer);
     sweep(e);
 }
@@ -179,6 +182,30 @@ static void run_kill(struct timer *timer, struct instant now)
         env_timer_set(e->one.env, &e->kill_timer, SWEEP_INTERVAL_NS); // in case it forked meanwhile
     else
         report_end(e);
+}
+
+// The ends of a stopped process's children bring us no signal, so this looks again and again.
+static void run_release(struct timer *timer, struct instant now)
+{
+    (void)now;
+    struct command_executor *e = CONTAINER_OF(timer, struct command_executor, release_timer);
+    if (e->one.phase == TASK_RUNS && !task_process_release(e->pid))
+        env_timer_set(e->one.env, timer, RELEASE_INTERVAL_NS);
+}
+
+static bool has_terminal(const Mesos__V1__TaskInfo *task)
+{
+    return task->container != NULL && task->container->tty_info != NULL;
+}
+
+static void terminate_all(struct command_executor *e)
+{
+    if (has_terminal(e->one.task)) {
+        task_process_terminate_holding(e->pid);
+        env_timer_set(e->one.env, &e->release_timer, SWEEP_INTERVAL_NS);
+    } else {
+        task_process_signal_all(SIGTERM, NULL);
+    }
 }
 
 static bool has_variable(const Mesos__V1__CommandInfo *command, const char *name, const char *value)
@@ -226,7 +253,7 @@ static void kill_task(struct one_task *t, int64_t grace_ns)
         kill(e->pid, SIGTERM);
     } else {
         log_info("Sending SIGTERM to process tree at pid %d", (int)e->pid);
-        task_process_signal_all(SIGTERM, NULL);
+        terminate_all(e);
     }
     AUTO_BUF struct buf text = BUF_INIT;
     text_put_duration(&text, grace_ns);
@@ -294,14 +321,13 @@ static int start_command(struct command_executor *e, struct error *err)
     // The terminal, if any, is our standard input; our own output still goes to the sandbox.
     static const int files[] = {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO};
     static const int terminal[] = {STDIN_FILENO, STDIN_FILENO, STDIN_FILENO};
-    bool has_terminal = e->one.task->container != NULL && e->one.task->container->tty_info != NULL;
-    if (has_terminal && !isatty(STDIN_FILENO))
+    if (has_terminal(e->one.task) && !isatty(STDIN_FILENO))
         return error_set(err, -ENOTTY, "The agent gave the task no terminal");
     struct env_spawn order = {
-        .fds = has_terminal ? terminal : files,
+        .fds = has_terminal(e->one.task) ? terminal : files,
         .fd_count = ARRAY_COUNT(files),
         .new_session = true,
-        .takes_terminal = has_terminal,
+        .takes_terminal = has_terminal(e->one.task),
     };
     r = command_prepare(command, task_environment(e->one.task, arena), arena, &order, err);
     return r < 0 ? r : env_spawn(e->one.env, &order, on_task_exit, e, &e->pid, NULL, err);
@@ -384,6 +410,7 @@ static void begin(struct command_executor *e)
     e->one.kill_grace_ns = KILL_GRACE_PERIOD_NS;
     e->kill_timer.run = run_kill;
     e->sweep_timer.run = run_sweep;
+    e->release_timer.run = run_release;
     env_on_signal(e->one.env, SIGCHLD, on_child_signal, e);
     one_task_begin(&e->one, &ops);
 }

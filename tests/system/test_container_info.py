@@ -139,6 +139,32 @@ def test_who_has_stopped_reading_hears_it_also_at_the_end(cluster, master, agent
     assert b'"data":"' + base64.b64encode(b"\r\n[") in text
 
 
+SAVES = "sh -c 'trap \"sleep 0.5; echo saved; exit\" TERM; echo up; while :; do sleep 0.05; done'"
+WAITS_FOR_ITS_PARENT = "sh -c 'trap : TERM; echo up; until [ -e end ]; do sleep 0.05; done; echo saved'"
+TAKES_IT_BY_WAITING = ("exec python3 -c 'import os, signal, sys; signal.pthread_sigmask(signal.SIG_BLOCK, [15]); "
+                       "os.spawnvp(os.P_NOWAIT, sys.argv[1], sys.argv[1:]); signal.sigwait([15]); os.mkdir(\"end\"); os.wait()' ")
+
+
+@pytest.mark.parametrize("command, grace, end", [
+    (SAVES + "; echo went on", 1000, "terminated with signal Terminated"),
+    (SAVES + " & while :; do /bin/true; done", 1000, "terminated with signal Terminated"),
+    ("exec flock lock " + SAVES, 1000, "terminated with signal Terminated"),
+    ("trap ': >end' TERM; " + WAITS_FOR_ITS_PARENT + " & wait; wait", 1000, "exited with status 0"),
+    (TAKES_IT_BY_WAITING + WAITS_FOR_ITS_PARENT, 1000, "exited with status 0"),
+    ("trap '' TERM; env --default-signal=TERM sh -c 'trap \"echo saved; : >end\" TERM; echo up; while :; do sleep 0.05; done' & "
+     "until [ -e end ]; do sleep 0.05; done", 1000, "exited with status 0"),
+    ("sh -c 'trap \"\" TERM; echo up saved; sleep 1d'; echo went on", 1, "terminated with signal Killed"),
+], ids=["shell", "forking", "flock", "trap", "sigwait", "ignored", "stubborn"])
+def test_a_kill_does_not_hang_up_the_terminal(cluster, agent, scheduler, command, grace, end):
+    """The kernel sends SIGHUP to the programs of a terminal when its first process ends."""
+    task_id, _ = start(scheduler, command, container=mesos(tty_info={}), kill_policy={"grace_period": {"nanoseconds": grace * 10**9}})
+    wait_for(lambda: "up" in output(cluster, agent, scheduler, task_id).split(), 10, "its start")
+    scheduler.kill(task_id)
+    assert scheduler.wait_end(task_id, 30)["message"] == "Command " + end
+    wait_for(lambda: "saved" in output(cluster, agent, scheduler, task_id), 10, "its last words")
+    assert "went on" not in output(cluster, agent, scheduler, task_id)
+
+
 def test_an_interrupt_by_the_terminal(cluster, master, agent, scheduler):
     task_id, container_id = start(scheduler, "trap 'echo caught; exit 0' INT; echo up; while :; do sleep 0.05; done",
                                   container=mesos(tty_info={}))

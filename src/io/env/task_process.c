@@ -22,6 +22,7 @@
 #include "base/mem.h"
 
 enum { STAT_SIZE_MAX = 4096, STOP_ROUNDS_MAX = 8, STOP_WAIT_MS = 1000, WRAPPER_WAIT_MS = 250 };
+enum { LOOKS_MAX = 50 };
 #define TERM_BIT (1UL << (SIGTERM - 1))
 
 struct process {
@@ -30,8 +31,9 @@ struct process {
     pid_t group;
     pid_t session;
     char state;
-    bool has_threads;     // more than one
-    bool handles_term;    // SIGTERM has a handler
+    bool has_threads;  // more than one
+    bool handles_term; // SIGTERM has a handler
+    bool ignores_term;
     bool main_takes_term; // the main thread lives, and does not block SIGTERM
     bool is_timeout;      // the program of that name
     bool is_descendant;
@@ -44,6 +46,7 @@ struct processes {
     size_t capacity;
     struct process *living; // the descendants that are no zombies, each after its parent
     size_t living_count;
+    pid_t held; // it gets no more signals; 0: none
 };
 
 int task_process_adopt_orphans(struct error *err)
@@ -66,12 +69,13 @@ static bool read_process(pid_t pid, struct process *ret)
     const char *end = strrchr(data, ')');
     char state;
     int parent, group, session, threads;
-    unsigned long blocked, caught;
-    // Fields 3 to 6, 20, 32 and 34 of proc_pid_stat(5).
-    if (end == NULL || sscanf(end + 1,
-                              " %c %d %d %d %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %d"
-                              " %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %lu %*s %lu",
-                              &state, &parent, &group, &session, &threads, &blocked, &caught) != 7)
+    unsigned long blocked, ignored, caught;
+    // Fields 3 to 6, 20, and 32 to 34 of proc_pid_stat(5).
+    if (end == NULL ||
+        sscanf(end + 1,
+               " %c %d %d %d %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %d"
+               " %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %lu %lu %lu",
+               &state, &parent, &group, &session, &threads, &blocked, &ignored, &caught) != 8)
         return false;
     *ret = (struct process){
         .pid = pid,
@@ -82,6 +86,7 @@ static bool read_process(pid_t pid, struct process *ret)
         .state = state,
         .has_threads = threads > 1,
         .handles_term = (caught & TERM_BIT) != 0,
+        .ignores_term = (ignored & TERM_BIT) != 0,
         .main_takes_term = state != 'Z' && (blocked & TERM_BIT) == 0,
     };
     return parent != 0;
@@ -217,6 +222,8 @@ static unsigned signal_living(const struct processes *all, int signal, unsigned 
     unsigned refused = 0;
     for (size_t i = 0; i < all->living_count; i++) {
         size_t at = signal == SIGCONT ? all->living_count - 1 - i : i;
+        if (all->living[at].pid == all->held)
+            continue;
         if (signal_one(&all->living[at], signal) == 0)
             count++;
         else if (errno == EPERM)
@@ -311,7 +318,28 @@ static void let_wrappers_go_on(const struct processes *all)
     }
 }
 
-unsigned task_process_signal_all(int signal, unsigned *ret_refused)
+// Stops a process, and tells whether SIGTERM would end it. One that blocks the signal may take it
+// by sigwait(), which shows only while it is stopped. But a shell also blocks it, for the moment of
+// a fork. So such a process goes on for a little, and is looked at again.
+static bool stop_and_judge(pid_t pid)
+{
+    for (int left_ms = STOP_WAIT_MS, look = 0; left_ms > 0 && look < LOOKS_MAX; look++) {
+        struct process one;
+        if (kill(pid, SIGSTOP) < 0)
+            return false;
+        wait_for_rest(pid, &left_ms);
+        if (!read_process(pid, &one) || one.handles_term || one.ignores_term)
+            return false;
+        if (one.main_takes_term)
+            return true;
+        kill(pid, SIGCONT);
+        usleep(2000);
+        wait_for_rest(pid, &left_ms);
+    }
+    return false;
+}
+
+static unsigned signal_all(int signal, pid_t held, unsigned *ret_refused)
 {
     struct processes all = {0};
     scan(&all);
@@ -321,9 +349,31 @@ unsigned task_process_signal_all(int signal, unsigned *ret_refused)
         stop_all(&all);
     unsigned count = signal_living(&all, signal, ret_refused);
     if (signal == SIGTERM) {
+        all.held = held;
         let_wrappers_go_on(&all);
         signal_living(&all, SIGCONT, NULL);
     }
     processes_free(&all);
     return count;
+}
+
+unsigned task_process_signal_all(int signal, unsigned *ret_refused)
+{
+    return signal_all(signal, 0, ret_refused);
+}
+
+void task_process_terminate_holding(pid_t leader)
+{
+    signal_all(SIGTERM, stop_and_judge(leader) ? leader : 0, NULL);
+}
+
+bool task_process_release(pid_t leader)
+{
+    struct processes all = {0};
+    scan(&all);
+    bool is_alone = all.living_count <= 1;
+    processes_free(&all);
+    if (is_alone)
+        kill(leader, SIGCONT);
+    return is_alone;
 }

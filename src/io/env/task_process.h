@@ -24,3 +24,10 @@ bool task_process_has_children(void);
 // end by SIGTERM or SIGKILL before it has the signal itself. That may take a second. *ret_refused
 // (may be NULL) counts those that belong to other users, as with sudo.
 unsigned task_process_signal_all(int signal, unsigned *ret_refused);
+
+// The same with SIGTERM, where `leader` leads the session of a terminal. Its end would bring the
+// others SIGHUP. So if the signal would end it, it stays stopped until task_process_release().
+void task_process_terminate_holding(pid_t leader);
+
+// Lets `leader` go on, unless other descendants live. False: call it again later.
+bool task_process_release(pid_t leader);
