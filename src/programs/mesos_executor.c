@@ -33,7 +33,6 @@
 
 #define KILL_GRACE_PERIOD_NS (3 * NS_PER_S)
 #define SWEEP_INTERVAL_NS (20 * NS_PER_MS)
-#define RELEASE_INTERVAL_NS (250 * NS_PER_MS)
 #define CAUSE_FILE "mesos-failure.txt"
 
 enum { CAUSE_SIZE_MAX = 500 };
@@ -48,6 +47,7 @@ struct command_executor {
     struct timer kill_timer;
     struct timer sweep_timer;
     struct timer release_timer;
+    struct task_hold hold;
 };
 
 // ---- the last update ----
@@ -189,8 +189,8 @@ static void run_release(struct timer *timer, struct instant now)
 {
     (void)now;
     struct command_executor *e = CONTAINER_OF(timer, struct command_executor, release_timer);
-    if (e->one.phase == TASK_RUNS && !task_process_release(e->pid))
-        env_timer_set(e->one.env, timer, RELEASE_INTERVAL_NS);
+    if (e->one.phase == TASK_RUNS && !task_process_release(&e->hold))
+        env_timer_set(e->one.env, timer, SWEEP_INTERVAL_NS);
 }
 
 static bool has_terminal(const Mesos__V1__TaskInfo *task)
@@ -200,12 +200,10 @@ static bool has_terminal(const Mesos__V1__TaskInfo *task)
 
 static void terminate_all(struct command_executor *e)
 {
-    if (has_terminal(e->one.task)) {
-        task_process_terminate_holding(e->pid);
-        env_timer_set(e->one.env, &e->release_timer, SWEEP_INTERVAL_NS);
-    } else {
+    if (!has_terminal(e->one.task))
         task_process_signal_all(SIGTERM, NULL);
-    }
+    else if (task_process_terminate_holding(e->pid, &e->hold))
+        env_timer_set(e->one.env, &e->release_timer, SWEEP_INTERVAL_NS);
 }
 
 static bool has_variable(const Mesos__V1__CommandInfo *command, const char *name, const char *value)
@@ -441,6 +439,7 @@ int main(int argc, char **argv)
     status = env_run(e.one.env);
     one_task_end(&e.one);
     mem_free(e.launcher_dir);
+    mem_free(e.hold.awaited);
     arena_free(e.one.arena);
     env_free(e.one.env);
     return status;

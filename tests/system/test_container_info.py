@@ -148,13 +148,14 @@ TAKES_IT_BY_WAITING = ("exec python3 -c 'import os, signal, sys; signal.pthread_
 @pytest.mark.parametrize("command, grace, end", [
     (SAVES + "; echo went on", 1000, "terminated with signal Terminated"),
     (SAVES + " & while :; do /bin/true; done", 1000, "terminated with signal Terminated"),
+    ("trap '' TERM; sleep 1d & trap - TERM; " + SAVES + "; echo went on", 1000, "terminated with signal Terminated"),
     ("exec flock lock " + SAVES, 1000, "terminated with signal Terminated"),
     ("trap ': >end' TERM; " + WAITS_FOR_ITS_PARENT + " & wait; wait", 1000, "exited with status 0"),
     (TAKES_IT_BY_WAITING + WAITS_FOR_ITS_PARENT, 1000, "exited with status 0"),
     ("trap '' TERM; env --default-signal=TERM sh -c 'trap \"echo saved; : >end\" TERM; echo up; while :; do sleep 0.05; done' & "
      "until [ -e end ]; do sleep 0.05; done", 1000, "exited with status 0"),
-    ("sh -c 'trap \"\" TERM; echo up saved; sleep 1d'; echo went on", 1, "terminated with signal Killed"),
-], ids=["shell", "forking", "flock", "trap", "sigwait", "ignored", "stubborn"])
+    ("sh -c 'trap : TERM; echo up saved; while :; do sleep 1; done'; echo went on", 1, "terminated with signal Killed"),
+], ids=["shell", "forking", "deaf_child", "flock", "trap", "sigwait", "ignored", "stubborn"])
 def test_a_kill_does_not_hang_up_the_terminal(cluster, agent, scheduler, command, grace, end):
     """The kernel sends SIGHUP to the programs of a terminal when its first process ends."""
     task_id, _ = start(scheduler, command, container=mesos(tty_info={}), kill_policy={"grace_period": {"nanoseconds": grace * 10**9}})

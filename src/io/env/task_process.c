@@ -92,6 +92,12 @@ static bool read_process(pid_t pid, struct process *ret)
     return parent != 0;
 }
 
+// The state is that of the main thread, which the others may outlive.
+static bool is_living(const struct process *one)
+{
+    return one->state != 'Z' || one->has_threads;
+}
+
 static int compare_pids(const void *a, const void *b)
 {
     pid_t left = ((const struct process *)a)->pid;
@@ -120,8 +126,7 @@ static void mark_descendants(struct processes *all)
             if (one->parent == self || (parent != NULL && parent->is_descendant)) {
                 one->is_descendant = true;
                 changed = true;
-                // The state is that of the main thread, which the others may outlive.
-                if (one->state != 'Z' || one->has_threads)
+                if (is_living(one))
                     all->living[all->living_count++] = *one;
             }
         }
@@ -339,7 +344,16 @@ static bool stop_and_judge(pid_t pid)
     return false;
 }
 
-static unsigned signal_all(int signal, pid_t held, unsigned *ret_refused)
+// One that ignores SIGTERM is not awaited: it may itself wait for the leader's end, or the hangup.
+static void note_awaited(const struct processes *all, struct task_hold *hold)
+{
+    hold->awaited = mem_calloc(all->living_count, sizeof(*hold->awaited));
+    for (size_t i = 0; i < all->living_count; i++)
+        if (all->living[i].pid != hold->leader && !all->living[i].ignores_term)
+            hold->awaited[hold->count++] = all->living[i].pid;
+}
+
+static unsigned signal_all(int signal, struct task_hold *hold, unsigned *ret_refused)
 {
     struct processes all = {0};
     scan(&all);
@@ -348,8 +362,11 @@ static unsigned signal_all(int signal, pid_t held, unsigned *ret_refused)
     if (signal == SIGTERM || signal == SIGKILL)
         stop_all(&all);
     unsigned count = signal_living(&all, signal, ret_refused);
+    if (hold != NULL) {
+        all.held = hold->leader;
+        note_awaited(&all, hold);
+    }
     if (signal == SIGTERM) {
-        all.held = held;
         let_wrappers_go_on(&all);
         signal_living(&all, SIGCONT, NULL);
     }
@@ -359,21 +376,22 @@ static unsigned signal_all(int signal, pid_t held, unsigned *ret_refused)
 
 unsigned task_process_signal_all(int signal, unsigned *ret_refused)
 {
-    return signal_all(signal, 0, ret_refused);
+    return signal_all(signal, NULL, ret_refused);
 }
 
-void task_process_terminate_holding(pid_t leader)
+bool task_process_terminate_holding(pid_t leader, struct task_hold *ret)
 {
-    signal_all(SIGTERM, stop_and_judge(leader) ? leader : 0, NULL);
+    *ret = (struct task_hold){.leader = leader};
+    bool holds = stop_and_judge(leader);
+    signal_all(SIGTERM, holds ? ret : NULL, NULL);
+    return holds;
 }
 
-bool task_process_release(pid_t leader)
+bool task_process_release(struct task_hold *hold)
 {
-    struct processes all = {0};
-    scan(&all);
-    bool is_alone = all.living_count <= 1;
-    processes_free(&all);
-    if (is_alone)
-        kill(leader, SIGCONT);
-    return is_alone;
+    for (struct process one; hold->count > 0; hold->count--)
+        if (read_process(hold->awaited[hold->count - 1], &one) && is_living(&one))
+            return false;
+    kill(hold->leader, SIGCONT);
+    return true;
 }

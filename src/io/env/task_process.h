@@ -25,9 +25,16 @@ bool task_process_has_children(void);
 // (may be NULL) counts those that belong to other users, as with sudo.
 unsigned task_process_signal_all(int signal, unsigned *ret_refused);
 
-// The same with SIGTERM, where `leader` leads the session of a terminal. Its end would bring the
-// others SIGHUP. So if the signal would end it, it stays stopped until task_process_release().
-void task_process_terminate_holding(pid_t leader);
+// A process that stays stopped until others have ended. The caller frees `awaited`.
+struct task_hold {
+    pid_t leader;
+    pid_t *awaited;
+    size_t count;
+};
 
-// Lets `leader` go on, unless other descendants live. False: call it again later.
-bool task_process_release(pid_t leader);
+// Sends SIGTERM to every living descendant. `leader` leads the session of a terminal, so its end
+// brings the others SIGHUP. True: the signal would end it, and it is held.
+bool task_process_terminate_holding(pid_t leader, struct task_hold *ret);
+
+// Lets the leader go on if the awaited processes have ended. False: call it again later.
+bool task_process_release(struct task_hold *hold);
