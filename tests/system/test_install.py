@@ -61,8 +61,8 @@ def test_a_release_has_its_licence_and_its_version(prefix):
 def test_the_build_of_the_packages_says_how_far_it_is(cluster):
     log = cluster.path("build-deb.log")
     with open(log, "w", encoding="utf-8") as file:
-        build = cluster.popen(["env", "-u", "NINJA_STATUS", "BUILD_DEB=" + cluster.path("build-deb"), os.path.join(ROOT, "packaging/build-deb")],
-                              stdout=file, stderr=subprocess.STDOUT, start_new_session=True)
+        build = cluster.popen(["env", "-u", "NINJA_STATUS", "BUILD_DEB=" + cluster.path("build-deb"),
+                               os.path.join(ROOT, "packaging/build-deb")], stdout=file, stderr=subprocess.STDOUT, start_new_session=True)
     try:
         wait_for_text(log, "build-deb: configuring")
         wait_for_text(log, "\n[1/", 120)  # Ninja's count of steps
