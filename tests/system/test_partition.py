@@ -27,6 +27,7 @@ pytestmark = [pytest.mark.root,
 
 ROOT = "/mesos/log_replicas/meseta"
 AGENTS = 5
+SESSION_SECONDS = 2
 
 
 class World:
@@ -50,7 +51,7 @@ class World:
     def start_master(self, place):
         return self.cluster.start_master(
             prefix=place.prefix, ip=place.ip, hostname=place.ip, port=5050, registry="replicated_log", quorum=2,
-            zk=self.zk.url(), zk_session_timeout="2secs", agent_ping_timeout="1secs", max_agent_ping_timeouts=3)
+            zk=self.zk.url(), zk_session_timeout="%dsecs" % SESSION_SECONDS, agent_ping_timeout="1secs", max_agent_ping_timeouts=3)
 
     def start_agent(self, place, master_flag=None, wait=True):
         number = self.agent_places.index(place) if place in self.agent_places else AGENTS
@@ -168,6 +169,8 @@ class World:
         node = next(n for n in self.zk.nodes if n.mode() == "leader")
         node.kill()
         wait_for(lambda: any(n.mode() == "leader" for n in self.zk.nodes if n is not node), 30, "a new leader in ZooKeeper")
+        # That may have taken most of a session. The leading master then ends, and must have done so before the next step.
+        time.sleep(SESSION_SECONDS + 1)
 
     def cut_leader_from_zookeeper(self):
         old = self.leader
