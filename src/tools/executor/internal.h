@@ -49,6 +49,7 @@ struct pod_task {
     int kill_signal;            // of the last KILL
     struct timer launch_timer;  // retries LAUNCH
     struct timer wait_timer;
+    struct timer term_timer;       // repeats a SIGTERM that the agent did not take
     struct timer kill_timer;       // sends SIGKILL, and repeats it
     struct timer completion_timer; // max_completion_time
 };

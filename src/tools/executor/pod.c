@@ -92,8 +92,8 @@ void pod_finish(struct pod *pod)
 static void task_free(struct pod_task *task)
 {
     struct pod *pod = task->pod;
-    struct timer *timers[] = {&task->launch_timer, &task->wait_timer, &task->kill_timer,
-                              &task->completion_timer};
+    struct timer *timers[] = {&task->launch_timer, &task->wait_timer, &task->term_timer,
+                              &task->kill_timer, &task->completion_timer};
     for (size_t i = 0; i < ARRAY_COUNT(timers); i++)
         env_timer_cancel(pod->env, timers[i]);
     pod_check_free(task);
@@ -134,11 +134,12 @@ static void shut_down(struct pod *pod)
         grace_ns > 2 * FORCED_KILL_RESERVE_NS ? grace_ns - FORCED_KILL_RESERVE_NS : grace_ns / 2;
     MAP_FOREACH (&pod->tasks, entry) {
         struct pod_task *task = CHECK_CAST(pod_task, POD_TASK_MAGIC, entry->value);
-        // A task that is being killed keeps its grace period, as far as the executor's lasts.
+        int64_t own_ns = pod_grace_of(task, NULL);
+        // A task keeps its grace period, as far as the executor's lasts.
         if (task->is_killing)
             pod_kill(task, time_add(env_now(pod->env).mono - task->kill_start, grace_ns));
         else
-            pod_kill(task, grace_ns < POD_KILL_GRACE_NS ? grace_ns : POD_KILL_GRACE_NS);
+            pod_kill(task, grace_ns < own_ns ? grace_ns : own_ns);
     }
 }
 

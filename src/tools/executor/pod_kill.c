@@ -25,6 +25,8 @@ static void on_kill_answer(void *ctx, struct agent_call *call,
     }
     if (task->kill_signal == SIGKILL)
         env_timer_set(task->pod->env, &task->kill_timer, POD_RETRY_NS);
+    else if (answer->status == 0 || answer->status == 503) // the agent is away, or recovers
+        env_timer_set(task->pod->env, &task->term_timer, POD_RETRY_NS);
     task->kill = agent_call_free(call);
 }
 
@@ -39,9 +41,16 @@ static void send_kill(struct pod_task *task, int signal)
     call->kill_container->has_signal = true;
     call->kill_container->signal = signal;
     task->kill_signal = signal;
+    env_timer_cancel(task->pod->env, &task->term_timer);
     agent_call_free(task->kill);
     task->kill =
         agent_call_send(task->pod->env, &task->pod->environment, call, on_kill_answer, task);
+}
+
+static void run_term(struct timer *timer, struct instant now)
+{
+    (void)now;
+    send_kill(CONTAINER_OF(timer, struct pod_task, term_timer), SIGTERM);
 }
 
 static void run_kill(struct timer *timer, struct instant now)
@@ -77,6 +86,7 @@ void pod_kill(struct pod_task *task, int64_t grace_ns)
     }
     task->is_killing = true;
     task->kill_start = env_now(pod->env).mono;
+    task->term_timer.run = run_term;
     task->kill_timer.run = run_kill;
     env_timer_cancel(pod->env, &task->completion_timer);
     task_checks_stop(task->checks);
@@ -107,7 +117,7 @@ void pod_kill_group(struct pod_group *group)
         log_info("Killing the rest of the task group");
     LIST_FOREACH (&group->tasks, struct pod_task, member, task) {
         if (!task->is_killing) // else it keeps the grace period that it was given
-            pod_kill(task, POD_KILL_GRACE_NS);
+            pod_kill(task, pod_grace_of(task, NULL));
     }
 }
 

@@ -300,7 +300,6 @@ static void test_kill(void **state)
     assert_int_equal(fake_agent_wait_stop(&w->agent), EXIT_SUCCESS);
 }
 
-// The agent may get the signal before the container is there; it is sent again then.
 #define GRACE(seconds) ",\"kill_policy\":{\"grace_period\":{\"nanoseconds\":" seconds "000000000}}"
 
 static void test_a_second_kill_only_shortens_the_grace_period(void **state)
@@ -331,6 +330,44 @@ static void test_a_second_kill_only_shortens_the_grace_period(void **state)
     expect(w, "b", STATE(KILLED), "Command terminated with signal Killed");
 }
 
+static void test_a_failed_sibling_leaves_a_task_its_grace_period(void **state)
+{
+    struct world *w = start(state, "");
+    send_group(w, TASK("a", "") "," TASK("b", GRACE("3600")));
+    expect(w, "a", STATE(STARTING), NULL);
+    expect(w, "b", STATE(STARTING), NULL);
+    answer(w, LAUNCH, "a", NULL);
+    answer(w, LAUNCH, "b", NULL);
+    expect(w, "a", STATE(RUNNING), NULL);
+    expect(w, "b", STATE(RUNNING), NULL);
+    answer(w, WAIT, "a", ENDED("\"exit_status\":256"));
+    expect(w, "a", STATE(FAILED), "Command exited with status 1");
+    assert_int_equal(take_signal(w, "b"), SIGTERM);
+    const struct pod_task *b = map_get(&w->pod->tasks, "b");
+    assert_true(b->kill_timer.deadline - b->kill_start >= 3600 * NS_PER_S);
+}
+
+static void test_a_shutdown_leaves_a_task_what_the_executor_has(void **state)
+{
+    struct world *w = start(state, "");
+    w->pod->environment.shutdown_grace_period_ns = 601 * NS_PER_S;
+    run_task(w, TASK("a", GRACE("3600")));
+    fake_agent_send(&w->agent, "{\"type\":\"SHUTDOWN\"}");
+    assert_int_equal(take_signal(w, "a"), SIGTERM);
+    const struct pod_task *a = map_get(&w->pod->tasks, "a");
+    assert_int_equal(a->kill_timer.deadline - a->kill_start, 600 * NS_PER_S);
+}
+
+static void test_a_refused_sigterm_is_sent_again(void **state)
+{
+    struct world *w = start(state, "");
+    run_task(w, TASK("a", GRACE("3600")));
+    send_kill(w, "a", "");
+    refuse(w, KILL, "a", 503, "Agent has not finished recovery");
+    assert_int_equal(take_signal(w, "a"), SIGTERM);
+}
+
+// The agent may get the signal before the container is there; it is sent again then.
 static void test_kill_while_launching(void **state)
 {
     struct world *w = start(state, "");
@@ -573,6 +610,9 @@ int main(void)
         TEST(test_sandbox_is_found_by_task),
         TEST(test_kill),
         TEST(test_a_second_kill_only_shortens_the_grace_period),
+        TEST(test_a_failed_sibling_leaves_a_task_its_grace_period),
+        TEST(test_a_shutdown_leaves_a_task_what_the_executor_has),
+        TEST(test_a_refused_sigterm_is_sent_again),
         TEST(test_kill_while_launching),
         TEST(test_shutdown_ends_all),
         TEST(test_completion_time),
