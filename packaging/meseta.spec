@@ -4,7 +4,7 @@
 %define debug_package %{nil}
 %define _build_id_links none
 %define _binary_payload w2.xzdio
-%define services mesos-marathon.service mesos-slave.service mesos-master.service
+%define services mesos-marathon.service mesos-slave.service mesos-shutdown.service mesos-master.service
 
 Name: meseta
 Version: %{meseta_version}
@@ -41,6 +41,7 @@ ldconfig || :
 
 %preun
 [ "$1" != 0 ] || /usr/bin/mesos-init-wrapper end-tasks || :
+[ "$1" != 0 ] || rm -f /run/mesos-slave.last-start*
 if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then
     systemctl disable --now %{services} || :
 fi

@@ -27,3 +27,26 @@ close_agent() {
     fi
     [ ! -d "$root/run/systemd/system" ] || systemctl stop mesos-slave.service
 }
+
+# Prints the agent's settings as a script. Those in /etc may change so that no agent takes the tasks back.
+print_start() (
+    unset NOTIFY_SOCKET JOURNAL_STREAM INVOCATION_ID
+    declare -px
+    declare -p flags switches
+)
+
+# Whether the machine shuts down, and the tasks have not had their time yet.
+are_tasks_due() {
+    [[ ${RUNLEVEL:-} != [06] ]] || return 0
+    [ "$(systemctl is-system-running 2>/dev/null)" = stopping ] || return 1
+    [ "$(systemctl show --property=Result --value mesos-slave.service)" != timeout ]
+}
+
+# Starts an agent that ends the tasks which are left, and exits.
+end_left_tasks() { # the wrapper's command
+    local agent=(env -u MESOS_RECOVER "$program" "${arguments[@]}") seconds=300
+    [[ $1 != at-shutdown || -z $in_journal ]] || seconds=0 # the unit has the limit
+    # The second way also ends executors that cannot reach the agent any more.
+    timeout $seconds "${agent[@]}" --recover=end_tasks || timeout $seconds "${agent[@]}" --recover=cleanup ||
+        fail "tasks of the agent may still run"
+}

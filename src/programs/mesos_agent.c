@@ -45,6 +45,8 @@ static int run(struct env *env, struct daemon_flags *flags, struct error *err)
         env_on_end_signal(env, SIGINT, on_signal, daemon);
         env_on_signal(env, SIGUSR1, on_signal, daemon);
         env_on_signal(env, SIGUSR2, on_signal, daemon);
+        if (strcmp(all->recover, "end_tasks") == 0)
+            agent_daemon_close(daemon, "The agent is being switched off (--recover=end_tasks)");
         r = service_run(env, agent_daemon_describe, daemon);
     }
     agent_daemon_free(daemon);

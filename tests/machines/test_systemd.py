@@ -3,6 +3,9 @@
 
 import json
 
+import pytest
+
+import pods
 from harness import Scheduler, make_task, scalar
 
 UNITS = "mesos-master mesos-slave mesos-marathon"
@@ -15,10 +18,14 @@ def subscribe(machine, **framework):
     return scheduler
 
 
-def start_task(machine, scheduler, name, on_term, **fields):
+def start_task(machine, scheduler, name, on_term, is_pod=False, **fields):
     """The task writes its pid to /var/tmp/NAME.pid."""
     task = make_task(f"trap '{on_term}' TERM; echo $$ >/var/tmp/{name}.pid; while :; do sleep 1 & wait; done", task_id=name, **fields)
-    scheduler.launch(scheduler.take_offer(timeout=60), [task], refuse_seconds=0)
+    offer = scheduler.take_offer(timeout=60)
+    if is_pod:
+        pods.launch(scheduler, [task], offer=offer)
+    else:
+        scheduler.launch(offer, [task], refuse_seconds=0)
     scheduler.wait_update(name, "TASK_RUNNING", 60)
     return int(machine.wait(f"grep . /var/tmp/{name}.pid"))
 
@@ -76,6 +83,11 @@ def test_start_reload_and_the_journal(lab):
     m1.check(f"systemctl stop mesos-slave; {script} start; {script} reload")
     m1.wait("journalctl -t mesos-slave -p info..info _TRANSPORT=syslog | grep 'Opened the log files anew'")
     m1.check(f"{script} restart; kill -0 {pid}; RUNLEVEL=6 {script} stop; test -e /var/tmp/saved; test ! -e /proc/{pid}")
+    m1.check(f"rm /var/tmp/saved; systemctl start mesos-master; {script} start")
+    scheduler = subscribe(m1, checkpoint=True)
+    pid = start_task(m1, scheduler, "second", "touch /var/tmp/saved; exit")
+    m1.check(f"{script} stop; kill -0 {pid}; RUNLEVEL=6 {script} stop; test -e /var/tmp/saved; test ! -e /proc/{pid}")
+    scheduler.close()
 
 
 def test_a_forgotten_agent_stays_off_until_it_is_started(lab):
@@ -125,6 +137,27 @@ def test_a_shutdown_ends_tasks_and_tells_the_master(lab):
     scheduler = subscribe(m1)
     assert scheduler.run("true", 60)[1]["state"] == "TASK_FINISHED"
     scheduler.close()
+
+
+@pytest.mark.parametrize("cgroups", [1, 2])
+def test_a_shutdown_ends_the_tasks_of_an_agent_that_is_down(lab, cgroups):
+    m1 = lab.boot("m1", cgroups=cgroups)
+    m1.install()
+    m1.check("systemctl start mesos-master mesos-slave")
+    scheduler = subscribe(m1, checkpoint=True)
+    kinds = {"plain": {}, "pod": {"is_pod": True}, "terminal": {"container": {"type": "MESOS", "tty_info": {}}}}
+    for name, fields in kinds.items():
+        start_task(m1, scheduler, name, f"echo asked >>/var/tmp/{name}; sleep 6 && echo saved >>/var/tmp/{name}; exit",
+                   kill_policy={"grace_period": {"nanoseconds": 200 * 10**9}}, **fields)
+    # With these settings no agent can take the tasks back.
+    assert m1.run("echo cpus:0.5 >/etc/mesos-slave/resources; systemctl restart mesos-slave")[0] == 1
+    m1.check("systemctl restart mesos-shutdown; test ! -e /var/tmp/plain")  # only a shutdown makes it act
+    m1.run("systemctl poweroff")
+    assert [scheduler.wait_end(name, 60)["reason"] for name in kinds] == ["REASON_AGENT_DRAINING"] * 3
+    m1.wait_until_off()
+    scheduler.close()
+    m1.start()
+    assert [m1.check(f"cat /var/tmp/{name}") for name in kinds] == ["asked\nsaved\n"] * 3
 
 
 def test_an_upgrade_under_a_task(lab):

@@ -10,6 +10,7 @@ import subprocess
 
 import pytest
 
+import pods
 from harness import BIN, ROOT, is_running, make_task, scalar, wait_for, wait_for_text
 
 
@@ -18,10 +19,14 @@ def start(scheduler, task):
     return task["task_id"]["value"]
 
 
-def start_trapping(cluster, scheduler, name, on_term, **fields):
+def start_in_pod(scheduler, task):
+    pods.launch(scheduler, [task])
+
+
+def start_trapping(cluster, scheduler, name, on_term, launch=start, **fields):
     """Returns the pid of a task that has set its trap."""
     path = cluster.path(name)
-    start(scheduler, make_task(f"trap '{on_term}' TERM; echo $$ set >{path}; while :; do sleep 0.1; done", task_id=name, **fields))
+    launch(scheduler, make_task(f"trap '{on_term}' TERM; echo $$ set >{path}; while :; do sleep 0.1; done", task_id=name, **fields))
     scheduler.wait_update(name, "TASK_RUNNING")
     wait_for_text(path, "set")
     with open(path, encoding="ascii") as file:
@@ -78,10 +83,11 @@ def test_nobody_can_keep_the_agent_from_ending(cluster, master):
 
 @pytest.mark.parametrize("is_stopped", [False, True])
 def test_end_tasks_of_the_wrapper(cluster, master, is_stopped):
-    agent = cluster.start_agent()
+    agent = cluster.start_agent(executor_shutdown_grace_period="1secs")
     agent_id = agent.state()["id"]
     scheduler = cluster.scheduler(checkpoint=True)
     pid = start_trapping(cluster, scheduler, "task", f"touch {cluster.path('saved')}; exit")
+    start_trapping(cluster, scheduler, "pod", f"sleep 2; touch {cluster.path('pod-saved')}; exit", start_in_pod, kill_policy=grace(600))
     files = {f"etc/mesos-slave/{name}": value for name, value in agent.flags.items()} | {"run/mesos-slave.pid": agent.pid}
     for name, value in files.items():
         os.makedirs(os.path.dirname(cluster.path("root", name)), exist_ok=True)
@@ -91,9 +97,9 @@ def test_end_tasks_of_the_wrapper(cluster, master, is_stopped):
         agent.stop()
     ending = cluster.popen([os.path.join(ROOT, "packaging/mesos-init-wrapper"), "--root=" + cluster.path("root"),
                             f"--program={BIN}/mesos-agent", "end-tasks"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-    if not is_stopped:
-        assert scheduler.wait_end("task")["state"] == "TASK_KILLED"
     output = ending.communicate(timeout=60)[0]
     assert ending.returncode == 0, output
     assert not is_running(pid) and os.path.exists(cluster.path("saved")) and not agent.is_running()
+    assert os.path.exists(cluster.path("pod-saved"))
+    assert [scheduler.wait_end(name)["state"] for name in ("task", "pod")] == ["TASK_KILLED"] * 2
     assert cluster.wait_registered(agent.start())["id"] == agent_id

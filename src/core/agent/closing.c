@@ -4,7 +4,8 @@
 // stays registered meanwhile, so frameworks hear of each end. They see it as a drain. Unlike a
 // drain it is not stored, since the next process must take tasks again.
 //
-//   1. Each task gets a KILL, and its own kill policy.
+//   1. Each task gets a KILL, and its own kill policy. A recovery ends first: until then the agent
+//      refuses the calls by which a pod's executor signals its tasks.
 //   2. An executor gets a SHUTDOWN when its tasks have ended, or are overdue.
 //   3. When all executors are gone, the last updates get a few seconds to be acknowledged.
 
@@ -82,21 +83,32 @@ static void kill_tasks(struct agent_framework *framework, struct instant now)
     }
 }
 
-void agent_close(struct agent *agent, const char *why, struct instant now)
+static void begin(struct timer *timer, struct instant now)
 {
-    if (agent->closing.why != NULL || agent->state == AGENT_TERMINATING)
+    struct agent *agent = CONTAINER_OF(timer, struct agent, closing.look);
+    if (agent->is_recovering) {
+        timer_set(&agent->timers, timer, now.mono + LOOK_NS);
         return;
-    log_info("%s: ending all tasks", why);
-    agent->closing.why = arena_strdup(agent->arena, why);
+    }
     agent->closing.began = now.mono;
     agent->closing.patient_until = now.mono + ACKNOWLEDGE_NS;
-    agent_send_obstacle(agent);
     MAP_FOREACH (&agent->frameworks, entry) {
         struct agent_framework *framework =
             CHECK_CAST(agent_framework, FRAMEWORK_MAGIC, entry->value);
         if (!framework->is_terminating)
             kill_tasks(framework, now);
     }
-    agent->closing.look.run = on_look_due;
-    timer_set(&agent->timers, &agent->closing.look, now.mono);
+    timer->run = on_look_due;
+    timer_set(&agent->timers, timer, now.mono);
+}
+
+void agent_close(struct agent *agent, const char *why, struct instant now)
+{
+    if (agent->closing.why != NULL || agent->state == AGENT_TERMINATING)
+        return;
+    log_info("%s: ending all tasks", why);
+    agent->closing.why = arena_strdup(agent->arena, why);
+    agent_send_obstacle(agent);
+    agent->closing.look.run = begin;
+    begin(&agent->closing.look, now);
 }

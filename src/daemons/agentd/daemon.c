@@ -408,6 +408,8 @@ static int start_containerizer(struct agent_daemon *d, struct error *err)
     options.docker_store_dir = make_absolute(d, f->container.docker_store_dir);
     options.has_images = f->image_providers != NULL;
     options.recovers = true;
+    if (strcmp(f->recover, "end_tasks") == 0) // it starts no task, and a shutdown allows no scope
+        options.systemd_enable_support = false;
     if (options.image_pull_timeout_ns < f->core.executor_registration_timeout_ns)
         options.image_pull_timeout_ns = f->core.executor_registration_timeout_ns;
     static const struct containerizer_callbacks callbacks = {

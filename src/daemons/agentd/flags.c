@@ -196,8 +196,9 @@ static const struct flag rows[] = {
         "How long executors of checkpointing frameworks wait for their agent to come back: what "
         "they are told in MESOS_RECOVERY_TIMEOUT."),
     ROW(recover, FLAG_TEXT, "reconnect", 0,
-        "What becomes of executors that a former agent left: reconnect (go on with them) or "
-        "cleanup (end them, and then this agent: for an incompatible upgrade)."),
+        "What becomes of executors that a former agent left: reconnect (go on with them), "
+        "cleanup (end them, and then this agent: for an incompatible upgrade) or end_tasks (end "
+        "each task by its kill policy, tell the master, and exit)."),
     ROW(strict, FLAG_BOOL, "true", 0,
         "Whether checkpoints that cannot be understood keep the agent from starting. Otherwise "
         "they are left out. Likewise for settings that would lock out a running executor."),
@@ -565,8 +566,10 @@ static int check_values(struct agent_flags *f, struct error *err)
         r = default_limits_check(&f->container, err);
     if (r < 0)
         return r;
-    if (strcmp(f->recover, "reconnect") != 0 && strcmp(f->recover, "cleanup") != 0)
-        return error_set(err, -EINVAL, "Flag 'recover' must be 'reconnect' or 'cleanup'");
+    if (strcmp(f->recover, "reconnect") != 0 && strcmp(f->recover, "cleanup") != 0 &&
+        strcmp(f->recover, "end_tasks") != 0)
+        return error_set(err, -EINVAL,
+                         "Flag 'recover' must be 'reconnect', 'cleanup' or 'end_tasks'");
     if (strcmp(f->reconfiguration_policy, "equal") != 0 &&
         strcmp(f->reconfiguration_policy, "additive") != 0) {
         return error_set(err, -EINVAL,

@@ -124,7 +124,7 @@ static void start_anchor(struct scope *scope)
     AUTO_FREE char *own_unit = find_own_unit();
     snprintf(scope->name, sizeof(scope->name), PREFIX "%08x.scope", (unsigned)env_random_u64());
     // Units stop in the reverse order. So at a shutdown the agent ends its tasks before systemd
-    // does.
+    // does. The package's mesos-shutdown.service does that for an agent that is down.
     const char *before = own_unit != NULL ? own_unit : "shutdown.target";
     const char *arguments[] = {
         "systemd-run",
@@ -134,7 +134,7 @@ static void start_anchor(struct scope *scope)
         "--description=Tasks of a Mesos agent",
         "--property=Delegate=yes",
         "--property=TasksMax=infinity",
-        arena_printf(arena, "--property=Before=%s", before),
+        arena_printf(arena, "--property=Before=%s mesos-shutdown.service", before),
         "cat",
         NULL,
     };

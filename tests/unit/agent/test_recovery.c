@@ -338,6 +338,23 @@ static void test_cleanup(void **state)
     assert_int_equal(f->kept.count, 1); // the agent's id
 }
 
+// A pod's executor needs the agent's API for a kill, and that refuses during the recovery.
+static void test_closing_kills_only_after_the_recovery(void **state)
+{
+    struct fixture *f = *state;
+    run(f, "t");
+    f_run_task(f, "silent", "");
+    restart(f);
+    containers_run(f);
+    agent_close(f->agent, "The machine shuts down", f->now);
+    come_back(f, "t", "");
+    f_advance(f, NS_PER_S);
+    assert_int_equal(f_last_event(f)->type, MESOS__V1__EXECUTOR__EVENT__TYPE__SUBSCRIBED);
+    f_advance(f, NS_PER_S);
+    f_advance(f, NS_PER_S);
+    assert_int_equal(f_last_event(f)->type, MESOS__V1__EXECUTOR__EVENT__TYPE__KILL);
+}
+
 static void test_without_checkpoint_only_the_agent_is_kept(void **state)
 {
     struct fixture *f = *state;
@@ -768,6 +785,7 @@ int main(void)
         TEST(test_ended_executor_holds_nothing),
         TEST(test_executor_that_stays_away),
         TEST(test_cleanup),
+        TEST(test_closing_kills_only_after_the_recovery),
         TEST(test_without_checkpoint_only_the_agent_is_kept),
         TEST(test_removed_by_the_master),
         TEST(test_reboot),
