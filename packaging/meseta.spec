@@ -38,10 +38,14 @@ fi
 ldconfig || :
 [ ! -d /run/systemd/system ] || systemctl daemon-reload || :
 [ ! -d /run/systemd/system ] || systemctl kill --kill-who=main -s HUP systemd-logind.service 2>/dev/null || :
+! systemctl --quiet is-active mesos-slave.service 2>/dev/null || systemctl --no-block start mesos-shutdown.service || :
 
 %preun
-[ "$1" != 0 ] || /usr/bin/mesos-init-wrapper end-tasks || :
-[ "$1" != 0 ] || rm -f /run/mesos-slave.last-start*
+if [ "$1" = 0 ] && ! /usr/bin/mesos-init-wrapper end-tasks && readlink /proc/[0-9]*/exe 2>/dev/null | grep -q '/libexec/mesos/mesos-.*executor'; then
+    echo "The package stays, since tasks still run. Mend what is named above, or end their executors. Then remove it again." >&2
+    exit 1
+fi
+[ "$1" != 0 ] || rm -rf /run/mesos-slave.last-start*
 if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then
     systemctl disable --now %{services} || :
 fi

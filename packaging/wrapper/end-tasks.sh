@@ -3,6 +3,9 @@
 # Part of mesos-init-wrapper: stops the agent together with its tasks.
 # shellcheck shell=bash disable=SC2034,SC2154 # the parts share their variables
 
+# Values of --recover. The second also ends executors that cannot reach the agent any more.
+ways_to_end=(end_tasks cleanup)
+
 # Waits for the process to end. One that has ended has no program, even while it is a zombie.
 await_end() { # pid, seconds
     local deadline=$((SECONDS + $2))
@@ -23,30 +26,43 @@ close_agent() {
     if [[ $(cat "/proc/$pid/comm" 2>/dev/null) == mesos-@(slave|agent) ]]; then
         say "ending the agent's tasks"
         kill -USR2 "$pid"
-        await_end "$pid" 300 || { kill "$pid" && await_end "$pid" 20; }
+        if ! await_end "$pid" 300; then
+            ways_to_end=(cleanup) # the tasks have had their time
+            kill "$pid" && await_end "$pid" 20
+        fi
     fi
     [ ! -d "$root/run/systemd/system" ] || systemctl stop mesos-slave.service
 }
 
-# Prints the agent's settings as a script. Those in /etc may change so that no agent takes the tasks back.
-print_start() (
-    unset NOTIFY_SOCKET JOURNAL_STREAM INVOCATION_ID
-    declare -px
-    declare -p flags switches
-)
-
 # Whether the machine shuts down, and the tasks have not had their time yet.
 are_tasks_due() {
-    [[ ${RUNLEVEL:-} != [06] ]] || return 0
+    if [[ ${RUNLEVEL:-} == [06] ]]; then
+        has_last_start # the init script is called even if the agent has never run
+        return
+    fi
     [ "$(systemctl is-system-running 2>/dev/null)" = stopping ] || return 1
-    [ "$(systemctl show --property=Result --value mesos-slave.service)" != timeout ]
+    [ "$(systemctl show --property=Result --value mesos-slave.service)" = timeout ] || return 0
+    local ended # at this shutdown, or at an earlier start or stop?
+    ended=$(TZ=UTC systemctl show --property=InactiveEnterTimestamp --value mesos-slave.service)
+    [ $(($(date +%s) - $(date -d "$ended" +%s))) -gt 5 ]
+}
+
+run_last_agent() { # seconds, value of --recover
+    flags[recover]=$2
+    make_arguments
+    timeout -k 20 "$1" env -u MESOS_RECOVER "$program" "${arguments[@]}"
 }
 
 # Starts an agent that ends the tasks which are left, and exits.
 end_left_tasks() { # the wrapper's command
-    local agent=(env -u MESOS_RECOVER "$program" "${arguments[@]}") seconds=300
+    local way seconds=300
     [[ $1 != at-shutdown || -z $in_journal ]] || seconds=0 # the unit has the limit
-    # The second way also ends executors that cannot reach the agent any more.
-    timeout $seconds "${agent[@]}" --recover=end_tasks || timeout $seconds "${agent[@]}" --recover=cleanup ||
-        fail "tasks of the agent may still run"
+    for way in "${ways_to_end[@]}"; do
+        run_last_agent $seconds "$way" && return
+        if [ $? = 1 ] && has_last_start && use_kept_files; then
+            say "trying again, with the files as the agent last took them"
+            run_last_agent $seconds "$way" && return
+        fi
+    done
+    fail "tasks of the agent may still run"
 }

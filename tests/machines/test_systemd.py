@@ -143,6 +143,8 @@ def test_a_shutdown_ends_tasks_and_tells_the_master(lab):
 def test_a_shutdown_ends_the_tasks_of_an_agent_that_is_down(lab, cgroups):
     m1 = lab.boot("m1", cgroups=cgroups)
     m1.install()
+    m1.check("echo 'ann pw' >/root/logins; echo {} >/root/acls; echo MESOS_ACLS=file:///root/acls >>/etc/default/mesos-slave;"
+             "cd /etc/mesos-slave; echo /root/logins >http_credentials; touch '?authenticate_http_readonly'")
     m1.check("systemctl start mesos-master mesos-slave")
     scheduler = subscribe(m1, checkpoint=True)
     kinds = {"plain": {}, "pod": {"is_pod": True}, "terminal": {"container": {"type": "MESOS", "tty_info": {}}}}
@@ -151,6 +153,9 @@ def test_a_shutdown_ends_the_tasks_of_an_agent_that_is_down(lab, cgroups):
                    kill_policy={"grace_period": {"nanoseconds": 200 * 10**9}}, **fields)
     # With these settings no agent can take the tasks back.
     assert m1.run("echo cpus:0.5 >/etc/mesos-slave/resources; systemctl restart mesos-slave")[0] == 1
+    assert m1.check("stat -c %a /run/mesos-slave.last-start*").split() == ["600", "700", "600"]
+    assert m1.run("grep -r 'ann pw' /run/mesos-slave.last-start*")[0] == 1
+    m1.check("rm /root/logins; echo { >/root/acls")
     m1.check("systemctl restart mesos-shutdown; test ! -e /var/tmp/plain")  # only a shutdown makes it act
     m1.run("systemctl poweroff")
     assert [scheduler.wait_end(name, 60)["reason"] for name in kinds] == ["REASON_AGENT_DRAINING"] * 3
@@ -158,6 +163,35 @@ def test_a_shutdown_ends_the_tasks_of_an_agent_that_is_down(lab, cgroups):
     scheduler.close()
     m1.start()
     assert [m1.check(f"cat /var/tmp/{name}") for name in kinds] == ["asked\nsaved\n"] * 3
+
+
+def test_a_reboot_right_after_an_upgrade(lab):
+    m1 = lab.boot("m1")
+    m1.install_released()
+    m1.check("systemctl start mesos-master mesos-slave")
+    m1.wait("curl -sf localhost:5050/metrics/snapshot | grep -q 'slaves_active\":1'")
+    scheduler = subscribe(m1, checkpoint=True)
+    start_task(m1, scheduler, "pod", "sleep 6 && touch /var/tmp/saved; exit", is_pod=True,
+               kill_policy={"grace_period": {"nanoseconds": 200 * 10**9}})
+    m1.check("apt-get -q install -y --no-install-recommends /srv/meseta/meseta_*.deb")
+    m1.reboot()
+    scheduler.close()
+    m1.check("test -e /var/tmp/saved")
+
+
+def test_a_removal_that_cannot_end_the_tasks_is_refused(lab):
+    m1 = lab.boot("m1")
+    m1.install()
+    m1.check("systemctl start mesos-master mesos-slave")
+    scheduler = subscribe(m1, checkpoint=True)
+    pid = start_task(m1, scheduler, "task", "touch /var/tmp/saved; exit")
+    assert m1.run("mesos-init-wrapper has-state", "ann") == (1, "mesos-init-wrapper: only root can look into /var/lib/mesos/meta.\n")
+    m1.check("systemctl stop mesos-slave; rm /run/mesos-slave.last-start; echo 1 >/etc/mesos-slave/no_such_flag")
+    status, output = m1.run("apt-get -q remove -y meseta")
+    assert status != 0 and "no_such_flag" in output and "tasks still run" in output
+    m1.check(f"kill -0 {pid}; rm /etc/mesos-slave/no_such_flag; apt-get -q remove -y meseta; test -e /var/tmp/saved")
+    assert "last-start" not in m1.check("ls /run")
+    scheduler.close()
 
 
 def test_an_upgrade_under_a_task(lab):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""An agent that ends its tasks and keeps its id: SIGUSR2, and `mesos-init-wrapper end-tasks`.
+"""An agent that ends its tasks and keeps its id: SIGUSR2, and `mesos-init-wrapper end-tasks` with its --recover=end_tasks.
 
 tests/machines/test_systemd.py has a real shutdown.
 """
@@ -89,6 +89,7 @@ def test_end_tasks_of_the_wrapper(cluster, master, is_stopped):
     pid = start_trapping(cluster, scheduler, "task", f"touch {cluster.path('saved')}; exit")
     start_trapping(cluster, scheduler, "pod", f"sleep 2; touch {cluster.path('pod-saved')}; exit", start_in_pod, kill_policy=grace(600))
     files = {f"etc/mesos-slave/{name}": value for name, value in agent.flags.items()} | {"run/mesos-slave.pid": agent.pid}
+    files["run/mesos-slave.last-start"] = "declare -A flags=([work_dir]=/gone) switches=(); meta=/gone/meta"  # outdated
     for name, value in files.items():
         os.makedirs(os.path.dirname(cluster.path("root", name)), exist_ok=True)
         with open(cluster.path("root", name), "w", encoding="utf-8") as file:
