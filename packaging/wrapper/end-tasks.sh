@@ -47,8 +47,27 @@ are_tasks_due() {
     [ $(($(date +%s) - $(date -d "$ended" +%s))) -gt 5 ]
 }
 
+show_network() { # unit
+    systemctl show --property=IPAddressDeny,IPAddressAllow,PrivateNetwork,NetworkNamespacePath,RestrictNetworkInterfaces "$1" 2>/dev/null |
+        tr ' =' '\n' | sort
+}
+
+# Nobody watches a shutdown, so the agent that it starts must have all the locks of the service's.
+refuse_fewer_locks() {
+    local refusal="no agent is started to end the tasks that may be left:"
+    if [ "$(show_network mesos-slave.service)" != "$(show_network mesos-shutdown.service)" ]; then
+        fail "$refusal the unit mesos-shutdown needs the same rules for the network as mesos-slave."
+    fi
+    ! has_last_start || return 0
+    if systemctl show --property=FragmentPath,DropInPaths mesos-slave.service | grep -Eq '^FragmentPath=/(etc|run)/|/mesos-slave\.service\.d/'; then
+        fail "$refusal the unit mesos-slave has settings of its own, and no start has noted them."
+    fi
+    refuse_mistakes
+    refuse_forgotten_daemon
+}
+
 run_last_agent() { # seconds, value of --recover
-    flags[recover]=$2
+    flags[recover]=$2 flags[serve_only_executors]=true
     make_arguments
     timeout -k 20 "$1" env -u MESOS_RECOVER "$program" "${arguments[@]}"
 }

@@ -16,14 +16,16 @@ has_last_start() (
 )
 
 # Copies the small files that the settings name. Each copy has the name of its flag or variable.
-keep_named_files() (
+keep_named_files() ( # "start", or "reload" for those that a reload reads
     [ -w "$last_start" ] && . "$last_start" || exit 0
     umask 077
-    rm -rf "$last_start.files" && mkdir "$last_start.files" || exit 0
-    for name in "${!flags[@]}" "${!MESOS_@}" "${!LIBPROCESS_@}"; do
+    [ "$1" = reload ] || rm -rf "$last_start.files"
+    mkdir -p "$last_start.files" || exit 0
+    for name in "${!flags[@]}" "${!MESOS_@}" "${!LIBPROCESS_@}" "${!SSL_@}"; do
+        [ "$1" = start ] || is_reloaded "$(guess_flag "$name")" || continue
         path=${flags[$name]-${!name}}
         path=${path#file://}
-        if [[ $path != /* || ! -f $path || ${name,,} == *@(log_file|library) ]]; then
+        if [[ $path != /* || ! -f $path || ${name,,} == *@(log|log_file|library) ]]; then
             continue
         elif [[ ${name,,} == *http_credentials ]]; then
             # A login may be revoked later. Nobody knows this one.

@@ -144,13 +144,16 @@ def test_a_shutdown_ends_the_tasks_of_an_agent_that_is_down(lab, cgroups):
     m1 = lab.boot("m1", cgroups=cgroups)
     m1.install()
     m1.check("echo 'ann pw' >/root/logins; echo {} >/root/acls; echo MESOS_ACLS=file:///root/acls >>/etc/default/mesos-slave;"
-             "cd /etc/mesos-slave; echo /root/logins >http_credentials; touch '?authenticate_http_readonly'")
+             "cd /etc/mesos-slave; echo /root/logins >http_credentials; touch '?authenticate_http_readonly';"
+             "echo rack:a >/root/attributes; echo file:///root/attributes >attributes; echo /root/audit >audit_log")
     m1.check("systemctl start mesos-master mesos-slave")
     scheduler = subscribe(m1, checkpoint=True)
     kinds = {"plain": {}, "pod": {"is_pod": True}, "terminal": {"container": {"type": "MESOS", "tty_info": {}}}}
     for name, fields in kinds.items():
         start_task(m1, scheduler, name, f"echo asked >>/var/tmp/{name}; sleep 6 && echo saved >>/var/tmp/{name}; exit",
                    kill_policy={"grace_period": {"nanoseconds": 200 * 10**9}}, **fields)
+    assert m1.run("echo rack:b >/root/attributes; systemctl reload mesos-slave")[0] == 1
+    assert sorted(m1.check("ls /run/mesos-slave.last-start.files").split()) == ["MESOS_ACLS", "attributes", "http_credentials"]
     # With these settings no agent can take the tasks back.
     assert m1.run("echo cpus:0.5 >/etc/mesos-slave/resources; systemctl restart mesos-slave")[0] == 1
     assert m1.check("stat -c %a /run/mesos-slave.last-start*").split() == ["600", "700", "600"]
@@ -177,6 +180,19 @@ def test_a_reboot_right_after_an_upgrade(lab):
     m1.reboot()
     scheduler.close()
     m1.check("test -e /var/tmp/saved")
+
+
+def test_a_shutdown_starts_no_agent_that_lacks_a_lock(lab):
+    m1 = lab.boot("m1")
+    m1.install()
+    drop_in = "/etc/systemd/system/mesos-slave.service.d"
+    for line, change, why in [("IPAddressDeny=10.0.0.0/8", ":", "same rules for the network"),
+                              ("Environment=MESOS_IP=127.0.0.1", "rm /run/mesos-slave.last-start", "settings of its own")]:
+        m1.check(f"mkdir -p {drop_in}; printf '[Service]\\n{line}\\n' >{drop_in}/lock.conf; systemctl daemon-reload")
+        m1.check(f"systemctl restart mesos-master mesos-slave; {change}")
+        m1.reboot()
+        journal = m1.check("journalctl -u mesos-shutdown")
+        assert why in journal and "end_tasks" not in journal
 
 
 def test_a_removal_that_cannot_end_the_tasks_is_refused(lab):

@@ -7,11 +7,12 @@ tests/machines/test_systemd.py has a real shutdown.
 import os
 import signal
 import subprocess
+from pathlib import Path
 
 import pytest
 
 import pods
-from harness import BIN, ROOT, is_running, make_task, scalar, wait_for, wait_for_text
+from harness import BIN, ROOT, get, is_running, make_task, scalar, wait_for, wait_for_text
 
 
 def start(scheduler, task):
@@ -87,7 +88,11 @@ def test_end_tasks_of_the_wrapper(cluster, master, is_stopped):
     agent_id = agent.state()["id"]
     scheduler = cluster.scheduler(checkpoint=True)
     pid = start_trapping(cluster, scheduler, "task", f"touch {cluster.path('saved')}; exit")
-    start_trapping(cluster, scheduler, "pod", f"sleep 2; touch {cluster.path('pod-saved')}; exit", start_in_pod, kill_policy=grace(600))
+    asked, go = cluster.path("asked"), cluster.path("go")
+    save = f"echo yes >{asked}; until [ -e {go} ]; do sleep 0.1; done; sleep 2; touch {cluster.path('pod-saved')}; exit"
+    start_trapping(cluster, scheduler, "pod", save, start_in_pod, kill_policy=grace(600))
+    wish = Path(agent.flags["work_dir"], "meta/new_agent")
+    wish.touch()
     files = {f"etc/mesos-slave/{name}": value for name, value in agent.flags.items()} | {"run/mesos-slave.pid": agent.pid}
     files["run/mesos-slave.last-start"] = "declare -A flags=([work_dir]=/gone) switches=(); meta=/gone/meta"  # outdated
     for name, value in files.items():
@@ -98,9 +103,17 @@ def test_end_tasks_of_the_wrapper(cluster, master, is_stopped):
         agent.stop()
     ending = cluster.popen([os.path.join(ROOT, "packaging/mesos-init-wrapper"), "--root=" + cluster.path("root"),
                             f"--program={BIN}/mesos-agent", "end-tasks"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    wait_for_text(asked, "yes")
+    if is_stopped:  # the locks of that agent may be outdated
+        answers = [get(agent.address, path) for path in ("/state", "/flags", "/slave(1)/files/debug", "/files/browse?path=/")]
+        answers += [pods.call(agent, "GET_STATE"), pods.call(agent, "LAUNCH_CONTAINER", container_id={"value": "mine"},
+                                                             command={"value": "true"}, resources=[scalar("cpus", 0.1), scalar("mem", 32)])]
+        assert [answer.status for answer in answers] == [503] * 6
+    Path(go).touch()
     output = ending.communicate(timeout=60)[0]
     assert ending.returncode == 0, output
     assert not is_running(pid) and os.path.exists(cluster.path("saved")) and not agent.is_running()
     assert os.path.exists(cluster.path("pod-saved"))
     assert [scheduler.wait_end(name)["state"] for name in ("task", "pod")] == ["TASK_KILLED"] * 2
+    wish.unlink()  # it was left for the next start
     assert cluster.wait_registered(agent.start())["id"] == agent_id

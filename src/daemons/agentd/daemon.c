@@ -533,6 +533,8 @@ static int add_routes(struct agent_daemon *d, struct error *err)
     options.flag_table_count = agent_flags_tables(&options.flags);
     d->common = api_common_new(&options);
     api_common_add_routes(d->common, d->router);
+    if (d->flags->serve_only_executors)
+        api_router_set_check(d->router, agent_admits_route, d);
     executor_api_add_routes(d);
     agent_drivers_add_routes(d);
     agent_state_add_routes(d);

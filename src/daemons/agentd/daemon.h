@@ -171,6 +171,11 @@ void agent_daemon_close(struct agent_daemon *daemon, const char *why);
 // For SIGTERM: the same if the machine is shutting down, or else agent_daemon_leave.
 void agent_daemon_terminate(struct agent_daemon *daemon);
 
+// ---- only_executors.c ----
+// False: the request was refused.
+bool agent_admits_route(void *ctx, struct http_request *r);
+bool agent_admits_call(struct http_request *r, const char *name);
+
 // ---- address.c ----
 void agent_address_start(struct agent_daemon *daemon); // after the recovery, before the loop runs
 // Tells the core of the link, once the agent's address and host name are known. `link_ip` is our

@@ -199,6 +199,9 @@ static const struct flag rows[] = {
         "What becomes of executors that a former agent left: reconnect (go on with them), "
         "cleanup (end them, and then this agent: for an incompatible upgrade) or end_tasks (end "
         "each task by its kill policy, tell the master, and exit)."),
+    ROW(serve_only_executors, FLAG_BOOL, "false", 0,
+        "With --recover=cleanup or end_tasks: answer only the requests that executors need to end "
+        "their tasks."),
     ROW(strict, FLAG_BOOL, "true", 0,
         "Whether checkpoints that cannot be understood keep the agent from starting. Otherwise "
         "they are left out. Likewise for settings that would lock out a running executor."),
@@ -570,6 +573,9 @@ static int check_values(struct agent_flags *f, struct error *err)
         strcmp(f->recover, "end_tasks") != 0)
         return error_set(err, -EINVAL,
                          "Flag 'recover' must be 'reconnect', 'cleanup' or 'end_tasks'");
+    if (f->serve_only_executors && strcmp(f->recover, "reconnect") == 0)
+        return error_set(err, -EINVAL,
+                         "Flag 'serve_only_executors' needs --recover=cleanup or end_tasks");
     if (strcmp(f->reconfiguration_policy, "equal") != 0 &&
         strcmp(f->reconfiguration_policy, "additive") != 0) {
         return error_set(err, -EINVAL,

@@ -189,7 +189,7 @@ void api_v1_handle(const struct api_v1 *api, struct http_request *r)
                            &q->recordio))
         return;
     log_debug("Processing call %s", q->name);
-    if (!api_pass(r, row->action))
+    if ((api->admits != NULL && !api->admits(r, row->name)) || !api_pass(r, row->action))
         return;
     size_t size;
     const char *body = http_body(r, &size);

@@ -48,6 +48,8 @@ struct api_v1 {
     bool (*is_ready)(void *ctx, struct http_request *r);
     // The same, called after the Content-Type has been checked. May be NULL.
     bool (*check_headers)(struct http_request *r);
+    // Optional. False: it has refused the call of that name.
+    bool (*admits)(struct http_request *r, const char *name);
     void *ctx;
 };
 

@@ -72,6 +72,7 @@ void agent_v1_add_routes(struct agent_daemon *d)
         .common = d->common,
         .is_ready = is_ready,
         .check_headers = check_headers,
+        .admits = d->flags->serve_only_executors ? agent_admits_call : NULL,
         .ctx = d,
     };
     d->v1 = api;
