@@ -187,7 +187,7 @@ def test_a_shutdown_starts_no_agent_that_lacks_a_lock(lab):
     m1.install()
     drop_in = "/etc/systemd/system/mesos-slave.service.d"
     for line, change, why in [("IPAddressDeny=10.0.0.0/8", ":", "same rules for the network"),
-                              ("Environment=MESOS_IP=127.0.0.1", "rm /run/mesos-slave.last-start", "settings of its own")]:
+                              ("Environment=MESOS_ACLS={}", "rm /run/mesos-slave.last-start", "settings of its own")]:
         m1.check(f"mkdir -p {drop_in}; printf '[Service]\\n{line}\\n' >{drop_in}/lock.conf; systemctl daemon-reload")
         m1.check(f"systemctl restart mesos-master mesos-slave; {change}")
         m1.reboot()

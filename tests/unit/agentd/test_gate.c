@@ -15,6 +15,7 @@
 struct world {
     struct harness h;
     struct agent agent;
+    struct agent_flags flags;
     struct agent_daemon daemon;
     enum action asked;
 };
@@ -40,6 +41,7 @@ static void world_init(struct world *w)
     d->env = w->h.env;
     d->arena = arena_new(0, 0);
     d->agent = &w->agent;
+    d->flags = &w->flags;
     d->hook.run = end_turn;
     list_init(&d->hook.link);
     d->router = api_router_new("slave(1)");
