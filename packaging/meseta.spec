@@ -41,7 +41,7 @@ ldconfig || :
 ! systemctl --quiet is-active mesos-slave.service 2>/dev/null || systemctl --no-block start mesos-shutdown.service || :
 
 %preun
-if [ "$1" = 0 ] && ! /usr/bin/mesos-init-wrapper end-tasks && grep -qsz '^MESOS_EXECUTOR_ID=' /proc/[0-9]*/environ; then
+if [ "$1" = 0 ] && ! /usr/bin/mesos-init-wrapper end-tasks && grep -lsz '^MESOS_EXECUTOR_ID=' /proc/[0-9]*/environ | grep -o '^/proc/[0-9]*' >&2; then
     echo "The package stays, since tasks still run. Mend what is named above, or end their executors. Then remove it again." >&2
     exit 1
 fi

@@ -49,16 +49,17 @@ are_tasks_due() {
 
 show_network() { # unit
     systemctl show --property=IPAddressDeny,IPAddressAllow,PrivateNetwork,NetworkNamespacePath,RestrictNetworkInterfaces "$1" 2>/dev/null |
-        tr ' =' '\n' | sort
+        awk -F '[= ]' '{ for (i = 2; i <= NF; i++) print $1, $i }' | sort
 }
 
-# Nobody watches a shutdown, so the agent that it starts must have all the locks of the service's.
+# Nobody watches a shutdown, so the agent that it starts must not be more open than the last one was.
 refuse_fewer_locks() {
     local refusal="no agent is started to end the tasks that may be left:"
     if [ "$(show_network mesos-slave.service)" != "$(show_network mesos-shutdown.service)" ]; then
         fail "$refusal the unit mesos-shutdown needs the same rules for the network as mesos-slave."
     fi
     ! has_last_start || return 0
+    [ -O "$meta/agent.db" ] || exit 0 # it is another user's agent
     if systemctl show --property=FragmentPath,DropInPaths mesos-slave.service | grep -Eq '^FragmentPath=/(etc|run)/|/mesos-slave\.service\.d/'; then
         fail "$refusal the unit mesos-slave has settings of its own, and no start has noted them."
     fi

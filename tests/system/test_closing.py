@@ -108,7 +108,7 @@ def test_end_tasks_of_the_wrapper(cluster, master, is_stopped):
         answers = [get(agent.address, path) for path in ("/state", "/flags", "/slave(1)/files/debug", "/files/browse?path=/")]
         answers += [pods.call(agent, "GET_STATE"), pods.call(agent, "LAUNCH_CONTAINER", container_id={"value": "mine"},
                                                              command={"value": "true"}, resources=[scalar("cpus", 0.1), scalar("mem", 32)])]
-        assert [answer.status for answer in answers] == [503] * 6
+        assert [answer.status for answer in answers] == [503] * 5 + [403]
     Path(go).touch()
     output = ending.communicate(timeout=60)[0]
     assert ending.returncode == 0, output

@@ -5,9 +5,9 @@
 #include "agentd/daemon.h"
 #include "base/text.h"
 
-static bool refuse(struct http_request *r)
+static bool refuse(struct http_request *r, int status)
 {
-    http_respond_text(r, 503, "This agent only ends its tasks (--serve_only_executors)");
+    http_respond_text(r, status, "This agent only ends its tasks (--serve_only_executors)");
     return false;
 }
 
@@ -19,10 +19,13 @@ bool agent_admits_route(void *ctx, struct http_request *r)
         return true;
     if (action == ACTION_BY_CALL && !http_is_in_parts(r)) // a container's input comes in parts
         return true;
-    return refuse(r);
+    return refuse(r, 503);
 }
 
 bool agent_admits_call(struct http_request *r, const char *name)
 {
-    return text_starts_with(name, "WAIT_") || text_starts_with(name, "KILL_") || refuse(r);
+    // A pod's executor would repeat a launch after 503, and never end.
+    if (text_is_equal(name, "LAUNCH_CONTAINER") || text_is_equal(name, "LAUNCH_NESTED_CONTAINER"))
+        return refuse(r, 403);
+    return text_starts_with(name, "WAIT_") || text_starts_with(name, "KILL_") || refuse(r, 503);
 }

@@ -47,7 +47,7 @@ static char *new_agent_path(const struct agent_daemon *d)
 // An agent that only ends the tasks needs their records, and leaves the file for the next start.
 static bool heeds_new_agent(const struct agent_daemon *d)
 {
-    return strcmp(d->flags->recover, "end_tasks") != 0;
+    return strcmp(d->flags->recover, "end_tasks") != 0 && !d->flags->serve_only_executors;
 }
 
 static void on_loaded(void *ctx, int result, const struct store_item *items, size_t count,
