@@ -302,16 +302,21 @@ static void test_kill(void **state)
 
 #define GRACE(seconds) ",\"kill_policy\":{\"grace_period\":{\"nanoseconds\":" seconds "000000000}}"
 
-static void test_a_second_kill_only_shortens_the_grace_period(void **state)
+static void let_both_run(struct world *w)
 {
-    struct world *w = start(state, "");
-    send_group(w, TASK("a", "") "," TASK("b", ""));
     expect(w, "a", STATE(STARTING), NULL);
     expect(w, "b", STATE(STARTING), NULL);
     answer(w, LAUNCH, "a", NULL);
     answer(w, LAUNCH, "b", NULL);
     expect(w, "a", STATE(RUNNING), NULL);
     expect(w, "b", STATE(RUNNING), NULL);
+}
+
+static void test_a_second_kill_only_shortens_the_grace_period(void **state)
+{
+    struct world *w = start(state, "");
+    send_group(w, TASK("a", "") "," TASK("b", ""));
+    let_both_run(w);
     send_kill(w, "a", GRACE("3600"));
     assert_int_equal(take_signal(w, "a"), SIGTERM);
     send_kill(w, "b", GRACE("3600"));
@@ -334,12 +339,7 @@ static void test_a_failed_sibling_leaves_a_task_its_grace_period(void **state)
 {
     struct world *w = start(state, "");
     send_group(w, TASK("a", "") "," TASK("b", GRACE("3600")));
-    expect(w, "a", STATE(STARTING), NULL);
-    expect(w, "b", STATE(STARTING), NULL);
-    answer(w, LAUNCH, "a", NULL);
-    answer(w, LAUNCH, "b", NULL);
-    expect(w, "a", STATE(RUNNING), NULL);
-    expect(w, "b", STATE(RUNNING), NULL);
+    let_both_run(w);
     answer(w, WAIT, "a", ENDED("\"exit_status\":256"));
     expect(w, "a", STATE(FAILED), "Command exited with status 1");
     assert_int_equal(take_signal(w, "b"), SIGTERM);
