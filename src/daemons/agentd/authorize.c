@@ -13,11 +13,17 @@ static const char *user_of(const struct agent_executor *e)
     return command != NULL && command->user != NULL ? command->user : e->framework->info->user;
 }
 
-const char *agent_v1_user(const struct agent_daemon *d, const Mesos__V1__ContainerID *id)
+static const struct agent_executor *executor_of(const struct agent_daemon *d,
+                                                const Mesos__V1__ContainerID *id)
 {
     while (id->parent != NULL)
         id = id->parent;
-    const struct agent_executor *e = map_get(&d->agent->containers, id->value);
+    return map_get(&d->agent->containers, id->value);
+}
+
+const char *agent_v1_user(const struct agent_daemon *d, const Mesos__V1__ContainerID *id)
+{
+    const struct agent_executor *e = executor_of(d, id);
     return e != NULL ? user_of(e) : NULL;
 }
 
@@ -49,7 +55,16 @@ bool agent_v1_pass(struct api_v1_request *q, const Mesos__V1__ContainerID *id, e
     bool passes;
     if (is_executor(q, id, nested, &passes))
         return passes;
-    const char *user = agent_v1_user(q->ctx, id);
+    const struct agent_daemon *d = q->ctx;
+    const struct agent_executor *e = executor_of(d, id);
+    if (d->flags->serve_only_executors && (e == NULL || agent_is_stranger(d, q->http, e))) {
+        api_audit(q->http, id->value, "it does not come from the container's executor");
+        http_respond_text(
+            q->http, 403,
+            "Only the container's executor may make this call (--serve_only_executors)");
+        return false;
+    }
+    const char *user = agent_v1_user(d, id);
     // Some actions are the same for nested and standalone containers. These need a user, which may
     // be NULL.
     return id->parent != NULL || user != NULL || nested == standalone

@@ -172,6 +172,9 @@ void agent_daemon_close(struct agent_daemon *daemon, const char *why);
 void agent_daemon_terminate(struct agent_daemon *daemon);
 
 // ---- only_executors.c ----
+// Whether it was started only to end its tasks. It then needs their records, and so leaves the file
+// meta/new_agent for the next start.
+bool agent_is_last(const struct agent_daemon *daemon);
 // False: the request was refused.
 bool agent_admits_route(void *ctx, struct http_request *r);
 bool agent_admits_call(struct http_request *r, const char *name);
@@ -264,6 +267,11 @@ const char *agent_tokens_make(const struct agent_daemon *daemon,
 // Whether the token is valid, and names that executor.
 bool agent_tokens_is_of(const struct agent_daemon *daemon, const char *token,
                         const struct agent_executor *executor);
+
+// ---- executors/caller.c ----
+// Whether the request has no token of that executor, and is known to come from somebody else.
+bool agent_is_stranger(const struct agent_daemon *daemon, struct http_request *r,
+                       const struct agent_executor *executor);
 
 // ---- authorize.c ----
 // api_common_options.sandbox_user: the user who owns the sandbox at `path`, or NULL.

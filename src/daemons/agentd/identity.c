@@ -110,7 +110,8 @@ static void make_id(struct agent_daemon *d)
 int agent_identity_find(struct agent_daemon *d, struct error *err)
 {
     struct id_file own = read_id_file(d, d->work_dir), last = read_id_file(d, d->runtime_dir);
-    const char *doubt = has_file(d, "meta/new_agent") ? NULL : find_doubt(d, &own, &last);
+    bool is_new = !agent_is_last(d) && has_file(d, "meta/new_agent");
+    const char *doubt = is_new ? NULL : find_doubt(d, &own, &last);
     if (doubt != NULL) {
         log_error("Mount the disk of --work_dir, or correct the flags: each agent on a machine "
                   "needs a --work_dir and a --runtime_dir of its own. To start as a new agent, "

@@ -5,6 +5,11 @@
 #include "agentd/daemon.h"
 #include "base/text.h"
 
+bool agent_is_last(const struct agent_daemon *d)
+{
+    return text_is_equal(d->flags->recover, "end_tasks") || d->flags->serve_only_executors;
+}
+
 static bool refuse(struct http_request *r, int status)
 {
     http_respond_text(r, status, "This agent only ends its tasks (--serve_only_executors)");

@@ -44,12 +44,6 @@ static char *new_agent_path(const struct agent_daemon *d)
     return mem_printf("%s/meta/new_agent", d->work_dir);
 }
 
-// An agent that only ends the tasks needs their records, and leaves the file for the next start.
-static bool heeds_new_agent(const struct agent_daemon *d)
-{
-    return strcmp(d->flags->recover, "end_tasks") != 0 && !d->flags->serve_only_executors;
-}
-
 static void on_loaded(void *ctx, int result, const struct store_item *items, size_t count,
                       const struct error *err)
 {
@@ -74,7 +68,7 @@ static void on_loaded(void *ctx, int result, const struct store_item *items, siz
         .is_strict = d->flags->strict,
         .is_additive = strcmp(d->flags->reconfiguration_policy, "additive") == 0,
         .is_cleanup = strcmp(d->flags->recover, "cleanup") == 0,
-        .is_new_agent = heeds_new_agent(d) && access(wish, F_OK) == 0,
+        .is_new_agent = !agent_is_last(d) && access(wish, F_OK) == 0,
         .takes_hostname = !d->is_address_known && d->flags->daemon.hostname == NULL,
     };
     loaded->result =
@@ -199,7 +193,7 @@ int agent_recovery_run(struct agent_daemon *d, struct error *err)
     if ((r = agent_survivors_admit(d, err)) < 0)
         return r;
     AUTO_FREE char *wish = new_agent_path(d);
-    if (heeds_new_agent(d) && unlink(wish) < 0 && errno != ENOENT)
+    if (!agent_is_last(d) && unlink(wish) < 0 && errno != ENOENT)
         return error_errno(err, -errno, "Failed to remove '%s'", wish);
     AUTO_FREE char *path = store_path(d);
     if ((r = store_give_thread(d->env, d->store, "checkpoints", path, err)) < 0)

@@ -2,7 +2,7 @@
 //
 // Decides whether a call of the executor API comes from the executor that it names.
 //
-//   - An agent that asks for no passwords takes every call.
+//   - An agent that asks for no passwords takes every call, unless it has --serve_only_executors.
 //   - With --authenticate_http_executors, and on the token socket, only the executor's token
 //     counts. Drivers that were taken over from Apache Mesos have none, and are judged as below.
 //   - Any other agent also takes calls without a token, since pymesos, libmesos' drivers and
@@ -184,6 +184,15 @@ static const char *find_token(const struct agent_daemon *d, struct http_request 
                : NULL;
 }
 
+bool agent_is_stranger(const struct agent_daemon *d, struct http_request *r,
+                       const struct agent_executor *e)
+{
+    char name[TRANSPORT_NAME_SIZE];
+    http_peer(r, name);
+    struct endpoint peer = endpoint_parse(name);
+    return find_token(d, r, e) == NULL && find_origin(d, r, e, &peer) == ORIGIN_STRANGER;
+}
+
 // False: the request was refused, and has been answered.
 static bool check_without_token(const struct agent_daemon *d, struct http_request *r,
                                 const struct agent_executor *e, const char *name, bool subscribes)
@@ -212,7 +221,8 @@ bool executor_caller_check(struct agent_daemon *d, struct http_request *r,
 {
     const struct daemon_flags *f = &d->flags->daemon;
     bool needs_token = d->flags->authenticate_http_executors || api_principal(r)->executor != NULL;
-    bool is_locked = (f->authenticate_http_readonly || f->authenticate_http_readwrite) &&
+    bool is_locked = (f->authenticate_http_readonly || f->authenticate_http_readwrite ||
+                      d->flags->serve_only_executors) &&
                      call->type != MESOS__V1__EXECUTOR__CALL__TYPE__HEARTBEAT; // it has no effect
     bool subscribes = call->type == MESOS__V1__EXECUTOR__CALL__TYPE__SUBSCRIBE;
     if (!needs_token && !is_locked && !subscribes)
