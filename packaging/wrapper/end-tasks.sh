@@ -15,6 +15,21 @@ await_end() { # pid, seconds
     done
 }
 
+# The lock lasts until this process and its agent have ended.
+await_other_ending() {
+    (umask 077 && touch "$last_start.lock") 2>/dev/null && exec 9<"$last_start.lock" || return 0
+    flock --nonblock 9 || { say "waiting for the end-tasks that runs already" && flock 9; }
+}
+
+# Fails if tasks run in a work directory that has the state of neither Meseta's agent nor Apache Mesos'.
+refuse_missing_state() { # the directory's folder `meta`
+    local folder=${1%/meta}
+    [[ -n $folder && ! -e $1/agent.db && ! -e $1/slaves ]] || return 0
+    if grep -qszF -e "MESOS_DIRECTORY=${folder%/}/slaves/" -e "MESOS_DIRECTORY=$(realpath -m "$folder")/slaves/" /proc/[0-9]*/environ; then
+        fail "tasks still run in $folder, but the agent's state is missing there. Mount its disk, and run this again."
+    fi
+}
+
 # Has the running agent end its tasks and tell the master, and stops its service.
 close_agent() {
     local pid
@@ -71,6 +86,9 @@ run_last_agent() { # seconds, value of --recover
     flags[recover]=$2 flags[serve_only_executors]=true
     make_arguments
     timeout -k 20 "$1" env -u MESOS_RECOVER "$program" "${arguments[@]}"
+    local status=$?
+    [ $status != 75 ] || fail "somebody has stopped the agent, so tasks may still run. Run this again to end them."
+    return $status
 }
 
 # Starts an agent that ends the tasks which are left, and exits.

@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sysexits.h>
 #include <unistd.h>
 
 #include "agentd/daemon.h"
@@ -19,6 +20,9 @@
 #include "container/isolation.h"
 #include "daemon_main.h"
 #include "flag_check.h"
+
+// It was started to end its tasks, and was stopped before that. mesos-init-wrapper must know.
+static bool is_interrupted;
 
 static void on_signal(void *ctx, int signal)
 {
@@ -48,6 +52,7 @@ static int run(struct env *env, struct daemon_flags *flags, struct error *err)
         if (strcmp(all->recover, "end_tasks") == 0)
             agent_daemon_close(daemon, "The agent is being switched off (--recover=end_tasks)");
         r = service_run(env, agent_daemon_describe, daemon);
+        is_interrupted = r == 0 && agent_is_last(daemon) && !daemon->agent->has_ended;
     }
     agent_daemon_free(daemon);
     return r;
@@ -91,5 +96,6 @@ int main(int argc, char *argv[])
     }
     struct daemon_program program = {"mesos-agent", agent_program_name(), .run = run};
     program.table_count = agent_flags_tables(&program.tables);
-    return daemon_main(&program, r, &err, &flags.daemon, argc, argv);
+    int status = daemon_main(&program, r, &err, &flags.daemon, argc, argv);
+    return is_interrupted ? EX_TEMPFAIL : status;
 }

@@ -4,10 +4,12 @@
 tests/machines/test_systemd.py has a real shutdown.
 """
 
+import json
 import os
 import signal
 import subprocess
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -82,6 +84,20 @@ def test_nobody_can_keep_the_agent_from_ending(cluster, master):
     assert [scheduler.wait_end(name)["state"] for name in ("plain", "waiting")] == ["TASK_KILLED"] * 2
 
 
+def install(cluster, agent):
+    files = {f"etc/mesos-slave/{name}": value for name, value in agent.flags.items()} | {"run/mesos-slave.pid": agent.pid}
+    files["run/mesos-slave.last-start"] = "declare -A flags=([work_dir]=/gone) switches=(); meta=/gone/meta"  # outdated
+    for name, value in files.items():
+        os.makedirs(os.path.dirname(cluster.path("root", name)), exist_ok=True)
+        with open(cluster.path("root", name), "w", encoding="utf-8") as file:
+            print(value, file=file)
+
+
+def end_tasks(cluster):
+    return cluster.popen([os.path.join(ROOT, "packaging/mesos-init-wrapper"), "--root=" + cluster.path("root"),
+                          f"--program={BIN}/mesos-agent", "end-tasks"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+
+
 @pytest.mark.parametrize("is_stopped", [False, True])
 def test_end_tasks_of_the_wrapper(cluster, master, is_stopped):
     agent = cluster.start_agent(executor_shutdown_grace_period="1secs")
@@ -93,16 +109,10 @@ def test_end_tasks_of_the_wrapper(cluster, master, is_stopped):
     start_trapping(cluster, scheduler, "pod", save, start_in_pod, kill_policy=grace(600))
     wish = Path(agent.flags["work_dir"], "meta/new_agent")
     wish.touch()
-    files = {f"etc/mesos-slave/{name}": value for name, value in agent.flags.items()} | {"run/mesos-slave.pid": agent.pid}
-    files["run/mesos-slave.last-start"] = "declare -A flags=([work_dir]=/gone) switches=(); meta=/gone/meta"  # outdated
-    for name, value in files.items():
-        os.makedirs(os.path.dirname(cluster.path("root", name)), exist_ok=True)
-        with open(cluster.path("root", name), "w", encoding="utf-8") as file:
-            print(value, file=file)
+    install(cluster, agent)
     if is_stopped:
         agent.stop()
-    ending = cluster.popen([os.path.join(ROOT, "packaging/mesos-init-wrapper"), "--root=" + cluster.path("root"),
-                            f"--program={BIN}/mesos-agent", "end-tasks"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    ending = end_tasks(cluster)
     wait_for_text(asked, "yes")
     if is_stopped:  # the locks of that agent may be outdated
         answers = [get(agent.address, path) for path in ("/state", "/flags", "/slave(1)/files/debug", "/files/browse?path=/")]
@@ -117,3 +127,83 @@ def test_end_tasks_of_the_wrapper(cluster, master, is_stopped):
     assert [scheduler.wait_end(name)["state"] for name in ("task", "pod")] == ["TASK_KILLED"] * 2
     wish.unlink()  # it was left for the next start
     assert cluster.wait_registered(agent.start())["id"] == agent_id
+
+
+@pytest.fixture
+def left(cluster, master):
+    """A stopped, open agent. Its pod saves from SIGTERM until there is a file `go`."""
+    agent = cluster.start_agent(executor_shutdown_grace_period="1secs")
+    asked, go, saved = (cluster.path(name) for name in ("asked", "go", "saved"))
+    save = f"echo yes >{asked}; until [ -e {go} ]; do sleep 0.1; done; touch {saved}; exit"
+    pid = start_trapping(cluster, cluster.scheduler(checkpoint=True), "pod", save, start_in_pod, kill_policy=grace(600))
+    framework = agent.state()["frameworks"][0]
+    install(cluster, agent)
+    agent.stop()
+    return SimpleNamespace(agent=agent, pid=pid, framework=framework, asked=asked)
+
+
+def let_save(cluster, *endings):
+    Path(cluster.path("go")).touch()
+    for ending in endings:
+        output = ending.communicate(timeout=60)[0]
+        assert ending.returncode == 0, output
+    assert os.path.exists(cluster.path("saved"))
+
+
+def test_end_tasks_fails_without_the_work_directory(cluster, left):
+    folder = left.agent.flags["work_dir"]
+    os.rename(folder, folder + ".away")
+    ending = end_tasks(cluster)
+    output = ending.communicate(timeout=60)[0]
+    os.rename(folder + ".away", folder)
+    assert ending.returncode == 1 and "Mount" in output and is_running(left.pid)
+    let_save(cluster, end_tasks(cluster))
+
+
+def test_the_last_agent_checks_its_disk_despite_new_agent(cluster, left):
+    other = Path(cluster.path("other"))
+    (other / "meta").mkdir(parents=True)
+    (other / "meta/new_agent").touch()
+    flags = left.agent.flags | {"work_dir": other, "recover": "end_tasks"}
+    done = subprocess.run([f"{BIN}/mesos-agent", *(f"--{name}={value}" for name, value in flags.items())],
+                          capture_output=True, text=True, timeout=60, check=False)
+    assert done.returncode == 1 and "is not the right one" in done.stderr
+    let_save(cluster, end_tasks(cluster))
+
+
+@pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])
+def test_end_tasks_fails_if_its_agent_is_stopped(cluster, left, number):
+    ending = end_tasks(cluster)
+    wait_for_text(left.asked, "yes")
+    pid = ending.pid
+    while Path(f"/proc/{pid}/comm").read_text(encoding="ascii") != "mesos-agent\n":
+        pid = int(Path(f"/proc/{pid}/task/{pid}/children").read_text(encoding="ascii"))
+    os.kill(pid, number)
+    output = ending.communicate(timeout=60)[0]
+    assert ending.returncode == 1 and "may still run" in output and is_running(left.pid)
+    let_save(cluster, end_tasks(cluster))
+
+
+def test_a_second_end_tasks_waits_for_the_first(cluster, left):
+    first = end_tasks(cluster)
+    wait_for_text(left.asked, "yes")
+    second = end_tasks(cluster)
+    assert "waiting for" in second.stdout.readline()
+    let_save(cluster, first, second)
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="needs a second user")
+def test_another_user_cannot_disturb_a_task_that_saves(cluster, left):
+    def post(path, call):
+        return subprocess.run(["curl", "-sm9", "-o/dev/null", "-w%{http_code}", "--json", json.dumps(call), left.agent.address + path],
+                              user="nobody", capture_output=True, text=True, check=False).stdout
+
+    ending = end_tasks(cluster)
+    wait_for_text(left.asked, "yes")
+    executor = left.framework["executors"][0]
+    nested = executor["tasks"][0]["statuses"][-1]["container_status"]["container_id"]
+    for name, container in (("kill_container", nested["parent"]), ("kill_nested_container", nested), ("wait_container", nested)):
+        assert post("/api/v1", {"type": name.upper(), name: {"container_id": container}}) == "403"
+    ids = {"framework_id": {"value": left.framework["id"]}, "executor_id": {"value": executor["id"]}}
+    assert post("/api/v1/executor", {"type": "SUBSCRIBE", "subscribe": {}, **ids}) == "403"
+    let_save(cluster, ending)
