@@ -24,7 +24,7 @@ bool text_is_equal(const char *a, const char *b)
 
 bool text_is_equal_nocase(const char *a, const char *b)
 {
-    return a == b || (a != NULL && b != NULL && strcasecmp(a, b) == 0);
+    return a != NULL && b != NULL ? strcasecmp(a, b) == 0 : a == b;
 }
 
 bool text_starts_with(const char *s, const char *prefix)
