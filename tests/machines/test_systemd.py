@@ -202,11 +202,15 @@ def test_a_removal_that_cannot_end_the_tasks_is_refused(lab):
     scheduler = subscribe(m1, checkpoint=True)
     pid = start_task(m1, scheduler, "task", "touch /var/tmp/saved; exit")
     assert m1.run("mesos-init-wrapper has-state", "ann") == (1, "mesos-init-wrapper: only root can look into /var/lib/mesos/meta.\n")
-    m1.check("systemctl stop mesos-slave; rm /run/mesos-slave.last-start; echo 1 >/etc/mesos-slave/no_such_flag")
+    m1.check("systemctl start mesos-marathon; systemctl stop mesos-slave; mount -t tmpfs empty /var/lib/mesos")
+    has_state = m1.run("mesos-init-wrapper has-state")[0]
+    m1.check("umount /var/lib/mesos; rm /run/mesos-slave.last-start; echo 1 >/etc/mesos-slave/no_such_flag")
     status, output = m1.run("apt-get -q remove -y meseta")
     assert status != 0 and "no_such_flag" in output and "tasks still run" in output
+    service = m1.run("systemctl is-active mesos-marathon")[1]
     m1.check(f"kill -0 {pid}; rm /etc/mesos-slave/no_such_flag; apt-get -q remove -y meseta; test -e /var/tmp/saved")
-    assert "last-start" not in m1.check("ls /run")
+    left = m1.check("find /run -maxdepth 1 -name 'mesos-*.last-start*' -o -name 'mesos-*.settings'")
+    assert (has_state, service, left) == (1, "active\n", "")
     scheduler.close()
 
 
