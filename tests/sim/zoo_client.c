@@ -377,6 +377,12 @@ void zk_touch(struct zk *zk)
     (void)zk; // requests leave at once
 }
 
+void zk_doubt(struct zk *zk, const char *path)
+{
+    (void)zk; // this ensemble has one copy of its data
+    (void)path;
+}
+
 bool zk_is_connected(const struct zk *zk)
 {
     return zk->is_connected;

@@ -7,7 +7,7 @@ if not zookeeper_lib_dep.found()
   assert(cc.has_function('zookeeper_interest', prefix: '#include <zookeeper/zookeeper.h>', dependencies: zookeeper_lib_dep),
     'ZooKeeper\'s single-threaded C library is missing (Debian: libzookeeper-st-dev).')
 endif
-zk_lib = static_library('meseta-zk', files('zookeeper/zk.c', 'zookeeper/zk_servers.c', 'zookeeper/zk_url.c'), include_directories: inc,
+zk_lib = static_library('meseta-zk', files('zookeeper/zk.c', 'zookeeper/zk_audit.c', 'zookeeper/zk_servers.c', 'zookeeper/zk_url.c'), include_directories: inc,
   dependencies: [env_dep, zookeeper_lib_dep])
 zk_dep = declare_dependency(link_with: zk_lib, include_directories: inc, dependencies: [env_dep, zookeeper_lib_dep])
 

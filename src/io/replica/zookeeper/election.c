@@ -590,6 +590,8 @@ static void note_list(struct election *e, const struct String_vector *names)
     mem_free(e->asked_name);
     e->asked_name = mem_strdup(lowest);
     AUTO_FREE char *path = mem_printf("%s/%s", e->url.path, lowest);
+    if (!text_is_equal(lowest, e->own_name))
+        zk_doubt(e->zk, path);
     asked(e, zoo_aget(zk_handle(e->zk), path, 0, leader_was_read, e));
     if (!e->is_pending)
         e->list_wanted = true;
@@ -708,6 +710,7 @@ static void on_zk_event(void *ctx, enum zk_event event)
     } else if (event == ZK_DISCONNECTED) {
         e->parted_at = env_now(e->env).mono;
     } else if (event == ZK_CONNECTED) {
+        e->list_wanted = true; // no watch tells of a change that the former server had missed
         env_timer_cancel(e->env, &e->retry);
         if (e->is_self)
             extend_lease(e, e->parted_at); // the session outlived that moment

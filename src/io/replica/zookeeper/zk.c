@@ -21,10 +21,12 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/socket.h>
 
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "replica/zookeeper/zk_audit.h"
 #include "replica/zookeeper/zk_servers.h"
 
 #define ZK_MAGIC 0x7a6b7a6bu
@@ -58,6 +60,7 @@ struct zk {
     int64_t complaint_ns;
     size_t failures; // library calls that logged an error since the last connection
     struct env_hook hook;
+    struct zk_audit audit;
 };
 
 static char last_trouble[256];
@@ -346,6 +349,16 @@ static void open_session(struct zk *zk)
     zk_touch(zk);
 }
 
+// The library finds the connection broken, and takes the session to the next server.
+static void leave_server(struct zk *zk, const char *path)
+{
+    log_error("The ZooKeeper server at %s has missed a change of %s, or the ensemble's leader has. "
+              "The %s tries another server. See 'A ZooKeeper server that has missed a change' in "
+              "the manual's backup.md",
+              zoo_get_current_server(zk->handle), path, zk->user);
+    shutdown(zk->poll_fd, SHUT_RDWR);
+}
+
 // ---- for users ----
 
 struct zk *zk_new(struct env *env, const char *user, const struct zk_url *url,
@@ -362,6 +375,7 @@ struct zk *zk_new(struct env *env, const char *user, const struct zk_url *url,
     zk->on_event = on_event;
     zk->ctx = ctx;
     zk->poll_fd = -1;
+    zk->audit = (struct zk_audit){.env = env, .zk = zk, .on_missed = leave_server};
     zk->timer.run = on_timer_due;
     zk->patience.run = on_patience_over;
     zk->complaint.run = complain;
@@ -379,6 +393,7 @@ struct zk *zk_free(struct zk *zk)
         return NULL;
     CHECK(zk->magic == ZK_MAGIC && !zk->is_inside);
     close_session(zk);
+    zk_audit_end(&zk->audit);
     env_hook_cancel(&zk->hook);
     env_timer_cancel(zk->env, &zk->complaint);
     zk_servers_free(zk->servers);
@@ -396,6 +411,11 @@ zhandle_t *zk_handle(struct zk *zk)
 void zk_touch(struct zk *zk)
 {
     env_at_turn_end(zk->env, &zk->hook);
+}
+
+void zk_doubt(struct zk *zk, const char *path)
+{
+    zk_audit_plan(&zk->audit, path);
 }
 
 bool zk_is_connected(const struct zk *zk)

@@ -53,6 +53,9 @@ struct zk *zk_free(struct zk *zk);
 // the end of the turn. Pending completions also get ZCLOSING before ZK_EXPIRED.
 zhandle_t *zk_handle(struct zk *zk);
 void zk_touch(struct zk *zk);
+// Compares our server's version of the znode with the ensemble's, within a few seconds. If they
+// differ, the session moves to another server. A lost connection may cancel that, so call it again.
+void zk_doubt(struct zk *zk, const char *path);
 bool zk_is_connected(const struct zk *zk);
 int64_t zk_session_id(const struct zk *zk); // 0 while there is none
 // The ACL for our znodes. With credentials, we may do everything and others may read. Without,

@@ -291,6 +291,8 @@ static void epoch_is_taken(int rc, const void *data)
     struct place *p = take_answer(data);
     if (p->state != TAKING || is_lost(rc))
         return;
+    if (rc == ZBADVERSION)
+        zk_doubt(p->zk, p->epoch_path);
     if (rc == ZOK)
         become_owner(p, p->taken.version);
     else if (rc == ZBADVERSION)

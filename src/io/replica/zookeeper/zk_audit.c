@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A server answers reads from its own data, also after a sync. The ensemble's leader judges a
+// check, and our server applies all earlier changes before it passes the answer on. So:
+//
+//   read the version -> check it -> (refused) read it again -> (the same) a change was missed
+
+#include "replica/zookeeper/zk_audit.h"
+
+#include "base/mem.h"
+
+#define DELAY_NS (3 * NS_PER_S) // a check costs as much as a write, and a new master goes first
+
+static struct zk_audit *audit_cast(const void *data)
+{
+    return (struct zk_audit *)(uintptr_t)data;
+}
+
+static void finish(struct zk_audit *a)
+{
+    mem_free(TAKE_PTR(a->path));
+}
+
+static void asked(struct zk_audit *a, int rc)
+{
+    if (rc != ZOK)
+        finish(a);
+    zk_touch(a->zk);
+}
+
+static void was_read_again(int rc, const struct Stat *stat, const void *data)
+{
+    struct zk_audit *a = audit_cast(data);
+    if (rc == ZOK && stat->mzxid == a->seen.mzxid)
+        a->on_missed(a->zk, a->path);
+    finish(a);
+}
+
+static void was_checked(int rc, const void *data)
+{
+    struct zk_audit *a = audit_cast(data);
+    if (rc == ZNONODE || rc == ZBADVERSION)
+        asked(a, zoo_aexists(zk_handle(a->zk), a->path, 0, was_read_again, a));
+    else
+        finish(a);
+}
+
+static void was_read(int rc, const struct Stat *stat, const void *data)
+{
+    struct zk_audit *a = audit_cast(data);
+    if (rc != ZOK) {
+        finish(a);
+        return;
+    }
+    a->seen = *stat;
+    zoo_op_t check;
+    zoo_check_op_init(&check, a->path, stat->version);
+    asked(a, zoo_amulti(zk_handle(a->zk), 1, &check, &a->result, was_checked, a));
+}
+
+static void on_due(struct timer *timer, struct instant now)
+{
+    (void)now;
+    struct zk_audit *a = CONTAINER_OF(timer, struct zk_audit, timer);
+    if (a->path != NULL || !zk_is_connected(a->zk)) {
+        env_timer_set(a->env, timer, DELAY_NS);
+        return;
+    }
+    a->path = TAKE_PTR(a->wanted);
+    asked(a, zoo_aexists(zk_handle(a->zk), a->path, 0, was_read, a));
+}
+
+void zk_audit_plan(struct zk_audit *a, const char *path)
+{
+    mem_free(a->wanted);
+    a->wanted = mem_strdup(path);
+    a->timer.run = on_due;
+    if (!timer_is_set(&a->timer))
+        env_timer_set(a->env, &a->timer, DELAY_NS);
+}
+
+void zk_audit_end(struct zk_audit *a)
+{
+    env_timer_cancel(a->env, &a->timer);
+    mem_free(a->wanted);
+    finish(a);
+}

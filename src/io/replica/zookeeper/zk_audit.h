@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Finds out whether our ZooKeeper server has missed a change of a znode. Only zk.c uses it.
+
+#pragma once
+
+#include "replica/zookeeper/zk.h"
+
+struct zk_audit {
+    struct env *env;
+    struct zk *zk;
+    void (*on_missed)(struct zk *zk, const char *path); // called from a completion
+
+    char *wanted;     // the next znode to look at, or NULL
+    char *path;       // the one under way, or NULL
+    struct Stat seen; // of that, on our server
+    zoo_op_result_t result;
+    struct timer timer;
+};
+
+void zk_audit_plan(struct zk_audit *audit, const char *path);
+void zk_audit_end(struct zk_audit *audit); // after the session is closed

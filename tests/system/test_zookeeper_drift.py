@@ -1,0 +1,65 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A ZooKeeper server that has missed a change, and serves on. Releases before 3.9.4 can come to that after a restart."""
+
+import struct
+import zlib
+from pathlib import Path
+
+import pytest
+
+import zookeeper
+from harness import wait_for, wait_for_text
+
+pytestmark = pytest.mark.skipif(not zookeeper.is_installed(), reason="needs zookeeper and java")
+
+FIRST, EPOCH = "/mesos/json.info_0000000000", "/mesos/log_replicas/meseta/epoch"
+
+
+@pytest.fixture
+def ensemble():
+    servers = zookeeper.ZooKeeper(3)
+    yield servers
+    servers.close()
+
+
+def forget_last_change(node, znode):
+    """Misspells the znode in the node's log. Behind 16 bytes, that has records of a checksum, a size, the change and one more byte."""
+    log = max(Path(node.directory, "data/version-2").glob("log.*"), key=lambda path: int(path.suffix[1:], 16))
+    data = bytearray(log.read_bytes())
+    letter = data.rindex(znode.encode()) + len(znode) - 1
+    data[letter] = ord("x")
+    at = 16
+    while (end := at + 12 + struct.unpack_from(">i", data, at + 8)[0]) <= letter:
+        at = end + 1
+    struct.pack_into(">q", data, at, zlib.adler32(data[at + 12:end]))
+    log.write_bytes(data)
+
+
+@pytest.mark.parametrize("znode", [FIRST, EPOCH], ids=["a-former-leader", "a-former-epoch"])
+def test_daemons_leave_a_server_that_has_missed_a_change(cluster, ensemble, znode):
+    wrong, right, last = ensemble.nodes  # among equals, the last one leads
+    right.kill()
+    wait_for(lambda: wrong.serves() and last.serves(), 60, "a quorum")
+    url = f"zk://127.0.0.1:{wrong.port},127.0.0.1:{right.port}/mesos"
+    flags = {"zk": url, "quorum": 1, "registry": "replicated_log"}
+    former = cluster.start_master(**flags)
+    wait_for(lambda: former.metrics()["master/elected"] == 1 and "is ours" in former.read_log(), 60, "a leader")
+    with ensemble.client() as client:
+        info = client.get(FIRST)[0]
+        former.stop()
+        wait_for(lambda: client.children("/mesos") == ["log_replicas"], 30, "the leader's znode to go")
+        client.create(FIRST, info)
+        client.delete(FIRST)
+        client.set(EPOCH, client.get(EPOCH)[0])
+    wrong.kill()
+    forget_last_change(wrong, znode)
+    wait_for(wrong.start().serves, 60, "the server to come back")
+    assert last.mode() == "leader"
+
+    master = cluster.start_master(**flags)
+    agent = cluster.start_agent(master_flag=url, wait=False)
+    for daemon, session in ((master, "election"), (master, "registry"), (agent, "election")):
+        wait_for_text(daemon.log_path, f"The {session} is connected")
+    wait_for(right.start().serves, 60, "the other server")
+    cluster.wait_registered(agent, master, 30)
+    wait_for_text(master.log_path, f"{wrong.port} has missed a change of {znode}")
