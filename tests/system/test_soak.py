@@ -94,7 +94,7 @@ class World:
     def begin(self):
         self.names = NameServer()
         self.names.names.update({"zk%d.test" % i: [p.ip] for i, p in enumerate(self.zk_places)})
-        self.zk = zookeeper.ZooKeeper(machines=self.zk_places)
+        self.zk = zookeeper.ZooKeeper(machines=self.zk_places, jars=zookeeper.NEWER_JARS)
         self.masters = [self.start_master(place) for place in self.master_places]
         self.watch = Watch(self.masters)
         self.watch.start()
@@ -557,6 +557,8 @@ def soak(network, cluster, seconds, agents, storm_seconds, programs=harness.BIN)
         os.makedirs(logs, exist_ok=True)
         for daemon in cluster.masters + cluster.agents:
             shutil.copy(daemon.log_path, logs)
+        for node in world.zk.nodes if world.zk else ():
+            shutil.copy(os.path.join(node.directory, "log"), os.path.join(logs, "zookeeper-%d.log" % node.number))
         print("%s\nWhole logs are in %s" % (traceback.format_exc(), logs), flush=True)
         raise
     finally:

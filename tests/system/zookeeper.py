@@ -19,6 +19,8 @@ import harness
 from harness import find_port, wait_for
 
 JARS = ["/usr/share/java/" + name for name in ("zookeeper.jar", "slf4j-log4j12.jar", "log4j-1.2.jar")]
+# Debian's releases can lose changes when their servers are killed or cut off again and again (docs/backup.md).
+NEWER_JARS = [os.path.join(harness.ROOT, "tests/system/jvm/jars", name + "-3.9.6.jar") for name in ("zookeeper", "zookeeper-jute")]
 LOG = """log4j.rootLogger=WARN, console
 log4j.appender.console=org.apache.log4j.ConsoleAppender
 log4j.appender.console.layout=org.apache.log4j.PatternLayout
@@ -33,7 +35,8 @@ def is_installed():
 class Node:
     """One server; its directory holds zoo.cfg, data and log."""
 
-    def __init__(self, directory, number, host, port, prefix=()):
+    def __init__(self, directory, number, host, port, prefix=(), jars=()):
+        self.jars = [*jars, *JARS]
         self.directory = directory
         self.number = number
         self.host = host
@@ -44,7 +47,7 @@ class Node:
     def start(self):
         command = [*self.prefix, "java", "-Xmx256m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData",
                    "-Dzookeeper.preAllocSize=64",  # kB of its log at a time, rather than 64 MB
-                   "-cp", ":".join([self.directory] + JARS), "org.apache.zookeeper.server.quorum.QuorumPeerMain",
+                   "-cp", ":".join([self.directory] + self.jars), "org.apache.zookeeper.server.quorum.QuorumPeerMain",
                    os.path.join(self.directory, "zoo.cfg")]
         with open(os.path.join(self.directory, "log"), "ab") as log:
             self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
@@ -82,7 +85,8 @@ class ZooKeeper:
     """An ensemble. close() ends it and removes its files. `machines`: where each node is to run (netns.Machine);
     or for one node what its command begins with, and where its data is to be."""
 
-    def __init__(self, count=1, machines=None, prefix=(), data=None, settings=()):
+    def __init__(self, count=1, machines=None, prefix=(), data=None, settings=(), jars=()):
+        assert all(map(os.path.exists, jars)), "ZooKeeper's jars are missing; ./dev test-all fetches them"
         self.directory = tempfile.mkdtemp(prefix="meseta-zk-")
         self.nodes = []
         if machines:
@@ -104,7 +108,7 @@ class ZooKeeper:
                 with open(os.path.join(directory, name), "w", encoding="ascii") as file:
                     file.write(text)
             prefix = machines[number - 1].prefix if machines else prefix
-            self.nodes.append(Node(directory, number, host, port, prefix).start())
+            self.nodes.append(Node(directory, number, host, port, prefix, jars).start())
         try:
             for node in self.nodes:
                 wait_for(node.serves, 120, "ZooKeeper to serve")
