@@ -12,7 +12,7 @@ Release: %{meseta_release}
 Summary: Cluster manager, compatible with Apache Mesos
 License: Apache-2.0, with libraries under the LGPL and other licences
 AutoReqProv: no
-Requires: /bin/bash
+Requires: /bin/bash /usr/bin/flock
 Provides: mesos = 1.11.0
 Conflicts: mesos
 
@@ -41,11 +41,12 @@ ldconfig || :
 ! systemctl --quiet is-active mesos-slave.service 2>/dev/null || systemctl --no-block start mesos-shutdown.service || :
 
 %preun
-if [ "$1" = 0 ] && ! /usr/bin/mesos-init-wrapper end-tasks && grep -lsz '^MESOS_EXECUTOR_ID=' /proc/[0-9]*/environ | grep -o '^/proc/[0-9]*' >&2; then
+if [ "$1" = 0 ] && ! /usr/bin/mesos-init-wrapper end-tasks && pids=$(grep -lsz '^MESOS_EXECUTOR_ID=' /proc/[0-9]*/environ | grep -oE '[0-9]+'); then
     echo "The package stays, since tasks still run. Mend what is named above, or end their executors. Then remove it again." >&2
+    echo "Their processes: $(echo "$pids" | paste -sd' ')" >&2
     exit 1
 fi
-[ "$1" != 0 ] || rm -rf /run/mesos-slave.last-start*
+[ "$1" != 0 ] || rm -rf /run/mesos-slave.last-start* /run/mesos-*.settings
 if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then
     systemctl disable --now %{services} || :
 fi

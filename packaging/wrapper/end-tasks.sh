@@ -18,16 +18,25 @@ await_end() { # pid, seconds
 # The lock lasts until this process and its agent have ended.
 await_other_ending() {
     (umask 077 && touch "$last_start.lock") 2>/dev/null && exec 9<"$last_start.lock" || return 0
-    flock --nonblock 9 || { say "waiting for the end-tasks that runs already" && flock 9; }
+    flock --nonblock 9 || say "waiting for the end-tasks that runs already"
+    flock --wait 1000 9 || fail "the other end-tasks does not end, so tasks may still run."
 }
 
 # Fails if tasks run in a work directory that has the state of neither Meseta's agent nor Apache Mesos'.
 refuse_missing_state() { # the directory's folder `meta`
-    local folder=${1%/meta}
+    local folder=${1%/meta} pids
+    [ -e "$last_start" ] || return 0 # or they may be those of an agent in a container
     [[ -n $folder && ! -e $1/agent.db && ! -e $1/slaves ]] || return 0
-    if grep -qszF -e "MESOS_DIRECTORY=${folder%/}/slaves/" -e "MESOS_DIRECTORY=$(realpath -m "$folder")/slaves/" /proc/[0-9]*/environ; then
-        fail "tasks still run in $folder, but the agent's state is missing there. Mount its disk, and run this again."
-    fi
+    pids=$(grep -lszF -e "MESOS_DIRECTORY=${folder%/}/slaves/" -e "MESOS_DIRECTORY=$(realpath -m "$folder")/slaves/" /proc/[0-9]*/environ |
+        cut -d/ -f3 | paste -sd' ')
+    [ -z "$pids" ] || fail "tasks still run in $folder, but the agent's state is missing there. Mount its disk, or end these processes: $pids"
+}
+
+# The settings may name another work directory than the last start did.
+refuse_lost_tasks() {
+    refuse_missing_state "$meta"
+    # shellcheck disable=SC1090
+    [ ! -r "$last_start" ] || (. "$last_start" && refuse_missing_state "$meta") || exit 1
 }
 
 # Has the running agent end its tasks and tell the master, and stops its service.

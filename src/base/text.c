@@ -24,6 +24,7 @@ bool text_is_equal(const char *a, const char *b)
 
 bool text_is_equal_nocase(const char *a, const char *b)
 {
+    // With `a == b` first, gcc infers that `a` may be a literal, and warns where it is freed.
     return a != NULL && b != NULL ? strcasecmp(a, b) == 0 : a == b;
 }
 

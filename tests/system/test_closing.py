@@ -204,6 +204,8 @@ def test_another_user_cannot_disturb_a_task_that_saves(cluster, left):
     nested = executor["tasks"][0]["statuses"][-1]["container_status"]["container_id"]
     for name, container in (("kill_container", nested["parent"]), ("kill_nested_container", nested), ("wait_container", nested)):
         assert post("/api/v1", {"type": name.upper(), name: {"container_id": container}}) == "403"
+    for container, status in ((nested, 202), (nested | {"value": "new"}, 403)):  # an executor may repeat a launch
+        assert pods.call(left.agent, "LAUNCH_NESTED_CONTAINER", container_id=container, command={"value": "true"}).status == status
     ids = {"framework_id": {"value": left.framework["id"]}, "executor_id": {"value": executor["id"]}}
     assert post("/api/v1/executor", {"type": "SUBSCRIBE", "subscribe": {}, **ids}) == "403"
     let_save(cluster, ending)

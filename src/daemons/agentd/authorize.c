@@ -55,16 +55,9 @@ bool agent_v1_pass(struct api_v1_request *q, const Mesos__V1__ContainerID *id, e
     bool passes;
     if (is_executor(q, id, nested, &passes))
         return passes;
-    const struct agent_daemon *d = q->ctx;
-    const struct agent_executor *e = executor_of(d, id);
-    if (d->flags->serve_only_executors && (e == NULL || agent_is_stranger(d, q->http, e))) {
-        api_audit(q->http, id->value, "it does not come from the container's executor");
-        http_respond_text(
-            q->http, 403,
-            "Only the container's executor may make this call (--serve_only_executors)");
+    if (!agent_admits_caller(q->ctx, q->http, executor_of(q->ctx, id)))
         return false;
-    }
-    const char *user = agent_v1_user(d, id);
+    const char *user = agent_v1_user(q->ctx, id);
     // Some actions are the same for nested and standalone containers. These need a user, which may
     // be NULL.
     return id->parent != NULL || user != NULL || nested == standalone

@@ -178,6 +178,10 @@ bool agent_is_last(const struct agent_daemon *daemon);
 // False: the request was refused.
 bool agent_admits_route(void *ctx, struct http_request *r);
 bool agent_admits_call(struct http_request *r, const char *name);
+// `executor`: that of the container which the call is about, or NULL.
+bool agent_admits_caller(const struct agent_daemon *daemon, struct http_request *r,
+                         const struct agent_executor *executor);
+bool agent_admits_launch(const struct agent_daemon *daemon, struct http_request *r);
 
 // ---- address.c ----
 void agent_address_start(struct agent_daemon *daemon); // after the recovery, before the loop runs
@@ -269,7 +273,7 @@ bool agent_tokens_is_of(const struct agent_daemon *daemon, const char *token,
                         const struct agent_executor *executor);
 
 // ---- executors/caller.c ----
-// Whether the request has no token of that executor, and is known to come from somebody else.
+// Whether the request has no token of that executor, and seems to come from somebody else.
 bool agent_is_stranger(const struct agent_daemon *daemon, struct http_request *r,
                        const struct agent_executor *executor);
 

@@ -113,11 +113,12 @@ int agent_identity_find(struct agent_daemon *d, struct error *err)
     bool is_new = !agent_is_last(d) && has_file(d, "meta/new_agent");
     const char *doubt = is_new ? NULL : find_doubt(d, &own, &last);
     if (doubt != NULL) {
-        log_error("Mount the disk of --work_dir, or correct the flags: each agent on a machine "
-                  "needs a --work_dir and a --runtime_dir of its own. To start as a new agent, "
-                  "which ends the tasks of the former one: mkdir -p %s/meta; touch "
-                  "%s/meta/new_agent",
-                  d->work_dir, d->work_dir);
+        if (!agent_is_last(d))
+            log_error("Mount the disk of --work_dir, or correct the flags: each agent on a machine "
+                      "needs a --work_dir and a --runtime_dir of its own. To start as a new agent, "
+                      "which ends the tasks of the former one: mkdir -p %s/meta; touch "
+                      "%s/meta/new_agent",
+                      d->work_dir, d->work_dir);
         return error_set(err, -ENODEV,
                          "The work directory '%s' is not the right one: %s. No task was ended",
                          d->work_dir, doubt);

@@ -29,8 +29,22 @@ bool agent_admits_route(void *ctx, struct http_request *r)
 
 bool agent_admits_call(struct http_request *r, const char *name)
 {
-    // A pod's executor would repeat a launch after 503, and never end.
     if (text_is_equal(name, "LAUNCH_CONTAINER") || text_is_equal(name, "LAUNCH_NESTED_CONTAINER"))
-        return refuse(r, 403);
+        return true; // it may be a repeat; see agent_admits_launch
     return text_starts_with(name, "WAIT_") || text_starts_with(name, "KILL_") || refuse(r, 503);
+}
+
+bool agent_admits_caller(const struct agent_daemon *d, struct http_request *r,
+                         const struct agent_executor *e)
+{
+    if (!d->flags->serve_only_executors || (e != NULL && !agent_is_stranger(d, r, e)))
+        return true;
+    api_audit(r, e != NULL ? e->id : "", "it does not come from the container's executor");
+    return refuse(r, 403);
+}
+
+// Not 503: a pod's executor would repeat the launch, and never end.
+bool agent_admits_launch(const struct agent_daemon *d, struct http_request *r)
+{
+    return !d->flags->serve_only_executors || refuse(r, 403);
 }

@@ -187,10 +187,13 @@ static const char *find_token(const struct agent_daemon *d, struct http_request 
 bool agent_is_stranger(const struct agent_daemon *d, struct http_request *r,
                        const struct agent_executor *e)
 {
+    if (find_token(d, r, e) != NULL)
+        return false;
     char name[TRANSPORT_NAME_SIZE];
     http_peer(r, name);
     struct endpoint peer = endpoint_parse(name);
-    return find_token(d, r, e) == NULL && find_origin(d, r, e, &peer) == ORIGIN_STRANGER;
+    enum origin origin = find_origin(d, r, e, &peer);
+    return origin == ORIGIN_STRANGER || (origin == ORIGIN_UNKNOWN && e->caller.uses_token);
 }
 
 // False: the request was refused, and has been answered.

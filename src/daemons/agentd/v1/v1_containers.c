@@ -397,6 +397,8 @@ static void launch(struct api_v1_request *q)
         http_respond_status(q->http, 202);
         return;
     }
+    if (!agent_admits_launch(d, q->http))
+        return;
     struct container_spec *spec = container_spec_new(container_id);
     spec->is_session = is_session;
     r = describe(q, spec, &err);
