@@ -25,7 +25,8 @@ await_other_ending() {
 # Fails if tasks run in a work directory that has the state of neither Meseta's agent nor Apache Mesos'.
 refuse_missing_state() { # the directory's folder `meta`
     local folder=${1%/meta} pids
-    [ -e "$last_start" ] || return 0 # or they may be those of an agent in a container
+    # If no agent has run here, they are those of one in a container.
+    [[ -e $last_start || -e ${flags[runtime_dir]:-${MESOS_RUNTIME_DIR:-$root/var/run/mesos}}/containers ]] || return 0
     [[ -n $folder && ! -e $1/agent.db && ! -e $1/slaves ]] || return 0
     pids=$(grep -lszF -e "MESOS_DIRECTORY=${folder%/}/slaves/" -e "MESOS_DIRECTORY=$(realpath -m "$folder")/slaves/" /proc/[0-9]*/environ |
         cut -d/ -f3 | paste -sd' ')

@@ -152,6 +152,7 @@ def let_save(cluster, *endings):
 
 def test_end_tasks_fails_without_the_work_directory(cluster, left):
     folder = left.agent.flags["work_dir"]
+    os.unlink(cluster.path("root/run/mesos-slave.last-start"))
     os.rename(folder, folder + ".away")
     ending = end_tasks(cluster)
     output = ending.communicate(timeout=60)[0]
@@ -202,7 +203,8 @@ def test_another_user_cannot_disturb_a_task_that_saves(cluster, left):
     wait_for_text(left.asked, "yes")
     executor = left.framework["executors"][0]
     nested = executor["tasks"][0]["statuses"][-1]["container_status"]["container_id"]
-    for name, container in (("kill_container", nested["parent"]), ("kill_nested_container", nested), ("wait_container", nested)):
+    for name, container in (("kill_container", nested["parent"]), ("kill_nested_container", nested), ("wait_container", nested),
+                            ("launch_nested_container", nested)):
         assert post("/api/v1", {"type": name.upper(), name: {"container_id": container}}) == "403"
     for container, status in ((nested, 202), (nested | {"value": "new"}, 403)):  # an executor may repeat a launch
         assert pods.call(left.agent, "LAUNCH_NESTED_CONTAINER", container_id=container, command={"value": "true"}).status == status

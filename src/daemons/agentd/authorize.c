@@ -68,6 +68,8 @@ bool agent_v1_pass(struct api_v1_request *q, const Mesos__V1__ContainerID *id, e
 bool agent_v1_pass_launch(struct api_v1_request *q, const Mesos__V1__ContainerID *id,
                           const Mesos__V1__CommandInfo *command, bool is_session)
 {
+    if (!agent_admits_caller(q->ctx, q->http, executor_of(q->ctx, id)))
+        return false;
     if (id->parent == NULL)
         return api_pass(q->http, ACTION_LAUNCH_STANDALONE_CONTAINER);
     enum action as_user =
