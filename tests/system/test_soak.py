@@ -440,6 +440,9 @@ class World:
 
     def finish(self):
         """Frameworks go, and nothing is left of them; volumes hold what was written, once."""
+        for daemon in self.masters + self.agents:
+            with open(daemon.log_path, "rb") as log:
+                assert not [line for line in log if b"has missed a change" in line]
         keeper = next(c for c in self.clients if isinstance(c, Keeper))
         for number, agent_id in enumerate(self.ids):
             path = "%s/work/volumes/roles/%s/kept/names" % (self.disks[number].inside, Keeper.ROLE)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A ZooKeeper server that has missed a change, and serves on. Releases before 3.9.4 can come to that after a restart."""
+"""A ZooKeeper server that has missed a change, and serves on. Debian's releases can come to that after a restart."""
 
 import struct
 import zlib
@@ -61,5 +61,16 @@ def test_daemons_leave_a_server_that_has_missed_a_change(cluster, ensemble, znod
     for daemon, session in ((master, "election"), (master, "registry"), (agent, "election")):
         wait_for_text(daemon.log_path, f"The {session} is connected")
     wait_for(right.start().serves, 60, "the other server")
-    cluster.wait_registered(agent, master, 30)
+    cluster.wait_registered(agent, master, 120)
     wait_for_text(master.log_path, f"{wrong.port} has missed a change of {znode}")
+    assert ("has missed a change" in agent.read_log()) == (znode == FIRST)
+
+    # Whoever knows the true leader keeps it on that server.
+    def count_visits(daemon):
+        return Path(daemon.log_path).read_text(encoding="utf-8").count(f"election is connected to ZooKeeper at 127.0.0.1:{wrong.port}")
+
+    if znode == FIRST:
+        before = {daemon: count_visits(daemon) for daemon in (master, agent)}
+        right.kill()
+        wait_for(lambda: all(count_visits(daemon) > count for daemon, count in before.items()), 60, "both to move back")
+        assert cluster.scheduler().run("true")[1]["state"] == "TASK_FINISHED" and master.is_running()

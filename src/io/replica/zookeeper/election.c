@@ -707,10 +707,11 @@ static void on_zk_event(void *ctx, enum zk_event event)
         e->own_name = NULL;
         if (e->is_self)
             tell(e, NULL, NULL, false);
+    } else if (event == ZK_MISLED) {
+        e->list_wanted |= !e->is_self; // no watch tells of the change, and a leader needs no news
     } else if (event == ZK_DISCONNECTED) {
         e->parted_at = env_now(e->env).mono;
     } else if (event == ZK_CONNECTED) {
-        e->list_wanted = true; // no watch tells of a change that the former server had missed
         env_timer_cancel(e->env, &e->retry);
         if (e->is_self)
             extend_lease(e, e->parted_at); // the session outlived that moment

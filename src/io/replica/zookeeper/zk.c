@@ -254,6 +254,7 @@ static void on_session_event(zhandle_t *handle, int type, int state, const char 
         log_info("The %s is connected to ZooKeeper at %s, session 0x%llx", zk->user,
                  zoo_get_current_server(handle),
                  (unsigned long long)zoo_client_id(handle)->client_id);
+        zk_audit_plan(&zk->audit);
         zk->on_event(zk->ctx, ZK_CONNECTED);
     } else if (state == ZOO_EXPIRED_SESSION_STATE) {
         zk->has_expired = true;
@@ -357,6 +358,7 @@ static void leave_server(struct zk *zk, const char *path)
               "the manual's backup.md",
               zoo_get_current_server(zk->handle), path, zk->user);
     shutdown(zk->poll_fd, SHUT_RDWR);
+    zk->on_event(zk->ctx, ZK_MISLED);
 }
 
 // ---- for users ----
@@ -415,7 +417,7 @@ void zk_touch(struct zk *zk)
 
 void zk_doubt(struct zk *zk, const char *path)
 {
-    zk_audit_plan(&zk->audit, path);
+    zk_audit_choose(&zk->audit, path);
 }
 
 bool zk_is_connected(const struct zk *zk)

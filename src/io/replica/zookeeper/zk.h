@@ -34,6 +34,7 @@ enum zk_event {
     ZK_DISCONNECTED, // the session may live on; requests that were under way failed
     ZK_EXPIRED,      // what the session held is gone; watches and requests were dropped
     ZK_REFUSED,      // the credentials were refused; no retry follows
+    ZK_MISLED,       // after zk_doubt: the server has missed a change, so read again
 };
 
 struct zk;
@@ -53,8 +54,9 @@ struct zk *zk_free(struct zk *zk);
 // the end of the turn. Pending completions also get ZCLOSING before ZK_EXPIRED.
 zhandle_t *zk_handle(struct zk *zk);
 void zk_touch(struct zk *zk);
-// Compares our server's version of the znode with the ensemble's, within a few seconds. If they
-// differ, the session moves to another server. A lost connection may cancel that, so call it again.
+// Compares our server's version of the znode with the ensemble's, soon and after each
+// reconnection, until the next call. If they differ, the session moves to another server. A znode
+// that our server lacks is not compared.
 void zk_doubt(struct zk *zk, const char *path);
 bool zk_is_connected(const struct zk *zk);
 int64_t zk_session_id(const struct zk *zk); // 0 while there is none

@@ -9,7 +9,11 @@
 
 #include "base/mem.h"
 
-#define DELAY_NS (3 * NS_PER_S) // a check costs as much as a write, and a new master goes first
+// A check costs as much as a write. So a new master goes first, and its agents do not come at once.
+#define PAUSE_NS (3 * NS_PER_S)
+#define SPREAD_NS (12 * NS_PER_S)
+
+enum { DOUBLINGS_MAX = 6 }; // of the pause, while no server is better
 
 static struct zk_audit *audit_cast(const void *data)
 {
@@ -31,14 +35,18 @@ static void asked(struct zk_audit *a, int rc)
 static void was_read_again(int rc, const struct Stat *stat, const void *data)
 {
     struct zk_audit *a = audit_cast(data);
-    if (rc == ZOK && stat->mzxid == a->seen.mzxid)
+    if (rc == ZOK && stat->mzxid == a->seen.mzxid) {
+        a->alarms++;
         a->on_missed(a->zk, a->path);
+    }
     finish(a);
 }
 
 static void was_checked(int rc, const void *data)
 {
     struct zk_audit *a = audit_cast(data);
+    if (rc == ZOK)
+        a->alarms = 0;
     if (rc == ZNONODE || rc == ZBADVERSION)
         asked(a, zoo_aexists(zk_handle(a->zk), a->path, 0, was_read_again, a));
     else
@@ -63,20 +71,27 @@ static void on_due(struct timer *timer, struct instant now)
     (void)now;
     struct zk_audit *a = CONTAINER_OF(timer, struct zk_audit, timer);
     if (a->path != NULL || !zk_is_connected(a->zk)) {
-        env_timer_set(a->env, timer, DELAY_NS);
+        zk_audit_plan(a);
         return;
     }
-    a->path = TAKE_PTR(a->wanted);
+    a->path = mem_strdup(a->wanted);
     asked(a, zoo_aexists(zk_handle(a->zk), a->path, 0, was_read, a));
 }
 
-void zk_audit_plan(struct zk_audit *a, const char *path)
+void zk_audit_plan(struct zk_audit *a)
+{
+    if (a->wanted == NULL || timer_is_set(&a->timer))
+        return;
+    int64_t pause = PAUSE_NS << (a->alarms < DOUBLINGS_MAX ? a->alarms : DOUBLINGS_MAX);
+    a->timer.run = on_due;
+    env_timer_set(a->env, &a->timer, pause + (int64_t)(env_random_u64() % SPREAD_NS));
+}
+
+void zk_audit_choose(struct zk_audit *a, const char *path)
 {
     mem_free(a->wanted);
     a->wanted = mem_strdup(path);
-    a->timer.run = on_due;
-    if (!timer_is_set(&a->timer))
-        env_timer_set(a->env, &a->timer, DELAY_NS);
+    zk_audit_plan(a);
 }
 
 void zk_audit_end(struct zk_audit *a)

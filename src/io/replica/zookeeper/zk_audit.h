@@ -11,12 +11,14 @@ struct zk_audit {
     struct zk *zk;
     void (*on_missed)(struct zk *zk, const char *path); // called from a completion
 
-    char *wanted;     // the next znode to look at, or NULL
+    char *wanted;     // the znode to look at, or NULL
     char *path;       // the one under way, or NULL
     struct Stat seen; // of that, on our server
+    int alarms;       // since the last check that passed
     zoo_op_result_t result;
     struct timer timer;
 };
 
-void zk_audit_plan(struct zk_audit *audit, const char *path);
+void zk_audit_choose(struct zk_audit *audit, const char *path); // and plans a look at it
+void zk_audit_plan(struct zk_audit *audit);
 void zk_audit_end(struct zk_audit *audit); // after the session is closed

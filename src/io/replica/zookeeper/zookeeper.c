@@ -291,12 +291,10 @@ static void epoch_is_taken(int rc, const void *data)
     struct place *p = take_answer(data);
     if (p->state != TAKING || is_lost(rc))
         return;
-    if (rc == ZBADVERSION)
-        zk_doubt(p->zk, p->epoch_path);
     if (rc == ZOK)
         become_owner(p, p->taken.version);
     else if (rc == ZBADVERSION)
-        touch(p); // somebody wrote meanwhile
+        zk_doubt(p->zk, p->epoch_path); // or somebody wrote meanwhile; the tick tries again
     else if (rc == ZNONODE && p->results[TAKE_CHECK].err == ZNONODE)
         fail(p, -ESTALE, "the registry in ZooKeeper was not taken over: this master leads no more");
     else
@@ -596,6 +594,8 @@ static void piece_was_written(int rc, const void *data)
     if (rc == ZOK) {
         piece_is_applied(p);
     } else if (is_lost(rc) || rc == ZBADVERSION) {
+        if (rc == ZBADVERSION)
+            zk_doubt(p->zk, p->epoch_path);
         p->state = ASKING;
         touch(p);
     } else {
