@@ -630,3 +630,19 @@ def test_the_executor_is_not_linked_with_zookeeper():
     assert "zookeeper" not in libraries and "sqlite" not in libraries
     with open(os.path.join(BIN, "mesos-executor"), "rb") as file:
         assert b"ZOO_ERROR" not in file.read()
+
+
+@pytest.mark.parametrize("count", [2, 3, 4])
+def test_a_session_comes_round_to_each_address(cluster, zk, count):
+    proxies = [zookeeper.Proxy(zk.nodes[0].port) for _ in range(count)]
+    try:
+        agent = cluster.start_agent(master_flag="zk://%s/mesos" % ",".join("127.0.0.1:%d" % p.port for p in proxies), wait=False)
+        for number in range(1, 8):
+            wait_for(lambda: agent.read_log().count("is connected to") >= number, 20, "the next connection")
+            port = int(agent.read_log().rpartition(", session")[0].rpartition(":")[2])
+            next(p for p in proxies if p.port == port).break_all()
+        later = agent.read_log().split("is connected to", 2)[2]  # the first address is chosen in another way
+        assert [p.port for p in proxies if ":%d, session" % p.port not in later] == []
+    finally:
+        for proxy in proxies:
+            proxy.close()

@@ -181,6 +181,10 @@ class Proxy:
     def hold(self, part):
         self.held_part = part
 
+    def break_all(self):
+        for pair in list(self.connections):
+            self._break(pair)
+
     def let_go(self):
         self.goes.set()
 

@@ -87,15 +87,29 @@ const char *zk_last_trouble(void)
 static void open_session(struct zk *zk);
 static void update(struct zk *zk);
 
+static size_t count_addresses(const struct zk *zk)
+{
+    size_t count = 1;
+    for (const char *at = zk_servers_addresses(zk->servers); at != NULL && *at != '\0'; at++)
+        count += *at == ',';
+    return count;
+}
+
+// The library goes two addresses on after each failure, so it would never try half of an even
+// number. It then gets the first one twice. The caller frees the list.
+static char *list_addresses(const struct zk *zk)
+{
+    const char *all = zk_servers_addresses(zk->servers);
+    return count_addresses(zk) % 2 == 1 ? mem_strdup(all)
+                                        : mem_printf("%s,%.*s", all, (int)strcspn(all, ","), all);
+}
+
 // Call it after a library call that may connect, with has_new_trouble cleared before.
 static void count_failure(struct zk *zk)
 {
     if (!has_new_trouble || zk->is_connected)
         return;
-    size_t servers = 1;
-    for (const char *at = zk_servers_addresses(zk->servers); at != NULL && *at != '\0'; at++)
-        servers += *at == ',';
-    if (++zk->failures == servers)
+    if (++zk->failures == (count_addresses(zk) | 1)) // see list_addresses
         env_timer_set(zk->env, &zk->complaint, 0);
 }
 
@@ -281,8 +295,9 @@ static void update(struct zk *zk)
         stop_poll(zk);
         if (zk->has_new_servers && !zk->is_connected) {
             zk->has_new_servers = false;
+            AUTO_FREE char *addresses = list_addresses(zk);
             zk->is_inside = true;
-            zoo_set_servers(zk->handle, zk_servers_addresses(zk->servers));
+            zoo_set_servers(zk->handle, addresses);
             zk->is_inside = false;
         }
         int fd = -1, interest = 0;
@@ -330,7 +345,7 @@ static void auth_is_done(int rc, const void *data)
 static void open_session(struct zk *zk)
 {
     int timeout_ms = (int)(zk->session_timeout_ns / NS_PER_MS);
-    const char *addresses = zk_servers_addresses(zk->servers);
+    AUTO_FREE char *addresses = list_addresses(zk);
     if (addresses == NULL)
         return; // until on_servers
     // Without ZOO_NO_LOG_CLIENTENV the library would look up our user, which may block.
