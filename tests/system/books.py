@@ -57,11 +57,13 @@ def find_disagreement(master, agents):
     return None
 
 
-def wait_agreed(master, agents, timeout=10):
-    """Until the books agree; fails with the last difference."""
+def wait_agreed(master, agents, timeout=10, scheduler=None):
+    """Until the books agree; fails with the last difference. The scheduler acknowledges updates meanwhile."""
     last = []
 
     def agree():
+        if scheduler is not None:
+            scheduler.pump()
         last[:] = [find_disagreement(master, agents)]
         return last[0] is None
 

@@ -440,7 +440,7 @@ def test_agent_link_cut_under_load(cluster, master, proxies):
             ended.append(status["state"])
     assert len(ended) == 50
     cluster.wait_registered(agent, master)
-    wait_agreed(master, [agent])
+    wait_agreed(master, [agent], scheduler=scheduler)  # a lost task may come back with its agent
 
 
 def test_agent_link_held(cluster, master, proxies):

@@ -150,9 +150,11 @@ def let_save(cluster, *endings):
     assert os.path.exists(cluster.path("saved"))
 
 
-def test_end_tasks_fails_without_the_work_directory(cluster, left):
+@pytest.mark.parametrize("is_start_noted", [True, False])
+def test_end_tasks_fails_without_the_work_directory(cluster, left, is_start_noted):
     folder = left.agent.flags["work_dir"]
-    os.unlink(cluster.path("root/run/mesos-slave.last-start"))
+    if not is_start_noted:
+        os.unlink(cluster.path("root/run/mesos-slave.last-start"))
     os.rename(folder, folder + ".away")
     ending = end_tasks(cluster)
     output = ending.communicate(timeout=60)[0]

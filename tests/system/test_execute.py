@@ -370,7 +370,7 @@ def test_what_the_container_gets(cluster, master):
 def test_a_terminal(cluster, master, agent):
     status, out, err = execute(cluster, master, "--name=t", "--command=tty -s && echo yes", "--tty")
     assert status == 0, err
-    assert "yes" in stdout_of(cluster, agent, out, "t")
+    wait_for(lambda: "yes" in stdout_of(cluster, agent, out, "t"), what="the agent to copy the terminal's output")
     status, out, err = execute(cluster, master, "--name=u", "--command=tty -s")
     assert status != 0, err
 

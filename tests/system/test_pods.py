@@ -16,6 +16,7 @@ import harness
 import pods
 from pods import id_of, make_tasks
 from proxy import Proxy
+from test_executor_calls import has_room
 
 UML_RUN = os.path.join(os.path.dirname(os.path.abspath(__file__)), "uml_run")
 
@@ -364,7 +365,7 @@ def test_connections_of_the_executor_break(cluster, master):
         groups = []
         for i in range(4):
             tasks = make_tasks("echo ran; sleep 0.5", "echo ran; sleep 0.3")
-            groups.append((pods.launch(scheduler, tasks), tasks))
+            groups.append((pods.launch(scheduler, tasks, offer=scheduler.take_offer(has_room)), tasks))
             time.sleep(0.03 * i)
             for _ in range(3):
                 proxy.cut()
