@@ -384,3 +384,11 @@ def test_services_are_checked_while_the_name_server_is_silent(world):
         wait_for(lambda a=app["id"], m=member: marathon.get("/v2/apps" + a)["app"][m] == 1, 20, member)
     assert world.names.unanswered > 0
     marathon.kill()
+
+
+def test_a_third_address_of_zookeeper_is_found_late(world, ensemble):
+    url = "zk://127.0.0.1:1,127.0.0.1:2,late.test/mesos"
+    agent = world.start_agent(None, master_flag=url, wait=False)
+    harness.wait_for_text(agent.log_path, "no connection to ZooKeeper at")
+    world.names.names["late.test"] = world.names.names["zk.test"]
+    harness.wait_for_text(agent.log_path, "is connected to ZooKeeper")

@@ -35,13 +35,17 @@ def forget_last_change(node, znode):
     log.write_bytes(data)
 
 
-@pytest.mark.parametrize("znode", [FIRST, EPOCH], ids=["a-former-leader", "a-former-epoch"])
-def test_daemons_leave_a_server_that_has_missed_a_change(cluster, ensemble, znode):
+def read_log(daemon):
+    return Path(daemon.log_path).read_text(encoding="utf-8")
+
+
+def start_misled(cluster, ensemble, znode):
+    """A master and an agent on the first server, which has missed a change of the znode. Their other server is down."""
     wrong, right, last = ensemble.nodes  # among equals, the last one leads
     right.kill()
     wait_for(lambda: wrong.serves() and last.serves(), 60, "a quorum")
-    url = f"zk://127.0.0.1:{wrong.port},127.0.0.1:{right.port}/mesos"
-    flags = {"zk": url, "quorum": 1, "registry": "replicated_log"}
+    url = f"zk://127.0.0.1:{right.port},127.0.0.1:{wrong.port}/mesos"
+    flags = {"zk": url, "quorum": 1, "registry": "replicated_log", "registry_fetch_timeout": "10mins"}
     former = cluster.start_master(**flags)
     wait_for(lambda: former.metrics()["master/elected"] == 1 and "is ours" in former.read_log(), 60, "a leader")
     with ensemble.client() as client:
@@ -57,17 +61,32 @@ def test_daemons_leave_a_server_that_has_missed_a_change(cluster, ensemble, znod
     assert last.mode() == "leader"
 
     master = cluster.start_master(**flags)
+    wait_for_text(master.log_path, "The registry is connected")
+    wait_for_text(master.log_path, "Contending")
     agent = cluster.start_agent(master_flag=url, wait=False)
-    for daemon, session in ((master, "election"), (master, "registry"), (agent, "election")):
-        wait_for_text(daemon.log_path, f"The {session} is connected")
+    wait_for_text(agent.log_path, "Connecting to the master")
+    return master, agent
+
+
+def test_daemons_forget_a_former_leader_when_that_server_stops(cluster, ensemble):
+    master, agent = start_misled(cluster, ensemble, FIRST)
+    ensemble.nodes[0].kill()
+    ensemble.nodes[1].start()
+    cluster.wait_registered(agent, master, 60)
+
+
+@pytest.mark.parametrize("znode", [FIRST, EPOCH], ids=["a-former-leader", "a-former-epoch"])
+def test_daemons_leave_a_server_that_has_missed_a_change(cluster, ensemble, znode):
+    wrong, right, _ = ensemble.nodes
+    master, agent = start_misled(cluster, ensemble, znode)
     wait_for(right.start().serves, 60, "the other server")
     cluster.wait_registered(agent, master, 120)
-    wait_for_text(master.log_path, f"{wrong.port} has missed a change of {znode}")
-    assert ("has missed a change" in agent.read_log()) == (znode == FIRST)
+    assert f"{wrong.port} has missed a change of {znode}" in read_log(master)
+    assert ("has missed a change" in read_log(agent)) == (znode == FIRST)
 
     # Whoever knows the true leader keeps it on that server.
     def count_visits(daemon):
-        return Path(daemon.log_path).read_text(encoding="utf-8").count(f"election is connected to ZooKeeper at 127.0.0.1:{wrong.port}")
+        return read_log(daemon).count(f"election is connected to ZooKeeper at 127.0.0.1:{wrong.port}")
 
     if znode == FIRST:
         before = {daemon: count_visits(daemon) for daemon in (master, agent)}

@@ -709,6 +709,7 @@ static void on_zk_event(void *ctx, enum zk_event event)
             tell(e, NULL, NULL, false);
     } else if (event == ZK_MISLED) {
         e->list_wanted |= !e->is_self; // no watch tells of the change, and a leader needs no news
+        touch(e);
     } else if (event == ZK_DISCONNECTED) {
         e->parted_at = env_now(e->env).mono;
     } else if (event == ZK_CONNECTED) {

@@ -104,6 +104,17 @@ static char *list_addresses(const struct zk *zk)
                                         : mem_printf("%s,%.*s", all, (int)strcspn(all, ","), all);
 }
 
+// The library takes "A,B,C" for the same list as "A,B,A", so it gets "A" in between.
+static void pass_addresses(struct zk *zk)
+{
+    AUTO_FREE char *all = list_addresses(zk);
+    AUTO_FREE char *first = mem_strndup(all, strcspn(all, ","));
+    zk->is_inside = true;
+    zoo_set_servers(zk->handle, first);
+    zoo_set_servers(zk->handle, all);
+    zk->is_inside = false;
+}
+
 // Call it after a library call that may connect, with has_new_trouble cleared before.
 static void count_failure(struct zk *zk)
 {
@@ -295,10 +306,7 @@ static void update(struct zk *zk)
         stop_poll(zk);
         if (zk->has_new_servers && !zk->is_connected) {
             zk->has_new_servers = false;
-            AUTO_FREE char *addresses = list_addresses(zk);
-            zk->is_inside = true;
-            zoo_set_servers(zk->handle, addresses);
-            zk->is_inside = false;
+            pass_addresses(zk);
         }
         int fd = -1, interest = 0;
         struct timeval wait = {0};
@@ -365,6 +373,11 @@ static void open_session(struct zk *zk)
     zk_touch(zk);
 }
 
+static void tell_misled(struct zk *zk)
+{
+    zk->on_event(zk->ctx, ZK_MISLED);
+}
+
 // The library finds the connection broken, and takes the session to the next server.
 static void leave_server(struct zk *zk, const char *path)
 {
@@ -373,7 +386,7 @@ static void leave_server(struct zk *zk, const char *path)
               "the manual's backup.md",
               zoo_get_current_server(zk->handle), path, zk->user);
     shutdown(zk->poll_fd, SHUT_RDWR);
-    zk->on_event(zk->ctx, ZK_MISLED);
+    tell_misled(zk);
 }
 
 // ---- for users ----
@@ -392,7 +405,8 @@ struct zk *zk_new(struct env *env, const char *user, const struct zk_url *url,
     zk->on_event = on_event;
     zk->ctx = ctx;
     zk->poll_fd = -1;
-    zk->audit = (struct zk_audit){.env = env, .zk = zk, .on_missed = leave_server};
+    zk->audit =
+        (struct zk_audit){.env = env, .zk = zk, .on_missed = leave_server, .on_gone = tell_misled};
     zk->timer.run = on_timer_due;
     zk->patience.run = on_patience_over;
     zk->complaint.run = complain;

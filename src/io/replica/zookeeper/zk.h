@@ -34,7 +34,7 @@ enum zk_event {
     ZK_DISCONNECTED, // the session may live on; requests that were under way failed
     ZK_EXPIRED,      // what the session held is gone; watches and requests were dropped
     ZK_REFUSED,      // the credentials were refused; no retry follows
-    ZK_MISLED,       // after zk_doubt: the server has missed a change, so read again
+    ZK_MISLED,       // after zk_doubt: what was read may be wrong, so read again
 };
 
 struct zk;
@@ -55,8 +55,7 @@ struct zk *zk_free(struct zk *zk);
 zhandle_t *zk_handle(struct zk *zk);
 void zk_touch(struct zk *zk);
 // Compares our server's version of the znode with the ensemble's, soon and after each
-// reconnection, until the next call. If they differ, the session moves to another server. A znode
-// that our server lacks is not compared.
+// reconnection, until the next call. If they differ, the session moves to another server.
 void zk_doubt(struct zk *zk, const char *path);
 bool zk_is_connected(const struct zk *zk);
 int64_t zk_session_id(const struct zk *zk); // 0 while there is none

@@ -4,6 +4,8 @@
 // check, and our server applies all earlier changes before it passes the answer on. So:
 //
 //   read the version -> check it -> (refused) read it again -> (the same) a change was missed
+//
+// For a znode that our server lacks, it is a check that passes which counts against the server.
 
 #include "replica/zookeeper/zk_audit.h"
 
@@ -14,6 +16,8 @@
 #define SPREAD_NS (12 * NS_PER_S)
 
 enum { DOUBLINGS_MAX = 6 }; // of the pause, while no server is better
+
+static const struct Stat absent = {.mzxid = -1, .version = -1}; // a check for -1 takes any version
 
 static struct zk_audit *audit_cast(const void *data)
 {
@@ -35,7 +39,8 @@ static void asked(struct zk_audit *a, int rc)
 static void was_read_again(int rc, const struct Stat *stat, const void *data)
 {
     struct zk_audit *a = audit_cast(data);
-    if (rc == ZOK && stat->mzxid == a->seen.mzxid) {
+    stat = rc == ZNONODE ? &absent : stat;
+    if ((rc == ZOK || rc == ZNONODE) && stat->mzxid == a->seen.mzxid) {
         a->alarms++;
         a->on_missed(a->zk, a->path);
     }
@@ -45,9 +50,12 @@ static void was_read_again(int rc, const struct Stat *stat, const void *data)
 static void was_checked(int rc, const void *data)
 {
     struct zk_audit *a = audit_cast(data);
-    if (rc == ZOK)
+    int expected = a->seen.mzxid == absent.mzxid ? ZNONODE : ZOK;
+    if (rc == expected)
         a->alarms = 0;
-    if (rc == ZNONODE || rc == ZBADVERSION)
+    if (rc == expected && rc == ZNONODE)
+        a->on_gone(a->zk);
+    if (rc != expected && (rc == ZOK || rc == ZNONODE || rc == ZBADVERSION))
         asked(a, zoo_aexists(zk_handle(a->zk), a->path, 0, was_read_again, a));
     else
         finish(a);
@@ -56,13 +64,13 @@ static void was_checked(int rc, const void *data)
 static void was_read(int rc, const struct Stat *stat, const void *data)
 {
     struct zk_audit *a = audit_cast(data);
-    if (rc != ZOK) {
+    if (rc != ZOK && rc != ZNONODE) {
         finish(a);
         return;
     }
-    a->seen = *stat;
+    a->seen = rc == ZOK ? *stat : absent;
     zoo_op_t check;
-    zoo_check_op_init(&check, a->path, stat->version);
+    zoo_check_op_init(&check, a->path, a->seen.version);
     asked(a, zoo_amulti(zk_handle(a->zk), 1, &check, &a->result, was_checked, a));
 }
 

@@ -10,6 +10,7 @@ struct zk_audit {
     struct env *env;
     struct zk *zk;
     void (*on_missed)(struct zk *zk, const char *path); // called from a completion
+    void (*on_gone)(struct zk *zk); // nobody has the znode; a former server may have shown it
 
     char *wanted;     // the znode to look at, or NULL
     char *path;       // the one under way, or NULL

@@ -593,11 +593,12 @@ static void piece_was_written(int rc, const void *data)
         return;
     if (rc == ZOK) {
         piece_is_applied(p);
-    } else if (is_lost(rc) || rc == ZBADVERSION) {
-        if (rc == ZBADVERSION)
-            zk_doubt(p->zk, p->epoch_path);
+    } else if (is_lost(rc)) {
         p->state = ASKING;
         touch(p);
+    } else if (rc == ZBADVERSION) {
+        p->state = ASKING; // at the next tick, since our server's epoch may stay outdated
+        zk_doubt(p->zk, p->epoch_path);
     } else {
         // This includes a znode that unexpectedly exists or is missing: somebody else changed it.
         fail_rc(p, rc, "write the registry in ZooKeeper");
