@@ -214,6 +214,19 @@ def test_a_removal_that_cannot_end_the_tasks_is_refused(lab):
     scheduler.close()
 
 
+def test_a_power_cut_is_not_the_fault_of_a_job(lab):
+    m1 = lab.boot("m1")
+    m1.install("/srv/meseta/meseta-slurm_*.deb")
+    m1.check(f"systemctl enable --now {UNITS}")
+    m1.wait("sinfo | grep idle")
+    job = m1.check("sbatch --parsable --mem=64 --wrap='touch began; sleep 1d'", "ann").strip()
+    m1.wait("test -e ~ann/began && squeue -h -t R | grep . && sync -f /")
+    m1.cut_power()
+    m1.start()
+    assert m1.wait(f"sacct -nXP -j {job} -o state | grep FAIL").strip() == "NODE_FAIL"
+    assert "the machine has restarted" in m1.run(f"mesos job info {job}")[1]
+
+
 def test_an_upgrade_under_a_task(lab):
     m1 = lab.boot("m1")
     m1.install_released()

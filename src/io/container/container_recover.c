@@ -25,6 +25,7 @@
 #include "container/container_io.h"
 #include "container/docker/engine.h"
 #include "container/isolators/isolator.h"
+#include "model/end_texts.h"
 
 enum { LOCK_TRIES_MAX = 1000 }; // 1 ms each; the previous agent may be about to exit
 
@@ -157,7 +158,7 @@ static void note_status(struct container *container, const struct run_file *file
     container->end.has_status = file->has_status;
     container->end.status = file->status;
     if (!file->has_status)
-        container->end.message = "Abnormal executor termination: unknown container";
+        container->end.message = END_UNKNOWN_TEXT;
 }
 
 void container_read_end(struct container *container)
@@ -301,6 +302,8 @@ static void go_on_or_end(struct container *container, bool is_rebooted)
     read_run_file(c, id, &file);
     log_info("Container %s is not running any more", id);
     note_status(container, &file);
+    if (is_rebooted && !file.has_status)
+        container->end.message = END_REBOOTED_TEXT;
     // A supervisor writes its pid before it does anything else.
     container->end.never_began = !is_rebooted && !file.is_alive && file.pid == 0;
     container->is_swept = file.is_gone;

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "marathon/instances/status.h"
+#include "model/end_texts.h"
 #include "model/task_message.h"
 
 static bool never_ran(const struct instance *i, const Mesos__V1__TaskStatus *status)
@@ -43,8 +44,9 @@ static bool is_lost(const Mesos__V1__TaskStatus *status)
 {
     if (status->state == TASK(KILLED))
         return status_has_reason(status, REASON(AGENT_DRAINING));
-    return status->state != TASK(FINISHED) && status->state != TASK(FAILED) &&
-           status->state != TASK(ERROR);
+    if (status->state == TASK(FAILED))
+        return text_is_equal(status->message, END_REBOOTED_TEXT);
+    return status->state != TASK(FINISHED) && status->state != TASK(ERROR);
 }
 
 // Reads an executor's "Command exited with status 7".

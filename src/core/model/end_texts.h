@@ -1,0 +1,8 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Messages of a task's last status that tell what Mesos has no reason for.
+
+#pragma once
+
+#define END_UNKNOWN_TEXT "Abnormal executor termination: unknown container" // Mesos' words
+#define END_REBOOTED_TEXT END_UNKNOWN_TEXT "; the machine has restarted"
