@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A ZooKeeper server that has missed a change, and serves on. Debian's releases can come to that after a restart."""
 
+import json
 import struct
 import zlib
 from pathlib import Path
@@ -93,3 +94,21 @@ def test_daemons_leave_a_server_that_has_missed_a_change(cluster, ensemble, znod
         right.kill()
         wait_for(lambda: all(count_visits(daemon) > count for daemon, count in before.items()), 60, "both to move back")
         assert cluster.scheduler().run("true")[1]["state"] == "TASK_FINISHED" and master.is_running()
+
+
+def test_an_agent_keeps_a_leader_that_its_server_lacks(cluster, master, ensemble):
+    wrong, right, last = ensemble.nodes
+    right.kill()
+    wait_for(lambda: wrong.serves() and last.serves(), 60, "a quorum")
+    port = master.flags["port"]
+    with ensemble.client() as client:
+        client.create("/mesos")
+        client.create(FIRST, json.dumps({"id": "m", "ip": 0, "port": port, "address": {"ip": "127.0.0.1", "port": port}}).encode())
+    wrong.kill()
+    forget_last_change(wrong, FIRST)
+    wait_for(right.start().serves, 60, "the other server")
+    agent = cluster.start_agent(master, master_flag=f"zk://127.0.0.1:{right.port},127.0.0.1:{wrong.port}/mesos")
+    wait_for(wrong.start().serves, 60, "the server to come back")
+    right.kill()
+    wait_for(lambda: read_log(agent).count("has missed a change of") >= 2, 90, "a second alarm")
+    assert "no master below" not in read_log(agent).partition("has missed a change")[2]

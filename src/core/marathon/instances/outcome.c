@@ -45,7 +45,7 @@ static bool is_lost(const Mesos__V1__TaskStatus *status)
     if (status->state == TASK(KILLED))
         return status_has_reason(status, REASON(AGENT_DRAINING));
     if (status->state == TASK(FAILED))
-        return text_is_equal(status->message, END_REBOOTED_TEXT);
+        return status->message != NULL && text_ends_with(status->message, END_REBOOTED_TEXT);
     return status->state != TASK(FINISHED) && status->state != TASK(ERROR);
 }
 

@@ -583,6 +583,7 @@ static void note_list(struct election *e, const struct String_vector *names)
             tell(e, NULL, NULL, false);
     }
     if (lowest == NULL) {
+        zk_doubt(e->zk, NULL);
         if (e->lowest_name != NULL)
             tell(e, NULL, NULL, false);
         return;
@@ -590,8 +591,7 @@ static void note_list(struct election *e, const struct String_vector *names)
     mem_free(e->asked_name);
     e->asked_name = mem_strdup(lowest);
     AUTO_FREE char *path = mem_printf("%s/%s", e->url.path, lowest);
-    if (!text_is_equal(lowest, e->own_name))
-        zk_doubt(e->zk, path);
+    zk_doubt(e->zk, text_is_equal(lowest, e->own_name) ? NULL : path);
     asked(e, zoo_aget(zk_handle(e->zk), path, 0, leader_was_read, e));
     if (!e->is_pending)
         e->list_wanted = true;

@@ -386,7 +386,6 @@ static void leave_server(struct zk *zk, const char *path)
               "the manual's backup.md",
               zoo_get_current_server(zk->handle), path, zk->user);
     shutdown(zk->poll_fd, SHUT_RDWR);
-    tell_misled(zk);
 }
 
 // ---- for users ----
@@ -405,8 +404,8 @@ struct zk *zk_new(struct env *env, const char *user, const struct zk_url *url,
     zk->on_event = on_event;
     zk->ctx = ctx;
     zk->poll_fd = -1;
-    zk->audit =
-        (struct zk_audit){.env = env, .zk = zk, .on_missed = leave_server, .on_gone = tell_misled};
+    zk->audit = (struct zk_audit){
+        .env = env, .zk = zk, .on_missed = leave_server, .on_misled = tell_misled};
     zk->timer.run = on_timer_due;
     zk->patience.run = on_patience_over;
     zk->complaint.run = complain;

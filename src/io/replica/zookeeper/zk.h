@@ -56,6 +56,7 @@ zhandle_t *zk_handle(struct zk *zk);
 void zk_touch(struct zk *zk);
 // Compares our server's version of the znode with the ensemble's, soon and after each
 // reconnection, until the next call. If they differ, the session moves to another server.
+// NULL: no znode.
 void zk_doubt(struct zk *zk, const char *path);
 bool zk_is_connected(const struct zk *zk);
 int64_t zk_session_id(const struct zk *zk); // 0 while there is none

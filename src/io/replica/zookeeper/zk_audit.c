@@ -43,6 +43,8 @@ static void was_read_again(int rc, const struct Stat *stat, const void *data)
     if ((rc == ZOK || rc == ZNONODE) && stat->mzxid == a->seen.mzxid) {
         a->alarms++;
         a->on_missed(a->zk, a->path);
+        if (rc == ZOK)
+            a->on_misled(a->zk);
     }
     finish(a);
 }
@@ -54,7 +56,7 @@ static void was_checked(int rc, const void *data)
     if (rc == expected)
         a->alarms = 0;
     if (rc == expected && rc == ZNONODE)
-        a->on_gone(a->zk);
+        a->on_misled(a->zk);
     if (rc != expected && (rc == ZOK || rc == ZNONODE || rc == ZBADVERSION))
         asked(a, zoo_aexists(zk_handle(a->zk), a->path, 0, was_read_again, a));
     else
@@ -99,6 +101,8 @@ void zk_audit_choose(struct zk_audit *a, const char *path)
 {
     mem_free(a->wanted);
     a->wanted = mem_strdup(path);
+    if (path == NULL)
+        env_timer_cancel(a->env, &a->timer);
     zk_audit_plan(a);
 }
 

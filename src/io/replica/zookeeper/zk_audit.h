@@ -10,12 +10,12 @@ struct zk_audit {
     struct env *env;
     struct zk *zk;
     void (*on_missed)(struct zk *zk, const char *path); // called from a completion
-    void (*on_gone)(struct zk *zk); // nobody has the znode; a former server may have shown it
+    void (*on_misled)(struct zk *zk); // the ensemble denies what a server has shown
 
     char *wanted;     // the znode to look at, or NULL
     char *path;       // the one under way, or NULL
     struct Stat seen; // of that, on our server
-    int alarms;       // since the last check that passed
+    int alarms;       // since the last check that agreed
     zoo_op_result_t result;
     struct timer timer;
 };
