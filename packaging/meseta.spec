@@ -12,7 +12,7 @@ Release: %{meseta_release}
 Summary: Cluster manager, compatible with Apache Mesos
 License: Apache-2.0, with libraries under the LGPL and other licences
 AutoReqProv: no
-Requires: /bin/bash /usr/bin/flock
+Requires: /bin/bash
 Provides: mesos = 1.11.0
 Conflicts: mesos
 

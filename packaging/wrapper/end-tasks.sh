@@ -17,6 +17,7 @@ await_end() { # pid, seconds
 
 # The lock lasts until this process and its agent have ended.
 await_other_ending() {
+    flock --version >/dev/null 2>&1 || return 0 # without util-linux, a second agent just refuses to start
     (umask 077 && touch "$last_start.lock") 2>/dev/null && exec 9<"$last_start.lock" || return 0
     flock --nonblock 9 || say "waiting for the end-tasks that runs already"
     flock --wait 1000 9 || fail "the other end-tasks does not end, so tasks may still run."
