@@ -334,6 +334,8 @@ class World:
         print("%6.1f s  %s" % (time.monotonic() - self.start, text), flush=True)
 
     def storm(self, seconds, faults=FAULTS):
+        for client in self.clients:
+            client.paused = False
         end = time.monotonic() + seconds
         if self.spares_masters:
             self.flood()  # so that its memory is that of a master which had one
@@ -391,8 +393,6 @@ class World:
             client.check()
         self.measure()
         self.say("calm: " + ", ".join("%s ran %d" % (c.name, c.ran) for c in self.clients))
-        for client in self.clients:
-            client.paused = False
 
     def teardown(self, framework):
         answer = self.leader.post("/teardown", "frameworkId=" + framework["id"],
