@@ -12,7 +12,7 @@
 char *master_task_user(const struct task *t)
 {
     enum { USER = 14 }; // of mesos.v1.Task
-    const uint8_t *at = t->details, *end = at + t->details_size;
+    const uint8_t *at = t->details, *end = at != NULL ? at + t->details_size : NULL;
     struct wire_field field;
     while (t->details_size > 0 && at < end && wire_take_field(&at, end, &field) == NULL)
         if (field.id == USER && field.data != NULL)
