@@ -91,7 +91,7 @@ lint: all $(LINTERS)
 	/usr/bin/python3 tests/run lint
 
 # Unit and system tests on programs built with the address and undefined-behaviour sanitizers.
-asan: $(CLIENTS) $(NODE) $(SLURM)/.ready
+asan: $(CLIENTS) $(NODE) $(JARS) $(SLURM)/.ready
 	/usr/bin/python3 tests/run asan system-asan
 
 # SECONDS of libFuzzer for each target.
