@@ -195,7 +195,8 @@ def test_a_second_end_tasks_waits_for_the_first(cluster, left):
     let_save(cluster, first, second)
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="needs a second user")
+@pytest.mark.root
+@pytest.mark.rest  # ./dev test installs no curl
 def test_another_user_cannot_disturb_a_task_that_saves(cluster, left):
     def post(path, call):
         return subprocess.run(["curl", "-sm9", "-o/dev/null", "-w%{http_code}", "--json", json.dumps(call), left.agent.address + path],
