@@ -96,7 +96,8 @@ def test_daemons_leave_a_server_that_has_missed_a_change(cluster, ensemble, znod
         assert cluster.scheduler().run("true")[1]["state"] == "TASK_FINISHED" and master.is_running()
 
 
-def test_an_agent_keeps_a_leader_that_its_server_lacks(cluster, master, ensemble):
+def start_on_lacking_server(cluster, master, ensemble):
+    """An agent that knows its leader, and must move to a server without that znode."""
     wrong, right, last = ensemble.nodes
     right.kill()
     wait_for(lambda: wrong.serves() and last.serves(), 60, "a quorum")
@@ -110,5 +111,23 @@ def test_an_agent_keeps_a_leader_that_its_server_lacks(cluster, master, ensemble
     agent = cluster.start_agent(master, master_flag=f"zk://127.0.0.1:{right.port},127.0.0.1:{wrong.port}/mesos")
     wait_for(wrong.start().serves, 60, "the server to come back")
     right.kill()
+    return agent
+
+
+def test_an_agent_finds_its_leader_again_after_an_empty_list(cluster, master, ensemble):
+    wrong, right, _ = ensemble.nodes
+    agent = start_on_lacking_server(cluster, master, ensemble)
+    wait_for(lambda: f"connected to ZooKeeper at 127.0.0.1:{wrong.port}" in read_log(agent), 60, "the agent to move")
+    before = len(read_log(agent))
+    with ensemble.client() as client:
+        client.create("/mesos/other")  # the agent's watch fires
+    wait_for(lambda: "no master below" in read_log(agent)[before:], 60, "the empty list")
+    before = len(read_log(agent))
+    right.start()
+    wait_for(lambda: "Connecting to the master" in read_log(agent)[before:], 120, "the agent to find its leader")
+
+
+def test_an_agent_keeps_a_leader_that_its_server_lacks(cluster, master, ensemble):
+    agent = start_on_lacking_server(cluster, master, ensemble)
     wait_for(lambda: read_log(agent).count("has missed a change of") >= 2, 90, "a second alarm")
     assert "no master below" not in read_log(agent).partition("has missed a change")[2]

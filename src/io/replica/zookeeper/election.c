@@ -561,6 +561,16 @@ int64_t election_leader_term(const struct election *e)
 
 // ---- the list ----
 
+// Our server shows no candidate. It may be the only one that lacks the leader's znode.
+static void drop_leader(struct election *e)
+{
+    if (e->lowest_name == NULL)
+        return;
+    AUTO_FREE char *path = mem_printf("%s/%s", e->url.path, e->lowest_name);
+    zk_doubt(e->zk, path);
+    tell(e, NULL, NULL, false);
+}
+
 static void note_list(struct election *e, const struct String_vector *names)
 {
     if (e->on_mesos_master != NULL)
@@ -583,9 +593,7 @@ static void note_list(struct election *e, const struct String_vector *names)
             tell(e, NULL, NULL, false);
     }
     if (lowest == NULL) {
-        zk_doubt(e->zk, NULL);
-        if (e->lowest_name != NULL)
-            tell(e, NULL, NULL, false);
+        drop_leader(e);
         return;
     }
     mem_free(e->asked_name);
@@ -616,8 +624,7 @@ static void candidates_were_listed(int rc, const struct String_vector *names, co
     if (rc == ZNONODE) {
         // Only masters create the path, so none has run yet.
         e->path_done = 0;
-        if (e->lowest_name != NULL)
-            tell(e, NULL, NULL, false);
+        drop_leader(e);
         env_timer_set(e->env, &e->retry, RETRY_NS);
         return;
     }
@@ -716,8 +723,10 @@ static void on_zk_event(void *ctx, enum zk_event event)
         env_timer_cancel(e->env, &e->retry);
         if (e->is_self)
             extend_lease(e, e->parted_at); // the session outlived that moment
-        if (e->lowest_name == NULL)
+        if (e->lowest_name == NULL) {
+            e->list_wanted = true; // this server may know better than the last
             complain_later(e, COMPLAINT_NS);
+        }
         touch(e);
     }
 }
