@@ -79,6 +79,7 @@ static const struct stored_kind *const kinds[] = {
     &stored_reserver,    // reserver: the framework id in the labels of reservations
     &stored_deployment,  // deployment/ID
     &stored_past,        // past/MILLISECONDS: what a change replaced
+    &stored_newest,      // newest: no new version is this one, or an earlier one
     &stored_subscribers, // subscribers: the URLs that events are sent to
     &stored_inheritance, // inheritance: the framework was taken over after a loss of the state
     &stored_earlier,     // earlier/ID: the app's failures before the last one

@@ -103,6 +103,23 @@ static void test_limit(void **state)
     world_close(&w);
 }
 
+static void test_version_of_no_change(void **state)
+{
+    (void)state;
+    struct world w;
+    world_open(&w, 1);
+    change(&w, "PUT", "/v2/apps/a", "{\"cmd\":\"1\"}");
+    w.now.wall += NS_PER_S;
+    assert_int_equal(world_ask(&w, "PUT", "/v2/apps/a", "{\"instances\":1}"), 200);
+    AUTO_FREE char *told = mem_strdup(json_tree_text(w.json, "version"));
+    world_turn(&w, 1); // the response waits for this write
+    w.now.wall -= 3600 * NS_PER_S;
+    world_crash(&w);
+    change(&w, "PUT", "/v2/apps/a", "{\"cmd\":\"2\"}");
+    assert_true(strcmp(version_at(&w, "/v2/groups//versions", 0), told) > 0);
+    world_close(&w);
+}
+
 // No version comes back, be it that only the history has it, and that the clock was set back.
 static void test_clock_set_back(void **state)
 {
@@ -123,6 +140,7 @@ static void test_clock_set_back(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_groups), cmocka_unit_test(test_limit),
+                                       cmocka_unit_test(test_version_of_no_change),
                                        cmocka_unit_test(test_clock_set_back)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

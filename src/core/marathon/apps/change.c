@@ -270,6 +270,8 @@ bool change_make(struct marathon *m, struct change_set *set, struct marathon_ans
     add_steps(d, set);
     map_put(&m->apps->deployments, d->id, d);
     marathon_keep(m, &stored_deployment, d->id);
+    if (d->step_count == 0)
+        marathon_keep(m, &stored_newest, "");
     snprintf(answer->deployment, sizeof(answer->deployment), "%s", d->id);
     deployment_answer(d, answer);
     deployment_start(m, d, false);

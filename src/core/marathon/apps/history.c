@@ -178,6 +178,28 @@ const struct stored_kind stored_past = {
     .read = read_past,
 };
 
+// A request that changes nothing gets a version too, which no other key holds. After a restart with
+// the clock set back, a real change would get it again.
+static char *write_newest(const struct marathon *m, const char *id)
+{
+    (void)id;
+    return mem_printf("{\"version\":%lld}", (long long)m->last_version);
+}
+
+static int read_newest(struct marathon *m, const struct stored_record *record, struct error *err)
+{
+    (void)err;
+    marathon_note_version(m, json_tree_integer(record->json, "version"));
+    return 0;
+}
+
+const struct stored_kind stored_newest = {
+    .prefix = "newest",
+    .id = STORED_ALONE,
+    .write = write_newest,
+    .read = read_newest,
+};
+
 // ---- looking back ----
 
 static bool touches(const struct past *past, const char *group)
