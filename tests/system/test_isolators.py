@@ -369,13 +369,15 @@ def test_mounts_that_propagate(cluster, master):
 
 @pytest.mark.root
 def test_a_tmp_of_its_own(cluster, master):
-    info = mesos(volumes=[{"host_path": "private", "container_path": "/var/tmp", "mode": "RW"}])
+    tmp = cluster.path("host-tmp")  # the real /tmp or /var/tmp may hold the programs
+    os.mkdir(tmp)
+    info = mesos(volumes=[{"host_path": "private", "container_path": tmp, "mode": "RW"}])
     agent = cluster.start_agent(master, isolation="posix/cpu,filesystem/shared", default_container_info=json.dumps(info))
     scheduler = cluster.scheduler(master)
-    task_id, end = run(scheduler, "echo mine > /var/tmp/%s; ls /var/tmp" % cluster.cgroups_root)
+    task_id, end = run(scheduler, "echo mine > %s/%s; ls %s" % (tmp, cluster.cgroups_root, tmp))
     assert end["state"] == "TASK_FINISHED", end
     assert output(cluster, agent, scheduler, task_id).split()[-1] == cluster.cgroups_root
-    assert not os.path.exists("/var/tmp/" + cluster.cgroups_root)
+    assert os.listdir(tmp) == []
 
 
 DVDCLI = """#!/bin/sh
