@@ -70,6 +70,8 @@ static size_t try_rows(const struct row *rows, size_t count, bool changes)
             map_put(&before, entry->key, arena_strdup(w.arena, entry->value));
         int status = ask(&w, row->method, path, row->body);
         world_pass(&w, 1);
+        if (changes && map_has(&w.stored, "newest")) // a request without an effect writes that too
+            map_put(&before, "newest", map_get(&w.stored, "newest"));
         bool has_changed = count_stored_changes(&w, &before) > 0;
         if (status != row->status || has_changed != changes) {
             print_error("%s %s: %d, %s\n", row->method, row->path, status,
