@@ -71,7 +71,7 @@ class Marathon:
 
 
 def app(name, instances):
-    return {"id": name, "cmd": "run", "cpus": 0.01, "mem": 1, "instances": instances}
+    return {"id": name, "cmd": "sleep infinity", "cpus": 0.01, "mem": 1, "instances": instances}
 
 
 def measure_replacing(marathon, count):
@@ -126,7 +126,7 @@ def measure(options):
     with programs.World(options.build) as world:
         master = programs.Master(world, "--registry=in_memory").start()
         swarm = programs.Swarm(world, f"127.0.0.1:{master.port}", f"--agents={options.agents}", "--frameworks=0", "--hold",
-                               "--task_duration=1000000secs", "--distribution=fixed", "--progress=0ns")
+                               "--progress=0ns")
         programs.wait_until(lambda: programs.metrics(master.port)["master/slaves_active"] == options.agents, 60, "the agents")
         marathon = Marathon(world, master).start()
         idle = programs.resident_bytes(marathon.process.pid)
