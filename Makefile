@@ -104,7 +104,7 @@ bench: $(VENV)/.ready $(JARS) $(SPARK) $(HADOOP) $(SLURM)/.peers
 	ninja -C build-release benchmarks
 	$(PYTHON) bench/run $(ARGS)
 
-# The same in two minutes, with smaller sizes.
+# The same with smaller sizes.
 bench-quick:
 	$(MAKE) bench ARGS="--quick $(ARGS)"
 
