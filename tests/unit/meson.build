@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # One program per folder under test, tests/unit/test_<folder>.c (or several), on cmocka. Each folder's
 # rows stand in a file of its own, tests/unit/<folder>/meson.build.
+# A file that many programs share is a library, so that it is compiled once. They link it whole: else a
+# constructor, such as the one that turns TLS on in net/certificates.c, would be left out.
 cmocka_dep = dependency('cmocka')
 foreach folder : ['base', 'wire', 'model', 'auth', 'allocator', 'master', 'agent', 'marathon', 'group', 'env', 'net', 'libprocess', 'store', 'replica', 'check', 'container', 'api', 'agentd', 'masterd', 'dashboard', 'client', 'executor', 'cli', 'mpirun', 'slurm', 'libmesos', 'swarm', 'sim', 'marathond']
   subdir(folder)

@@ -1,21 +1,25 @@
 # SPDX-License-Identifier: Apache-2.0
+marathon_world = static_library('test-marathon-world', 'world.c', dependencies: [marathon_dep, cmocka_dep])
 test('marathon-definition',
   executable('test_marathon_definition', 'test_definition.c', c_args: '-DDEFINITIONS="' + meson.current_source_dir() / 'definitions.json' + '"',
     dependencies: [marathon_dep, cmocka_dep]),
   suite: 'unit')
 foreach name : ['autoscale', 'daemon', 'deployment', 'events', 'fields', 'forms', 'groups', 'health', 'history', 'jobs', 'lists', 'names', 'order', 'pods', 'random', 'runs', 'scaling', 'steps', 'troubles', 'volumes',
                 'narrow', 'restore', 'trial', 'unique', 'yield']
-  test('marathon-' + name, executable('test_marathon_' + name, 'test_' + name + '.c', 'world.c', dependencies: [marathon_dep, cmocka_dep]),
+  test('marathon-' + name, executable('test_marathon_' + name, 'test_' + name + '.c', link_whole: marathon_world,
+      dependencies: [marathon_dep, cmocka_dep]),
     suite: 'unit', timeout: 120)
 endforeach
 foreach name : ['chronos', 'job_rules', 'run_api', 'run_place', 'run_rules', 'run_task']
   test('marathon-' + name.replace('_', '-'),
-    executable('test_marathon_' + name, 'test_' + name + '.c', 'world.c', dependencies: [marathon_dep, cmocka_dep]), suite: 'unit', timeout: 120)
+    executable('test_marathon_' + name, 'test_' + name + '.c', link_whole: marathon_world, dependencies: [marathon_dep, cmocka_dep]),
+    suite: 'unit', timeout: 120)
 endforeach
-test('marathon-users', executable('test_marathon_users', 'test_users.c', 'promises.c', 'world.c', dependencies: [marathon_dep, cmocka_dep]),
+test('marathon-users', executable('test_marathon_users', 'test_users.c', 'promises.c', link_whole: marathon_world,
+    dependencies: [marathon_dep, cmocka_dep]),
   suite: 'unit', timeout: 120)
 test('marathon-task',
-  executable('test_marathon_task', 'test_task.c', 'world.c', c_args: '-DTASKS="' + meson.current_source_dir() / 'tasks.json' + '"',
+  executable('test_marathon_task', 'test_task.c', link_whole: marathon_world, c_args: '-DTASKS="' + meson.current_source_dir() / 'tasks.json' + '"',
     dependencies: [marathon_dep, cmocka_dep]),
   suite: 'unit')
 test('marathon-cron', executable('test_marathon_cron', 'test_cron.c', dependencies: [marathon_dep, cmocka_dep]), suite: 'unit')
