@@ -1,12 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """mesos-marathon loses its state while its tasks run, and is restored as docs/backup.md says."""
 
+import pathlib
+import re
 import shutil
+import subprocess
 
 import pytest
 
 import zookeeper
-from harness import wait_for
+from harness import ROOT, wait_for
 from marathon_service import Marathon
 
 SLEEP = {"cmd": "sleep 1000", "cpus": 0.1, "mem": 16}
@@ -51,6 +54,32 @@ def test_zookeeper_comes_back_empty(cluster, master, agent, tmp_path):
         marathon.kill()
     finally:
         ensemble.close()
+
+
+def test_a_restored_job_that_was_over_stays_over(cluster, master, agent, tmp_path):
+    save, restore = re.findall(r"^    (.* jobs\.json (?:.*\|\n)?.*)", pathlib.Path(ROOT, "docs/backup.md").read_text("utf-8"), re.M)
+    marathon = Marathon(cluster, master).start()
+
+    def paste(command):
+        subprocess.run(["sh", "-ec", command.replace("127.0.0.1:8080", marathon.address)], cwd=tmp_path, check=True)
+
+    schedules = {"once": [{"id": "s", "cron": "R1/2020-01-01T00:00:00Z/PT1H"}], "yearly": [{"id": "s", "cron": "0 0 1 1 *"}],
+                 "paused": [{"id": "s", "cron": "0 0 1 1 *", "enabled": False}], "manual": []}
+    for name, given in schedules.items():
+        job = {"id": name, "run": {**SLEEP, "cmd": "true", "disk": 0}, "schedules": given}
+        assert marathon.ask("POST", "/v1/scheduled-jobs", job).status == 201
+    wait_for(lambda: marathon.get("/v1/jobs/once?embed=history")["history"]["successCount"] == 1)
+    framework = marathon.get("/v2/info")["frameworkId"]
+    paste(save)
+    marathon.kill()
+    shutil.rmtree(marathon.flags["work_dir"])
+
+    wait_taken_over(marathon.start(), master, framework)
+    paste(restore)
+    once = marathon.get("/v1/jobs/once?embed=history&embed=activeRuns")
+    assert (once["activeRuns"], once["history"]["successCount"]) == ([], 0)
+    enabled = {job["id"]: [one["enabled"] for one in job["schedules"]] for job in marathon.get("/v1/jobs?embed=schedules")}
+    assert enabled == {"once": [False], "yearly": [True], "paused": [False], "manual": []}
 
 
 def test_the_state_moves(cluster, master, agent):
