@@ -56,6 +56,41 @@ def test_zookeeper_comes_back_empty(cluster, master, agent, tmp_path):
         ensemble.close()
 
 
+@pytest.mark.skipif(not zookeeper.is_installed(), reason="Debian's zookeeper is not installed")
+def test_a_task_that_is_newer_than_the_backup_ends(cluster):
+    ensemble = zookeeper.ZooKeeper()
+    node = ensemble.nodes[0]
+    data, backup = pathlib.Path(node.directory, "data", "version-2"), cluster.path("backup")
+    try:
+        master = cluster.start_master(registry="replicated_log", quorum=1, zk=ensemble.url())
+        wait_for(lambda: master.get("/weights").status == 200, 60, "the master to lead")
+        agent = cluster.start_agent(master, master_flag=ensemble.url())
+        marathon = Marathon(cluster, master, work_dir=None, zk=ensemble.url("/marathon")).start()
+        marathon.change("PUT", "/v2/apps", [{**SLEEP, "id": "/single"}])
+        marathon.process.terminate()  # so that the backup has no session of it
+        marathon.process.wait()
+        shutil.copytree(data, backup)
+        marathon.start().change("POST", "/v2/apps/single/restart", {})
+        newer = marathon.tasks("single")[0]["id"]
+        marathon.kill()
+        master.stop()
+        node.kill()
+        shutil.rmtree(data)
+        shutil.copytree(backup, data)
+
+        node.start()
+        wait_for(node.serves, 120, "ZooKeeper to serve")
+        master.restart()
+        wait_for(lambda: master.get("/weights").status == 200, 60, "the master to lead")
+        cluster.wait_registered(agent, master, 60)
+        assert running(master) == {newer}
+        marathon.start()
+        wait_for(lambda: len(tasks := running(master)) == 1 and newer not in tasks, 120, "only a successor to run")
+        marathon.kill()
+    finally:
+        ensemble.close()
+
+
 def test_a_restored_job_that_was_over_stays_over(cluster, master, agent, tmp_path):
     save, restore = re.findall(r"^    (.* jobs\.json (?:.*\|\n)?.*)", pathlib.Path(ROOT, "docs/backup.md").read_text("utf-8"), re.M)
     marathon = Marathon(cluster, master).start()
