@@ -2,7 +2,6 @@
 """mesos-marathon loses its state while its tasks run, and is restored as docs/backup.md says."""
 
 import pathlib
-import re
 import shutil
 import subprocess
 
@@ -62,7 +61,7 @@ def test_a_task_that_is_newer_than_the_backup_ends(cluster):
     node = ensemble.nodes[0]
     data, backup = pathlib.Path(node.directory, "data", "version-2"), cluster.path("backup")
     try:
-        master = cluster.start_master(registry="replicated_log", quorum=1, zk=ensemble.url())
+        master = cluster.start_master(registry="replicated_log", quorum=1, zk=ensemble.url(), zk_session_timeout="4secs")
         wait_for(lambda: master.get("/weights").status == 200, 60, "the master to lead")
         agent = cluster.start_agent(master, master_flag=ensemble.url())
         marathon = Marathon(cluster, master, work_dir=None, zk=ensemble.url("/marathon")).start()
@@ -91,8 +90,9 @@ def test_a_task_that_is_newer_than_the_backup_ends(cluster):
         ensemble.close()
 
 
-def test_a_restored_job_that_was_over_stays_over(cluster, master, agent, tmp_path):
-    save, restore = re.findall(r"^    (.* jobs\.json (?:.*\|\n)?.*)", pathlib.Path(ROOT, "docs/backup.md").read_text("utf-8"), re.M)
+def test_the_page_restores_all_jobs_and_repeats_none(cluster, master, agent, tmp_path):
+    paragraphs = pathlib.Path(ROOT, "docs/backup.md").read_text("utf-8").split("\n\n")
+    save, restore = [block for block in paragraphs if "jobs.json" in block]
     marathon = Marathon(cluster, master).start()
 
     def paste(command):
@@ -104,7 +104,11 @@ def test_a_restored_job_that_was_over_stays_over(cluster, master, agent, tmp_pat
         job = {"id": name, "run": {**SLEEP, "cmd": "true", "disk": 0}, "schedules": given}
         assert marathon.ask("POST", "/v1/scheduled-jobs", job).status == 201
     wait_for(lambda: marathon.get("/v1/jobs/once?embed=history")["history"]["successCount"] == 1)
-    framework = marathon.get("/v2/info")["frameworkId"]
+    for name, parents in ("fetch", ["manual"]), ("analyze", ["fetch", "yearly"]):
+        job = {"id": name, "run": {**SLEEP, "disk": 0}, "dependencies": [{"id": parent} for parent in parents]}
+        assert marathon.ask("POST", "/v1/jobs", job).status == 201
+    marathon.kill()  # after a restart, the list has these before their parents
+    framework = marathon.start().get("/v2/info")["frameworkId"]
     paste(save)
     marathon.kill()
     shutil.rmtree(marathon.flags["work_dir"])
@@ -114,7 +118,7 @@ def test_a_restored_job_that_was_over_stays_over(cluster, master, agent, tmp_pat
     once = marathon.get("/v1/jobs/once?embed=history&embed=activeRuns")
     assert (once["activeRuns"], once["history"]["successCount"]) == ([], 0)
     enabled = {job["id"]: [one["enabled"] for one in job["schedules"]] for job in marathon.get("/v1/jobs?embed=schedules")}
-    assert enabled == {"once": [False], "yearly": [True], "paused": [False], "manual": []}
+    assert enabled == {"once": [False], "yearly": [True], "paused": [False], "manual": [], "fetch": [], "analyze": []}
 
 
 def test_the_state_moves(cluster, master, agent):
