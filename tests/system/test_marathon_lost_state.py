@@ -96,7 +96,7 @@ def test_the_page_restores_all_jobs_and_repeats_none(cluster, master, agent, tmp
     marathon = Marathon(cluster, master).start()
 
     def paste(command):
-        subprocess.run(["sh", "-ec", command.replace("127.0.0.1:8080", marathon.address)], cwd=tmp_path, check=True)
+        return subprocess.check_output(["sh", "-ec", command.replace("127.0.0.1:8080", marathon.address)], cwd=tmp_path, text=True)
 
     schedules = {"once": [{"id": "s", "cron": "R1/2020-01-01T00:00:00Z/PT1H"}], "yearly": [{"id": "s", "cron": "0 0 1 1 *"}],
                  "paused": [{"id": "s", "cron": "0 0 1 1 *", "enabled": False}], "manual": []}
@@ -104,8 +104,9 @@ def test_the_page_restores_all_jobs_and_repeats_none(cluster, master, agent, tmp
         job = {"id": name, "run": {**SLEEP, "cmd": "true", "disk": 0}, "schedules": given}
         assert marathon.ask("POST", "/v1/scheduled-jobs", job).status == 201
     wait_for(lambda: marathon.get("/v1/jobs/once?embed=history")["history"]["successCount"] == 1)
+    large = {"V%d" % number: "x" * 1000 for number in range(140)}  # more than fits into one argument of a program
     for name, parents in ("fetch", ["manual"]), ("analyze", ["fetch", "yearly"]):
-        job = {"id": name, "run": {**SLEEP, "disk": 0}, "dependencies": [{"id": parent} for parent in parents]}
+        job = {"id": name, "run": {**SLEEP, "disk": 0, "env": large}, "dependencies": [{"id": parent} for parent in parents]}
         assert marathon.ask("POST", "/v1/jobs", job).status == 201
     marathon.kill()  # after a restart, the list has these before their parents
     framework = marathon.start().get("/v2/info")["frameworkId"]
@@ -114,7 +115,12 @@ def test_the_page_restores_all_jobs_and_repeats_none(cluster, master, agent, tmp
     shutil.rmtree(marathon.flags["work_dir"])
 
     wait_taken_over(marathon.start(), master, framework)
-    paste(restore)
+    saved = (tmp_path / "jobs.json").read_text()
+    (tmp_path / "jobs.json").write_text(saved.replace("R1/2020", "R1/never"))
+    _, refusal, last = paste(restore).splitlines()
+    assert refusal.startswith("once: ") and "cron" in refusal and last == 'missing jobs: ["once"]'
+    (tmp_path / "jobs.json").write_text(saved)
+    assert paste(restore).endswith("missing jobs: []\n")
     once = marathon.get("/v1/jobs/once?embed=history&embed=activeRuns")
     assert (once["activeRuns"], once["history"]["successCount"]) == ([], 0)
     enabled = {job["id"]: [one["enabled"] for one in job["schedules"]] for job in marathon.get("/v1/jobs?embed=schedules")}
