@@ -5,6 +5,7 @@ import contextlib
 import csv
 import os
 import sqlite3
+import subprocess
 import sys
 
 import pytest
@@ -91,6 +92,46 @@ def test_the_file_may_be_removed_damaged_or_locked(master, scheduler):
         assert scheduler.run("true")[1]["state"] == "TASK_FINISHED"
         wait_for(lambda: master.metrics()["master/usage_tasks_dropped"] == 1, 30, "the dropped row")
     assert master.get("/usage").json()["rows"][0]["tasks"] == 1
+
+
+@pytest.mark.root
+def test_others_read_the_file_as_far_as_its_mode_allows(master, scheduler):
+    def count_as_nobody():
+        script = "import sqlite3, sys; print(*sqlite3.connect(sys.argv[1]).execute('SELECT count(*) FROM tasks').fetchone())"
+        return subprocess.run(["/usr/bin/python3", "-c", script, path_of(master)], user=65534, group=65534, extra_groups=[], cwd="/",
+                              capture_output=True, text=True, check=False).stdout.strip()
+
+    for count, (mode, group, seen) in enumerate([(None, 0, ""), (0o644, 0, "2"), (0o640, 65534, "3"), (0o600, 0, "")], 1):
+        if mode is not None:
+            os.chmod(path_of(master), mode)
+            os.chown(path_of(master), -1, group)
+        scheduler.run("true")
+        wait_written(master, count)
+        assert count_as_nobody() == seen
+        assert {os.stat(path_of(master) + end).st_mode & 0o777 for end in ("", "-wal", "-shm")} == {mode or 0o600}
+
+
+@pytest.mark.rest
+def test_rows_wait_for_a_long_reader(cluster):
+    master = cluster.start_master(usage_max_size="1MB")
+    cluster.start_agent(master)
+    scheduler = cluster.scheduler(master)
+    scheduler.run("true")
+    wait_written(master, 1)
+    with contextlib.closing(sqlite3.connect(path_of(master), isolation_level=None)) as db:
+        db.execute("BEGIN")
+        assert db.execute("SELECT count(*) FROM tasks").fetchone() == (1,)
+        count = 1
+        while (size := os.path.getsize(path_of(master) + "-wal")) <= (1 << 20) / 16:
+            count += 1
+            scheduler.run("exit %d" % count)
+            wait_written(master, count)
+        scheduler.run("true")
+        wait_for(lambda: "wait for a program that reads" in master.read_log(), what="the warning")
+        scheduler.run("true")
+        assert os.path.getsize(path_of(master) + "-wal") == size
+    wait_written(master, count + 2)
+    assert len(read_rows(master)) == count + 2 and master.metrics()["master/usage_tasks_dropped"] == 0
 
 
 def test_it_can_be_turned_off(cluster):

@@ -9,6 +9,7 @@
 #include <math.h>
 #include <sqlite3.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -21,6 +22,7 @@
 #define HOUR_MS 3600000.0
 
 enum { FORMAT = 1, BUSY_MS = 5000, KEY_COUNT_MAX = ENDED_BY_MAX + 2 };
+enum { LOG_PART = 16 }; // the log may take this part of the file's limit
 
 static const char schema[] =
     "PRAGMA auto_vacuum = FULL; PRAGMA journal_mode = WAL; BEGIN IMMEDIATE;"
@@ -101,6 +103,10 @@ static bool open_file(struct file *f, const char *path)
 {
     note(f, sqlite3_open_v2(path, &f->db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, NULL));
     sqlite3_busy_timeout(f->db, BUSY_MS);
+    // The log and its index stay, since a reader who may not write cannot make them.
+    if (f->code == 0)
+        sqlite3_file_control(f->db, "main", SQLITE_FCNTL_PERSIST_WAL, &(int){1});
+    ask(f, "PRAGMA journal_size_limit = 0", 0);
     int64_t format = ask(f, "PRAGMA user_version", 0);
     if (format > FORMAT)
         f->code = error_set(f->err, -ENOTSUP, "a later release has written it");
@@ -226,6 +232,19 @@ static void prune(struct file *f, const struct ended_limits *limits, int64_t now
     }
 }
 
+// SQLite cannot empty the log while somebody reads an earlier state.
+static void bound_log(struct file *f, const char *path, uint64_t size_max)
+{
+    AUTO_FREE char *log = mem_printf("%s-wal", path);
+    struct stat info;
+    if (f->code < 0 || stat(log, &info) < 0 || (uint64_t)info.st_size <= size_max)
+        return;
+    sqlite3_busy_timeout(f->db, 0);
+    if (ask(f, "PRAGMA wal_checkpoint(TRUNCATE)", 0) != 0)
+        f->code = error_set(f->err, -EAGAIN, "its log is full");
+    sqlite3_busy_timeout(f->db, BUSY_MS);
+}
+
 int ended_add(const char *path, const struct ended_task *tasks, size_t count,
               const struct ended_limits *limits, int64_t now_ms, struct error *err)
 {
@@ -238,6 +257,8 @@ int ended_add(const char *path, const struct ended_task *tasks, size_t count,
         return f.code;
     if (!open_file(&f, path) && f.code == 0)
         note(&f, sqlite3_exec(f.db, schema, NULL, NULL, NULL));
+    sqlite_file_spread_rights(path);
+    bound_log(&f, path, limits->size_max / LOG_PART);
     ask(&f, "PRAGMA synchronous = NORMAL", 0);
     ask(&f, "PRAGMA temp_store = MEMORY", 0);
     ask(&f, "BEGIN IMMEDIATE", 0);

@@ -47,6 +47,7 @@ struct ended_limits {
 
 // Adds the tasks in one transaction, and removes the oldest ones beyond the limits. A task that is
 // there already is left out. Without tasks, no file is made. -EBADMSG: the file is damaged.
+// -EAGAIN: a reader keeps the file's log from being emptied, and nothing was added.
 int ended_add(const char *path, const struct ended_task *tasks, size_t count,
               const struct ended_limits *limits, int64_t now_ms, struct error *err);
 

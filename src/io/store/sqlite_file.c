@@ -58,6 +58,24 @@ int sqlite_file_keep_private(const char *path, struct error *err)
     return 0;
 }
 
+void sqlite_file_spread_rights(const char *path)
+{
+    static const char *const ends[] = {"-wal", "-shm"};
+    struct stat wanted, found;
+    if (stat(path, &wanted) < 0)
+        return;
+    // By name, because closing a descriptor would drop SQLite's locks on the file.
+    for (size_t i = 0; i < ARRAY_COUNT(ends); i++) {
+        AUTO_FREE char *name = mem_printf("%s%s", path, ends[i]);
+        if (lstat(name, &found) < 0 || !S_ISREG(found.st_mode))
+            continue;
+        if (found.st_gid != wanted.st_gid && lchown(name, (uid_t)-1, wanted.st_gid) < 0)
+            continue;
+        if (found.st_mode != wanted.st_mode)
+            (void)chmod(name, wanted.st_mode & 0777);
+    }
+}
+
 struct log {
     int fd;
     bool is_big_endian;

@@ -13,6 +13,9 @@
 // files.
 int sqlite_file_keep_private(const char *path, struct error *err);
 
+// Gives the files beside the database its mode and group, as far as this process may.
+void sqlite_file_spread_rights(const char *path);
+
 // The part of a damaged -wal that SQLite would skip.
 struct sqlite_loss {
     // A power loss during a write explains one. If every commit was synced, more than one means

@@ -18,6 +18,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/fd.h"
 #include "base/mem.h"
 #include "store/ended.h"
 
@@ -44,8 +45,7 @@ static int end(void **state)
 {
     (void)state;
     arena_free(arena);
-    unlink(path);
-    return rmdir(folder); // fails if SQLite's log was left behind
+    return path_remove_tree(folder, NULL);
 }
 
 static struct ended_task task(const char *id, const char *role, int64_t started, int64_t ended)

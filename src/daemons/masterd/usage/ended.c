@@ -2,6 +2,7 @@
 //
 // The loop collects ended tasks in a batch, and a thread writes one batch at a time. The master
 // never waits for that. If the disk is too slow or nearly full, rows are dropped and counted.
+// A batch that a reader holds up is tried again.
 
 #include "masterd/usage/ended.h"
 
@@ -46,17 +47,19 @@ struct master_ended {
     char *path;
     struct ended_limits limits;
     struct batch *open, *writing; // `writing` may be NULL
+    struct batch *held;           // it is written before `open`; may be NULL
     struct arena *scratch;
     struct timer timer;
     uint64_t written, dropped;
-    bool is_failing; // that was logged
+    bool is_failing, is_held_up; // that was logged
 };
 
 // ---- the thread ----
 
 static int write_tasks(struct batch *b)
 {
-    const char *folder = dirname(arena_strdup(b->arena, b->path));
+    AUTO_FREE char *path = mem_strdup(b->path);
+    const char *folder = dirname(path);
     struct statvfs disk;
     if (b->count > 0)
         (void)path_make_directories(folder, 0755, NULL);
@@ -71,8 +74,10 @@ static void write_batch(struct env_work *work)
     struct batch *b = CONTAINER_OF(work, struct batch, work);
     (void)setpriority(PRIO_PROCESS, (id_t)gettid(), 10); // the loop goes first
     b->result = write_tasks(b);
+    if (b->result != -EBADMSG)
+        return;
     const char *aside = arena_printf(b->arena, "%s.damaged", b->path);
-    if (b->result == -EBADMSG && rename(b->path, aside) == 0) {
+    if (rename(b->path, aside) == 0) {
         log_warning("%s; it was moved to %s, and a new one begins", b->err.text, aside);
         b->result = write_tasks(b);
     }
@@ -100,6 +105,14 @@ static void on_written(struct env_work *work)
 {
     struct batch *b = CONTAINER_OF(work, struct batch, work);
     struct master_ended *e = b->owner;
+    if (b->result == -EAGAIN && !e->is_held_up)
+        log_warning("Ended tasks wait for a program that reads %s. End its query", b->path);
+    e->is_held_up = b->result == -EAGAIN;
+    if (e->is_held_up) {
+        e->held = TAKE_PTR(e->writing);
+        env_timer_set(e->env, &e->timer, COLLECT_NS);
+        return;
+    }
     if (b->result < 0) {
         note_drop(e, b->count, b->err.text);
     } else if (b->count > 0) {
@@ -126,9 +139,12 @@ static struct batch *batch_new(struct master_ended *e)
 static void start_writing(struct timer *timer, struct instant now)
 {
     struct master_ended *e = CONTAINER_OF(timer, struct master_ended, timer);
-    e->writing = e->open;
+    e->writing = TAKE_PTR(e->held);
+    if (e->writing == NULL) {
+        e->writing = e->open;
+        e->open = batch_new(e);
+    }
     e->writing->now_ms = now.wall / NS_PER_MS;
-    e->open = batch_new(e);
     env_work_start(e->env, ENV_POOL_ENDED, &e->writing->work);
 }
 
@@ -216,7 +232,7 @@ void master_ended_add(void *ctx, const struct task *task, const char *hostname)
         return;
     struct batch *b = e->open;
     if (b->count == BATCH_COUNT_MAX) {
-        note_drop(e, 1, "the disk is too slow");
+        note_drop(e, 1, e->is_held_up ? "a program still reads the file" : "the disk is too slow");
         return;
     }
     if (b->count == b->capacity) {
@@ -270,10 +286,8 @@ void master_ended_free(struct master_server *server)
     if (e == NULL)
         return;
     env_timer_cancel(e->env, &e->timer);
-    if (finish_writing(e) && e->open->count > 0) {
+    while (finish_writing(e) && (e->held != NULL || e->open->count > 0))
         start_writing(&e->timer, env_now(e->env));
-        finish_writing(e);
-    }
     drop_batch(&e->open->work);
     arena_free(e->scratch);
     mem_free(e->path);
