@@ -374,7 +374,7 @@ def test_reboot(cluster, agent, scheduler):
     value = db.execute("SELECT value FROM entries WHERE key = 'agent'").fetchone()[0]
     boot_id = open("/proc/sys/kernel/random/boot_id", "rb").read().strip()
     assert boot_id in value
-    db.execute("UPDATE entries SET value = ? WHERE key = 'agent'", (value.replace(boot_id, b"0" * 36),))
+    db.execute("UPDATE entries SET value = ?, sum = NULL WHERE key = 'agent'", (value.replace(boot_id, b"0" * 36),))
     db.commit()
     db.close()
     assert come_back(cluster, agent)["id"] == agent_id
@@ -445,7 +445,7 @@ def test_corrupt_store(cluster, agent, scheduler, is_deep):
     agent_id = agent.state()["id"]
     agent.kill()
     # As large as that the head alone does not tell, and with nothing left in the log.
-    change_database(agent, *["INSERT INTO entries VALUES ('filler/%d', zeroblob(2000))" % i for i in range(50)],
+    change_database(agent, *["INSERT INTO entries VALUES ('filler/%d', zeroblob(2000), NULL)" % i for i in range(50)],
                     "COMMIT", "PRAGMA wal_checkpoint(TRUNCATE)")
     with open(database(agent), "r+b") as file:
         file.seek(4096 if is_deep else 0)

@@ -250,7 +250,7 @@ def test_nothing_of_before_stays(cluster, master, what, launcher):
             boot_id = file.read().strip()
         with sqlite3.connect(os.path.join(meta, "agent.db")) as db:
             value = db.execute("SELECT value FROM entries WHERE key = 'agent'").fetchone()[0]
-            db.execute("UPDATE entries SET value = ? WHERE key = 'agent'", (value.replace(boot_id, b"0" * 36),))
+            db.execute("UPDATE entries SET value = ?, sum = NULL WHERE key = 'agent'", (value.replace(boot_id, b"0" * 36),))
         db.close()
     elif what == "cleanup":
         agent.flags["recover"] = "cleanup"

@@ -130,7 +130,7 @@ void agent_keep_address(struct agent *agent);
 // A record that an earlier process stored through ops.checkpoint.
 struct agent_record {
     const char *key;
-    const void *value;
+    const void *value; // NULL if the store found it damaged
     size_t size;
 };
 

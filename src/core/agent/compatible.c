@@ -245,7 +245,7 @@ static const void *decode(const struct agent_record *record, const char *prefix,
 {
     ProtobufCMessage *message;
     bool is_read =
-        text_starts_with(record->key, prefix) &&
+        text_starts_with(record->key, prefix) && record->value != NULL &&
         wire_decode_own(descriptor, arena, record->value, record->size, NULL, &message, NULL) == 0;
     return is_read ? message : NULL;
 }

@@ -188,14 +188,24 @@ static void doubt_task(const struct loading *l, const char *key)
         agent_task_set_stage(task, TASK_LAUNCHED);
 }
 
+static int decode(const ProtobufCMessageDescriptor *descriptor, struct arena *arena,
+                  const struct agent_record *record, ProtobufCMessage **ret_message,
+                  struct error *err)
+{
+    if (record->value == NULL) {
+        error_set(err, -EBADMSG, "it does not match its checksum");
+        return -EBADMSG;
+    }
+    return wire_decode_own(descriptor, arena, record->value, record->size, NULL, ret_message, err);
+}
+
 static int load_record(struct loading *l, const struct agent_record *record,
                        const ProtobufCMessageDescriptor *descriptor, load_fn *load,
                        struct error *err)
 {
     ProtobufCMessage *message;
     struct error why = {0};
-    int r =
-        wire_decode_own(descriptor, l->arena, record->value, record->size, NULL, &message, &why);
+    int r = decode(descriptor, l->arena, record, &message, &why);
     if (r == 0)
         r = load(l, message, &why);
     if (r < 0 && l->recovery->is_strict)
@@ -244,6 +254,8 @@ static int check_known(const struct loading *l, struct error *err)
         const char *key = l->recovery->records[i].key;
         if (is_known(key))
             continue;
+        if (l->recovery->is_strict && l->recovery->records[i].value == NULL)
+            return error_set(err, -EBADMSG, "The record '%.100s' does not match its checksum", key);
         if (l->recovery->is_strict) {
             return error_set(
                 err, -ENOTSUP,
@@ -281,10 +293,9 @@ static int load_self(struct loading *l, Meseta__Checkpoint__Agent **ret_self, st
         const struct agent_record *record = &l->recovery->records[i];
         if (strcmp(record->key, "agent") != 0)
             continue;
-        ProtobufCMessage *message;
+        ProtobufCMessage *message = NULL;
         struct error why = {0};
-        int r = wire_decode_own(&meseta__checkpoint__agent__descriptor, l->arena, record->value,
-                                record->size, NULL, &message, &why);
+        int r = decode(&meseta__checkpoint__agent__descriptor, l->arena, record, &message, &why);
         Meseta__Checkpoint__Agent *self = (void *)message;
         if (r == 0 && self->info->id == NULL)
             r = error_set(&why, -EBADMSG, "it has no id");
@@ -370,15 +381,17 @@ static int recover_machine(struct agent *agent, const struct agent_recovery *rec
             continue;
         ProtobufCMessage *message;
         struct error why = {0};
-        int r = wire_decode_own(is_resources ? &meseta__checkpoint__resources__descriptor
-                                             : &meseta__checkpoint__doomed__descriptor,
-                                arena, record->value, record->size, NULL, &message, &why);
+        int r = decode(is_resources ? &meseta__checkpoint__resources__descriptor
+                                    : &meseta__checkpoint__doomed__descriptor,
+                       arena, record, &message, &why);
         if (r == 0 && is_resources)
             r = agent_resources_recover(agent, message, &why);
         else if (r == 0)
             agent_doomed_recover(agent, message, now);
-        if (r == -EINVAL || (r < 0 && recovery->is_strict))
+        if (r == -EINVAL)
             return error_set(err, r, "%s", why.text);
+        if (r < 0 && recovery->is_strict)
+            return error_set(err, r, "Failed to recover '%.100s': %.120s", record->key, why.text);
         if (r < 0) {
             log_warning("Leaving out the record '%s': %s", record->key, why.text);
             agent->metrics.recovery_errors++;

@@ -123,6 +123,7 @@ static int open_store(struct agent_daemon *d, const char *path, struct error *er
 static void load(struct agent_daemon *d, struct loaded *ret_loaded)
 {
     *ret_loaded = (struct loaded){.daemon = d};
+    store_sqlite_bear_damage(d->store); // the core judges each record
     store_load(d->store, on_loaded, ret_loaded);
     store_flush(d->store);
 }

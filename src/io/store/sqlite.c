@@ -7,10 +7,15 @@
 // With synchronous=NORMAL, SQLite syncs the log only before a checkpoint. We sync it ourselves
 // after each commit that must be durable, which covers all earlier commits too. synchronous=FULL
 // would do the same, but this way it can be chosen per commit without a statement.
+//
+// Each record has a checksum of its key and value in the column `sum`. An earlier release does not
+// know the column, so what it writes has NULL there. A file gets its missing sums before the first
+// commit, and reading alone changes nothing.
 
 #include <errno.h>
 #include <sqlite3.h>
 #include <string.h>
+#include <zlib.h>
 
 #include "base/check.h"
 #include "base/log.h"
@@ -24,8 +29,12 @@ enum { FORMAT = 1 };
 enum { COPY_PAGES = 16 }; // pages per piece of a copy; commits wait for one piece at most
 
 #define CREATE_TABLE                                                                               \
-    "CREATE TABLE IF NOT EXISTS entries (key TEXT PRIMARY KEY, value BLOB NOT NULL) WITHOUT ROWID"
-#define PUT "INSERT OR REPLACE INTO entries (key, value) VALUES (?, ?)"
+    "CREATE TABLE IF NOT EXISTS entries (key TEXT PRIMARY KEY, value BLOB NOT NULL, sum INT) "     \
+    "WITHOUT ROWID"
+#define PUT "INSERT OR REPLACE INTO entries (key, value, sum) VALUES (?, ?, ?)"
+#define PUT_WITHOUT_SUM "INSERT OR REPLACE INTO entries (key, value) VALUES (?, ?)"
+
+enum { KEY, VALUE, SUM }; // the columns
 
 struct place {
     sqlite3 *db;
@@ -35,8 +44,11 @@ struct place {
     sqlite3_stmt *delete;
     sqlite3_stmt *all;
     sqlite3_stmt *one;
-    bool is_synced; // commits are durable
-    sqlite3 *copy;  // in memory, while one is made; NULL otherwise
+    bool is_synced;    // commits are durable
+    bool has_sums;     // the table has that column
+    bool owes_sums;    // the next commit first adds those that are missing
+    bool bears_damage; // a walk gives a damaged record with a NULL value
+    sqlite3 *copy;     // in memory, while one is made; NULL otherwise
     sqlite3_backup *copying;
 };
 
@@ -81,12 +93,27 @@ static int run(struct place *place, sqlite3_stmt *statement, const char *what, s
     return r;
 }
 
+static int prepare(struct place *place, const char *sql, sqlite3_stmt **statement,
+                   struct error *err)
+{
+    int result = sqlite3_prepare_v2(place->db, sql, -1, statement, NULL);
+    return result == SQLITE_OK ? 0 : fail(place, result, "prepare the store", err);
+}
+
+static sqlite3_int64 sum_of(const struct store_item *item)
+{
+    uLong sum = crc32_z(0, (const Bytef *)item->key, strlen(item->key) + 1);
+    return (sqlite3_int64)(item->size > 0 ? crc32_z(sum, item->value, item->size) : sum);
+}
+
 static int write_item(struct place *place, const struct store_item *item, struct error *err)
 {
     sqlite3_stmt *statement = item->value != NULL ? place->put : place->delete;
     sqlite3_bind_text(statement, 1, item->key, -1, SQLITE_STATIC);
     if (item->value != NULL)
         sqlite3_bind_blob64(statement, 2, item->value, item->size, SQLITE_STATIC);
+    if (item->value != NULL && place->has_sums)
+        sqlite3_bind_int64(statement, 3, sum_of(item));
     int result = sqlite3_step(statement);
     int r = result == SQLITE_DONE ? 0 : fail(place, result, "write to the store", err);
     sqlite3_reset(statement);
@@ -109,10 +136,41 @@ static int sync_log(struct place *place, struct error *err)
                            sqlite3_errstr(result));
 }
 
+static void compute_sum(sqlite3_context *context, int count, sqlite3_value **columns)
+{
+    (void)count;
+    struct store_item item = {.key = (const char *)sqlite3_value_text(columns[KEY]),
+                              .value = sqlite3_value_blob(columns[VALUE])};
+    item.size = (size_t)sqlite3_value_bytes(columns[VALUE]);
+    if (item.key != NULL)
+        sqlite3_result_int64(context, sum_of(&item));
+}
+
+// A disk without room for the sums is no reason to stop. The next process tries again.
+static int add_sums(struct place *place, struct error *err)
+{
+    place->owes_sums = false;
+    sqlite3_create_function(place->db, "sum_of", 2, SQLITE_UTF8, NULL, compute_sum, NULL, NULL);
+    AUTO_FREE char *sql =
+        mem_printf("BEGIN IMMEDIATE; %s "
+                   "UPDATE entries SET sum = sum_of(key, value) WHERE sum IS NULL; COMMIT",
+                   place->has_sums ? "" : "ALTER TABLE entries ADD COLUMN sum INT;");
+    if (sqlite3_exec(place->db, sql, NULL, NULL, NULL) != SQLITE_OK) {
+        sqlite3_exec(place->db, "ROLLBACK", NULL, NULL, NULL);
+        return 0;
+    }
+    place->has_sums = true;
+    sqlite3_finalize(TAKE_PTR(place->put));
+    int r = prepare(place, PUT, &place->put, err);
+    return r == 0 && place->is_synced ? sync_log(place, err) : r;
+}
+
 static int commit(void *place_, const struct store_batch *batches, size_t count, struct error *err)
 {
     struct place *place = place_;
-    int r = run(place, place->begin, "begin a transaction of the store", err);
+    int r = place->owes_sums ? add_sums(place, err) : 0;
+    if (r == 0)
+        r = run(place, place->begin, "begin a transaction of the store", err);
     if (r < 0)
         return r;
     for (size_t i = 0; i < count && r == 0; i++)
@@ -127,21 +185,66 @@ static int commit(void *place_, const struct store_batch *batches, size_t count,
     return place->is_synced ? sync_log(place, err) : 0;
 }
 
+// Reads the current row of a query for all columns. Returns whether its record is sound.
+static bool read_row(struct place *place, sqlite3_stmt *row, struct store_item *ret_item)
+{
+    bool has_text_key = sqlite3_column_type(row, KEY) == SQLITE_TEXT;
+    const char *key = (const char *)sqlite3_column_text(row, KEY);
+    const void *value = sqlite3_column_blob(row, VALUE);
+    *ret_item = (struct store_item){
+        .key = key != NULL && key[0] != '\0' ? key : "?",
+        .value = value != NULL ? value : "",
+        .size = (size_t)sqlite3_column_bytes(row, VALUE),
+    };
+    if (!has_text_key || ret_item->key != key)
+        return false;
+    if (place->has_sums && sqlite3_column_type(row, SUM) != SQLITE_NULL)
+        return sqlite3_column_int64(row, SUM) == sum_of(ret_item);
+    place->owes_sums = true;
+    return true;
+}
+
+static int fail_record(const struct place *place, const char *key, struct error *err)
+{
+    return error_set(err, -EBADMSG,
+                     "The record '%.60s' is damaged in %s: it does not match its checksum. "
+                     "See docs/damage.md",
+                     key, sqlite3_db_filename(place->db, "main"));
+}
+
+// A checksum cannot tell of a record that a damaged page hides.
+static int check_pages(struct place *place, struct error *err)
+{
+    sqlite3_stmt *check = NULL;
+    int r = prepare(place, "PRAGMA quick_check(1)", &check, err);
+    if (r < 0)
+        return r;
+    int result = sqlite3_step(check);
+    if (result != SQLITE_ROW)
+        r = fail(place, result, "read the store", err);
+    else if (strcmp((const char *)sqlite3_column_text(check, 0), "ok") != 0)
+        r = error_set(err, -EBADMSG, "%s is damaged: a page is malformed. See docs/damage.md",
+                      sqlite3_db_filename(place->db, "main"));
+    sqlite3_finalize(check);
+    return r;
+}
+
 static int walk(void *place_, void (*report)(void *ctx, const struct store_item *item), void *ctx,
                 struct error *err)
 {
     struct place *place = place_;
-    int result;
-    while ((result = sqlite3_step(place->all)) == SQLITE_ROW) {
-        const void *value = sqlite3_column_blob(place->all, 1);
-        const struct store_item item = {
-            .key = (const char *)sqlite3_column_text(place->all, 0),
-            .value = value != NULL ? value : "",
-            .size = (size_t)sqlite3_column_bytes(place->all, 1),
-        };
-        report(ctx, &item);
+    int r = check_pages(place, err), result = SQLITE_DONE;
+    while (r == 0 && (result = sqlite3_step(place->all)) == SQLITE_ROW) {
+        struct store_item item;
+        if (read_row(place, place->all, &item))
+            report(ctx, &item);
+        else if (place->bears_damage)
+            report(ctx, &(struct store_item){.key = item.key});
+        else
+            r = fail_record(place, item.key, err);
     }
-    int r = result == SQLITE_DONE ? 0 : fail(place, result, "read the store", err);
+    if (r == 0 && result != SQLITE_DONE)
+        r = fail(place, result, "read the store", err);
     sqlite3_reset(place->all);
     return r;
 }
@@ -150,14 +253,16 @@ static int read_one(void *place_, const char *key, struct buf *out, struct error
 {
     struct place *place = place_;
     sqlite3_bind_text(place->one, 1, key, -1, SQLITE_STATIC);
-    int result = sqlite3_step(place->one);
-    int r = result == SQLITE_DONE ? STORE_ABSENT : 0;
-    if (result == SQLITE_ROW) {
-        const void *value = sqlite3_column_blob(place->one, 0);
-        buf_append(out, value != NULL ? value : "", (size_t)sqlite3_column_bytes(place->one, 0));
-    } else if (result != SQLITE_DONE) {
+    int result = sqlite3_step(place->one), r = 0;
+    struct store_item item;
+    if (result == SQLITE_DONE)
+        r = STORE_ABSENT;
+    else if (result != SQLITE_ROW)
         r = fail(place, result, "read the store", err);
-    }
+    else if (!read_row(place, place->one, &item))
+        r = fail_record(place, key, err);
+    else
+        buf_append(out, item.value, item.size);
     sqlite3_reset(place->one);
     sqlite3_clear_bindings(place->one);
     return r;
@@ -244,13 +349,6 @@ static void free_place(void *place_)
     mem_free(place);
 }
 
-static int prepare(struct place *place, const char *sql, sqlite3_stmt **statement,
-                   struct error *err)
-{
-    int result = sqlite3_prepare_v2(place->db, sql, -1, statement, NULL);
-    return result == SQLITE_OK ? 0 : fail(place, result, "prepare the store", err);
-}
-
 // Runs a query whose result is one number.
 static int ask(struct place *place, const char *sql, int *ret_value, struct error *err)
 {
@@ -333,14 +431,20 @@ static int open_place(struct place *place, const char *path, bool is_synced, str
         r = prepare(place, "BEGIN IMMEDIATE", &place->begin, err);
     if (r == 0)
         r = prepare(place, "COMMIT", &place->commit, err);
+    int sums = 0;
     if (r == 0)
-        r = prepare(place, PUT, &place->put, err);
+        r = ask(place, "SELECT count(*) FROM pragma_table_info('entries') WHERE name = 'sum'",
+                &sums, err);
+    place->has_sums = sums > 0;
+    place->owes_sums = sums == 0;
+    if (r == 0)
+        r = prepare(place, place->has_sums ? PUT : PUT_WITHOUT_SUM, &place->put, err);
     if (r == 0)
         r = prepare(place, "DELETE FROM entries WHERE key = ?", &place->delete, err);
     if (r == 0)
-        r = prepare(place, "SELECT key, value FROM entries ORDER BY key", &place->all, err);
+        r = prepare(place, "SELECT * FROM entries ORDER BY key", &place->all, err);
     if (r == 0)
-        r = prepare(place, "SELECT value FROM entries WHERE key = ?", &place->one, err);
+        r = prepare(place, "SELECT * FROM entries WHERE key = ?", &place->one, err);
     return r;
 }
 
@@ -376,13 +480,14 @@ void sqlite_place_use_rowids(void *opened)
         place,
         "SELECT count(*) FROM sqlite_master WHERE name = 'entries' AND sql LIKE '%WITHOUT ROWID'",
         &count, &err);
+    AUTO_FREE char *sql =
+        mem_printf("BEGIN IMMEDIATE; "
+                   "CREATE TABLE converted (key TEXT PRIMARY KEY NOT NULL, value BLOB NOT NULL%s); "
+                   "INSERT INTO converted SELECT * FROM entries; "
+                   "DROP TABLE entries; ALTER TABLE converted RENAME TO entries; COMMIT",
+                   place->has_sums ? ", sum INT" : "");
     if (r == 0 && count > 0)
-        r = execute(place,
-                    "BEGIN IMMEDIATE; "
-                    "CREATE TABLE converted (key TEXT PRIMARY KEY NOT NULL, value BLOB NOT NULL); "
-                    "INSERT INTO converted SELECT key, value FROM entries; "
-                    "DROP TABLE entries; ALTER TABLE converted RENAME TO entries; COMMIT",
-                    "convert the store", &err);
+        r = execute(place, sql, "convert the store", &err);
     if (r < 0) {
         sqlite3_exec(place->db, "ROLLBACK", NULL, NULL, NULL);
         log_warning("%s; large changes stay slow", err.text);
@@ -397,6 +502,7 @@ int sqlite_pack(const struct store_batch *batch, void **ret_data, size_t *ret_si
     int result = sqlite3_open_v2(":memory:", &place->db, flags, NULL);
     int r = result == SQLITE_OK ? execute(place, CREATE_TABLE "; BEGIN", "copy the store", err)
                                 : fail(place, result, "copy the store", err);
+    place->has_sums = true;
     if (r == 0)
         r = prepare(place, PUT, &place->put, err);
     for (size_t i = 0; i < batch->count && r == 0; i++)
@@ -417,6 +523,14 @@ int store_sqlite_open(const char *path, struct store **ret_store, struct error *
     if (r == 0)
         *ret_store = store_new(backend, place);
     return r;
+}
+
+void store_sqlite_bear_damage(struct store *store)
+{
+    const struct store_backend *backend;
+    struct place *place = store_place(store, &backend);
+    CHECK(backend->walk == walk);
+    place->bears_damage = true;
 }
 
 // ---- room that is set aside ----

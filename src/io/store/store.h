@@ -48,6 +48,9 @@ int store_sqlite_open(const char *path, struct store **ret_store, struct error *
 enum { STORE_NO_ROOM = 1 };
 int store_sqlite_open_with_room(const char *path, size_t room, struct store **ret_store,
                                 struct error *err);
+// A load of an SQLite file fails with -EBADMSG if a record is damaged. After this call it gives
+// such a record with a NULL value instead. The store must come from one of the two functions above.
+void store_sqlite_bear_damage(struct store *store);
 // Batches not yet flushed are dropped and their callbacks never run. NULL is fine; returns NULL.
 struct store *store_free(struct store *store);
 

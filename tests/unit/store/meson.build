@@ -5,4 +5,5 @@ test('store-threaded', executable('test_store_threaded', 'test_threaded.c', depe
   suite: 'unit')
 test('sqlite-file', executable('test_sqlite_file', 'test_sqlite_file.c', dependencies: [store_dep, cmocka_dep]),
   suite: 'unit')
+test('store-sums', executable('test_store_sums', 'test_sums.c', dependencies: [store_dep, cmocka_dep]), suite: 'unit')
 test('ended', executable('test_ended', 'test_ended.c', dependencies: [store_dep, proto_dep, m_dep, cmocka_dep]), suite: 'unit')

@@ -1,0 +1,72 @@
+# SPDX-License-Identifier: Apache-2.0
+"""One changed bit in a daemon's file, and the ways out of docs/damage.md."""
+
+import contextlib
+import pathlib
+import sqlite3
+
+from harness import make_task, wait_for
+from marathon_service import Marathon
+
+
+def flip(path, text):
+    """Changes the lowest bit of the text's last letter, and returns the changed text."""
+    with contextlib.closing(sqlite3.connect(path)) as db:
+        db.execute("PRAGMA wal_checkpoint(TRUNCATE)")
+    changed = text[:-1] + chr(ord(text[-1]) ^ 1)
+    data = path.read_bytes()
+    assert text.encode() in data
+    path.write_bytes(data.replace(text.encode(), changed.encode()))
+    return changed
+
+
+def expect_refusal(daemon, text):
+    wait_for(lambda: daemon.process.poll() is not None, 20, "the daemon to end")
+    assert daemon.process.returncode == 1
+    assert text in daemon.read_log()
+
+
+def accept(path):
+    with contextlib.closing(sqlite3.connect(path)) as db, db:
+        db.execute("UPDATE entries SET sum = NULL")
+
+
+def test_a_master_serves_no_damaged_registry(cluster):
+    master = cluster.start_master(registry="replicated_log")
+    assert master.request("PUT", "/weights", [{"role": "physics", "weight": 3}]).status == 200
+    master.stop()
+    path = pathlib.Path(master.flags["work_dir"], "registry.db")
+    flip(path, "physics")
+    master.start()
+    expect_refusal(master, "is damaged in %s: it does not match its checksum. See docs/damage.md" % path)
+
+
+def test_a_service_runs_no_damaged_command(cluster, master):
+    service = Marathon(cluster, master, "service").start()
+    service.change("POST", "/v2/apps", {"id": "shop", "cmd": "echo mark-1", "instances": 0}, 201)
+    service.kill()
+    path = pathlib.Path(cluster.path("service", "marathon.db"))
+    changed = flip(path, "echo mark-1")
+    service.launch()
+    expect_refusal(service, "does not match its checksum")
+    accept(path)
+    assert service.start().get("/v2/apps/shop")["app"]["cmd"] == changed
+
+
+def test_an_agent_loses_only_the_task_of_a_damaged_record(cluster, master, agent):
+    scheduler = cluster.scheduler(master, checkpoint=True)
+    tasks = [make_task("sleep 1000 # mark-%d" % number, task_id=name) for number, name in ((1, "damaged"), (5, "sound"))]
+    scheduler.launch(scheduler.wait_offer(), tasks)
+    for name in "damaged", "sound":
+        scheduler.wait_update(name, "TASK_RUNNING")
+    agent_id = agent.state()["id"]
+    agent.kill()
+    flip(pathlib.Path(agent.flags["work_dir"], "meta", "agent.db"), "mark-1")
+    agent.start()
+    expect_refusal(agent, "it does not match its checksum")
+    agent.flags["strict"] = False
+    agent.start()
+    assert scheduler.wait_end("damaged")["state"] != "TASK_FINISHED"
+    assert agent.state()["id"] == agent_id
+    scheduler.kill("sound")
+    assert scheduler.wait_end("sound")["state"] == "TASK_KILLED"
