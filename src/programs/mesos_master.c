@@ -197,6 +197,7 @@ static int serve(struct env *env, const struct master_flags *flags, struct repli
         .trusts_driver_addresses = flags->trust_driver_addresses,
         .move = {flags->join_mesos, flags->mesos_credential, flags->mesos_registry, flags->work_dir,
                  strcmp(flags->registry, "in_memory") == 0},
+        .identity = {.given = flags->cluster_id, .before = master_place_find_former(flags)},
         .cluster = flags->cluster,
         .log_dir = flags->daemon.log_dir,
         .external_log_file = flags->daemon.external_log_file,

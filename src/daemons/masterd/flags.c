@@ -75,6 +75,9 @@ static const struct flag rows[] = {
           "Not in Mesos. With --masters: how long the leader may be silent before the others elect "
           "another. They do not wait for this if its connections close."),
     ROW(cluster, FLAG_TEXT, NULL, FLAG_NOT_EMPTY, "The cluster's name, for people."),
+    ROW(cluster_id, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
+        "Not in Mesos. The id that the cluster has from now on. After the loss of the registry, "
+        "give the id that the agents name in their logs, and they return with their tasks."),
     ROW(roles, FLAG_TEXT, NULL, 0, "The only roles that frameworks may have, comma separated."),
     ROW(weights, FLAG_TEXT, NULL, 0, "\"role=weight,role=weight\": shares between roles."),
     ROW(root_submissions, FLAG_BOOL, "true", 0, "Whether frameworks may run as root."),

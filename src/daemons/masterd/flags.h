@@ -22,6 +22,7 @@ struct master_flags {
     uint64_t quorum;              // 0: not given
     struct replica_options place; // the flags of the registry's place; places.c fills in the rest
     char *cluster;
+    char *cluster_id;
     char *roles;
     char *weights;
     bool root_submissions;

@@ -69,6 +69,8 @@ struct master_server {
     bool failed; // leadership or registry is lost: the program ends with this turn
     struct instant started;
     struct instant elected; // with leads
+    struct master_cluster_options identity;
+    struct cluster_claim claim; // once `recovered`
     char *cluster;
     char *log_dir;
     char *external_log_file;
@@ -172,5 +174,7 @@ void master_leader_new(struct master_server *server);
 void master_leader_free(struct master_server *server);
 // Answers the clients that wait, if the leader or the masters have changed.
 void master_leader_update(struct master_server *server);
-// Names the other masters in the response to an agent or scheduler that connects.
+// Names the cluster and the other masters in the response to an agent or scheduler that connects.
 void master_leader_add_header(struct master_server *server, struct http_request *r);
+// Responds 503 and returns false if the request names another cluster.
+bool master_require_own_cluster(struct master_server *server, struct http_request *r);

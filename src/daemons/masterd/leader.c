@@ -71,6 +71,12 @@ static void write_answer(struct leader_board *b, const char *self, const char *l
     }
     json_array_close(&w);
     json_key_string(&w, "tag", b->tag);
+    if (strcmp(self, leader) == 0) {
+        const struct cluster_claim *claim = &b->server->claim;
+        json_key_string(&w, "cluster", claim->id);
+        if (claim->former[0] != '\0')
+            json_key_string(&w, "former_cluster", claim->former);
+    }
     json_object_close(&w);
     mem_free(b->answer);
     b->answer = buf_take(&out);
@@ -101,10 +107,24 @@ void master_leader_update(struct master_server *server)
 
 void master_leader_add_header(struct master_server *server, struct http_request *r)
 {
+    char claim[CLUSTER_CLAIM_SIZE];
     master_leader_update(server);
+    http_add_answer_header(r, CLUSTER_HEADER,
+                           arena_strdup(http_arena(r), cluster_claim_text(&server->claim, claim)));
     if (server->board->header != NULL)
         http_add_answer_header(r, MASTERS_HEADER,
                                arena_strdup(http_arena(r), server->board->header));
+}
+
+// The status makes a client try again, and so find its own leader.
+bool master_require_own_cluster(struct master_server *server, struct http_request *r)
+{
+    const struct cluster_claim own = cluster_claim_parse(http_get_header(r, CLUSTER_HEADER));
+    if (!cluster_is_foreign(own.id, &server->claim))
+        return true;
+    http_respond_text(r, 503, "This master leads the cluster %s, but the framework belongs to %s",
+                      server->claim.id, own.id);
+    return false;
 }
 
 static void respond(const struct leader_board *b, struct http_request *r)

@@ -8,6 +8,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "replica/registry_id.h"
 
 static int check_durable(const struct master_flags *f, const struct replica_options *o,
                          struct error *err)
@@ -80,7 +81,9 @@ int master_place_check(const struct master_flags *flags, struct error *err)
     if (!options.is_in_memory && strcmp(flags->registry, "replicated_log") != 0)
         return error_set(err, -EINVAL, "'%s' is not a supported option for registry persistence",
                          flags->registry);
-    int r = check_move(flags, options.is_in_memory, err);
+    int r = cluster_id_check_flag(flags->cluster_id, err);
+    if (r == 0)
+        r = check_move(flags, options.is_in_memory, err);
     if (r == 0 && !options.is_in_memory)
         r = check_durable(flags, &options, err);
     return r < 0 ? r : replica_check(&options, err);
@@ -96,6 +99,15 @@ static void warn_of_mesos_log(const char *work_dir)
                     "its content in --mesos_registry, or set weights, quotas and the maintenance "
                     "schedule anew",
                     log);
+}
+
+struct cluster_claim master_place_find_former(const struct master_flags *flags)
+{
+    const struct replica_options o = describe(flags);
+    if (o.zk == NULL || o.members != NULL || o.is_in_memory || o.work_dir == NULL)
+        return (struct cluster_claim){0};
+    AUTO_FREE char *path = mem_printf("%s/%s", o.work_dir, o.file_name);
+    return registry_read_cluster(path);
 }
 
 int master_place_open(struct env *env, const struct master_flags *flags,

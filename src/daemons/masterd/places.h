@@ -6,6 +6,7 @@
 
 #include "env/env.h"
 #include "masterd/flags.h"
+#include "model/cluster_id.h"
 #include "replica/replica.h"
 
 // Checks that the flags name a place, and give it what it needs.
@@ -13,3 +14,6 @@ int master_place_check(const struct master_flags *flags, struct error *err);
 // Opens the place that the checked flags name, and logs which it is.
 int master_place_open(struct env *env, const struct master_flags *flags,
                       struct replica **ret_replica, struct error *err);
+// For a master with ZooKeeper: the cluster that it led alone before, if registry.db is still there.
+// It blocks.
+struct cluster_claim master_place_find_former(const struct master_flags *flags);

@@ -101,6 +101,8 @@ static void subscribe(struct master_server *server, struct http_request *r,
                           "Subscribe calls should not include the 'Mesos-Stream-Id' header");
         return;
     }
+    if (!master_require_own_cluster(server, r))
+        return;
     char id[UUID_TEXT_SIZE];
     master_make_stream_id(id);
     struct scheduler_stream *stream = mem_zalloc(sizeof(*stream));

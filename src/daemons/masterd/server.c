@@ -209,6 +209,37 @@ void master_server_apply(void *ctx, const struct master_item *items, size_t coun
     master_server_touch(server);
 }
 
+static void begin_serving(struct master_server *server)
+{
+    log_info("The cluster's id is %s", server->claim.id);
+    server->recovered = true;
+    master_leader_update(server);
+    master_server_touch(server);
+}
+
+static void on_cluster_stored(void *ctx, int result, const struct error *err)
+{
+    struct master_server *server = ctx;
+    if (server->failed)
+        return;
+    if (result == 0) {
+        begin_serving(server);
+        return;
+    }
+    log_error("Failed to write the registry: %s", err->text);
+    give_up(server);
+}
+
+static void store_cluster(struct master_server *server)
+{
+    AUTO_BUF struct buf value = BUF_INIT;
+    cluster_entry_encode(&server->claim, &value);
+    const struct store_item item = {CLUSTER_KEY, value.data, value.size};
+    note_size(server, item.key, true, item.size);
+    store_apply(server->store, &item, 1, on_cluster_stored, server);
+    master_server_touch(server);
+}
+
 static void on_registry_loaded(void *ctx, int result, const struct store_item *items, size_t count,
                                const struct error *err)
 {
@@ -223,17 +254,19 @@ static void on_registry_loaded(void *ctx, int result, const struct store_item *i
         }
         server->load_took_ms = (double)(clock_ns() - server->load_began) / (double)NS_PER_MS;
         result = master_move_recover(server, copy, count, &own);
+        if (result == 0)
+            result = master_cluster_settle(copy, count, &server->identity, &server->claim, &own);
         mem_free(copy);
         err = &own;
     }
     if (result < 0) {
         log_error("Failed to recover the registry: %s", err->text);
         give_up(server);
-        return;
+    } else if (result == MASTER_CLUSTER_IS_NEW) {
+        store_cluster(server);
+    } else {
+        begin_serving(server);
     }
-    server->recovered = true;
-    master_leader_update(server);
-    master_server_touch(server);
 }
 
 // ---- who leads ----
@@ -515,6 +548,9 @@ int master_server_new(const struct master_server_options *options,
     server->env = options->env;
     server->replica = options->replica;
     server->store = replica_store(options->replica);
+    server->identity = options->identity;
+    server->identity.is_in_memory = options->move.is_in_memory;
+    server->identity.seed = env_random_u64();
     server->cluster = mem_strdup(options->cluster);
     server->log_dir = mem_strdup(options->log_dir);
     server->external_log_file = mem_strdup(options->external_log_file);

@@ -13,6 +13,7 @@
 #include "api/api.h"
 #include "env/env.h"
 #include "env/service.h"
+#include "master/cluster.h"
 #include "master/master.h"
 #include "replica/replica.h"
 
@@ -45,16 +46,17 @@ struct master_server_options {
     uint16_t advertise_port;      // 0: the one it listens on
     struct master_options master; // `port` is filled in
     struct master_move_options move;
-    bool is_advertised;              // others reach us at master.ip, which need not be ours
-    bool trusts_driver_addresses;    // --trust_driver_addresses
-    const char *cluster;             // shown by /state; NULL: none
-    const char *log_dir;             // also shown; its log is readable as /master/log
-    const char *external_log_file;   // readable as /master/log instead; NULL: none
-    size_t event_stream_count_max;   // of the operator API; 0: 1000
-    size_t event_stream_size_max;    // bytes that wait on one stream of events; 0: 64 MiB
-    int64_t event_stream_timeout_ns; // see transport_watch_peer(); 0: a minute
-    size_t answers_size_max;         // bytes of large answers that wait to be sent; 0: 1 GiB
-    const char *usage_path;          // the file of ended tasks; NULL: none
+    struct master_cluster_options identity; // its text outlives the server; `seed` is filled in
+    bool is_advertised;                     // others reach us at master.ip, which need not be ours
+    bool trusts_driver_addresses;           // --trust_driver_addresses
+    const char *cluster;                    // shown by /state; NULL: none
+    const char *log_dir;                    // also shown; its log is readable as /master/log
+    const char *external_log_file;          // readable as /master/log instead; NULL: none
+    size_t event_stream_count_max;          // of the operator API; 0: 1000
+    size_t event_stream_size_max;           // bytes that wait on one stream of events; 0: 64 MiB
+    int64_t event_stream_timeout_ns;        // see transport_watch_peer(); 0: a minute
+    size_t answers_size_max;                // bytes of large answers that wait to be sent; 0: 1 GiB
+    const char *usage_path;                 // the file of ended tasks; NULL: none
     uint64_t usage_size_max;
     int64_t usage_age_max_ns;
     const struct master_page *page; // NULL: none

@@ -12,8 +12,8 @@ zk_lib = static_library('meseta-zk', files('zookeeper/zk.c', 'zookeeper/zk_audit
 zk_dep = declare_dependency(link_with: zk_lib, include_directories: inc, dependencies: [env_dep, zookeeper_lib_dep])
 
 election_lib = static_library('meseta-election', files('zookeeper/election.c', 'zookeeper/find.c', 'follow/list_watch.c', 'follow/master_list.c', 'zookeeper/list.c', 'zookeeper/peers.c', 'follow/leader_watch.c'), include_directories: inc,
-  dependencies: [net_dep, wire_dep, zk_dep])
-election_dep = declare_dependency(link_with: election_lib, include_directories: inc, dependencies: [net_dep, wire_dep, zk_dep])
+  dependencies: [model_dep, net_dep, wire_dep, zk_dep])
+election_dep = declare_dependency(link_with: election_lib, include_directories: inc, dependencies: [model_dep, net_dep, wire_dep, zk_dep])
 
 # A daemon's own login, which agents need too.
 login_lib = static_library('meseta-own-login', files('own_login.c'), include_directories: inc, dependencies: [env_dep, auth_dep])
@@ -23,6 +23,7 @@ own_login_dep = declare_dependency(link_with: login_lib, include_directories: in
 replica_deps = [election_dep, store_dep, own_login_dep, net_dep, group_dep]
 replica_lib = static_library('meseta-replica',
   files(
+  'registry_id.c',
   'replica.c', 'transfer.c', 'transfer_files.c',
   'member/member.c', 'member/member_links.c', 'member/member_names.c', 'member/member_store.c',
   'places/alone.c', 'places/group.c', 'places/memory.c', 'places/zookeeper.c',

@@ -18,6 +18,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "replica/places/place.h"
+#include "replica/registry_id.h"
 #include "replica/zookeeper/store_zookeeper.h"
 
 #define MARK_KEY "moved_to_group"
@@ -216,7 +217,7 @@ static void on_group_loaded(void *ctx, int result, const struct store_item *item
                             const struct error *err)
 {
     struct transfer *t = ctx;
-    if (result < 0 || count > 0 || t->options->zk == NULL) {
+    if (result < 0 || !registry_is_blank(items, count) || t->options->zk == NULL) {
         t->loaded(t->ctx, result, items, count, err);
     } else if (t->znode != NULL || t->refusal.code != 0) {
         take_from_zookeeper(t);
@@ -263,7 +264,7 @@ static void on_zookeeper_loaded(void *ctx, int result, const struct store_item *
     const struct replica_options *o = t->options;
     bool is_marked = find_mark(items, count) != NULL, has_items = t->items.arena != NULL;
     struct error why;
-    if (result == 0 && has_items && (is_marked || count == 0)) {
+    if (result == 0 && has_items && (is_marked || registry_is_blank(items, count))) {
         write_to_zookeeper(t, items, count);
     } else if (is_marked) {
         error_set(&why, -ESTALE,

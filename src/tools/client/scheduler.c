@@ -13,6 +13,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "client/backoff.h"
 #include "client/poster.h"
 #include "client/stream.h"
@@ -44,6 +45,7 @@ struct scheduler {
     struct arena *arena; // of subscribe
     Mesos__V1__Scheduler__Call__Subscribe *subscribe;
     char *authorization; // header value, or NULL
+    char cluster[CLUSTER_ID_SIZE];
     struct leader_watch *watch;
     struct address address; // the current master, after redirects
     unsigned redirects;     // in a row
@@ -173,6 +175,8 @@ static void scheduler_on_open(void *ctx, const struct http_call *call)
     s->state = SCHEDULER_SUBSCRIBED;
     s->redirects = 0;
     s->silence_max_ns = 0;
+    const struct cluster_claim claim = cluster_claim_parse(http_call_header(call, CLUSTER_HEADER));
+    cluster_join(s->cluster, &claim);
     leader_watch_connected(s->watch, &s->address, http_call_header(call, MASTERS_HEADER));
 }
 
@@ -261,6 +265,7 @@ static void scheduler_send_subscribe(struct scheduler *s)
         .address = &s->address,
         .target = SCHEDULER_TARGET,
         .authorization = s->authorization,
+        .header = {s->cluster[0] != '\0' ? CLUSTER_HEADER : NULL, s->cluster},
         .content = s->content,
         .call = &call.base,
         .descriptor = &mesos__v1__scheduler__event__descriptor,
@@ -318,6 +323,8 @@ int scheduler_new(struct env *env, const struct scheduler_options *options,
     s->callbacks = *callbacks;
     s->ctx = ctx;
     s->content = options->content;
+    if (options->cluster_id != NULL)
+        text_format(s->cluster, sizeof(s->cluster), "%s", options->cluster_id);
     if (options->framework_info != NULL) {
         Mesos__V1__Scheduler__Call__Subscribe subscribe =
             MESOS__V1__SCHEDULER__CALL__SUBSCRIBE__INIT;
@@ -452,6 +459,11 @@ const char *scheduler_framework_id(const struct scheduler *s)
     if (s->subscribe == NULL)
         return "";
     return s->subscribe->framework_info->id != NULL ? s->subscribe->framework_info->id->value : "";
+}
+
+const char *scheduler_cluster_id(const struct scheduler *s)
+{
+    return s->cluster;
 }
 
 bool scheduler_master(const struct scheduler *s, struct address *ret_address)

@@ -44,6 +44,8 @@ struct scheduler_options {
     const Mesos__V1__FrameworkInfo *framework_info;
     const char *principal; // with secret: HTTP Basic; NULL: none
     const char *secret;
+    // Copied. It subscribes only in this cluster. NULL or "": in the first one that it finds.
+    const char *cluster_id;
     int64_t backoff_min_ns; // 0: 100 ms; doubles at each failure
     int64_t backoff_max_ns; // 0: 5 s
 };
@@ -96,6 +98,9 @@ int scheduler_send_packed(struct scheduler *scheduler, Mesos__V1__Scheduler__Cal
 
 enum scheduler_state scheduler_get_state(const struct scheduler *scheduler);
 const char *scheduler_framework_id(const struct scheduler *scheduler); // "" before the first one
+// The cluster that it stays with, known by the time of SUBSCRIBED. "": none, as under a master of
+// an earlier release or one whose registry is in memory.
+const char *scheduler_cluster_id(const struct scheduler *scheduler);
 // Gets the current master's address. Returns false while not subscribed.
 bool scheduler_master(const struct scheduler *scheduler, struct address *ret_address);
 // Appends the masters that the leader has named, with commas. With ZooKeeper there are none.

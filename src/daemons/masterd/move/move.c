@@ -2,9 +2,10 @@
 //
 // Imports the registry of Apache Mesos, and shows the state of a move at /move.
 //
-// An import replaces our whole registry, in several batches. The first batch marks the entry
-// mesos/import as unfinished, and the last one fills it in. That entry keeps the next leader from
-// importing an older copy: leaders of both kinds are ordered by their terms in the election.
+// An import replaces all entries but the cluster's id, in several batches. The first batch marks
+// the entry mesos/import as unfinished, and the last one fills it in. That entry keeps the next
+// leader from importing an older copy: leaders of both kinds are ordered by their terms in the
+// election.
 
 #include "masterd/move/move.h"
 
@@ -89,7 +90,7 @@ static void replace_registry(struct master_server *server, const struct master_i
     AUTO_FREE struct master_item *deletions = mem_calloc(count + 1, sizeof(*deletions));
     size_t deletion_count = 0;
     for (size_t i = 0; i < count; i++)
-        if (strcmp(items[i].key, import_key) != 0)
+        if (strcmp(items[i].key, import_key) != 0 && strcmp(items[i].key, CLUSTER_KEY) != 0)
             deletions[deletion_count++].key = items[i].key;
     write_mark(server, "", 0);
     apply_in_batches(server, deletions, deletion_count);

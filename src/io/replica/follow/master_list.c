@@ -116,6 +116,8 @@ int leader_view_parse(const char *json, size_t size, struct leader_view *ret_vie
         !copy_member(tree, "self", view.self) || !copy_member(tree, "leader", view.leader) ||
         !copy_member(tree, "tag", view.tag) || view.self[0] == '\0')
         return error_set(err, -EBADMSG, "its answer is not that of a master");
+    view.cluster = cluster_claim_parse(arena_printf(arena, "%s %s", json_tree_text(tree, "cluster"),
+                                                    json_tree_text(tree, "former_cluster")));
     JSON_TREE_FOREACH (json_tree_get(tree, "masters"), item) {
         struct address address;
         if (item->type == JSON_TREE_TEXT &&

@@ -6,7 +6,8 @@
 //   GET /meseta/leader[?seen=TAG]
 //   {"self": ID, "leader": ID or "", "masters": ["m1:5050", ...], "tag": TAG}
 //
-// A master names itself as the leader only once it serves. With `seen`, it holds the response until
+// A master names itself as the leader only once it serves. It then adds "cluster", and perhaps
+// "former_cluster" (model/cluster_id.h). With `seen`, it holds the response until
 // the tag changes, or for LEADER_HOLD_NS.
 
 #pragma once
@@ -17,12 +18,15 @@
 #include "base/buf.h"
 #include "base/error.h"
 #include "base/timer.h"
+#include "model/cluster_id.h"
 #include "net/address.h"
 
 #define LEADER_PATH "/meseta/leader"
 #define LEADER_HOLD_NS (30 * NS_PER_S)
 // "ID m1:5050,m2:5050": a leader that has peers sends this to agents and schedulers that connect.
 #define MASTERS_HEADER "Meseta-Masters"
+// A leader sends its cluster_claim_text to them. A scheduler sends its own id with SUBSCRIBE.
+#define CLUSTER_HEADER "Meseta-Cluster"
 
 enum { MASTER_LIST_MAX = 16, MASTER_ID_SIZE = ADDRESS_HOST_SIZE + 8, LEADER_VIEW_SIZE_MAX = 16384 };
 
@@ -46,6 +50,7 @@ struct leader_view {
     char leader[MASTER_ID_SIZE];
     char tag[MASTER_ID_SIZE];
     struct master_list masters;
+    struct cluster_claim cluster; // only from a master that leads
 };
 
 bool leader_view_leads(const struct leader_view *view); // whether its sender leads

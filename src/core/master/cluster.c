@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "master/cluster.h"
+
+#include <string.h>
+
+#include "base/log.h"
+#include "base/text.h"
+
+// FNV-1a. It must never change: see make_id.
+static uint64_t hash_text(const char *text)
+{
+    uint64_t hash = UINT64_C(14695981039346656037);
+    for (; *text != '\0'; text++)
+        hash = (hash ^ (uint8_t)*text) * UINT64_C(1099511628211);
+    return hash;
+}
+
+// The id of a registry from an earlier release follows from its agents. So a backup from right
+// before the upgrade gets the same id again when it is restored.
+static void make_id(const struct master_item *items, size_t count, uint64_t seed,
+                    char ret_id[CLUSTER_ID_SIZE])
+{
+    uint64_t sum = 0;
+    for (size_t i = 0; i < count; i++) {
+        const char *key = items[i].key;
+        if (text_starts_with(key, "agents/") || text_starts_with(key, "unreachable/"))
+            sum += hash_text(strchr(key, '/') + 1);
+    }
+    struct prng prng;
+    prng_seed(&prng, sum != 0 ? sum : seed);
+    const struct uuid uuid = uuid_random(&prng);
+    uuid_text(&uuid, ret_id);
+}
+
+int master_cluster_settle(const struct master_item *items, size_t count,
+                          const struct master_cluster_options *options,
+                          struct cluster_claim *ret_claim, struct error *err)
+{
+    struct cluster_claim stored = {0}, claim = {0};
+    for (size_t i = 0; i < count; i++) {
+        if (strcmp(items[i].key, CLUSTER_KEY) != 0)
+            continue;
+        int r = cluster_entry_decode(items[i].value, items[i].size, &stored, err);
+        if (r < 0)
+            return r;
+    }
+    bool has_id = stored.id[0] != '\0';
+    if (has_id && (options->given == NULL || strcmp(options->given, stored.id) == 0)) {
+        *ret_claim = stored;
+        return 0;
+    }
+    if (options->given != NULL) {
+        text_format(claim.id, sizeof(claim.id), "%s", options->given);
+        memcpy(claim.former, stored.id, sizeof(claim.former));
+    } else if (options->is_in_memory) {
+        strcpy(claim.id, CLUSTER_IN_MEMORY);
+    } else if (count == 0 && options->before.id[0] != '\0') {
+        claim = options->before;
+    } else {
+        make_id(items, count, options->seed, claim.id);
+    }
+    if (has_id)
+        log_warning("--cluster_id changes this cluster's id from %s to %s. Agents and frameworks "
+                    "that know either id belong to it",
+                    stored.id, claim.id);
+    *ret_claim = claim;
+    return MASTER_CLUSTER_IS_NEW;
+}
