@@ -6,6 +6,8 @@
 
 #include "master/internal.h"
 
+enum { ASKED_MAX = 100 * 1000, ASKED_ID_SIZE_MAX = 255 };
+
 static void give_up_recovered(struct timer *timer, struct instant now)
 {
     (void)now;
@@ -89,6 +91,7 @@ void master_gone_add(struct master *m, const char *id, int64_t since_ns)
 
 void master_unreachable_free(struct unreachable_agent *u)
 {
+    map_free(&u->asked);
     mem_free(u->address);
     mem_free(u->pid);
     mem_free(u->hostname);
@@ -107,14 +110,49 @@ void master_unreachable_remove(struct master *m, const char *id)
     }
     if (u->address != NULL && map_get(&m->unreachable_at, u->address) == u)
         map_remove(&m->unreachable_at, u->address);
+    m->unreachable_asked -= u->asked.count;
     master_unreachable_free(u);
 }
 
 // ---- agents that will not return ----
 
-void master_unreachable_end_tasks(struct unreachable_agent *u, enum agent_removal how,
-                                  const char *reason)
+// Above the limits, a framework learns of the end at its next reconciliation.
+void master_unreachable_note_asked(struct unreachable_agent *u, const struct framework *f,
+                                   const char *task_id)
 {
+    struct master *m = f->master;
+    if (!FRAMEWORK_HAS(f->capabilities, PARTITION_AWARE) || map_has(&f->unreachable, task_id))
+        return;
+    if (m->unreachable_asked >= ASKED_MAX || strlen(task_id) > ASKED_ID_SIZE_MAX)
+        return;
+    AUTO_FREE char *key = mem_printf("%s/%s", f->id, task_id);
+    m->unreachable_asked += map_put(&u->asked, key, u) == NULL;
+}
+
+// A new master has no records of an unreachable agent's tasks. It knows only their ids.
+static void end_asked(struct master *m, const struct unreachable_agent *u, enum agent_removal how,
+                      const char *reason)
+{
+    bool is_gone = how == AGENT_GONE;
+    MAP_FOREACH (&u->asked, entry) {
+        const char *task_id = strchr(entry->key, '/') + 1;
+        struct framework *f =
+            map_get_n(&m->frameworks, entry->key, (size_t)(task_id - 1 - entry->key));
+        if (f == NULL || !FRAMEWORK_HAS(f->capabilities, PARTITION_AWARE))
+            continue;
+        if (map_has(&f->tasks, task_id) || map_has(&f->unreachable, task_id))
+            continue; // the id was used again
+        master_framework_send_update(
+            f, master_make_status(
+                   m, task_id, u->id, is_gone ? STATE(GONE_BY_OPERATOR) : STATE(LOST),
+                   is_gone ? REASON(AGENT_REMOVED_BY_OPERATOR) : REASON(AGENT_REMOVED), reason));
+    }
+}
+
+void master_unreachable_end_tasks(struct master *m, struct unreachable_agent *u,
+                                  enum agent_removal how, const char *reason)
+{
+    end_asked(m, u, how, reason);
     LIST_FOREACH (&u->tasks, struct task, by_agent, t) {
         struct framework *f = t->framework;
         bool is_gone = how == AGENT_GONE && FRAMEWORK_HAS(f->capabilities, PARTITION_AWARE);
@@ -136,7 +174,7 @@ void master_unreachable_give_up(struct master *m, struct unreachable_agent *u, c
     log_info("Removing unreachable agent %s (%s): %s", u->id, u->hostname, reason);
     master_registry_forget_agent(m, u->id);
     master_unreachable_end_tasks(
-        u, AGENT_LEFT, arena_printf(m->scratch, "Agent %s removed: %s", u->hostname, reason));
+        m, u, AGENT_LEFT, arena_printf(m->scratch, "Agent %s removed: %s", u->hostname, reason));
     master_unreachable_remove(m, u->id);
     master_orders_review_soon(m);
 }

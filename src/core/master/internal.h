@@ -315,8 +315,11 @@ void master_unreachable_add(struct master *m, const char *id,
 // Also frees the records of the agent's tasks.
 void master_unreachable_remove(struct master *m, const char *id);
 // Ends the agent's tasks as `how` says, AGENT_GONE or another, and tells their frameworks.
-void master_unreachable_end_tasks(struct unreachable_agent *u, enum agent_removal how,
-                                  const char *reason);
+// The framework was told that this task is unreachable. It is then also told of the task's end.
+void master_unreachable_note_asked(struct unreachable_agent *u, const struct framework *f,
+                                   const char *task_id);
+void master_unreachable_end_tasks(struct master *m, struct unreachable_agent *u,
+                                  enum agent_removal how, const char *reason);
 // Forgets an unreachable agent that will not return, and reports its tasks as lost. Its
 // reregistration must not be pending.
 void master_unreachable_give_up(struct master *m, struct unreachable_agent *u, const char *reason);

@@ -309,7 +309,7 @@ static void on_gone_durable(struct write *write)
     if (a != NULL)
         master_agent_remove(a, AGENT_GONE, message, 0);
     if (u != NULL) {
-        master_unreachable_end_tasks(u, AGENT_GONE, message);
+        master_unreachable_end_tasks(m, u, AGENT_GONE, message);
         master_unreachable_remove(m, id);
     }
     if (map_has(&m->recovered, id)) {

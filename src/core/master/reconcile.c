@@ -52,8 +52,9 @@ static void reconcile_task(struct framework *f, const char *task_id, const char 
                  task_id, f->id);
         return;
     }
-    const struct unreachable_agent *u =
-        agent_id != NULL ? map_get(&m->unreachable, agent_id) : NULL;
+    struct unreachable_agent *u = agent_id != NULL ? map_get(&m->unreachable, agent_id) : NULL;
+    if (u != NULL)
+        master_unreachable_note_asked(u, f, task_id);
     if (agent_id != NULL && master_agent(m, agent_id) != NULL)
         send_unknown(f, task_id, agent_id, STATE(GONE),
                      "Reconciliation: Task is unknown to the agent", 0);

@@ -252,6 +252,8 @@ struct unreachable_agent {
     char *hostname;    // NULL if an earlier release marked it
     char *pid;         // NULL if that is not known
     char *address;     // its key in master->unreachable_at; or NULL
+    // "FRAMEWORK/TASK": tasks from before a failover that their frameworks have asked about
+    struct map asked;
 };
 
 // How an operator took an agent out of service. The agent may be registered, recovered or
@@ -404,6 +406,7 @@ struct master {
     struct map recovered;               // id -> struct recovered_agent
     struct map unreachable;             // id -> struct unreachable_agent
     struct map unreachable_at;          // pid, else "hostname:port" -> struct unreachable_agent
+    size_t unreachable_asked;           // the sum of all unreachable agents' `asked`
     struct map newcomers;     // "hostname:port" of new agents, while there are recovered ones
     struct map gone;          // id -> int64_t *: since when, wall clock
     struct map marking_gone;  // ids of agents that are being marked gone

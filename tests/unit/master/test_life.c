@@ -533,6 +533,35 @@ static void test_a_known_agent_returns_at_once(void **state)
     mem_free(e);
 }
 
+// The agent was unreachable before this master led, so only the framework knows its task.
+static void test_a_new_master_ends_the_tasks_of_a_reinstalled_machine(void **state)
+{
+    (void)state;
+    struct world w;
+    world_begin(&w, NULL);
+    struct stream *s = mem_zalloc(sizeof(*s));
+    struct end *e = mem_zalloc(2 * sizeof(*e));
+    end_register(&w, &e[0], "host", "cpus:2;mem:1024");
+    e[0].mute = true;
+    world_pass(&w, 95);
+    world_fail_over(&w);
+    stream_subscribe(&w, s,
+                     "{\"framework_info\":{\"user\":\"u\",\"name\":\"f\",\"capabilities\":"
+                     "[{\"type\":\"PARTITION_AWARE\"}]}}");
+    assert_int_equal(stream_call(&w, s,
+                                 "\"type\":\"RECONCILE\",\"reconcile\":{\"tasks\":[{\"task_id\":"
+                                 "{\"value\":\"t\"},\"agent_id\":{\"value\":\"M-S0\"}}]}"),
+                     202);
+    expect_update(s, "t", "TASK_UNREACHABLE", "REASON_RECONCILIATION",
+                  "Reconciliation: Task is unreachable");
+    end_register(&w, &e[1], "host", "cpus:2;mem:1024");
+    expect_update(s, "t", "TASK_LOST", "REASON_AGENT_REMOVED",
+                  "Agent host removed: a new agent registered at the same address");
+    world_end(&w);
+    mem_free(s);
+    mem_free(e);
+}
+
 static void test_same_address_registers_anew(void **state)
 {
     (void)state;
@@ -706,6 +735,7 @@ int main(void)
         cmocka_unit_test(test_admission_waits_for_the_registry),
         cmocka_unit_test(test_registry_is_recovered),
         cmocka_unit_test(test_same_address_registers_anew),
+        cmocka_unit_test(test_a_new_master_ends_the_tasks_of_a_reinstalled_machine),
         cmocka_unit_test(test_a_known_agent_returns_at_once),
         cmocka_unit_test(test_long_reconciliations),
         cmocka_unit_test(test_ports_of_several_agents),
