@@ -83,6 +83,7 @@ static const struct stored_kind *const kinds[] = {
     &stored_subscribers, // subscribers: the URLs that events are sent to
     &stored_inheritance, // inheritance: the framework was taken over after a loss of the state
     &stored_earlier,     // earlier/ID: the app's failures before the last one
+    &stored_delay,       // delay/ID: the back-off of an app, a pod or a job's run
     &stored_last_number, // batches: the last number of a submitted run
     &stored_run,         // batch/NUMBER
     &stored_page,        // batch-page/NUMBER/PAGE: 64 of its elements

@@ -122,7 +122,7 @@ static void test_restart(void **state)
     size_t launched = w.task_count;
     world_crash(&w);
     world_turn(&w, 1);
-    assert_int_equal(json_tree_number(app_of(&w), "tasksHealthy"), 0);
+    assert_int_equal(json_tree_number(app_of(&w), "tasksHealthy"), 2);
     world_pass(&w, 15);
     assert_int_equal(json_tree_number(app_of(&w), "tasksHealthy"), 2);
     assert_int_equal(w.task_count, launched);

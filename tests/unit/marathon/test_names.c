@@ -272,8 +272,7 @@ static void test_endpoints(void **state)
     world_set_health(&w, world_task(&w, "/web", 0), true);
     world_turn(&w, 1);
     world_crash(&w);
-    EXPECT_ENDPOINTS("'endpoints'");
-    assert_null(strstr(show_endpoints(&w), "'ready'")); // its health is not known yet
+    EXPECT_ENDPOINTS("'ready':true");
     w.ends_slowly = true;
     change(&w, "PUT", "/v2/apps/web", "{'instances':0}");
     EXPECT_ENDPOINTS("'tasks':[]");

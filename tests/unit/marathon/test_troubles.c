@@ -193,6 +193,8 @@ static void test_late_agent(void **state)
                                "{" SMALL ",\"healthChecks\":[{\"protocol\":\"MESOS_TCP\"}]}"),
                      201);
     world_turn(&w, 5);
+    world_set_health(&w, &w.tasks[0], false);
+    world_turn(&w, 1);
     w.loses_calls = w.tells_health = true;
     world_crash(&w);
     world_pass(&w, 60);

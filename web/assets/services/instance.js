@@ -52,7 +52,7 @@ export default function Instance({ params }) {
       [t('CPUs used'), usedOf('cpus')], [t('Memory used'), usedOf('mem')],
       [t('Version'), date(seconds(task.version))], [t('Task'), html`<${Code}>${task.id}<//>`], [t('Agent'), html`<${Code}>${task.slaveId}<//>`],
     ]} />
-    <${Checks} results=${task.healthCheckResults} />
+    <${Checks} results=${task.healthCheckResults ?? []} />
     ${mayChange && html`<${Section} id="shell" title=${t('A shell in it')}><div class="card stack"><${Shell} task=${task.id} />
       <p class="muted">${t('The same in a terminal:')} <${Code}>${`mesos task exec -it ${task.id} sh`}<//></p></div><//>`}`;
 }

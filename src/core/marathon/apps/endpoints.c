@@ -11,8 +11,8 @@ static void show_endpoints(const struct instance *i, struct json_writer *w)
     const struct spec *spec = &i->app->current.spec;
     json_object_open(w);
     JSON_KEY_STRING(w, "id", i->id);
-    if (!i->is_unheard || i->health == HEALTH_BAD || i->readiness == READINESS_PENDING)
-        JSON_KEY_BOOL(w, "ready", instance_is_ready(i));
+    if (!i->is_unheard || i->health != HEALTH_UNKNOWN || i->readiness == READINESS_PENDING)
+        JSON_KEY_BOOL(w, "ready", instance_seems_ready(i));
     DOC_OPEN_ARRAY(w, "endpoints");
     for (size_t at = 0; at < i->port_count && at < spec->port_count; at++) {
         bool is_mapped = i->ports[at] > 0;

@@ -42,8 +42,12 @@ void show_task(const struct instance *i, bool with_service_ports, struct json_wr
     JSON_KEY_STRING(w, "slaveId", i->agent_id);
     JSON_KEY_STRING(w, "host", i->host);
     JSON_KEY_STRING(w, "role", i->app->current.spec.role);
-    JSON_KEY(w, "healthCheckResults");
-    show_health(i, w);
+    // An earlier release has stored no results. marathon-lb takes an empty list for a dead task,
+    // and without the list it keeps what it knew.
+    if (!i->is_unheard || i->health != HEALTH_UNKNOWN || i->state != INSTANCE_RUNNING) {
+        JSON_KEY(w, "healthCheckResults");
+        show_health(i, w);
+    }
     if (i->check_result != NULL)
         DOC_KEY_RAW(w, "checkResult", i->check_result);
     JSON_KEY(w, "localVolumes");

@@ -108,7 +108,7 @@ static const char *state_of(const struct instance *i, const char **ret_message)
         return "TERMINAL";
     if (i->state < INSTANCE_RUNNING)
         return "STAGING";
-    if (instance_is_ready(i))
+    if (instance_seems_ready(i))
         return "STABLE";
     *ret_message = "at least one container is not healthy";
     return "DEGRADED";
@@ -217,7 +217,7 @@ void show_pod_status(const struct app *pod, struct json_writer *w)
     LIST_FOREACH ((struct list *)&pod->instances, struct instance, in_app, i) {
         int64_t change = last_change(i);
         since = change > since ? change : since;
-        stable += instance_is_ready(i);
+        stable += instance_seems_ready(i);
     }
     json_object_open(w);
     JSON_KEY_STRING(w, "id", pod->id);

@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "marathon/instances/fleet.h"
+#include "marathon/instances/instances.h"
 #include "marathon/instances/queue.h"
 #include "marathon/instances/reservation.h"
 
@@ -15,6 +16,12 @@ static void on_delay_over(struct timer *timer, struct instant now)
     app_touch(app);
     if (app_is_delayed(app)) // app_wake has set an earlier time
         app_wake(app, app->delayed_until);
+}
+
+static void keep_delay(const struct app *app)
+{
+    if (app->delay_ns > 0)
+        marathon_keep(app->marathon, &stored_delay, app->id);
 }
 
 struct app *app_new(struct marathon *m, const char *id, const struct owner *owner, void *of)
@@ -40,6 +47,7 @@ void app_free(struct app *app)
         app->owner->free(app);
     versions_free(app);
     failures_free(app);
+    keep_delay(app); // deletes its key
     list_remove(&app->waiting);
     list_remove(&app->touched);
     timer_cancel(&app->marathon->timers, &app->timer);
@@ -105,6 +113,7 @@ bool app_is_delayed(const struct app *app)
 
 void app_reset_delay(struct app *app)
 {
+    keep_delay(app);
     app->delay_ns = 0;
     timer_cancel(&app->marathon->timers, &app->timer);
     queue_want_offers(app->marathon);
@@ -130,4 +139,5 @@ void app_delay(struct app *app)
     app->delayed_until = time_add(m->now.mono, app->delay_ns);
     if (app->delay_ns > 0)
         timer_set(&m->timers, &app->timer, app->delayed_until);
+    keep_delay(app);
 }

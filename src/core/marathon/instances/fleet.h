@@ -58,6 +58,8 @@ struct pod_task *pod_find_task(const struct instance *i, const char *task_id); /
 // The result's pointers are valid until the instance changes.
 Mesos__V1__TaskStatus pod_take_status(struct marathon *m, struct instance *i, struct pod_task *task,
                                       const Mesos__V1__TaskStatus *status);
+bool pod_has_unanswered(const struct instance *i);
+bool pod_has_unknown(const struct instance *i);
 void pod_store_tasks(const struct instance *i, struct json_writer *w); // key and value, or nothing
 void pod_restore_tasks(struct instance *i, const struct json_tree *stored);
 
@@ -78,6 +80,20 @@ void readiness_probe(struct marathon *m, struct instance *i);
 void readiness_take_answer(struct marathon *m, const char *id, int status, const char *type,
                            const char *body);
 void task_check_take(struct instance *i, const Mesos__V1__TaskStatus *status); // `checkResult`
+
+// ---- health_store.c, and what it needs of health.c ----
+struct check_result {
+    enum health health;
+    int64_t first_success, last_success, last_failure; // ms; 0: never
+    const char *cause;                                 // of the last failure; NULL: not known
+};
+size_t health_count_checks(const struct instance *i);
+struct check_result health_get_result(const struct instance *i, size_t at);
+void health_set_result(struct instance *i, size_t at, const struct check_result *result);
+void health_store(const struct instance *i, struct json_writer *w);      // keys and values
+void health_restore(struct instance *i, const struct json_tree *stored); // after instance_restore
+void health_put(struct json_writer *w, enum health health); // the member "alive", or nothing
+enum health health_read(const struct json_tree *json);
 
 // ---- queue.c ----
 void queue_begin(struct marathon *m);

@@ -4,8 +4,8 @@
 // have several. The task's executor runs at most one check of the other protocols (task_checks.c).
 // An instance is healthy when all its checks pass.
 //
-// A task has the checks of the definition that it was launched with. Results are not stored: after
-// a restart the checks run again.
+// A task has the checks of the definition that it was launched with. After a restart of the
+// service, the stored results (health_store.c) are shown until the checks have run again.
 
 #include "marathon/instances/health.h"
 
@@ -172,17 +172,23 @@ void health_clear(struct instance *i)
     i->has_check = i->is_condemned = i->is_unheard = false;
 }
 
-static void sum_up(struct marathon *m, struct instance *i)
+static enum health find_health(const struct instance *i)
 {
     enum health health = HEALTH_GOOD;
-    bool is_unheard = false;
-    for (size_t at = 0; at < i->plan->count; at++) {
-        is_unheard = is_unheard || i->checks[at].is_unheard;
+    for (size_t at = 0; at < i->plan->count; at++)
         if (i->checks[at].health == HEALTH_BAD)
             health = HEALTH_BAD;
         else if (i->checks[at].health == HEALTH_UNKNOWN && health == HEALTH_GOOD)
             health = HEALTH_UNKNOWN;
-    }
+    return health;
+}
+
+static void sum_up(struct marathon *m, struct instance *i)
+{
+    enum health health = find_health(i);
+    bool is_unheard = false;
+    for (size_t at = 0; at < i->plan->count; at++)
+        is_unheard = is_unheard || i->checks[at].is_unheard;
     if (i->is_unheard && !is_unheard)
         app_touch(i->app);
     i->is_unheard = is_unheard;
@@ -199,6 +205,8 @@ static void note_success(struct marathon *m, struct check_state *state)
     state->first_success = state->first_success != 0 ? state->first_success : now;
     state->last_success = now;
     state->failures = 0;
+    if (state->health != HEALTH_GOOD)
+        instance_keep(state->instance);
     state->health = HEALTH_GOOD;
 }
 
@@ -208,7 +216,40 @@ static void note_failure(struct marathon *m, struct check_state *state, const ch
     state->cause = cause != NULL ? mem_strdup(cause) : NULL;
     state->last_failure = marathon_now_ms(m);
     state->failures++;
+    if (state->health != HEALTH_BAD)
+        instance_keep(state->instance);
     state->health = HEALTH_BAD;
+}
+
+// ---- results that are stored ----
+
+size_t health_count_checks(const struct instance *i)
+{
+    return i->plan != NULL ? i->plan->count : 0;
+}
+
+struct check_result health_get_result(const struct instance *i, size_t at)
+{
+    const struct check_state *state = &i->checks[at];
+    return (struct check_result){state->health, state->first_success, state->last_success,
+                                 state->last_failure, state->cause};
+}
+
+void health_set_result(struct instance *i, size_t at, const struct check_result *result)
+{
+    struct marathon *m = i->marathon;
+    struct check_state *state = &i->checks[at];
+    state->health = result->health;
+    state->failures = result->health == HEALTH_BAD;
+    state->first_success = result->first_success;
+    state->last_success = result->last_success;
+    state->last_failure = result->last_failure;
+    state->cause = mem_strdup(result->cause);
+    i->health = find_health(i);
+    // The former leader may have been cut off from the task, so a bad result is checked early.
+    if (result->health == HEALTH_BAD && timer_is_set(&state->timer))
+        timer_set(&m->timers, &state->timer,
+                  m->now.mono + (state->timer.deadline - m->now.mono) / 10);
 }
 
 // ---- checks that the executor runs ----

@@ -206,10 +206,15 @@ bool instance_is_alive(const struct instance *i)
     return !i->is_stopping && i->state != INSTANCE_INACTIVE;
 }
 
-bool instance_is_ready(const struct instance *i)
+bool instance_seems_ready(const struct instance *i)
 {
     return i->state == INSTANCE_RUNNING && !i->is_stopping && !i->is_killing &&
            i->readiness != READINESS_PENDING && (!i->has_check || i->health == HEALTH_GOOD);
+}
+
+bool instance_is_ready(const struct instance *i)
+{
+    return instance_seems_ready(i) && !i->is_unheard;
 }
 
 bool instance_differs(const struct instance *i, const struct version *version)

@@ -39,6 +39,9 @@ static char *store_instance(const struct instance *i)
         JSON_KEY_BOOL(&w, "check", i->has_check);
         if (i->readiness == READINESS_PENDING)
             JSON_KEY_BOOL(&w, "pending", true);
+        if (i->readiness == READINESS_SHOWN)
+            JSON_KEY_BOOL(&w, "ready", true);
+        health_store(i, &w);
         JSON_KEY_STRING(&w, "agent", i->agent_id);
         JSON_KEY_STRING(&w, "host", i->host);
         DOC_KEY_OPTIONAL(&w, "ip", i->agent_ip);
@@ -87,6 +90,8 @@ struct instance *instance_read(struct app *app, const char *id, const struct jso
     i->has_check = json_tree_is_true(json, "check");
     if (json_tree_is_true(json, "pending"))
         i->readiness = READINESS_PENDING;
+    else if (json_tree_is_true(json, "ready"))
+        i->readiness = READINESS_SHOWN;
     i->version = json_tree_integer(json, "version");
     i->configured_at = json_tree_integer(json, "configured");
     i->staged_at = json_tree_integer(json, "staged");
@@ -104,6 +109,7 @@ struct instance *instance_read(struct app *app, const char *id, const struct jso
         i->ports[i->port_count++] = (int32_t)strtol(port->text, NULL, 10);
     pod_restore_tasks(i, json);
     instance_restore(m, i, (enum instance_state)state);
+    health_restore(i, json);
     return i;
 }
 

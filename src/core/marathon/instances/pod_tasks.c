@@ -128,14 +128,18 @@ Mesos__V1__TaskStatus pod_take_status(struct marathon *m, struct instance *i, st
                                       const Mesos__V1__TaskStatus *status)
 {
     Mesos__V1__TaskStatus whole = *status;
+    task->is_unknown = status->state == TASK(UNKNOWN);
     // Pass TASK_UNKNOWN on unchanged. For a task that has ended, any other status is stale.
     if (status->state == TASK(UNKNOWN) || pod_task_is_over(task)) {
         if (status->state != TASK(UNKNOWN))
             set_whole(i, &whole);
         return whole;
     }
-    if (status->has_healthy)
-        task->health = status->healthy ? HEALTH_GOOD : HEALTH_BAD;
+    enum health health = status->healthy ? HEALTH_GOOD : HEALTH_BAD;
+    if (status->has_healthy && task->health != health) {
+        task->health = health;
+        instance_keep(i);
+    }
     if (task->state != status->state) {
         task->state = status->state;
         task->since = marathon_now_ms(m);
@@ -151,6 +155,22 @@ Mesos__V1__TaskStatus pod_take_status(struct marathon *m, struct instance *i, st
     return whole;
 }
 
+bool pod_has_unanswered(const struct instance *i)
+{
+    for (size_t at = 0; at < i->task_count; at++)
+        if (i->tasks[at].is_unanswered && !pod_task_is_over(&i->tasks[at]))
+            return true;
+    return false;
+}
+
+bool pod_has_unknown(const struct instance *i)
+{
+    for (size_t at = 0; at < i->task_count; at++)
+        if (i->tasks[at].is_unknown && !pod_task_is_over(&i->tasks[at]))
+            return true;
+    return false;
+}
+
 // ---- storage ----
 
 void pod_store_tasks(const struct instance *i, struct json_writer *w)
@@ -164,6 +184,7 @@ void pod_store_tasks(const struct instance *i, struct json_writer *w)
         JSON_KEY_STRING(w, "name", task->name);
         JSON_KEY_STRING(w, "state", task_state_name(task->state));
         JSON_KEY_BOOL(w, "check", task->has_check);
+        health_put(w, task->health);
         JSON_KEY_I64(w, "since", task->since);
         JSON_KEY_I64(w, "started", task->started_at);
         DOC_KEY_OPTIONAL(w, "message", task->message);
@@ -186,6 +207,7 @@ void pod_restore_tasks(struct instance *i, const struct json_tree *stored)
             .name = mem_strdup(json_tree_text(one, "name")),
             .state = state >= 0 ? (Mesos__V1__TaskState)state : TASK(STAGING),
             .has_check = json_tree_is_true(one, "check"),
+            .health = health_read(one),
             .since = json_tree_integer(one, "since"),
             .started_at = json_tree_integer(one, "started"),
             .message = message->type == JSON_TREE_TEXT ? mem_strdup(message->text) : NULL,

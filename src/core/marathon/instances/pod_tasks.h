@@ -11,6 +11,8 @@ struct pod_task {
     Mesos__V1__TaskState state;
     enum health health;
     bool has_check;
+    bool is_unanswered; // as in struct instance
+    bool is_unknown;    // the master's last word on it was TASK_UNKNOWN
     int64_t since;      // ms: when it entered this state
     int64_t started_at; // ms; 0: not yet
     char *message;      // why it ended; or NULL

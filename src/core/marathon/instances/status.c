@@ -169,7 +169,8 @@ static void take(struct marathon *m, struct instance *i, const Mesos__V1__TaskSt
         miss_task(m, i, status);
         return;
     }
-    i->unknown_since = 0;
+    if (!pod_has_unknown(i))
+        i->unknown_since = 0;
     if (task_state_is_terminal(status->state)) {
         i->app->owner->take_end(i, status);
         return;
@@ -203,6 +204,20 @@ static void take(struct marathon *m, struct instance *i, const Mesos__V1__TaskSt
     }
 }
 
+// `task` is NULL unless the instance is a pod's. That waits for an answer about each of its tasks.
+static void note_answer(struct instance *i, struct pod_task *task,
+                        const Mesos__V1__TaskStatus *status)
+{
+    // The update for a returning agent has no health, but the answer to a reconciliation does.
+    bool lacks_health =
+        !status->has_healthy && status_has_reason(status, REASON(AGENT_REREGISTERED));
+    if (task != NULL)
+        task->is_unanswered = task->has_check && lacks_health;
+    i->is_unanswered = task != NULL ? pod_has_unanswered(i) : i->has_check && lacks_health;
+    if (i->is_unanswered && !timer_is_set(&i->marathon->reconciler->ask_timer))
+        ask_later(i->marathon, ASK_FIRST_NS);
+}
+
 void status_take(struct marathon *m, const Mesos__V1__TaskStatus *status)
 {
     uint32_t incarnation = 0;
@@ -213,11 +228,7 @@ void status_take(struct marathon *m, const Mesos__V1__TaskStatus *status)
         struct pod_task *task = pod_find_task(i, status->task_id->value);
         Mesos__V1__TaskState known = task != NULL ? task->state : instance_task_state(i);
         bool is_answer = status_has_reason(status, REASON(RECONCILIATION));
-        // The update for a returning agent has no health, but the answer to a reconciliation does.
-        i->is_unanswered = i->has_check && !status->has_healthy &&
-                           status_has_reason(status, REASON(AGENT_REREGISTERED));
-        if (i->is_unanswered && !timer_is_set(&m->reconciler->ask_timer))
-            ask_later(m, ASK_FIRST_NS);
+        note_answer(i, task, status);
         if (!is_answer || status->state != known)
             event_status(m, i, status);
         if (task != NULL) {
@@ -302,8 +313,12 @@ void status_reconcile(struct marathon *m)
         reconcile_soon(m);
     // The empty list asks about all tasks that the master knows, including any that we do not.
     send_reconcile(m, &all);
-    MAP_FOREACH (&m->fleet->instances, entry)
-        ((struct instance *)entry->value)->is_unanswered = true;
+    MAP_FOREACH (&m->fleet->instances, entry) {
+        struct instance *i = entry->value;
+        i->is_unanswered = true;
+        for (size_t at = 0; at < i->task_count; at++)
+            i->tasks[at].is_unanswered = true;
+    }
     ask_unanswered(m, ASK_FIRST_NS);
     MAP_FOREACH (&m->fleet->instances, entry)
         instance_kill_again(m, entry->value);

@@ -80,6 +80,7 @@ void job_run_free(struct job_run *run)
     for (size_t i = 0; i < run->task_count; i++) {
         mem_free(run->tasks[i].id);
         mem_free(run->tasks[i].state);
+        mem_free(run->tasks[i].agent_id);
     }
     mem_free(run->tasks);
     mem_free(run->message);
@@ -242,12 +243,14 @@ static void note_task(struct job_run *run, const struct instance *i, const char 
     if (run->task_count == TASKS_MAX) {
         mem_free(run->tasks[0].id);
         mem_free(run->tasks[0].state);
+        mem_free(run->tasks[0].agent_id);
         memmove(run->tasks, run->tasks + 1, --run->task_count * sizeof(*run->tasks));
     }
     run->tasks = mem_realloc_array(run->tasks, run->task_count + 1, sizeof(*run->tasks));
     run->tasks[run->task_count++] = (struct job_task){
         .id = mem_strdup(task_id),
         .state = mem_strdup(task_state_name(state)),
+        .agent_id = mem_strdup(i->agent_id),
         .started_at = i->started_at != 0 ? i->started_at : i->staged_at,
         .completed_at = marathon_now_ms(run->job->marathon),
     };

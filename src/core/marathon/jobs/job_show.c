@@ -35,6 +35,16 @@ static void put_task(const char *id, const char *state, int64_t started, int64_t
     json_object_close(w);
 }
 
+// Names the agent of the run's last task. The master may have forgotten a task that has ended.
+static void put_agent(const struct job_run *run, struct json_writer *w)
+{
+    const struct instance *i = job_run_instance(run);
+    if (i != NULL && i->state != INSTANCE_SCHEDULED)
+        JSON_KEY_STRING(w, "agentId", i->agent_id);
+    else if (run->task_count > 0)
+        DOC_KEY_OPTIONAL(w, "agentId", run->tasks[run->task_count - 1].agent_id);
+}
+
 void show_job_run(const struct job_run *run, struct json_writer *w)
 {
     static const char *const states[] = {"STARTING", "ACTIVE", "SUCCESS", "FAILED"};
@@ -56,6 +66,7 @@ void show_job_run(const struct job_run *run, struct json_writer *w)
                  i->started_at != 0 ? i->started_at : i->staged_at, 0, w);
     }
     json_array_close(w);
+    put_agent(run, w);
     DOC_KEY_OPTIONAL(w, "message", run->message);
     json_object_close(w);
 }
@@ -74,6 +85,7 @@ static void put_ended(const struct job *job, bool is_success, struct json_writer
         for (size_t i = 0; i < run->task_count; i++)
             json_string(w, run->tasks[i].id);
         json_array_close(w);
+        put_agent(run, w);
         DOC_KEY_OPTIONAL(w, "message", run->message);
         json_object_close(w);
     }

@@ -61,6 +61,7 @@ static char *job_run_store(const struct job_run *run)
         json_object_open(&w);
         JSON_KEY_STRING(&w, "id", run->tasks[i].id);
         JSON_KEY_STRING(&w, "state", run->tasks[i].state);
+        DOC_KEY_OPTIONAL(&w, "agent", run->tasks[i].agent_id);
         JSON_KEY_I64(&w, "started", run->tasks[i].started_at);
         JSON_KEY_I64(&w, "completed", run->tasks[i].completed_at);
         json_object_close(&w);
@@ -140,6 +141,7 @@ static int read_run(struct marathon *m, const struct stored_record *record, stru
         run->tasks[run->task_count++] = (struct job_task){
             .id = mem_strdup(json_tree_text(one, "id")),
             .state = mem_strdup(json_tree_text(one, "state")),
+            .agent_id = mem_strdup(doc_filled(json_tree_text(one, "agent"))),
             .started_at = json_tree_integer(one, "started"),
             .completed_at = json_tree_integer(one, "completed"),
         };

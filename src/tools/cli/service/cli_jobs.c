@@ -294,8 +294,10 @@ static int run_job_remove(struct cli *cli, struct error *err)
 
 // ---- logs ----
 
-// Returns the last task of the run that the second word names, or else of the newest run.
-static const char *find_task(const struct cli *cli, const struct json_tree *job)
+// Returns the last task of the run that the second word names, or else of the newest run. Its
+// agent is "" if the service does not name it.
+static const char *find_task(const struct cli *cli, const struct json_tree *job,
+                             const char **ret_agent)
 {
     const struct json_tree *history = json_tree_get(job, "history");
     const char *newest = "", *task = NULL;
@@ -311,6 +313,7 @@ static const char *find_task(const struct cli *cli, const struct json_tree *job)
             if (!is_it || last == NULL)
                 continue;
             newest = id;
+            *ret_agent = json_tree_text(run, "agentId");
             task = last->type == JSON_TREE_TEXT ? last->text : json_tree_text(last, "id");
         }
     }
@@ -323,11 +326,19 @@ static int run_job_logs(struct cli *cli, struct error *err)
     int r = get_job(cli, &job, err);
     if (r != 0)
         return is_submitted(cli, r) ? cli_run_logs(cli, err) : r;
-    const char *task = find_task(cli, job);
+    const char *agent = "", *task = find_task(cli, job, &agent);
     if (task == NULL)
         return error_set(err, CLI_ERROR_NOT_FOUND, "It has no such run that was started");
-    cli->words[0] = arena_strdup(cli->arena, task);
-    return cli_task_logs(cli, err);
+    if (agent[0] == '\0') {
+        cli->words[0] = arena_strdup(cli->arena, task);
+        return cli_task_logs(cli, err);
+    }
+    struct json_tree *info;
+    r = cli_app_ask(cli, "GET", "/v2/info", NULL, &info, err);
+    if (r != 0)
+        return r;
+    const char *framework = json_tree_text(info, "frameworkId");
+    return cli_task_logs_of(cli, cli_run_make_task(cli, framework, task, agent), err);
 }
 
 // ---- the commands ----

@@ -375,19 +375,25 @@ int cli_run_act(struct cli *cli, struct error *err)
 
 // ---- output ----
 
-// The master keeps only the newest ended tasks, so the element says where its sandbox is.
-static Mesos__V1__Task *make_task(struct cli *cli, const char *framework,
-                                  const struct json_tree *element)
+Mesos__V1__Task *cli_run_make_task(struct cli *cli, const char *framework, const char *id,
+                                   const char *agent)
 {
     struct arena *arena = cli->arena;
     Mesos__V1__Task *task = WIRE_NEW(arena, Mesos__V1__Task, mesos__v1__task);
     task->task_id = WIRE_NEW(arena, Mesos__V1__TaskID, mesos__v1__task_id);
-    task->task_id->value = arena_strdup(arena, json_tree_text(element, "taskId"));
+    task->task_id->value = arena_strdup(arena, id);
     task->agent_id = WIRE_NEW(arena, Mesos__V1__AgentID, mesos__v1__agent_id);
-    task->agent_id->value = arena_strdup(arena, json_tree_text(element, "agentId"));
+    task->agent_id->value = arena_strdup(arena, agent);
     task->framework_id = WIRE_NEW(arena, Mesos__V1__FrameworkID, mesos__v1__framework_id);
     task->framework_id->value = arena_strdup(arena, framework);
     return task;
+}
+
+static Mesos__V1__Task *make_task(struct cli *cli, const char *framework,
+                                  const struct json_tree *element)
+{
+    return cli_run_make_task(cli, framework, json_tree_text(element, "taskId"),
+                             json_tree_text(element, "agentId"));
 }
 
 struct followed {

@@ -21,3 +21,7 @@ bool cli_run_put_active(struct cli *cli, bool is_below);
 int cli_run_info(struct cli *cli, struct error *err);
 int cli_run_elements(struct cli *cli, struct error *err);
 int cli_run_logs(struct cli *cli, struct error *err);
+// Returns enough of a task to open its sandbox. The master keeps only the newest ended tasks, and a
+// new master keeps none.
+Mesos__V1__Task *cli_run_make_task(struct cli *cli, const char *framework, const char *id,
+                                   const char *agent);
