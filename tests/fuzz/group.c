@@ -26,7 +26,8 @@ static void read_as_store(const uint8_t *data, size_t size)
 }
 
 // A step has 12 bytes: sender and receiver, type, term, 8 numbers, and the size of the data after
-// it. A number of 128 or more counts from the end of the receiver's log.
+// it. The data also gives the further numbers. A number of 128 or more counts from the end of the
+// receiver's log.
 static size_t play_step(struct site *site, const uint8_t *step, size_t left)
 {
     struct machine *to = &site->machines[step[0] % 3], *from = &site->machines[step[0] / 3 % 3];
@@ -40,9 +41,10 @@ static size_t play_step(struct site *site, const uint8_t *step, size_t left)
         .data = (const char *)step + 12,
         .size = step[11] < left ? step[11] : left,
     };
-    for (size_t i = 0; i < ARRAY_COUNT(message.numbers); i++)
-        message.numbers[i] =
-            step[3 + i] < 128 ? step[3 + i] : group_log_last(to->group) + step[3 + i] - 132;
+    for (size_t i = 0; i < ARRAY_COUNT(message.numbers) && i < 8 + message.size; i++) {
+        uint8_t number = step[i < 8 ? 3 + i : 4 + i];
+        message.numbers[i] = number < 128 ? number : group_log_last(to->group) + number - 132;
+    }
     AUTO_BUF struct buf bytes = BUF_INIT;
     group_put_message(&bytes, &message);
     group_receive(to->group, bytes.data, bytes.size, machine_now(to), NULL);

@@ -203,6 +203,8 @@ void site_on_leader(void *ctx, const struct group_leader *leader)
                   leader->term);
     if (!leader->is_self)
         return;
+    if (machine->is_damaged)
+        site_fail(site, "%s leads with a state that the group does not have", machine->address);
     if (site->group_id != 0 && site->group_id != machine->group->group_id)
         site_fail(site, "%s leads a second group", machine->address);
     site->group_id = machine->group->group_id;
@@ -251,7 +253,10 @@ void site_check_turn(struct machine *machine)
 {
     struct site *site = machine->site;
     const struct group *g = machine->group;
-    if (g->group_id != 0 && g->applied != machine->checked_index && !site->has_other_keys) {
+    if (g->aside != GROUP_SOUND && !machine->may_stand_aside && !site->was_recovered)
+        site_fail(site, "%s stands aside: %s", machine->address, group_trouble_text(g, g->aside));
+    if (g->group_id != 0 && g->applied != machine->checked_index && !site->has_other_keys &&
+        !machine->is_damaged) {
         machine->checked_index = g->applied;
         group_state_show(g->state, check_items, machine);
     }
@@ -287,6 +292,8 @@ static const char *find_unsettled(struct site *site)
             return "a member's state";
         if (member->told.size == 0 || strcmp(member->told.data, leader->address) != 0)
             return "a member's knowledge of the leader";
+        if (g->entry_count > 4 * (site->tuning.compact_entries ?: 1024) + 16)
+            return "a member's log to be folded";
         if (member->write.size > 0)
             return "a member's write";
     }
@@ -306,9 +313,6 @@ static void check_disk(struct machine *machine, uint32_t tip)
     for (size_t i = 0; i < count && machine->group->fetch == NULL; i++)
         if (items[i].key[0] == 's' && strncmp(items[i].key, prefix, strlen(prefix)) != 0)
             site_fail(site, "the disk of %s keeps the key %s", machine->address, items[i].key);
-    if (machine->group->entry_count > 4 * (site->tuning.compact_entries ?: 1024) + 16)
-        site_fail(site, "the log of %s has %zu entries", machine->address,
-                  machine->group->entry_count);
     if (machine->group->base > 1)
         SITE_MARK(site, MEMBER_LOG_FOLDED);
 }

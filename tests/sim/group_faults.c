@@ -287,14 +287,6 @@ static void draw_world(struct site *site, size_t member_count)
         machine_kill(&site->machines[i], false, 1 + site_below(site, 300 * NS_PER_MS));
 }
 
-static struct state *copy_disk(const struct machine *machine)
-{
-    struct state *copy = group_state_new(0);
-    TREE_FOREACH (&machine->disk->records, node)
-        group_state_set(copy, &CONTAINER_OF(node, struct record, node)->item);
-    return copy;
-}
-
 // Each world has some kinds of faults only, so that each kind gets deep.
 static void run_faults(struct site *site, int64_t count)
 {
@@ -335,8 +327,7 @@ static void roll_back(struct site *site, struct machine *machine, struct state *
     SITE_TRACE(site, "%s gets an old disk", machine->address);
     site_run(site, 3 * NS_PER_S); // late messages arrive
     machine_kill(machine, true, 1);
-    group_state_free(machine->disk);
-    machine->disk = TAKE_PTR(*old);
+    machine_set_disk(machine, TAKE_PTR(*old));
     site_settle(site);
 }
 
@@ -363,6 +354,7 @@ static void recover(struct site *site)
     SITE_MARK(site, GROUP_RECOVERED);
     SITE_TRACE(site, "%s recovers", survivor->address);
     site->group_id = 0;
+    site->was_recovered = true;
     machine_turn(survivor);
     site_settle(site);
 }
@@ -377,7 +369,7 @@ void sim_run_group(uint64_t seed, const struct sim_options *options, struct sim_
     site_run(site, site_below(site, 2 * NS_PER_S));
     run_faults(site, 1 + site_below(site, 12));
     struct machine *copied = any_machine(site);
-    struct state *old = copy_disk(copied);
+    struct state *old = machine_copy_disk(copied);
     run_faults(site, 1 + site_below(site, 12));
     site_run(site, draw_duration(site) / 2);
     end_faults(site);
@@ -389,6 +381,14 @@ void sim_run_group(uint64_t seed, const struct sim_options *options, struct sim_
         roll_back(site, copied, &old);
     else if (ending == 1)
         recover(site);
+    else if (ending == 2)
+        site_play_past(site, site_below(site, 8 * NS_PER_S));
+    else if (ending == 3)
+        site_play_past(site, 15 * NS_PER_S + site_below(site, 10 * NS_PER_S));
+    else if (ending == 4)
+        site_play_flipped_bit(site);
+    else if (ending == 5)
+        site_play_old_members(site);
     group_state_free(old);
     result->simulated_ns += site->now;
     result->digest = site->digest;

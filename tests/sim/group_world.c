@@ -112,11 +112,16 @@ static void on_send(void *ctx, const char *address, const void *data, size_t siz
         site_check_message(from, data, size);
     if (site->cut_until[from - site->machines][to - site->machines] > site->now)
         return;
-    int64_t fate = site_below(site, 1000);
+    int64_t fate = site_below(site, 1000), queued_ns = 0;
+    if (to->bytes_per_s > 0) {
+        int64_t from_ns = to->busy_until > site->now ? to->busy_until : site->now;
+        to->busy_until = from_ns + (int64_t)size * NS_PER_S / to->bytes_per_s;
+        queued_ns = to->busy_until - site->now;
+    }
     if (1000 - fate <= site->late_per_mille)
         post(to, data, size, site_below(site, 3 * NS_PER_S));
     if (fate >= site->lost_per_mille && to->group != NULL)
-        post(to, data, size, site->latency_ns / 2 + site_below(site, site->latency_ns));
+        post(to, data, size, queued_ns + site->latency_ns / 2 + site_below(site, site->latency_ns));
 }
 
 // ---- disk ----
@@ -168,10 +173,24 @@ size_t machine_list_disk(const struct machine *machine, struct group_item **ret_
 
 void machine_empty_disk(struct machine *machine)
 {
-    CHECK(machine->group == NULL);
     SITE_TRACE(machine->site, "%s loses its disk", machine->address);
+    machine_set_disk(machine, group_state_new(0));
+    machine->is_damaged = machine->may_stand_aside = false;
+}
+
+struct state *machine_copy_disk(const struct machine *machine)
+{
+    struct state *copy = group_state_new(0);
+    TREE_FOREACH (&machine->disk->records, node)
+        group_state_set(copy, &CONTAINER_OF(node, struct record, node)->item);
+    return copy;
+}
+
+void machine_set_disk(struct machine *machine, struct state *disk)
+{
+    CHECK(machine->group == NULL);
     group_state_free(machine->disk);
-    machine->disk = group_state_new(0);
+    machine->disk = disk;
 }
 
 // ---- processes ----
@@ -225,6 +244,7 @@ void machine_start(struct machine *machine)
     AUTO_FREE struct group_item *disk = NULL;
     struct group_item founding[KEYS + 1];
     struct group_options options = {
+        .kind = machine->kind,
         .address = machine->address,
         .members = members,
         .info = machine->address,
@@ -241,6 +261,8 @@ void machine_start(struct machine *machine)
     AUTO_BUF struct buf first = BUF_INIT;
     if (machine - site->machines == site->founder)
         site_make_first_state(site, &first);
+    else if (machine->has_other_state)
+        group_put_item(&first, &(struct group_item){"other", "", 0});
     struct reader in = {first.data, first.size, false};
     while (group_get_item(&in, &founding[options.founding_count]))
         options.founding_count++;

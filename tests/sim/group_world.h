@@ -37,7 +37,12 @@ struct machine {
     struct timer on_written, on_wake, on_start, on_write;
     int64_t paused_until, slow_until, slow_ns, full_until, jumped_at;
     int64_t clock_offset_ns, drift_ppm;
+    int64_t bytes_per_s, busy_until; // of the line to this machine; 0: no limit
+    enum group_kind kind;
+    bool has_other_state; // to found a group from
     bool dies_voting, dies_in_turn;
+    bool may_stand_aside;
+    bool is_damaged; // its state is wrong, so it must not lead
 
     // The leader's writer.
     bool is_leading, has_loaded, has_led;
@@ -65,6 +70,7 @@ struct site {
     unsigned lost_per_mille, late_per_mille;
     int64_t cut_until[MACHINES][MACHINES];
     size_t largest_message;
+    bool was_recovered;
     bool has_other_keys; // than the writers', so states are not checked
     bool has_liars;      // a fuzzer forges messages, so nothing is checked
 
@@ -97,6 +103,19 @@ void machine_turn(struct machine *machine);
 void machine_kill(struct machine *machine, bool is_noticed, int64_t down_ns);
 void machine_empty_disk(struct machine *machine);
 size_t machine_list_disk(const struct machine *machine, struct group_item **ret_items);
+
+struct state *machine_copy_disk(const struct machine *machine);
+void machine_set_disk(struct machine *machine, struct state *disk); // takes it over
+
+// ---- group_disks.c: each begins and ends with a settled group ----
+// All members but one come back with old disks. That one starts `late_ns` after them.
+void site_play_past(struct site *site, int64_t late_ns);
+void site_play_flipped_bit(struct site *site);
+void site_play_old_members(struct site *site);
+// The first half of site_play_past, up to the late start. Returns the member with the newest disk.
+struct machine *site_turn_back(struct site *site, int64_t late_ns);
+// Changes one bit of the state on a stopped member's disk. False: it has found none to change.
+bool machine_flip_bit(struct machine *machine);
 
 // ---- group_checks.c ----
 void site_make_first_state(struct site *site, struct buf *out);

@@ -12,7 +12,7 @@ sim_lib = static_library('meseta-sim', files('agent_disk.c', 'agent_host.c', 'ag
   'zoo_wire.c', '../unit/master/invariants.c'),
   include_directories: sim_inc, dependencies: [master_dep, agent_dep, marathon_dep, group_dep], c_args: '-DSTEPS_ARE_NOT_COUNTED')
 sim_group_dep = declare_dependency(include_directories: sim_inc, dependencies: [group_dep],
-  link_with: static_library('meseta-sim-group', files('group_checks.c', 'group_faults.c', 'group_world.c'),
+  link_with: static_library('meseta-sim-group', files('group_checks.c', 'group_disks.c', 'group_faults.c', 'group_world.c'),
     include_directories: sim_inc, dependencies: [group_dep], c_args: '-DSTEPS_ARE_NOT_COUNTED'))
 sim_dep = declare_dependency(link_with: [sim_lib, sim_driven_lib], include_directories: sim_inc,
   dependencies: [master_dep, agent_dep, marathon_dep, group_dep])

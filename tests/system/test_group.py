@@ -15,6 +15,7 @@ import threading
 
 import pytest
 
+import cli as command_line
 from group import CALM, Masters, Services, find_ports
 from harness import BIN, PATIENCE, find_port, login_headers, request, wait_for, wait_for_text
 from marathon_service import Marathon
@@ -278,6 +279,13 @@ def test_a_full_disk_stops_only_its_member(cluster):
     masters.set_weight("kept", 3)
     wait_logged(full, FULL)
     assert full.metrics()["members/unwritten_bytes"] > 0
+    cli = command_line.Cli(cluster, masters.list)
+
+    def is_named():
+        shown = cli.run("group status").stdout.decode()
+        return "its disk is full" in shown and "only 2 without a problem. The group stops if one" in shown
+    wait_for(is_named, 30, "the status to tell")
+    wait_for(lambda: masters.wait_leader().metrics()["members/sound_voters"] == 2, 30, "the metric to tell")
     disk.free()
     masters.wait_whole().kill()
     masters.set_weight("more", 4)
@@ -337,6 +345,11 @@ def test_services_with_tls(cluster, certificates, speak_tls):
     speak_tls()
     services = Services(cluster, cluster.start_master(environment=environment), 2, environment=environment, http_tls="required")
     assert services.others(services.wait_whole())[0].get("/v2/apps") == {"apps": []}
+    standby = services.others(services.wait_whole())[0]
+    cli = command_line.Cli(cluster, LIBPROCESS_SSL_CA_FILE=environment["LIBPROCESS_SSL_CA_FILE"])
+    cli.fails(["group", "status", "--service=" + standby.address], command_line.FAILED, "https://")
+    wait_for(lambda: b"2 of 2 voters" in cli.run(["group", "status", "--service=https://" + standby.address]).stdout, 30, "the status")
+    assert command_line.Cli(cluster).run(["group", "status", "--service=https://" + standby.address]).returncode == command_line.UNREACHABLE
 
 
 def test_only_a_writer_gets_a_backup(cluster, master):

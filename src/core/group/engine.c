@@ -26,7 +26,8 @@
 #define RAFT_IO_TIMEOUT_NOW RAFT_TIMEOUT_NOW
 #endif
 
-#define STUB_SIZE 8 // of what libraft gets in place of an entry or a snapshot
+#define SMALL_SIZE 1024 // an entry that may be repeated at any time
+#define STUB_SIZE 8     // of what libraft gets in place of an entry or a snapshot
 
 // A request of libraft that waits for its callback.
 struct pending {
@@ -120,6 +121,17 @@ static struct raft_snapshot *new_snapshot(const struct group *g)
 
 // ---- messages that libraft sends ----
 
+// libraft repeats entries many times a second until they are acknowledged, also to a follower that
+// cannot use them. That would choke a slow line.
+static bool is_worth_sending(const struct group *g, const struct peer *peer, uint64_t previous)
+{
+    if (previous == peer->sent_index)
+        return true;
+    if (previous > peer->match)
+        return false;
+    return previous > peer->sent_index || g->clock >= peer->resend_at;
+}
+
 static void send_entries(struct group *g, struct peer *peer, uint64_t previous, uint64_t last)
 {
     if (!group_peer_is_near(g, peer))
@@ -128,6 +140,9 @@ static void send_entries(struct group *g, struct peer *peer, uint64_t previous, 
         previous = last = g->base;
     AUTO_BUF struct buf entries = BUF_INIT;
     uint64_t index = previous;
+    bool is_small = last == previous + 1 && group_log_entry(g, last)->size <= SMALL_SIZE;
+    if (!is_small && !is_worth_sending(g, peer, previous))
+        last = previous; // the answer still tells how far the follower is
     while (index < last &&
            (index == previous ||
             entries.size + group_log_entry(g, index + 1)->size < g->tuning.part_size)) {
@@ -136,9 +151,14 @@ static void send_entries(struct group *g, struct peer *peer, uint64_t previous, 
     }
     if (index < last)
         peer->cut = index;
+    if (index > previous && (previous <= peer->match || previous == peer->sent_index)) {
+        peer->sent_index = index;
+        peer->resend_at = g->clock + 2 * g->beat_ns + 2 * peer->reply.took_ns;
+    }
     struct message message = {
         .type = MESSAGE_APPEND,
-        .append = {previous, group_log_term(g, previous), g->commit, previous == g->base},
+        .append = {previous, group_log_term(g, previous), g->commit, previous == g->base,
+                   g->is_elected ? g->first_index : 0, g->anchor},
         .data = entries.data,
         .size = entries.size,
     };
@@ -374,8 +394,10 @@ void group_engine_commit(struct group *g)
     uint64_t index = g->engine != NULL ? raft_last_applied(&g->engine->raft) : 0;
     if (g->is_elected && (index < g->first_index || g->writes_done < g->log_write))
         return;
-    if (index > g->commit)
+    if (index > g->commit) {
         g->commit = index;
+        g->is_meta_stale = true;
+    }
 }
 
 // Follows each call: finishes libraft's requests, and notes what has changed.
@@ -425,6 +447,8 @@ void group_engine_restart(struct group *g)
     group_engine_close(g);
     if (g->is_elected)
         group_lead_on_role(g, false);
+    if (g->aside != GROUP_SOUND)
+        return;
     struct engine *e = g->engine = mem_zalloc(sizeof(*e));
     e->snapshot_index = g->base;
     e->snapshot_term = g->base_term;
@@ -531,6 +555,8 @@ static void receive_entries(struct group *g, struct peer *peer, const struct mes
     for (size_t i = 0; i < count; i++)
         fed.append_entries.entries[i].term = group_entry_term(group_get_bytes(&in, &size));
     feed(g, peer, message->from_id, &fed);
+    if (g->wanted_index != 0 && g->fetch == NULL)
+        g->wanted_index = g->commit < message->append.commit ? g->commit : 0;
 }
 
 static void feed_result(struct group *g, struct peer *peer, uint64_t rejected, uint64_t last)

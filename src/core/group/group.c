@@ -81,7 +81,12 @@ static int take_options(struct group *g, const struct group_options *options, st
 static void start(struct group *g, const struct group_options *options)
 {
     group_members_on_roster(g);
+    // The process before this one may have ended between a write and its sync. So nothing leaves
+    // this member until a write of its own has made the whole disk durable.
+    group_log_save_vote(g);
+    group_trust_reset(g);
     if (g->group_id != 0) {
+        g->is_cold = true;
         // The process before this one may have made a promise.
         g->promise_end = g->tuning.promise_ns;
         g->promise_term = g->term;
@@ -97,7 +102,6 @@ static void start(struct group *g, const struct group_options *options)
     if (g->id == 0 || g->has_founding != (g->founding != NULL)) {
         g->id = group_draw_id(g);
         g->has_founding = g->founding != NULL;
-        group_log_save_vote(g);
     }
 }
 
@@ -107,6 +111,7 @@ int group_new(const struct group_options *options, const struct group_effects *e
     struct group *g = mem_zalloc(sizeof(*g));
     g->effects = *effects;
     g->ctx = ctx;
+    g->kind = options->kind;
     g->now = now;
     g->hold_until = NEVER;
     g->address = mem_strdup(options->address);
@@ -197,6 +202,11 @@ int group_receive(struct group *g, const void *data, size_t size, int64_t now, s
     if (strcmp(message.from, g->address) == 0 || message.from_id == g->id)
         return 0;
     struct peer *peer = group_peer_get(g, message.from);
+    if (!group_trust_admits(g, peer, &message)) {
+        if (message.type == MESSAGE_HELLO)
+            group_lead_decline(g, peer, &message);
+        return 0;
+    }
     bool is_ours = g->group_id != 0 && message.group_id == g->group_id;
     if (is_ours && message.term > g->term)
         group_lead_adopt_term(g, message.term);
@@ -217,6 +227,7 @@ void group_written(struct group *g, int64_t now)
     CHECK(g->writes_done < g->writes_started);
     group_set_time(g, now);
     g->writes_done++;
+    g->stored_index = g->writing_index;
     group_engine_commit(g);
 }
 
@@ -409,6 +420,8 @@ int64_t group_flush(struct group *g, int64_t now)
     group_set_time(g, now);
     int64_t due = group_lead_run(g);
     bool is_applying = group_log_apply(g);
+    group_trust_run(g);
+    group_status_sample(g);
     group_lead_tell(g);
     answer_all(g);
     // One entry is in flight at a time. Whatever comes meanwhile shares the next one.

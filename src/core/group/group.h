@@ -67,8 +67,12 @@ struct group_tuning {
     size_t part_size;         // batches and snapshots travel in parts of this size (256 KiB)
 };
 
+// What the members are. The numbers are in messages and on disks.
+enum group_kind { GROUP_OF_ANY, GROUP_OF_MASTERS, GROUP_OF_SERVICES };
+
 struct group_options {
-    const char *address; // of this member
+    enum group_kind kind; // members of another kind are refused
+    const char *address;  // of this member
     // All members, with this one. A new group is founded once all of them run with empty disks and
     // the same list. Later the group's own list counts, and this one only helps to find the group.
     const char *const *members;
@@ -80,14 +84,14 @@ struct group_options {
     const struct group_item *disk;
     size_t disk_count;
     // The first state of a new group, from another store or a backup. Give it to one member, or the
-    // same to several. It is ignored if the group exists.
+    // same to several. No group is founded while two differ. It is ignored if the group exists.
     const struct group_item *founding;
     size_t founding_count;
     struct group_tuning tuning;
 };
 
 // Copies the options. -EINVAL: bad options. -EBADMSG: the disk is damaged, or from a newer release,
-// or belongs to another address.
+// or belongs to another address or kind.
 int group_new(const struct group_options *options, const struct group_effects *effects, void *ctx,
               int64_t now, struct group **ret_group, struct error *err);
 // Callbacks that are still due never run. NULL is fine; returns NULL.
@@ -131,7 +135,7 @@ void group_load(struct group *group, group_loaded_fn *loaded, void *ctx);
 // which group_status shows. A member that returns with an empty disk needs no call. A leader that
 // is to be removed hands over instead, and answers -ESTALE: ask the next one.
 // -EEXIST, -ENOENT, -EINVAL, -E2BIG; -EBUSY: another change is under way; -EPERM: the members that
-// answer would not be a majority afterwards.
+// answer would not be a majority afterwards, or the new one is known to be of another kind.
 void group_change(struct group *group, const char *added, const char *removed, group_done_fn *done,
                   void *ctx);
 // For a clean stop: ends the reign at once, and has the best follower elected without a timeout.
@@ -145,6 +149,21 @@ enum group_role {
     GROUP_AWAITED, // was added, and has not answered yet
 };
 
+// Why a member that answers is of no use. With the four from GROUP_SUPERSEDED on, it stands aside
+// until an operator decides. The numbers are in messages and on disks.
+enum group_trouble {
+    GROUP_SOUND,
+    GROUP_SUPERSEDED, // a recovery has replaced its group
+    GROUP_SECOND,     // it has founded a group alone, though another one counts it as a voter
+    GROUP_NEWER,      // it has committed entries that the leader lacks
+    GROUP_DIFFERS,    // its state is another at the same index
+    GROUP_OTHER_KIND,
+    GROUP_FOREIGN, // it belongs to another group
+    GROUP_STUCK,   // its disk takes no writes
+    GROUP_SLOW,    // its answers come too late for a lease
+    GROUP_BEHIND,  // its disk lacks entries that were committed over a second ago
+};
+
 struct group_member {
     const char *address;
     enum group_role role;
@@ -153,7 +172,9 @@ struct group_member {
     bool is_reachable; // this member has heard from it lately
     bool is_foreign;   // it belongs to another group, and joins this one only with an empty disk
     int64_t silent_ns; // since it was last heard; -1: never
-    uint64_t index;    // the last entry in its log, as it last said
+    uint64_t index;    // the last entry on its disk, as it last said
+    int64_t round_trip_ns; // of its last answer; 0: unknown
+    enum group_trouble trouble;
 };
 
 struct group_status {
@@ -174,10 +195,15 @@ struct group_status {
 void group_status(const struct group *group, struct group_status *ret_status);
 // Appends why this member knows no leader, and what an operator can do about it.
 void group_put_obstacle(const struct group *group, struct buf *out);
+// What the trouble is, and the way out: "its disk is full …". NULL for GROUP_SOUND.
+const char *group_trouble_text(const struct group *group, enum group_trouble trouble);
+// Whether another leader or another history competes with this member's. If so, appends which.
+bool group_put_conflict(const struct group *group, struct buf *out);
 
 // The way on when a majority is lost for ever. This member founds a new group from all that it has,
 // and leads it alone. The other addresses of `group_options.members` are awaited, and join when
-// they start with empty disks. Changes that never reached this member are lost.
+// they start with empty disks. Changes that never reached this member are lost. This is also the
+// way to go on from a member that stands aside.
 // -EBUSY: a majority answers, or a leader is known, also that of an earlier recovery.
 // -ENOENT: this member has no state.
 int group_recover(struct group *group, int64_t now, struct error *err);

@@ -13,6 +13,7 @@
 #define PART_SIZE_MAX (512 << 10)
 #define ROSTER_MAX (GROUP_MEMBERS_MAX + 1)
 #define PEERS_MAX 32
+#define MARKS_MAX 1024
 #define NEVER (INT64_MIN / 2) // a time long ago
 
 // ---- codec.c: bytes on the wire and on disk ----
@@ -58,6 +59,44 @@ enum hello_flag {
     HELLO_LEADS = 2,  // the sender was elected in this term, and asks for a promise
     HELLO_REIGNS = 4, // and it serves; the data is its info
     HELLO_HAS_FOUNDING = 8,
+    HELLO_TELLS_MORE = 16,  // it has the numbers from `kind` on, which the first releases lack
+    HELLO_IS_COLD = 32,     // the sender has known no leader since its start
+    HELLO_IS_STUCK = 64,    // its disk takes no writes
+    HELLO_SEES_VOTER = 128, // it lists the receiver's address as a voter
+};
+
+// An entry of the log.
+struct point {
+    uint64_t index, term;
+};
+
+// The hash of the state after an entry.
+struct state_mark {
+    uint64_t index, hash;
+};
+
+// Where a group comes from. All zeros: it was never recovered.
+struct descent {
+    uint64_t origin;     // the id of the group before the first recovery
+    uint64_t recoveries; // a group with more supersedes one with fewer
+    uint64_t index;      // the last entry that the last recovery kept
+};
+
+struct hello {
+    uint64_t flags;
+    uint64_t nonce, stamp; // the asker's, which a reply repeats
+    uint64_t list_hash;
+    uint64_t last_index, last_term;
+    uint64_t match, match_term; // how much of the leader's log the receiver has acknowledged
+    uint64_t kind;
+    uint64_t stored_index; // the last entry on the sender's disk
+    struct state_mark state;
+    struct point commit, anchor;
+    uint64_t first_index;  // of a leader's entries
+    uint64_t wanted_index; // the sender catches up, and needs the entries after this one
+    uint64_t founding_hash;
+    uint64_t aside, superseded_by;
+    struct descent descent;
 };
 
 // All numbers are below 2^62.
@@ -68,18 +107,13 @@ struct message {
     uint64_t term;  // the sender's
     const char *from;
     union {
-        uint64_t numbers[8];
-        struct {
-            uint64_t flags;
-            uint64_t nonce, stamp; // the asker's, which a reply repeats
-            uint64_t list_hash;
-            uint64_t last_index, last_term;
-            uint64_t match,
-                match_term; // how much of the leader's log the receiver has acknowledged
-        } hello;
+        uint64_t numbers[sizeof(struct hello) / sizeof(uint64_t)];
+        struct hello hello;
         struct {
             uint64_t previous_index, previous_term, commit;
             uint64_t is_oldest; // the leader sends nothing older: fetch its state on a mismatch
+            uint64_t first_index;
+            struct point anchor;
         } append;
         struct {
             uint64_t rejected, last_index;
@@ -133,11 +167,13 @@ struct record {
     struct tree_node node;
     struct group_item item;     // points into `bytes`
     struct shared_bytes *bytes; // the encoded item, which a snapshot may hold too
+    uint64_t hash;
 };
 
 struct state {
     struct tree records;
     size_t byte_count;
+    uint64_t hash_sum;   // of its records
     uint64_t generation; // part of its keys on disk
     struct list link;    // in `garbage`
 };
@@ -145,6 +181,7 @@ struct state {
 struct state *group_state_new(uint64_t generation);
 struct state *group_state_free(struct state *state);
 void group_state_set(struct state *state, const struct group_item *item);
+uint64_t group_state_hash(const struct state *state); // not 0, and below 2^62
 void group_state_show(const struct state *state, group_loaded_fn *loaded, void *ctx);
 
 // ---- the member ----
@@ -154,16 +191,29 @@ struct peer {
     char address[GROUP_ADDRESS_MAX + 1];
     int64_t heard_at;
     uint64_t id, group_id, last_index, last_term; // from its last hello
+    struct hello said;                            // the same
     bool lists_us;
+    bool is_other_kind; // then nothing else of its messages counts
+    int64_t refused_at; // when it last said so
+    // How the state of the member with this id compares with ours.
+    struct {
+        uint64_t id, index;
+        bool differs;
+        struct state_mark awaited; // this member has not applied that entry yet
+    } compared;
     // From its reply to the newest of our hellos, which we sent at `asked_at` (of `group.now`).
     struct {
         int64_t asked_at;
-        uint64_t id, group_id, list_hash, flags;
+        uint64_t id, group_id, list_hash, flags, founding_hash;
+        int64_t took_ns;
+        int64_t slow_since; // all replies since then were too late for a lease; NEVER: not the last
     } reply;
     // What a leader knows of the seat with this id.
     uint64_t seat_id;
     uint64_t match;
     uint64_t cut;        // a message ended at this entry because it was full
+    uint64_t sent_index; // the entries up to here are on their way
+    int64_t resend_at;
     int64_t promised_at; // it has answered the leader's hello of this time (of `group.now`)
     // The state as it was when this peer began to fetch it.
     struct snapshot *snapshot;
@@ -188,6 +238,7 @@ struct group {
     struct group_tuning tuning;
     int64_t beat_ns; // between two hellos of a leader
     struct prng prng;
+    enum group_kind kind;
     char *address;
     struct roster listed; // the addresses of the options
     uint64_t list_hash;
@@ -203,6 +254,11 @@ struct group {
     uint64_t id, group_id, term, vote;
     bool has_founding;
     bool has_founded; // since this start
+    bool was_founded_alone;
+    struct descent descent;
+    enum group_trouble aside; // why this member takes no part; GROUP_SOUND: it does
+    uint64_t superseded_by;   // the `recoveries` of the group that has replaced this one
+    struct point anchor;      // the first entry of the oldest reign that some voter has missed
     uint64_t base, base_term;
     struct roster base_roster;
     struct shared_bytes **entries;
@@ -220,6 +276,9 @@ struct group {
     uint64_t writes_started, writes_done;
     uint64_t vote_write, log_write; // the last that changes id, term or vote; the log
     int64_t write_started_at;
+    uint64_t stored_index, writing_index; // the log's end on disk; after the write in flight
+    bool is_meta_stale;                   // `commit` or `anchor` may reach the disk a little later
+    int64_t meta_written_at;
     struct list outbox;
     size_t held_count; // messages in it that wait for a write
 
@@ -255,7 +314,17 @@ struct group {
     struct list waiting, proposed, changes, hand_overs, ended; // requests
     size_t part_offset; // bytes of the first waiting request that are in the log
 
+    uint64_t old_commits[2]; // `commit` at the last two samples, the older one first
+    int64_t sampled_at;
+
     struct fetch *fetch;
+    uint64_t wanted_index; // see struct hello
+
+    // Trust.
+    struct state_mark marks[MARKS_MAX]; // by index
+    uint64_t doubt_index; // a majority has not yet confirmed the state up to here; 0: it has
+    bool is_cold;
+    bool has_leapt;
 };
 
 // ---- log.c: what is on disk ----
@@ -290,6 +359,11 @@ static inline uint64_t group_log_newest_write(const struct group *g)
     return g->writes_started + (g->batch.size > 0 || g->is_meta_changed);
 }
 
+static inline int64_t group_lease_ns(const struct group *g)
+{
+    return g->tuning.promise_ns / 4 * 3;
+}
+
 // ---- engine.c: libraft ----
 void group_engine_restart(struct group *g); // as a follower, or as the only voter
 void group_engine_close(struct group *g);
@@ -305,6 +379,7 @@ void group_engine_remove(struct group *g, size_t position);
 
 // ---- lead.c: hellos, promises, the lease, elections ----
 void group_lead_hello(struct group *g, struct peer *peer, const struct message *message);
+void group_lead_decline(struct group *g, struct peer *peer, const struct message *message);
 bool group_lead_admits(struct group *g, const struct message *message);
 void group_lead_adopt_term(struct group *g, uint64_t term);
 void group_lead_on_role(struct group *g, bool is_elected);
@@ -320,12 +395,35 @@ bool group_peer_is_near(const struct group *g, const struct peer *peer);
 const struct seat *group_seat_at(const struct roster *roster, const char *address);
 const struct seat *group_seat_of(const struct roster *roster, uint64_t id);
 struct peer *group_seat_peer(const struct group *g, const struct seat *seat);
+bool group_seat_is_near(const struct group *g, const struct seat *seat);
+bool group_peer_has_replied(const struct group *g, const struct peer *peer);
+const struct peer *group_find_existing(const struct group *g);
+bool group_foundings_differ(const struct group *g);
 bool group_is_voter(const struct group *g);
 size_t group_count_voters(const struct group *g, const char *without, size_t *ret_near);
 uint64_t group_draw_id(struct group *g);
 void group_members_on_roster(struct group *g);
 void group_members_found(struct group *g);
 bool group_members_step(struct group *g); // true: other entries must wait
+
+// ---- trust.c: whose disk counts ----
+bool group_trust_admits(struct group *g, struct peer *peer, const struct message *message);
+void group_trust_describe(const struct group *g, const struct peer *peer, struct hello *hello);
+void group_trust_follow(struct group *g, const struct hello *hello);
+void group_trust_mark(struct group *g);  // after `applied` has grown
+void group_trust_reset(struct group *g); // after the state was loaded or replaced
+void group_trust_run(struct group *g);
+bool group_trust_prepare_election(struct group *g); // false: this member must not stand now
+bool group_trust_may_serve(const struct group *g);
+const struct peer *group_trust_find_newer(const struct group *g);
+const struct seat *group_trust_find_awaited(const struct group *g);
+bool group_peer_is_other_kind(const struct group *g, const struct peer *peer);
+bool group_peer_differs(const struct peer *peer);
+bool group_peer_is_ancestor(const struct group *g, const struct peer *peer);
+
+// ---- status.c: what an operator is shown ----
+void group_status_sample(struct group *g);
+bool group_disk_is_stuck(const struct group *g);
 
 // ---- snapshot.c: sending the whole state ----
 void group_fetch_start(struct group *g, const struct message *from);

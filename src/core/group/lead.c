@@ -28,8 +28,8 @@ static bool holds_lease(const struct group *g, int64_t now)
             continue;
         const struct peer *peer = group_seat_peer(g, seat);
         voters++;
-        promises += seat->id == g->id ||
-                    (peer != NULL && now < peer->promised_at + g->tuning.promise_ns / 4 * 3);
+        promises +=
+            seat->id == g->id || (peer != NULL && now < peer->promised_at + group_lease_ns(g));
     }
     return promises > voters / 2;
 }
@@ -57,6 +57,10 @@ static void send_hello(struct group *g, const struct peer *peer, const struct me
         .data = g->info.data,
         .size = g->reign != 0 ? g->info.size : 0,
     };
+    group_trust_describe(g, peer, &message.hello);
+    // A reply without the asker's nonce is no promise.
+    if (g->aside != GROUP_SOUND || peer->is_other_kind)
+        message.hello.nonce = 0;
     group_send(g, peer->address, &message, g->vote_write);
 }
 
@@ -97,6 +101,7 @@ static void follow(struct group *g, const struct message *message)
     g->patience_ns = 0;
     g->has_yielded = false;
     g->is_removed = message->to_id == 0;
+    group_trust_follow(g, &message->hello);
     if (!(message->hello.flags & HELLO_REIGNS))
         return;
     g->leader.until = g->clock + timeout_ns;
@@ -130,18 +135,26 @@ static void start_over(struct group *g)
 // The leader of another group lists this address, so the group was probably recovered without this
 // member. A voter keeps its disk for the operator, but does not stand, so that former members elect
 // no second leader. A member without a vote or a leader holds nothing of value, and moves over.
-static void meet_other_group(struct group *g, const char *leader)
+static void meet_other_group(struct group *g, const struct peer *peer,
+                             const struct message *message)
 {
+    if (g->group_id == 0 || message->group_id == g->group_id || message->to_id == 0 ||
+        !(message->hello.flags & HELLO_REIGNS) || group_peer_is_ancestor(g, peer))
+        return;
     g->claimed_until = g->clock + g->tuning.election_timeout_ns;
     if (group_is_voter(g) || g->told_term != 0 || g->leader.address[0] != '\0' ||
         g->clock < g->tuning.election_timeout_ns)
         return;
-    log_warning("This member has no vote in its group, and joins the group of %s", leader);
+    log_warning("This member has no vote in its group, and joins the group of %s", peer->address);
     group_engine_close(g);
     group_fetch_stop(g);
     g->claimed_until = 0;
     g->id = group_draw_id(g);
-    g->group_id = g->term = g->vote = g->match = 0;
+    g->group_id = g->term = g->vote = g->match = g->superseded_by = 0;
+    g->aside = GROUP_SOUND;
+    g->was_founded_alone = false;
+    g->descent = (struct descent){0};
+    g->anchor = (struct point){0};
     group_log_reset(g, group_state_new(++g->generation), 0, 0, &(struct roster){0});
     group_log_save_vote(g);
 }
@@ -156,6 +169,12 @@ static void note_reply(struct group *g, struct peer *peer, const struct message 
     peer->reply.group_id = message->group_id;
     peer->reply.list_hash = message->hello.list_hash;
     peer->reply.flags = message->hello.flags;
+    peer->reply.founding_hash = message->hello.founding_hash;
+    peer->reply.took_ns = g->now - asked_at;
+    if (peer->reply.took_ns < group_lease_ns(g) - g->beat_ns)
+        peer->reply.slow_since = NEVER;
+    else if (peer->reply.slow_since == NEVER)
+        peer->reply.slow_since = g->clock;
     // The nonce changes with the role, so the hello that this answers has asked for a promise.
     if (g->is_elected && message->group_id == g->group_id && message->term == g->term &&
         message->from_id == peer->seat_id) {
@@ -164,18 +183,20 @@ static void note_reply(struct group *g, struct peer *peer, const struct message 
     }
 }
 
+// Answers a hello that trust.c has not admitted, so that its sender learns why.
+void group_lead_decline(struct group *g, struct peer *peer, const struct message *message)
+{
+    if (!peer->is_other_kind)
+        meet_other_group(g, peer, message);
+    if (!(message->hello.flags & HELLO_IS_REPLY))
+        send_hello(g, peer, message);
+}
+
 void group_lead_hello(struct group *g, struct peer *peer, const struct message *message)
 {
-    peer->heard_at = g->clock;
-    peer->id = message->from_id;
-    peer->group_id = message->group_id;
-    peer->last_index = message->hello.last_index;
-    peer->last_term = message->hello.last_term;
-    peer->lists_us = message->to_id != 0;
-    if (g->group_id != 0 && message->group_id != g->group_id && message->to_id != 0 &&
-        (message->hello.flags & HELLO_REIGNS))
-        meet_other_group(g, message->from);
-    if (g->group_id == 0 && message->group_id != 0 && message->to_id == g->id)
+    meet_other_group(g, peer, message);
+    if (g->group_id == 0 && message->group_id != 0 && message->to_id == g->id &&
+        message->hello.aside == GROUP_SOUND)
         group_fetch_start(g, message);
     if (g->group_id != 0 && message->group_id == g->group_id && message->term == g->term &&
         !g->is_elected && (message->hello.flags & HELLO_LEADS)) {
@@ -249,11 +270,13 @@ void group_lead_on_role(struct group *g, bool is_elected)
     g->hello_at = g->clock;
     g->stand_at = g->clock + g->tuning.election_timeout_ns;
     for (size_t i = 0; i < g->peer_count; i++) {
-        g->peers[i]->match = g->peers[i]->cut = 0;
+        g->peers[i]->match = g->peers[i]->cut = g->peers[i]->sent_index = 0;
         g->peers[i]->promised_at = NEVER;
     }
+    g->old_commits[0] = g->old_commits[1] = 0;
     if (is_elected) {
         g->is_removed = false;
+        g->wanted_index = 0;
         group_fetch_stop(g);
     }
 }
@@ -308,7 +331,7 @@ static void stand(struct group *g)
     // A member whose disk hangs would be of no use, and an election waits for its own vote.
     if (group_is_voter(g) && near > voters / 2 && g->writes_done >= g->vote_write &&
         g->writes_done >= g->log_write && g->clock >= g->promise_end &&
-        g->clock >= g->claimed_until)
+        g->clock >= g->claimed_until && group_trust_prepare_election(g))
         group_engine_stand(g);
 }
 
@@ -341,7 +364,9 @@ void group_lead_tell(struct group *g)
         g->told_term = 0;
         g->effects.on_leader(g->ctx, NULL);
     }
-    if (g->reign == 0 && g->applied >= g->first_index && holds_lease(g, g->now)) {
+    if (g->reign == 0 && g->applied >= g->first_index && g->doubt_index == 0 &&
+        holds_lease(g, g->now)) {
+        g->is_cold = false;
         g->reign = g->told_term = g->term;
         g->is_told_self = true;
         greet_all(g);

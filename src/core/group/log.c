@@ -2,7 +2,7 @@
 //
 // A member's disk, and its copy in memory. The local store has three kinds of keys:
 //
-//   meta                  ids, term, vote, and where the log starts
+//   meta                  ids, term, vote, where the log starts, and what trust.c remembers
 //   log/INDEX             an entry
 //   state/GENERATION/KEY  a value as of the entry before the log
 //
@@ -19,6 +19,8 @@
 #define DISK_FORMAT 1
 #define STATE_PREFIX_SIZE (sizeof("state/") + 16)
 #define SWEEP_KEYS 1000 // of an old generation, in one write
+#define META_BEATS 2    // a new `commit` reaches the disk after about this time
+#define ENTRY_COST 64   // bytes of memory beside an entry's own
 #define LOG_PARTS 32    // the log is folded when it is larger than this many parts
 
 static void put_key(struct buf *key, const char *folder, uint64_t number)
@@ -112,6 +114,8 @@ void group_log_truncate(struct group *g, uint64_t index)
     CHECK(index > g->commit);
     for (; group_log_last(g) >= index; g->entry_count--)
         drop_entry(g, group_log_last(g));
+    g->stored_index = g->stored_index < index ? g->stored_index : index - 1;
+    g->writing_index = g->writing_index < index ? g->writing_index : index - 1;
     if (g->roster_index >= index)
         find_roster(g);
 }
@@ -166,6 +170,7 @@ void group_log_reset(struct group *g, struct state *state, uint64_t index, uint6
     g->base_term = term;
     g->base_roster = *roster;
     g->is_meta_changed = true;
+    group_trust_reset(g);
     find_roster(g);
 }
 
@@ -181,8 +186,28 @@ bool group_log_apply(struct group *g)
         for (struct group_item item; group_get_item(&items, &item);)
             group_state_set(g->state, &item);
         g->applied = last;
+        group_trust_mark(g);
     }
     return true;
+}
+
+// The last entry that may be folded. A member that catches up needs the entries after its state, or
+// it would have to fetch the state again, and perhaps for ever. They are kept while they are not
+// much larger than the state.
+static uint64_t find_fold_limit(const struct group *g)
+{
+    uint64_t limit = g->applied;
+    if (g->log_bytes + ENTRY_COST * g->entry_count >
+        g->tuning.part_size * 4 * LOG_PARTS + g->state->byte_count)
+        return limit;
+    for (size_t i = 0; i < g->peer_count; i++) {
+        const struct peer *peer = g->peers[i];
+        uint64_t wanted = peer->said.wanted_index;
+        if (peer->id == peer->seat_id && group_peer_is_near(g, peer) && wanted >= g->base &&
+            wanted < limit)
+            limit = wanted;
+    }
+    return limit;
 }
 
 // Moves the oldest entries into the state on disk. A peer that fetches the state needs the entries
@@ -198,12 +223,12 @@ static void fold(struct group *g)
         g->log_bytes <= slack * LOG_PARTS * g->tuning.part_size)
         return;
     AUTO_BUF struct buf joined = BUF_INIT;
-    uint64_t index = g->base;
+    uint64_t index = g->base, limit = find_fold_limit(g);
     size_t size_max = g->batch.size + 2 * g->tuning.part_size;
     while (index - g->base <= entries_max / 16 && g->batch.size < size_max) {
         struct reader items;
         uint64_t last = read_batches(g, index, g->commit, &joined, &items);
-        if (last == index || last > g->applied)
+        if (last == index || last > limit)
             break;
         for (struct group_item item; group_get_item(&items, &item);)
             group_log_store(g, g->state, &item);
@@ -249,8 +274,22 @@ static void store_meta(struct group *g)
         group_put_u64(&meta, numbers[i]);
     group_put_bytes(&meta, g->address, strlen(g->address) + 1);
     group_put_roster(&meta, &g->base_roster);
+    // The first releases read no further, and drop these numbers when they write the key.
+    uint64_t more[] = {g->kind,
+                       g->commit,
+                       g->anchor.index,
+                       g->anchor.term,
+                       g->aside,
+                       g->superseded_by,
+                       g->was_founded_alone,
+                       g->descent.origin,
+                       g->descent.recoveries,
+                       g->descent.index};
+    for (size_t i = 0; i < ARRAY_COUNT(more); i++)
+        group_put_u64(&meta, more[i]);
     group_put_item(&g->batch, &(struct group_item){"meta", meta.data, meta.size});
-    g->is_meta_changed = false;
+    g->is_meta_changed = g->is_meta_stale = false;
+    g->meta_written_at = g->clock;
 }
 
 // Starts the next write, unless one is in flight.
@@ -260,7 +299,9 @@ void group_log_write(struct group *g)
         return;
     fold(g);
     sweep(g);
-    if (g->is_meta_changed)
+    // A stale `meta` joins another write now and then. It gets one of its own only in a pause.
+    int64_t since = g->batch.size > 0 ? g->meta_written_at : g->write_started_at;
+    if (g->is_meta_changed || (g->is_meta_stale && g->clock - since >= META_BEATS * g->beat_ns))
         store_meta(g);
     if (g->batch.size == 0)
         return;
@@ -276,6 +317,7 @@ void group_log_write(struct group *g)
         group_get_item(&in, &items[i]);
     g->writes_started++;
     g->write_started_at = g->clock;
+    g->writing_index = group_log_last(g);
     g->effects.write(g->ctx, items, count);
 }
 
@@ -283,6 +325,26 @@ void group_log_write(struct group *g)
 bool group_log_is_behind(const struct group *g)
 {
     return g->batch.size > 8 * (size_t)PART_SIZE_MAX;
+}
+
+// Reads the end of `meta`, and returns the kind of the member that wrote it.
+static uint64_t read_more_meta(struct group *g, struct reader *in)
+{
+    if (in->left == 0)
+        return GROUP_OF_ANY;
+    uint64_t kind = group_get_u64(in);
+    g->commit = group_get_u64(in);
+    g->anchor.index = group_get_u64(in);
+    g->anchor.term = group_get_u64(in);
+    uint64_t aside = group_get_u64(in);
+    g->aside = aside <= GROUP_DIFFERS ? (enum group_trouble)aside : GROUP_DIFFERS;
+    g->superseded_by = group_get_u64(in);
+    g->was_founded_alone = group_get_u64(in) != 0;
+    g->descent.origin = group_get_u64(in);
+    g->descent.recoveries = group_get_u64(in);
+    g->descent.index = group_get_u64(in);
+    in->is_bad |= g->commit < g->base;
+    return kind;
 }
 
 static int read_meta(struct group *g, const struct group_item *item, struct error *err)
@@ -300,13 +362,19 @@ static int read_meta(struct group *g, const struct group_item *item, struct erro
     g->base_term = group_get_u64(&in);
     g->generation = g->state->generation = group_get_u64(&in);
     const char *address = group_get_address(&in);
-    bool is_whole = g->group_id == 0 ? g->base == 0
+    bool is_whole = g->group_id == 0 ? g->base == 0 && group_get_u64(&in) == 0
                                      : group_get_roster(&in, &g->base_roster) && g->base > 0 &&
                                            g->base_term > 0 && g->base_term <= g->term;
+    uint64_t kind = read_more_meta(g, &in);
     if (in.is_bad || !is_whole || g->id == 0)
         return error_set(err, -EBADMSG, "The member's store is damaged at the key 'meta'");
+    if (g->group_id != 0 && kind != GROUP_OF_ANY && g->kind != GROUP_OF_ANY && kind != g->kind)
+        return error_set(err, -EBADMSG, "The store belongs to a group of %s",
+                         kind == GROUP_OF_MASTERS ? "masters" : "services");
     if (g->address != NULL && g->group_id != 0 && strcmp(address, g->address) != 0)
-        return error_set(err, -EBADMSG, "The store belongs to the member %s, but this is %s",
+        return error_set(err, -EBADMSG,
+                         "The store belongs to the member %s, but this is %s. If it is the same "
+                         "member, give it its former name in the list",
                          address, g->address);
     if (g->address != NULL && strcmp(address, g->address) != 0)
         g->id = 0; // a copy of a disk must not bring its id to a second process
@@ -342,9 +410,9 @@ static bool read_item(struct group *g, const struct group_item *item)
                                item->size};
     struct state *state = g->state;
     if (number != state->generation) {
-        state =
-            list_is_empty(&g->garbage) ? NULL : LIST_ENTRY(g->garbage.previous, struct state, link);
-        if (state == NULL || state->generation != number) {
+        if (!list_is_empty(&g->garbage))
+            state = LIST_ENTRY(g->garbage.previous, struct state, link);
+        if (state->generation != number) {
             state = group_state_new(number);
             list_append(&g->garbage, &state->link);
         }
@@ -373,6 +441,8 @@ int group_log_open(struct group *g, const struct group_item *disk, size_t count,
         if (!read_item(g, &disk[i]))
             return error_set(err, -EBADMSG, "The member's store is damaged at the key '%.100s'",
                              disk[i].key);
+    if (g->commit > group_log_last(g))
+        return error_set(err, -EBADMSG, "The member's store is damaged: its log's end is missing");
     g->roster_index = group_log_roster(g, group_log_last(g), &g->roster);
     return 0;
 }

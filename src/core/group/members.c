@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The members: founding a group, the leader's changes of the roster, recovery from the last
-// survivor, and the status.
+// The members: founding a group, the leader's changes of the roster, and recovery from the last
+// survivor.
 
 #include <errno.h>
 #include <stdio.h>
@@ -12,6 +12,7 @@
 #include "group/internal.h"
 
 #define QUIET_BEATS 3 // a new member listens this long for an existing group before it founds one
+#define LONE_QUIET_BEATS 8 // the same if it lists nobody to ask; the others call it less often
 
 uint64_t group_draw_id(struct group *g)
 {
@@ -45,7 +46,11 @@ struct peer *group_peer_get(struct group *g, const char *address)
         CHECK(peer != NULL);
         group_snapshot_drop(peer);
     }
-    *peer = (struct peer){.heard_at = NEVER, .reply.asked_at = NEVER, .promised_at = NEVER};
+    *peer = (struct peer){.heard_at = NEVER,
+                          .refused_at = NEVER,
+                          .reply.asked_at = NEVER,
+                          .reply.slow_since = NEVER,
+                          .promised_at = NEVER};
     snprintf(peer->address, sizeof(peer->address), "%s", address);
     return peer;
 }
@@ -87,11 +92,15 @@ bool group_is_voter(const struct group *g)
     return seat != NULL && seat->role == GROUP_VOTER;
 }
 
-static bool is_near(const struct group *g, const struct seat *seat)
+// Whether the seat's member could help to elect a leader now.
+bool group_seat_is_near(const struct group *g, const struct seat *seat)
 {
     const struct peer *peer = group_seat_peer(g, seat);
-    return seat->id == g->id ||
-           (group_peer_is_near(g, peer) && peer->id == seat->id && peer->group_id == g->group_id);
+    if (seat->id == g->id)
+        return g->aside == GROUP_SOUND;
+    if (!group_peer_is_near(g, peer) || peer->id != seat->id || peer->group_id != g->group_id)
+        return false;
+    return peer->said.aside == GROUP_SOUND && !group_peer_differs(peer);
 }
 
 // Counts the voters, apart from the address `without`, and those of them that answer.
@@ -103,7 +112,7 @@ size_t group_count_voters(const struct group *g, const char *without, size_t *re
         if (seat->role != GROUP_VOTER || (without != NULL && strcmp(seat->address, without) == 0))
             continue;
         voters++;
-        near += is_near(g, seat);
+        near += group_seat_is_near(g, seat);
     }
     if (ret_near != NULL)
         *ret_near = near;
@@ -122,7 +131,7 @@ void group_members_on_roster(struct group *g)
         uint64_t id = seat != NULL ? seat->id : 0;
         if (peer->seat_id != id) {
             peer->seat_id = id;
-            peer->match = peer->cut = 0;
+            peer->match = peer->cut = peer->sent_index = 0;
             peer->promised_at = NEVER;
         }
     }
@@ -132,13 +141,13 @@ void group_members_on_roster(struct group *g)
 
 // Whether the peer has lately answered a hello of this process. An older answer may come from a
 // disk that is gone.
-static bool has_replied(const struct group *g, const struct peer *peer)
+bool group_peer_has_replied(const struct group *g, const struct peer *peer)
 {
     return peer->reply.asked_at >= g->roster_changed_at && peer->reply.id == peer->id &&
            g->now - peer->reply.asked_at < g->tuning.election_timeout_ns;
 }
 
-static const struct peer *find_existing_group(const struct group *g)
+const struct peer *group_find_existing(const struct group *g)
 {
     for (size_t i = 0; i < g->peer_count; i++) {
         const struct peer *peer = g->peers[i];
@@ -149,11 +158,32 @@ static const struct peer *find_existing_group(const struct group *g)
     return NULL;
 }
 
+// Whether two listed members bring different first states. A release that names no hash may bring
+// any.
+bool group_foundings_differ(const struct group *g)
+{
+    bool is_known = g->founding != NULL;
+    uint64_t hash = is_known ? group_state_hash(g->founding) : 0;
+    for (size_t i = 0; i < g->listed.count; i++) {
+        const struct peer *peer = group_peer_find(g, g->listed.seats[i].address);
+        if (peer == NULL || !group_peer_has_replied(g, peer) ||
+            !(peer->reply.flags & HELLO_HAS_FOUNDING))
+            continue;
+        if (is_known && (hash == 0 || peer->reply.founding_hash != hash))
+            return true;
+        is_known = true;
+        hash = peer->reply.founding_hash;
+    }
+    return false;
+}
+
 // All listed members must say that they are new and have the same list. One of them then makes the
 // first state, with their ids as the voters; the others fetch it. Each id joins one group only.
 void group_members_found(struct group *g)
 {
-    if (g->clock < QUIET_BEATS * g->beat_ns || g->fetch != NULL || find_existing_group(g) != NULL)
+    int64_t quiet_ns = (g->listed.count == 1 ? LONE_QUIET_BEATS : QUIET_BEATS) * g->beat_ns;
+    if (g->clock < quiet_ns || g->fetch != NULL || group_find_existing(g) != NULL ||
+        group_foundings_differ(g))
         return;
     struct roster roster = g->listed;
     for (size_t i = 0; i < roster.count; i++) {
@@ -169,7 +199,7 @@ void group_members_found(struct group *g)
         bool has_founding = (peer->reply.flags & HELLO_HAS_FOUNDING) != 0;
         bool is_before =
             has_founding != g->has_founding ? has_founding : strcmp(peer->address, g->address) < 0;
-        if (!has_replied(g, peer) || peer->reply.group_id != 0 ||
+        if (!group_peer_has_replied(g, peer) || peer->reply.group_id != 0 ||
             peer->reply.list_hash != g->list_hash || is_before)
             return;
     }
@@ -182,8 +212,10 @@ void group_members_found(struct group *g)
     g->term = 1;
     g->has_founding = false;
     g->has_founded = true;
+    g->was_founded_alone = roster.count == 1;
     g->hello_at = g->stand_at = g->clock;
     group_log_reset(g, state, 1, 1, &roster);
+    g->doubt_index = 0;
     group_log_save_vote(g);
     group_engine_restart(g);
 }
@@ -201,7 +233,8 @@ static bool tend(struct group *g, size_t position)
         group_engine_remove(g, position);
         return true;
     }
-    if (!has_replied(g, peer) || (peer->reply.group_id != 0 && peer->reply.group_id != g->group_id))
+    if (!group_peer_has_replied(g, peer) ||
+        (peer->reply.group_id != 0 && peer->reply.group_id != g->group_id))
         return false;
     if (peer->reply.id != seat->id) {
         if (g->roster.count == ROSTER_MAX || group_seat_of(&g->roster, peer->reply.id) != NULL)
@@ -216,6 +249,8 @@ static bool tend(struct group *g, size_t position)
         return true;
     }
     if (seat->role == GROUP_VOTER || peer->match + 8 + g->tuning.compact_entries / 16 < g->commit)
+        return false;
+    if (group_peer_differs(peer))
         return false;
     if (peer->match == g->commit) {
         log_info("The member %s has caught up, and gets a vote", peer->address);
@@ -234,7 +269,11 @@ static bool refuse(struct group *g, struct request *request)
     bool is_new = added != NULL && group_seat_at(&g->roster, added) == NULL;
     bool is_listed = removed != NULL && group_seat_at(&g->roster, removed) != NULL;
     size_t near, voters = group_count_voters(g, removed, &near);
-    if (added != NULL && !is_new && !is_listed)
+    const struct peer *peer = is_new ? group_peer_find(g, added) : NULL;
+    if (peer != NULL && group_peer_is_other_kind(g, peer))
+        group_request_end(g, request, -EPERM, "%s cannot be a member: %s", added,
+                          group_trouble_text(g, GROUP_OTHER_KIND));
+    else if (added != NULL && !is_new && !is_listed)
         group_request_end(g, request, -EEXIST, "%s is a member already", added);
     else if (removed != NULL && !is_listed)
         group_request_end(g, request, -ENOENT, "%s is not a member", removed);
@@ -311,6 +350,10 @@ static int check_recovery(const struct group *g, struct error *err)
                          "Try again in some seconds");
     for (size_t i = 0; i < g->peer_count; i++) {
         const struct peer *peer = g->peers[i];
+        // Between two histories, the operator chooses.
+        if (g->aside == GROUP_NEWER || peer->said.aside == GROUP_NEWER ||
+            peer->said.aside == GROUP_DIFFERS || group_peer_differs(peer))
+            continue;
         if (group_peer_is_near(g, peer) && peer->group_id == g->group_id &&
             (peer->last_term != last_term ? peer->last_term > last_term : peer->last_index > last))
             return error_set(err, -EBUSY, "%s has newer changes; recover from that member",
@@ -331,7 +374,14 @@ int group_recover(struct group *g, int64_t now, struct error *err)
         roster.seats[i].id = is_self ? g->id : group_draw_id(g);
         roster.seats[i].role = is_self ? GROUP_VOTER : GROUP_AWAITED;
     }
-    // The new id keeps out former members, whose logs may differ from this one.
+    // The new id keeps out former members, whose logs may differ from this one. The descent tells
+    // them that they are superseded.
+    uint64_t known =
+        g->descent.recoveries > g->superseded_by ? g->descent.recoveries : g->superseded_by;
+    g->descent = (struct descent){g->descent.origin ?: g->group_id, known + 1, group_log_last(g)};
+    g->aside = GROUP_SOUND;
+    g->superseded_by = g->doubt_index = 0;
+    g->was_founded_alone = false;
     g->group_id = group_draw_id(g);
     g->term++;
     group_log_save_vote(g);
@@ -339,101 +389,4 @@ int group_recover(struct group *g, int64_t now, struct error *err)
     group_log_append(g, group_entry_of_roster(g->term, &roster));
     group_engine_restart(g);
     return 0;
-}
-
-// ---- status ----
-
-void group_status(const struct group *g, struct group_status *ret_status)
-{
-    *ret_status = (struct group_status){
-        .id = g->group_id,
-        .term = g->term,
-        .applied_index = g->applied,
-        .key_count = g->state->records.count,
-        .byte_count = g->state->byte_count,
-        .is_removed = g->is_removed,
-        .has_founded = g->has_founded,
-    };
-    ret_status->voter_count = group_count_voters(g, NULL, &ret_status->heard_count);
-    const struct roster *roster = g->group_id != 0 ? &g->roster : &g->listed;
-    for (size_t i = 0; i < roster->count; i++) {
-        const struct seat *seat = &roster->seats[i];
-        if (seat != group_seat_at(roster, seat->address))
-            continue;
-        const struct peer *peer = group_peer_find(g, seat->address);
-        // A seat whose disk is gone has no vote, even if the leader has not replaced it yet.
-        bool is_here = peer == NULL ? seat->id == g->id : peer->id == 0 || peer->id == seat->id;
-        ret_status->members[ret_status->member_count++] = (struct group_member){
-            .address = seat->address,
-            .role = g->group_id != 0 && is_here ? seat->role : GROUP_AWAITED,
-            .is_self = peer == NULL,
-            .is_leader =
-                peer == NULL ? g->reign != 0 : strcmp(seat->address, g->leader.address) == 0,
-            .is_reachable = peer == NULL || group_peer_is_near(g, peer),
-            .is_foreign = peer != NULL && g->group_id != 0 && peer->group_id != 0 &&
-                          peer->group_id != g->group_id,
-            .index = peer != NULL ? peer->last_index : group_log_last(g),
-            .silent_ns = peer == NULL              ? 0
-                         : peer->heard_at == NEVER ? -1
-                                                   : g->clock - peer->heard_at,
-        };
-    }
-}
-
-static void put_founding_obstacle(const struct group *g, struct buf *out)
-{
-    const struct peer *member = find_existing_group(g);
-    if (g->fetch != NULL) {
-        buf_puts(out, "this member is receiving the group's state");
-        return;
-    }
-    if (member != NULL) {
-        buf_printf(out, "this member is new, and %s belongs to a group. %s", member->address,
-                   member->lists_us ? "That group admits it as soon as it has a leader"
-                                    : "Add this member to that group");
-        return;
-    }
-    buf_puts(out, "a new group is founded once all its members run");
-    for (size_t i = 0; i < g->listed.count; i++) {
-        const struct peer *peer = group_peer_find(g, g->listed.seats[i].address);
-        if (peer != NULL && !has_replied(g, peer))
-            buf_printf(out, "; %s does not answer", peer->address);
-        else if (peer != NULL && peer->reply.list_hash != g->list_hash)
-            buf_printf(out, "; %s has another list of members", peer->address);
-    }
-}
-
-void group_put_obstacle(const struct group *g, struct buf *out)
-{
-    size_t near, voters = group_count_voters(g, NULL, &near);
-    if (g->group_id == 0) {
-        put_founding_obstacle(g, out);
-        return;
-    }
-    if (g->clock < g->claimed_until) {
-        buf_puts(out, "the leader of another group lists this member, probably after a recovery. "
-                      "To join that group, start this member with an empty disk");
-        return;
-    }
-    if (near > voters / 2) {
-        bool is_stuck = g->writes_done < g->writes_started &&
-                        g->clock - g->write_started_at > g->tuning.election_timeout_ns;
-        buf_puts(out, is_stuck ? "this member waits for its disk" : "the members are electing one");
-        return;
-    }
-    buf_printf(out, "%zu of %zu voters answer, and a leader needs %zu", near, voters,
-               voters / 2 + 1);
-    for (size_t i = 0; i < g->roster.count; i++) {
-        const struct seat *seat = &g->roster.seats[i];
-        const struct peer *peer = group_peer_find(g, seat->address);
-        if (seat->role != GROUP_VOTER || is_near(g, seat))
-            continue;
-        buf_printf(out, "; %s %s", seat->address,
-                   peer != NULL && !group_peer_is_near(g, peer) ? "does not answer"
-                   : peer != NULL && peer->group_id != 0 && peer->group_id != g->group_id
-                       ? "belongs to another group"
-                       : "has lost its disk");
-    }
-    buf_puts(out, ". Start the missing members. If they are lost for ever, recover the group from "
-                  "a member that is left");
 }

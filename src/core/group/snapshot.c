@@ -55,7 +55,7 @@ static struct snapshot *take_snapshot(const struct group *g)
 // A part is the roster, followed by a piece of the encoded items.
 void group_snapshot_serve(struct group *g, struct peer *peer, const struct message *message)
 {
-    if (message->from_id != peer->seat_id)
+    if (message->from_id != peer->seat_id || !group_trust_may_serve(g))
         return;
     // A repeated first request gets the same snapshot, unless that has become too old.
     if (message->part.index == 0 && peer->snapshot != NULL && peer->snapshot->index < g->applied &&
@@ -112,8 +112,10 @@ void group_fetch_stop(struct group *g)
 {
     if (g->fetch == NULL)
         return;
-    if (g->fetch->state != NULL)
+    if (g->fetch->state != NULL) {
         list_append(&g->garbage, &g->fetch->state->link);
+        g->wanted_index = 0;
+    }
     buf_free(&g->fetch->rest);
     mem_free(TAKE_PTR(g->fetch));
 }
@@ -129,7 +131,7 @@ static void install(struct group *g, const struct message *message, const struct
         g->group_id = message->group_id;
         g->term = message->term;
         g->founding = group_state_free(g->founding);
-        g->has_founding = false;
+        g->has_founding = g->is_cold = false;
         g->stand_at = g->clock + g->beat_ns + (int64_t)prng_below(&g->prng, (uint64_t)g->beat_ns);
         g->hello_at = g->clock;
         group_log_save_vote(g);
@@ -162,7 +164,7 @@ void group_fetch_receive(struct group *g, const struct message *message)
     }
     if (in.left < fetch->rest.size)
         buf_consume(&fetch->rest, fetch->rest.size - in.left);
-    fetch->next.part.index = message->part.index;
+    fetch->next.part.index = g->wanted_index = message->part.index;
     fetch->next.part.record = message->part.next_record;
     fetch->next.part.offset = message->part.next_offset;
     fetch->write = group_log_newest_write(g);

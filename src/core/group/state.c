@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The keys and values in memory, ordered by key.
+// The keys and values in memory, ordered by key, and their hash.
 
+#include <endian.h>
 #include <string.h>
 
 #include "group/internal.h"
@@ -47,12 +48,35 @@ static struct record *find(const struct state *state, const char *key)
     return node != NULL ? record_of(node) : NULL;
 }
 
+// Members of different releases compare these hashes, so the function must stay as it is. Each step
+// can be undone, so a change within one word always changes the result.
+static uint64_t hash_bytes(const char *data, size_t size)
+{
+    uint64_t hash = size;
+    for (size_t at = 0; at < size + 8; at += 8) {
+        uint64_t word = 0;
+        if (at + 8 <= size)
+            memcpy(&word, data + at, 8);
+        else if (at < size)
+            memcpy(&word, data + at, size - at);
+        hash = (hash ^ le64toh(word)) * UINT64_C(0x9e3779b97f4a7c15);
+        hash ^= hash >> 29;
+    }
+    return hash;
+}
+
+uint64_t group_state_hash(const struct state *state)
+{
+    return (state->hash_sum >> 2) ?: 1;
+}
+
 void group_state_set(struct state *state, const struct group_item *item)
 {
     struct record *record = find(state, item->key);
     size_t key_size = strlen(item->key);
     if (record != NULL) {
         state->byte_count -= key_size + record->item.size;
+        state->hash_sum -= record->hash;
         tree_remove(&state->records, &record->node);
         shared_bytes_drop(record->bytes);
         mem_free(record);
@@ -64,6 +88,8 @@ void group_state_set(struct state *state, const struct group_item *item)
     record = mem_zalloc(sizeof(*record));
     record->bytes = shared_bytes_new(encoded.data, encoded.size);
     group_get_item(&(struct reader){record->bytes->data, encoded.size, false}, &record->item);
+    record->hash = hash_bytes(encoded.data, encoded.size);
+    state->hash_sum += record->hash;
     tree_insert(&state->records, &record->node);
     state->byte_count += key_size + item->size;
 }

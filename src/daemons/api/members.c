@@ -126,18 +126,20 @@ bool api_members_admit(void *ctx, struct http_request *r)
 
 static void put_member(struct api_members *m, const struct group_member *one, struct json_writer *w)
 {
-    const char *problem = member_links_problem(member_links_of(m->member), one->address);
-    if (problem == NULL && one->is_foreign)
-        problem = "it belongs to another group";
+    const char *problem = member_problem(m->member, one);
+    bool is_cut_off =
+        one->is_foreign || member_links_problem(member_links_of(m->member), one->address) != NULL;
     json_object_open(w);
     json_key_string(w, "name", one->address);
     json_key_string(w, "role",
                     one->is_leader             ? "leader"
                     : one->role == GROUP_VOTER ? "voter"
                                                : "joining");
-    json_key_bool(w, "reachable", one->is_self || (one->is_reachable && problem == NULL));
+    json_key_bool(w, "reachable", one->is_self || (one->is_reachable && !is_cut_off));
     if (one->silent_ns >= 0)
         json_key_double(w, "last_contact_secs", (double)one->silent_ns / (double)NS_PER_S);
+    if (one->round_trip_ns > 0)
+        json_key_double(w, "round_trip_secs", (double)one->round_trip_ns / (double)NS_PER_S);
     json_key_u64(w, "match_index", one->index);
     if (problem != NULL)
         json_key_string(w, "problem", problem);
@@ -146,7 +148,7 @@ static void put_member(struct api_members *m, const struct group_member *one, st
 
 static void respond_status(struct api_members *m, struct http_request *r)
 {
-    AUTO_BUF struct buf out = BUF_INIT, why = BUF_INIT;
+    AUTO_BUF struct buf out = BUF_INIT, why = BUF_INIT, conflict = BUF_INIT;
     const char *leader = member_leader(m->member);
     struct group_status status;
     struct json_writer w;
@@ -162,6 +164,8 @@ static void respond_status(struct api_members *m, struct http_request *r)
         member_put_obstacle(m->member, &why);
         json_key_string(&w, "obstacle", why.data);
     }
+    if (member_put_conflict(m->member, &conflict))
+        json_key_string(&w, "conflict", conflict.data);
     json_key_bool(&w, "has_quorum",
                   leader != NULL && !(member_leads(m->member) && member_must_wait(m->member)));
     json_key_bool(&w, "removed", status.is_removed);

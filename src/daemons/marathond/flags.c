@@ -475,6 +475,7 @@ struct replica_options marathon_flags_place(const struct marathon_flags *f)
         .members = f->peers,
         .members_flag = "peers",
         .log_name = "marathon-group.db",
+        .kind = GROUP_OF_SERVICES,
         .self = {.listen_ip = f->disable_http && f->https_address != NULL ? f->https_address
                                                                           : f->http_address,
                  .hostname = f->hostname,

@@ -49,6 +49,7 @@ static struct replica_options describe(const struct master_flags *f)
     o.zk_session_timeout_ns = d->zk_session_timeout;
     o.members_flag = "masters";
     o.log_name = "group.db";
+    o.kind = GROUP_OF_MASTERS;
     o.self = (struct member_self){
         .listen_ip = d->ip != NULL ? d->ip : "0.0.0.0",
         .advertise_ip = d->advertise_ip,

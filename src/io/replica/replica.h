@@ -47,6 +47,7 @@ struct replica_options {
     const char *members;      // "m1,m2:5051,m3"; NULL: no group
     const char *members_flag; // for messages: "masters"
     const char *log_name;     // in work_dir: "group.db"
+    enum group_kind kind;
     struct member_self self;
     const char *credential; // the file with the password that all members share; NULL: none
     bool needs_credential;  // the daemon requires logins of others

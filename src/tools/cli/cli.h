@@ -185,6 +185,7 @@ struct cli_request {
     const void *body;
     size_t body_size;
     int64_t connect_ms; // connect timeout; 0: 5 seconds
+    int64_t timeout_ms; // for the whole request; 0: none
     // If set, receives the body of a 200 response as it arrives, in place of cli_answer.body. A
     // negative result aborts the request.
     int (*on_data)(void *ctx, const void *data, size_t size);
@@ -203,6 +204,8 @@ struct cli_answer {
 // Sends one request. The response is in the arena. CLI_ERROR_UNREACHABLE if none came.
 int cli_http_ask(struct cli *cli, const struct cli_request *request, struct cli_answer *ret_answer,
                  struct error *err);
+// Reads the TLS settings for addresses with `is_tls`, and changes nothing for the others.
+int cli_http_allow_https(struct error *err);
 // Sends requests, 64 at a time, and gives each 45 seconds. `answer` is NULL if none came, and is
 // valid only during the call. Once `on_answer` returns false, no further request is started.
 typedef bool cli_answer_fn(void *ctx, size_t index, const struct cli_answer *answer);

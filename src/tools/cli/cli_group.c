@@ -19,7 +19,7 @@
 #define STATUS_WAIT_NS (2 * NS_PER_S)  // for a leader, before another member's view is shown
 #define CHANGE_WAIT_NS (10 * NS_PER_S) // the same, before a change is given up
 
-enum { REDIRECTS_MAX = 5, SERVICE_PORT = 8080 };
+enum { REDIRECTS_MAX = 5, PROBE_MS = 2000 };
 
 static bool is_service(const struct cli *cli)
 {
@@ -76,6 +76,7 @@ static int ask(struct cli *cli, const struct address *member, const char *target
             address_parse_location(ret_answer->location, &at, NULL) < 0)
             return cli_http_check(ret_answer, address_text(&at, name),
                                   is_service(cli) ? CLI_SERVICE_LOGIN : CLI_MASTER_LOGIN, err);
+        at.is_tls = member->is_tls;
     }
 }
 
@@ -112,19 +113,22 @@ static void put_members(struct cli *cli, const struct json_tree *view)
 // Says how many more members may fail.
 static void put_margin(const struct json_tree *view)
 {
-    int voters = 0, answering = 0;
+    int voters = 0, answering = 0, sound = 0;
     JSON_TREE_FOREACH (json_tree_get(view, "members"), one) {
         bool votes = strcmp(json_tree_text(one, "role"), "joining") != 0;
         voters += votes;
-        answering += votes && json_tree_is_true(one, "reachable");
+        bool answers = votes && json_tree_is_true(one, "reachable");
+        answering += answers;
+        sound += answers && json_tree_text(one, "problem")[0] == '\0';
     }
-    int margin = answering - (voters / 2 + 1);
+    int margin = sound - (voters / 2 + 1);
+    cli_print("\n%d of %d voters answer", answering, voters);
+    if (sound < answering)
+        cli_print(", but only %d without a problem", sound);
     if (margin > 0)
-        cli_print("\n%d of %d voters answer. The group survives the loss of %d.\n", answering,
-                  voters, margin);
+        cli_print(". The group survives the loss of %d.\n", margin);
     else
-        cli_print("\n%d of %d voters answer. The group stops if one of them fails.\n", answering,
-                  voters);
+        cli_print(". The group stops if one of them fails.\n");
 }
 
 static void put_view(struct cli *cli, const struct json_tree *view)
@@ -149,11 +153,18 @@ static int run_status(struct cli *cli, struct error *err)
         return r;
     // The leader hears from everybody.
     const char *leader = json_tree_text(view, "leader");
+    struct address at;
     if (strcmp(leader, json_tree_text(view, "name")) != 0 &&
-        address_parse(leader, member.port, &member, NULL) == 0 &&
-        ask_view(cli, &member, "/members", NULL, &better, NULL) == 0)
-        view = better;
+        address_parse(leader, member.port, &at, NULL) == 0) {
+        at.is_tls = member.is_tls;
+        if (ask_view(cli, &at, "/members", NULL, &better, NULL) == 0)
+            view = better;
+    }
     put_view(cli, view);
+    const char *conflict = json_tree_text(view, "conflict");
+    if (json_tree_is_true(view, "has_quorum") && conflict[0] != '\0')
+        return error_set(err, CLI_ERROR_FAILED, "Two states compete. %s",
+                         cli_clean(cli->arena, conflict));
     if (json_tree_is_true(view, "has_quorum"))
         return 0;
     const char *why = json_tree_text(view, "obstacle");
@@ -163,6 +174,34 @@ static int run_status(struct cli *cli, struct error *err)
 }
 
 // ---- changing ----
+
+// Refuses a newcomer that already runs as the other kind of program. One that starts later is
+// refused by the members. The question carries no login.
+static int check_kind(struct cli *cli, const char *name, const struct address *member,
+                      struct error *err)
+{
+    struct address newcomer;
+    struct cli_answer answer;
+    const struct cli_request request = {.method = "GET",
+                                        .address = &newcomer,
+                                        .target = is_service(cli) ? LEADER_PATH : "/ping",
+                                        .timeout_ms = PROBE_MS};
+    if (address_parse(name, member->port, &newcomer, NULL) < 0)
+        return 0;
+    newcomer.is_tls = member->is_tls;
+    if (cli_http_ask(cli, &request, &answer, NULL) != 0 || answer.status != 200)
+        return 0;
+    if (is_service(cli) && text_starts_with(answer.body, "{\"self\":"))
+        return error_set(err, CLI_ERROR_FAILED,
+                         "%s is a master, and cannot join the group of mesos-marathon. For the "
+                         "masters' group, give neither --marathon nor --service",
+                         name);
+    if (!is_service(cli) && strstr(answer.body, "pong") != NULL)
+        return error_set(err, CLI_ERROR_FAILED,
+                         "%s is mesos-marathon, and cannot join the masters' group. Add --marathon",
+                         name);
+    return 0;
+}
 
 // The command's first word is the field `member`, and its second the field `with`.
 static int run_change(struct cli *cli, struct error *err)
@@ -176,6 +215,8 @@ static int run_change(struct cli *cli, struct error *err)
     }
     const char *target = arena_printf(cli->arena, "/members/%s", cli_command_word(cli->command));
     int r = find_member(cli, CHANGE_WAIT_NS, &member, err);
+    if (r == 0 && strcmp(cli_command_word(cli->command), "remove") != 0)
+        r = check_kind(cli, cli->words[cli->word_count - 1], &member, err);
     if (r == 0)
         r = ask_view(cli, &member, target, form.data, &view, err);
     if (r != 0)
@@ -192,7 +233,7 @@ static int run_recover(struct cli *cli, struct error *err)
 {
     struct address member;
     struct json_tree *view;
-    int r = is_service(cli) ? address_parse(cli->words[0], SERVICE_PORT, &member, err)
+    int r = is_service(cli) ? cli_app_parse_service(cli->words[0], &member, err)
                             : address_parse_master(cli->words[0], &member, err);
     if (r != 0 || tls_start_client(environ, member.is_tls, err) < 0)
         return cli_wrap(err, CLI_ERROR_USAGE, "MEMBER");
@@ -243,8 +284,9 @@ const struct cli_command cli_group_commands[] = {
     {.name = "group status",
      .summary = "Show the members, who leads, and how many may fail.",
      .help =
-         "INDEX is the last entry of the log that a member has. If no member leads, the command "
-         "shows one member's view, says what is in the way, and exits with status 3.",
+         "INDEX is the last entry of the log on a member's disk. If no member leads, the command "
+         "shows one member's view, says what is in the way, and exits with status 3. If two "
+         "leaders or two histories compete, it exits with status 1.",
      .flags = {MARATHON, SERVICE},
      .examples = {{"group status", "the masters"}, {"group status --marathon", "mesos-marathon"}},
      .has_output = true,

@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/check.h"
 #include "base/mem.h"
@@ -13,6 +14,7 @@
 #include "cli/cli.h"
 #include "cli/cli_curl.h"
 #include "net/tls.h"
+#include "net/tls_session.h"
 
 // Larger responses are refused. The tasks of a very big cluster take a tenth of this.
 #define ANSWER_SIZE_MAX (4ull * 1024 * 1024 * 1024)
@@ -45,9 +47,23 @@ struct cli_http *cli_http_free(struct cli_http *http)
 // The last peer whose TLS handshake failed. If downgrades are allowed, it gets plain HTTP.
 static struct address plain_one;
 
+// For an address with https://, while the others are spoken to without TLS.
+static struct tls_settings https_settings;
+
+int cli_http_allow_https(struct error *err)
+{
+    return https_settings.enabled ? 0
+                                  : tls_settings_read_client(&https_settings, environ, true, err);
+}
+
+static const struct tls_settings *settings_for(const struct address *address)
+{
+    return address->is_tls && https_settings.enabled ? &https_settings : tls_client_settings();
+}
+
 static bool is_plain(const struct address *address)
 {
-    const struct tls_settings *tls = tls_client_settings();
+    const struct tls_settings *tls = settings_for(address);
     return tls == NULL || !tls->enabled || address->is_plain ||
            (address->port == plain_one.port && strcmp(address->host, plain_one.host) == 0);
 }
@@ -79,7 +95,7 @@ void cli_curl_set_url(CURL *curl, const struct address *address, const char *tar
     AUTO_FREE char *url = mem_printf("%s://%s%s%s:%u%s", scheme, is_ip6 ? "[" : "", address->host,
                                      is_ip6 ? "]" : "", address->port, target);
     if (!is_plain(address))
-        set_tls(curl, tls_client_settings());
+        set_tls(curl, settings_for(address));
     curl_easy_setopt(curl, CURLOPT_URL, url);
     curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
     curl_easy_setopt(curl, CURLOPT_PATH_AS_IS, 1L);
@@ -179,6 +195,7 @@ static struct curl_slist *prepare(struct taking *taking)
         curl_easy_setopt(curl, CURLOPT_ACCEPT_ENCODING, "gzip");
     curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT_MS,
                      (long)(request->connect_ms != 0 ? request->connect_ms : CONNECT_MS));
+    curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, (long)request->timeout_ms);
     curl_easy_setopt(curl, CURLOPT_LOW_SPEED_LIMIT, 1L);
     curl_easy_setopt(curl, CURLOPT_LOW_SPEED_TIME, (long)SILENCE_S);
     return headers;
@@ -187,7 +204,7 @@ static struct curl_slist *prepare(struct taking *taking)
 static bool may_downgrade(CURLcode code, const struct address *address)
 {
     return code == CURLE_SSL_CONNECT_ERROR && !is_plain(address) &&
-           tls_client_settings()->support_downgrade;
+           settings_for(address)->support_downgrade;
 }
 
 int cli_http_ask(struct cli *cli, const struct cli_request *request, struct cli_answer *ret_answer,

@@ -185,6 +185,7 @@ static inline void recover(struct machine *machine)
 {
     assert_int_equal(group_recover(machine->group, machine_now(machine), NULL), 0);
     site->group_id = 0;
+    site->was_recovered = true;
 }
 
 // The new member has the state, but its disk hangs before it can catch up.
@@ -192,7 +193,9 @@ static inline void add_learner(struct machine *leader, struct machine *learner)
 {
     assert_int_equal(change(leader, learner->address, NULL), 0);
     machine_start(learner);
-    for (int i = 0; learner->group->group_id == 0 || learner->write.size > 0; i++) {
+    for (int i = 0; learner->group->group_id == 0 ||
+                    learner->group->writes_done < group_log_newest_write(learner->group);
+         i++) {
         assert_true(i < 100000);
         site_run(site, 100 * NS_PER_US);
     }

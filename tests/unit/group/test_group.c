@@ -198,8 +198,7 @@ static void the_last_member_recovers(void **state)
     machine_kill(third, true, 0);
     run_s(10);
     assert_obstacle(last, "1 of 3 voters answer, and a leader needs 2");
-    assert_int_equal(group_recover(last->group, machine_now(last), &err), 0);
-    site->group_id = 0;
+    recover(last);
     run_s(1);
     assert_ptr_equal(site_leader(site), last);
     // The others were not lost after all. They elect no second leader.

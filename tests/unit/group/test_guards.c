@@ -174,7 +174,7 @@ static void an_idle_leader_stays(void **state)
 static void slow_disks_elect_a_leader(void **state)
 {
     (void)state;
-    struct machine *leader = found_quiet(8, 5);
+    struct machine *leader = found_quiet(5, 5);
     uint64_t term = leader->group->term;
     site->disk_ns = 2 * NS_PER_S;
     machine_kill(leader, true, 0);
@@ -352,6 +352,7 @@ static void members_of_another_group_count_for_nothing(void **state)
     recover(first);
     run_s(1);
     assert_true(first->group->term > term);
+    first->group->descent = (struct descent){0}; // as after a recovery by the first releases
     machine_start(second);
     run_s(3);
     AUTO_BUF struct buf text = BUF_INIT;
@@ -675,7 +676,7 @@ static void a_follower_catches_up_in_small_messages_without_a_pause(void **state
     assert_in_range(behind->group->batch.size, 4 << 20, 5 << 20);
 }
 
-// After a restart, a follower does not know yet that its entries are committed.
+// After a restart, a follower may not know that its entries are committed.
 static void an_entry_of_an_earlier_term_is_not_taken_for_forgotten(void **state)
 {
     (void)state;
@@ -685,7 +686,7 @@ static void an_entry_of_an_earlier_term_is_not_taken_for_forgotten(void **state)
     machine_kill(follower, false, 0);
     machine_start(follower);
     group_peer_find(leader->group, follower->address)->match = index;
-    run_ms(2);
+    run_ms(10);
     assert_true(follower->group->promise_end > 600 * NS_PER_MS); // the leader's hello has come
     assert_int_equal(follower->group->id, id);
 }

@@ -388,14 +388,11 @@ static void a_disk_that_was_rolled_back_loses_its_vote(void **state)
 {
     (void)state;
     struct machine *leader = found(22, 3), *restored = after(leader, 1);
-    struct state *copy = group_state_new(0);
+    struct state *copy = machine_copy_disk(restored);
     uint64_t id = restored->group->id;
-    TREE_FOREACH (&restored->disk->records, node)
-        group_state_set(copy, &CONTAINER_OF(node, struct record, node)->item);
     run_s(2);
     machine_kill(restored, true, 0);
-    group_state_free(restored->disk);
-    restored->disk = copy;
+    machine_set_disk(restored, copy);
     machine_start(restored);
     site_settle(site);
     assert_int_not_equal(restored->group->id, id);

@@ -216,7 +216,7 @@ static void test_a_silent_link_is_given_up(void **state)
     WAIT_FOR(sends_with(&b, &a, NULL) && sends_with(&a, &b, NULL) &&
              presence_of_b() == MEMBER_ABSENT);
     WAIT_FOR(sends_with(&b, &a, NULL) && sends_with(&a, &b, "it does not answer"));
-    assert_int_equal(b.lost_count, 0);
+    assert_int_equal(a.lost_count + b.lost_count, 0); // silence must start no early election
     deaf = link_free(deaf);
 }
 

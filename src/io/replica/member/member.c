@@ -35,6 +35,8 @@ struct member {
     struct member_names list;
     const struct member_name *self;
     struct buf list_text;
+    enum group_kind kind;
+    char *log_path;
     int64_t election_timeout_ns;
     const struct store_item *founding;
     size_t founding_count;
@@ -355,6 +357,17 @@ void member_status(const struct member *m, struct group_status *ret_status)
         group_status(m->group, ret_status);
 }
 
+const char *member_problem(const struct member *m, const struct group_member *one)
+{
+    return member_links_problem(m->links, one->address)
+               ?: group_trouble_text(m->group, one->trouble);
+}
+
+bool member_put_conflict(const struct member *m, struct buf *out)
+{
+    return m->group != NULL && group_put_conflict(m->group, out);
+}
+
 struct member_links *member_links_of(struct member *m)
 {
     return m->links;
@@ -413,14 +426,22 @@ void member_walk_metrics(const struct member *m, replica_metric_fn *visit, void 
 {
     struct group_status status;
     member_status(m, &status);
-    uint64_t voters = 0, reachable = 0;
+    uint64_t voters = 0, reachable = 0, sound = 0;
+    int64_t round_trip_ns = 0;
     for (size_t i = 0; i < status.member_count; i++) {
-        voters += status.members[i].role == GROUP_VOTER;
-        reachable += status.members[i].is_self || status.members[i].is_reachable;
+        const struct group_member *one = &status.members[i];
+        voters += one->role == GROUP_VOTER;
+        reachable += one->is_reachable;
+        sound += one->role == GROUP_VOTER && one->is_reachable && member_problem(m, one) == NULL;
+        round_trip_ns = one->round_trip_ns > round_trip_ns ? one->round_trip_ns : round_trip_ns;
     }
+    AUTO_BUF struct buf conflict = BUF_INIT;
     visit(ctx, "total", false, status.member_count);
     visit(ctx, "voters", false, voters);
     visit(ctx, "reachable", false, reachable);
+    visit(ctx, "sound_voters", false, sound);
+    visit(ctx, "round_trip_ms", false, (uint64_t)(round_trip_ns / NS_PER_MS));
+    visit(ctx, "has_conflict", false, member_put_conflict(m, &conflict));
     visit(ctx, "has_leader", false, m->leader_name != NULL);
     visit(ctx, "term", false, status.term);
     visit(ctx, "applied_index", false, status.applied_index);
@@ -482,6 +503,7 @@ static int make_group(struct member *m, const struct store_item *items, size_t c
     AUTO_FREE struct group_item *disk = member_items_for_group(items, count);
     AUTO_FREE struct group_item *founding = member_items_for_group(m->founding, m->founding_count);
     const struct group_options options = {
+        .kind = m->kind,
         .address = m->self->text,
         .members = names,
         .member_count = m->list.count,
@@ -497,13 +519,27 @@ static int make_group(struct member *m, const struct store_item *items, size_t c
     return group_new(&options, &effects, m, clock_now(), &m->group, err);
 }
 
+void member_name_way_out(const char *path, struct error *err)
+{
+    if (err->code != -EBADMSG)
+        return;
+    const struct error why = *err;
+    error_set(
+        err, why.code,
+        "%s. While a majority of the group runs, move %s* away and start this member again: "
+        "it then gets a copy from the others. If no member has a sound file, restore a backup",
+        why.text, path);
+}
+
 static void on_log_read(void *ctx, int result, const struct store_item *items, size_t count,
                         const struct error *err)
 {
     struct member *m = ctx;
-    struct error own = {0};
-    if (result < 0 || make_group(m, items, count, &own) < 0)
-        fail(m, "Failed to read the group's log", result < 0 ? err : &own);
+    struct error why = result < 0 ? *err : (struct error){0};
+    if (result < 0 || make_group(m, items, count, &why) < 0) {
+        member_name_way_out(m->log_path, &why);
+        fail(m, "Failed to read the group's log", &why);
+    }
     touch(m);
 }
 
@@ -545,6 +581,8 @@ int member_open(struct env *env, const struct replica_options *options, struct s
     struct member *m = mem_zalloc(sizeof(*m));
     m->env = env;
     m->log = log;
+    m->kind = options->kind;
+    m->log_path = mem_printf("%s/%s", options->work_dir ?: ".", options->log_name ?: "");
     m->election_timeout_ns = options->election_timeout_ns;
     m->turn.run = end_turn;
     m->timer.run = on_timer;
@@ -588,6 +626,7 @@ struct member *member_free(struct member *m)
     buf_free(&m->list_text);
     buf_free(&m->info);
     mem_free(m->leader_name);
+    mem_free(m->log_path);
     mem_free(m);
     return NULL;
 }

@@ -19,6 +19,8 @@ struct member;
 // `ret_store`, and frees it before the member.
 int member_open(struct env *env, const struct replica_options *options, struct store *log,
                 struct member **ret_member, struct store **ret_store, struct error *err);
+// Adds what an operator can do, if `err` says that the log at `path` is damaged or another's.
+void member_name_way_out(const char *path, struct error *err);
 // Before member_start: see group_options.founding. The items must stay until a leader is known.
 void member_set_founding(struct member *member, const struct store_item *items, size_t count);
 void member_start(struct member *member, const Mesos__V1__MasterInfo *candidate,
@@ -44,6 +46,10 @@ bool member_leads(const struct member *member);
 bool member_has_led(const struct member *member);
 // All zeros while the log is being read.
 void member_status(const struct member *member, struct group_status *ret_status);
+// Why that member is of no use now, or NULL. The text is valid during this turn.
+const char *member_problem(const struct member *member, const struct group_member *one);
+// See group_put_conflict.
+bool member_put_conflict(const struct member *member, struct buf *out);
 struct member_links *member_links_of(struct member *member);
 // `on_change` runs when the leader has changed, or when the wait after member_must_wait is over.
 void member_watch(struct member *member, void (*on_change)(void *ctx), void *ctx);

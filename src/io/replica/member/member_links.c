@@ -78,7 +78,8 @@ static void peer_free(struct peer *peer)
     mem_free(peer);
 }
 
-static void peer_fail(struct peer *peer, const char *why)
+// Silence says nothing of whether the member's process has ended. The election timeout judges it.
+static void peer_fail(struct peer *peer, const char *why, bool is_silent)
 {
     struct member_links *links = peer->links;
     if (!text_is_equal(peer->problem, why)) {
@@ -90,7 +91,8 @@ static void peer_fail(struct peer *peer, const char *why)
     peer->is_open = false;
     env_timer_set(links->env, &peer->timer, peer->pause_ns);
     peer->pause_ns = peer->pause_ns < PAUSE_MAX_NS / 2 ? 2 * peer->pause_ns : PAUSE_MAX_NS;
-    links->callbacks.on_lost(links->ctx, peer->name.text);
+    if (!is_silent)
+        links->callbacks.on_lost(links->ctx, peer->name.text);
 }
 
 static void on_open(void *ctx, struct link *link)
@@ -122,10 +124,12 @@ static void on_peer_closed(void *ctx, struct link *link, const struct error *err
     struct peer *peer = ctx;
     int status = link_refusal(link);
     peer->refuses = status == 401 || status == 426 || err->code == -EPROTO;
-    peer_fail(peer, status == 401   ? "it needs another --group_credential than this member has"
-                    : status == 404 ? "it does not run as a member of a group"
-                    : status == 426 ? "it speaks TLS only (--ssl_enabled)"
-                                    : err->text);
+    peer_fail(peer,
+              status == 401   ? "it needs another --group_credential than this member has"
+              : status == 404 ? "it does not run as a member of a group"
+              : status == 426 ? "it speaks TLS only (--ssl_enabled)"
+                              : err->text,
+              err->code == -ETIMEDOUT);
 }
 
 static void peer_connect(struct peer *peer)
@@ -151,7 +155,7 @@ static void on_peer_timer(struct timer *timer, struct instant now)
         peer_connect(peer);
     else if (peer->is_open && peer->asked_at != 0 &&
              time_listened(now) - peer->asked_at > SILENCE_NS)
-        peer_fail(peer, "it does not answer");
+        peer_fail(peer, "it does not answer", true);
     else
         env_timer_set(peer->links->env, timer, RECEIPT_NS);
 }

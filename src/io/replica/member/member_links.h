@@ -23,7 +23,8 @@ struct member_links;
 struct member_links_callbacks {
     // A negative result closes the link that the message came by.
     int (*on_message)(void *ctx, const void *data, size_t size, struct error *err);
-    // The link to that member was closed or refused.
+    // The link to that member was closed or refused. A link that has only gone silent does not
+    // count.
     void (*on_lost)(void *ctx, const char *name);
 };
 

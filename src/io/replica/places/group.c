@@ -6,6 +6,7 @@
 #include <errno.h>
 
 #include "base/log.h"
+#include "base/mem.h"
 #include "replica/member/member.h"
 #include "replica/places/place.h"
 #include "replica/transfer.h"
@@ -131,8 +132,12 @@ static int open_group(struct replica *replica, struct error *err)
     const struct replica_options *o = &replica->options;
     struct store *log = NULL;
     int r = place_open_file(replica, o->log_name, true, &log, err);
-    if (r == 0)
-        r = member_open(replica->env, o, log, &replica->member, &replica->store, err);
+    if (r != 0) {
+        AUTO_FREE char *path = mem_printf("%s/%s", o->work_dir, o->log_name);
+        member_name_way_out(path, err);
+        return r;
+    }
+    r = member_open(replica->env, o, log, &replica->member, &replica->store, err);
     if (r != 0)
         return r;
     log_info("This is the member %s of the group %s", member_own_name(replica->member)->text,

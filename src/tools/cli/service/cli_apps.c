@@ -14,16 +14,31 @@
 #include "cli/cli_commands.h"
 #include "cli/cli_parts.h"
 
-enum { PORT_DEFAULT = 8080 };
+enum { PORT_DEFAULT = 8080, PORT_HTTPS = 8443 };
 
 // ---- the service ----
+
+int cli_app_parse_service(const char *text, struct address *ret_service, struct error *err)
+{
+    bool is_tls = text_starts_with(text, "https://");
+    if (!is_tls && !text_starts_with(text, "http://"))
+        return address_parse(text, PORT_DEFAULT, ret_service, err);
+    const char *host = strstr(text, "//") + 2;
+    AUTO_FREE char *rest = mem_strndup(host, strlen(host) - text_ends_with(host, "/"));
+    int r = address_parse(rest, is_tls ? PORT_HTTPS : PORT_DEFAULT, ret_service, err);
+    if (r < 0)
+        return r;
+    ret_service->is_tls = is_tls;
+    ret_service->is_plain = !is_tls;
+    return is_tls ? cli_http_allow_https(err) : 0;
+}
 
 // Uses --service, or else the web URL of the newest active framework called "marathon".
 static int find_service(struct cli *cli, struct address *ret_service, struct error *err)
 {
     const char *given = cli_flag_value(cli, "service");
     if (given != NULL)
-        return address_parse(given, PORT_DEFAULT, ret_service, err) < 0
+        return cli_app_parse_service(given, ret_service, err) < 0
                    ? cli_wrap(err, CLI_ERROR_USAGE, "--service")
                    : 0;
     Mesos__V1__Master__Response__GetFrameworks *frameworks;

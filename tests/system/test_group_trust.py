@@ -1,0 +1,94 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Members that a group must not trust: of another kind, with a second state, or with a damaged file. tests/unit/group has the rules."""
+
+import os
+import pathlib
+import shutil
+import signal
+
+import cli as command_line
+from group import CALM, Masters, find_ports
+from harness import PATIENCE, wait_for
+from marathon_service import Marathon
+
+
+def problem_of(group, member):
+    seats = group.status(group.wait_leader()).get("members", [])
+    return next((seat.get("problem", "") for seat in seats if seat["name"] == member.address), "")
+
+
+def test_masters_and_services_do_not_mix(cluster):
+    masters = Masters(cluster, [{}])
+    master = masters.wait_leader()
+    cli = command_line.Cli(cluster, master)
+    service = Marathon(cluster, master)
+    service.flags["peers"] = service.address
+    service.start()
+    cli.fails(["group", "add", service.address], command_line.FAILED, "Add --marathon")
+    cli.fails(["group", "add", "--service=" + service.address, master.address], command_line.FAILED, "is a master")
+
+    # The command cannot see what does not run yet.
+    late = Marathon(cluster, master, "late")
+    late.flags["peers"] = "%s,%s" % (late.address, master.address)
+    cli(["group", "add", late.address])
+    late.launch()
+    wait_for(lambda: "it is mesos-marathon" in problem_of(masters, late), 30, "the refusal")
+    assert masters.status(master)["members"][1]["role"] == "joining" and "Received the group's state" not in late.read_log()
+
+
+def test_two_files_found_no_group(cluster):
+    places = []
+    for role in "first", "second":
+        alone = cluster.start_master(registry="replicated_log")
+        command_line.Cli(cluster, alone)(["weight", "set", role, "2"])
+        alone.stop()
+        places.append({"work_dir": alone.flags["work_dir"]})
+    masters = Masters(cluster, places, election_timeout=CALM)
+    first, second = masters.members
+    named = "different states: " + " ".join(sorted([first.address, second.address]))
+    wait_for(lambda: named in masters.status(first).get("obstacle", ""), 30, "both to be named")
+    first.kill()
+    os.remove(os.path.join(first.flags["work_dir"], "registry.db"))
+    first.restart()
+    assert masters.weights() == {"second": 2}
+
+
+def test_a_damaged_member_names_a_way_out_that_works(cluster):
+    masters = Masters(cluster, election_timeout=CALM)
+    masters.set_weight("sound-role", 2)
+    damaged = masters.others(masters.wait_whole())[0]
+    assert damaged.stop() == 0
+    path = pathlib.Path(damaged.flags["work_dir"], "group.db")
+    assert b"sound-role" in path.read_bytes()
+    path.write_bytes(path.read_bytes().replace(b"sound-role", b"round-role"))
+    damaged.start()
+    assert damaged.process.wait(30 * PATIENCE) == 1 and "move %s* away" % path in damaged.read_log(), damaged.read_log()
+    for file in path.parent.glob("group.db*"):
+        shutil.move(file, cluster.directory)
+    damaged.restart()
+    masters.wait_whole()
+    assert masters.weights() == {"sound-role": 2}
+
+
+def test_a_wiped_first_member_leads_no_second_group(cluster):
+    masters = Masters(cluster, [{}], election_timeout=CALM)
+    masters.set_weight("kept", 2)
+    first = masters.members[0]
+    for port in find_ports(2):
+        member = masters.start_newcomer(port=port, masters="%s,127.0.0.1:%d" % (masters.list, port))
+        assert masters.ask("POST", "/members/add", "member=" + member.address).status == 200
+        masters.members.append(member)
+    masters.wait_whole()
+    first.kill()
+    shutil.rmtree(first.flags["work_dir"])
+    others = masters.others(first)
+    for member in others:
+        member.send_signal(signal.SIGSTOP)
+    try:
+        first.restart()
+        masters.wait_leader([first])
+    finally:
+        for member in others:
+            member.send_signal(signal.SIGCONT)
+    wait_for(lambda: "a group of its own" in masters.status(first).get("obstacle", ""), 30, "the second group to end")
+    assert masters.weights(others) == {"kept": 2}
