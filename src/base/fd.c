@@ -206,6 +206,14 @@ static void removal_fail(struct removal *removal, int code, const char *name)
         removal->code = error_errno(removal->err, code, "Failed to remove '%s'", name);
 }
 
+// Like unlinkat(), but makes the parent writable if needed.
+static int remove_entry(int parent, const char *name, int flags)
+{
+    if (unlinkat(parent, name, flags) == 0)
+        return 0;
+    return errno == EACCES && fchmod(parent, 0700) == 0 ? unlinkat(parent, name, flags) : -1;
+}
+
 // Opens a directory without following a symbolic link or entering a mount. Files mounted into a
 // sandbox belong to somebody else.
 static int open_directory(int parent, const char *name)
@@ -216,20 +224,16 @@ static int open_directory(int parent, const char *name)
     };
     int fd = (int)syscall(SYS_openat2, parent, name, &how, sizeof(how));
 
-    if (fd < 0 && (errno == ENOSYS || errno == EPERM))
-        fd = openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    return fd;
+    if (fd >= 0 || (errno != ENOSYS && errno != EPERM))
+        return fd;
+    // Linux before 5.6 lacks that call. But it refuses to remove a mount point with EBUSY, even one
+    // of the same file system. An empty directory is gone by this, and the call below says so.
+    if (remove_entry(parent, name, AT_REMOVEDIR) < 0 && errno != ENOTEMPTY && errno != EEXIST)
+        return -1;
+    return openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 }
 
 static void remove_content(struct removal *removal, int fd, int depth);
-
-// Like unlinkat(), but makes the parent writable if needed.
-static int remove_entry(int parent, const char *name, int flags)
-{
-    if (unlinkat(parent, name, flags) == 0)
-        return 0;
-    return errno == EACCES && fchmod(parent, 0700) == 0 ? unlinkat(parent, name, flags) : -1;
-}
 
 static void remove_directory(struct removal *removal, int parent, const char *name, int depth)
 {
@@ -298,6 +302,10 @@ int path_move(const char *from, const char *to)
 
 int path_remove_tree(const char *path, struct error *err)
 {
+    if (rmdir(path) == 0)
+        return 0;
+    if (errno == EBUSY)
+        return error_set(err, -EBUSY, "Failed to remove '%s': something is mounted there", path);
     AUTO_CLOSE int top = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     struct removal removal = {.top = top, .err = err};
 
