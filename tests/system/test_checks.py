@@ -2,6 +2,7 @@
 """Checks and health checks of command tasks, with real commands, HTTP servers and TCP ports."""
 
 import os
+import pathlib
 import socket
 import subprocess
 import time
@@ -10,7 +11,7 @@ import pytest
 
 import books
 import leftovers
-from harness import find_port, make_task, wait_for
+from harness import find_port, is_running, make_task, wait_for
 
 FAST = {"delay_seconds": 0, "interval_seconds": 0.1, "timeout_seconds": 5}
 SERVER = """
@@ -127,6 +128,17 @@ def test_check_that_takes_too_long(agent, scheduler):
     scheduler.kill(task_id)
     assert scheduler.wait_end(task_id)["state"] == "TASK_KILLED"
     wait_for(lambda: leftovers.find_processes_in(agent.flags["work_dir"]) == {}, what="the check's processes to end")
+
+
+def test_check_under_timeout_leaves_no_process(cluster, scheduler):
+    """timeout puts itself and its child into a process group of their own."""
+    pids = pathlib.Path(cluster.path("pids"))
+    pids.touch()
+    pids.chmod(0o666)
+    start(scheduler, "sleep 1000", check=command_check(
+        "timeout 600 sh -c 'echo $$ >> %s; exec sleep 500' || exit 1" % pids, timeout_seconds=0.5))
+    first = wait_for(lambda: pids.read_text().split(), what="a check to begin")[0]
+    wait_for(lambda: not is_running(int(first)), what="the check's child to end")
 
 
 def test_http_check(cluster, agent, scheduler):

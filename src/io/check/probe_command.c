@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "check/command.h"
 #include "check/internal.h"
+#include "env/task_process.h"
 
 static void finish(struct checker *checker, int status)
 {
@@ -74,6 +75,9 @@ void checker_command_ended(struct checker *checker, int code, int status, const 
 
 void probe_command_stop(struct checker *checker)
 {
+    // A program such as timeout leaves the check's process group.
+    if (checker->program != NULL)
+        task_process_kill_session(program_pid(checker->program));
     checker->program = program_cancel(checker->program);
     if (checker->is_command_elsewhere) {
         checker->is_command_elsewhere = false;

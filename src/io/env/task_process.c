@@ -379,6 +379,29 @@ unsigned task_process_signal_all(int signal, unsigned *ret_refused)
     return signal_all(signal, NULL, ret_refused);
 }
 
+static bool comes_from_session(const struct processes *all, const struct process *one, pid_t leader)
+{
+    // The count ends the walk if reused pids make a circle.
+    for (size_t i = 0; one != NULL && i < all->count; i++, one = find_parent(all, one))
+        if (one->session == leader)
+            return true;
+    return false;
+}
+
+void task_process_kill_session(pid_t leader)
+{
+    unsigned killed = 1;
+    for (int round = 0; killed > 0 && round < STOP_ROUNDS_MAX; round++) {
+        struct processes all = {0};
+        scan(&all);
+        killed = 0;
+        for (size_t i = 0; i < all.count; i++)
+            if (is_living(&all.items[i]) && comes_from_session(&all, &all.items[i], leader))
+                killed += kill(all.items[i].pid, SIGKILL) == 0;
+        processes_free(&all);
+    }
+}
+
 bool task_process_terminate_holding(pid_t leader, struct task_hold *ret)
 {
     *ret = (struct task_hold){.leader = leader};

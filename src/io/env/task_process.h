@@ -25,6 +25,10 @@ bool task_process_has_children(void);
 // (may be NULL) counts those that belong to other users, as with sudo.
 unsigned task_process_signal_all(int signal, unsigned *ret_refused);
 
+// Kills the processes of a session that a child leads, in whatever process group, and their
+// descendants.
+void task_process_kill_session(pid_t leader);
+
 // A process that stays stopped until others have ended. The caller frees `awaited`.
 struct task_hold {
     pid_t leader;
