@@ -49,11 +49,14 @@ def test_a_task_takes_the_last_inode(cluster, master, disk):
     assert run(cluster.scheduler(master), "true")["state"] == "TASK_FINISHED"
 
 
-def test_a_start_without_a_free_inode(cluster, master, disk):
+@pytest.mark.parametrize("fill, free", [("i=0; while touch f$i 2>/dev/null; do i=$((i+1)); done", "f_favail"),
+                                        ("cat /dev/zero >big 2>/dev/null || true", "f_bavail")], ids=["inodes", "bytes"])
+@pytest.mark.parametrize("end", ["kill", "stop"])
+def test_a_start_on_a_full_disk(cluster, master, disk, fill, free, end):
     agent = start_agent(cluster, master, disk)
-    agent.kill()
-    (old,) = make_old_sandboxes(disk, 1, "i=0; while touch f$i 2>/dev/null; do i=$((i+1)); done")
-    assert os.statvfs(disk.inside).f_favail == 0
+    getattr(agent, end)()  # a stop also removes files that the next start needs again
+    (old,) = make_old_sandboxes(disk, 1, fill)
+    assert getattr(os.statvfs(disk.inside), free) == 0
     agent.restart()
     wait_for(lambda: not os.path.exists(old), 20, "the sandbox to go")
     cluster.wait_registered(agent, master, 30)

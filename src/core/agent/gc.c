@@ -5,6 +5,8 @@
 // growing batches and the oldest first. Each batch frees space, which raises the allowed age. At
 // most REMOVING_MAX removals run at a time.
 
+#include <string.h>
+
 #include "agent/internal.h"
 #include "base/buf.h"
 #include "base/check.h"
@@ -19,14 +21,13 @@ enum { REMOVING_MAX = 32, BATCH_MIN = 4, BATCH_MAX = 1024 };
 struct gc_entry {
     struct list link;
     int64_t deadline;
-    char *path;
+    char path[]; // also its key in `by_path`
 };
 
 static void gc_drop(struct agent *agent, struct gc_entry *entry)
 {
     list_remove(&entry->link);
     map_remove(&agent->gc.by_path, entry->path);
-    mem_free(entry->path);
     mem_free(entry);
 }
 
@@ -44,11 +45,12 @@ static void gc_arm(struct agent *agent)
 // Adds the path in front of `next`. With the list's head as `next` it becomes the last one.
 static void gc_insert(struct agent *agent, struct list *next, const char *path, int64_t deadline)
 {
-    struct gc_entry *entry = mem_zalloc(sizeof(*entry));
-    entry->path = mem_strdup(path);
+    size_t size = strlen(path) + 1;
+    struct gc_entry *entry = mem_zalloc(sizeof(*entry) + size);
+    memcpy(entry->path, path, size);
     entry->deadline = deadline;
     list_append(next, &entry->link);
-    map_put(&agent->gc.by_path, path, entry);
+    map_add_borrowed(&agent->gc.by_path, entry->path, entry);
 }
 
 static void gc_remove_due(struct agent *agent, struct instant now)
