@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <ftw.h>
 #include <stdio.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -153,6 +154,23 @@ static void test_variables_of_another_task_are_dropped(void **state)
     }
 }
 
+static void test_odd_variables_pass_the_shell(void **state)
+{
+    (void)state;
+    static const char env[] = "'env':{'spring.profile':'a b$c','-key':'\\n','PLAIN':'z'}";
+    assert_int_equal(mkdir(FORMAT(w, "%s/c=d", sandbox), 0700), 0);
+    assert_int_equal(symlink("/usr/bin/printenv", FORMAT(w, "%s/c=d/printenv", sandbox)), 0);
+    static const char *const programs[] = {"printenv", "c=d/printenv"};
+    for (size_t i = 0; i < ARRAY_COUNT(programs); i++) {
+        const char *run =
+            FORMAT(w, "%s,'args':['%s','--','spring.profile','-key','PLAIN']", env, programs[i]);
+        assert_int_equal(execute(launch(run, ",'stdout':'out'")), 0);
+        expect_file("out", "a b$c\n\n\nz\n");
+    }
+    execute(launch(FORMAT(w, "%s,'args':['printenv','MESOS_JOB_PIECE0']", env), ",'stdout':'out'"));
+    expect_file("out", "");
+}
+
 static void test_what_the_agent_is_told(void **state)
 {
     (void)state;
@@ -167,6 +185,22 @@ static void test_what_the_agent_is_told(void **state)
     // An image may have a user of its own.
     assert_null(launch("'cmd':'x','ucr':{'image':{'id':'a'}}", "")->info->command->user);
     assert_null(launch("'cmd':'x','docker':{'image':'a'}", "")->info->command->user);
+}
+
+static void test_an_apps_port_names_and_signed_links(void **state)
+{
+    (void)state;
+    expect_answer(w, "POST", "/v2/apps",
+                  "{'id':'/a','cmd':'x','portDefinitions':[{'name':'http-api'}],"
+                  "'uris':['https://h/a.tar.gz?sig=x/y','https://h/b?f=1','/c.zip?']}",
+                  201, "");
+    turn(w, 3);
+    const struct world_task *task = world_task(w, "/a", 0);
+    assert_string_equal(world_variable(task, "PORT_HTTP-API"), world_variable(task, "PORT0"));
+    assert_non_null(world_variable(task, "PORT_HTTP_API"));
+    assert_string_equal(world_variable(task, "PORT_HTTP_API"), world_variable(task, "PORT0"));
+    for (size_t i = 0; i < 3; i++)
+        assert_int_equal(task->info->command->uris[i]->extract, i == 0);
 }
 
 static void test_names_of_output_files(void **state)
@@ -279,7 +313,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         STORY(test_variables),
         STORY(test_variables_of_another_task_are_dropped),
+        STORY(test_odd_variables_pass_the_shell),
         STORY(test_what_the_agent_is_told),
+        STORY(test_an_apps_port_names_and_signed_links),
         STORY(test_names_of_output_files),
         STORY(test_where_output_goes),
         STORY(test_the_work_directory),

@@ -29,8 +29,11 @@ static bool is_packed(const char *uri)
 {
     static const char *const ends[] = {".tar", ".tar.gz", ".tar.bz2", ".tar.xz", ".gz",
                                        ".tgz", ".tbz2",   ".txz",     ".zip"};
+    // A link may end with a query, such as a signature. A local path has none.
+    AUTO_FREE char *path =
+        mem_strndup(uri, strstr(uri, "://") != NULL ? strcspn(uri, "?#") : strlen(uri));
     for (size_t i = 0; i < ARRAY_COUNT(ends); i++)
-        if (text_ends_with(uri, ends[i]))
+        if (text_ends_with(uri, ends[i]) || text_ends_with(path, ends[i]))
             return true;
     return false;
 }

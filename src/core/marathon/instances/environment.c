@@ -58,6 +58,18 @@ static char *to_capitals(struct arena *arena, const char *text, bool all)
     return capitals;
 }
 
+// No shell can read Marathon's PORT_HTTP-API, so PORT_HTTP_API is set too. Another port that really
+// has the second name keeps it.
+static void set_named_port(struct variables *v, const char *name, const char *value)
+{
+    struct arena *arena = v->arena;
+    char *plain = arena_printf(arena, "%sPORT_%s", v->prefix, to_capitals(arena, name, true));
+    variables_set(v, arena_printf(arena, "%sPORT_%s", v->prefix, to_capitals(arena, name, false)),
+                  value);
+    if (!map_has(&v->found, plain))
+        variables_set(v, plain, value);
+}
+
 static void set_ports(struct variables *v, const struct launch *l)
 {
     const struct spec *spec = &l->version->spec;
@@ -74,10 +86,7 @@ static void set_ports(struct variables *v, const struct launch *l)
         variables_set(v, arena_printf(arena, "%sPORT_%d", v->prefix, known > 0 ? known : number),
                       value);
         if (port->name != NULL)
-            variables_set(
-                v,
-                arena_printf(arena, "%sPORT_%s", v->prefix, to_capitals(arena, port->name, false)),
-                value);
+            set_named_port(v, port->name, value);
         buf_printf(&all, "%s%s", at > 0 ? "," : "", value);
     }
     if (all.size > 0)

@@ -200,12 +200,51 @@ static void prepare(struct making *t)
         add_output(t, 2, err);
 }
 
+static bool is_shell_name(const char *name)
+{
+    static const char letters[] = "0123456789_ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
+    return name[strspn(name, letters)] == '\0' && (name[0] < '0' || name[0] > '9');
+}
+
+// A shell may drop a variable with a name such as spring.profile. So its value passes the shell
+// under another name, and `env` sets it again. Secrets stay out of that command line.
+static void restore_odd_variables(struct making *t)
+{
+    AUTO_BUF struct buf words = BUF_INIT, names = BUF_INIT;
+    Mesos__V1__Environment *all = t->command->environment;
+    size_t count = all->n_variables;
+    WIRE_RESERVE(t->arena, all, variables, count);
+    for (size_t i = 0; i < count; i++) {
+        const Mesos__V1__Environment__Variable *one = all->variables[i];
+        if (one->value == NULL || is_shell_name(one->name))
+            continue;
+        char *name = arena_printf(t->arena, "MESOS_JOB_PIECE%u", t->piece_count++);
+        set(t, name, one->value);
+        buf_putc(&words, ' ');
+        text_put_word(&words, one->name);
+        buf_printf(&words, "=\"$%s\"", name);
+        buf_printf(&names, " %s", name);
+    }
+    if (words.size == 0)
+        return;
+    // `env` would take a program with "=" in its path for a variable. `nice` only passes it on.
+    buf_printf(&t->shell,
+               "if command -pv env >/dev/null; then\n"
+               "case $1 in *=*) set -- \"$(command -pv nice)\" -n 0 \"$@\";; esac\n"
+               "set -- \"$(command -pv env)\" --%s \"$@\"\nfi\nunset%s\n",
+               words.data, names.data);
+}
+
 static void start_through_shell(struct making *t)
 {
     Mesos__V1__CommandInfo *command = t->command;
     bool has_script = t->run->given->script != NULL;
     char **given = command->arguments;
     size_t count = command->n_arguments;
+    if (has_script)
+        buf_puts(&t->shell, "set -- \"$MESOS_SANDBOX\"/" SCRIPT_NAME " \"$@\"\n");
+    if (has_script || !command->shell) // the shell of `cmd` would drop them in any case
+        restore_odd_variables(t);
     WIRE_CLEAR(command, arguments);
     WIRE_RESERVE(t->arena, command, arguments, count + 7);
     WIRE_PUSH(command, arguments, TEXT("/bin/sh"));
@@ -213,8 +252,8 @@ static void start_through_shell(struct making *t)
     WIRE_PUSH(command, arguments,
               arena_printf(t->arena,
                            "fail() { printf '%%s\\n' \"$1\" >\"$MESOS_SANDBOX\"/mesos-failure.txt; "
-                           "exit 126; }\n%sexec %s\"$@\"",
-                           t->shell.data, has_script ? "\"$MESOS_SANDBOX\"/" SCRIPT_NAME " " : ""));
+                           "exit 126; }\n%sexec \"$@\"",
+                           t->shell.data));
     WIRE_PUSH(command, arguments, TEXT("sh"));
     if (command->shell && !has_script) {
         WIRE_PUSH(command, arguments, TEXT("/bin/sh"));
