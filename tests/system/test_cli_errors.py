@@ -299,7 +299,7 @@ def test_completion(cluster, master, agent, scheduler):
             return complete(cluster, cli, shell, line)  # noqa: B023
         assert {"agent", "task", "events", "config"} <= set(offers("mesos "))
         assert offers("mesos ag") == ["agent"]
-        assert set(offers("mesos agent ")) == {"list", "info", "drain", "deactivate", "reactivate", "gone"}
+        assert set(offers("mesos agent ")) == {"list", "info", "drain", "deactivate", "reactivate", "rests", "wake", "gone"}
         assert offers("mesos agent info ") == [agent_id]
         assert sorted(offers("mesos task logs ")) == ["db.1", "web.1"] and offers("mesos task logs w") == ["web.1"]
         assert offers("mesos framework why ") == [scheduler.framework_id]

@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "marathon/apps/apps.h"
+#include "marathon/instances/blame.h"
 #include "marathon/instances/inherit.h"
 #include "marathon/instances/instances.h"
 #include "marathon/instances/offers.h"
@@ -185,6 +186,11 @@ void marathon_take_event(struct marathon *m, const Mesos__V1__Scheduler__Event *
     case MESOS__V1__SCHEDULER__EVENT__TYPE__UPDATE_OPERATION_STATUS:
         if (event->update_operation_status != NULL)
             reservation_take_status(m, event->update_operation_status->status);
+        break;
+    case MESOS__V1__SCHEDULER__EVENT__TYPE__FAILURE:
+        if (event->failure != NULL && event->failure->agent_id != NULL &&
+            event->failure->executor_id == NULL)
+            blame_forget_agent(m, event->failure->agent_id->value);
         break;
     default:
         break;

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "marathon/apps/apps.h"
+#include "marathon/instances/blame.h"
 #include "marathon/jobs/jobs.h"
 #include "marathon/rest_query.h"
 #include "marathon/runs/runs.h"
@@ -20,6 +21,7 @@ static const struct route {
     {"/v2/groups", rest_groups, " apps versions "},
     {"/v2/tasks", rest_tasks, " "},
     {"/v2/queue", rest_queue, " delay "},
+    {"/v2/rests", rest_rests, NULL},
     {"/v2/deployments", rest_deployments, " continue "},
     {"/v2/eventSubscriptions", rest_subscribers, " "},
     {"/v1/jobs", rest_jobs, NULL},

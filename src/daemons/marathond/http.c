@@ -624,6 +624,8 @@ const struct api_route marathon_routes[] = {
     {"/v2/groups", ACTION_ANY_PRINCIPAL, NULL, http_serve, "Groups of apps and pods."},
     {"/v2/tasks", ACTION_ANY_PRINCIPAL, NULL, http_serve, "All tasks."},
     {"/v2/queue", ACTION_ANY_PRINCIPAL, NULL, http_serve, "What waits for resources, and why."},
+    {"/v2/rests", ACTION_ANY_PRINCIPAL, NULL, http_serve,
+     "Not in Marathon. Agents that rest, because tasks keep failing there."},
     {"/v2/deployments", ACTION_ANY_PRINCIPAL, NULL, http_serve, "Changes that are under way."},
     {"/v2/events", ACTION_ANY_PRINCIPAL, NULL, events_subscribe, "Server-sent events."},
     {"/v2/info", ACTION_ANY_PRINCIPAL, "GET,HEAD", info, "This service and its settings."},

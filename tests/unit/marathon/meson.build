@@ -10,7 +10,7 @@ foreach name : ['autoscale', 'daemon', 'deployment', 'events', 'fields', 'forms'
       dependencies: [marathon_dep, cmocka_dep]),
     suite: 'unit', timeout: 120)
 endforeach
-foreach name : ['chronos', 'job_rules', 'run_api', 'run_place', 'run_rules', 'run_task']
+foreach name : ['bad_agents', 'chronos', 'job_rules', 'run_api', 'run_place', 'run_rules', 'run_task']
   test('marathon-' + name.replace('_', '-'),
     executable('test_marathon_' + name, 'test_' + name + '.c', link_whole: marathon_world, dependencies: [marathon_dep, cmocka_dep]),
     suite: 'unit', timeout: 120)

@@ -34,6 +34,47 @@ static void start(struct world *w, int instances)
     assert_int_equal(world_count(w, "/db"), instances);
 }
 
+static void report_creation(struct world *w, const struct world_task *task,
+                            Mesos__V1__OperationState state)
+{
+    Mesos__V1__Scheduler__Event event = MESOS__V1__SCHEDULER__EVENT__INIT;
+    Mesos__V1__Scheduler__Event__UpdateOperationStatus update =
+        MESOS__V1__SCHEDULER__EVENT__UPDATE_OPERATION_STATUS__INIT;
+    Mesos__V1__OperationStatus status = MESOS__V1__OPERATION_STATUS__INIT;
+    Mesos__V1__OperationID id = MESOS__V1__OPERATION_ID__INIT;
+    // The first reservation has the id of its instance.
+    id.value = arena_printf(w->arena, "%.*s/create", (int)(strstr(task->id, "._app") - task->id),
+                            task->id);
+    status.operation_id = &id;
+    status.state = state;
+    status.message = arena_strdup(w->arena, "no disk");
+    update.status = &status;
+    event.type = MESOS__V1__SCHEDULER__EVENT__TYPE__UPDATE_OPERATION_STATUS;
+    event.update_operation_status = &update;
+    marathon_take_event(w->core, &event, w->now);
+}
+
+// The master offers a volume before the agent has made it, so the launch comes before the failure.
+static void test_volume_that_was_not_made(void **state)
+{
+    (void)state;
+    for (int has_run = 0; has_run <= 1; has_run++) {
+        struct world w;
+        world_open_as(&w, 2, "eng", AGENT);
+        w.holds_tasks = !has_run;
+        start(&w, 1);
+        const char *volume = volume_of(&w, 0);
+        struct world_task *first = world_task(&w, "/db", 0);
+        report_creation(&w, first, MESOS__V1__OPERATION_STATE__OPERATION_FAILED);
+        world_end_task(&w, first, MESOS__V1__TASK_STATE__TASK_DROPPED);
+        world_pass(&w, 5);
+        // A volume on which a task has run is kept, whatever the agent says.
+        assert_int_equal(strcmp(volume_of(&w, 0), volume) == 0, has_run);
+        assert_int_equal(world_task(&w, "/db", 0)->agent == first->agent, has_run);
+        world_close(&w);
+    }
+}
+
 static void test_return(void **state)
 {
     (void)state;
@@ -445,6 +486,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_return),
+        cmocka_unit_test(test_volume_that_was_not_made),
         cmocka_unit_test(test_away),
         cmocka_unit_test(test_another_id),
         cmocka_unit_test(test_wipe),

@@ -5,6 +5,7 @@
 #include "marathon/apps/neighbours.h"
 #include "marathon/apps/settle.h"
 #include "marathon/apps/steps.h"
+#include "marathon/instances/blame.h"
 #include "marathon/instances/health.h"
 #include "marathon/instances/pod_tasks.h"
 #include "marathon/instances/reservation.h"
@@ -119,6 +120,8 @@ void deployed_take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
     // An inactive one has been replaced, and would now be one too many.
     if (i->state == INSTANCE_INACTIVE && app_count_alive(i->app) >= i->app->current.spec.instances)
         instance_remove(m, i);
+    else if (blame_suspects(i, status))
+        blame_start_elsewhere(i);
     else
         instance_start_again(i);
 }

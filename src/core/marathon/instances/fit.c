@@ -3,6 +3,7 @@
 // Decides which offers fit an instance: by role, constraints, resources and ports. It takes
 // nothing.
 
+#include "marathon/instances/blame_parts.h"
 #include "marathon/instances/offer_parts.h"
 #include "marathon/instances/placing.h"
 #include "marathon/instances/reservation_parts.h"
@@ -150,6 +151,8 @@ enum why placing_look(struct placing *p, struct offer *o)
 struct offer *placing_choose(struct placing *p)
 {
     struct offer *best = NULL;
+    if (blame_has_doubts(p))
+        return blame_choose(p);
     LIST_FOREACH (offers_of_round(p->marathon), struct offer, link, o)
         if (!o->is_claimed && (best == NULL || o->here < best->here) &&
             placing_look(p, o) == WHY_NOT)

@@ -132,6 +132,7 @@ void instance_remove(struct marathon *m, struct instance *i)
     queue_note_freed_room(m);
     reservation_leave(i);
     instance_clear_task(i);
+    mem_free(i->failed_on);
     mem_free(i->id);
     mem_free(i);
 }

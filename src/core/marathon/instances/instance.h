@@ -59,7 +59,9 @@ struct instance {
     int64_t unreachable_at;
     int64_t unknown_since;                 // monotonic: the master does not know the task; or 0
     char *agent_id, *host, *region, *zone; // NULL while SCHEDULED
-    char *agent_ip; // for probes, if `host` cannot be resolved; NULL: not known, or the same
+    char *agent_ip;    // for probes, if `host` cannot be resolved; NULL: not known, or the same
+    char *failed_on;   // the agent that failed its last task, until the next one; NULL: none
+    int64_t failed_at; // ms
     size_t port_count;
     int32_t *ports;       // host ports; 0: that port is not mapped
     size_t value_count;   // one per constraint

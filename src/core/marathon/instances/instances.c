@@ -2,6 +2,7 @@
 
 #include "marathon/instances/instances.h"
 
+#include "marathon/instances/blame_parts.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/offer_parts.h"
 #include "marathon/instances/queue.h"
@@ -21,6 +22,7 @@ void instances_begin(struct marathon *m, const struct owner *const *owners)
     reconciler_begin(m);
     reservations_begin(m);
     yielding_begin(m);
+    blame_begin(m);
 }
 
 void instances_free(struct marathon *m)
@@ -29,6 +31,7 @@ void instances_free(struct marathon *m)
         app_free(app); // its owner has let it go since the last step
     reservations_free(m);
     inherit_free(m);
+    blame_free(m);
     map_free(&m->fleet->instances);
 }
 

@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "marathon/instances/blame_parts.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/inherit.h"
 #include "marathon/instances/offer_parts.h"
@@ -110,6 +111,7 @@ void offers_take(struct marathon *m, const Mesos__V1__Scheduler__Event__Offers *
         o->left = find_plain(o);
         resources_unallocate(o->left);
         find_ports(o);
+        blame_note_offer(m, o);
         list_append(m->offers->is_in_round ? &m->offers->next : &m->offers->current, &o->link);
     }
 }

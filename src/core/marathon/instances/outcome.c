@@ -22,6 +22,27 @@ static bool never_ran(const struct instance *i, const Mesos__V1__TaskStatus *sta
     return status->state == TASK(UNKNOWN);
 }
 
+// An executor's own word does not count: it may have started the command.
+static bool was_not_started(const struct instance *i, const Mesos__V1__TaskStatus *status)
+{
+    if (status->state != TASK(FAILED) || i->started_at != 0 || i->state == INSTANCE_STARTING)
+        return false;
+    if (status->has_source && status->source == MESOS__V1__TASK_STATUS__SOURCE__SOURCE_EXECUTOR)
+        return false;
+    return status_has_reason(status, REASON(CONTAINER_LAUNCH_FAILED)) ||
+           status_has_reason(status, REASON(EXECUTOR_REGISTRATION_TIMEOUT));
+}
+
+// An agent drops a task whose user it does not know, or whose limits it cannot enforce. These are
+// Mesos' reasons for that. Other drops have causes that pass, such as a drain or a full disk.
+static bool was_refused(const struct instance *i, const Mesos__V1__TaskStatus *status)
+{
+    if (status->state != TASK(DROPPED) || !never_ran(i, status))
+        return false;
+    return status_has_reason(status, REASON(EXECUTOR_TERMINATED)) ||
+           status_has_reason(status, REASON(GC_ERROR));
+}
+
 static enum outcome_kind find_kind(const struct instance *i, const Mesos__V1__TaskStatus *status)
 {
     if (status->state == TASK(FINISHED))
@@ -33,6 +54,8 @@ static enum outcome_kind find_kind(const struct instance *i, const Mesos__V1__Ta
     // An agent that restarts ends the tasks that it had not handed to their executors.
     if (i->state == INSTANCE_PROVISIONED && status_has_reason(status, REASON(AGENT_RESTARTED)))
         return OUTCOME_NOT_HANDED;
+    if (was_not_started(i, status))
+        return OUTCOME_NOT_STARTED;
     if (status_has_reason(status, REASON(MAX_COMPLETION_TIME_REACHED)))
         return OUTCOME_OUT_OF_TIME;
     if (status_has_reason(status, REASON(CONTAINER_LIMITATION_MEMORY)))
@@ -71,6 +94,7 @@ struct outcome outcome_of(const struct instance *i, const Mesos__V1__TaskStatus 
     struct outcome outcome = {
         .kind = find_kind(i, status),
         .is_lost = is_lost(status),
+        .is_unstartable = was_not_started(i, status) || was_refused(i, status),
         .message = status->message != NULL ? status->message : "",
     };
     read_exit(&outcome);

@@ -39,6 +39,9 @@ struct owner {
     // Required: the task has ended. Calls status_note_end, unless it waits for a better status. May
     // free the instance.
     void (*take_end)(struct instance *i, const Mesos__V1__TaskStatus *status);
+    // For an owner whose tasks finish, and have few attempts. Returns a name that the app shares
+    // with others that probably run the same program. The caller frees it.
+    char *(*name_program)(const struct app *app);
     // Required: no final status will come for the task, which was not being stopped.
     void (*lose_task)(struct instance *i);
 

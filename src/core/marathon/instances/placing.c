@@ -4,6 +4,7 @@
 
 #include "marathon/instances/placing.h"
 
+#include "marathon/instances/blame_parts.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/offer_parts.h"
 #include "marathon/instances/reservation_parts.h"
@@ -145,6 +146,9 @@ void placing_start(struct placing *p, struct instance *i, struct offer *o,
         o->task_count += !p->is_refused;
     }
     placing_count(p, o);
+    blame_note_launch(p, o);
+    p->failed_on = NULL;
+    mem_free(TAKE_PTR(i->failed_on));
     m->fleet->launched++;
     instance_set_state(m, i, INSTANCE_PROVISIONED);
 }
@@ -303,11 +307,14 @@ static void place_anywhere(struct placing *p, size_t *room)
     while (app->scheduled_count > 0 && placing_has_room(p, *room)) {
         // SCHEDULED instances are first in the list.
         struct instance *i = LIST_ENTRY(app->instances.next, struct instance, in_app);
+        p->failed_on = i->failed_on;
+        p->failed_at = i->failed_at;
         struct offer *o = placing_choose(p);
         if (o != NULL && p->version->spec.is_daemon && app->scheduled_count == 1)
             instance_add_as(app, p->version); // the spare, for the next agent
         if (o == NULL || !launch_on(p, i, o)) {
-            note_reasons(p, false);
+            if (!p->has_refused)
+                note_reasons(p, false);
             break;
         }
         --*room;

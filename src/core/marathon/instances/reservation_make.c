@@ -3,8 +3,10 @@
 // Creates a reservation: chooses its disks, builds RESERVE and CREATE, and takes the master's
 // feedback.
 
+#include "base/log.h"
 #include "base/uuid.h"
 #include "marathon/definition/id.h"
+#include "marathon/instances/blame_parts.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/freed.h"
 #include "marathon/instances/instances.h"
@@ -250,17 +252,31 @@ static void acknowledge(struct marathon *m, const Mesos__V1__OperationStatus *st
     marathon_call(m, &call, MESOS__V1__SCHEDULER__CALL__TYPE__ACKNOWLEDGE_OPERATION_STATUS);
 }
 
+// The master offers a volume before its agent has made it. So a task may have been launched on a
+// reservation whose operation then fails. That task cannot start, and there is no data to keep.
+static bool was_never_made(const struct reservation *r, const Mesos__V1__OperationStatus *status)
+{
+    if (r->holder != NULL && r->holder->started_at != 0)
+        return false;
+    if (status->state == MESOS__V1__OPERATION_STATE__OPERATION_ERROR)
+        return !r->is_used; // the master has refused it, so it was never offered
+    return status->state == MESOS__V1__OPERATION_STATE__OPERATION_FAILED ||
+           status->state == MESOS__V1__OPERATION_STATE__OPERATION_DROPPED;
+}
+
 void reservation_take_status(struct marathon *m, const Mesos__V1__OperationStatus *status)
 {
     const char *id = status->operation_id != NULL ? status->operation_id->value : "";
     struct reservation *r = map_get_n(&m->reservations->by_id, id, strcspn(id, "/"));
     const char *message = status->message != NULL ? status->message : "";
     acknowledge(m, status);
-    if ((status->state != MESOS__V1__OPERATION_STATE__OPERATION_ERROR &&
-         status->state != MESOS__V1__OPERATION_STATE__OPERATION_FAILED &&
-         status->state != MESOS__V1__OPERATION_STATE__OPERATION_DROPPED) ||
-        r == NULL || r->app == NULL || r->is_used)
+    if (r == NULL || r->app == NULL || !was_never_made(r, status))
         return;
+    if (status->state == MESOS__V1__OPERATION_STATE__OPERATION_FAILED) {
+        log_warning("The agent %s could not make the volumes of '%s', which reserves anew: %s",
+                    r->agent_id, r->app->id, message);
+        blame_note_refusal(r->app, r->agent_id, r->id, message);
+    }
     // Agents of older releases refuse operations that ask for feedback.
     m->reservations->asks_no_feedback =
         m->reservations->asks_no_feedback || strstr(message, "requested feedback") != NULL;

@@ -6,6 +6,7 @@
 #include "marathon/instances/status.h"
 
 #include "base/log.h"
+#include "marathon/instances/blame_parts.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/pod_tasks.h"
 #include "model/task_state.h"
@@ -93,6 +94,7 @@ static void end_unknown(struct marathon *m, const Mesos__V1__TaskStatus *status)
 void status_note_end(const struct instance *i, const Mesos__V1__TaskStatus *status)
 {
     i->marathon->fleet->ended++;
+    blame_note_end(i, status);
     event_instance_changed(i->marathon, i, end_condition(status->state));
 }
 
@@ -133,6 +135,7 @@ static void lose_sight(struct marathon *m, struct instance *i, const Mesos__V1__
 {
     if (i->state >= INSTANCE_UNREACHABLE)
         return;
+    blame_forget_agent(m, i->agent_id); // no retry should wait for it
     i->unreachable_at = status->unreachable_time != NULL
                             ? status->unreachable_time->nanoseconds / NS_PER_MS
                             : marathon_now_ms(m);

@@ -24,9 +24,10 @@ static inline bool status_has_reason(const Mesos__V1__TaskStatus *status,
 // ---- outcome.c ----
 enum outcome_kind {
     OUTCOME_FINISHED,
-    OUTCOME_LATE,       // its offer had expired, so it never ran
-    OUTCOME_NEVER_RAN,  // the launch reached no agent, or the task was killed before it ran
-    OUTCOME_NOT_HANDED, // its agent restarted before it gave the task to an executor
+    OUTCOME_LATE,        // its offer had expired, so it never ran
+    OUTCOME_NEVER_RAN,   // the launch reached no agent, or the task was killed before it ran
+    OUTCOME_NOT_HANDED,  // its agent restarted before it gave the task to an executor
+    OUTCOME_NOT_STARTED, // its agent could not start its container or its executor
     OUTCOME_OUT_OF_TIME,
     OUTCOME_OUT_OF_MEMORY,
     OUTCOME_KILLED,
@@ -36,6 +37,8 @@ enum outcome_kind {
 struct outcome {
     enum outcome_kind kind;
     bool is_lost; // the cluster ended it: neither the task itself nor a kill did
+    // Its command has not run, for a cause that may last: a missing user, image or file.
+    bool is_unstartable;
     enum { EXIT_UNKNOWN, EXIT_WITH_CODE, EXIT_BY_SIGNAL } exit;
     uint8_t number;      // that code or signal
     const char *message; // the status's; "": none

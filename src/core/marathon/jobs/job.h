@@ -66,6 +66,7 @@ struct job_run {
     int64_t created_at, completed_at; // ms
     int64_t start_by;                 // the deadline for launching its first task; 0: none
     int64_t failures;                 // tasks that failed
+    unsigned failed_starts;           // in a row; not stored
     char *message;                    // why it failed or is being stopped; NULL otherwise
     size_t task_count;
     struct job_task *tasks; // the latest tasks that have ended

@@ -7,6 +7,7 @@
 #include <time.h>
 
 #include "base/check.h"
+#include "marathon/instances/blame.h"
 #include "marathon/instances/instances.h"
 #include "marathon/instances/launch.h"
 #include "marathon/instances/placing.h"
@@ -17,8 +18,9 @@
 #include "model/task_state.h"
 
 enum {
-    HISTORY_MAX = 50, // ended runs that are kept: this many successes, and as many failures
-    TASKS_MAX = 20,   // of a run
+    HISTORY_MAX = 50,       // ended runs that are kept: this many successes, and as many failures
+    TASKS_MAX = 20,         // of a run
+    LAST_CHANCE_MS = 15000, // so shortly before its deadline, a run takes any agent
 };
 
 static void on_limit(struct timer *timer, struct instant now);
@@ -256,11 +258,25 @@ static void note_task(struct job_run *run, const struct instance *i, const char 
     };
 }
 
-static void try_again(struct job_run *run, struct instance *i)
+static void try_again(struct job_run *run, struct instance *i, bool avoids_agent)
 {
-    instance_start_again(i);
+    if (avoids_agent)
+        blame_start_elsewhere(i);
+    else
+        instance_start_again(i);
     keep(run);
     job_run_set_timer(run);
+}
+
+// Returns whether the task's end is no failed attempt, because its command has not run.
+static bool is_free(struct job_run *run, const struct instance *i, const struct outcome *outcome)
+{
+    if (outcome->is_unstartable)
+        return !blame_is_hopeless(i, ++run->failed_starts);
+    if (outcome->kind == OUTCOME_LATE || outcome->kind == OUTCOME_NEVER_RAN)
+        return true;
+    run->failed_starts = 0;
+    return false;
 }
 
 static void take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
@@ -274,17 +290,17 @@ static void take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
         finish(run, true);
         return;
     }
-    if (!run->is_stopping && (outcome.kind == OUTCOME_LATE || outcome.kind == OUTCOME_NEVER_RAN)) {
+    if (!run->is_stopping && is_free(run, i, &outcome)) {
         if (outcome.kind != OUTCOME_LATE)
             app_delay(i->app);
-        try_again(run, i);
+        try_again(run, i, blame_suspects(i, status));
         return;
     }
     note_task(run, i, status->task_id->value, status->state);
     run->failures++;
     if (may_try_again(run)) {
         app_delay(i->app);
-        try_again(run, i);
+        try_again(run, i, !outcome.is_lost || outcome.is_unstartable);
         return;
     }
     instance_remove(i->marathon, i);
@@ -298,7 +314,7 @@ static void give_task_up(struct marathon *m, struct job_run *run, struct instanc
     note_task(run, i, id.data, TASK(LOST));
     run->failures++;
     if (may_try_again(run)) {
-        try_again(run, i);
+        try_again(run, i, false);
         return;
     }
     instance_remove(m, i);
@@ -390,10 +406,18 @@ static void settle(struct app *app)
 static size_t place(struct app *app, size_t *room)
 {
     struct placing p;
+    const struct job_run *run = job_run_of(app);
+    int64_t limit = run != NULL ? find_limit(run) : 0;
     placing_begin(&p, app, &app->current);
+    p.may_wait = limit == 0 || limit > marathon_now_ms(app->marathon) + LAST_CHANCE_MS;
     placing_fill(&p, room);
     placing_end(&p);
     return p.looks;
+}
+
+static char *name_program(const struct app *app)
+{
+    return mem_strdup(job_run_of(app)->job->id);
 }
 
 // Sets the variables that Chronos gives to a job's task.
@@ -426,5 +450,6 @@ const struct owner jobs_owner = {
     .set_variables = set_variables,
     .complete_task = complete_task,
     .take_end = take_end,
+    .name_program = name_program,
     .lose_task = instance_set_inactive, // settle_run takes it from there
 };

@@ -65,6 +65,7 @@ struct element {
     uint8_t state;
     uint8_t fate; // while COMPLETING: the state that follows
     uint8_t flags, exit_code, signal;
+    uint8_t failed_starts; // in a row; not stored
 };
 
 struct page {
@@ -110,6 +111,7 @@ struct run {
     struct element fresh; // stands for the elements of a page that is NULL
     struct page **pages;
     uint32_t counts[ELEMENT_STATES], begun_count;
+    bool cannot_start;   // an element was given up for that, and no task has started since
     uint32_t note_count; // messages that it has added
     uint64_t *ready;     // a bit for each element that may start; NULL once the run has ended
     uint32_t ready_count, ready_from;
@@ -216,6 +218,8 @@ void run_tell_followers(struct run *run, uint32_t position); // that the element
 void run_review(struct run *run); // decides its verdict, and its place in its queue
 void run_delay(struct run *run, uint32_t position); // the element has ELEMENT_IS_DELAYED
 void run_pause(struct run *run);
+// Returns the first ready element after that one, or UINT32_MAX.
+uint32_t run_ready_after(const struct run *run, uint32_t position);
 uint32_t run_next_ready(struct run *run);                         // there must be one
 const char *run_reason(const struct run *run, uint32_t position); // why the element waits
 

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "base/utf8.h"
+#include "marathon/instances/blame.h"
 #include "marathon/instances/status.h"
 #include "marathon/runs/run.h"
 #include "model/task_message.h"
@@ -108,6 +109,7 @@ void run_note_state(struct instance *i)
 {
     struct run *run = run_of(i->app);
     if (i->state == INSTANCE_RUNNING) {
+        run->cannot_start = false;
         run_mark_begun(run, run_change_unstored(run, i->position));
         run_tell_followers(run, i->position);
         run_touch(run);
@@ -137,12 +139,17 @@ static void send_order(const struct instance *i, const char *order)
 
 // ---- fates ----
 
-static void set_message(struct run *run, struct element *e, const char *text)
+static char *cut_message(const char *text)
 {
     size_t size = strlen(text);
     if (size > MESSAGE_SIZE_MAX)
         size = utf8_whole_size(text, MESSAGE_SIZE_MAX);
-    AUTO_FREE char *cut = mem_strndup(text, size);
+    return mem_strndup(text, size);
+}
+
+static void set_message(struct run *run, struct element *e, const char *text)
+{
+    AUTO_FREE char *cut = cut_message(text);
     bool is_new = !map_has(&run->marathon->runs->notes, cut);
     if (is_new && run->note_count == MESSAGES_MAX)
         return;
@@ -211,8 +218,24 @@ static bool is_gathering(struct instance *first)
     return false;
 }
 
+// Returns whether the element should not be launched again for free, after a failed start.
+static bool is_hopeless(struct instance *i)
+{
+    struct run *run = run_of(i->app);
+    struct element *e = run_change(run, i->position);
+    e->failed_starts += e->failed_starts < UINT8_MAX;
+    if (run->cannot_start)
+        return true; // or each element of a large array would take its time to find that out
+    if (!blame_is_hopeless(i, e->failed_starts))
+        return false;
+    run->cannot_start = run->counts[ELEMENT_COMPLETED] == 0 && app_count(i->app).running == 0;
+    return true;
+}
+
 static enum element_state find_fate(struct instance *i, const struct outcome *outcome)
 {
+    if (outcome->is_unstartable)
+        return is_hopeless(i) ? ELEMENT_FAILED : ELEMENT_PENDING;
     if (outcome->kind == OUTCOME_LATE || outcome->kind == OUTCOME_NEVER_RAN ||
         outcome->kind == OUTCOME_NOT_HANDED)
         return ELEMENT_PENDING; // its command has not run
@@ -242,7 +265,12 @@ static void take_exit(struct element *e, const struct outcome *outcome)
 static void take_failure(struct run *run, struct instance *i, const struct outcome *outcome)
 {
     struct element *e = decide(run, i->position, find_fate(i, outcome));
+    if (i->started_at != 0)
+        e->failed_starts = 0;
     if (e->fate == ELEMENT_PENDING) {
+        // This message goes with the next launch, so it does not count towards MESSAGES_MAX.
+        AUTO_FREE char *cause = outcome->is_unstartable ? cut_message(outcome->message) : NULL;
+        run_set_note(run, &e->message, cause);
         if (outcome->kind != OUTCOME_LATE)
             run_pause(run);
         return;
@@ -391,7 +419,9 @@ bool run_requeue(struct run *run, uint32_t position, bool is_held)
         return false;
     struct element *e = run_change(run, position);
     e->attempt += e->launches > 0;
-    e->failures = 0;
+    e->failures = e->failed_starts = 0;
+    run->cannot_start = false;
+    run_set_note(run, &e->message, NULL);
     e->flags = (e->flags & ELEMENT_HAS_BEGUN) | (is_held ? ELEMENT_IS_HELD : 0);
     if (element_has_ended(e))
         run_set_state(run, position, ELEMENT_PENDING);

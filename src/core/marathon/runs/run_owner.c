@@ -57,6 +57,11 @@ static const struct yielder yielder = {
 
 // ---- the table ----
 
+static char *name_program(const struct app *app)
+{
+    return mem_printf("%s %s", run_of(app)->user, run_of(app)->name);
+}
+
 // It has no `settle` and no `place`, because runs have their own lists: see runs_settle and
 // runs_place.
 const struct owner runs_owner = {
@@ -65,6 +70,7 @@ const struct owner runs_owner = {
     .complete_task = run_complete_task,
     .take_state = run_note_state,
     .take_end = run_take_end,
+    .name_program = name_program,
     .lose_task = instance_set_inactive, // run_examine takes it from there
     .needs_all_offers = runs_need_all_offers,
     .yielder = &yielder,

@@ -13,6 +13,7 @@
 
 #include <stdlib.h>
 
+#include "marathon/instances/blame.h"
 #include "marathon/instances/inherit.h"
 #include "marathon/instances/placing.h"
 #include "marathon/instances/queue.h"
@@ -22,7 +23,10 @@
 #define KEEP_PAUSE_NS (4 * NS_PER_S) // other frameworks' turn
 #define STUCK_NS (60 * NS_PER_S)
 
-enum { CLAIM_TRIES_MAX = 20 }; // in a round
+enum {
+    CLAIM_TRIES_MAX = 20, // in a round
+    PASSES_MAX = 64,      // elements or runs that wait for a better agent, and let later ones pass
+};
 
 struct size {
     int64_t cpus, mem, gpus;
@@ -69,12 +73,11 @@ static void find_most(struct round *r)
 // ---- launching ----
 
 // `offers` has one for each rank. Returns false if the resources are not there after all.
-static bool launch(struct placing *p, struct run *run, struct offer **offers)
+static bool launch(struct placing *p, struct run *run, uint32_t position, struct offer **offers)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     struct instance **ranks = arena_calloc(arena, run->nodes, sizeof(*ranks));
     struct resources **found = arena_calloc(arena, run->nodes, sizeof(*found));
-    uint32_t position = run_next_ready(run);
     bool is_whole = true;
     for (uint32_t rank = 0; rank < run->nodes; rank++) {
         struct instance *i = ranks[rank] =
@@ -123,21 +126,62 @@ static void keep_offers(struct marathon *m, struct offer **offers, size_t count)
     timer_set(&m->timers, &all->keep_timer, all->keep_until + (is_keeping ? 0 : KEEP_PAUSE_NS));
 }
 
-static bool place_on_several(struct run *run)
+// Tells the placing which agent has just failed the element. The text lives in `arena`.
+static void note_failure(struct placing *p, const struct element *e, struct arena *arena)
 {
+    bool has_failed = e->place != NULL && (e->failures > 0 || e->failed_starts > 0);
+    p->failed_on =
+        has_failed ? arena_strndup(arena, e->place->text, strcspn(e->place->text, " ")) : NULL;
+    p->failed_at = e->ended_at;
+}
+
+// Launches the first ready element that takes an offer.
+static bool place_on_one(struct placing *p, struct run *run)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    uint32_t position = run_next_ready(run);
+    bool is_placed = false;
+    for (unsigned passes = 0; position != UINT32_MAX && passes < PASSES_MAX; passes++) {
+        note_failure(p, run_element(run, position), arena);
+        p->has_refused = false;
+        struct offer *o = placing_choose(p);
+        is_placed = o != NULL && launch(p, run, position, &o);
+        if (!p->has_refused || p->failed_on == NULL)
+            break; // later elements would fare no better
+        position = run_ready_after(run, position);
+    }
+    p->failed_on = NULL;
+    return is_placed;
+}
+
+static bool place_on_several(struct run *run, bool *ret_has_refused)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    uint32_t position = run_next_ready(run);
     struct placing p;
     struct map agents = MAP_INIT;
     AUTO_FREE struct offer **offers = mem_calloc(run->nodes, sizeof(*offers));
     size_t count = 0;
     placing_begin(&p, run->app, &run->app->current);
-    LIST_FOREACH (offers_of_round(run->marathon), struct offer, link, o) {
-        if (count == run->nodes || o->is_claimed || placing_look(&p, o) != WHY_NOT ||
-            map_put(&agents, o->offer->agent_id->value, o) != NULL)
-            continue;
-        placing_count(&p, o);
-        offers[count++] = o;
+    p.may_wait = p.is_of_several = true;
+    note_failure(&p, run_element(run, position), arena);
+    if (p.failed_on != NULL)
+        p.failed_on = ""; // the element knows only its first rank's agent, and blame.h the culprit
+    // The second pass takes agents that are in doubt.
+    for (int pass = 0; pass < (blame_has_doubts(&p) ? 2 : 1); pass++) {
+        LIST_FOREACH (offers_of_round(run->marathon), struct offer, link, o) {
+            if (count == run->nodes || o->is_claimed || placing_look(&p, o) != WHY_NOT)
+                continue;
+            if (pass == 0 ? blame_doubts(&p, o) : blame_refuses(&p, o, run->nodes))
+                continue;
+            if (map_put(&agents, o->offer->agent_id->value, o) != NULL)
+                continue;
+            placing_count(&p, o);
+            offers[count++] = o;
+        }
     }
-    bool is_placed = count == run->nodes && launch(&p, run, offers);
+    bool is_placed = count == run->nodes && launch(&p, run, position, offers);
+    *ret_has_refused = p.has_refused;
     if (count > 0 && count < run->nodes)
         keep_offers(run->marathon, offers, count);
     placing_end(&p);
@@ -145,8 +189,8 @@ static bool place_on_several(struct run *run)
     return is_placed;
 }
 
-// Returns how many elements it has launched.
-static size_t place(struct run *run)
+// Returns how many elements it has launched. *has_refused: it waits for a better agent.
+static size_t place(struct run *run, bool *has_refused)
 {
     struct marathon *m = run->marathon;
     struct placing p;
@@ -154,15 +198,34 @@ static size_t place(struct run *run)
     if (inherit_room(run_app(run)) == 0)
         return 0;
     placing_begin(&p, run->app, &run->app->current);
+    p.may_wait = true;
     while (run->ready_count > 0 && run_running(run) < run->max_running && offers_allow_launch(m)) {
-        struct offer *o = run->nodes == 1 ? placing_choose(&p) : NULL;
-        if (run->nodes == 1 ? o == NULL || !launch(&p, run, &o) : !place_on_several(run))
+        if (run->nodes == 1 ? !place_on_one(&p, run) : !place_on_several(run, &p.has_refused))
             break;
         offers_count_launches(m, run->nodes);
         count++;
     }
+    *has_refused = p.has_refused;
     placing_end(&p);
     return count;
+}
+
+// The offers that a run has refused may well be good for those behind it in its queue.
+static void let_others_pass(struct run *head)
+{
+    struct tree_node *node = head->in_queue.next;
+    for (unsigned passes = 0; node != NULL && passes < PASSES_MAX;) {
+        struct run *run = CONTAINER_OF(node, struct run, in_queue);
+        bool has_refused = false;
+        node = node->next;
+        run_touch(run); // so that it drops its app again
+        if (place(run, &has_refused) > 0)
+            run_review(run);
+        if (has_refused)
+            passes++;
+        else if (run->in_queue.is_in)
+            break; // there is no more room
+    }
 }
 
 // ---- claims ----
@@ -252,7 +315,11 @@ void runs_place(struct marathon *m)
         node = node->next;
         if (run->yields && map_has(&all->yielding, run->kind))
             continue;
-        if (has_room(&r.most, run) && place(run) > 0) {
+        bool has_refused = false;
+        bool is_placed = has_room(&r.most, run) && place(run, &has_refused) > 0;
+        if (has_refused)
+            let_others_pass(run);
+        if (is_placed || has_refused) {
             run->stuck_since = 0;
             run_review(run);
             node = run_next_head(run); // the next one of its queue may have become a head

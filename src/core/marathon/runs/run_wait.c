@@ -159,6 +159,15 @@ uint32_t run_next_ready(struct run *run)
     return run->ready_from * 64 + (uint32_t)__builtin_ctzll(run->ready[run->ready_from]);
 }
 
+uint32_t run_ready_after(const struct run *run, uint32_t position)
+{
+    uint32_t at = position / 64;
+    uint64_t word = run->ready[at] & ~(UINT64_MAX >> (63 - position % 64));
+    while (word == 0 && ++at < run_page_count(run))
+        word = run->ready[at];
+    return word != 0 ? at * 64 + (uint32_t)__builtin_ctzll(word) : UINT32_MAX;
+}
+
 void run_review(struct run *run)
 {
     run->verdict = judge_run(run);

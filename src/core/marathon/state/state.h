@@ -41,6 +41,7 @@ struct marathon {
     struct reconciler *reconciler;     // instances/status.c
     struct reservations *reservations; // instances/reservation*.c
     struct inheritance *inheritance;   // instances/inherit.c; NULL: no framework was taken over
+    struct blame *blame;               // instances/blame*.c
     struct yielding *yielding;         // instances/yield.c
     struct names *names;               // names/names.c; NULL: DNS is off
     struct apps *apps;                 // apps/

@@ -109,6 +109,9 @@ static const char *duration_of(struct cli *cli, const struct json_tree *json)
 
 static const char *why_of(struct cli *cli, const struct json_tree *element)
 {
+    if (json_tree_has(element, "reason") && json_tree_has(element, "message"))
+        return arena_printf(cli->arena, "%s, after: %s", text_of(cli, element, "reason"),
+                            text_of(cli, element, "message"));
     if (json_tree_has(element, "reason") || json_tree_has(element, "message"))
         return text_of(cli, element, json_tree_has(element, "reason") ? "reason" : "message");
     if (json_tree_has(element, "cancelledBy"))

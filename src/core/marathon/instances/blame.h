@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Tells a bad agent from a bad program, and keeps work away from the agent. docs/bad-agents.md has
+// the rules as users see them.
+//
+// A failure alone proves nothing about its agent. So an agent rests only while there is a witness:
+// another agent on which the work goes well. A program that fails everywhere has no witness, and
+// neither has a cluster of one agent.
+//
+// None of this is stored. A new leader learns it again from the next failures.
+
+#pragma once
+
+#include "marathon/instances/placing.h"
+#include "marathon/state/rest.h"
+
+// A retry waits this long for another agent than the one that has failed it.
+#define BLAME_PATIENCE_MS 60000
+
+// Returns whether to give up on a task whose outcome has `is_unstartable`. `count` is the number of
+// such outcomes in a row, with this one. Call it after status_note_end.
+bool blame_is_hopeless(const struct instance *i, unsigned count);
+// Returns whether a bad agent could be the cause of that end.
+bool blame_suspects(const struct instance *i, const Mesos__V1__TaskStatus *status);
+// Makes the instance SCHEDULED again, and has its next task avoid the agent of this one.
+void blame_start_elsewhere(struct instance *i);
+void blame_forget_agent(struct marathon *m, const char *agent_id); // the master has lost it
+
+// ---- blame_place.c ----
+// Returns whether the work has an agent to avoid, so that the order of offers matters.
+bool blame_has_doubts(const struct placing *p);
+bool blame_doubts(const struct placing *p, const struct offer *o); // another would be better
+// Returns whether the work should rather wait than take this offer. `needed` is the number of
+// agents that it takes at once. If so, the offers are asked for again later.
+bool blame_refuses(struct placing *p, const struct offer *o, size_t needed);
+
+// ---- blame_show.c ----
+void rest_rests(struct rest_call *c); // /v2/rests

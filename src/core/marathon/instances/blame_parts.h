@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Private to this room: what is known of agents and of the work that they failed. All times are
+// monotonic, except those that end in _ms.
+
+#pragma once
+
+#include "marathon/instances/blame.h"
+
+// Tasks that failed in a row on one agent, and the rest that may follow from them.
+struct streak {
+    uint32_t count;
+    int64_t first_at, last_at;
+    int64_t longest_ns;      // the longest life among these tasks
+    char *task_id, *message; // of the last one
+    int64_t pause_ns;        // between two tasks that may try the agent again
+    int64_t try_at;          // the next of them; 0: the streak is too short for a rest
+    int64_t rests_since_ms;  // when it was named; 0: it is not
+};
+
+struct known_agent {
+    char *id, *host;
+    int64_t seen_at;
+    int64_t cpus, mem, gpus; // the most that it has had for us, in thousandths
+    struct streak streak;    // of all work
+    struct map programs;     // name -> any value: those in the streak that failed only here
+    uint64_t look;           // the last search for other agents that has seen its offer
+    bool may_fit;            // by that offer, the work would fit once there is room
+};
+
+// How one work has fared on one agent.
+struct score {
+    struct streak streak;
+    uint32_t failures, successes;
+    int64_t finished_at;   // 0: no task has
+    bool has_failed_start; // in the streak
+};
+
+// An app's configuration of which a task has failed lately.
+struct work {
+    char *id; // the app's
+    int64_t configured_at;
+    bool has_attempts; // as its owner says
+    int64_t failed_at;
+    int64_t longest_ns; // the longest life among its failed tasks
+    struct map scores;  // agent id -> struct score
+    bool is_cornered;   // its last launch went to a doubted agent, and there was no other
+    bool has_news;      // a task has failed since offers were last asked for on its behalf
+    int64_t proven_at;  // in a review: the latest launch of a witness that has lived long enough
+};
+
+struct blame {
+    struct marathon *marathon;
+    struct map agents;    // id -> struct known_agent
+    struct map works;     // app id -> struct work; the one that failed last is the last
+    size_t resting_count; // agents that rest from all work
+    int64_t failed_at;    // the last failure
+    int64_t proven_at;    // the latest launch that went well on an agent without a streak
+    uint64_t looks;
+    struct timer review_timer, offer_timer;
+};
+
+// ---- blame.c ----
+void blame_begin(struct marathon *m);
+void blame_free(struct marathon *m);
+void blame_note_offer(struct marathon *m, const struct offer *o);
+void blame_note_end(const struct instance *i, const Mesos__V1__TaskStatus *status);
+// Counts a failure that is no task's, such as that of a volume's creation.
+void blame_note_refusal(struct app *app, const char *agent_id, const char *id, const char *message);
+struct work *blame_find_work(const struct app *app, int64_t configured_at); // or NULL
+bool score_is_bad(const struct score *score); // bad enough for a rest; NULL is not
+// Returns whether the work runs, or has lately finished, on an agent that does not fail it.
+bool work_has_witness(const struct work *work, const struct app *app);
+// Forgets the agent's failures. Returns whether it was resting.
+bool blame_pardon(struct marathon *m, const char *agent_id);
+
+// ---- blame_place.c ----
+// Like placing_choose, for work that has doubts.
+struct offer *blame_choose(struct placing *p);
+void blame_note_launch(struct placing *p, const struct offer *o);

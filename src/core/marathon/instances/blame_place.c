@@ -1,0 +1,206 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Chooses among offers when some agents are in doubt. Apps only prefer the others, and never wait:
+// they have any number of attempts, and a service that is down is worse than one more failure. Jobs
+// and runs have few attempts, so they wait for a better agent, where there is one.
+
+#include "marathon/instances/blame_parts.h"
+#include "marathon/instances/owner.h"
+#include "marathon/instances/queue.h"
+#include "model/value.h"
+
+#define PAUSE_MAX_NS (600 * NS_PER_S) // between two tries of a resting agent
+#define ASK_AGAIN_NS (5 * NS_PER_S)   // for the offers that were refused
+
+// The least doubt wins.
+enum doubt {
+    DOUBT_NONE,
+    DOUBT_FAILED, // it has just failed this retry, or has not started this work
+    DOUBT_BAD,    // it keeps failing this work, or all work
+};
+
+static struct work *work_of(const struct placing *p)
+{
+    return blame_find_work(p->app, p->version->configured_at);
+}
+
+static struct score *score_of(const struct placing *p, const char *agent_id)
+{
+    const struct work *work = work_of(p);
+    return work != NULL ? map_get(&work->scores, agent_id) : NULL;
+}
+
+// Returns the agent's streak if it rests from all work, and NULL otherwise.
+static struct streak *find_full_rest(const struct placing *p, const char *agent_id)
+{
+    const struct blame *all = p->marathon->blame;
+    struct known_agent *agent = all->resting_count > 0 ? map_get(&all->agents, agent_id) : NULL;
+    return agent != NULL && agent->streak.rests_since_ms != 0 ? &agent->streak : NULL;
+}
+
+static enum doubt find_doubt(const struct placing *p, const char *agent_id)
+{
+    const struct score *score = score_of(p, agent_id);
+    if (score_is_bad(score) || find_full_rest(p, agent_id) != NULL)
+        return DOUBT_BAD;
+    if (text_is_equal(p->failed_on, agent_id))
+        return DOUBT_FAILED;
+    if (score != NULL && score->has_failed_start)
+        return DOUBT_FAILED;
+    if (score != NULL && score->streak.count > 0 && p->is_of_several)
+        return DOUBT_FAILED;
+    return DOUBT_NONE;
+}
+
+bool blame_has_doubts(const struct placing *p)
+{
+    return p->failed_on != NULL || p->marathon->blame->resting_count > 0 || work_of(p) != NULL;
+}
+
+bool blame_doubts(const struct placing *p, const struct offer *o)
+{
+    return find_doubt(p, o->offer->agent_id->value) != DOUBT_NONE;
+}
+
+// ---- is there another agent ----
+
+static void look_at_offers(struct placing *p)
+{
+    struct blame *all = p->marathon->blame;
+    all->looks++;
+    LIST_FOREACH (offers_of_round(p->marathon), struct offer, link, o) {
+        struct known_agent *agent = map_get(&all->agents, o->offer->agent_id->value);
+        enum why why = placing_look(p, o);
+        if (agent == NULL)
+            continue;
+        agent->look = all->looks;
+        agent->may_fit = why == WHY_NOT || why == WHY_CPUS || why == WHY_MEMORY || why == WHY_GPUS;
+    }
+    // An agent that runs the work meets its constraints.
+    LIST_FOREACH (&p->app->instances, struct instance, in_app, i) {
+        struct known_agent *agent = i->agent_id != NULL ? map_get(&all->agents, i->agent_id) : NULL;
+        if (agent == NULL)
+            continue;
+        agent->look = all->looks;
+        agent->may_fit = i->state <= INSTANCE_RUNNING;
+    }
+    p->has_looked = true;
+}
+
+static bool may_take(const struct placing *p, const struct known_agent *agent)
+{
+    const struct spec *spec = &p->version->spec;
+    if (agent->cpus < scalar_from_double(spec->cpus) || agent->mem < scalar_from_double(spec->mem))
+        return false;
+    if (agent->gpus < scalar_from_double(spec->gpus))
+        return false;
+    if (agent->look == p->marathon->blame->looks)
+        return agent->may_fit;
+    return spec->constraint_count == 0; // only an offer would tell its attributes
+}
+
+// Returns whether so many agents are in no doubt, and could take the work once they have room.
+static bool has_others(struct placing *p, size_t needed)
+{
+    if (!p->has_looked)
+        look_at_offers(p);
+    MAP_FOREACH (&p->marathon->blame->agents, entry)
+        if (may_take(p, entry->value) && find_doubt(p, entry->key) == DOUBT_NONE && --needed == 0)
+            return true;
+    return false;
+}
+
+// ---- waiting ----
+
+static bool is_patient(const struct placing *p)
+{
+    int64_t age_ms = marathon_now_ms(p->marathon) - p->failed_at;
+    return p->failed_on != NULL && age_ms >= 0 && age_ms < BLAME_PATIENCE_MS;
+}
+
+static bool should_wait(struct placing *p, const char *agent_id, size_t needed)
+{
+    int64_t now = p->marathon->now.mono;
+    const struct score *score = score_of(p, agent_id);
+    const struct streak *full = find_full_rest(p, agent_id);
+    if (!p->may_wait || find_doubt(p, agent_id) == DOUBT_NONE)
+        return false;
+    // Only a first attempt tries a resting agent, so that no element loses all its attempts there.
+    if (needed == 1 && score_is_bad(score) &&
+        (p->failed_on != NULL || now < score->streak.try_at) &&
+        work_has_witness(work_of(p), p->app))
+        return true;
+    if (full != NULL && now < full->try_at)
+        return has_others(p, needed);
+    return is_patient(p) && has_others(p, needed);
+}
+
+bool blame_refuses(struct placing *p, const struct offer *o, size_t needed)
+{
+    struct marathon *m = p->marathon;
+    struct work *work = work_of(p);
+    if (!should_wait(p, o->offer->agent_id->value, needed))
+        return false;
+    p->has_refused = true;
+    // The better agent's offer may have been declined before the failure.
+    if (work != NULL && work->has_news)
+        queue_want_offers(m);
+    if (work != NULL)
+        work->has_news = false;
+    if (!timer_is_set(&m->blame->offer_timer))
+        timer_set(&m->timers, &m->blame->offer_timer, m->now.mono + ASK_AGAIN_NS);
+    return true;
+}
+
+// ---- choosing ----
+
+static int64_t last_failure(const struct placing *p, const struct offer *o)
+{
+    const struct score *score = score_of(p, o->offer->agent_id->value);
+    return score != NULL && score->streak.count > 0 ? score->streak.last_at : INT64_MIN;
+}
+
+static bool is_better(const struct placing *p, const struct offer *a, const struct offer *b)
+{
+    enum doubt x = find_doubt(p, a->offer->agent_id->value);
+    enum doubt y = find_doubt(p, b->offer->agent_id->value);
+    if (x != y)
+        return x < y;
+    if (a->here != b->here)
+        return a->here < b->here;
+    return last_failure(p, a) < last_failure(p, b);
+}
+
+struct offer *blame_choose(struct placing *p)
+{
+    struct offer *best = NULL;
+    LIST_FOREACH (offers_of_round(p->marathon), struct offer, link, o)
+        if (!o->is_claimed && (best == NULL || is_better(p, o, best)) &&
+            placing_look(p, o) == WHY_NOT)
+            best = o;
+    return best == NULL || blame_refuses(p, best, 1) ? NULL : best;
+}
+
+// The launch is this pause's one try.
+static void use_try(struct streak *s, int64_t now)
+{
+    if (s == NULL || s->try_at == 0 || now < s->try_at)
+        return;
+    s->pause_ns = 2 * s->pause_ns < PAUSE_MAX_NS ? 2 * s->pause_ns : PAUSE_MAX_NS;
+    s->try_at = now + s->pause_ns;
+}
+
+void blame_note_launch(struct placing *p, const struct offer *o)
+{
+    const char *agent_id = o->offer->agent_id->value;
+    struct work *work = work_of(p);
+    struct score *score = score_of(p, agent_id);
+    use_try(find_full_rest(p, agent_id), p->marathon->now.mono);
+    use_try(score != NULL ? &score->streak : NULL, p->marathon->now.mono);
+    if (work == NULL || !work->has_attempts)
+        return;
+    if (blame_doubts(p, o))
+        work->is_cornered = p->is_of_several || !has_others(p, 1);
+    else if (!p->is_of_several)
+        work->is_cornered = false;
+}

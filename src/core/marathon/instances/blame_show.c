@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// /v2/rests: lists the agents that rest, and ends a rest.
+
+#include "marathon/definition/doc.h"
+#include "marathon/instances/blame_parts.h"
+
+#define PATH "/v2/rests"
+
+// `work_id` is NULL for a rest from all work.
+static void show_rest(const struct blame *all, const char *agent_id, const char *work_id,
+                      const struct streak *s, struct json_writer *w)
+{
+    const struct known_agent *agent = map_get(&all->agents, agent_id);
+    if (s->rests_since_ms == 0)
+        return;
+    json_object_open(w);
+    JSON_KEY_STRING(w, "agentId", agent_id);
+    JSON_KEY_STRING(w, "host", agent != NULL ? agent->host : agent_id);
+    DOC_KEY_OPTIONAL(w, "work", work_id);
+    DOC_KEY_TIME(w, "since", s->rests_since_ms);
+    JSON_KEY_U64(w, "failures", s->count);
+    JSON_KEY_STRING(w, "taskId", s->task_id);
+    JSON_KEY_STRING(w, "message", s->message);
+    json_object_close(w);
+}
+
+static void list_rests(struct rest_call *c)
+{
+    const struct blame *all = c->marathon->blame;
+    struct json_writer w;
+    rest_open_object(c, &w);
+    DOC_OPEN_ARRAY(&w, "rests");
+    MAP_FOREACH (&all->agents, entry)
+        show_rest(all, entry->key, NULL, &((struct known_agent *)entry->value)->streak, &w);
+    MAP_FOREACH (&all->works, entry) {
+        const struct work *work = entry->value;
+        MAP_FOREACH (&work->scores, one)
+            show_rest(all, one->key, work->id, &((struct score *)one->value)->streak, &w);
+    }
+    json_array_close(&w);
+    json_object_close(&w);
+}
+
+void rest_rests(struct rest_call *c)
+{
+    const char *tail = c->request->path + strlen(PATH);
+    bool is_list = tail[0] == '\0' || strcmp(tail, "/") == 0;
+    if (is_list && rest_is_get(c))
+        list_rests(c);
+    else if (is_list)
+        rest_refuse_method(c, "GET");
+    else if (tail[0] != '/')
+        rest_refuse_path(c);
+    else if (!rest_is(c, "DELETE"))
+        rest_refuse_method(c, "DELETE");
+    else if (blame_pardon(c->marathon, tail + 1))
+        c->answer->status = 204;
+    else
+        marathon_answer_error(
+            c->answer, 404, "No agent with the id '%.200s' rests. GET " PATH " lists those that do",
+            tail + 1);
+}

@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// `mesos agent rests` and `mesos agent wake`: the agents that mesos-marathon keeps work away from.
+
+#include <string.h>
+
+#include "base/text.h"
+#include "cli/cli_commands.h"
+#include "cli/cli_parts.h"
+
+static int read_rests(struct cli *cli, const struct json_tree **ret_rests, struct error *err)
+{
+    struct json_tree *json;
+    int r = cli_app_ask(cli, "GET", "/v2/rests", NULL, &json, err);
+    if (r == CLI_ERROR_NOT_FOUND && strstr(err->text, "No framework") == NULL)
+        return error_set(err, CLI_ERROR_FAILED,
+                         "This service puts no agents to rest: upgrade mesos-marathon");
+    if (r == 0)
+        *ret_rests = json_tree_get(json, "rests");
+    return r;
+}
+
+static const char *text_of(struct cli *cli, const struct json_tree *rest, const char *key)
+{
+    return cli_clean(cli->arena, json_tree_text(rest, key));
+}
+
+int cli_agent_rests(struct cli *cli, struct error *err)
+{
+    static const struct cli_column columns[] = {{"AGENT", CLI_COLUMN_TEXT},
+                                                {"HOST", CLI_COLUMN_TEXT},
+                                                {"RESTS FROM", CLI_COLUMN_TEXT},
+                                                {"FAILURES", CLI_COLUMN_NUMBER},
+                                                {"LAST FAILURE", CLI_COLUMN_TEXT}};
+    const struct json_tree *rests = NULL;
+    int r = read_rests(cli, &rests, err);
+    if (r != 0)
+        return r;
+    if (cli->output == CLI_JSON) {
+        cli_app_put_json(cli, rests);
+        return 0;
+    }
+    struct cli_table *table = cli_table_new(cli, columns, ARRAY_COUNT(columns));
+    JSON_TREE_FOREACH (rests, rest) {
+        cli_table_add(table, text_of(cli, rest, "agentId"));
+        cli_table_add(table, text_of(cli, rest, "host"));
+        cli_table_add(table, json_tree_has(rest, "work") ? text_of(cli, rest, "work") : "all work");
+        cli_table_addf(table, "%.0f", json_tree_number(rest, "failures"));
+        cli_table_add(table, text_of(cli, rest, "message"));
+    }
+    cli_table_print_or(table, "No agent rests");
+    return 0;
+}
+
+static bool is_named(const struct json_tree *rest, const char *word)
+{
+    const char *id = json_tree_text(rest, "agentId"), *dash = strrchr(id, '-');
+    return strcmp(id, word) == 0 || strcmp(json_tree_text(rest, "host"), word) == 0 ||
+           (dash != NULL && strcmp(dash + 1, word) == 0);
+}
+
+// The agent is looked up among the rests, so that a login at the service is enough.
+int cli_agent_wake(struct cli *cli, struct error *err)
+{
+    const struct json_tree *rests = NULL;
+    const char *word = cli->words[0], *id = NULL;
+    int r = read_rests(cli, &rests, err);
+    if (r != 0)
+        return r;
+    JSON_TREE_FOREACH (rests, rest) {
+        if (!is_named(rest, word))
+            continue;
+        if (id != NULL && strcmp(id, json_tree_text(rest, "agentId")) != 0)
+            return error_set(err, CLI_ERROR_USAGE,
+                             "'%s' names several agents that rest: give the whole id", word);
+        id = json_tree_text(rest, "agentId");
+    }
+    if (id == NULL)
+        return error_set(err, CLI_ERROR_NOT_FOUND,
+                         "No agent '%s' rests. `mesos agent rests` lists those that do", word);
+    r = cli_app_ask(cli, "DELETE", cli_app_path(cli, "/v2/rests", id, ""), NULL, NULL, err);
+    if (r == 0)
+        cli_done(cli, "agent_id", id, "wake", "Agent %s gets work again", id);
+    return r;
+}

@@ -1,0 +1,321 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Agents that fail tasks: retries avoid them, they rest, and healthy ones never do.
+
+#include "run_stories.h"
+
+#define RETRIES(count) ",'restart':{'policy':'ON_FAILURE','retries':" #count "}"
+#define NO_USER "Failed to launch container: no user 'ana'"
+
+enum fault { HEALTHY, EXITS, NO_CONTAINER, NO_ACCOUNT };
+
+static void break_task(struct world *w, struct world_task *task, enum fault fault)
+{
+    if (fault == EXITS) {
+        exit_task(w, task, 127);
+        return;
+    }
+    task->message = fault == NO_ACCOUNT ? NO_USER : "Failed to launch container: no image";
+    task->reason =
+        fault == NO_ACCOUNT ? REASON(EXECUTOR_TERMINATED) : REASON(CONTAINER_LAUNCH_FAILED);
+    world_end_task(w, task, fault == NO_ACCOUNT ? TASK(DROPPED) : TASK(FAILED));
+}
+
+// Plays so many seconds. Each agent has its fault. Other tasks finish after `life` turns; 0: never.
+static void play(struct world *w, unsigned seconds, const enum fault *faults, unsigned life)
+{
+    for (unsigned at = 1; at <= 10 * seconds; at++) {
+        world_turn(w, 1);
+        for (size_t i = 0; i < w->task_count; i++) {
+            struct world_task *task = &w->tasks[i];
+            enum fault fault = faults[task->agent];
+            bool is_running = task->state == TASK(RUNNING);
+            if (task->is_over)
+                continue;
+            if (fault != HEALTHY && (fault != EXITS || is_running))
+                break_task(w, task, fault);
+            else if (is_running && life != 0 && at % life == 0)
+                exit_task(w, task, 0);
+        }
+    }
+}
+
+static size_t launches_on(const struct world *w, unsigned agent)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < w->task_count; i++)
+        count += w->tasks[i].agent == agent;
+    return count;
+}
+
+static size_t count_rests(struct world *w)
+{
+    return json_tree_get(world_get(w, "/v2/rests"), "rests")->count;
+}
+
+#define FAULTS(...) ((const enum fault[WORLD_AGENTS_MAX]){__VA_ARGS__})
+
+// ---- arrays ----
+
+static void an_array_gets_through_beside_a_bad_agent(void **state)
+{
+    for (unsigned life = 20; life <= 2000; life *= 100) { // short elements, and long ones
+        struct world w;
+        open_world(&w, 2, state);
+        submit(&w, ",'cpus':2" RETRIES(1), ",'array':'1-12'");
+        play(&w, life * 7 / 10 + 5, FAULTS(EXITS), life);
+        EXPECT(&w, 1, "CCCCCCCCCCCC");
+        expect_at(&w, "/v2/rests",
+                  "{'rests':[{'agentId':'a0','host':'a0','work':'/Run/1',"
+                  "'message':'Command exited with status 127'}]}");
+        world_close(&w);
+    }
+}
+
+static void an_array_without_retries_loses_few_elements(void **state)
+{
+    struct world w;
+    open_world(&w, 2, state);
+    submit(&w, ",'cpus':4", ",'array':'1-30'");
+    play(&w, 40, FAULTS(EXITS), 10);
+    expect_at(&w, "/v1/runs/1", "{'counts':{'COMPLETED':27,'FAILED':3}}");
+    world_close(&w);
+}
+
+static void a_resting_agent_is_tried_ever_more_rarely_and_returns(void **state)
+{
+    struct world w;
+    open_world(&w, 2, state);
+    submit(&w, ",'cpus':4", ",'array':'1-100'");
+    play(&w, 50, FAULTS(EXITS), 0);
+    assert_int_equal(launches_on(&w, 0), 3);
+    play(&w, 100, FAULTS(EXITS), 0);
+    assert_int_equal(launches_on(&w, 0), 4);
+    assert_int_equal(count_rests(&w), 1);
+    play(&w, 60, FAULTS(HEALTHY), 0);
+    assert_int_equal(launches_on(&w, 0), 5);
+    assert_int_equal(count_rests(&w), 0);
+    world_close(&w);
+}
+
+static void a_user_ends_a_rest(void **state)
+{
+    struct world w;
+    open_world(&w, 2, state);
+    submit(&w, ",'cpus':4", ",'array':'1-100'");
+    play(&w, 10, FAULTS(EXITS), 0);
+    expect_answer(&w, "DELETE", "/v2/rests/a1", "", 404, "No agent with the id 'a1' rests");
+    expect_answer(&w, "DELETE", "/v2/rests", "", 405, "");
+    expect_answer(&w, "DELETE", "/v2/rests/a0?work=/x", "", 400, "Nothing was changed");
+    expect_answer(&w, "DELETE", "/v2/rests/a0", "", 204, "");
+    play(&w, 1, FAULTS(HEALTHY), 0);
+    assert_int_equal(launches_on(&w, 0), 4);
+    assert_int_equal(count_rests(&w), 0);
+    world_close(&w);
+}
+
+static void a_rest_from_one_run_holds_no_other_back(void **state)
+{
+    struct world w;
+    open_world(&w, 2, state);
+    submit(&w, ",'cpus':4", ",'array':'1-100'");
+    play(&w, 10, FAULTS(EXITS), 0);
+    unsigned other = submit(&w, ",'cpus':4", "");
+    play(&w, 6, FAULTS(HEALTHY), 0);
+    EXPECT(&w, other, "R");
+    world_close(&w);
+}
+
+// ---- programs that fail everywhere ----
+
+static void a_program_that_fails_everywhere_rests_nobody(void **state)
+{
+    for (size_t agents = 1; agents <= 3; agents++) {
+        struct world w;
+        open_world(&w, agents, state);
+        post(&w, "/v2/apps", "{'id':'/crash','cmd':'x','cpus':0.1,'backoffFactor':1}");
+        submit(&w, ",'cpus':1" RETRIES(2), ",'array':'1-20'");
+        for (unsigned i = 0; i < 8; i++)
+            submit(&w, ",'cpus':1" RETRIES(1), FORMAT(&w, ",'name':'n%u'", i));
+        for (unsigned second = 0; second < 15; second++) {
+            play(&w, 1, FAULTS(EXITS, EXITS, EXITS), 0);
+            assert_int_equal(count_rests(&w), 0);
+        }
+        expect_at(&w, "/v1/runs/1", "{'counts':{'FAILED':20}}");
+        world_close(&w);
+    }
+}
+
+static void a_program_that_fails_late_rests_nobody(void **state)
+{
+    struct world w;
+    open_world(&w, 2, state);
+    submit(&w, ",'cpus':1", ",'array':'1-8'");
+    play(&w, 30, FAULTS(HEALTHY), 0);
+    play(&w, 5, FAULTS(EXITS), 0); // the tasks on the other agent are about to fail, too
+    assert_int_equal(count_rests(&w), 0);
+    world_close(&w);
+}
+
+// ---- single runs, jobs and apps ----
+
+static void a_retry_waits_a_while_for_a_busy_agent(void **state)
+{
+    struct world w;
+    open_world(&w, 2, state);
+    unsigned first = submit(&w, ",'cpus':4" RETRIES(2), "");
+    submit(&w, ",'cpus':4", "");
+    turn(&w, 3);
+    unsigned bad = task_of(&w, first, 0)->agent;
+    end(&w, first, 1);
+    world_pass(&w, 30);
+    EXPECT(&w, first, "r");
+    world_pass(&w, 40);
+    assert_int_equal(task_of(&w, first, 0)->agent, bad);
+    end(&w, first, 1);
+    world_pass(&w, 5);
+    end(&w, first + 1, 0);
+    assert_int_not_equal(task_of(&w, first, 0)->agent, bad);
+    world_close(&w);
+}
+
+static void a_retry_does_not_wait_for_an_agent_that_it_cannot_use(void **state)
+{
+    static const char *const needs[] = {
+        ",'cpus':4",
+        ",'placement':{'constraints':[{'attribute':'hostname','operator':'IS','value':'a0'}]}",
+    };
+    for (size_t i = 0; i < ARRAY_COUNT(needs); i++) {
+        struct world w;
+        open_world(&w, 2, state);
+        world_use(&w, 1, "cpus:1", false);
+        submit(&w, FORMAT(&w, "%s" RETRIES(1), needs[i]), "");
+        turn(&w, 3);
+        end(&w, 1, 1);
+        world_pass(&w, 2);
+        EXPECT(&w, 1, "R");
+        world_close(&w);
+    }
+}
+
+static void retries_of_jobs_and_apps_go_elsewhere(void **state)
+{
+    for (unsigned is_job = 0; is_job < 2; is_job++) {
+        struct world w;
+        open_world(&w, 2, state);
+        if (is_job) {
+            expect_answer(&w, "POST", "/v1/jobs", "{'id':'j','run':{'cmd':'x'" RETRIES(1) "}}", 201,
+                          "");
+            expect_answer(&w, "POST", "/v1/jobs/j/runs", "", 201, "");
+        } else {
+            expect_answer(&w, "POST", "/v2/apps", "{'id':'/a','cmd':'x'}", 201, "");
+        }
+        play(&w, 10, FAULTS(EXITS), 0);
+        assert_int_equal(launches_on(&w, 0), 1);
+        assert_int_equal(launches_on(&w, 1), 1);
+        world_close(&w);
+    }
+}
+
+static void an_app_never_waits_for_a_better_agent(void **state)
+{
+    struct world w;
+    open_world(&w, 2, state);
+    post(&w, "/v2/apps", "{'id':'/a','cmd':'x','cpus':4,'instances':2,'backoffFactor':1}");
+    play(&w, 15, FAULTS(EXITS), 0);
+    expect_at(&w, "/v2/rests", "{'rests':[{'agentId':'a0','work':'/a'}]}");
+    play(&w, 2, FAULTS(HEALTHY), 0);
+    assert_int_equal(world_count(&w, "/a"), 2);
+    play(&w, 10, FAULTS(HEALTHY), 0);
+    assert_int_equal(count_rests(&w), 0);
+    world_close(&w);
+}
+
+static void an_agent_that_fails_many_programs_rests_from_all_work(void **state)
+{
+    struct world w;
+    open_world(&w, 2, state);
+    for (unsigned i = 0; i < 20; i++) {
+        submit(&w, ",'cpus':4", FORMAT(&w, ",'name':'n%u'", 2 * i));
+        submit(&w, ",'cpus':4", FORMAT(&w, ",'name':'n%u'", 2 * i + 1));
+        play(&w, 2, FAULTS(EXITS), 10);
+    }
+    assert_in_range(launches_on(&w, 0), 5, 7);
+    expect_at(&w, "/v2/rests", "{'rests':[{'agentId':'a0','work':null}]}");
+    world_close(&w);
+}
+
+static void several_nodes_leave_the_failing_agent_out(void **state)
+{
+    struct world w;
+    open_world(&w, 3, state);
+    submit(&w, RETRIES(1), ",'nodes':2");
+    play(&w, 10, FAULTS(HEALTHY, EXITS), 0);
+    EXPECT(&w, 1, "R");
+    assert_int_equal(launches_on(&w, 1), 1);
+    world_close(&w);
+}
+
+// ---- what never started ----
+
+static void what_never_started_is_no_failed_attempt(void **state)
+{
+    for (enum fault fault = NO_CONTAINER; fault <= NO_ACCOUNT; fault++) {
+        struct world w;
+        open_world(&w, 5, state);
+        submit(&w, ",'cpus':4", "");
+        play(&w, 10, FAULTS(fault, fault, fault, fault), 0);
+        expect_at(&w, "/v1/runs/1?embed=elements",
+                  "{'elements':[{'state':'RUNNING','attempt':0,'agentId':'a4'}]}");
+        submit(&w, ",'cpus':2", ",'array':'1-20'");
+        play(&w, 40, FAULTS(fault, fault, fault, fault), 20);
+        expect_at(&w, "/v1/runs/2", "{'counts':{'COMPLETED':20}}");
+        world_close(&w);
+    }
+}
+
+static void what_can_never_start_ends_with_its_reason(void **state)
+{
+    for (size_t agents = 1; agents <= 3; agents += 2) {
+        struct world w;
+        open_world(&w, agents, state);
+        submit(&w, "", "");
+        play(&w, 1, FAULTS(NO_ACCOUNT, NO_ACCOUNT, NO_ACCOUNT), 0);
+        assert_string_equal(json_tree_text(elements_of(&w, 1)->first, "message"), NO_USER);
+        submit(&w, ",'cpus':1", ",'array':'1-200'");
+        unsigned wide = submit(&w, "", FORMAT(&w, ",'nodes':%zu", agents));
+        post(&w, "/v1/jobs", "{'id':'j','run':{'cmd':'x'}}");
+        post(&w, "/v1/jobs/j/runs", "");
+        play(&w, 30, FAULTS(NO_ACCOUNT, NO_ACCOUNT, NO_ACCOUNT), 0);
+        EXPECT(&w, 1, "F");
+        assert_string_equal(json_tree_text(elements_of(&w, 1)->first, "message"), NO_USER);
+        expect_at(&w, "/v1/runs/2", "{'counts':{'FAILED':200}}");
+        EXPECT(&w, wide, "F");
+        expect_answer(&w, "GET", "/v1/jobs/j?embed=history", "", 200, NO_USER);
+        assert_in_range(w.task_count, 200, 300);
+        assert_int_equal(count_rests(&w), 0);
+        world_close(&w);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(an_array_gets_through_beside_a_bad_agent),
+        cmocka_unit_test(an_array_without_retries_loses_few_elements),
+        cmocka_unit_test(a_resting_agent_is_tried_ever_more_rarely_and_returns),
+        cmocka_unit_test(a_user_ends_a_rest),
+        cmocka_unit_test(a_rest_from_one_run_holds_no_other_back),
+        cmocka_unit_test(a_program_that_fails_everywhere_rests_nobody),
+        cmocka_unit_test(a_program_that_fails_late_rests_nobody),
+        cmocka_unit_test(a_retry_waits_a_while_for_a_busy_agent),
+        cmocka_unit_test(a_retry_does_not_wait_for_an_agent_that_it_cannot_use),
+        cmocka_unit_test(retries_of_jobs_and_apps_go_elsewhere),
+        cmocka_unit_test(an_app_never_waits_for_a_better_agent),
+        cmocka_unit_test(an_agent_that_fails_many_programs_rests_from_all_work),
+        cmocka_unit_test(several_nodes_leave_the_failing_agent_out),
+        cmocka_unit_test(what_never_started_is_no_failed_attempt),
+        cmocka_unit_test(what_can_never_start_ends_with_its_reason),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
