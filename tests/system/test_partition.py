@@ -134,7 +134,7 @@ class World:
             with open(path, encoding="ascii") as file:
                 assert file.read() == "started\n"
         assert self.elected() == [self.leader]
-        assert self.registry()[1] == sorted("agents%2F" + agent_id for agent_id in self.ids)
+        assert self.registry()[1] == sorted("agents%2F" + agent_id for agent_id in self.ids) + [zookeeper.CLUSTER_ENTRY]
 
     def restart(self):
         """All that ended is started again."""
@@ -154,7 +154,7 @@ class World:
         before = self.registry()[0]
         agent = self.start_agent(self.spare)
         assert agent.stop(signal.SIGUSR1) == 0
-        wait_for(lambda: len(self.registry()[1]) == AGENTS, 10, "the spare agent to be forgotten")
+        wait_for(lambda: len(self.registry()[1]) == AGENTS + 1, 10, "the spare agent to be forgotten")
         after = self.registry()[0]
         assert after[0] == before[0] and after[1] >= before[1] + 2
 
@@ -184,7 +184,7 @@ class World:
         wait_for(lambda: self.leader.metrics()["master/slaves_unreachable"] == AGENTS, 30, "the agents to be unreachable")
         for task in self.tasks:
             self.scheduler.wait_update(task, "TASK_UNREACHABLE")
-        assert self.registry()[1] == sorted("unreachable%2F" + agent_id for agent_id in self.ids)
+        assert self.registry()[1] == [zookeeper.CLUSTER_ENTRY] + sorted("unreachable%2F" + agent_id for agent_id in self.ids)
         self.network.heal()
 
     def stop_leader(self):

@@ -81,9 +81,21 @@ static void malformed_messages_are_refused(void **state)
          .data = large,
          .size = GROUP_INFO_MAX + 1},
         {.type = MESSAGE_PART, .from = "a", .from_id = 1, .data = large, .size = sizeof(large)},
-        {.type = MESSAGE_APPEND, .from = "a", .from_id = 1, .term = 1, .append = {0, 1, 0, 0}},
-        {.type = MESSAGE_APPEND, .from = "a", .from_id = 1, .term = 1, .append = {1, 0, 0, 0}},
-        {.type = MESSAGE_APPEND, .from = "a", .from_id = 1, .term = 1, .append = {1, 2, 0, 0}},
+        {.type = MESSAGE_APPEND,
+         .from = "a",
+         .from_id = 1,
+         .term = 1,
+         .append = {.previous_term = 1}},
+        {.type = MESSAGE_APPEND,
+         .from = "a",
+         .from_id = 1,
+         .term = 1,
+         .append = {.previous_index = 1}},
+        {.type = MESSAGE_APPEND,
+         .from = "a",
+         .from_id = 1,
+         .term = 1,
+         .append = {.previous_index = 1, .previous_term = 2}},
     };
     site_init(site, 1, 1, &result);
     for (size_t i = 0; i < ARRAY_COUNT(wrong); i++)
@@ -129,7 +141,7 @@ static int decode_entry(struct shared_bytes *entry)
                                     .from = "a",
                                     .from_id = 1,
                                     .term = 3,
-                                    .append = {1, 1, 0, 0},
+                                    .append = {.previous_index = 1, .previous_term = 1},
                                     .data = entries.data,
                                     .size = entries.size});
 }
