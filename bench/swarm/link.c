@@ -38,7 +38,9 @@ static void on_open(void *ctx, struct link *link)
     struct swarm_conn *conn = ctx;
     struct address master = {.port = conn->swarm->port};
     memcpy(master.host, conn->swarm->host, sizeof(master.host));
-    leader_watch_connected(conn->swarm->masters, &master, link_header(link, MASTERS_HEADER));
+    const struct cluster_claim claim = cluster_claim_parse(link_header(link, CLUSTER_HEADER));
+    leader_watch_connected(conn->swarm->masters, &master, link_header(link, MASTERS_HEADER),
+                           &claim);
     conn->is_open = true;
     conn->swarm->opening--;
     for (size_t i = 0; i < conn->agent_count; i++)

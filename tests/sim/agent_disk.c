@@ -200,6 +200,7 @@ const char *agent_disk_leftover(const struct agent_host *a)
 
 void agent_disk_wipe(struct agent_host *a)
 {
+    a->has_joined = false;
     MAP_FOREACH (&a->disk, entry) {
         buf_free(entry->value);
         mem_free(entry->value);

@@ -11,6 +11,7 @@
 
 #include "net/link.h"
 #include "sim/ledger.h"
+#include "sim/other_cluster.h"
 
 #define LINK_RETRY_MIN_NS (50 * NS_PER_MS)
 #define LINK_RETRY_MAX_NS NS_PER_S
@@ -48,6 +49,7 @@ void agent_host_touch(struct agent_host *a)
         return;
     }
     take_id(a, id);
+    other_cluster_note_agent(a);
     int64_t next = agent_next_deadline(a->core);
     if (next == INT64_MAX) {
         timer_cancel(&sim->timers, &a->step);
@@ -79,6 +81,11 @@ static void retry_later(struct agent_host *a)
 static void on_link_opened(void *ctx)
 {
     struct agent_host *a = ctx;
+    if (!agent_meet_master(a->core, other_cluster_claim(a->sim, a->link_master))) {
+        net_close(TAKE_PTR(a->link));
+        retry_later(a);
+        return;
+    }
     a->link_is_open = true;
     a->retry_ns = LINK_RETRY_MIN_NS;
     agent_link_opened(a->core, a->sim->now);
@@ -135,9 +142,11 @@ static void connect_now(struct timer *timer, struct instant now)
         .opened = on_link_opened, .frame = link_frame, .closed = on_link_closed};
     struct agent_host *a = CONTAINER_OF(timer, struct agent_host, retry);
     CHECK(a->link == NULL && a->core != NULL);
-    if (a->detector.knows)
-        a->link = net_connect(a->sim, host_of_agent(a->sim, a->index),
-                              host_of_master(a->detector.leader), LINK_SILENCE_NS, &ops, a);
+    if (!a->detector.knows)
+        return;
+    a->link_master = other_cluster_mislead(a->sim, a->detector.leader, a->has_joined);
+    a->link = net_connect(a->sim, host_of_agent(a->sim, a->index), host_of_master(a->link_master),
+                          LINK_SILENCE_NS, &ops, a);
 }
 
 static void on_dropped(struct timer *timer, struct instant now)

@@ -17,6 +17,7 @@
 #include "replica/zookeeper/election.h"
 #include "replica/zookeeper/store_zookeeper.h"
 #include "sim/ledger.h"
+#include "sim/other_cluster.h"
 #include "sim/process.h"
 #include "unit/master/invariants.h"
 
@@ -447,7 +448,7 @@ void net_accept(struct sim *sim, size_t host, struct end *end)
 {
     if (host >= HOST_ZOO)
         zoo_accept(sim, host - HOST_ZOO, end);
-    else
+    else if (!other_cluster_accept(sim, host, end))
         accept_master(sim, host, end);
 }
 
@@ -472,7 +473,7 @@ void master_host_recover(struct master_host *host, const struct master_item *ite
         sim_fail(sim, "the registry cannot be read: %s", err.text);
     TRACE(sim, "master %zu leads", host->index);
     host->recovered = true;
-    sim->net.has_listener[host_of_master(host->index)] = true;
+    sim->net.has_listener[host_of_master(host->index)] = other_cluster_settle(host, items, count);
     check(host);
     master_host_touch(host);
 }

@@ -8,6 +8,7 @@
 
 #include "base/text.h"
 #include "replica/zookeeper/store_zookeeper.h"
+#include "sim/other_cluster.h"
 #include "sim/process.h"
 
 // What the store was asked to make durable.
@@ -74,6 +75,10 @@ static void is_durable(struct write *write)
         return;
     }
     free_write(write);
+    if (token == CLUSTER_TOKEN) {
+        other_cluster_stored(host);
+        return;
+    }
     master_host_touches(host);
     master_applied(host->core, token, 0, host->sim->now);
     master_host_touched(host, "an answer of the store");

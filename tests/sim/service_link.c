@@ -10,6 +10,7 @@
 
 #include "model/task_state.h"
 #include "sim/ledger.h"
+#include "sim/other_cluster.h"
 #include "sim/process.h"
 #include "sim/services.h"
 
@@ -127,6 +128,7 @@ static void take_subscribed(struct service_host *host, const char *id)
         snprintf(s->framework_id, sizeof(s->framework_id), "%s", id);
     }
     host->is_subscribed = true;
+    marathon_join_cluster(host->core, other_cluster_claim(s->sim, host->stream_master)->id);
     TRACE(s->sim, "service %zu is subscribed as %s", host->index, id);
 }
 
@@ -231,6 +233,12 @@ static void on_opened(void *ctx)
     struct services *s = host->all;
     Mesos__V1__Scheduler__Call__Subscribe body = MESOS__V1__SCHEDULER__CALL__SUBSCRIBE__INIT;
     Mesos__V1__Scheduler__Call call = MESOS__V1__SCHEDULER__CALL__INIT;
+    // The master answers such a SUBSCRIBE with 503, before its core sees it.
+    if (cluster_is_foreign(marathon_cluster_id(host->core),
+                           other_cluster_claim(s->sim, host->stream_master))) {
+        lose(host);
+        return;
+    }
     snprintf(host->stream_id, sizeof(host->stream_id), "service-%llu",
              (unsigned long long)++s->next_stream);
     body.framework_info = make_framework(host);
@@ -250,10 +258,13 @@ static void on_retry(struct timer *timer, struct instant now)
     static const struct end_ops ops = {.opened = on_opened, .frame = on_frame, .closed = on_closed};
     (void)now;
     struct service_host *host = CONTAINER_OF(timer, struct service_host, retry);
-    if (host->stream == NULL && host->wants_link && host->detector.knows)
-        host->stream =
-            net_connect(host->all->sim, number_of(host), host_of_master(host->detector.leader),
-                        STREAM_SILENCE_NS, &ops, host);
+    struct sim *sim = host->all->sim;
+    if (host->stream != NULL || !host->wants_link || !host->detector.knows)
+        return;
+    bool has_joined = marathon_cluster_id(host->core)[0] != '\0';
+    host->stream_master = other_cluster_mislead(sim, host->detector.leader, has_joined);
+    host->stream = net_connect(sim, number_of(host), host_of_master(host->stream_master),
+                               STREAM_SILENCE_NS, &ops, host);
 }
 
 static void on_leader_changed(void *ctx)

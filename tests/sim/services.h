@@ -72,6 +72,7 @@ struct service_host {
     // ---- its connection with the master: service_link.c ----
     struct detector detector;
     struct end *stream, *calls;
+    size_t stream_master; // whom the stream goes to
     char stream_id[40];
     bool is_subscribed, wants_link;
     unsigned unanswered;

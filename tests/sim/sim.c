@@ -18,6 +18,7 @@
 #include "auth/acls.h"
 #include "sim/checks.h"
 #include "sim/ledger.h"
+#include "sim/other_cluster.h"
 #include "sim/run.h"
 #include "sim/services.h"
 
@@ -266,6 +267,8 @@ static struct sim *begin(uint64_t seed, const struct sim_options *options, uint6
         framework_init(sim, i);
     if (has_services(sim, options))
         services_begin(sim, has_work(sim, options));
+    if (!options->services)
+        other_cluster_begin(sim);
     faults_begin(sim);
     TRACE(sim, "%zu masters%s, %zu agents, %zu frameworks, %.0f s of trouble",
           sim->config.master_count, sim->config.has_zoo ? " with ZooKeeper" : "",
@@ -287,6 +290,7 @@ static void end(struct sim *sim)
     master_group_free(sim);
     disk_free(&sim->disk);
     net_free(sim);
+    other_cluster_free(sim);
     ledger_free(sim->ledger);
     registry_free(sim);
     promises_free(sim);

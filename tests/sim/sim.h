@@ -89,6 +89,7 @@ struct store;
 struct books;
 struct services;
 struct master_group;
+struct other_cluster;
 
 struct master_host {
     struct sim *sim;
@@ -111,6 +112,7 @@ struct master_host {
     struct map owed;     // those that the agent which is being admitted has yet to get
     struct list writes;  // that its store was asked for
     struct list waiters; // calls of operators
+    struct cluster_claim claim;
 };
 
 // Where the leading master is, as agents and frameworks find out.
@@ -135,6 +137,8 @@ struct agent_host {
     char id[128]; // as the core had it at the last look
     struct detector detector;
     struct end *link;
+    size_t link_master; // whom it goes to
+    bool has_joined;    // its disk has outlasted a registration; see other_cluster.h
     bool link_is_open;
     int64_t retry_ns;
     struct timer step, retry, start, dropped, disk_watch;
@@ -218,6 +222,7 @@ struct sim {
     struct zoo zoo;
     struct master_group *group;             // NULL: this world has none
     const struct master_host *group_leader; // that has read the registry last
+    struct other_cluster *other;            // NULL: this world has none
     struct registry registry;
     struct promises promises;
     struct master_host masters[MASTERS_MAX];

@@ -17,9 +17,9 @@ import pytest
 import harness
 from harness import ROOT
 
-RELEASES = {"1": "28090ffaf70b482fa00f6303d5ab2191d6471713", "2": "85b80a32bbd95c0977a97675e53a5cbf185c3eda"}
+RELEASES = {"1": "28090ffaf70b482fa00f6303d5ab2191d6471713", "2": "85b80a32bbd95c0977a97675e53a5cbf185c3eda",
+            "3": "a35fbe7dbe1e55b800531f7c9b758a44c1289e8a"}
 RELEASE = os.environ.get("MESETA_RELEASE", "1")
-COMMIT = RELEASES[RELEASE]
 FOLDER = os.path.join(ROOT, "build-released", RELEASE)
 SOURCE = os.path.join(FOLDER, "source")
 BUILD = os.path.join(FOLDER, "build")
@@ -44,31 +44,34 @@ def git(*command):
                           capture_output=True)
 
 
-def unpack():
-    archive = git("archive", "--format=tar", COMMIT)
+def unpack(commit, source):
+    archive = git("archive", "--format=tar", commit)
     if archive.returncode != 0:
         raise AssertionError(
             "The tests of upgrades build the programs of a release, commit %s, which is not in this checkout (%s). "
             "Get it with `git fetch --unshallow`, or `git fetch --depth=1 origin %s`." % (
-                COMMIT, archive.stderr.decode("utf-8", "replace").strip(), COMMIT))
-    shutil.rmtree(SOURCE + ".new", ignore_errors=True)
-    os.mkdir(SOURCE + ".new")
-    subprocess.run(["tar", "-x", "-C", SOURCE + ".new"], input=archive.stdout, check=True)
-    os.rename(SOURCE + ".new", SOURCE)
+                commit, archive.stderr.decode("utf-8", "replace").strip(), commit))
+    shutil.rmtree(source + ".new", ignore_errors=True)
+    os.mkdir(source + ".new")
+    subprocess.run(["tar", "-x", "-C", source + ".new"], input=archive.stdout, check=True)
+    os.rename(source + ".new", source)
 
 
-def build():
-    """Builds what is not there yet; a build that was broken off goes on."""
-    os.makedirs(FOLDER, exist_ok=True)
-    with open(os.path.join(FOLDER, "lock"), "w", encoding="ascii") as lock:
+def build(release=RELEASE, targets=TARGETS):
+    """Builds what is not there yet, without optimization; a build that was broken off goes on. Returns the folder of the programs."""
+    folder = os.path.join(ROOT, "build-released", release)
+    source, built = os.path.join(folder, "source"), os.path.join(folder, "build")
+    os.makedirs(folder, exist_ok=True)
+    with open(os.path.join(folder, "lock"), "w", encoding="ascii") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        if not os.path.isdir(SOURCE):
-            unpack()
-        if not os.path.exists(os.path.join(BUILD, "build.ninja")):
-            shutil.rmtree(BUILD, ignore_errors=True)
-            run("meson", "setup", BUILD, SOURCE, "--buildtype=plain")
+        if not os.path.isdir(source):
+            unpack(RELEASES[release], source)
+        if not os.path.exists(os.path.join(built, "build.ninja")):
+            shutil.rmtree(built, ignore_errors=True)
+            run("meson", "setup", built, source, "--buildtype=plain")
         # It asks for npm, which need not be installed.
-        run("ninja", "-C", BUILD, *TARGETS, env={**os.environ, "PATH": os.path.join(ROOT, "tests") + ":" + os.environ["PATH"]})
+        run("ninja", "-C", built, *targets, env={**os.environ, "PATH": os.path.join(ROOT, "tests") + ":" + os.environ["PATH"]})
+    return os.path.join(built, "bin")
 
 
 @functools.cache

@@ -495,6 +495,7 @@ def test_zookeeper_comes_back_without_its_data(cluster, zk):
     agent = start_agent(cluster, zk, leader)
     scheduler = scheduler_of(cluster, leader)
     task = start_task(scheduler)
+    own = leader.get("/meseta/leader").json()["cluster"]
     zk.nodes[0].kill()
     wait_for(lambda: not leader.is_running(), 20, "the leader to end")
     shutil.rmtree(os.path.join(zk.nodes[0].directory, "data", "version-2"))
@@ -502,11 +503,15 @@ def test_zookeeper_comes_back_without_its_data(cluster, zk):
     wait_for(zk.nodes[0].serves, 120, "ZooKeeper to serve")
     masters.remove(leader)
     assert wait_leader(masters, 30) is masters[0]
-    cluster.wait_registered(agent, masters[0], 20)
+    wait_for(lambda: "restart it with --cluster_id=" + own in agent.read_log(), 30, "the agent to name the way out")
+    log = masters[0].read_log()
+    masters[0].stop()
+    masters[0].flags["cluster_id"] = own
+    masters[0].restart()
+    cluster.wait_registered(agent, masters[0], 30)
     scheduler = scheduler_of(cluster, masters[0], scheduler)
     assert reconcile(scheduler, task) == "TASK_RUNNING"
     end_task(scheduler, task)
-    log = masters[0].read_log()
     assert "There is no registry in ZooKeeper at /mesos/log_replicas/meseta: beginning a new one" in log
     # A master has two sessions; which one has ended is said.
     assert "The election's session with ZooKeeper has expired" in log

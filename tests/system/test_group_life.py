@@ -320,6 +320,16 @@ def test_one_start_without_zookeeper_does_not_hide_its_registry(cluster, ensembl
 
 
 @needs_zookeeper
+def test_one_master_takes_its_agents_to_zookeeper(cluster, ensemble):
+    """The registry begins empty there, but it is the same cluster."""
+    master = cluster.start_master(registry="replicated_log")
+    task = Task(cluster, master.address)
+    master.stop()
+    start_again(master, zk=ensemble.url("/entered"), quorum=1)
+    task.check(lambda: master)
+
+
+@needs_zookeeper
 def test_masters_leave_zookeeper_and_return(cluster, ensemble):
     url = ensemble.url("/moved")
     flags = {"registry": "replicated_log", "zk": url, "quorum": 1, "zk_session_timeout": "10secs"}

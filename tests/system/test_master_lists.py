@@ -24,6 +24,7 @@ class Mock(http.server.ThreadingHTTPServer):
         self.name, self.is_foreign, self.address = name, is_foreign, "127.0.0.1:%d" % self.server_port
         self.changed = threading.Condition()
         self.leader, self.masters, self.version = None, [], 0
+        self.cluster = None  # its id; a master of an earlier release has none
         self.links = self.open_links = self.answers = 0
         self.told, self.is_closed = None, False  # the version that the client has shown to know
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
@@ -56,6 +57,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
             self.wfile.write(b"HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: meseta-link/1\r\n")
             if mock.masters:
                 self.wfile.write(("Meseta-Masters: %s %s\r\n" % (mock.name, ",".join(m.address for m in mock.masters))).encode())
+            if mock.cluster:
+                self.wfile.write(("Meseta-Cluster: %s\r\n" % mock.cluster).encode())
             self.wfile.write(b"\r\n")
             with mock.changed:
                 mock.links, mock.open_links = mock.links + 1, mock.open_links + 1
@@ -76,6 +79,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
                 mock.answers += 1
                 view = {"self": mock.name, "leader": mock.leader.name if mock.leader else "", "tag": str(mock.version),
                         "masters": [m.address for m in mock.masters]}
+                if mock.cluster and mock.leader is mock:
+                    view["cluster"] = mock.cluster
             self.answer(200, json.dumps(view).encode())
         else:
             self.answer(404)
@@ -133,6 +138,41 @@ def test_an_agent_leaves_a_leader_that_the_others_have_replaced(cluster, mocks, 
     c.say(c)
     wait_at(c, a, b)
     assert (a.links, b.links, c.links) == (1, 1, 1)
+
+
+OURS, THEIRS = "11111111-1111-4111-8111-111111111111", "22222222-2222-4222-8222-222222222222"
+
+
+def test_an_agent_looks_on_for_the_leader_of_its_own_cluster(cluster, mocks):
+    """The one address that it was given becomes a standby of a larger cluster."""
+    a, b, c = ours = mocks("abc")
+    x, y, z = theirs = mocks("xyz")
+    for mock in ours + theirs:
+        mock.cluster = OURS if mock in ours else THEIRS
+    agent = cluster.start_agent(wait=False, master_flag=a.address, cluster_id=OURS)
+    wait_at(a)
+    for mock in b, c:
+        mock.say(None)
+        mock.wait_told()
+    a.say(x, theirs)
+    wait_for(lambda: x.address + " leads the cluster " + THEIRS in agent.read_log(), what="the warning")
+    b.say(b)
+    wait_at(b, a)
+    assert x.links == y.links == z.links == 0
+
+
+def test_a_claimant_without_an_id_needs_votes(cluster, mocks):
+    """It may be a lone master of an earlier release, or a member that is not upgraded yet."""
+    a, b, c = mocks("abc")
+    a.cluster = OURS
+    cluster.start_agent(wait=False, master_flag=",".join(mock.address for mock in (a, b, c)), cluster_id=OURS)
+    wait_at(a, b, c)
+    b.wait_told()
+    c.say(c)
+    c.wait_told()
+    assert (a.open_links, c.links) == (1, 0)
+    b.say(c)
+    wait_at(c, a, b)
 
 
 def test_an_agent_learns_masters_that_its_flag_lacks(cluster, mocks):

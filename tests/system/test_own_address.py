@@ -185,3 +185,10 @@ def test_zookeeper_is_told_real_addresses(cluster, hosts):
         service.kill()
     finally:
         ensemble.close()
+
+
+def test_one_master_needs_no_port(hosts):
+    m1, m2, _ = hosts
+    master = m1.start_master()
+    m2.start_agent("m1")
+    list_agents(master.wait_serving(), 1)

@@ -22,6 +22,8 @@ static void copy_options(struct agent *agent, const struct agent_options *option
     agent->options.work_dir = arena_strdup(arena, options->work_dir);
     agent->options.launcher_dir = arena_strdup(arena, options->launcher_dir);
     agent->options.boot_id = arena_strdup(arena, options->boot_id != NULL ? options->boot_id : "");
+    agent->options.cluster_id = arena_strdup(arena, options->cluster_id);
+    agent->options.masters = arena_strdup(arena, options->masters != NULL ? options->masters : "");
     size_t count = 0;
     while (options->environment != NULL && options->environment[count] != NULL)
         count++;

@@ -16,6 +16,7 @@
 
 #include "base/error.h"
 #include "base/timer.h"
+#include "model/cluster_id.h"
 #include "model/container.h"
 #include "model/resources.h"
 #include "proto/executor.pb-c.h"
@@ -108,6 +109,8 @@ struct agent_options {
     const Mesos__V1__AgentInfo *info;
     const char *ip;          // as text
     uint64_t seed;           // for uuids and jitter
+    const char *cluster_id;  // --cluster_id, a valid one; or NULL
+    const char *masters;     // --master; or NULL
     const char *boot_id;     // changes with each boot; "" when unknown
     const struct acls *acls; // owned by the caller; NULL: every task may run
     bool is_audited;         // report each ACL decision through ops.decided
@@ -155,6 +158,12 @@ int agent_recover(struct agent *agent, const struct agent_recovery *recovery, bo
 void agent_recovery_start(struct agent *agent, struct instant now);
 
 // ---- the master ----
+// The id of the cluster whose masters it follows, or "". The text changes in place, and lives as
+// long as the agent.
+const char *agent_cluster_id(const struct agent *agent);
+// Takes the claim of a master whose link has opened. False: it leads another cluster, so close the
+// link in place of agent_link_opened.
+bool agent_meet_master(struct agent *agent, const struct cluster_claim *claim);
 void agent_link_opened(struct agent *agent, struct instant now);
 void agent_link_closed(struct agent *agent, struct instant now);
 void agent_receive(struct agent *agent, const Meseta__Link__ToAgent *message, struct instant now);

@@ -182,7 +182,10 @@ void agent_checkpoint_resources(struct agent *agent)
     Meseta__Checkpoint__Resources message = MESETA__CHECKPOINT__RESOURCES__INIT;
     message.n_resources =
         resources_to_proto(made, arena, RESOURCES_NEW_FORM, false, &message.resources);
-    put(agent, message.n_resources > 0 ? &message.base : NULL, "resources");
+    message.cluster_id = agent->cluster.stored[0] != '\0' ? agent->cluster.stored : NULL;
+    message.joined_by = (char *)agent->cluster.joined_by;
+    bool is_needed = message.n_resources > 0 || message.cluster_id != NULL;
+    put(agent, is_needed ? &message.base : NULL, "resources");
 }
 
 void agent_checkpoint_operation(const struct agent_operation *o, bool is_there)

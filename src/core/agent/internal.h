@@ -229,6 +229,12 @@ void agent_checkpoint_resources(struct agent *agent);
 void agent_checkpoint_operation(const struct agent_operation *operation, bool is_there);
 void agent_checkpoint_doomed(struct agent *agent, const char *path, bool is_mount, bool is_there);
 
+// ---- cluster.c ----
+void agent_cluster_load(struct agent *agent, const ProtobufCMessage *resources);
+void agent_cluster_choose(struct agent *agent);    // once all records are loaded
+void agent_cluster_join(struct agent *agent);      // the master has admitted it
+void agent_cluster_note_work(struct agent *agent); // it gets a task or an operation
+
 // ---- operations.c ----
 void agent_apply_operation(struct agent *agent, const Meseta__Link__ToAgent__ApplyOperation *apply,
                            struct instant now);

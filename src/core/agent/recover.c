@@ -233,7 +233,8 @@ static const struct {
     {"operation/", &meseta__checkpoint__operation__descriptor, load_operation},
 };
 
-// Reservations and volumes belong to the machine, and survive a change of the agent's id.
+// Reservations, volumes and the cluster belong to the machine, and survive a change of the agent's
+// id.
 static bool is_machines(const char *key)
 {
     return strcmp(key, "resources") == 0 || text_starts_with(key, "doomed/");
@@ -385,6 +386,8 @@ static int recover_machine(struct agent *agent, const struct agent_recovery *rec
                                     : &meseta__checkpoint__doomed__descriptor,
                        arena, record, &message, &why);
         if (r == 0 && is_resources)
+            agent_cluster_load(agent, message);
+        if (r == 0 && is_resources)
             r = agent_resources_recover(agent, message, &why);
         else if (r == 0)
             agent_doomed_recover(agent, message, now);
@@ -449,7 +452,11 @@ int agent_recover(struct agent *agent, const struct agent_recovery *recovery, bo
                   struct instant now, struct error *err)
 {
     int r = recover_self(agent, recovery, ret_is_rebooted, now, err);
-    return r == 0 ? recover_machine(agent, recovery, now, err) : r;
+    if (r == 0)
+        r = recover_machine(agent, recovery, now, err);
+    if (r == 0)
+        agent_cluster_choose(agent);
+    return r;
 }
 
 // ---- waiting for the executors ----

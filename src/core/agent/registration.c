@@ -341,6 +341,7 @@ static void handle_registered(struct agent *agent,
         return;
     }
     log_info("%s with master, agent ID %s", again ? "Reregistered" : "Registered", id);
+    agent_cluster_join(agent);
     timer_cancel(&agent->timers, &agent->registration);
     arena_free(agent->master_arena);
     agent->master_arena = arena_new(512, 0);
@@ -519,9 +520,11 @@ static void receive_registered(struct agent *agent, const Meseta__Link__ToAgent 
 {
     switch (message->type) {
     case TYPE(RUN_TASK):
+        agent_cluster_note_work(agent);
         agent_run_task(agent, message->run_task, now);
         break;
     case TYPE(RUN_TASK_GROUP):
+        agent_cluster_note_work(agent);
         agent_run_task_group(agent, message->run_task_group, now);
         break;
     case TYPE(KILL_TASK):
@@ -546,6 +549,7 @@ static void receive_registered(struct agent *agent, const Meseta__Link__ToAgent 
         handle_reconcile(agent, message->reconcile, now);
         break;
     case TYPE(APPLY_OPERATION):
+        agent_cluster_note_work(agent);
         agent_apply_operation(agent, message->apply_operation, now);
         break;
     case TYPE(ACKNOWLEDGE_OPERATION):

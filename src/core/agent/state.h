@@ -182,6 +182,14 @@ struct agent_closing {
     struct timer look;
 };
 
+// See cluster.c.
+struct agent_cluster {
+    char id[CLUSTER_ID_SIZE];     // whose masters it follows; "": any
+    char stored[CLUSTER_ID_SIZE]; // in the checkpoint
+    const char *joined_by;        // in the checkpoint, and in the agent's arena; or NULL
+    struct cluster_claim met;     // of the master on the link
+};
+
 struct agent {
     uint32_t magic;
     struct arena *arena;          // owns options' texts
@@ -228,6 +236,7 @@ struct agent {
     int64_t ping_timeout_ns;
     struct arena *master_arena;    // owns `master`
     Mesos__V1__MasterInfo *master; // of the last registration, or NULL
+    struct agent_cluster cluster;
 
     uint64_t group_count;             // task groups so far; numbers them
     struct map frameworks;            // id -> struct agent_framework

@@ -91,6 +91,7 @@ struct marathon *marathon_free(struct marathon *m)
     map_free(&m->unwritten);
     timers_free(&m->timers);
     mem_free(m->framework_id);
+    mem_free(m->cluster_id);
     mem_free(m->region);
     arena_free(m->arena);
     m->magic = 0;
@@ -131,6 +132,20 @@ int marathon_begin_names(struct marathon *m, const char *domain, const char *fra
 const char *marathon_framework_id(const struct marathon *m)
 {
     return m->framework_id;
+}
+
+const char *marathon_cluster_id(const struct marathon *m)
+{
+    return m->cluster_id != NULL ? m->cluster_id : "";
+}
+
+void marathon_join_cluster(struct marathon *m, const char *cluster_id)
+{
+    if (cluster_id[0] == '\0' || strcmp(cluster_id, marathon_cluster_id(m)) == 0)
+        return;
+    mem_free(m->cluster_id);
+    m->cluster_id = mem_strdup(cluster_id);
+    marathon_keep(m, &stored_cluster, "");
 }
 
 static void take_subscribed(struct marathon *m, const Mesos__V1__Scheduler__Event__Subscribed *s)

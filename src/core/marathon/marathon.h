@@ -99,6 +99,9 @@ int marathon_recover(struct marathon *m, const struct marathon_item *items, size
 
 // ---- the master ----
 const char *marathon_framework_id(const struct marathon *m); // "": none yet
+const char *marathon_cluster_id(const struct marathon *m);   // "": none yet
+// Stores the cluster that the service has subscribed in. "" changes nothing.
+void marathon_join_cluster(struct marathon *m, const char *cluster_id);
 void marathon_take_event(struct marathon *m, const Mesos__V1__Scheduler__Event *event,
                          struct instant now);
 void marathon_disconnected(struct marathon *m, struct instant now);

@@ -11,6 +11,7 @@
 #include "marathon/instances/instances.h"
 #include "marathon/jobs/jobs.h"
 #include "marathon/runs/runs.h"
+#include "model/cluster_id.h"
 
 enum { FORMAT = 1 };
 
@@ -62,12 +63,34 @@ const struct stored_kind stored_framework = {
     .read = read_framework,
 };
 
+static char *write_cluster(const struct marathon *m, const char *id)
+{
+    (void)id;
+    return mem_strdup(m->cluster_id);
+}
+
+static int read_cluster(struct marathon *m, const struct stored_record *record, struct error *err)
+{
+    mem_free(m->cluster_id);
+    m->cluster_id = mem_strndup(record->bytes, record->size);
+    return cluster_id_is_valid(m->cluster_id) ? 0 : error_set(err, -EBADMSG, "it is no UUID");
+}
+
+const struct stored_kind stored_cluster = {
+    .prefix = "cluster",
+    .id = STORED_ALONE,
+    .is_text = true,
+    .write = write_cluster,
+    .read = read_cluster,
+};
+
 // ---- all kinds ----
 
 // In the order of loading: an object comes before those that refer to it.
 static const struct stored_kind *const kinds[] = {
     &stored_format,      // format
     &stored_framework,   // framework: its id
+    &stored_cluster,     // cluster: the id of the cluster that the framework is in
     &stored_app,         // app/ID: an app or a pod
     &stored_version,     // version/ID/MILLISECONDS: the app as it was then
     &stored_failure,     // failure/ID: the app's last failure, as the API shows it

@@ -22,7 +22,7 @@ int cluster_id_check_flag(const char *text, struct error *err)
         return 0;
     return error_set(err, -EINVAL,
                      "Flag 'cluster_id': '%.80s' is not a cluster's id. An id is a UUID in lower "
-                     "case, as 'mesos cluster id' prints it",
+                     "case, as 'mesos cluster-id' prints it",
                      text);
 }
 

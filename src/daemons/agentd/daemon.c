@@ -499,6 +499,7 @@ static int start_core(struct agent_daemon *d, struct error *err)
     options.limits_mem = containerizer_isolates(d->containerizer, "cgroups/mem");
     options.environment = environment;
     options.info = info;
+    options.masters = f->master;
     options.ip = ip != NULL ? ip : "127.0.0.1";
     options.seed = env_random_u64();
     options.boot_id = agent_recovery_boot_id(d);
@@ -558,6 +559,7 @@ static int start_link(struct agent_daemon *d, struct error *err)
                            &callbacks, d, &d->link, err);
     if (r < 0)
         return r;
+    agent_link_set_agent(d->link, d->agent);
     return own_login_new(d->env, "credential", d->flags->credential, agent_link_set_authorization,
                          d->link, &d->login, err);
 }

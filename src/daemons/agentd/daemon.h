@@ -385,6 +385,8 @@ int agent_link_new(struct env *env, const char *master, int64_t zk_session_timeo
                    const struct agent_link_callbacks *callbacks, void *ctx,
                    struct agent_link **ret_link, struct error *err);
 struct agent_link *agent_link_free(struct agent_link *link);
+// From now on, the link opens only to masters that the agent accepts (agent_meet_master).
+void agent_link_set_agent(struct agent_link *link, struct agent *agent);
 // Sets the Authorization header for the next connection to the master.
 void agent_link_set_authorization(void *link, const char *value); // an own_login_fn
 void agent_link_send(struct agent_link *link, const Meseta__Link__ToMaster *message);

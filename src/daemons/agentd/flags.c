@@ -41,6 +41,10 @@ static const struct flag rows[] = {
         "Or the ZooKeeper where masters elect their leader: "
         "zk://[user:password@]host1:port1,host2:port2,.../path. May be file:///path of a file with "
         "the same in it."),
+    CORE(cluster_id, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
+         "Not in Mesos. The id of the cluster that this agent belongs to, as 'mesos cluster-id' "
+         "prints it. Not given: the first one that admits it. With another id, an agent without "
+         "tasks moves to that cluster."),
     NAMED(daemon.port, "port", FLAG_INT, "5051", 0, "The port to listen on."),
     CONTAINER(work_dir, FLAG_TEXT, NULL, FLAG_REQUIRED,
               "Where sandboxes lie. It must survive restarts; /tmp is no good place."),
@@ -600,6 +604,8 @@ int agent_flags_parse(struct agent_flags *flags, int argc, char *const argv[],
     if (flags->container.fetcher_cache_dir == NULL)
         flags->container.fetcher_cache_dir = mem_printf("%s/fetch", flags->container.work_dir);
     r = check_values(flags, err);
+    if (r == 0)
+        r = cluster_id_check_flag(flags->core.cluster_id, err);
     if (r == 0)
         r = check_unused_folders(flags, err);
     if (r < 0)

@@ -22,6 +22,7 @@
 
 #define RETRY_MIN_NS (50 * NS_PER_MS)
 #define RETRY_MAX_NS (1 * NS_PER_S)
+#define OTHER_CLUSTER_RETRY_NS (4 * NS_PER_S)
 
 enum { CHANNEL = 1, REDIRECTS_MAX = 4 };
 
@@ -39,6 +40,8 @@ struct agent_link {
     uint64_t connection; // number of the last connection that opened
     bool is_stopping;    // no more tries
     int refusal;         // the HTTP status that ended the last try; 0: none
+    bool met_other;      // the last try led to another cluster
+    struct agent *agent; // decides which masters it follows; NULL: all
     unsigned failures;   // since the last open connection
     struct timer retry;
     struct env_hook dropped; // on_close after agent_link_reconnect
@@ -59,9 +62,25 @@ static void retry_later(struct agent_link *l)
     l->delay_ns = l->delay_ns * 2 < RETRY_MAX_NS ? l->delay_ns * 2 : RETRY_MAX_NS;
 }
 
+static void leave_other_cluster(struct agent_link *l, const struct cluster_claim *claim)
+{
+    leader_watch_met_other(l->watch, &l->address, claim);
+    l->link = link_free(l->link);
+    l->refusal = 0;
+    l->redirects = 0;
+    l->delay_ns = OTHER_CLUSTER_RETRY_NS;
+    retry_later(l);
+}
+
 static void on_open(void *ctx, struct link *link)
 {
     struct agent_link *l = ctx;
+    const struct cluster_claim claim = cluster_claim_parse(link_header(link, CLUSTER_HEADER));
+    l->met_other = l->agent != NULL && !agent_meet_master(l->agent, &claim);
+    if (l->met_other) {
+        leave_other_cluster(l, &claim);
+        return;
+    }
     l->is_open = true;
     l->connection++;
     l->refusal = 0;
@@ -69,7 +88,7 @@ static void on_open(void *ctx, struct link *link)
     l->redirects = 0;
     l->delay_ns = RETRY_MIN_NS;
     log_info("Connected to the master at %s", link_peer(link));
-    leader_watch_connected(l->watch, &l->address, link_header(link, MASTERS_HEADER));
+    leader_watch_connected(l->watch, &l->address, link_header(link, MASTERS_HEADER), &claim);
     struct address peer = l->address;
     address_parse(link_peer(link), peer.port, &peer, NULL);
     l->callbacks.on_open(l->ctx, link_local_ip(link), peer.host, peer.port);
@@ -103,8 +122,10 @@ static void on_close(void *ctx, struct link *link, const struct error *err)
 {
     struct agent_link *l = ctx;
     bool was_open = l->is_open;
-    if (err == NULL || err->code != -EREMCHG)
+    if (err == NULL || err->code != -EREMCHG) {
         l->refusal = link_refusal(link);
+        l->met_other = false;
+    }
     link_free(link);
     l->link = NULL;
     l->is_open = false;
@@ -186,8 +207,6 @@ static int find_master(struct agent_link *l, const char *master, int64_t zk_sess
         .on_leader = on_leader_changed,
         .on_failed = on_watch_failed,
     };
-    if (strpbrk(master, ":,\n") == NULL)
-        return error_set(err, -EINVAL, "Cannot parse '%s' as the master's host:port", master);
     int r = leader_watch_new(l->env, master, zk_session_timeout_ns, &callbacks, l, &l->watch, err);
     if (r == 0 && leader_watch_wants_tls(l->watch) && !tls_is_on())
         r = error_set(err, -EINVAL, "https:// needs --ssl_enabled");
@@ -232,6 +251,13 @@ struct agent_link *agent_link_free(struct agent_link *l)
     return NULL;
 }
 
+void agent_link_set_agent(struct agent_link *l, struct agent *agent)
+{
+    l->agent = agent;
+    leader_watch_stay_with(l->watch, agent_cluster_id(agent), "agent",
+                           "drain the agent and restart it with --cluster_id=");
+}
+
 void agent_link_set_authorization(void *link, const char *value)
 {
     struct agent_link *l = link;
@@ -263,6 +289,8 @@ uint64_t agent_link_connection(const struct agent_link *l)
 
 const char *agent_link_refusal(const struct agent_link *l)
 {
+    if (l->met_other)
+        return "it leads another cluster; the agent's log has the ways out";
     switch (l->refusal) {
     case 401:
         return "it wants another login (--credential)";

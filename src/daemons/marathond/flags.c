@@ -10,6 +10,7 @@
 #include "base/text_file.h"
 #include "marathond/asker.h"
 #include "marathond/pieces.h"
+#include "model/cluster_id.h"
 
 #define ROW(member, type, text, options, help)                                                     \
     FLAG_ROW(struct marathon_flags, member, #member, NULL, type, text, options, help)
@@ -87,6 +88,9 @@ static const struct flag rows[] = {
         "The host name to tell others. Not given: --http_address, or the machine's name where that "
         "is 0.0.0.0 or there is a certificate."),
     ROW(framework_name, FLAG_TEXT, "marathon", 0, "What the framework is called."),
+    ROW(cluster_id, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
+        "Not in Marathon. The id of the cluster to run in, as 'mesos cluster-id' prints it. Not "
+        "given: the one that the service first ran in. With another id, it starts its apps there."),
     ROW(take_over_framework, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
         "Not in Marathon. The id of a framework whose state was lost. A service without instances "
         "takes it over with its tasks. Only needed if --zk, --work_dir or --hostname has changed."),
@@ -496,7 +500,8 @@ static int check_place(const struct marathon_flags *f, struct error *err)
                          "With --disable_http, --peers needs --ssl_enabled, so that the members "
                          "can connect by TLS");
     struct replica_options options = marathon_flags_place(f);
-    return replica_check(&options, err);
+    int r = cluster_id_check_flag(f->cluster_id, err);
+    return r < 0 ? r : replica_check(&options, err);
 }
 
 int marathon_flags_parse(struct marathon_flags *flags, int argc, char *const argv[],

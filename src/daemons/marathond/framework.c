@@ -16,12 +16,24 @@
 #define REPEAT_MIN_NS NS_PER_S // before refused calls are repeated; it doubles
 #define REPEAT_MAX_NS (30 * NS_PER_S)
 
+static void join_cluster(struct marathon_server *server)
+{
+    const char *before = marathon_cluster_id(server->core);
+    const char *now = scheduler_cluster_id(server->scheduler);
+    if (before[0] != '\0' && strcmp(before, now) != 0)
+        log_warning("This service has gone from the cluster %s to %s. If the former one still "
+                    "exists, its tasks run on there until 'mesos framework teardown %s'",
+                    before, now, marathon_framework_id(server->core));
+    marathon_join_cluster(server->core, now);
+}
+
 static void on_event(void *ctx, const Mesos__V1__Scheduler__Event *event)
 {
     struct marathon_server *server = ctx;
     if (event->type == MESOS__V1__SCHEDULER__EVENT__TYPE__SUBSCRIBED) {
         server->is_lost = false;
         log_info("Subscribed as framework %s", event->subscribed->framework_id->value);
+        join_cluster(server);
         const Mesos__V1__MasterInfo *master = event->subscribed->master_info;
         if (master != NULL && master->hostname != NULL)
             snprintf(server->master_name, sizeof(server->master_name), "%s:%u", master->hostname,
@@ -320,6 +332,9 @@ int framework_connect(struct marathon_server *server, struct error *err)
     const char *id = marathon_framework_id(server->core);
     struct scheduler_options options = {
         .master = server->flags->master,
+        .cluster_id = server->flags->cluster_id != NULL ? server->flags->cluster_id
+                                                        : marathon_cluster_id(server->core),
+        .to_move = "restart mesos-marathon with --cluster_id=",
         .content = CONTENT_PROTOBUF,
         .framework_info = make_framework(server, id, roles, role_count, arena),
         .principal = server->flags->secret != NULL ? server->flags->principal : NULL,

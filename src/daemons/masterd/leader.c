@@ -105,12 +105,17 @@ void master_leader_update(struct master_server *server)
     env_in_background(server->env, &b->release);
 }
 
-void master_leader_add_header(struct master_server *server, struct http_request *r)
+static void add_claim(const struct master_server *server, struct http_request *r)
 {
     char claim[CLUSTER_CLAIM_SIZE];
-    master_leader_update(server);
     http_add_answer_header(r, CLUSTER_HEADER,
                            arena_strdup(http_arena(r), cluster_claim_text(&server->claim, claim)));
+}
+
+void master_leader_add_header(struct master_server *server, struct http_request *r)
+{
+    master_leader_update(server);
+    add_claim(server, r);
     if (server->board->header != NULL)
         http_add_answer_header(r, MASTERS_HEADER,
                                arena_strdup(http_arena(r), server->board->header));
@@ -122,6 +127,7 @@ bool master_require_own_cluster(struct master_server *server, struct http_reques
     const struct cluster_claim own = cluster_claim_parse(http_get_header(r, CLUSTER_HEADER));
     if (!cluster_is_foreign(own.id, &server->claim))
         return true;
+    add_claim(server, r);
     http_respond_text(r, 503, "This master leads the cluster %s, but the framework belongs to %s",
                       server->claim.id, own.id);
     return false;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// mesos state, flags, log-level: the cluster as a whole, and single daemons.
+// mesos state, cluster-id, flags, log-level: the cluster as a whole, and single daemons.
 
 #include <errno.h>
 #include <string.h>
@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "base/timer.h"
 #include "cli/cli_commands.h"
+#include "replica/follow/master_list.h"
 #include "wire/content.h"
 
 #define LEVEL_DURATION_NS (INT64_C(600) * NS_PER_S)
@@ -188,6 +189,31 @@ int cli_flags(struct cli *cli, struct error *err)
         json_key_string(&w, flags[i]->name, flags[i]->value);
     json_object_close(&w);
     cli_print("%s\n", out.data);
+    return 0;
+}
+
+// ---- the cluster's id ----
+
+int cli_cluster_id(struct cli *cli, struct error *err)
+{
+    struct cli_answer answer;
+    struct leader_view view = {0};
+    // A standby redirects this call, so the next request goes to the leader.
+    int r = cli_master_call(cli, MASTER_CALL(GET_HEALTH), NULL, err);
+    if (r != 0)
+        return r;
+    r = cli_master_get(cli, LEADER_PATH, &answer, err);
+    if (r != 0 && answer.status != 404)
+        return r;
+    if (r == 0 && leader_view_parse(answer.body, answer.size, &view, err) < 0)
+        return cli_wrap(err, CLI_ERROR_FAILED, "The master");
+    if (r == 0 && !leader_view_leads(&view))
+        return error_set(err, CLI_ERROR_UNREACHABLE, "No master serves as the leader: try again");
+    if (view.cluster.id[0] == '\0')
+        return error_set(err, CLI_ERROR_FAILED,
+                         "The leading master names no id: it is of Apache Mesos, or of an earlier "
+                         "release. Upgrade it");
+    cli_print(cli->output == CLI_JSON ? "{\"id\":\"%s\"}\n" : "%s\n", view.cluster.id);
     return 0;
 }
 

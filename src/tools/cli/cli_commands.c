@@ -73,6 +73,13 @@ static const struct cli_command single_commands[] = {
      .examples = {{"flags", "on the leading master"}, {"flags --agent=S3", "on one agent"}},
      .has_output = true,
      .run = cli_flags},
+    {.name = "cluster-id",
+     .summary = "Print the cluster's id.",
+     .help = "Agents and services stay with the cluster that they first joined. Their flag "
+             "--cluster_id moves them to another one.",
+     .examples = {{"cluster-id", "of this cluster"}, {"cluster-id -m t1,t2,t3", "of another one"}},
+     .has_output = true,
+     .run = cli_cluster_id},
     {.name = "log-level",
      .summary = "Show or raise the log verbosity of the master or an agent.",
      .help = "LEVEL is a number, 0 or higher. The previous level returns after --duration.",

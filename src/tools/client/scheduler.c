@@ -177,7 +177,15 @@ static void scheduler_on_open(void *ctx, const struct http_call *call)
     s->silence_max_ns = 0;
     const struct cluster_claim claim = cluster_claim_parse(http_call_header(call, CLUSTER_HEADER));
     cluster_join(s->cluster, &claim);
-    leader_watch_connected(s->watch, &s->address, http_call_header(call, MASTERS_HEADER));
+    leader_watch_connected(s->watch, &s->address, http_call_header(call, MASTERS_HEADER), &claim);
+}
+
+static void scheduler_on_other_status(void *ctx, const struct http_call *call)
+{
+    struct scheduler *s = CHECK_CAST(scheduler, SCHEDULER_MAGIC, ctx);
+    const struct cluster_claim claim = cluster_claim_parse(http_call_header(call, CLUSTER_HEADER));
+    if (cluster_is_foreign(s->cluster, &claim))
+        leader_watch_met_other(s->watch, &s->address, &claim);
 }
 
 // Saves the framework id for the next subscription, and the heartbeat interval.
@@ -252,6 +260,7 @@ static void scheduler_send_subscribe(struct scheduler *s)
 {
     static const struct event_stream_callbacks callbacks = {
         .on_open = scheduler_on_open,
+        .on_other_status = scheduler_on_other_status,
         .on_record = scheduler_on_record,
         .on_event = scheduler_on_event,
         .on_end = scheduler_on_end,
@@ -350,6 +359,7 @@ int scheduler_new(struct env *env, const struct scheduler_options *options,
         scheduler_free(s);
         return r;
     }
+    leader_watch_stay_with(s->watch, s->cluster, "framework", options->to_move);
     *ret_scheduler = s;
     return 0;
 }

@@ -46,6 +46,7 @@ struct scheduler_options {
     const char *secret;
     // Copied. It subscribes only in this cluster. NULL or "": in the first one that it finds.
     const char *cluster_id;
+    const char *to_move;    // a constant for struct foreign_warning, if `cluster_id` is ever given
     int64_t backoff_min_ns; // 0: 100 ms; doubles at each failure
     int64_t backoff_max_ns; // 0: 5 s
 };

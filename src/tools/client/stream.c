@@ -66,6 +66,8 @@ static void stream_on_head(void *ctx, struct http_call *call, int status)
         s->callbacks.on_open(s->ctx, call);
         return;
     }
+    if (s->callbacks.on_other_status != NULL)
+        s->callbacks.on_other_status(s->ctx, call);
     const char *location = http_call_header(call, "Location");
     if (location != NULL && strlen(location) < sizeof(s->location))
         memcpy(s->location, location, strlen(location) + 1);

@@ -29,6 +29,8 @@ struct event_stream_order {
 struct event_stream_callbacks {
     // The response's status is 200. Its headers can be read from `call`.
     void (*on_open)(void *ctx, const struct http_call *call);
+    // The response has another status, and on_end follows. May be NULL.
+    void (*on_other_status)(void *ctx, const struct http_call *call);
     // Gets an event before it is decoded. Returning true skips on_event. May be NULL.
     bool (*on_record)(void *ctx, const void *record, size_t size);
     // One event; the message lives until the callback returns.

@@ -226,6 +226,8 @@ static void make_agent(struct fixture *f)
         .ip = "10.0.0.7",
         .seed = 7,
         .boot_id = f->boot_id,
+        .cluster_id = f->cluster_id,
+        .masters = f->masters,
     };
     f->agent = agent_new(&options, &ops, f, f->now, &err);
     CHECK(f->agent != NULL);

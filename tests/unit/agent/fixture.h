@@ -59,6 +59,7 @@ struct fixture {
     bool is_writing;                              // what was kept is not durable yet
     bool is_checkpointing;                        // of framework F
     const char *boot_id, *resources, *attributes; // of the next agent that is made
+    const char *cluster_id, *masters;             // the same; may be NULL
     bool is_rebooted;                             // f_restart found so
     struct map addresses; // container id -> text: of those that have a network of their own
 };

@@ -30,6 +30,7 @@ struct marathon {
     struct map unwritten; // key -> struct stored_kind: to be written at the end of the step
     // The master.
     char *framework_id; // "" while there is none
+    char *cluster_id;   // of the cluster that it subscribes in; NULL: none yet
     char *region;       // the master's; NULL: it has none
     bool is_subscribed;
     bool may_have_other_roles;

@@ -6,6 +6,7 @@
 #include <signal.h>
 
 #include "base/mem.h"
+#include "replica/follow/foreign_master.h"
 #include "replica/follow/list_watch.h"
 #include "replica/zookeeper/election.h"
 
@@ -20,6 +21,8 @@ struct leader_watch {
     struct timer first;        // reports a single address
     bool has_address;
     struct address address;
+    const char *cluster; // the client's, or ""
+    struct foreign_warning warning;
 };
 
 static void report(void *ctx, const struct address *leader)
@@ -28,6 +31,32 @@ static void report(void *ctx, const struct address *leader)
     w->address = *leader;
     w->has_address = true;
     w->callbacks.on_leader(w->ctx);
+}
+
+void leader_watch_met_other(struct leader_watch *w, const struct address *address,
+                            const struct cluster_claim *claim)
+{
+    foreign_warning_log(&w->warning, w->env, address, w->cluster, claim);
+}
+
+static void on_other(void *ctx, const struct address *master, const struct cluster_claim *claim)
+{
+    leader_watch_met_other(ctx, master, claim);
+}
+
+static void watch_list(struct leader_watch *w)
+{
+    w->list = list_watch_new(w->env, &w->given, report, w);
+    list_watch_stay_with(w->list, w->cluster, on_other);
+}
+
+void leader_watch_stay_with(struct leader_watch *w, const char *cluster, const char *who,
+                            const char *to_move)
+{
+    w->cluster = cluster;
+    w->warning = (struct foreign_warning){.who = who, .to_move = to_move};
+    if (w->list != NULL)
+        list_watch_stay_with(w->list, cluster, on_other);
 }
 
 static void on_first_due(struct timer *timer, struct instant now)
@@ -63,6 +92,7 @@ int leader_watch_new(struct env *env, const char *master, int64_t zk_session_tim
     w->env = env;
     w->callbacks = *callbacks;
     w->ctx = ctx;
+    w->cluster = "";
     w->first.run = on_first_due;
     int r = election_is_url(master) ? election_new(env, &options, &elected, w, &w->election, err)
                                     : master_list_parse(master, &w->given, err);
@@ -71,7 +101,7 @@ int leader_watch_new(struct env *env, const char *master, int64_t zk_session_tim
     if (w->given.count == 1)
         env_timer_set(env, &w->first, 0);
     else if (w->given.count > 1)
-        w->list = list_watch_new(env, &w->given, report, w);
+        watch_list(w);
     *ret_watch = TAKE_PTR(w);
     return 0;
 }
@@ -103,14 +133,15 @@ bool leader_watch_wants_tls(const struct leader_watch *w)
 }
 
 void leader_watch_connected(struct leader_watch *w, const struct address *address,
-                            const char *masters)
+                            const char *masters, const struct cluster_claim *claim)
 {
     struct leader_view view;
     w->named.count = 0;
     if (w->election != NULL || masters == NULL || leader_view_from_header(masters, &view) < 0)
         return;
+    view.cluster = *claim;
     if (w->list == NULL)
-        w->list = list_watch_new(w->env, &w->given, report, w);
+        watch_list(w);
     w->address = *address;
     w->named = view.masters;
     list_watch_set_leader(w->list, address, &view);

@@ -35,6 +35,15 @@ int leader_watch_new(struct env *env, const char *master, int64_t zk_session_tim
 // NULL is fine; returns NULL.
 struct leader_watch *leader_watch_free(struct leader_watch *watch);
 
+// Keeps the watch from reporting the leader of another cluster, where the masters name the leader.
+// `cluster` is the client's id or ""; it may change in place. The other two are for the log (struct
+// foreign_warning). All three must outlive the watch.
+void leader_watch_stay_with(struct leader_watch *watch, const char *cluster, const char *who,
+                            const char *to_move);
+// Logs that the client has connected to the leader of another cluster, and has left it again.
+void leader_watch_met_other(struct leader_watch *watch, const struct address *address,
+                            const struct cluster_claim *claim);
+
 // Where each attempt to connect begins. NULL before the first on_leader.
 const struct address *leader_watch_address(const struct leader_watch *watch);
 // False with ZooKeeper, which knows better than a master that does not lead.
@@ -43,7 +52,7 @@ bool leader_watch_follows_redirects(const struct leader_watch *watch);
 bool leader_watch_wants_tls(const struct leader_watch *watch);
 // The master at `address` has accepted a connection. `masters` is its MASTERS_HEADER, or NULL.
 void leader_watch_connected(struct leader_watch *watch, const struct address *address,
-                            const char *masters);
+                            const char *masters, const struct cluster_claim *claim);
 
 // The masters that the last such header has named. Without ZooKeeper, and it may be empty.
 const struct master_list *leader_watch_masters(const struct leader_watch *watch);

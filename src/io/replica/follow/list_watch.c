@@ -4,7 +4,9 @@
 // unknown host delays nobody, and a new leader decides how fast its clients hear of it.
 //
 // Only a master's own word makes it the leader. A claim counts if it is new, or if more masters
-// name the claimant than the current leader. So a paused leader that wakes up wins nobody back.
+// name the claimant than the current leader. So a paused leader that wakes up wins nobody back. The
+// leader of another cluster never counts. A claimant that names no cluster may be from anywhere, so
+// it needs those votes against a leader that does.
 //
 // The leader is not asked while another master names it, which spares it a second connection from
 // each agent. `review` derives all that from the views, after each response.
@@ -37,10 +39,11 @@ struct entry {
     struct leader_view view; // its last answer; empty if the last request has failed
     struct error trouble;    // why that request has failed
     bool is_given;
-    bool is_foreign; // it lacks LEADER_PATH
-    bool is_parked;  // it need not be asked
-    bool is_asked;   // a request is under way
-    bool is_held;    // that request waits for a change
+    bool is_foreign;  // it lacks LEADER_PATH
+    bool leads_other; // another cluster; its view then names no leader and no masters
+    bool is_parked;   // it need not be asked
+    bool is_asked;    // a request is under way
+    bool is_held;     // that request waits for a change
     struct http_client *client;
     struct timer timer; // sends the next request, in place of any that is under way
     int64_t asked_at;
@@ -58,7 +61,10 @@ struct list_watch {
     struct entry *entries[ENTRIES_MAX];
     size_t count;
     char leader[MASTER_ID_SIZE]; // the id that was reported last, or ""
-    struct master_list members;  // as that leader or its followers name them
+    bool leader_names_cluster;
+    const char *cluster; // the client's, or ""
+    list_watch_other_fn *on_other;
+    struct master_list members; // as that leader or its followers name them
     struct env_hook review;
     struct timer complaint;
     int64_t complaint_ns;
@@ -109,6 +115,23 @@ static void hurry(struct list_watch *w, const char *id)
     }
 }
 
+static void take_leader(struct list_watch *w, const struct leader_view *view)
+{
+    memcpy(w->leader, view->self, sizeof(w->leader));
+    w->leader_names_cluster = cluster_id_is_valid(view->cluster.id);
+}
+
+static void take_members(struct list_watch *w, const struct leader_view *view, bool names_rival)
+{
+    // A standby does not say which cluster it serves. So it cannot make us forget our own masters.
+    bool may_replace = names_rival && w->cluster[0] == '\0';
+    if (strcmp(view->leader, w->leader) == 0 || may_replace)
+        w->members = view->masters;
+    // One that knows no leader may still know the master that has become it.
+    for (size_t i = 0; (view->leader[0] == '\0' || names_rival) && i < view->masters.count; i++)
+        master_list_add(&w->members, &view->masters.items[i]);
+}
+
 static void take_view(struct entry *e, const struct leader_view *view)
 {
     struct list_watch *w = e->watch;
@@ -120,21 +143,31 @@ static void take_view(struct entry *e, const struct leader_view *view)
                    env_now(w->env).mono;
     env_timer_set(w->env, &e->timer, rest > 0 ? rest : 0);
     bool is_rival = view->leader[0] != '\0' && strcmp(view->leader, w->leader) != 0;
+    bool needs_votes = !names_another || (w->leader_names_cluster && view->cluster.id[0] == '\0');
     bool takes_over =
-        is_rival && leader_view_leads(view) && (names_another || outvotes_leader(w, view->leader));
+        is_rival && leader_view_leads(view) && (!needs_votes || outvotes_leader(w, view->leader));
     if (takes_over)
-        memcpy(w->leader, view->leader, sizeof(w->leader));
-    if (!e->is_foreign && (strcmp(view->leader, w->leader) == 0 || (is_rival && names_another)))
-        w->members = view->masters;
-    // One that knows no leader may still know the master that has become it.
-    for (size_t i = 0; view->leader[0] == '\0' && i < view->masters.count; i++)
-        master_list_add(&w->members, &view->masters.items[i]);
+        take_leader(w, view);
+    if (!e->is_foreign)
+        take_members(w, view, is_rival && names_another);
     if (takes_over) {
         env_timer_cancel(w->env, &w->complaint);
         w->on_leader(w->ctx, &e->address);
     } else if (is_rival && names_another) {
         hurry(w, view->leader);
     }
+}
+
+static void take_answer(struct entry *e, struct leader_view *view)
+{
+    const struct list_watch *w = e->watch;
+    e->leads_other = cluster_is_foreign(w->cluster, &view->cluster);
+    if (e->leads_other) {
+        w->on_other(w->ctx, &e->address, &view->cluster);
+        view->leader[0] = '\0';
+        view->masters.count = 0;
+    }
+    take_view(e, view);
 }
 
 static void take_failure(struct entry *e, const struct error *why)
@@ -172,7 +205,7 @@ static void on_end(void *ctx, struct http_call *call, const struct error *err)
     struct leader_view view;
     struct error why;
     char name[ADDRESS_TEXT_SIZE];
-    e->is_asked = e->is_held = false;
+    e->is_asked = e->is_held = e->leads_other = false;
     env_at_turn_end(e->watch->env, &e->watch->review);
     if (err != NULL) {
         take_failure(e, err);
@@ -184,7 +217,7 @@ static void on_end(void *ctx, struct http_call *call, const struct error *err)
         env_timer_set(e->watch->env, &e->timer, 0);
     } else if (e->status == 200 &&
                leader_view_parse(e->body.data, e->body.size, &view, NULL) == 0) {
-        take_view(e, &view);
+        take_answer(e, &view);
     } else {
         error_set(&why, -EPROTO, "%s %s (status %d)", address_text(&e->address, name),
                   e->status == 426 ? "speaks TLS only" : "does not answer like a master",
@@ -317,7 +350,7 @@ void list_watch_set_leader(struct list_watch *w, const struct address *address,
 {
     if (strcmp(w->leader, view->self) == 0)
         return;
-    memcpy(w->leader, view->self, sizeof(w->leader));
+    take_leader(w, view);
     w->members = view->masters;
     struct entry *e = find_or_add(w, address);
     if (e != NULL)
@@ -339,6 +372,7 @@ void list_watch_put_obstacle(const struct list_watch *w, struct buf *out)
         else
             buf_printf(out, "%s %s", address_text(&e->address, name),
                        !answers(e)                 ? "has not answered"
+                       : e->leads_other            ? "leads another cluster"
                        : e->view.leader[0] == '\0' ? "knows no leader"
                                                    : "names a leader that has not answered");
     }
@@ -362,6 +396,7 @@ struct list_watch *list_watch_new(struct env *env, const struct master_list *giv
     w->env = env;
     w->on_leader = on_leader;
     w->ctx = ctx;
+    w->cluster = "";
     w->review.run = review;
     list_init(&w->review.link);
     w->complaint.run = complain;
@@ -370,6 +405,12 @@ struct list_watch *list_watch_new(struct env *env, const struct master_list *giv
     for (size_t i = 0; i < given->count; i++)
         find_or_add(w, &given->items[i])->is_given = true;
     return w;
+}
+
+void list_watch_stay_with(struct list_watch *w, const char *cluster, list_watch_other_fn *on_other)
+{
+    w->cluster = cluster;
+    w->on_other = on_other;
 }
 
 struct list_watch *list_watch_free(struct list_watch *w)
