@@ -1,12 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Checks the query of a request that changes something, before its handler runs. A parameter that
-// is misspelt or misplaced may have been meant to narrow the request, or to ask for a preview. So
-// such a request is refused. Requests that only read may have any parameter, as in Marathon.
+// Checks the path and the query of a request that changes something, before its handler runs. An
+// empty part of the path, or a parameter that is misspelt or misplaced, may have been meant to
+// narrow the request, or to ask for a preview. So such a request is refused. Requests that only
+// read may have any parameter, as in Marathon.
 
 #include "marathon/rest_query.h"
 
 #include <string.h>
+
+#include "marathon/apps/apps.h"
+#include "marathon/instances/reservation.h"
 
 // Marathon's clients send these with all kinds of requests. None of them narrows one.
 #define ANYWHERE "force partialUpdate embed _ _timestamp"
@@ -68,6 +72,53 @@ static bool is_in(const char *list, const char *name)
             return true;
     }
     return false;
+}
+
+// ---- the path ----
+
+// Returns whether a longer path names less than this one does.
+static bool has_narrower_paths(const char *path)
+{
+    static const char *const starts[] = {"/v2/apps/", "/v2/pods/",           "/v2/groups/",
+                                         "/v1/jobs/", "/v0/scheduled-jobs/", "/v1/scheduled-jobs/"};
+    for (size_t i = 0; i < ARRAY_COUNT(starts); i++)
+        if (text_starts_with(path, starts[i]))
+            return true;
+    return false;
+}
+
+// `dcos marathon group remove --force /` and Marathon's own tests clear a service in this way. An
+// unset variable looks the same, so it is not enough to destroy data.
+static bool is_clearing(const struct rest_call *c)
+{
+    if (strcmp(c->request->path, "/v2/groups/") != 0 || !rest_is_set(c, "force", false))
+        return false;
+    MAP_FOREACH (apps_all(c->marathon), entry) {
+        const struct app *app = entry->value;
+        if (!app->is_removed && reservation_holds_data(app))
+            return false;
+    }
+    return true;
+}
+
+// Returns why the path cannot be taken, or NULL.
+static const char *check_path(const struct rest_call *c)
+{
+    const char *path = c->request->path;
+    for (const char *part = path; (part = strchr(part, '/')) != NULL;) {
+        size_t size = strcspn(++part, "/:");
+        if (size > 0 && size <= 2 && strspn(part, ".") == size)
+            return "has the part '.' or '..': write the id out";
+    }
+    if (c->is_group && !text_starts_with(path, "/v2/apps/"))
+        return "ends with '*', which is only for reading apps";
+    if (c->is_group && text_is_equal(c->verb, "restart"))
+        return "has a '*', which is only for reading apps";
+    if (!rest_is(c, "DELETE") || !has_narrower_paths(path) || !rest_has_empty_part(c))
+        return NULL;
+    return is_clearing(c) ? NULL
+                          : "has an empty part, as from an unset variable. If you mean all that "
+                            "it names, leave the extra slash out";
 }
 
 // ---- parameters ----
@@ -178,6 +229,12 @@ bool rest_check_request(struct rest_call *c)
 {
     if (rest_is_get(c) || rest_is(c, "OPTIONS"))
         return true;
+    const char *why = check_path(c);
+    if (why != NULL) {
+        marathon_answer_error(c->answer, 400, "The path '%.300s' %s. Nothing was changed",
+                              c->request->path, why);
+        return false;
+    }
     if (!check_query(c))
         return false;
     if (c->request->size == 0 || !takes_no_body(c) || says_nothing(c))

@@ -148,6 +148,8 @@ static void test_apps(void **state)
         "marathon.slave",   "_tcp.marathon.slave", "_tcp"};
     for (size_t n = 0; n < ARRAY_COUNT(parents); n++)
         EXPECT(DNS_A, PRINT("%s.mesos", parents[n]), "NODATA");
+    EXPECT(DNS_A, PRINT("shop.eu-%s.marathon.mesos", task), "NODATA");
+    EXPECT(DNS_A, PRINT("eu-%s.marathon.slave.mesos", task), "NODATA");
     world_lose_agent(&w, 0);
     EXPECT(DNS_A, "web.shop.eu.marathon.mesos", "10.0.0.1");
     change(&w, "DELETE", "/v2/apps/eu/shop/web", NULL);

@@ -94,6 +94,26 @@ static void test_what_would_be_ignored_is_refused(void **state)
         {"PUT", "/v2/groups/g", "{'apps':[],'dryRun':true}", 400},
         {"PUT", "/v2/groups/g", "{'id':'/g/inner','apps':[]}", 422},
         {"PUT", "/v2/groups", "{'scaleBy':0,'apps':[{'id':'c'}]}", 422},
+        {"PUT", "/v2/groups/g", "{'id':'/other','apps':[]}", 422},
+        {"PUT", "/v2/groups/g", "{'id':'inner','apps':[]}", 422},
+        {"PUT", "/v2/groups/g", "{'scaleby':2,'apps':[]}", 422},
+        {"PUT", "/v2/groups/g", "{'scaleBy':'2','apps':[]}", 422},
+        {"PUT", "/v2/groups/g", "{'scaleBy':0,'app':'a'}", 422},
+        {"PUT", "/v2/groups", "{'groups':[{'id':'g','scaleBy':2,'apps':[]}]}", 422},
+        {"PUT", "/v2/groups/g/", "{'apps':[]}", 422},
+        {"PUT", "/v2/groups/?force=true", "{'scaleBy':0}", 422},
+        {"PUT", "/v2/groups/g/*", "{'apps':[]}", 400},
+        {"DELETE", "/v2/groups/", NULL, 400},
+        {"DELETE", "/v2/groups/.?force=true", NULL, 400},
+        {"DELETE", "/v2/groups/g/?force=true", NULL, 400},
+        {"DELETE", "/v2/groups//g//", NULL, 400},
+        {"DELETE", "/v2/groups/g/*", NULL, 400},
+        {"DELETE", "/v2/apps/g/a/", NULL, 400},
+        {"DELETE", "/v2/apps/g//a", NULL, 400},
+        {"DELETE", "/v2/apps/g/a/tasks/?wipe=true", NULL, 400},
+        {"POST", "/v2/apps/g/a/*/restart", NULL, 400},
+        {"DELETE", "/v2/pods/p/", NULL, 400},
+        {"DELETE", "/v1/jobs/j/", NULL, 400},
         {"PATCH", "/v2/groups/g?plan=true", "{'enforceRole':true}", 400},
         {"PUT", "/v2/apps/g/a?plan", "{'cmd':'y'}", 400},
         {"PUT", "/v2/apps/g/a?plan=yes", "{'cmd':'y'}", 400},
@@ -159,6 +179,13 @@ static void test_what_clients_of_marathon_send_is_obeyed(void **state)
         {"PUT", "/v2/groups/g", "{'scaleBy':2,'apps':[],'groups':[]}", 200},
         {"POST", "/v2/apps/g/a/restart?force=false", "{'force':false}", 200},
         {"POST", "/v2/apps/g/a/restart", "{}", 200},
+        {"PUT", "/v2/groups//g/", "{'id':'g','apps':[],'scaleBy':null}", 200},
+        {"PUT", "/v2/groups/g/", "{'scaleBy':2}", 200},
+        {"PUT", "/v2/groups/new", "{'id':'/g','apps':[{'id':'a','cmd':'x'}]}", 200},
+        {"PUT", "/v2/apps/g/a/", "{'cmd':'y'}", 200},
+        {"DELETE", "/v2/apps//g/a", NULL, 200},
+        {"DELETE", "/v2/groups/?force=true", NULL, 200},
+        {"DELETE", "/v2/groups//?force=true", NULL, 200},
         {"DELETE", "/v2/apps/g/a/tasks?host=a0&scale=False&wipe=False&force=true", NULL, 200},
         {"DELETE", "/v2/apps/g/a?force=true&restart=false", "null", 200},
         {"DELETE", "/v2/deployments/@?force=True", NULL, 202},
@@ -166,6 +193,32 @@ static void test_what_clients_of_marathon_send_is_obeyed(void **state)
         {"PUT", "/v1/scheduler/job/j?arguments=--day=1", NULL, 204},
     };
     assert_int_equal(try_rows(rows, ARRAY_COUNT(rows), true), 0);
+}
+
+static void test_an_unset_variable_destroys_no_volume(void **state)
+{
+    (void)state;
+    struct world w;
+    world_open_as(&w, 1, "store", "cpus:4;mem:4096;disk:1000;ports:[31000-31099]");
+    assert_int_equal(ask(&w, "PUT", "/v2/apps/db",
+                         "{'cmd':'x','container':{'type':'MESOS','volumes':[{'containerPath':'d',"
+                         "'mode':'RW','persistent':{'size':10}}]}}"),
+                     201);
+    world_pass(&w, 3);
+    assert_int_equal(ask(&w, "DELETE", "/v2/groups/?force=true", NULL), 400);
+    assert_int_equal(ask(&w, "DELETE", "/v2/groups?force=true", NULL), 200);
+    world_close(&w);
+}
+
+static void test_a_group_s_unknown_field_gets_a_warning(void **state)
+{
+    (void)state;
+    struct world w;
+    world_open(&w, 1);
+    assert_int_equal(ask(&w, "PUT", "/v2/groups/g", "{'groups':[{'id':'h','dependancies':[]}]}"),
+                     200);
+    assert_non_null(strstr(w.answer.body.data, "/g/h: an unknown field is ignored: dependancies"));
+    world_close(&w);
 }
 
 // ---- a group's relative dependency ----
@@ -203,6 +256,8 @@ int main(void)
         cmocka_unit_test(test_what_would_be_ignored_is_refused),
         cmocka_unit_test(test_previews_change_nothing),
         cmocka_unit_test(test_what_clients_of_marathon_send_is_obeyed),
+        cmocka_unit_test(test_an_unset_variable_destroys_no_volume),
+        cmocka_unit_test(test_a_group_s_unknown_field_gets_a_warning),
         cmocka_unit_test(test_a_dependency_on_nothing_is_tried_from_the_parent),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

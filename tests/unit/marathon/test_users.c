@@ -9,6 +9,7 @@
 
 #include "base/prng.h"
 #include "promises.h"
+#include "tired.h"
 
 enum { ACTIONS = 60, NUMBER_MAX = 5, GROUP_FIRST = 1 };
 
@@ -332,8 +333,12 @@ static void test_users(void **state)
     const char *first = getenv("MARATHON_SEED"), *count = getenv("MARATHON_SEEDS");
     size_t timeouts = 0, pauses = 0;
     uint64_t seed = first != NULL ? strtoull(first, NULL, 10) : 1;
-    for (uint64_t end = seed + (count != NULL ? strtoull(count, NULL, 10) : 50); seed < end; seed++)
+    for (uint64_t end = seed + (count != NULL ? strtoull(count, NULL, 10) : 50); seed < end;
+         seed++) {
         run(seed, &timeouts, &pauses);
+        tired_mistype(seed);
+        tired_change_leaders(seed);
+    }
     print_message("%zu canaries waited, and %zu deployments timed out\n", pauses, timeouts);
     assert_true((timeouts > 0 && pauses > 0) || count != NULL);
 }

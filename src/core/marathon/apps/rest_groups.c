@@ -220,6 +220,7 @@ struct wish {
     struct map enforcing;    // groups whose `enforceRole` changes
     struct map dependencies; // id of a group -> its future dependencies, as JSON
     struct map groups;       // id -> struct wished_group
+    const char *unknown;     // a member of a group that was not understood; or NULL
 };
 
 struct wished_group {
@@ -408,6 +409,23 @@ static void remove_rest(struct wish *wish)
     }
 }
 
+static void note_unknown(struct wish *wish, const char *id, const struct json_tree *given)
+{
+    static const char *const known[] = {"id",      "apps",         "pods",       "groups",
+                                        "version", "dependencies", "enforceRole"};
+    for (const struct json_tree *one = given->first; one != NULL && one->key != NULL;
+         one = one->next) {
+        bool is_known = one->type == JSON_TREE_NULL;
+        for (size_t i = 0; i < ARRAY_COUNT(known); i++)
+            is_known = is_known || strcmp(one->key, known[i]) == 0;
+        // A group within another one cannot be scaled.
+        if (is_known || (strcmp(one->key, "scaleBy") == 0 && strcmp(id, wish->call->id) == 0))
+            continue;
+        rest_warn(wish->call, "%.300s: an unknown field is ignored: %.100s", id, one->key);
+        wish->unknown = one->key;
+    }
+}
+
 static bool read_group(struct wish *wish, const char *id, struct json_tree *given,
                        const struct place *at)
 {
@@ -421,6 +439,7 @@ static bool read_group(struct wish *wish, const char *id, struct json_tree *give
         problem_add_member(&problems, at, "enforceRole", "is for groups right below '/'");
     if (rest_refuse(wish->call, &problems))
         return false;
+    note_unknown(wish, id, given);
     // The rule takes effect at once, for the apps in this request. A failed change undoes it.
     bool is_on = json_tree_is_true(given, "enforceRole");
     if (is_top && json_tree_get(given, "enforceRole")->type == JSON_TREE_BOOL &&
@@ -535,7 +554,13 @@ static bool names_members(const struct json_tree *given)
 static bool read_wish(struct wish *wish, struct json_tree *given, const char *id)
 {
     struct place root = {0};
-    if (json_tree_get(given, "scaleBy")->type == JSON_TREE_NUMBER) {
+    if (json_tree_get(given, "scaleBy")->type != JSON_TREE_NULL) {
+        struct problems problems = {.arena = wish->call->arena};
+        problem_expect(&problems, &(struct place){.name = "scaleBy"},
+                       json_tree_get(given, "scaleBy"), JSON_TREE_NUMBER);
+        if (rest_refuse(wish->call, &problems))
+            return false;
+        note_unknown(wish, id, given);
         if (!names_members(given))
             return scale(wish, id, json_tree_number(given, "scaleBy"));
         answer_invalid(wish->call->answer, "'scaleBy' scales the whole group: leave out 'apps', "
@@ -551,6 +576,40 @@ static bool read_wish(struct wish *wish, struct json_tree *given, const char *id
     MAP_FOREACH (&wish->groups, entry)
         find_dependencies(wish, entry->value);
     return !json_tree_has(given, "version") || spares_volumes(wish);
+}
+
+// Returns an app that would be deleted, or lose instances to `scaleBy`; or NULL.
+static const char *find_loser(const struct wish *wish)
+{
+    for (const struct change *one = wish->changes; one < wish->changes + wish->count; one++) {
+        const struct app *app = app_find(wish->call->marathon, one->id);
+        if (one->definition == NULL)
+            return one->id;
+        if (one->is_scaling && one->definition->instances < (int64_t)app->current.spec.instances)
+            return one->id;
+    }
+    return NULL;
+}
+
+// A request that was not fully understood takes nothing away. Returns false after it has set an
+// error response.
+static bool is_clear(const struct wish *wish, bool lacks_part)
+{
+    const char *loser = wish->count > 0 ? find_loser(wish) : NULL;
+    if (loser == NULL || (wish->unknown == NULL && !lacks_part))
+        return true;
+    if (lacks_part)
+        marathon_answer_error(wish->call->answer, 422,
+                              "The path has an empty part, as from an unset variable, and '%s' "
+                              "would be deleted or scaled down. Leave the extra slash out, or name "
+                              "the group's id in the body. Nothing was changed",
+                              loser);
+    else
+        marathon_answer_error(wish->call->answer, 422,
+                              "A group has no field '%.100s', and '%s' would be deleted or scaled "
+                              "down. Correct the field, or leave it out. Nothing was changed",
+                              wish->unknown, loser);
+    return false;
 }
 
 // Takes {"enforceRole": true or false} for a top-level group.
@@ -578,6 +637,32 @@ static bool is_inside(const struct rest_call *c, const char *text)
     if (text[0] != '/' || id_resolve(c->arena, "/", text, &own, NULL) < 0)
         return false;
     return id_is_in(own, c->id) && strcmp(own, c->id) != 0;
+}
+
+// Returns whether `text` is the path's id, whole or as seen from a group above.
+static bool is_named(const struct rest_call *c, const char *text)
+{
+    const char *own;
+    if (id_resolve(c->arena, c->id, text, &own, NULL) == 0 && strcmp(own, c->id) == 0)
+        return true;
+    return id_resolve(c->arena, "/", text, &own, NULL) == 0 && text_ends_with(c->id, own);
+}
+
+// Returns false after it has set an error response.
+static bool check_own_id(struct rest_call *c, const char *text)
+{
+    if (text[0] == '\0' || is_named(c, text))
+        return true;
+    if (!group_exists(c->marathon, c->id)) {
+        rest_warn(c, "%s: the path's id counts, and the id '%.300s' in the body does not", c->id,
+                  text);
+        return true;
+    }
+    marathon_answer_error(c->answer, 422,
+                          "The path names the group '%s', and the body '%.300s'. Make them agree, "
+                          "or leave the id out. Nothing was changed",
+                          c->id, text);
+    return false;
 }
 
 static void change_group(struct rest_call *c, bool is_new)
@@ -609,11 +694,14 @@ static void change_group(struct rest_call *c, bool is_new)
                               id, text, text);
         return;
     }
+    if (!is_new && !check_own_id(c, text))
+        return;
     if (app_find(c->marathon, id) != NULL && is_new)
         marathon_answer_error(c->answer, 409, "An app with the path %s already exists.", id);
     else if (app_find(c->marathon, id) != NULL)
         answer_invalid(c->answer, "Groups and Applications may not have the same identifier.");
     else if (read_wish(&wish, given, id) &&
+             is_clear(&wish, text[0] == '\0' && rest_has_empty_part(c)) &&
              rest_change(c, wish.changes, wish.count, &wish.dependencies)) {
         keep_groups(&wish);
         MAP_FOREACH (&wish.groups, entry)

@@ -384,13 +384,22 @@ static bool cut(char *name, const char *suffix)
     return true;
 }
 
+// The task's name "web.shop-HASH-AGENT" has the parent "shop-HASH-AGENT".
+static bool is_above_task(const struct lookup *l, const char *name)
+{
+    const char *agent = strrchr(name, '-');
+    const char *task = agent != NULL ? memrchr(name, '-', (size_t)(agent - name)) : NULL;
+    return task != NULL && agent - task == 1 + 5 &&
+           map_get_n(&l->names->parents, name, (size_t)(task - name)) != NULL;
+}
+
 static void answer_app(struct lookup *l, char *name)
 {
     l->is_slave = cut(name, arena_printf(l->arena, "%s.slave", l->names->framework));
     if (!l->is_slave && !cut(name, l->names->framework))
         return;
     bool is_tcp = cut(name, "_tcp"), is_srv = is_tcp || cut(name, "_udp");
-    bool is_parent = map_has(&l->names->parents, name) ||
+    bool is_parent = map_has(&l->names->parents, name) || (!is_srv && is_above_task(l, name)) ||
                      (!is_srv && (strcmp(name, "_tcp") == 0 || strcmp(name, "_udp") == 0));
     if (is_srv)
         answer_ports(l, name, is_tcp);

@@ -135,6 +135,17 @@ bool rest_is_preview(const struct rest_call *c)
     return rest_is_set(c, "dryRun", false) || rest_is_set(c, "plan", false);
 }
 
+bool rest_has_empty_part(const struct rest_call *c)
+{
+    const char *rest = c->request->path; // as in "/v2/apps/ID"
+    for (int i = 0; i < 2 && rest[0] == '/'; i++)
+        rest += 1 + strcspn(rest + 1, "/");
+    if (strcmp(rest, "//") == 0) // the root's id
+        return false;
+    rest += text_starts_with(rest, "//");
+    return strstr(rest, "//") != NULL || text_ends_with(rest, "/");
+}
+
 bool rest_read_id(struct rest_call *c, const char *path)
 {
     struct error err;

@@ -26,6 +26,9 @@ const char *rest_query(const struct rest_call *c, const char *name); // NULL: ab
 const char *rest_query_next(const struct rest_call *c, const char *name, size_t *at);
 bool rest_is_set(const struct rest_call *c, const char *name, bool fallback); // a query flag
 bool rest_is_preview(const struct rest_call *c);
+// Returns whether the path ends with a slash, or has two in a row. Clients put an id's first slash
+// behind "/v2/apps/", so those two do not count.
+bool rest_has_empty_part(const struct rest_call *c);
 bool rest_read_id(struct rest_call *c, const char *path); // sets c->id; false: it answered 404
 struct json_tree *rest_body(struct rest_call *c);         // NULL: it has answered 400
 
