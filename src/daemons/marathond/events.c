@@ -89,6 +89,12 @@ static void subscribe(struct marathon_server *server, struct http_request *r, bo
     const char *query = strchr(http_raw_target(r), '?');
     char address[HOST_SIZE + 8];
     size_t count = 0, at = 0;
+    if (!api_is_get(r) || accept == NULL || strstr(accept, "text/event-stream") == NULL) {
+        http_respond_error(server, r, 405,
+                           "Method Not Allowed: events are for GET with the header 'Accept: "
+                           "text/event-stream'");
+        return;
+    }
     if (!server->leads) {
         if (!server_leader(server, address, sizeof(address))) {
             http_respond_error(server, r, 502, "No service leads");
@@ -97,13 +103,8 @@ static void subscribe(struct marathon_server *server, struct http_request *r, bo
         struct http_header header = {"Location", arena_printf(http_arena(r), "%s://%s%s",
                                                               server_scheme_for(server, r), address,
                                                               http_raw_target(r))};
-        http_respond(r, 302, NULL, NULL, 0, &header, 1);
-        return;
-    }
-    if (!api_is_get(r) || accept == NULL || strstr(accept, "text/event-stream") == NULL) {
-        http_respond_error(server, r, 405,
-                           "Method Not Allowed: events are for GET with the header 'Accept: "
-                           "text/event-stream'");
+        // After a 302, a client would connect to that leader again, also when it is dead.
+        http_respond(r, 307, NULL, NULL, 0, &header, 1);
         return;
     }
     LIST_FOREACH (&server->streams, struct event_listener, link, one)

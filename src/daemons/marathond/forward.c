@@ -13,7 +13,7 @@
 
 #define VIA "X-Marathon-Via" // marks a proxied request
 
-enum { FORWARD_COUNT_MAX = 200, ANSWER_SIZE_MAX = 64 * 1024 * 1024 };
+enum { FORWARD_COUNT_MAX = 200, ANSWER_SIZE_MAX = 64 * 1024 * 1024, PASSED_MAX = 32 };
 
 struct forward {
     struct list link;
@@ -21,7 +21,9 @@ struct forward {
     struct http_request *request;
     struct http_client *client;
     int status;
-    char *type, *deployment, *location, *challenge, *warning;
+    const char *type; // it and the headers are in the request's arena
+    struct http_header headers[HTTP_OWN_HEADERS_MAX + PASSED_MAX];
+    size_t header_count;
     struct buf body;
     struct env_hook end; // frees the client outside its callbacks
 };
@@ -32,23 +34,38 @@ static void free_forward(struct forward *f)
     env_hook_cancel(&f->end);
     http_client_free(f->client);
     buf_free(&f->body);
-    mem_free(f->type);
-    mem_free(f->deployment);
-    mem_free(f->location);
-    mem_free(f->challenge);
-    mem_free(f->warning);
     mem_free(f);
+}
+
+// Returns whether the header is about the leader's connection, or is written here anyway.
+static bool stays_behind(const struct forward *f, size_t own_count, const char *name)
+{
+    static const char *const names[] = {"Connection",     "Keep-Alive",   "Transfer-Encoding",
+                                        "Content-Length", "Content-Type", "Date"};
+    for (size_t i = 0; i < ARRAY_COUNT(names); i++)
+        if (text_is_equal_nocase(name, names[i]))
+            return true;
+    for (size_t i = 0; i < own_count; i++)
+        if (text_is_equal_nocase(name, f->headers[i].name))
+            return true;
+    return false;
 }
 
 static void on_head(void *ctx, struct http_call *call, int status)
 {
     struct forward *f = ctx;
+    struct arena *arena = http_arena(f->request);
+    struct http_header one;
     f->status = status;
-    f->type = mem_strdup(http_call_header(call, "Content-Type"));
-    f->deployment = mem_strdup(http_call_header(call, "Marathon-Deployment-Id"));
-    f->location = mem_strdup(http_call_header(call, "Location"));
-    f->challenge = mem_strdup(http_call_header(call, "WWW-Authenticate"));
-    f->warning = mem_strdup(http_call_header(call, "Warning"));
+    f->type = arena_strdup(arena, http_call_header(call, "Content-Type"));
+    // The leader does not see the client's origin and scheme, so the API's headers are made here.
+    bool is_of_api = http_call_header(call, "X-Marathon-Leader") != NULL;
+    size_t own_count = is_of_api ? http_put_headers(f->server, f->request, f->headers) : 0;
+    f->header_count = own_count;
+    for (size_t i = 0; i < PASSED_MAX && http_call_header_at(call, i, &one); i++)
+        if (!stays_behind(f, own_count, one.name))
+            f->headers[f->header_count++] =
+                (struct http_header){arena_strdup(arena, one.name), arena_strdup(arena, one.value)};
 }
 
 static void on_data(void *ctx, struct http_call *call, const void *data, size_t size)
@@ -61,22 +78,13 @@ static void on_end(void *ctx, struct http_call *call, const struct error *err)
 {
     (void)call;
     struct forward *f = ctx;
-    struct http_header headers[4];
-    size_t count = 0;
-    const struct http_header found[] = {{"Marathon-Deployment-Id", f->deployment},
-                                        {"Location", f->location},
-                                        {"Warning", f->warning},
-                                        {"WWW-Authenticate", f->challenge}};
-    for (size_t i = 0; i < ARRAY_COUNT(found); i++)
-        if (found[i].value != NULL)
-            headers[count++] = found[i];
     if (err != NULL || f->status == 0)
         http_respond_error(f->server, f->request, 502, "The leading service does not answer");
     else if (f->body.overflow)
         http_respond_error(f->server, f->request, 502,
                            "The leading service's answer is too large to be handed on: ask it");
     else
-        http_respond_buf(f->request, f->status, f->type, &f->body, headers, count);
+        http_respond_buf(f->request, f->status, f->type, &f->body, f->headers, f->header_count);
     f->request = NULL;
     env_at_turn_end(f->server->env, &f->end);
 }

@@ -20,8 +20,6 @@
 
 // ---- answers ----
 
-enum { HEADERS_MAX = 16 };
-
 // Returns the value for Access-Control-Allow-Origin, or NULL if the request's origin may not read.
 static const char *allowed_origin(const struct marathon_server *server, struct http_request *r)
 {
@@ -55,8 +53,8 @@ static size_t put_origin(const struct marathon_server *server, struct http_reque
     return count;
 }
 
-static size_t put_headers(struct marathon_server *server, struct http_request *r,
-                          struct http_header headers[HEADERS_MAX])
+size_t http_put_headers(struct marathon_server *server, struct http_request *r,
+                        struct http_header headers[HTTP_OWN_HEADERS_MAX])
 {
     char address[HOST_SIZE + 8];
     size_t count = 0;
@@ -76,8 +74,8 @@ static size_t put_headers(struct marathon_server *server, struct http_request *r
 static void respond(struct marathon_server *server, struct http_request *r, int status,
                     const char *type, struct buf *body)
 {
-    struct http_header headers[HEADERS_MAX];
-    size_t count = put_headers(server, r, headers);
+    struct http_header headers[HTTP_OWN_HEADERS_MAX];
+    size_t count = http_put_headers(server, r, headers);
     http_respond_buf(r, status, body->size > 0 ? type : NULL, body, headers, count);
 }
 
@@ -99,8 +97,8 @@ static void free_answer(struct held_answer *held)
 void http_send_answer(struct marathon_server *server, struct held_answer *held)
 {
     struct marathon_answer *answer = &held->answer;
-    struct http_header headers[HEADERS_MAX];
-    size_t count = put_headers(server, held->request, headers);
+    struct http_header headers[HTTP_OWN_HEADERS_MAX];
+    size_t count = http_put_headers(server, held->request, headers);
     if (answer->deployment[0] != '\0')
         headers[count++] = (struct http_header){"Marathon-Deployment-Id", answer->deployment};
     if (answer->location != NULL)
@@ -109,7 +107,7 @@ void http_send_answer(struct marathon_server *server, struct held_answer *held)
         headers[count++] = (struct http_header){"Warning", answer->warning};
     if (answer->allow != NULL)
         headers[count++] = (struct http_header){"Allow", answer->allow};
-    CHECK(count <= HEADERS_MAX);
+    CHECK(count <= HTTP_OWN_HEADERS_MAX);
     const char *type = answer->is_text ? TEXT_TYPE : JSON_TYPE;
     http_respond_buf(held->request, answer->status, answer->body.size > 0 ? type : NULL,
                      &answer->body, headers, count);

@@ -122,6 +122,10 @@ void server_answer_later(struct marathon_server *server, struct held_answer *hel
 void http_refuse_more(struct marathon_server *server, struct http_request *r);
 void http_send_backup(void *ctx, struct http_request *r); // GET /members/backup
 // Responds with {"message": "..."}.
+enum { HTTP_OWN_HEADERS_MAX = 16 };
+// Writes the headers that each answer of the API has, and returns their number.
+size_t http_put_headers(struct marathon_server *server, struct http_request *r,
+                        struct http_header headers[HTTP_OWN_HEADERS_MAX]);
 void http_respond_error(struct marathon_server *server, struct http_request *r, int status,
                         const char *message);
 

@@ -183,6 +183,17 @@ enum answer_result answer_end(struct answer_reader *a)
     return result_of(a, error);
 }
 
+const char *answer_header_at(const struct answer_reader *a, size_t index, const char **ret_value)
+{
+    const char *at = a->head.data;
+    if (index >= a->header_count)
+        return NULL;
+    for (size_t i = 0; i < 2 * index; i++)
+        at += strlen(at) + 1;
+    *ret_value = at + strlen(at) + 1;
+    return at;
+}
+
 const char *answer_header(const struct answer_reader *a, const char *name)
 {
     const char *at = a->head.data;

@@ -44,3 +44,5 @@ enum answer_result answer_end(struct answer_reader *a);
 // Call this from a callback to stop parsing the response.
 void answer_stop(struct answer_reader *a);
 const char *answer_header(const struct answer_reader *a, const char *name);
+// Returns the name of the header with that index, or NULL behind the last one.
+const char *answer_header_at(const struct answer_reader *a, size_t index, const char **ret_value);

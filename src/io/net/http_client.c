@@ -459,6 +459,15 @@ const char *http_call_header(const struct http_call *call, const char *name)
     return answer_header(&call->client->answer, name);
 }
 
+bool http_call_header_at(const struct http_call *call, size_t index, struct http_header *ret)
+{
+    CHECK(call->magic == CALL_MAGIC && call->client->current == call);
+    const char *value = NULL, *name = answer_header_at(&call->client->answer, index, &value);
+    if (name != NULL)
+        *ret = (struct http_header){name, value};
+    return name != NULL;
+}
+
 void http_call_cancel(struct http_call *call)
 {
     CHECK(call->magic == CALL_MAGIC);

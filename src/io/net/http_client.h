@@ -50,4 +50,6 @@ struct http_call *http_client_send(struct http_client *c, const struct http_call
 // Stops or resumes reading from the connection, so that TCP slows the peer down.
 void http_client_pause(struct http_client *c, bool is_paused);
 const char *http_call_header(const struct http_call *call, const char *name); // in on_head
-void http_call_cancel(struct http_call *call);                                // no further callback
+// Likewise. Returns false behind the last header.
+bool http_call_header_at(const struct http_call *call, size_t index, struct http_header *ret);
+void http_call_cancel(struct http_call *call); // no further callback
