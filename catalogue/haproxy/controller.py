@@ -44,6 +44,8 @@ LABELS = {  # HAPROXY_<index of the port>_<key>
     "BALANCE": r"random|source|roundrobin|leastconn",
     "REDIRECT_TO_HTTPS": BOOLEAN,
 }
+# Published definitions leave these empty where they want the default.
+MAY_BE_EMPTY = ("VHOST", "PATH", "PORT", "MODE", "BALANCE", "REDIRECT_TO_HTTPS")
 # Without these, an app would be open to more clients than it has asked for.
 GUARDS = ("AUTH", "BACKEND_NETWORK_ALLOWED_ACL", "BIND_ADDR", "SSL_CERT")
 
@@ -169,6 +171,7 @@ def read_backend(app, index, problems):
     """Returns what the labels ask for that port, or None if it is not served."""
     prefix = "HAPROXY_%d_" % index
     given = {key[len(prefix):]: value.strip() for key, value in app["labels"].items() if key.startswith(prefix)}
+    given = {key: value for key, value in given.items() if value or key not in MAY_BE_EMPTY}
     groups = set(given.get("GROUP", app["labels"].get("HAPROXY_GROUP", "")).replace(",", " ").split())
     if not (groups if "*" in GROUPS else groups & GROUPS):
         return None
@@ -249,7 +252,7 @@ class Plan:
                   for app in sorted(apps, key=lambda app: (app["since"], app["id"])) for index in range(len(app["servicePorts"]))]
         wishes = [wish for wish in wishes if wish[2] is not None]
         self.settle_claims(wishes, problems)
-        # A new leader does not know the tasks' health at first. They then stay as they were.
+        # A new leader may not know a task's health at first. The task then stays as it was.
         self.tasks = {task["id"] for app in apps for task in app["tasks"]
                       if task.get("ready", self.tasks is None or task["id"] in self.tasks)}
         self.servers = {backend.name: set() for backend in self.backends}

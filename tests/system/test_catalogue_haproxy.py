@@ -114,7 +114,8 @@ def test_labels(cluster, world):
            "containers": [{"name": "a", "exec": {"command": {"argv": make_app("pod")["args"]}}, "resources": {"cpus": 0.1, "mem": 32},
                            "environment": {"WORD": "pod", "HOST": world.ip, "PORT0": "29199"}, "endpoints": [{"name": "http", "hostPort": 29199}]}]}
     world.marathon.change("POST", "/v2/pods", pod, 201)
-    world.marathon.change("PUT", "/v2/apps", [make_app("shop", 10001, VHOST="Shop.test, www.shop.test"), make_app("raw", 10002)])
+    world.marathon.change("PUT", "/v2/apps", [make_app("shop", 10001, VHOST="Shop.test, www.shop.test"),
+                                              make_app("raw", 10002, VHOST="", REDIRECT_TO_HTTPS="")])
     world.expect("shop", "shop.test")
     world.expect("raw", port=10002)
     wait_for(lambda: len(find_processes(b"haproxy\0-db\0", cluster)) == 1, 20, "earlier HAProxys to end")
