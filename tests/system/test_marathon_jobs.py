@@ -157,3 +157,14 @@ def test_a_wait_goes_with_the_service(cluster, marathon):
     with open(cluster.path("end"), "wb"):
         pass
     assert waits.wait(30 * PATIENCE) == 0, waits.stderr.read()
+
+
+def test_logs_after_a_new_master(cluster, marathon, master):
+    cli = Cli(cluster, master)
+    post(marathon, "/v1/jobs", make_job("night", "echo the reason; exit 2"))
+    wait_for(lambda: marathon.get("/v2/info")["frameworkId"])
+    cli("job run night --wait", FAILED)
+    master.kill()
+    master.restart()
+    wait_for(lambda: master.state()["slaves"], 30, "the agent")
+    assert cli(["job", "logs", "night", "--service=" + marathon.address]).endswith("the reason\n")

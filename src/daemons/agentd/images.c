@@ -8,6 +8,7 @@
 
 #include "agentd/v1/v1.h"
 #include "api/timing.h"
+#include "api/understood.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "proto/image.pb-c.h"
@@ -188,6 +189,8 @@ static void handle_pull(void *ctx, struct http_request *r)
 {
     struct agent_daemon *d = ctx;
     const char *name = http_query(r, "name");
+    if (!api_require_understood(r, "name"))
+        return;
     if (name == NULL || name[0] == '\0' || name[0] == '-')
         http_respond_text(r, 400, "Expecting 'name' in query, the name of an image");
     else if (containerizer_pull_image(d->containerizer, name, respond, r) < 0)

@@ -14,6 +14,7 @@
 
 #include "base/check.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "proto/firewall.pb-c.h"
 #include "wire/wire.h"
 
@@ -160,7 +161,7 @@ static const struct entry *find_longest(const struct api_router *router, const c
         size--;
     if (size == 0)
         return map_get(&router->entries, "/");
-    while (size > 0) {
+    while (size > 1) { // "//state" is not below "/"
         const struct entry *entry = find(router, path, size);
         if (entry != NULL)
             return entry;
@@ -307,7 +308,9 @@ static const struct entry *admit(struct api_router *router, struct http_request 
         return NULL;
     }
     if (entry == NULL) {
-        http_respond_text(r, 404, "There is nothing at '%s'\n", path);
+        http_respond_text(r, 404, "There is nothing at '%s'%s\n", path,
+                          text_starts_with(path, "//") ? ": leave one of the first slashes out"
+                                                       : "");
         return NULL;
     }
     return require_own_page(router, entry, r) && find_principal(router, entry, r) &&

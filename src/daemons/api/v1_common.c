@@ -5,6 +5,7 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "api/understood.h"
 #include "base/arena.h"
 #include "base/check.h"
 #include "base/log.h"
@@ -190,6 +191,9 @@ void api_v1_handle(const struct api_v1 *api, struct http_request *r)
         return;
     log_debug("Processing call %s", q->name);
     if ((api->admits != NULL && !api->admits(r, row->name)) || !api_pass(r, row->action))
+        return;
+    bool is_schedule = strcmp(q->name, "UPDATE_MAINTENANCE_SCHEDULE") == 0;
+    if (changes_something(q->name) && !api_require_understood(r, is_schedule ? "former" : ""))
         return;
     size_t size;
     const char *body = http_body(r, &size);

@@ -6,8 +6,10 @@
 #include <errno.h>
 #include <string.h>
 
+#include "api/understood.h"
 #include "base/check.h"
 #include "masterd/v1.h"
+#include "model/schedule_tag.h"
 #include "wire/wire.h"
 
 // ---- schedule ----
@@ -31,10 +33,34 @@ static void call_get_maintenance_schedule(struct api_v1_request *q)
     api_v1_respond(q, &body->base);
 }
 
+// With ?former=, a schedule replaces only the one that its client has read. Returns false after it
+// has responded.
+static bool require_former(const struct master_server *server, struct http_request *r)
+{
+    const char *former = http_query(r, "former");
+    if (former == NULL)
+        return true;
+    const Mesos__V1__Maintenance__Schedule *latest = server->core->maintenance_wanted->schedule;
+    // Somebody who may not read the schedule has seen an empty one, and must not guess another.
+    if (latest->n_windows > 0 &&
+        !principal_sees(api_principal(r), ACTION_GET_MAINTENANCE_SCHEDULE, NULL)) {
+        http_respond_text(r, 403,
+                          "This would replace windows that you may not read: you need the "
+                          "permission get_maintenance_schedules");
+        return false;
+    }
+    if (strcmp(former, schedule_tag(latest, http_arena(r))) == 0)
+        return true;
+    http_respond_text(r, 409, "Somebody else has changed the schedule meanwhile: try again");
+    return false;
+}
+
 static void update_schedule(struct master_server *server, struct http_request *r,
                             const Mesos__V1__Maintenance__Schedule *schedule)
 {
     struct error err;
+    if (!require_former(server, r))
+        return;
     int status = master_update_schedule(server->core, schedule, r, env_now(server->env), &err);
     master_v1_finish(server, r, status, &err);
 }
@@ -65,7 +91,8 @@ static void schedule_endpoint(void *ctx, struct http_request *r)
         http_respond_text(r, 400, "%s", err.text);
         return;
     }
-    if (api_check_members(r, message->descriptor, body, size))
+    if (api_require_understood(r, "former") &&
+        api_check_members(r, message->descriptor, body, size))
         update_schedule(server, r, (const Mesos__V1__Maintenance__Schedule *)message);
 }
 
@@ -197,7 +224,8 @@ static void machine_endpoint(struct master_server *server, struct http_request *
         http_respond_text(r, 400, "%s", err.text);
         return;
     }
-    if (api_check_members(r, &mesos__v1__machine_id__descriptor, body, size))
+    if (api_require_understood(r, "") &&
+        api_check_members(r, &mesos__v1__machine_id__descriptor, body, size))
         change_machines(server, r, (Mesos__V1__MachineID *const *)messages, count, change);
 }
 

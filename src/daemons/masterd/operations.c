@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "api/understood.h"
 #include "base/text.h"
 #include "masterd/v1.h"
 #include "wire/wire.h"
@@ -145,7 +146,8 @@ static void endpoint(struct master_server *server, struct http_request *r,
             return;
         api_v1_set_list(body, field, list, count);
     }
-    operate(server, r, agent_id, operation);
+    if (api_require_understood_form(r, "slaveId resources volumes source"))
+        operate(server, r, agent_id, operation);
 }
 
 static void reserve(void *ctx, struct http_request *r)

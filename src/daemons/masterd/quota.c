@@ -6,6 +6,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "api/understood.h"
 #include "base/check.h"
 #include "base/text.h"
 #include "masterd/v1.h"
@@ -105,7 +106,8 @@ static void weights_endpoint(void *ctx, struct http_request *r)
                           body_text(r), err.text);
         return;
     }
-    if (api_check_members(r, &mesos__v1__weight_info__descriptor, body, size))
+    if (api_require_understood(r, "") &&
+        api_check_members(r, &mesos__v1__weight_info__descriptor, body, size))
         update_weights(server, r, (Mesos__V1__WeightInfo *const *)messages, count);
 }
 
@@ -216,7 +218,7 @@ static void post_quota(struct master_server *server, struct http_request *r)
                           result == -EINVAL ? "validate" : "parse", body_text(r), err.text);
         return;
     }
-    if (api_check_members(r, message->descriptor, body, size))
+    if (api_require_understood(r, "") && api_check_members(r, message->descriptor, body, size))
         set_quota(server, r, (const Mesos__V1__Quota__QuotaRequest *)message);
 }
 
@@ -236,7 +238,8 @@ static void delete_quota(struct master_server *server, struct http_request *r)
                           whole);
         return;
     }
-    remove_quota(server, r, rest, whole);
+    if (api_require_known_query(r, ""))
+        remove_quota(server, r, rest, whole);
 }
 
 static void quota_endpoint(void *ctx, struct http_request *r)

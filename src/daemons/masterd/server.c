@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "api/understood.h"
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/log.h"
@@ -399,7 +400,8 @@ static void teardown(void *ctx, struct http_request *r)
         http_respond_text(r, 400, "Missing 'frameworkId' query parameter in the request body");
         return;
     }
-    master_teardown_for(server, r, id);
+    if (api_require_understood_form(r, "frameworkId"))
+        master_teardown_for(server, r, id);
 }
 
 void master_teardown_for(struct master_server *server, struct http_request *r, const char *id)

@@ -2,6 +2,7 @@
 //
 // Resolves the ids, prefixes and names that users type.
 
+#include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -15,17 +16,92 @@
 // Better matches rank higher. The steps are 2, so that callers can add 1 for a live object.
 enum { RANK_PART = 2, RANK_NAME = 4, RANK_ID = 6 };
 
+// ---- parts of ids ----
+
+enum { UUID_SIZE = 36, UUID_PART_MIN = 8 };
+
+#define DIGITS "0123456789"
+
+// Returns where the id's first UUID starts, or NULL.
+static const char *find_uuid(const char *id)
+{
+    for (const char *at = id; *at != '\0'; at++) {
+        size_t i = 0;
+        while (i < UUID_SIZE &&
+               (i == 8 || i == 13 || i == 18 || i == 23 ? at[i] == '-'
+                                                        : isxdigit((unsigned char)at[i]) != 0))
+            i++;
+        if (i == UUID_SIZE)
+            return at;
+    }
+    return NULL;
+}
+
+// "web-1" is no short form of "web-10": it is the whole id of another task.
+static bool cuts_number(const char *id, size_t size)
+{
+    const char *uuid = find_uuid(id), *rest = id + size;
+    if (uuid != NULL && rest > uuid && rest < uuid + UUID_SIZE)
+        return false;
+    size_t digits = strspn(rest, DIGITS);
+    return isdigit((unsigned char)rest[-1]) && digits > 0 && !isalpha((unsigned char)rest[digits]);
+}
+
+static bool is_last_part(const char *wanted, const char *id)
+{
+    size_t size = strlen(wanted), id_size = strlen(id);
+    return size > 0 && size < id_size && id[id_size - size - 1] == '-' &&
+           strcmp(id + id_size - size, wanted) == 0;
+}
+
+// Returns whether that part of the id cannot be the whole id or name of something that is gone.
+static bool is_sure_part(const char *wanted, const char *id, bool is_task)
+{
+    const char *uuid = find_uuid(id);
+    size_t size = strlen(wanted);
+    if (!is_task && is_last_part(wanted, id))
+        return true;
+    if (uuid == NULL || !text_starts_with(id, wanted))
+        return false;
+    return uuid == id ? size >= UUID_PART_MIN : id + size > uuid;
+}
+
+static bool changes_something(const struct cli *cli)
+{
+    static const char *const starts[] = {
+        "task kill",        "agent drain",        "agent gone",  "agent deactivate",
+        "agent reactivate", "framework teardown", "image prune", "maintenance "};
+    for (size_t i = 0; i < ARRAY_COUNT(starts); i++)
+        if (text_starts_with(cli->command->name, starts[i]))
+            return true;
+    return false;
+}
+
+// A command that changes something must not hit "db-backup" because "db" is gone. `id` is the only
+// match.
+static int check_part(const struct cli *cli, const struct cli_match *match, const char *id,
+                      struct error *err)
+{
+    if (match->rank >= RANK_NAME || !changes_something(cli))
+        return 0;
+    if (is_sure_part(match->wanted, id, strcmp(match->what, "task") == 0))
+        return 0;
+    return error_set(err, CLI_ERROR_NOT_FOUND,
+                     "There is no %s '%s'. If you mean '%s', give its whole id", match->what,
+                     match->wanted, id);
+}
+
+// ---- the best match ----
+
 int cli_match_rank(const char *wanted, const char *id, const char *name)
 {
     if (strcmp(wanted, id) == 0)
         return RANK_ID;
     if (name != NULL && strcmp(wanted, name) == 0)
         return RANK_NAME;
-    size_t id_size = strlen(id);
     size_t size = strlen(wanted);
-    bool is_last = size > 0 && size < id_size && id[id_size - size - 1] == '-' &&
-                   strcmp(id + id_size - size, wanted) == 0;
-    return size > 0 && (text_starts_with(id, wanted) || is_last) ? RANK_PART : 0;
+    bool is_first = size > 0 && text_starts_with(id, wanted) && !cuts_number(id, size);
+    return is_first || is_last_part(wanted, id) ? RANK_PART : 0;
 }
 
 void cli_match_offer(struct cli_match *match, struct arena *arena, int rank, const char *id,
@@ -86,8 +162,14 @@ int cli_find_agent(struct cli *cli, const char *wanted,
                         arena_printf(cli->arena, "%s (%s)", id, info->hostname), agents[i]);
     }
     r = cli_match_end(&match, err);
+    if (r != 0)
+        return r;
+    Mesos__V1__Master__Response__GetAgents__Agent *agent = match.value;
+    CHECK(agent != NULL);
+    if (agent->agent_info->id != NULL)
+        r = check_part(cli, &match, agent->agent_info->id->value, err);
     if (r == 0)
-        *ret_agent = match.value;
+        *ret_agent = agent;
     return r;
 }
 
@@ -140,9 +222,14 @@ int cli_find_framework(struct cli *cli, const char *wanted,
                         arena_printf(cli->arena, "%s (%s)", id, info->name), framework);
     }
     r = cli_match_end(&match, err);
+    if (r != 0)
+        return r;
+    Mesos__V1__Master__Response__GetFrameworks__Framework *found = match.value;
+    CHECK(found != NULL);
+    if (found->framework_info->id != NULL)
+        r = check_part(cli, &match, found->framework_info->id->value, err);
     if (r == 0) {
-        CHECK(match.value != NULL);
-        *ret_framework = match.value;
+        *ret_framework = found;
         *ret_is_completed = match.rank % 2 == 0;
     }
     return r;
@@ -223,6 +310,9 @@ int cli_find_task(struct cli *cli, Mesos__V1__Task **ret_task, struct error *err
         r = cli_match_end(&search.match, err);
     }
     map_free(&search.seen);
+    const Mesos__V1__Task *found = search.match.value;
+    if (r == 0 && found != NULL)
+        r = check_part(cli, &search.match, found->task_id->value, err);
     if (r == 0)
         *ret_task = search.match.value;
     return r;

@@ -127,7 +127,7 @@ void cli_put_overview(const char *group, unsigned width, struct buf *out)
     for (size_t i = 0; group == NULL && cli_groups[i].name != NULL; i++)
         put_group(&cli_groups[i], columns, out);
     put_group(cli_group_find(group), columns, out);
-    put_wrapped("Run `mesos COMMAND --help` for details and examples. You can shorten an id to any "
+    put_wrapped("Run `mesos COMMAND --help` for details and examples. You can shorten an id to a "
                 "unique prefix.",
                 0, columns, out);
 }

@@ -12,9 +12,13 @@
 #include "base/text.h"
 #include "base/timer.h"
 #include "cli/cli_commands.h"
+#include "model/schedule_tag.h"
+#include "wire/content.h"
 
 typedef Mesos__V1__Maintenance__Schedule schedule_message;
 typedef Mesos__V1__Maintenance__Window window_message;
+
+enum { TRIES_MAX = 100 }; // of a change that others keep overtaking
 
 struct machines {
     Mesos__V1__MachineID **items;
@@ -208,16 +212,23 @@ static int read_machines(struct cli *cli, schedule_message **ret_schedule,
     return 0;
 }
 
+static void report(struct cli *cli, const struct machines *machines, const char *verb,
+                   const char *text)
+{
+    for (size_t i = 0; i < machines->count; i++) {
+        const char *name = name_of(cli->arena, machines->items[i]);
+        cli_done(cli, "machine", name, verb, "Machine %s %s", name, text);
+    }
+}
+
 // Sends a call about these machines, and reports it for each.
 static int send_call(struct cli *cli, const Mesos__V1__Master__Call *call,
                      const struct machines *machines, const char *verb, const char *text,
                      struct error *err)
 {
     int r = cli_master_call(cli, call, NULL, err);
-    for (size_t i = 0; r == 0 && i < machines->count; i++) {
-        const char *name = name_of(cli->arena, machines->items[i]);
-        cli_done(cli, "machine", name, verb, "Machine %s %s", name, text);
-    }
+    if (r == 0)
+        report(cli, machines, verb, text);
     return r;
 }
 
@@ -306,6 +317,45 @@ static window_message *make_window(struct arena *arena, const struct machines *m
     return window;
 }
 
+// Mesos' call replaces the whole schedule. The master answers 409 if that has changed since it was
+// read here.
+static int change_schedule(struct cli *cli, int64_t start_ns, const int64_t *duration_ns,
+                           struct cli_answer *ret_answer, struct error *err)
+{
+    bool removes = cli_has_flag(cli, "remove");
+    schedule_message *schedule = NULL;
+    struct machines machines;
+    int r = read_machines(cli, &schedule, &machines, err);
+    if (r == 0 && removes)
+        r = check_scheduled(cli, schedule, &machines, err);
+    if (r != 0)
+        return r;
+    const char *former = schedule_tag(schedule, cli->arena);
+    take_out(cli->arena, schedule, &machines);
+    if (!removes)
+        schedule->windows[schedule->n_windows++] =
+            make_window(cli->arena, &machines, start_ns, duration_ns);
+    Mesos__V1__Master__Call__UpdateMaintenanceSchedule update =
+        MESOS__V1__MASTER__CALL__UPDATE_MAINTENANCE_SCHEDULE__INIT;
+    update.schedule = schedule;
+    const Mesos__V1__Master__Call *call =
+        MASTER_CALL(UPDATE_MAINTENANCE_SCHEDULE, .update_maintenance_schedule = &update);
+    AUTO_BUF struct buf body = BUF_INIT;
+    wire_encode(&call->base, &body);
+    struct cli_request request = {
+        .target = arena_printf(cli->arena, "/api/v1?former=%s", former),
+        .content_type = CONTENT_PROTOBUF_NAME,
+        .accept = CONTENT_PROTOBUF_NAME,
+        .body = body.data,
+        .body_size = body.size,
+    };
+    r = cli_master_ask(cli, &request, ret_answer, err);
+    if (r == 0)
+        report(cli, &machines, removes ? "unschedule" : "schedule",
+               removes ? "is out of the schedule" : "is scheduled");
+    return r;
+}
+
 static int run_maintenance_schedule(struct cli *cli, struct error *err)
 {
     const char *start = cli_flag_value(cli, "start");
@@ -319,29 +369,18 @@ static int run_maintenance_schedule(struct cli *cli, struct error *err)
     if (removes && (start != NULL || duration != NULL))
         return error_set(err, CLI_ERROR_USAGE, "--remove takes no --start and no --duration");
     int64_t start_ns = 0, duration_ns = 0;
-    schedule_message *schedule = NULL;
-    struct machines machines;
     int r = read_start(start, &start_ns, err);
     if (r == 0 && duration != NULL)
         r = cli_read_duration("duration", duration, &duration_ns, err);
-    if (r == 0)
-        r = read_machines(cli, &schedule, &machines, err);
-    if (r == 0 && removes)
-        r = check_scheduled(cli, schedule, &machines, err);
     if (r != 0)
         return r;
-    take_out(cli->arena, schedule, &machines);
-    if (!removes) {
-        schedule->windows[schedule->n_windows++] =
-            make_window(cli->arena, &machines, start_ns, duration != NULL ? &duration_ns : NULL);
+    for (int tries = 1;; tries++) {
+        struct cli_answer answer = {0};
+        r = change_schedule(cli, start_ns, duration != NULL ? &duration_ns : NULL, &answer, err);
+        if (answer.status != 409 || tries == TRIES_MAX)
+            return r;
+        nanosleep(&(struct timespec){.tv_nsec = tries * 2 * NS_PER_MS}, NULL);
     }
-    Mesos__V1__Master__Call__UpdateMaintenanceSchedule body =
-        MESOS__V1__MASTER__CALL__UPDATE_MAINTENANCE_SCHEDULE__INIT;
-    body.schedule = schedule;
-    return send_call(cli,
-                     MASTER_CALL(UPDATE_MAINTENANCE_SCHEDULE, .update_maintenance_schedule = &body),
-                     &machines, removes ? "unschedule" : "schedule",
-                     removes ? "is out of the schedule" : "is scheduled", err);
 }
 
 // ---- start, stop ----

@@ -67,6 +67,8 @@ static void ids_may_be_cut_short(void **state)
     assert_int_equal(cli_match_rank("web", "ab-S3", "web"), 4);
     assert_int_equal(cli_match_rank("ab", "ab-S3", "web"), 2);
     assert_int_equal(cli_match_rank("S3", "ab-S3", "web"), 2);
+    assert_int_equal(cli_match_rank("ab-S3", "ab-S30", NULL), 0);
+    assert_int_equal(cli_match_rank("web.5", "web.56781234-0000-4000-8000-000000000000", NULL), 2);
     assert_int_equal(cli_match_rank("3", "ab-S3", "web"), 0);
     assert_int_equal(cli_match_rank("we", "ab-S3", "web"), 0);
     assert_int_equal(cli_match_rank("", "ab-S3", ""), 4);

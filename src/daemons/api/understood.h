@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// For operators' requests that change something. A parameter that the handler would ignore, or more
+// path behind its route, may have been meant to narrow the request or to ask for a preview. Each
+// function responds with 400 and returns false for such a request.
+
+#pragma once
+
+#include "api/api.h"
+
+// `names` are the parameters that the handler obeys, with single spaces between them.
+bool api_require_known_query(struct http_request *r, const char *names);
+// The same, and the path must end with the route's.
+bool api_require_understood(struct http_request *r, const char *names);
+// The same for a request whose body is a form with these fields. The query may repeat them.
+bool api_require_understood_form(struct http_request *r, const char *names);
