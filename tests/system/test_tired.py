@@ -27,6 +27,8 @@ def test_endpoints_refuse_what_they_would_ignore(master, agent, scheduler):
             ("POST", "/master/teardown", teardown + "&dryRun=true"),
             ("POST", "/teardown?frameworkId=another", teardown),
             ("POST", "/teardown/preview", teardown),
+            ("POST", "/members/remove?dryRun=true", "member=far:5050"),
+            ("POST", "/members/recover", "dryRun=true"),
             ("POST", "/reserve?plan", reserve),
             ("POST", "/machine/down?dry_run=1", [machine]),
             ("POST", "/maintenance/schedule/far", {"windows": []}),

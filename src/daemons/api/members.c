@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "api/understood.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -235,6 +236,8 @@ static void change(struct api_members *m, struct http_request *r, const char *ad
                    const char *removed_field)
 {
     struct member_name added = {0}, removed = {0};
+    if (!api_require_understood_form(r, "member with"))
+        return;
     if (!require_group(m, r) || !read_name(m, r, added_field, &added) ||
         !read_name(m, r, removed_field, &removed) || !api_members_require_leader(m, r))
         return;
@@ -269,7 +272,7 @@ static void recover(void *ctx, struct http_request *r)
 {
     struct api_members *m = ctx;
     struct error err;
-    if (!require_group(m, r))
+    if (!api_require_understood_form(r, "") || !require_group(m, r))
         return;
     if (member_recover(m->member, &err) < 0)
         http_respond_text(r, 409, "%s", err.text);
