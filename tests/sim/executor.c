@@ -266,6 +266,11 @@ static void task_moves(struct timer *timer, struct instant now)
             work_books_begin_command(sim->services, task->id);
         say(task, STATE(RUNNING));
         task->next = STATE(FINISHED);
+        if (work_fails_on(c->host, task->id)) {
+            mark(sim, MARK_BAD_AGENT_FAILED);
+            task->next = STATE(FAILED);
+            task->run_ns = NS_PER_MS;
+        }
         if (task->run_ns > 0)
             after(sim, timer, task->run_ns);
         else if (task->has_check)

@@ -11,6 +11,7 @@
 #include "sim/sim.h"
 #include "wire/json_tree.h"
 
+#define WORK_CALM_RUN "calm" // the name of the array that is submitted after the faults
 #define WORK_JOB "chore"
 #define WORK_POD "pair"
 #define WORK_COMMAND "work " // followed by the nanoseconds that it takes
@@ -105,6 +106,7 @@ struct services {
     // ---- runs, a job and a pod: work_users.c, work_books.c ----
     bool has_work;
     struct timer work;
+    bool has_calm_array;       // it was submitted, in a world with a bad agent
     unsigned last_run;         // its name
     struct map confirmed_runs; // their names
     struct map work_tasks;     // id -> struct work_task
@@ -179,6 +181,9 @@ void work_check_history(struct service_host *host);
 // ---- work_books.c ----
 bool work_has_task(const char *task_id); // it is a run's, the job's or the pod's
 const char *work_variable(const Mesos__V1__TaskInfo *info, const char *name); // NULL: none
+// Returns whether the world has an agent on which every run and job fails. It is the last one.
+bool work_has_bad_agent(const struct sim *sim);
+bool work_fails_on(const struct agent_host *a, const char *task_id);
 void work_books_free(struct services *s);
 void work_books_launch(struct services *s, const Mesos__V1__TaskInfo *info); // the core wants it
 void work_books_sent(struct service_host *host, const Mesos__V1__TaskInfo *info);

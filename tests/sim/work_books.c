@@ -12,9 +12,11 @@
 #include "base/text.h"
 #include "model/task_state.h"
 #include "sim/container.h"
+#include "sim/process.h"
 #include "sim/services.h"
 
 #define TASK(NAME) MESOS__V1__TASK_STATE__TASK_##NAME
+#define RETRY_SOON_NS (20 * NS_PER_S) // well within a retry's patience
 #define AWAY_NS (299 * NS_PER_S) // the service waits five minutes, and rounds
 
 struct work_task {
@@ -27,6 +29,8 @@ struct work_task {
     long attempt;            // -1: it is a job's or the pod's
     int64_t clock_offset_ns; // wall time less monotonic time, at its launch
     int64_t away_since;      // wall time at which it first was unreachable; 0: never
+    uint64_t calm_process;   // the service's process that sent it after the faults; 0: none
+    int64_t failed_at;       // monotonic: when a service first heard of TASK_FAILED; 0: never
     bool is_cancelled;       // a user has cancelled a part of its run since
     bool is_told_over, is_told_lost, is_told_finished;
     bool has_begun;
@@ -41,6 +45,19 @@ bool work_has_task(const char *task_id)
 {
     return text_starts_with(task_id, "Run.") || text_starts_with(task_id, WORK_JOB "_") ||
            is_pods(task_id);
+}
+
+// The seed alone decides this, so that the other worlds keep their course.
+bool work_has_bad_agent(const struct sim *sim)
+{
+    return sim->seed % 4 == 0 && sim->config.agent_count > 1;
+}
+
+bool work_fails_on(const struct agent_host *a, const char *task_id)
+{
+    const struct sim *sim = a->sim;
+    return work_has_bad_agent(sim) && a == &sim->agents[sim->config.agent_count - 1] &&
+           work_has_task(task_id) && !is_pods(task_id);
 }
 
 const char *work_variable(const Mesos__V1__TaskInfo *info, const char *name)
@@ -116,6 +133,45 @@ static void check_launch(struct services *s, const struct work_task *task)
         mark(s->sim, MARK_ELEMENT_LAUNCHED_AGAIN);
         REQUIRE(s->sim, other->is_told_over || is_given_up(s->sim, other, task),
                 "task %s is launched, and %s may still run", task->id, other->id);
+    }
+}
+
+// Returns whether the run has a task on another agent, and nothing of it has gone wrong there.
+static bool has_choice(const struct services *s, const struct work_task *failed)
+{
+    const struct work_task *sibling = NULL;
+    MAP_FOREACH (&s->work_tasks, entry) {
+        const struct work_task *one = entry->value;
+        if (one->agent_id == NULL || strcmp(one->run, failed->run) != 0 ||
+            strcmp(one->agent_id, failed->agent_id) == 0)
+            continue;
+        if (one->away_since != 0 || one->is_told_lost)
+            return false;
+        if (one->is_told_over && !one->is_told_finished)
+            return false;
+        if (one->has_begun && !one->is_told_over && one->calm_process == failed->calm_process)
+            sibling = one;
+    }
+    return sibling != NULL;
+}
+
+// A retry avoids the agent that has just failed it. Only the array of the calm time is checked,
+// since under faults a service may know of no other agent.
+static void check_retry(struct services *s, const struct work_task *task)
+{
+    if (task->calm_process == 0 || strcmp(task->run, WORK_CALM_RUN) != 0)
+        return;
+    MAP_FOREACH (&s->work_tasks, entry) {
+        const struct work_task *failed = entry->value;
+        if (!is_of_same_element(failed, task) || failed->launch != task->launch - 1)
+            continue;
+        if (failed->calm_process != task->calm_process || failed->failed_at == 0)
+            continue;
+        if (s->sim->now.mono - failed->failed_at > RETRY_SOON_NS || !has_choice(s, failed))
+            continue;
+        mark(s->sim, MARK_RETRY_HAD_CHOICE);
+        REQUIRE(s->sim, strcmp(failed->agent_id, task->agent_id) != 0,
+                "task %s goes to the agent that has just failed %s", task->id, failed->id);
     }
 }
 
@@ -207,8 +263,10 @@ void work_books_sent(struct service_host *host, const Mesos__V1__TaskInfo *info)
     REQUIRE(s->sim, task->framework_id == NULL, "task %s is launched twice", task->id);
     task->framework_id = mem_strdup(marathon_framework_id(host->core));
     task->agent_id = mem_strdup(info->agent_id->value);
+    task->calm_process = s->sim->calm ? host->env->number : 0;
     if (!is_pods(task->id))
         check_launch(s, task);
+    check_retry(s, task);
 }
 
 void work_books_update(struct services *s, const Mesos__V1__TaskStatus *status)
@@ -218,6 +276,8 @@ void work_books_update(struct services *s, const Mesos__V1__TaskStatus *status)
             status->task_id->value);
     Mesos__V1__TaskState state = status->state;
     task->is_told_over |= task_state_is_terminal(state);
+    if (state == TASK(FAILED) && task->failed_at == 0)
+        task->failed_at = s->sim->now.mono;
     task->is_told_finished |= state == TASK(FINISHED);
     task->is_told_lost |= state == TASK(UNKNOWN) || state == TASK(LOST) || state == TASK(GONE) ||
                           state == TASK(GONE_BY_OPERATOR);

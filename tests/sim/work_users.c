@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Users of a simulated mesos-marathon who have work besides apps. They submit, cancel, requeue and
-// hold runs, start and stop a job, and change a pod. In the end they only release what is held and
-// remove the pod. Every run must then end by itself.
+// hold runs, start and stop a job, and change a pod. In the end they only release what is held,
+// remove the pod, and submit one array if an agent is bad. Every run must then end by itself.
 
 #include <string.h>
 
@@ -182,8 +182,20 @@ static void act_in_trouble(struct services *s, struct service_host *host)
         ask(host, "DELETE", "/v2/pods/" WORK_POD, "", 404);
 }
 
+// Its retries come at once, while other elements still run.
+static void submit_calm_array(struct services *s, struct service_host *host)
+{
+    s->has_calm_array = true;
+    ask(host, "POST", "/v1/runs",
+        "{'name':'" WORK_CALM_RUN "','array':'1-8','run':{'cmd':'" WORK_COMMAND "1','user':'joe'," SMALL
+        ",'restart':{'policy':'ON_FAILURE','retries':2,'delaySeconds':0}}}",
+        0);
+}
+
 static void act_calmly(struct services *s, struct service_host *host)
 {
+    if (work_has_bad_agent(s->sim) && !s->has_calm_array && !s->is_draining)
+        submit_calm_array(s, host);
     JSON_TREE_FOREACH (list_runs(host, "state=pending"), run)
         act_on(host, json_tree_integer(run, "number"), "release");
     if (s->is_draining)
@@ -232,6 +244,8 @@ static const char *lacks_ends(struct service_host *host)
     struct services *s = host->all;
     struct arena *arena = s->sim->scratch;
     const struct json_tree *run = list_runs(host, "state=active")->first;
+    if (work_has_bad_agent(s->sim) && !s->has_calm_array && !s->is_draining)
+        return "the array for the bad agent is not submitted yet";
     if (run != NULL)
         return arena_printf(arena, "run %s on %s nodes is still %s",
                             json_tree_get(run, "number")->text, json_tree_get(run, "nodes")->text,
