@@ -319,6 +319,55 @@ static void put_task(struct adopting *a, const struct app *app, const struct jso
         put_pod_tasks(a, app, listed, started, w);
 }
 
+// Lists a task as Marathon would. Its discovery has a port once for each protocol.
+static const struct json_tree *list_task(struct adopting *a, const struct json_tree *task,
+                                         const struct json_tree *agent)
+{
+    AUTO_BUF struct buf text = BUF_INIT;
+    struct json_writer w;
+    int64_t last = 0;
+    doc_begin(&w, &text);
+    JSON_KEY_STRING(&w, "host", json_tree_text(agent, "hostname"));
+    DOC_OPEN_ARRAY(&w, "ports");
+    const struct json_tree *ports = json_tree_get(json_tree_get(task, "discovery"), "ports");
+    JSON_TREE_FOREACH (json_tree_get(ports, "ports"), port) {
+        int64_t number = json_tree_integer(port, "number");
+        bool is_on_host = false;
+        JSON_TREE_FOREACH (json_tree_get(json_tree_get(port, "labels"), "labels"), label)
+            is_on_host |= doc_is(label, "key", "network-scope") && doc_is(label, "value", "host");
+        if (!is_on_host || number == last)
+            continue;
+        json_i64(&w, number);
+        last = number;
+    }
+    json_array_close(&w);
+    json_object_close(&w);
+    return doc_parse(a->arena, arena_strdup(a->arena, text.data));
+}
+
+const struct json_tree *adopt_describe(struct app *app, const struct json_tree *task,
+                                       const struct json_tree *agent, struct arena *arena)
+{
+    struct adoption adoption = {0};
+    struct adopting a = {.m = app->marathon, .adoption = &adoption, .arena = arena};
+    AUTO_BUF struct buf text = BUF_INIT;
+    struct json_writer w;
+    uint32_t incarnation;
+    const char *agent_id = json_tree_text(task, "slave_id");
+    if (app->current.spec.is_pod || agent == NULL || agent_id[0] == '\0' ||
+        split_task_id(json_tree_text(task, "id"), "_app", &incarnation) == 0)
+        return NULL;
+    map_put(&a.agents, agent_id, (void *)(uintptr_t)agent);
+    doc_begin(&w, &text);
+    JSON_KEY_I64(&w, "incarnation", incarnation);
+    put_task(&a, app, list_task(&a, task, agent), task, &w);
+    json_object_close(&w);
+    bool fits = adoption.problems.size == 0;
+    buf_free(&adoption.problems);
+    map_free(&a.agents);
+    return fits ? doc_parse(arena, arena_strdup(arena, text.data)) : NULL;
+}
+
 // An instance as Marathon lists it, and what the master knows of it.
 struct found {
     const char *id;

@@ -21,6 +21,12 @@ struct adoption {
     struct buf problems;           // gets a line for each
 };
 
+// Returns the stored form of an instance of `app` with that task, in the arena. `task` and `agent`
+// are as the master shows them. Returns NULL for a pod, and if the role or the ports do not fit.
+struct app;
+const struct json_tree *adopt_describe(struct app *app, const struct json_tree *task,
+                                       const struct json_tree *agent, struct arena *arena);
+
 // Whether the service has apps, jobs or runs, or has made or taken over reservations.
 bool marathon_has_content(const struct marathon *m);
 // Call after marathon_recover, without content, and before the first step. Returns false if there

@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "marathon/apps/apps.h"
 #include "marathon/instances/blame.h"
+#include "marathon/instances/age.h"
 #include "marathon/instances/inherit.h"
 #include "marathon/instances/instances.h"
 #include "marathon/instances/offers.h"
@@ -19,6 +20,7 @@
 #include "marathon/instances/status.h"
 #include "marathon/jobs/jobs.h"
 #include "marathon/names/names.h"
+#include "marathon/restore.h"
 #include "marathon/roles.h"
 #include "marathon/runs/runs.h"
 #include "marathon/state/event.h"
@@ -112,6 +114,7 @@ int marathon_recover(struct marathon *m, const struct marathon_item *items, size
     m->may_have_other_roles = true;
     roles_tell(m); // records the initial roles
     jobs_resume(m);
+    restore_resume(m);
     deployments_resume(m);
     return 0;
 }
@@ -165,6 +168,7 @@ static void take_subscribed(struct marathon *m, const Mesos__V1__Scheduler__Even
     m->is_subscribed = true;
     queue_note_unsuppressed(m);
     inherit_subscribed(m);
+    age_note_subscribed(m);
     roles_repeat(m);
     offers_drop(m);
     struct event e;

@@ -56,6 +56,10 @@ struct marathon_effects {
     // Asks the master about guarantees and free resources. The shell must call marathon_take_room.
     // If this is NULL, no app makes room for other roles.
     void (*look)(void *ctx);
+    // Asks the master for the framework's newest tasks, or with `is_whole` for all and for the
+    // agents. The shell must call marathon_take_tasks. If this is NULL, tasks that are newer than the
+    // state stay unlisted.
+    void (*list_tasks)(void *ctx, bool is_whole);
     // Adds to the environment of a task that is being launched. May be NULL.
     void (*add_variables)(void *ctx, Mesos__V1__Environment *environment, struct arena *arena);
     // Returns whether anybody listens to events. If not, most events are not built.
@@ -115,6 +119,11 @@ void marathon_ask_too(const struct marathon *m, struct room *room);
 // Takes the result of `look`, or NULL if that failed. Modifies `room`, but the caller still owns
 // it. Returns how many instances were told to make room.
 size_t marathon_take_room(struct marathon *m, struct room *room, struct instant now);
+// Takes the lists of the master's /tasks and /slaves. `tasks` is NULL if the question has failed, and
+// `agents` unless it was for the whole list.
+struct json_tree;
+void marathon_take_tasks(struct marathon *m, const struct json_tree *tasks,
+                         const struct json_tree *agents, struct instant now);
 // After the master has refused a call: the next step sends REVIVE or SUPPRESS, whichever is right.
 void marathon_repeat_demand(struct marathon *m);
 void marathon_repeat_reconciliation(struct marathon *m, struct instant now);

@@ -62,6 +62,8 @@ struct marathon_server {
     struct list shells;             // struct shell: the open ones
     struct relays relays;           // sandbox requests that are relayed to the master
     struct look *look;              // the query about guarantees, while it is in flight
+    struct task_list *task_list;    // the query about tasks, while it is in flight
+    bool lacks_task_list;           // that query fails, which has been logged
     struct former_marathon *former; // --from_marathon, until the state is loaded; or NULL
     struct search *search;          // for the framework of a lost state; NULL: it is over
     struct name_server *names;      // NULL: DNS is off
@@ -143,6 +145,10 @@ void probe_free(struct marathon_server *server);
 // ---- look.c ----
 void look_ask(void *ctx); // for struct marathon_effects
 void look_free(struct marathon_server *server);
+
+// ---- task_list.c ----
+void task_list_ask(void *ctx, bool is_whole); // for struct marathon_effects
+void task_list_free(struct marathon_server *server);
 
 // ---- former.c ----
 void former_read(struct marathon_server *server); // call before the loop runs

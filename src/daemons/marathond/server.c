@@ -500,6 +500,7 @@ static struct marathon *make_core(struct marathon_server *server)
                                                     .add_variables = packages_add_variables,
                                                     .is_heard = is_heard,
                                                     .probe = probe_send,
+                                                    .list_tasks = task_list_ask,
                                                     .look = look_ask};
     const struct marathon_flags *flags = server->flags;
     struct marathon_options options;
@@ -588,6 +589,7 @@ struct marathon_server *marathon_server_free(struct marathon_server *server)
     forward_free_all(server);
     name_server_free(server);
     look_free(server);
+    task_list_free(server);
     predecessor_free(server);
     former_free(server);
     probe_free(server);

@@ -15,6 +15,9 @@ foreach name : ['bad_agents', 'chronos', 'job_rules', 'run_api', 'run_place', 'r
     executable('test_marathon_' + name, 'test_' + name + '.c', link_whole: marathon_world, dependencies: [marathon_dep, cmocka_dep]),
     suite: 'unit', timeout: 120)
 endforeach
+test('marathon-older-state', executable('test_marathon_older_state', 'test_older_state.c', link_whole: marathon_world,
+    dependencies: [marathon_dep, cmocka_dep]),
+  suite: 'unit', timeout: 120)
 test('marathon-users', executable('test_marathon_users', 'test_users.c', 'promises.c', 'tired.c', link_whole: marathon_world,
     dependencies: [marathon_dep, cmocka_dep]),
   suite: 'unit', timeout: 120)

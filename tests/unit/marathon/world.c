@@ -559,7 +559,9 @@ void world_pass(struct world *w, double seconds)
 // With the one time zone that tests of jobs name.
 static struct marathon *make_core(struct world *w)
 {
-    struct marathon *core = marathon_new(&w->options, &effects, w);
+    struct marathon_effects own = effects;
+    own.list_tasks = w->on_list;
+    struct marathon *core = marathon_new(&w->options, &own, w);
     char file[ZONE_FILE_SIZE_MAX];
     size_t size = zone_file("CET-1CEST,M3.5.0,M10.5.0/3", file);
     assert_int_equal(marathon_add_zone(core, "Europe/Berlin", file, size, NULL), 0);

@@ -95,6 +95,7 @@ struct world {
     size_t events;
     char last_event[64];
     void (*on_event)(struct world *w, const struct json_tree *event); // may be NULL
+    void (*on_list)(void *w, bool is_whole); // `list_tasks` of the next core; may be NULL
     struct marathon_answer answer;                                    // of the last request
     struct json_tree *json;                                           // its body
 };

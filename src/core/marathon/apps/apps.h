@@ -4,6 +4,7 @@
 
 #pragma once
 
+#include "marathon/instances/inherit.h"
 #include "marathon/instances/owner.h"
 
 struct rest_call;
@@ -15,6 +16,10 @@ void apps_begin(struct marathon *m);
 void apps_resume(struct marathon *m);        // call when the stored state is loaded
 void deployments_resume(struct marathon *m); // call after all owners have resumed
 void apps_free(struct marathon *m);
+
+// ---- an older copy of the state ----
+void apps_restore(struct marathon *m);
+enum inherited_kind apps_reclaim(struct app *app, const struct newer_task *task);
 
 // ---- a step ----
 bool deployments_have_moved(const struct marathon *m); // an app of some has been settled

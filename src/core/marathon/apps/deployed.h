@@ -47,6 +47,10 @@ void app_set_instances(struct app *app, size_t count); // in place: no new versi
 void app_note_undone(struct app *app, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
+// ---- apps_restore.c ----
+// Whether the state was just restored, and the master has not told yet which instances still run.
+bool app_awaits_answers(const struct app *app);
+
 // ---- deployed_store.c: the caller frees these ----
 char *app_store(const struct app *app);
 char *app_store_whole(const struct app *app); // the same, with its former definition

@@ -6,6 +6,7 @@
 #include "marathon/apps/settle.h"
 #include "marathon/apps/steps.h"
 #include "marathon/instances/blame.h"
+#include "marathon/instances/age.h"
 #include "marathon/instances/health.h"
 #include "marathon/instances/pod_tasks.h"
 #include "marathon/instances/reservation.h"
@@ -112,6 +113,11 @@ void deployed_take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
         leave_volumes(i);
     // A daemon's instance is removed with its agent.
     if (i->is_stopping || (is_agent_gone && i->app->current.spec.is_daemon)) {
+        instance_remove(m, i);
+        return;
+    }
+    // The id of its next task may have been given since the backup.
+    if (age_is_doubted(m, i->staged_at) && deployed(i->app)->change == NULL) {
         instance_remove(m, i);
         return;
     }

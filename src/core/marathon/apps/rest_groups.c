@@ -294,6 +294,31 @@ static bool add_group(struct wish *wish, const char *id, const struct json_tree 
 static bool read_group(struct wish *wish, const char *id, struct json_tree *given,
                        const struct place *at);
 
+// Whether a copy of an app may keep a role that its top group has forbidden since: the app has that
+// role now, or the same request brings the rule, as a backup does.
+static bool is_older_than_rule(const struct wish *wish, const char *top, const struct json_tree *given)
+{
+    const struct marathon *m = wish->call->marathon;
+    const char *role = json_tree_text(given, "role");
+    if (!map_has(&m->apps->enforcing, top) || !json_tree_has(given, "version") || role[0] == '\0')
+        return false;
+    const struct app *app = app_find(m, json_tree_text(given, "id"));
+    return app != NULL ? strcmp(app->current.spec.role, role) == 0 : map_has(&wish->enforcing, top);
+}
+
+static bool read_app(struct wish *wish, struct rest_update *update, bool is_pod, struct change *ret_change)
+{
+    struct rest_call *c = wish->call;
+    const char *top = arena_strndup(c->arena, update->base, 1 + strcspn(update->base + 1, "/"));
+    bool is_exempt = is_older_than_rule(wish, top, update->given);
+    if (is_exempt)
+        map_remove(&c->marathon->apps->enforcing, top);
+    bool is_read = is_pod ? rest_read_pod(c, update, ret_change) : rest_read_app(c, update, ret_change);
+    if (is_exempt)
+        map_put(&c->marathon->apps->enforcing, top, c->marathon);
+    return is_read;
+}
+
 static bool read_apps(struct wish *wish, const char *id, const struct json_tree *apps,
                       bool are_pods, const struct place *at)
 {
@@ -302,8 +327,7 @@ static bool read_apps(struct wish *wish, const char *id, const struct json_tree 
     JSON_TREE_FOREACH (apps, one) {
         struct rest_update update = {.given = one, .base = id, .place = &item};
         struct change change;
-        if (are_pods ? !rest_read_pod(wish->call, &update, &change)
-                     : !rest_read_app(wish->call, &update, &change))
+        if (!read_app(wish, &update, are_pods, &change))
             return false;
         if (map_put(&wish->kept, change.id, wish) != NULL) {
             marathon_answer_error(wish->call->answer, 422, "'%s' is given twice", change.id);

@@ -153,7 +153,9 @@ static void scale(struct marathon *m, struct app *app)
     size_t total = app->instance_count - app->inactive_count;
     if (alive < wanted && total < most)
         app_add_instances(app, least(wanted - alive, most - total));
-    if (alive > wanted)
+    if (alive > wanted && deployed(app)->scaling == NULL && app_awaits_answers(app))
+        app_wake(app, m->now.mono + NS_PER_S);
+    else if (alive > wanted)
         stop_some(m, app, alive - wanted, instance_is_alive);
 }
 
@@ -297,6 +299,7 @@ static void replace_inherited(struct app *app)
 {
     if (!inherit_has_tasks(app->marathon, app->id))
         return;
+    inherit_review(app, deployed(app)->change != NULL || deployed(app)->scaling != NULL);
     if (app->is_removed || !waits_for_step(app)) // otherwise it starts no successors yet
         inherit_keep_only(app, count_needed_inherited(app));
 }

@@ -97,6 +97,13 @@ void warn_of_app(struct rest_call *c, const struct app *app)
     const Marathon__Docker *docker = WIRE_GET(container, docker);
     if (deployed(app)->undone != NULL)
         rest_warn(c, "%s: %s", app->id, deployed(app)->undone);
+    AUTO_BUF struct buf spared = BUF_INIT;
+    inherit_put_spared(app, &spared);
+    if (spared.size > 0)
+        rest_warn(c,
+                  "%s: tasks that are newer than the restored state run unlisted: %.500s. A change "
+                  "or a restart of the app replaces them",
+                  app->id, spared.data);
     WIRE_FOREACH (docker, parameters, one)
         warn_of_parameter(c, app, one->key);
     WIRE_FOREACH (container, volumes, one)

@@ -11,6 +11,7 @@ struct pod_task;
 struct fleet {
     const struct owner *const *owners; // ends with NULL
     struct map instances;              // id -> struct instance
+    struct map given_up;               // id of a task -> when (freed.c)
     struct list touched;               // struct app
     struct list later;                 // apps that count as touched in the next step
     size_t add_room;                   // how many more instances this step may create
@@ -47,6 +48,7 @@ char *instance_next_task_id(const struct instance *i, size_t *at, struct arena *
 
 // ---- status.c ----
 void reconciler_begin(struct marathon *m);
+void status_ask_about_stray(struct marathon *m, const char *task_id, const char *agent_id);
 // Kills a task that belongs to no instance. `agent_id` may be NULL.
 void status_kill_stray(struct marathon *m, const char *task_id, const char *agent_id);
 
@@ -110,7 +112,11 @@ void unused_note(struct app *app, const Mesos__V1__Offer *offer, struct offer_te
                  enum why why);
 void unused_clear(struct app *app);
 
+// ---- age.c ----
+void age_begin(struct marathon *m);
+
 // ---- inherit.c ----
+void inherit_init(struct marathon *m);
 void inherit_free(struct marathon *m);
 // Takes the status of a task that belongs to no instance. Returns whether the task is inherited.
 bool inherit_take_status(struct marathon *m, const Mesos__V1__TaskStatus *status);

@@ -4,9 +4,12 @@
 
 #include "base/log.h"
 #include "marathon/definition/id.h"
+#include "marathon/instances/age.h"
 #include "marathon/instances/fleet.h"
+#include "marathon/instances/freed.h"
 #include "marathon/instances/instances.h"
 #include "marathon/instances/queue.h"
+#include "marathon/instances/reservation_parts.h"
 
 #define RETURN_NS (900 * NS_PER_S) // agents may return with more tasks for this long
 #define ANSWER_NS (2 * NS_PER_S)   // launches wait this long for the first reconciliation
@@ -17,12 +20,17 @@ enum { MISSED_MAX = 6 }; // a task is gone after this many reconciliations witho
 struct inherited_task {
     char *agent_id;
     unsigned missed;
+    enum inherited_kind kind;
+    int64_t version; // of its app, when its kind was found; -1: the app was removed
     bool is_killed;
 };
 
 struct inheritance {
+    bool has_tasks; // unknown tasks are from before the loss
+};
+
+struct unlisted {
     struct marathon *marathon;
-    bool has_tasks;        // unknown tasks count as inherited
     int64_t subscribed_at; // monotonic
     struct map apps;       // see find_key -> a map: task id -> struct inherited_task
     struct timer timer;    // asks for offers when a wait is over
@@ -33,28 +41,47 @@ struct inheritance {
 static void on_timer(struct timer *timer, struct instant now)
 {
     (void)now;
-    queue_want_offers(CONTAINER_OF(timer, struct inheritance, timer)->marathon);
+    queue_want_offers(CONTAINER_OF(timer, struct unlisted, timer)->marathon);
 }
 
-static void revive_at(struct inheritance *in, int64_t deadline)
+static void revive_at(struct unlisted *all, int64_t deadline)
 {
-    if (!timer_is_set(&in->timer) || deadline < in->timer.deadline)
-        timer_set(&in->marathon->timers, &in->timer, deadline);
+    if (!timer_is_set(&all->timer) || deadline < all->timer.deadline)
+        timer_set(&all->marathon->timers, &all->timer, deadline);
+}
+
+void inherit_init(struct marathon *m)
+{
+    m->unlisted = arena_zalloc(m->arena, sizeof(*m->unlisted));
+    m->unlisted->marathon = m;
+    m->unlisted->timer.run = on_timer;
 }
 
 static void begin(struct marathon *m, bool has_tasks)
 {
-    inherit_free(m);
-    m->inheritance = mem_zalloc(sizeof(*m->inheritance));
-    m->inheritance->marathon = m;
+    if (m->inheritance == NULL)
+        m->inheritance = arena_zalloc(m->arena, sizeof(*m->inheritance));
     m->inheritance->has_tasks = has_tasks;
-    m->inheritance->timer.run = on_timer;
 }
 
 void inherit_begin(struct marathon *m)
 {
     begin(m, true);
     marathon_keep(m, &stored_inheritance, "");
+    age_want_list(m, false); // for the numbers of runs that have ended
+}
+
+static bool is_taking_over(const struct marathon *m)
+{
+    return m->inheritance != NULL && m->inheritance->has_tasks;
+}
+
+// Whether agents may still return with tasks and volumes that the state lacks.
+static bool is_early(const struct marathon *m)
+{
+    if (is_taking_over(m))
+        return m->now.mono - m->unlisted->subscribed_at < RETURN_NS;
+    return age_is_doubted(m, marathon_now_ms(m) - RETURN_NS / NS_PER_MS) && m->age->restored_at <= marathon_now_ms(m);
 }
 
 static char *write_inheritance(const struct marathon *m, const char *id)
@@ -88,22 +115,19 @@ static void free_task(struct inherited_task *task)
 
 void inherit_free(struct marathon *m)
 {
-    struct inheritance *in = TAKE_PTR(m->inheritance);
-    if (in == NULL)
-        return;
-    MAP_FOREACH (&in->apps, app) {
+    MAP_FOREACH (&m->unlisted->apps, app) {
         MAP_FOREACH ((struct map *)app->value, task)
             free_task(task->value);
         map_free(app->value);
         mem_free(app->value);
     }
-    map_free(&in->apps);
-    timer_cancel(&m->timers, &in->timer);
-    mem_free(in);
+    map_free(&m->unlisted->apps);
+    timer_cancel(&m->timers, &m->unlisted->timer);
 }
 
 void inherit_forget_tasks(struct marathon *m)
 {
+    inherit_free(m);
     if (m->inheritance == NULL)
         return;
     begin(m, false);
@@ -112,8 +136,7 @@ void inherit_forget_tasks(struct marathon *m)
 
 void inherit_subscribed(struct marathon *m)
 {
-    if (m->inheritance != NULL)
-        m->inheritance->subscribed_at = m->now.mono;
+    m->unlisted->subscribed_at = m->now.mono;
 }
 
 // ---- the inherited tasks ----
@@ -121,8 +144,7 @@ void inherit_subscribed(struct marathon *m)
 // Returns NULL if the app has none.
 static struct map *tasks_of(const struct marathon *m, const char *app_id)
 {
-    struct map *tasks =
-        m->inheritance != NULL && app_id != NULL ? map_get(&m->inheritance->apps, app_id) : NULL;
+    struct map *tasks = app_id != NULL ? map_get(&m->unlisted->apps, app_id) : NULL;
     return tasks != NULL && tasks->count > 0 ? tasks : NULL;
 }
 
@@ -136,7 +158,7 @@ static void touch(struct marathon *m, const char *app_id)
     struct app *app = fleet_find_app(m, app_id);
     if (app == NULL)
         return;
-    if (app->owner->note_inherited != NULL)
+    if (is_taking_over(m) && app->owner->note_inherited != NULL)
         app->owner->note_inherited(app);
     app_touch(app);
 }
@@ -151,14 +173,33 @@ static const struct owner *find_by_prefix(const struct marathon *m, const char *
 }
 
 // Returns the key that an inherited task is filed under: its app's id, or its owner's
-// `task_prefix`. Returns NULL for a task that this state has launched.
+// `task_prefix`. Returns NULL if no service gives such an id.
 static const char *find_key(const struct marathon *m, const char *task_id, struct arena *arena)
 {
     const struct owner *owner = find_by_prefix(m, task_id);
+    const char *instance_id;
+    return owner != NULL ? owner->task_prefix : id_of_task(arena, task_id, &instance_id);
+}
+
+static bool has_launched(const struct marathon *m, const char *task_id)
+{
+    const struct owner *owner = find_by_prefix(m, task_id);
+    uint32_t incarnation;
+    if (freed_has_task(m, task_id))
+        return true;
     if (owner != NULL)
-        return owner->has_launched(m, task_id) ? NULL : owner->task_prefix;
-    const char *instance_id, *app_id = id_of_task(arena, task_id, &instance_id);
-    return app_id != NULL && !map_has(&m->fleet->instances, instance_id) ? app_id : NULL;
+        return owner->has_launched(m, task_id);
+    const struct instance *i = instance_of_task(m, task_id, &incarnation);
+    return i != NULL && incarnation <= i->incarnation;
+}
+
+static struct inherited_task *find_task(const struct marathon *m, const char *task_id)
+{
+    if (m->unlisted->apps.count == 0)
+        return NULL;
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    const struct map *tasks = tasks_of(m, find_key(m, task_id, arena));
+    return tasks != NULL ? map_get(tasks, task_id) : NULL;
 }
 
 static void warn_of_first_task(const struct marathon *m, const char *key)
@@ -185,7 +226,7 @@ static void forget(struct marathon *m, const char *app_id, const char *task_id)
     struct app *app = fleet_find_app(m, app_id);
     if (app == NULL)
         return;
-    app->volumes_due_at = 0;
+    app->volumes_due_at = m->now.mono + VOLUME_NS;
     queue_want_offers(m);
     app_touch(app);
 }
@@ -198,36 +239,60 @@ static void end_task(struct marathon *m, const char *task_id, struct inherited_t
 
 bool inherit_reconcile(struct marathon *m)
 {
-    struct inheritance *in = m->inheritance;
     size_t count = 0;
-    if (in == NULL || !in->has_tasks)
-        return false;
-    MAP_FOREACH (&in->apps, app) {
-        MAP_FOREACH ((struct map *)app->value, task)
-            if (++((struct inherited_task *)task->value)->missed > MISSED_MAX)
-                forget(m, app->key, task->key);
+    bool misses_one = false;
+    MAP_FOREACH (&m->unlisted->apps, app) {
+        MAP_FOREACH ((struct map *)app->value, entry) {
+            struct inherited_task *task = entry->value;
+            misses_one |= task->missed > 0;
+            if (++task->missed > MISSED_MAX)
+                forget(m, app->key, entry->key);
+        }
         count += ((struct map *)app->value)->count;
     }
-    bool is_early = m->now.mono - in->subscribed_at < RETURN_NS;
-    if (!is_early && count == 0) {
-        in->has_tasks = false;
+    if (is_taking_over(m) && !is_early(m) && count == 0) {
+        m->inheritance->has_tasks = false;
         marathon_keep(m, &stored_inheritance, "");
     }
-    return is_early;
+    return is_early(m) || misses_one;
+}
+
+static struct inherited_task *add_task(struct marathon *m, const char *key,
+                                       const Mesos__V1__TaskStatus *status)
+{
+    struct map *tasks = map_get(&m->unlisted->apps, key);
+    if (tasks == NULL) {
+        tasks = mem_zalloc(sizeof(*tasks));
+        map_put(&m->unlisted->apps, key, tasks);
+        if (is_taking_over(m))
+            warn_of_first_task(m, key);
+    }
+    struct inherited_task *task = mem_zalloc(sizeof(*task));
+    task->agent_id = mem_strdup(status->agent_id->value);
+    task->kind = is_taking_over(m) ? INHERITED_OUTDATED : INHERITED_NEW;
+    map_put(tasks, status->task_id->value, task);
+    touch(m, key);
+    // An agent may repeat an old update of a task whose end the master has told already.
+    if (task->kind == INHERITED_NEW && status->has_uuid)
+        status_ask_about_stray(m, status->task_id->value, task->agent_id);
+    return task;
 }
 
 bool inherit_take_status(struct marathon *m, const Mesos__V1__TaskStatus *status)
 {
-    struct inheritance *in = m->inheritance;
-    if (in == NULL || !in->has_tasks)
-        return false;
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     const char *task_id = status->task_id->value, *app_id = find_key(m, task_id, arena);
     if (app_id == NULL)
         return false;
+    if (has_launched(m, task_id)) {
+        forget(m, app_id, task_id);
+        return false;
+    }
     const struct owner *owner = find_by_prefix(m, task_id);
-    if (owner != NULL)
+    if (owner != NULL && is_taking_over(m))
         owner->note_inherited_task(m, task_id);
+    if (status->state == TASK(FINISHED) && owner != NULL && find_task(m, task_id) != NULL && !is_taking_over(m))
+        age_want_list(m, true); // it may complete a held element
     if (status->agent_id == NULL || (status->state != MESOS__V1__TASK_STATE__TASK_STAGING &&
                                      status->state != MESOS__V1__TASK_STATE__TASK_STARTING &&
                                      status->state != MESOS__V1__TASK_STATE__TASK_RUNNING &&
@@ -235,19 +300,11 @@ bool inherit_take_status(struct marathon *m, const Mesos__V1__TaskStatus *status
         forget(m, app_id, task_id);
         return false;
     }
-    struct map *tasks = map_get(&in->apps, app_id);
-    if (tasks == NULL) {
-        tasks = mem_zalloc(sizeof(*tasks));
-        map_put(&in->apps, app_id, tasks);
-        warn_of_first_task(m, app_id);
-    }
-    struct inherited_task *task = map_get(tasks, task_id);
-    if (task == NULL) {
-        task = mem_zalloc(sizeof(*task));
-        task->agent_id = mem_strdup(status->agent_id->value);
-        map_put(tasks, task_id, task);
-        touch(m, app_id);
-    }
+    struct inherited_task *task = find_task(m, task_id);
+    if (task == NULL)
+        task = add_task(m, app_id, status);
+    if (task->kind == INHERITED_NEW)
+        age_want_list(m, true);
     task->missed = 0;
     if (task->is_killed && status->state != MESOS__V1__TASK_STATE__TASK_KILLING)
         end_task(m, task_id, task); // the kill may have been lost
@@ -256,11 +313,74 @@ bool inherit_take_status(struct marathon *m, const Mesos__V1__TaskStatus *status
 
 void inherit_kill(struct marathon *m, const char *task_id)
 {
-    AUTO_ARENA struct arena *arena = arena_new(0, 0);
-    struct map *tasks = tasks_of(m, find_key(m, task_id, arena));
-    struct inherited_task *task = tasks != NULL ? map_get(tasks, task_id) : NULL;
+    struct inherited_task *task = find_task(m, task_id);
     if (task != NULL)
         end_task(m, task_id, task);
+}
+
+// ---- tasks that are newer than the state ----
+
+bool inherit_is_new(const struct marathon *m, const char *task_id)
+{
+    const struct inherited_task *task = find_task(m, task_id);
+    return task != NULL && task->kind == INHERITED_NEW && !task->is_killed;
+}
+
+static int64_t version_of(const struct app *app)
+{
+    return app == NULL || app->is_removed ? -1 : app->current.time;
+}
+
+void inherit_set_kind(struct marathon *m, const char *task_id, enum inherited_kind kind)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    const char *key = find_key(m, task_id, arena);
+    struct inherited_task *task = find_task(m, task_id);
+    if (kind == INHERITED_NONE) {
+        free_task(map_remove(tasks_of(m, key), task_id));
+        queue_want_offers(m);
+        return;
+    }
+    if (task->version == 0 && kind != INHERITED_OUTDATED)
+        log_warning("Task %s is newer than the stored state. It keeps running, but is not listed. "
+                    "POST /v2/tasks/delete ends it",
+                    task_id);
+    task->kind = kind;
+    task->version = version_of(fleet_find_app(m, key));
+    touch(m, key);
+}
+
+static bool is_spared(const struct inherited_task *task)
+{
+    return !task->is_killed && (task->kind == INHERITED_SURPLUS || task->kind == INHERITED_UNFIT);
+}
+
+void inherit_put_spared(const struct app *app, struct buf *out)
+{
+    const struct map *tasks = tasks_of(app->marathon, app->id);
+    if (tasks == NULL)
+        return;
+    MAP_FOREACH (tasks, entry)
+        if (is_spared(entry->value))
+            buf_printf(out, "%s%s", out->size > 0 ? ", " : "", entry->key);
+}
+
+void inherit_review(struct app *app, bool is_changing)
+{
+    struct map *tasks = tasks_of(app->marathon, app->id);
+    if (tasks == NULL)
+        return;
+    MAP_FOREACH (tasks, entry) {
+        struct inherited_task *task = entry->value;
+        if (!is_spared(task))
+            continue;
+        if (is_changing && task->version != version_of(app)) {
+            task->kind = INHERITED_OUTDATED;
+        } else if (task->kind == INHERITED_SURPLUS && app->scheduled_count > 0) {
+            task->kind = INHERITED_NEW;
+            age_want_list(app->marathon, true);
+        }
+    }
 }
 
 // ---- replacing them ----
@@ -273,7 +393,7 @@ void inherit_keep_only(struct app *app, size_t needed)
         return;
     MAP_FOREACH (tasks, entry) {
         struct inherited_task *task = entry->value;
-        if (!task->is_killed && ++kept > needed)
+        if (task->kind == INHERITED_OUTDATED && !task->is_killed && ++kept > needed)
             end_task(app->marathon, entry->key, task);
     }
 }
@@ -281,13 +401,10 @@ void inherit_keep_only(struct app *app, size_t needed)
 size_t inherit_room(const struct app *app)
 {
     struct marathon *m = app->marathon;
-    struct inheritance *in = m->inheritance;
-    if (m->fleet->holds_launches)
+    if (m->fleet->holds_launches || m->age->awaits_list)
         return 0;
-    if (in == NULL || !in->has_tasks)
-        return SIZE_MAX;
-    if (m->now.mono < in->subscribed_at + ANSWER_NS) {
-        revive_at(in, in->subscribed_at + ANSWER_NS);
+    if (is_taking_over(m) && m->now.mono < m->unlisted->subscribed_at + ANSWER_NS) {
+        revive_at(m->unlisted, m->unlisted->subscribed_at + ANSWER_NS);
         return 0;
     }
     const struct map *tasks = tasks_of(m, app->id);
@@ -296,16 +413,25 @@ size_t inherit_room(const struct app *app)
     return app->scheduled_count > tasks->count ? app->scheduled_count - tasks->count : 0;
 }
 
+// Whether an offer has had a reservation for an app of this id, which no app has claimed.
+static bool has_strays(const struct app *app)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    const struct reservations *all = app->marathon->reservations;
+    MAP_FOREACH (&all->strays, entry)
+        if (!map_has(&all->by_id, entry->key) && text_is_equal(id_of_label(arena, entry->key), app->id))
+            return true;
+    return false;
+}
+
 bool inherit_may_reserve(struct app *app)
 {
     struct marathon *m = app->marathon;
-    if (m->inheritance == NULL)
-        return true;
     if (tasks_of(m, app->id) != NULL)
         return false;
-    if (app->volumes_due_at == 0)
+    if (app->volumes_due_at == 0 && (is_early(m) || has_strays(app)))
         app->volumes_due_at = m->now.mono + VOLUME_NS;
     if (m->now.mono < app->volumes_due_at)
-        revive_at(m->inheritance, app->volumes_due_at);
+        revive_at(m->unlisted, app->volumes_due_at);
     return m->now.mono >= app->volumes_due_at;
 }

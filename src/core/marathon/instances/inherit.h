@@ -1,13 +1,31 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A service that has lost its state takes its former framework over (marathon_take_over), and
-// inherits tasks that it knows nothing about. An inherited task keeps running until an app with its
-// id is defined. The app's instances then replace such tasks, a few at a time. Tasks of
-// submitted runs go on until they end.
+// Tasks that the state has never launched are inherited, and keep running. They have two origins.
+//
+// A service that has lost its state takes its former framework over (marathon_take_over). When an
+// app is defined again, its instances replace its inherited tasks, a few at a time.
+//
+// A state that is an older copy lacks the tasks that were launched since. restore.c makes instances
+// of them where it can. The others are replaced only after a user has changed their app.
 
 #pragma once
 
 #include "marathon/instances/app.h"
+
+enum inherited_kind {
+    INHERITED_NONE,     // it has become an instance
+    INHERITED_NEW,      // it has not been looked up in the master's list yet
+    INHERITED_SURPLUS,  // its app has enough instances
+    INHERITED_UNFIT,    // it cannot become an instance
+    INHERITED_OUTDATED, // its app was defined after it had started, so it is to be replaced
+};
+
+// A task of the master's list that the state lacks.
+struct newer_task {
+    const char *id, *instance_id;
+    int64_t started_at;             // ms
+    const struct json_tree *record; // for instance_read; NULL: it does not fit the app's definition
+};
 
 // ---- the framework ----
 void inherit_begin(struct marathon *m); // it has been taken over
@@ -16,8 +34,15 @@ void inherit_forget_tasks(struct marathon *m); // the master has ended them all
 
 // ---- tasks ----
 bool inherit_has_tasks(const struct marathon *m, const char *app_id);
+bool inherit_is_new(const struct marathon *m, const char *task_id);
+void inherit_set_kind(struct marathon *m, const char *task_id, enum inherited_kind kind);
 void inherit_kill(struct marathon *m, const char *task_id); // does nothing for other tasks
-// Kills the app's inherited tasks, but for `needed` of them. Each container of a pod counts.
+// Appends the ids of the app's tasks that stay until a user acts, with commas between them.
+void inherit_put_spared(const struct app *app, struct buf *out);
+// Marks the app's spared tasks as outdated if a deployment has changed it since. Has them looked up
+// again if it has room for them.
+void inherit_review(struct app *app, bool is_changing);
+// Kills the app's outdated tasks, but for `needed` of them. Each container of a pod counts.
 void inherit_keep_only(struct app *app, size_t needed);
 // Returns how many of the app's waiting instances may start without running twice.
 size_t inherit_room(const struct app *app);

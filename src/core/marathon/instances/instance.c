@@ -8,6 +8,7 @@
 #include "base/uuid.h"
 #include "marathon/definition/id.h"
 #include "marathon/instances/fleet.h"
+#include "marathon/instances/freed.h"
 #include "marathon/instances/pod_tasks.h"
 #include "marathon/instances/reservation_parts.h"
 #include "marathon/instances/task.h"
@@ -90,6 +91,8 @@ void instance_restore(struct marathon *m, struct instance *i, enum instance_stat
 
 void instance_clear_task(struct instance *i)
 {
+    freed_add_tasks(i);
+    i->has_ended = false;
     doc_free_texts(i->values, i->value_count);
     doc_free_texts(i->addresses, i->address_count);
     pod_free_tasks(i);

@@ -40,6 +40,7 @@ struct instance {
     enum health health;         // good when all its checks pass
     bool is_stopping;           // it is removed when its task has ended
     bool is_killing;            // the master was asked to end the task
+    bool has_ended;             // its task has, and cannot come back
     bool is_condemned;          // the kill is for failing one of our health checks
     int64_t killed_at;          // ms since 1970: when the master was first asked
     int64_t due_at;             // ms: the task's deadline; 0: its grace period applies

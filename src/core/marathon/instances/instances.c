@@ -23,6 +23,8 @@ void instances_begin(struct marathon *m, const struct owner *const *owners)
     reservations_begin(m);
     yielding_begin(m);
     blame_begin(m);
+    inherit_init(m);
+    age_begin(m);
 }
 
 void instances_free(struct marathon *m)
@@ -33,6 +35,7 @@ void instances_free(struct marathon *m)
     inherit_free(m);
     blame_free(m);
     map_free(&m->fleet->instances);
+    map_free(&m->fleet->given_up);
 }
 
 struct app *fleet_find_app(const struct marathon *m, const char *id)
@@ -86,12 +89,16 @@ void instances_end_step(struct marathon *m)
 
 // ---- other inputs ----
 
+void instances_want_offers(struct marathon *m)
+{
+    queue_want_offers(m);
+    queue_wake(m);
+}
+
 void instances_hold_launches(struct marathon *m, bool is_held, bool others_wait)
 {
-    if (m->fleet->holds_launches && !is_held && (others_wait || !list_is_empty(queue_apps(m)))) {
-        queue_want_offers(m);
-        queue_wake(m);
-    }
+    if (m->fleet->holds_launches && !is_held && (others_wait || !list_is_empty(queue_apps(m))))
+        instances_want_offers(m);
     m->fleet->holds_launches = is_held;
 }
 

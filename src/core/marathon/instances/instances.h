@@ -16,6 +16,7 @@ bool instances_are_touched(const struct marathon *m);
 void instances_settle(struct marathon *m); // has the owners settle all touched apps
 void instances_end_step(struct marathon *m);
 
+void instances_want_offers(struct marathon *m); // and makes a step due for that
 // `others_wait`: an owner has work that waits outside the queue.
 void instances_hold_launches(struct marathon *m, bool is_held, bool others_wait);
 void instances_forget_tasks(struct marathon *m); // the master has ended them all
@@ -28,3 +29,4 @@ void instances_count(const struct marathon *m, struct marathon_counts *counts);
 extern const struct stored_kind stored_version, stored_failure, stored_earlier, stored_instance;
 extern const struct stored_kind stored_reservation, stored_reserver, stored_freed;
 extern const struct stored_kind stored_inheritance, stored_delay;
+extern const struct stored_kind stored_given_up, stored_restored, stored_backup;

@@ -56,7 +56,7 @@ struct owner {
     // For an owner whose task ids name no app. It has all of these or none.
     const char *task_prefix;
     const char *name; // for the log
-    // Returns false for a task that is from before the loss.
+    // Returns false for a task that is from before the loss, or newer than the state.
     bool (*has_launched)(const struct marathon *m, const char *task_id);
     void (*note_inherited_task)(struct marathon *m, const char *task_id);
 };

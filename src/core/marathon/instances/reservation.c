@@ -97,13 +97,8 @@ void reservation_take_over(struct instance *i)
 {
     struct list *first = i->app->reservations.next;
     struct reservation *r = LIST_ENTRY(first, struct reservation, in_app);
-    if (first == &i->app->reservations || r->holder != NULL)
-        return;
-    r->holder = i;
-    i->reservation = r;
-    list_remove(&r->in_app);
-    list_append(&i->app->reservations, &r->in_app);
-    marathon_keep(i->marathon, &stored_reservation, r->id);
+    if (first != &i->app->reservations && r->holder == NULL)
+        reservation_give(r, i);
 }
 
 void reservation_add_value(struct reservation *r, const char *value)
@@ -216,6 +211,52 @@ void reservations_add_roles(const struct marathon *m, struct map *roles)
 {
     MAP_FOREACH (&m->reservations->by_id, entry)
         map_put(roles, ((const struct reservation *)entry->value)->role, entry->value);
+}
+
+// ---- older copies of the state ----
+
+void reservations_forget_unused(struct marathon *m, bool only_overdue)
+{
+    MAP_FOREACH (&m->reservations->by_id, entry) {
+        struct reservation *r = entry->value;
+        if (r->app == NULL || r->is_used)
+            continue;
+        if (only_overdue && marathon_age_ms(m, &r->since) < ASKED_MAX_NS / NS_PER_MS)
+            continue;
+        r->app->volumes_due_at = m->now.mono + ASKED_MAX_NS;
+        reservation_free(r);
+    }
+}
+
+struct reservation *reservation_find_vacant(const struct app *app, const char *agent_id,
+                                            const struct instance *own)
+{
+    struct reservation *found = NULL;
+    LIST_FOREACH ((struct list *)&app->reservations, struct reservation, in_app, r) {
+        if (r->is_used && own != NULL && r->holder == own)
+            return strcmp(r->agent_id, agent_id) == 0 ? r : NULL;
+    }
+    LIST_FOREACH ((struct list *)&app->reservations, struct reservation, in_app, r) {
+        if (!r->is_used || strcmp(r->agent_id, agent_id) != 0)
+            continue;
+        if (r->holder != NULL && r->holder->state != INSTANCE_SCHEDULED)
+            continue;
+        if (found != NULL)
+            return NULL;
+        found = r;
+    }
+    return found;
+}
+
+void reservation_give(struct reservation *r, struct instance *i)
+{
+    if (r->holder != NULL)
+        r->holder->reservation = NULL;
+    r->holder = i;
+    i->reservation = r;
+    list_remove(&r->in_app);
+    list_append(&i->app->reservations, &r->in_app);
+    marathon_keep(i->marathon, &stored_reservation, r->id);
 }
 
 // ---- changes of apps ----

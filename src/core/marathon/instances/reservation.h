@@ -38,6 +38,14 @@ const struct map *reservations_all(const struct marathon *m); // by id
 void reservations_set_label(struct marathon *m, const char *framework_id);
 bool reservations_have_label(const struct marathon *m);
 void reservations_add_roles(const struct marathon *m, struct map *roles); // as keys
+// Forgets the stored reservations that no task has had. In an older copy of the state they may hold
+// data by now. One that exists returns to its app when it is offered.
+void reservations_forget_unused(struct marathon *m, bool only_overdue);
+// For a task that runs on that agent: returns the app's only reservation there, unless another
+// task has it. `own` is the instance that the task's id names, or NULL.
+struct reservation *reservation_find_vacant(const struct app *app, const char *agent_id,
+                                            const struct instance *own);
+void reservation_give(struct reservation *r, struct instance *i); // takes it from its holder
 void reservation_restore(struct marathon *m, const char *id, const struct json_tree *stored);
 // Takes the status of an operation that creates a reservation.
 void reservation_take_status(struct marathon *m, const Mesos__V1__OperationStatus *status);

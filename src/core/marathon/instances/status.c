@@ -7,7 +7,9 @@
 
 #include "base/log.h"
 #include "marathon/instances/blame_parts.h"
+#include "marathon/instances/age.h"
 #include "marathon/instances/fleet.h"
+#include "marathon/instances/freed.h"
 #include "marathon/instances/pod_tasks.h"
 #include "model/task_state.h"
 
@@ -75,18 +77,27 @@ void status_kill_stray(struct marathon *m, const char *task_id, const char *agen
     marathon_call(m, &call, MESOS__V1__SCHEDULER__CALL__TYPE__KILL);
 }
 
-// Kills a task that belongs to no instance. Such a task was given up while its agent was away.
+// After the other terminal states a task may return with its agent.
+static bool is_end_for_good(const Mesos__V1__TaskStatus *status)
+{
+    return status->state == TASK(FINISHED) || status->state == TASK(FAILED) ||
+           status->state == TASK(KILLED) || status->state == TASK(ERROR) ||
+           status_has_reason(status, REASON(INVALID_OFFERS));
+}
+
+// Kills a task that belongs to no instance, unless it is inherited. Such a task was given up while its agent was away.
 static void end_unknown(struct marathon *m, const Mesos__V1__TaskStatus *status)
 {
     if (inherit_take_status(m, status))
         return;
+    if (is_end_for_good(status))
+        freed_remove_task(m, status->task_id->value);
     if (task_state_is_terminal(status->state) && status->state != TASK(UNKNOWN))
         event_unknown_end(m, status->task_id->value, end_condition(status->state));
     if (status->state != TASK(STAGING) && status->state != TASK(STARTING) &&
         status->state != TASK(RUNNING))
         return;
-    log_info("Killing task %s: it was given up, or is newer than the stored state",
-             status->task_id->value);
+    log_info("Killing task %s: it was given up", status->task_id->value);
     status_kill_stray(m, status->task_id->value,
                       status->agent_id != NULL ? status->agent_id->value : NULL);
 }
@@ -175,6 +186,7 @@ static void take(struct marathon *m, struct instance *i, const Mesos__V1__TaskSt
     if (!pod_has_unknown(i))
         i->unknown_since = 0;
     if (task_state_is_terminal(status->state)) {
+        i->has_ended = i->task_count == 0 && is_end_for_good(status);
         i->app->owner->take_end(i, status);
         return;
     }
@@ -246,16 +258,16 @@ void status_take(struct marathon *m, const Mesos__V1__TaskStatus *status)
 
 // ---- reconciliation ----
 
-static void ask_about(Mesos__V1__Scheduler__Call__Reconcile *body, const struct instance *i,
-                      char *task_id, struct arena *arena)
+static void ask_about(Mesos__V1__Scheduler__Call__Reconcile *body, const char *agent_id,
+                      const char *task_id, struct arena *arena)
 {
     Mesos__V1__Scheduler__Call__Reconcile__Task *task =
         WIRE_NEW(arena, Mesos__V1__Scheduler__Call__Reconcile__Task,
                  mesos__v1__scheduler__call__reconcile__task);
     task->task_id = WIRE_NEW(arena, Mesos__V1__TaskID, mesos__v1__task_id);
-    task->task_id->value = task_id;
+    task->task_id->value = TEXT(task_id);
     task->agent_id = WIRE_NEW(arena, Mesos__V1__AgentID, mesos__v1__agent_id);
-    task->agent_id->value = i->agent_id;
+    task->agent_id->value = TEXT(agent_id);
     body->tasks[body->n_tasks++] = task;
 }
 
@@ -265,6 +277,15 @@ static void send_reconcile(struct marathon *m, Mesos__V1__Scheduler__Call__Recon
     call.reconcile = body;
     marathon_call(m, &call, MESOS__V1__SCHEDULER__CALL__TYPE__RECONCILE);
     body->n_tasks = 0;
+}
+
+void status_ask_about_stray(struct marathon *m, const char *task_id, const char *agent_id)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    Mesos__V1__Scheduler__Call__Reconcile body = MESOS__V1__SCHEDULER__CALL__RECONCILE__INIT;
+    body.tasks = arena_calloc(arena, 1, sizeof(*body.tasks));
+    ask_about(&body, agent_id, task_id, arena);
+    send_reconcile(m, &body);
 }
 
 // A new master says nothing about the tasks of an agent that has not returned yet, and nothing when
@@ -281,7 +302,7 @@ static void ask_unanswered(struct marathon *m, int64_t pause_ns)
         if (body.tasks == NULL)
             body.tasks = arena_alloc(arena, ASKED_MAX * sizeof(*body.tasks));
         for (char *id; (id = instance_next_task_id(i, &at, arena)) != NULL;) {
-            ask_about(&body, i, id, arena);
+            ask_about(&body, i->agent_id, id, arena);
             if (body.n_tasks == ASKED_MAX)
                 send_reconcile(m, &body);
         }
@@ -296,7 +317,7 @@ static void on_ask_timer(struct timer *timer, struct instant now)
 {
     struct marathon *m = CONTAINER_OF(timer, struct reconciler, ask_timer)->marathon;
     m->now = now;
-    if (m->is_subscribed)
+    if (m->is_subscribed && !m->age->awaits_list)
         ask_unanswered(m, 2 * m->reconciler->ask_pause_ns);
 }
 
@@ -322,9 +343,17 @@ void status_reconcile(struct marathon *m)
         for (size_t at = 0; at < i->task_count; at++)
             i->tasks[at].is_unanswered = true;
     }
-    ask_unanswered(m, ASK_FIRST_NS);
+    // An older copy of the state would take the tasks that have finished since for lost.
+    if (!m->age->awaits_list)
+        ask_unanswered(m, ASK_FIRST_NS);
     MAP_FOREACH (&m->fleet->instances, entry)
         instance_kill_again(m, entry->value);
+}
+
+void status_ask_unanswered(struct marathon *m)
+{
+    if (m->is_subscribed)
+        ask_unanswered(m, ASK_FIRST_NS);
 }
 
 void status_stop_reconciling(struct marathon *m)

@@ -11,6 +11,7 @@
 // ---- status.c ----
 void status_take(struct marathon *m, const Mesos__V1__TaskStatus *status);
 void status_reconcile(struct marathon *m); // now, and then at intervals
+void status_ask_unanswered(struct marathon *m);
 void status_stop_reconciling(struct marathon *m);
 // Counts the end of the task, and publishes it.
 void status_note_end(const struct instance *i, const Mesos__V1__TaskStatus *status);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "marathon/instances/age.h"
 #include "marathon/jobs/jobs.h"
 
 enum {
@@ -276,19 +277,26 @@ static void tell_followers(const struct job *job)
     }
 }
 
-void job_note_success(struct job *job)
+static void count_success(struct job *job)
 {
     job->successes++;
     job->failures_in_row = 0;
     job->last_success = marathon_now_ms(job->marathon);
     marathon_keep(job->marathon, &stored_job, job->id);
+}
+
+void job_note_success(struct job *job)
+{
+    count_success(job);
     if (!job->is_removed)
         tell_followers(job);
 }
 
 void job_note_end(struct job *job, const struct job_run *run)
 {
-    if (run->is_success) {
+    if (run->is_success && run->is_stopping && age_is_doubted(job->marathon, run->created_at)) {
+        count_success(job); // its followers may have run after the backup
+    } else if (run->is_success) {
         job_note_success(job);
     } else {
         job->failures++;

@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "marathon/instances/blame.h"
+#include "marathon/instances/age.h"
 #include "marathon/instances/instances.h"
 #include "marathon/instances/launch.h"
 #include "marathon/instances/placing.h"
@@ -234,6 +235,8 @@ static bool may_try_again(const struct job_run *run)
     int64_t seconds = restart->active_deadline_seconds;
     if (run->is_stopping || strcmp(restart->policy, "ON_FAILURE") != 0)
         return false;
+    if (age_is_doubted(run->job->marathon, run->created_at))
+        return false;
     if (seconds > 0 && marathon_now_ms(run->job->marathon) >= run->created_at + seconds * 1000)
         return false;
     return !restart->has_retries || run->failures <= restart->retries;
@@ -279,11 +282,30 @@ static bool is_free(struct job_run *run, const struct instance *i, const struct 
     return false;
 }
 
+// For a run from before a restore. It may have been tried again since, and its followers may have
+// run. So nothing starts.
+static void take_doubted_end(struct job_run *run, struct instance *i, const Mesos__V1__TaskStatus *status,
+                             const struct outcome *outcome)
+{
+    note_task(run, i, status->task_id->value, status->state);
+    instance_remove(run->job->marathon, i);
+    run->is_stopping = true;
+    if (outcome->kind == OUTCOME_FINISHED)
+        finish(run, true);
+    else
+        fail(run, "the state was restored, and it is not known how the run has ended");
+}
+
 static void take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
 {
     struct job_run *run = job_run_of(i->app);
     struct outcome outcome = outcome_of(i, status);
     status_note_end(i, status);
+    // An agent repeats an end until some state has stored it, so only the master's word is in doubt.
+    if (age_is_doubted(i->marathon, run->created_at) && status_has_reason(status, REASON(RECONCILIATION))) {
+        take_doubted_end(run, i, status, &outcome);
+        return;
+    }
     if (outcome.kind == OUTCOME_FINISHED) {
         note_task(run, i, status->task_id->value, status->state);
         instance_remove(i->marathon, i);

@@ -104,6 +104,7 @@ static int read_job(struct marathon *m, const struct stored_record *record, stru
     struct job *job = job_define(m, definition);
     job->due = json_tree_integer(json, "due");
     job->due_since = json_tree_integer(json, "dueSince");
+    job->known_until = job->due_since;
     job->left = json_tree_integer(json, "left");
     job->is_removed = json_tree_is_true(json, "removed");
     job->successes = (uint64_t)json_tree_integer(json, "successes");

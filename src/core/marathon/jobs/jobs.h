@@ -16,6 +16,10 @@ void jobs_resume(struct marathon *m); // call when the stored state is loaded
 void jobs_free(struct marathon *m);
 bool jobs_exist(const struct marathon *m);
 
+// ---- an older copy of the state ----
+void jobs_restore(struct marathon *m);
+bool jobs_lack_task(const struct marathon *m, const char *task_id); // it is of a run that is newer
+
 // ---- the API ----
 void rest_jobs(struct rest_call *c);
 void rest_job_queue(struct rest_call *c);

@@ -177,7 +177,10 @@ void run_set_state(struct run *run, uint32_t position, enum element_state state)
 {
     if (!run->in_active.is_in)
         activate(run);
-    run_count(run, run_change_unstored(run, position), state);
+    struct element *e = run_change_unstored(run, position);
+    if (state == ELEMENT_PENDING && (e->flags & ELEMENT_IS_DOUBTED))
+        e->flags |= ELEMENT_IS_HELD;
+    run_count(run, e, state);
     run_refresh(run, position);
     run_tell_followers(run, position);
 }

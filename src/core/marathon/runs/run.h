@@ -47,6 +47,7 @@ enum {
     ELEMENT_HAS_EXIT = 8,       // `exit_code` and `signal` are known
     ELEMENT_IS_IMPOSSIBLE = 16, // it was cancelled for its conditions
     ELEMENT_WAS_KILLED = 32,    // it was cancelled past the service, as by an operator
+    ELEMENT_IS_DOUBTED = 64,    // it may have run since a backup, so it is held whenever it is pending
 };
 
 // A text that many elements share.
@@ -235,9 +236,6 @@ bool runs_need_all_offers(const struct marathon *m);
 // ---- run_element.c ----
 const char *run_instance_id(const struct run *run, uint32_t position, uint32_t rank,
                             struct arena *arena);
-bool run_has_launched(const struct marathon *m, const char *task_id); // a run that is stored has
-// Makes sure that no new run gets the number of this task from a lost state. Ignores other tasks.
-void runs_skip_numbers(struct marathon *m, const char *task_id);
 // Returns the element's instance of the lowest rank, or NULL.
 struct instance *run_instance(const struct run *run, uint32_t position);
 void run_note_launch(struct instance *first); // also for a stored one
@@ -250,6 +248,9 @@ bool run_cancel(struct run *run, uint32_t position, const char *by);
 bool run_hold(struct run *run, uint32_t position, bool is_held);
 bool run_requeue(struct run *run, uint32_t position, bool is_held);
 bool run_signal(struct run *run, uint32_t position, const char *order);
+
+// ---- run_restore.c ----
+bool run_has_launched(const struct marathon *m, const char *task_id); // a run that is stored has
 
 // ---- run_task.c ----
 void run_complete_task(const struct launch *launch, Mesos__V1__TaskInfo *task, struct arena *arena);

@@ -34,49 +34,6 @@ const char *run_instance_id(const struct run *run, uint32_t position, uint32_t r
                         (unsigned)(run->submitted_at & 0xffffff));
 }
 
-struct named_task {
-    uint64_t number, index, time;
-};
-
-// Parses the id of a task or an instance, as run_instance_id begins it.
-static bool parse_id(const char *id, struct named_task *ret_task)
-{
-    uint64_t parts[4];
-    if (!text_starts_with(id, RUN_TASK_PREFIX))
-        return false;
-    const char *at = id + strlen(RUN_TASK_PREFIX);
-    for (size_t i = 0; i < ARRAY_COUNT(parts); i++) {
-        char *end;
-        parts[i] = strtoull(at, &end, i == 3 ? 16 : 10);
-        if (end == at || *end != '.' || parts[i] > INT64_MAX / 2)
-            return false;
-        at = end + 1;
-    }
-    *ret_task = (struct named_task){.number = parts[0], .index = parts[1], .time = parts[3]};
-    return true;
-}
-
-bool run_has_launched(const struct marathon *m, const char *task_id)
-{
-    struct named_task task;
-    const struct run *run = parse_id(task_id, &task) ? run_find(m, task.number) : NULL;
-    return run != NULL && run->number == task.number &&
-           (uint64_t)(run->submitted_at & 0xffffff) == task.time;
-}
-
-void runs_skip_numbers(struct marathon *m, const char *task_id)
-{
-    struct named_task task;
-    if (!parse_id(task_id, &task))
-        return;
-    // An element's position in its array is at most its index.
-    uint64_t last = task.number + (task.index < INDICES_COUNT_MAX ? task.index : INDICES_COUNT_MAX);
-    if (last <= m->runs->last_number)
-        return;
-    m->runs->last_number = last;
-    marathon_keep(m, &stored_last_number, "");
-}
-
 struct instance *run_instance(const struct run *run, uint32_t position)
 {
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
@@ -239,6 +196,8 @@ static enum element_state find_fate(struct instance *i, const struct outcome *ou
     if (outcome->kind == OUTCOME_LATE || outcome->kind == OUTCOME_NEVER_RAN ||
         outcome->kind == OUTCOME_NOT_HANDED)
         return ELEMENT_PENDING; // its command has not run
+    if (outcome->is_lost && (run_element(run_of(i->app), i->position)->flags & ELEMENT_IS_DOUBTED))
+        return ELEMENT_PENDING; // it may have finished after the backup, so it is held
     if (outcome->is_lost && run_of(i->app)->nodes > 1 && is_gathering(i))
         return ELEMENT_PENDING; // nor has it while a rank is missing
     if (outcome->kind == OUTCOME_OUT_OF_TIME)
@@ -406,7 +365,8 @@ bool run_hold(struct run *run, uint32_t position, bool is_held)
     if ((now->state != ELEMENT_PENDING && !returns) ||
         ((now->flags & ELEMENT_IS_HELD) != 0) == is_held)
         return false;
-    run_change(run, position)->flags ^= ELEMENT_IS_HELD;
+    struct element *e = run_change(run, position);
+    e->flags = (e->flags ^ ELEMENT_IS_HELD) & (uint8_t)~ELEMENT_IS_DOUBTED;
     run_refresh(run, position);
     return true;
 }

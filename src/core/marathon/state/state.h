@@ -43,6 +43,8 @@ struct marathon {
     struct reservations *reservations; // instances/reservation*.c
     struct inheritance *inheritance;   // instances/inherit.c; NULL: no framework was taken over
     struct blame *blame;               // instances/blame*.c
+    struct unlisted *unlisted;         // instances/inherit.c
+    struct age *age;                   // instances/age.c
     struct yielding *yielding;         // instances/yield.c
     struct names *names;               // names/names.c; NULL: DNS is off
     struct apps *apps;                 // apps/

@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What becomes of apps when the state is an older copy. Their newer tasks become instances again,
+// as far as the apps have room for them.
+
+#include "marathon/apps/deployment.h"
+#include "marathon/apps/settle.h"
+#include "marathon/instances/age.h"
+#include "marathon/instances/reservation.h"
+
+void apps_restore(struct marathon *m)
+{
+    // They have long ended. Going on would replace or roll back tasks that are newer.
+    MAP_FOREACH (&m->apps->deployments, entry) {
+        struct deployment *d = entry->value;
+        if (d->version > m->age->loaded_at)
+            continue;
+        for (size_t i = 0; i < d->changed_count; i++) {
+            struct app *app = app_find(m, d->changed[i].id);
+            if (app != NULL && changed_is_held(&d->changed[i]))
+                app_note_undone(app, "deployment %s was stopped, because the state is from a backup", d->id);
+        }
+        deployment_cancel(m, d);
+    }
+    // New instances take the places, so that no id of a task is given twice.
+    MAP_FOREACH (&m->apps->by_id, entry) {
+        struct app *app = entry->value;
+        LIST_FOREACH (&app->instances, struct instance, in_app, i)
+            if (i->state == INSTANCE_SCHEDULED)
+                instance_remove(m, i);
+    }
+}
+
+bool app_awaits_answers(const struct app *app)
+{
+    const struct marathon *m = app->marathon;
+    if (m->age->restored_at < m->age->loaded_at || m->age->restored_at == 0)
+        return false;
+    LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i)
+        if (i->state != INSTANCE_SCHEDULED && (i->is_unanswered || !m->is_subscribed))
+            return true;
+    return false;
+}
+
+// Returns the instance whose place a task that has started at that time may take, or NULL. That is
+// one that waits, or one that this process has started for want of that task.
+static struct instance *find_stand_in(struct app *app, int64_t started_at)
+{
+    struct instance *found = NULL;
+    LIST_FOREACH (&app->instances, struct instance, in_app, i) {
+        if (!instance_is_alive(i))
+            continue;
+        if (i->state == INSTANCE_SCHEDULED)
+            return i;
+        if (i->staged_at > started_at && started_at < app->marathon->age->loaded_at &&
+            i->staged_at >= app->marathon->age->loaded_at)
+            found = i;
+    }
+    return found;
+}
+
+enum inherited_kind apps_reclaim(struct app *app, const struct newer_task *task)
+{
+    struct marathon *m = app->marathon;
+    const struct changed_app *change = deployed(app)->change;
+    int64_t changed_at = app->is_removed && change != NULL ? change->deployment->version : app->current.time;
+    if (changed_at > task->started_at)
+        return INHERITED_OUTDATED;
+    if (app->is_removed || task->record == NULL)
+        return INHERITED_UNFIT;
+    // An earlier task of the same instance has ended, or this one would not have been launched.
+    struct instance *own = map_get(instances_all(m), task->instance_id);
+    struct reservation *r = reservation_find_vacant(app, json_tree_text(task->record, "agent"), own);
+    if (app->current.spec.volume_count > 0 && r == NULL)
+        return INHERITED_UNFIT;
+    bool is_full = !app->current.spec.is_daemon &&
+                   app_count_alive(app) - (own != NULL && instance_is_alive(own)) >= app->current.spec.instances;
+    struct instance *stand_in = is_full && own == NULL ? find_stand_in(app, task->started_at) : NULL;
+    if (is_full && own == NULL && stand_in == NULL)
+        return INHERITED_SURPLUS;
+    if (own != NULL)
+        instance_remove(m, own);
+    if (stand_in != NULL)
+        instance_kill(m, stand_in, true);
+    struct instance *i = instance_read(app, task->instance_id, task->record);
+    if (r != NULL)
+        reservation_give(r, i);
+    i->is_unanswered = true;
+    instance_keep(i);
+    app_touch(app);
+    if (deployed(app)->undone == NULL)
+        app_note_undone(app, "it got tasks back that are newer than the restored state. If it was "
+                             "changed after the backup, they have that later definition");
+    return INHERITED_NONE;
+}

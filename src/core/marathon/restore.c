@@ -1,0 +1,206 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "marathon/restore.h"
+
+#include "base/log.h"
+#include "marathon/adopt.h"
+#include "marathon/apps/apps.h"
+#include "marathon/definition/id.h"
+#include "marathon/instances/age.h"
+#include "marathon/instances/instances.h"
+#include "marathon/instances/queue.h"
+#include "marathon/instances/reservation.h"
+#include "marathon/instances/status.h"
+#include "marathon/jobs/jobs.h"
+#include "marathon/runs/runs.h"
+
+struct listing {
+    struct marathon *m;
+    struct arena *arena;
+    struct map agents; // by id
+    bool is_whole;
+    size_t reclaimed;
+};
+
+// `backup_at` is 0 if the time is not known.
+static void restore(struct marathon *m, int64_t backup_at)
+{
+    age_note_restore(m);
+    reservations_forget_unused(m, false);
+    apps_restore(m);
+    jobs_restore(m);
+    runs_restore(m, backup_at);
+}
+
+void restore_resume(struct marathon *m)
+{
+    char time[TIME_TEXT_SIZE];
+    age_resume(m);
+    reservations_forget_unused(m, true);
+    if (m->age->backup_at == 0)
+        return;
+    log_warning("The state comes from a backup of %s, and knows nothing of the time since",
+                marathon_time(m->age->backup_at, time));
+    restore(m, m->age->backup_at);
+}
+
+// ---- a task of the master's list ----
+
+static int64_t find_start(const struct marathon *m, const struct json_tree *task)
+{
+    const struct json_tree *first = json_tree_get(task, "statuses")->first;
+    double seconds = first != NULL ? json_tree_number(first, "timestamp") : 0;
+    return seconds > 0 && seconds < 1e12 ? (int64_t)(seconds * 1000) : marathon_now_ms(m);
+}
+
+static bool is_live(const struct json_tree *task)
+{
+    return doc_is(task, "state", "TASK_STAGING") || doc_is(task, "state", "TASK_STARTING") ||
+           doc_is(task, "state", "TASK_RUNNING") || doc_is(task, "state", "TASK_KILLING");
+}
+
+static bool has_ended(const struct json_tree *task)
+{
+    return doc_is(task, "state", "TASK_FINISHED") || doc_is(task, "state", "TASK_FAILED") ||
+           doc_is(task, "state", "TASK_KILLED");
+}
+
+// A launch is stored before it is sent. So a state that lacks one is an older copy.
+static bool is_proof(const struct marathon *m, const struct json_tree *task)
+{
+    const char *id = json_tree_text(task, "id");
+    uint32_t incarnation;
+    if (age_is_doubted(m, find_start(m, task)))
+        return false; // the last restore has explained it
+    if (m->age->restored_at >= m->age->loaded_at)
+        return false; // this process has drawn the consequences
+    const struct instance *i = instance_of_task(m, id, &incarnation);
+    if (i != NULL)
+        return incarnation > i->incarnation;
+    return runs_lack_task(m, id) || jobs_lack_task(m, id);
+}
+
+static void end_instance(struct instance *i, const char *task_id, Mesos__V1__TaskState state)
+{
+    Mesos__V1__TaskStatus status = MESOS__V1__TASK_STATUS__INIT;
+    Mesos__V1__TaskID id = MESOS__V1__TASK_ID__INIT;
+    Mesos__V1__AgentID agent = MESOS__V1__AGENT_ID__INIT;
+    AUTO_FREE char *agent_id = mem_strdup(i->agent_id);
+    id.value = TEXT(task_id);
+    agent.value = agent_id;
+    status.task_id = &id;
+    status.agent_id = &agent;
+    status.state = state;
+    status.has_reason = true;
+    status.reason = REASON(RECONCILIATION);
+    status_take(i->marathon, &status);
+}
+
+// The master answers a reconciliation of an acknowledged end only with TASK_GONE.
+static void take_known(struct marathon *m, const struct json_tree *task)
+{
+    const char *id = json_tree_text(task, "id");
+    uint32_t incarnation;
+    struct instance *i = instance_of_task(m, id, &incarnation);
+    if (i == NULL || i->incarnation != incarnation || i->state == INSTANCE_SCHEDULED)
+        return;
+    if (is_live(task))
+        runs_note_running(i);
+    else if (i->app->owner != &apps_owner && doc_is(task, "state", "TASK_FINISHED"))
+        end_instance(i, id, TASK(FINISHED));
+    else if (i->app->owner == &apps_owner && has_ended(task) && inherit_has_tasks(m, i->app->id))
+        end_instance(i, id, TASK(GONE)); // so that its successor gets the place in this step
+}
+
+static struct newer_task describe(struct listing *l, struct app *app, const struct json_tree *task)
+{
+    const struct json_tree *agent = map_get(&l->agents, json_tree_text(task, "slave_id"));
+    struct newer_task newer = {.id = json_tree_text(task, "id"),
+                               .started_at = find_start(l->m, task),
+                               .record = adopt_describe(app, task, agent, l->arena)};
+    id_of_task(l->arena, newer.id, &newer.instance_id);
+    return newer;
+}
+
+// Returns false if the task cannot become its element's instance.
+static bool reclaim_element(struct listing *l, const struct json_tree *task)
+{
+    struct app *app = runs_find_newer(l->m, json_tree_text(task, "id"));
+    if (app == NULL)
+        return false;
+    const struct newer_task newer = describe(l, app, task);
+    if (newer.record != NULL)
+        runs_reclaim(l->m, &newer);
+    return newer.record != NULL;
+}
+
+static enum inherited_kind reclaim(struct listing *l, const struct json_tree *task)
+{
+    const char *instance_id;
+    const char *app_id = id_of_task(l->arena, json_tree_text(task, "id"), &instance_id);
+    struct app *app = app_id != NULL ? map_get(apps_all(l->m), app_id) : NULL;
+    if (app == NULL)
+        return reclaim_element(l, task) ? INHERITED_NONE : INHERITED_UNFIT;
+    const struct newer_task newer = describe(l, app, task);
+    return apps_reclaim(app, &newer);
+}
+
+static void take_newer(struct listing *l, const struct json_tree *task)
+{
+    struct marathon *m = l->m;
+    const char *id = json_tree_text(task, "id");
+    runs_skip_numbers(m, id);
+    if (!l->is_whole)
+        return;
+    if (is_live(task) && inherit_is_new(m, id)) {
+        enum inherited_kind kind = reclaim(l, task);
+        inherit_set_kind(m, id, kind);
+        l->reclaimed += kind == INHERITED_NONE;
+    } else if (doc_is(task, "state", "TASK_FINISHED") && reclaim_element(l, task)) {
+        take_known(m, task);
+    } else if (has_ended(task)) {
+        runs_note_ended(m, id);
+    }
+}
+
+// ---- the list ----
+
+static void take_list(struct listing *l, const struct json_tree *tasks)
+{
+    struct marathon *m = l->m;
+    JSON_TREE_FOREACH (tasks, task) {
+        if (!is_proof(m, task))
+            continue;
+        log_warning("The state is an older copy: it lacks the task %s, which the master has",
+                    json_tree_text(task, "id"));
+        restore(m, 0);
+        break;
+    }
+    JSON_TREE_FOREACH (tasks, task)
+        take_known(m, task);
+    runs_settle(m);
+    JSON_TREE_FOREACH (tasks, task)
+        take_newer(l, task);
+    if (l->reclaimed > 0)
+        log_info("%zu tasks that are newer than the stored state have become instances", l->reclaimed);
+}
+
+void marathon_take_tasks(struct marathon *m, const struct json_tree *tasks,
+                         const struct json_tree *agents, struct instant now)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    struct listing l = {.m = m, .arena = arena, .is_whole = agents != NULL};
+    bool is_first = m->age->awaits_list;
+    m->now = now;
+    age_note_answer(m);
+    if (agents != NULL)
+        JSON_TREE_FOREACH (agents, agent)
+            map_put(&l.agents, json_tree_text(agent, "id"), agent);
+    if (tasks != NULL)
+        take_list(&l, tasks);
+    map_free(&l.agents);
+    if (is_first || l.reclaimed > 0)
+        status_ask_unanswered(m);
+    if (is_first && (runs_wait(m) || !list_is_empty(queue_apps(m))))
+        instances_want_offers(m);
+}

@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Notices that the stored state is an older copy, and has the rooms draw the consequences
+// (docs/backup.md). A backup says so itself. Any other copy shows by a task in the master's list
+// that only a later state can have launched.
+//
+// Nothing here refuses a state, and no task or volume depends on the finding. The service kills
+// only the tasks that it has given up, and destroys only the volumes that it has (freed.h).
+
+#pragma once
+
+#include "marathon/state/state.h"
+
+void restore_resume(struct marathon *m); // call when the owners have resumed
