@@ -39,9 +39,10 @@ void restore_resume(struct marathon *m)
     reservations_forget_unused(m, true);
     if (m->age->backup_at == 0)
         return;
+    int64_t backup_at = m->age->backup_at > 1 ? m->age->backup_at : 0;
     log_warning("The state comes from a backup of %s, and knows nothing of the time since",
-                marathon_time(m->age->backup_at, time));
-    restore(m, m->age->backup_at);
+                backup_at != 0 ? marathon_time(backup_at, time) : "an earlier release");
+    restore(m, backup_at);
 }
 
 // ---- a task of the master's list ----

@@ -155,11 +155,31 @@ static void send_drain(struct agent *a, const struct deactivation *d)
     master_agent_send(a, message);
 }
 
+static int write_state(struct master *m, const char *agent_id,
+                       const struct deactivation_state *wanted, void *waiter, struct error *err);
+
+static bool has_live_tasks(struct agent *a)
+{
+    LIST_FOREACH (&a->tasks, struct task, by_agent, t)
+        if (t->holds)
+            return true;
+    return false;
+}
+
 void master_agent_resume_drain(struct agent *a)
 {
     struct deactivation *d = find(a->master, a->id);
     if (d == NULL || !d->now.is_draining)
         return;
+    // A drained agent gets no offers. So it was reactivated, and this registry is an older copy.
+    if (d->now.state == MESOS__V1__DRAIN_STATE__DRAINED && has_live_tasks(a)) {
+        log_warning("Agent %s (%s) is drained in the registry, but has tasks. The registry may be an "
+                    "older copy, so they go on, and the agent is only deactivated",
+                    a->id, a->info->hostname);
+        if (d->writes == 0)
+            write_state(a->master, a->id, &(struct deactivation_state){.is_deactivated = true}, NULL, NULL);
+        return;
+    }
     if (d->drain_started == 0)
         d->drain_started = a->master->now.wall;
     send_drain(a, d);

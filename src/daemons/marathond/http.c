@@ -180,7 +180,7 @@ void http_serve(void *ctx, struct http_request *r)
     if (!http_is_ready(server, r))
         return;
     // Clients that do not read their responses must not use up all memory.
-    if (is_looking && transport_queued_by_all() > server->flags->max_answers_size) {
+    if (is_looking && transport_queued_by_all() + server->held_size > server->flags->max_answers_size) {
         http_refuse_more(server, r);
         return;
     }
@@ -209,7 +209,7 @@ void http_serve(void *ctx, struct http_request *r)
     held->request = r;
     marathon_request(server->core, &request, &held->answer, env_now(server->env));
     if (is_looking)
-        http_send_answer(server, held);
+        server_answer_read(server, held);
     else
         server_answer_later(server, held);
 }

@@ -47,6 +47,8 @@ struct marathon_server {
     struct timer late;              // looks for writes that take too long
     struct list effects;            // struct effect: collected since the core's last write
     struct list batches;            // struct batch: writes in flight, in order
+    size_t unconfirmed_count;       // users' changes among them
+    size_t held_size;               // bytes of the reads that wait for those
     struct pieces pieces;           // splits large writes for ZooKeeper
     struct list streams;            // struct event_listener
     struct timer beat;              // keeps the streams alive
@@ -120,6 +122,8 @@ void http_send_answer(struct marathon_server *server, struct held_answer *held);
 void http_drop_answer(struct held_answer *held); // 503: the service is ending
 void http_put_off_answer(struct marathon_server *server, struct held_answer *held); // 503, too
 void server_answer_later(struct marathon_server *server, struct held_answer *held);
+// Sends the answer to a read, once the changes that it may show are durable.
+void server_answer_read(struct marathon_server *server, struct held_answer *held);
 // Answers 503 because too many responses are unread, and closes the connections of stalled readers.
 void http_refuse_more(struct marathon_server *server, struct http_request *r);
 void http_send_backup(void *ctx, struct http_request *r); // GET /members/backup

@@ -16,6 +16,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "marathond/asker.h"
 #include "marathond/internal.h"
 #include "net/http_origin.h"
@@ -27,7 +28,9 @@
 
 struct effect {
     struct list link;
-    enum { EFFECT_CALL, EFFECT_EVENT, EFFECT_ANSWER } kind;
+    struct marathon_server *server;
+    size_t read_size; // of a read's answer
+    enum { EFFECT_CALL, EFFECT_EVENT, EFFECT_ANSWER, EFFECT_READ } kind;
     Mesos__V1__Scheduler__Call__Type call;
     char *name; // of an event
     struct buf bytes;
@@ -45,6 +48,8 @@ struct batch {
 static void free_effect(struct effect *e)
 {
     list_remove(&e->link);
+    e->server->unconfirmed_count -= e->kind == EFFECT_ANSWER;
+    e->server->held_size -= e->read_size;
     if (e->answer != NULL)
         http_drop_answer(e->answer);
     buf_free(&e->bytes);
@@ -65,7 +70,9 @@ static void let_go(struct marathon_server *server, struct effect *e)
         events_publish(server, e->name, e->bytes.data, e->bytes.size);
         break;
     case EFFECT_ANSWER:
-        http_send_answer(server, TAKE_PTR(e->answer));
+    case EFFECT_READ:
+        if (e->answer != NULL)
+            http_send_answer(server, TAKE_PTR(e->answer));
         break;
     }
     free_effect(e);
@@ -81,6 +88,7 @@ static struct effect *add_effect(struct marathon_server *server, int kind)
 {
     struct effect *e = mem_zalloc(sizeof(*e));
     e->kind = kind;
+    e->server = server;
     list_append(&server->effects, &e->link);
     return e;
 }
@@ -110,7 +118,38 @@ static void on_publish(void *ctx, const char *type, const struct buf *json)
 void server_answer_later(struct marathon_server *server, struct held_answer *held)
 {
     add_effect(server, EFFECT_ANSWER)->answer = held;
+    server->unconfirmed_count++;
     server_touch(server);
+}
+
+static void refuse_read(struct marathon_server *server, struct held_answer *held)
+{
+    http_respond_error(server, held->request, 503,
+                       "The service cannot write its state, and its log says why. It shows no change "
+                       "that a restart could undo, so until then it lists only tasks");
+    marathon_answer_free(&held->answer);
+    mem_free(held);
+}
+
+// Load balancers read these. They show what runs, which no lost write undoes.
+static bool lists_tasks(const struct http_request *r)
+{
+    return text_starts_with(http_own_path(r), "/v2/") && text_ends_with(http_path(r), "/tasks");
+}
+
+void server_answer_read(struct marathon_server *server, struct held_answer *held)
+{
+    if (server->unconfirmed_count == 0 || lists_tasks(held->request)) {
+        http_send_answer(server, held);
+    } else if (!server_can_write(server)) {
+        refuse_read(server, held);
+    } else {
+        struct effect *e = add_effect(server, EFFECT_READ);
+        e->answer = held;
+        e->read_size = held->answer.body.size;
+        server->held_size += e->read_size;
+        server_touch(server);
+    }
 }
 
 static void move_effects(struct list *from, struct list *to)
@@ -169,10 +208,12 @@ static void on_late(struct timer *timer, struct instant now)
                         replica_place_name(server->replica));
         batch->is_late = true;
         LIST_FOREACH (&batch->effects, struct effect, link, e) {
-            if (e->kind != EFFECT_ANSWER)
-                continue;
-            http_put_off_answer(server, TAKE_PTR(e->answer));
-            free_effect(e);
+            if (e->kind == EFFECT_READ) {
+                refuse_read(server, TAKE_PTR(e->answer));
+                free_effect(e);
+            } else if (e->answer != NULL) { // the change stays unconfirmed
+                http_put_off_answer(server, TAKE_PTR(e->answer));
+            }
         }
     }
 }

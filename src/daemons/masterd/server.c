@@ -190,6 +190,17 @@ static void on_write_durable(void *ctx, int result, const struct error *err)
         env_in_background(server->env, &server->go_on);
 }
 
+// A registry without agents may be one that a start on an empty disk has made. Its id must not keep
+// the backup of the true one out.
+static void note_cluster(struct master_server *server, const char *key)
+{
+    char claim[CLUSTER_CLAIM_SIZE];
+    if (server->has_noted_cluster || server->claim.id[0] == '\0' || !text_starts_with(key, "agents/"))
+        return;
+    server->has_noted_cluster = true;
+    replica_note_cluster(server->replica, cluster_claim_text(&server->claim, claim));
+}
+
 void master_server_apply(void *ctx, const struct master_item *items, size_t count, uint64_t token)
 {
     struct master_server *server = ctx;
@@ -204,6 +215,7 @@ void master_server_apply(void *ctx, const struct master_item *items, size_t coun
         copy[i] = (struct store_item){
             .key = items[i].key, .value = items[i].value, .size = items[i].size};
         note_size(server, items[i].key, items[i].value != NULL, items[i].size);
+        note_cluster(server, items[i].key);
     }
     store_apply(server->store, copy, count, on_write_durable, write);
     mem_free(copy);
@@ -257,6 +269,8 @@ static void on_registry_loaded(void *ctx, int result, const struct store_item *i
         result = master_move_recover(server, copy, count, &own);
         if (result == 0)
             result = master_cluster_settle(copy, count, &server->identity, &server->claim, &own);
+        for (size_t i = 0; result >= 0 && i < count; i++)
+            note_cluster(server, items[i].key);
         mem_free(copy);
         err = &own;
     }

@@ -19,12 +19,16 @@ election_dep = declare_dependency(link_with: election_lib, include_directories: 
 login_lib = static_library('meseta-own-login', files('own_login.c'), include_directories: inc, dependencies: [env_dep, auth_dep])
 own_login_dep = declare_dependency(link_with: login_lib, include_directories: inc, dependencies: [env_dep, auth_dep])
 
+# Backups, which `mesos group` reads too.
+backup_lib = static_library('meseta-backup', files('backup.c'), include_directories: inc, dependencies: [store_dep, model_dep])
+backup_dep = declare_dependency(link_with: backup_lib, include_directories: inc, dependencies: [store_dep, model_dep])
+
 # What only masters and services need.
-replica_deps = [election_dep, store_dep, own_login_dep, net_dep, group_dep]
+replica_deps = [backup_dep, election_dep, store_dep, own_login_dep, net_dep, group_dep]
 replica_lib = static_library('meseta-replica',
   files(
   'registry_id.c',
-  'replica.c', 'transfer.c', 'transfer_files.c',
+  'replica.c', 'transfer.c', 'transfer_backup.c', 'transfer_files.c',
   'member/member.c', 'member/member_links.c', 'member/member_names.c', 'member/member_store.c',
   'places/alone.c', 'places/group.c', 'places/memory.c', 'places/zookeeper.c',
   'zookeeper/announce.c', 'zookeeper/zookeeper.c'),

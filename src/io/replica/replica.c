@@ -114,6 +114,12 @@ void replica_load(struct replica *replica, store_loaded_fn *loaded, void *ctx)
     transfer_load(replica->transfer, loaded, ctx);
 }
 
+void replica_note_cluster(struct replica *replica, const char *claim)
+{
+    if (replica->place->needs_work_dir && claim[0] != '\0')
+        transfer_note_cluster_later(replica->env, &replica->options, claim);
+}
+
 struct store *replica_store(struct replica *replica)
 {
     return replica->store;

@@ -80,6 +80,8 @@ struct replica *replica_free(struct replica *replica);
 
 // Takes the store over, and loads it like store_load. A new leader calls it first.
 void replica_load(struct replica *replica, store_loaded_fn *loaded, void *ctx);
+// Notes in the work_dir which cluster this is, so that a backup of another one is refused there.
+void replica_note_cluster(struct replica *replica, const char *claim);
 // The replica owns it. Only the leader may use it.
 struct store *replica_store(struct replica *replica);
 // Whether a leader must do nothing for now, because another one might lead. Ask right before

@@ -284,6 +284,19 @@ static void on_zookeeper_loaded(void *ctx, int result, const struct store_item *
     }
 }
 
+// ---- alone ----
+
+static void on_file_loaded(void *ctx, int result, const struct store_item *items, size_t count,
+                           const struct error *err)
+{
+    struct transfer *t = ctx;
+    struct error why;
+    if (result == 0 && transfer_check_kind(t->options, items, count, &why) < 0)
+        fail(t, transfer_refuse_file(t->options, &why), &why);
+    else
+        t->loaded(t->ctx, result, items, count, err);
+}
+
 // ---- life ----
 
 const struct transfer_items *transfer_founding(const struct transfer *t)
@@ -313,6 +326,8 @@ void transfer_load(struct transfer *t, store_loaded_fn *loaded, void *ctx)
         store_load(t->store, on_group_loaded, t);
     else if (place_of(o) == &place_zookeeper)
         store_load(t->store, on_zookeeper_loaded, t);
+    else if (place_of(o) == &place_alone)
+        store_load(t->store, on_file_loaded, t);
     else
         store_load(t->store, loaded, ctx);
 }

@@ -36,6 +36,19 @@ void transfer_items_copy(const struct store_item *items, size_t count,
                          struct transfer_items *ret_items);
 void transfer_items_free(struct transfer_items *items);
 
+// ---- backups (transfer_backup.c) ----
+
+// Checks the file at `path`, which need not exist. If it is a backup, `ret_items` gets the state that
+// the daemon begins with. It blocks.
+int transfer_read_backup(const struct replica_options *options, const char *path,
+                         struct transfer_items *ret_items, struct error *err);
+// -EBADMSG: the items are of another kind. transfer_refuse_file completes that error.
+int transfer_check_kind(const struct replica_options *options, const struct store_item *items,
+                        size_t count, struct error *err);
+int transfer_refuse_file(const struct replica_options *options, struct error *err);
+void transfer_note_cluster_later(struct env *env, const struct replica_options *options,
+                                 const char *claim);
+
 // ---- the leader's part (transfer.c) ----
 
 struct transfer;

@@ -181,8 +181,28 @@ static int prepare_group(const struct replica_options *o, const struct paths *pa
                              o->content, o->members_flag, paths->note);
         unlink(paths->note);
     }
-    int r = exists(paths->file) ? read_store(paths->file, ret_items, err) : 0;
-    return r < 0 ? error_wrap(err, r, "Failed to read the %s for the group", o->content) : 0;
+    int r = transfer_read_backup(o, paths->file, ret_items, err);
+    if (r != 0 || ret_items->arena != NULL || !exists(paths->file))
+        return r;
+    r = read_store(paths->file, ret_items, err);
+    if (r < 0)
+        return error_wrap(err, r, "Failed to read the %s for the group", o->content);
+    r = transfer_check_kind(o, ret_items->items, ret_items->count, err);
+    return r < 0 ? transfer_refuse_file(o, err) : 0;
+}
+
+// A backup becomes an ordinary file in one step, so that it counts as a restore exactly once.
+static int prepare_alone(const struct replica_options *o, const struct paths *paths, struct error *err)
+{
+    struct transfer_items state = {0};
+    AUTO_FREE void *data = NULL;
+    size_t size = 0;
+    int r = transfer_read_backup(o, paths->file, &state, err);
+    if (r != 0 || state.arena == NULL)
+        return r;
+    r = sqlite_pack(&(struct store_batch){.items = state.items, .count = state.count}, &data, &size, err);
+    transfer_items_free(&state);
+    return r != 0 ? r : file_replace(paths->file, data, size, 0600, err);
 }
 
 static int write_file(const struct replica_options *o, const struct paths *paths,
@@ -268,5 +288,5 @@ int transfer_prepare(const struct replica_options *o, struct transfer_items *ret
         log_warning("The %s was last kept in ZooKeeper, and without --zk this daemon does not use "
                     "it. If that is meant, delete %s",
                     o->content, paths.note);
-    return 0;
+    return o->zk == NULL ? prepare_alone(o, &paths, err) : 0;
 }

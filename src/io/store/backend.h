@@ -75,3 +75,5 @@ struct store *store_new(const struct store_backend *backend, void *place);
 void *store_place(const struct store *store, const struct store_backend **ret_backend);
 // Replaces the backend of an idle store. The caller then owns the former one.
 void store_set_place(struct store *store, const struct store_backend *backend, void *place);
+enum { SQLITE_STORE_FORMAT = 1 };
+int64_t sqlite_sum_of(const struct store_item *item); // a record's checksum

@@ -24,7 +24,7 @@
 #include "store/sqlite_file.h"
 
 // Our format number, kept in the file's user_version. The first release left it at 0.
-enum { FORMAT = 1 };
+enum { FORMAT = SQLITE_STORE_FORMAT };
 
 enum { COPY_PAGES = 16 }; // pages per piece of a copy; commits wait for one piece at most
 
@@ -100,7 +100,7 @@ static int prepare(struct place *place, const char *sql, sqlite3_stmt **statemen
     return result == SQLITE_OK ? 0 : fail(place, result, "prepare the store", err);
 }
 
-static sqlite3_int64 sum_of(const struct store_item *item)
+int64_t sqlite_sum_of(const struct store_item *item)
 {
     uLong sum = crc32_z(0, (const Bytef *)item->key, strlen(item->key) + 1);
     return (sqlite3_int64)(item->size > 0 ? crc32_z(sum, item->value, item->size) : sum);
@@ -113,7 +113,7 @@ static int write_item(struct place *place, const struct store_item *item, struct
     if (item->value != NULL)
         sqlite3_bind_blob64(statement, 2, item->value, item->size, SQLITE_STATIC);
     if (item->value != NULL && place->has_sums)
-        sqlite3_bind_int64(statement, 3, sum_of(item));
+        sqlite3_bind_int64(statement, 3, sqlite_sum_of(item));
     int result = sqlite3_step(statement);
     int r = result == SQLITE_DONE ? 0 : fail(place, result, "write to the store", err);
     sqlite3_reset(statement);
@@ -143,7 +143,7 @@ static void compute_sum(sqlite3_context *context, int count, sqlite3_value **col
                               .value = sqlite3_value_blob(columns[VALUE])};
     item.size = (size_t)sqlite3_value_bytes(columns[VALUE]);
     if (item.key != NULL)
-        sqlite3_result_int64(context, sum_of(&item));
+        sqlite3_result_int64(context, sqlite_sum_of(&item));
 }
 
 // A disk without room for the sums is no reason to stop. The next process tries again.
@@ -199,7 +199,7 @@ static bool read_row(struct place *place, sqlite3_stmt *row, struct store_item *
     if (!has_text_key || ret_item->key != key)
         return false;
     if (place->has_sums && sqlite3_column_type(row, SUM) != SQLITE_NULL)
-        return sqlite3_column_int64(row, SUM) == sum_of(ret_item);
+        return sqlite3_column_int64(row, SUM) == sqlite_sum_of(ret_item);
     place->owes_sums = true;
     return true;
 }

@@ -28,6 +28,7 @@
 #include "base/text.h"
 #include "env/thread.h"
 #include "store/backend.h"
+#include "store/seal.h"
 #include "store/store_threaded.h"
 
 #define PLACE_MAGIC 0x74687265u
@@ -145,6 +146,8 @@ static void copy_piece(struct worker *w)
     struct copying *c = &w->copying;
     pthread_mutex_unlock(&w->lock);
     c->result = w->backend->copy(w->inner, &c->data, &c->size, &c->err);
+    if (c->result == 0 && (c->result = seal_add_now(&c->data, &c->size, &c->err)) < 0)
+        mem_free(TAKE_PTR(c->data));
     pthread_mutex_lock(&w->lock);
     if (c->result == STORE_COPY_GOES_ON)
         return;

@@ -10,6 +10,7 @@
 #include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/cli_backup.h"
 #include "cli/cli_commands.h"
 #include "cli/cli_parts.h"
 #include "cli/cli_race.h"
@@ -248,29 +249,22 @@ static int run_recover(struct cli *cli, struct error *err)
     return r;
 }
 
-static int run_backup(struct cli *cli, struct error *err)
+bool cli_group_is_service(const struct cli *cli)
 {
-    static const char magic[] = "SQLite format 3";
-    const char *path = cli->words[0];
+    return is_service(cli);
+}
+
+int cli_group_fetch_backup(struct cli *cli, struct buf *ret_bytes, struct error *err)
+{
     struct address member;
     struct cli_answer answer;
-    // SQLite has that file beside a database that is open, or was not closed.
-    if (access(arena_printf(cli->arena, "%s-wal", path), F_OK) == 0)
-        return error_set(err, CLI_ERROR_USAGE,
-                         "%s is a database in use. Save the backup under another name", path);
     int r = find_member(cli, CHANGE_WAIT_NS, &member, err);
     if (r == 0)
         r = ask(cli, &member, is_service(cli) ? "/members/backup" : "/registry/backup", NULL,
                 &answer, err);
-    if (r != 0)
-        return r;
-    if (answer.size < sizeof(magic) || memcmp(answer.body, magic, sizeof(magic)) != 0)
-        return error_set(err, CLI_ERROR_FAILED, "The answer is no SQLite file");
-    if (file_replace(path, answer.body, answer.size, 0600, err) < 0)
-        return cli_wrap(err, CLI_ERROR_FAILED, "Cannot save the backup");
-    cli_done(cli, "file", path, "saved", "Saved %s to %s", cli_text_bytes(cli->arena, answer.size),
-             path);
-    return 0;
+    if (r == 0)
+        buf_append(ret_bytes, answer.body, answer.size);
+    return r;
 }
 
 // ---- the commands ----
@@ -332,14 +326,33 @@ const struct cli_command cli_group_commands[] = {
      .run = run_recover},
     {.name = "group backup",
      .summary = "Save the registry, or the state of mesos-marathon, to a file.",
-     .help = "This also works for a master or service that runs alone. To restore the file, copy "
-             "it into one member's empty --work_dir as registry.db or marathon.db, and start all "
-             "members with empty disks.",
+     .help = "This also works for a master or service that runs alone. If FILE is a folder, the "
+             "backup gets a name with its kind, cluster and time. A backup of another kind or "
+             "cluster is never overwritten.",
      .words = {ONE("FILE", CLI_FILE)},
-     .flags = {MARATHON, SERVICE},
+     .flags = {MARATHON, SERVICE,
+               {0, "every", "DURATION", "Keep running, and save to the folder at this interval.", NULL, CLI_TEXT},
+               {0, "keep", "N", "Remove all but the newest N of this kind and cluster from the folder. Default: keep all.", NULL, CLI_TEXT}},
      .examples = {{"group backup registry.db", "the masters' registry"},
-                  {"group backup --marathon marathon.db", "all apps, pods and jobs"}},
+                  {"group backup --marathon marathon.db", "all apps, pods and jobs"},
+                  {"group backup --every=1hrs --keep=48 .", "the last two days"}},
      .has_output = true,
-     .run = run_backup},
+     .run = cli_group_backup},
+    {.name = "group restore",
+     .summary = "Check a backup, and put it in place of a stopped daemon's state.",
+     .help = "Run it on the daemon's machine. It refuses a file that is cut or damaged, or of the "
+             "other kind or another cluster. The files that it replaces are kept in a folder in "
+             "--work-dir. In a group, stop all members first, and restore the same file on each.",
+     .words = {ONE("FILE", CLI_FILE)},
+     .flags = {{0, "marathon", NULL, "Restore the state of mesos-marathon, not the registry.", NULL, 0},
+               {0, "work-dir", "DIR", "The daemon's --work_dir.", NULL, CLI_FILE},
+               {0, "check", NULL, "Say what the file holds, and change nothing.", NULL, 0},
+               {0, "other-cluster", NULL, "Take the backup even if it is of another cluster.", NULL, 0},
+               YES},
+     .examples = {{"group restore --check registry.db", "whose it is, how old, and whether it is whole"},
+                  {"group restore --work-dir=/var/lib/mesos registry.db", "the masters' registry"}},
+     .has_output = true,
+     .needs_no_master = true,
+     .run = cli_group_restore},
     {0},
 };

@@ -13,7 +13,7 @@ struct age {
     struct marathon *marathon;
     int64_t loaded_at;   // ms; the same for the next two
     int64_t restored_at; // when the state was last found to be an older copy; 0: never
-    int64_t backup_at;   // while the state is loaded: it comes from a backup of that time; or 0
+    int64_t backup_at;   // while the state is loaded: the time of its backup; 1: unknown; 0: it is none
     bool awaits_list;    // the first one
     bool is_asking, wants_list, wants_whole;
     int64_t asked_at; // monotonic

@@ -192,7 +192,7 @@ const char *run_reason(const struct run *run, uint32_t position)
     const struct element *e = run_element(run, position);
     enum verdict own = judge_element(run, position);
     if (e->flags & ELEMENT_IS_HELD)
-        return e->flags & ELEMENT_IS_DOUBTED ? "HeldAfterRestore" : "Held";
+        return "Held";
     if (own == VERDICT_NEVER || run->verdict == VERDICT_NEVER)
         return "DependencyNeverSatisfied";
     if (own == VERDICT_OPEN || run->verdict == VERDICT_OPEN)

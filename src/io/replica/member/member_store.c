@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "replica/member/member_internal.h"
 #include "store/backend.h"
+#include "store/seal.h"
 
 struct place {
     struct env *env;
@@ -99,6 +100,8 @@ static void pack(struct env_work *work)
     struct packing *k = CONTAINER_OF(work, struct packing, work);
     k->result = sqlite_pack(&k->batch, &k->data, &k->size, &k->err);
     k->arena = arena_free(k->arena);
+    if (k->result == 0 && (k->result = seal_add_now(&k->data, &k->size, &k->err)) < 0)
+        mem_free(TAKE_PTR(k->data));
 }
 
 static void drop_packing(struct env_work *work)

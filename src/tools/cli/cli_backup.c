@@ -1,0 +1,171 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// `mesos group backup`: saves to a file, or to a folder on a schedule.
+
+#include "cli/cli_backup.h"
+
+#include <errno.h>
+#include <glob.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/fd.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "base/timer.h"
+#include "replica/backup.h"
+
+#define TIME_PATTERN "????????T??????.???Z"
+
+struct plan {
+    const char *path;
+    bool is_folder;
+    uint64_t keep;    // 0: all
+    int64_t every_ns; // 0: once
+};
+
+// ---- a file ----
+
+static int check_replaced(struct cli *cli, const char *path, const struct backup *backup, struct error *err)
+{
+    struct backup former;
+    struct stat file;
+    if (stat(path, &file) != 0 || !S_ISREG(file.st_mode) || backup_read_file(path, cli->arena, &former, NULL) != 0)
+        return 0;
+    if (former.kind != backup->kind)
+        return error_set(err, CLI_ERROR_USAGE, "%s holds %s. Save the backup under another name", path,
+                         backup_kind_text(former.kind));
+    if (backup_is_foreign(&former, &backup->cluster))
+        return error_set(err, CLI_ERROR_USAGE,
+                         "%s is a backup of the cluster %s, and this is %s. Save the backup under another name",
+                         path, former.cluster.id, backup->cluster.id);
+    return 0;
+}
+
+// ---- a folder ----
+
+// "registry-0a1b2c3d-". Each kind and cluster has its own, so that none removes another's backups.
+static const char *name_prefix(struct cli *cli, const struct backup *backup)
+{
+    return arena_printf(cli->arena, "%s-%.8s%s", backup->kind == BACKUP_OF_SERVICE ? "marathon" : "registry",
+                        backup->cluster.id, backup->cluster.id[0] != '\0' ? "-" : "");
+}
+
+static const char *name_file(struct cli *cli, const char *folder, const struct backup *backup)
+{
+    int64_t ms = (int64_t)(cli_now() * 1000);
+    time_t seconds = (time_t)(ms / 1000);
+    struct tm tm = {0};
+    char text[32];
+    strftime(text, sizeof(text), "%Y%m%dT%H%M%S", gmtime_r(&seconds, &tm));
+    return arena_printf(cli->arena, "%s/%s%s.%03dZ.db", folder, name_prefix(cli, backup), text, (int)(ms % 1000));
+}
+
+// The file that was just saved stays, even if the clock was set back.
+static int remove_old(struct cli *cli, const struct plan *plan, const struct backup *backup, const char *saved,
+                      struct error *err)
+{
+    AUTO_BUF struct buf pattern = BUF_INIT;
+    glob_t found = {0};
+    int r = 0;
+    for (const char *at = plan->path; *at != '\0'; at++)
+        buf_printf(&pattern, "%s%c", strchr("*?[\\", *at) != NULL ? "\\" : "", *at);
+    buf_printf(&pattern, "/%s" TIME_PATTERN ".db", name_prefix(cli, backup));
+    glob(pattern.data, 0, NULL, &found);
+    size_t left = found.gl_pathc;
+    for (size_t i = 0; r == 0 && i < found.gl_pathc && left > plan->keep; i++) {
+        const char *path = found.gl_pathv[i];
+        if (strcmp(strrchr(path, '/'), strrchr(saved, '/')) == 0)
+            continue;
+        if (unlink(path) != 0)
+            r = error_set(err, CLI_ERROR_FAILED, "Cannot remove %s: %s", path, strerror(errno));
+        else
+            cli_done(cli, "file", path, "removed", "Removed %s", path);
+        left--;
+    }
+    globfree(&found);
+    return r;
+}
+
+// ---- the command ----
+
+static int save(struct cli *cli, const struct plan *plan, struct error *err)
+{
+    AUTO_BUF struct buf bytes = BUF_INIT;
+    struct backup backup;
+    int r = cli_group_fetch_backup(cli, &bytes, err);
+    if (r != 0)
+        return r;
+    if (backup_read(bytes.data, bytes.size, cli->arena, &backup, err) != 0 ||
+        backup_check_kind(backup.kind, cli_group_is_service(cli) ? BACKUP_OF_SERVICE : BACKUP_OF_REGISTRY, err) != 0)
+        return cli_wrap(err, CLI_ERROR_FAILED, "The answer is not saved");
+    const char *path = plan->is_folder ? name_file(cli, plan->path, &backup) : plan->path;
+    r = check_replaced(cli, path, &backup, err);
+    if (r != 0)
+        return r;
+    if (file_replace(path, bytes.data, bytes.size, 0600, err) < 0)
+        return cli_wrap(err, CLI_ERROR_FAILED, "Cannot save the backup");
+    cli_done(cli, "file", path, "saved", "Saved %s to %s", cli_text_bytes(cli->arena, bytes.size), path);
+    return plan->keep > 0 ? remove_old(cli, plan, &backup, path, err) : 0;
+}
+
+static int read_plan(struct cli *cli, struct plan *plan, struct error *err)
+{
+    const char *keep = cli_flag_value(cli, "keep"), *every = cli_flag_value(cli, "every");
+    struct stat file;
+    plan->path = cli->words[0];
+    plan->is_folder = stat(plan->path, &file) == 0 && S_ISDIR(file.st_mode);
+    if (keep != NULL && (text_parse_u64(keep, &plan->keep, NULL) < 0 || plan->keep == 0))
+        return error_set(err, CLI_ERROR_USAGE, "--keep must be a number greater than 0");
+    int r = every != NULL ? cli_read_duration("every", every, &plan->every_ns, err) : 0;
+    if (r != 0)
+        return r;
+    if (every != NULL && plan->every_ns < NS_PER_S)
+        return error_set(err, CLI_ERROR_USAGE, "--every must be at least 1secs");
+    if ((keep != NULL || every != NULL) && !plan->is_folder)
+        return error_set(err, CLI_ERROR_USAGE, "--every and --keep need a folder, and %s is none", plan->path);
+    // SQLite has that file beside a database that is open, or was not closed.
+    if (access(arena_printf(cli->arena, "%s-wal", plan->path), F_OK) == 0)
+        return error_set(err, CLI_ERROR_USAGE, "%s is a database in use. Save the backup under another name", plan->path);
+    return 0;
+}
+
+// Each round is a process of its own. So it looks for the leader again, and leaves no memory behind.
+// Returns its exit status.
+static int save_in_child(struct cli *cli, const struct plan *plan, struct error *err)
+{
+    int status = 0;
+    pid_t child = fork();
+    if (child == 0) {
+        int r = save(cli, plan, err);
+        cli_flush();
+        if (r != 0)
+            fprintf(stderr, "mesos: %s\n", err->text);
+        _exit(r != 0 ? (int)cli_exit_status(r) : CLI_DONE);
+    }
+    if (child < 0 || waitpid(child, &status, 0) < 0)
+        return error_errno(err, -errno, "Cannot start a process for the backup");
+    return WIFEXITED(status) ? WEXITSTATUS(status) : CLI_FAILED;
+}
+
+int cli_group_backup(struct cli *cli, struct error *err)
+{
+    struct plan plan = {0};
+    int r = read_plan(cli, &plan, err);
+    if (r != 0)
+        return r;
+    if (plan.every_ns == 0)
+        return save(cli, &plan, err);
+    // A mistake shows in the first round. A later failure may pass, and the schedule goes on.
+    r = save_in_child(cli, &plan, err);
+    for (bool goes_on = r == 0; goes_on; goes_on = r >= 0) {
+        struct timespec pause = {.tv_sec = plan.every_ns / NS_PER_S, .tv_nsec = plan.every_ns % NS_PER_S};
+        nanosleep(&pause, NULL);
+        r = save_in_child(cli, &plan, err);
+    }
+    return r;
+}

@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// `mesos group backup` and `mesos group restore`. Their rows are in cli_group.c.
+
+#pragma once
+
+#include "cli/cli.h"
+
+bool cli_group_is_service(const struct cli *cli);
+// Downloads a backup from the leader. The caller frees the bytes.
+int cli_group_fetch_backup(struct cli *cli, struct buf *ret_bytes, struct error *err);
+
+int cli_group_backup(struct cli *cli, struct error *err);
+int cli_group_restore(struct cli *cli, struct error *err);
