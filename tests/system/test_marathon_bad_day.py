@@ -82,6 +82,8 @@ def test_a_full_disk(cluster, master, agent):
         assert put_off.status == 503 and "This change is made when it can" in put_off.text
         refused = marathon.ask("POST", "/v2/apps", {"id": "/more", **SLEEP})
         assert refused.status == 503 and "Nothing was changed" in refused.text
+        unconfirmed = marathon.ask("GET", "/v2/apps")  # a restart would undo /late
+        assert unconfirmed.status == 503 and "lists only tasks" in unconfirmed.text
         assert "disk is full" in marathon.read_log() and len(run(marathon, "web")) == 1
         assert "has taken more than 5 s" in marathon.read_log()  # also what a slow disk causes
         os.remove(place + "/filler")

@@ -12,6 +12,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "masterd/internal.h"
 #include "masterd/move/move.h"
 #include "masterd/move/old_agents.h"

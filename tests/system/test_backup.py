@@ -1,0 +1,202 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Backups and restores, as docs/backup.md tells them."""
+
+import contextlib
+import os
+import pathlib
+import re
+import shutil
+import sqlite3
+
+import pytest
+
+import cli as command_line
+from group import CALM, Masters
+from harness import PATIENCE, ROOT, wait_for
+from marathon_service import Marathon
+
+SMALL = {"cpus": 0.1, "mem": 16}
+SLEEP = {"cmd": "exec sleep 1000", **SMALL}
+
+
+def running(master):
+    return {task["id"] for framework in master.state()["frameworks"] for task in framework["tasks"] if task["state"] == "TASK_RUNNING"}
+
+
+def start_durable(cluster):
+    master = cluster.start_master(registry="replicated_log")
+    return master, cluster.start_agent(master)
+
+
+def refuses(daemon, start, text):
+    before = len(daemon.read_log())
+    start()
+    assert daemon.process.wait(30 * PATIENCE) == 1 and text in daemon.read_log()[before:], daemon.read_log()
+
+
+def put_file(work_dir, name, content):
+    for end in "", "-wal":
+        pathlib.Path(work_dir, name + end).unlink(missing_ok=True)
+    pathlib.Path(work_dir, name).write_bytes(content)
+
+
+def change_file(path, content, statement):
+    pathlib.Path(path).write_bytes(content)
+    with contextlib.closing(sqlite3.connect(path)) as db:
+        db.executescript(statement)
+    return pathlib.Path(path).read_bytes()
+
+
+def paste(cluster, master, beginning, replaced):
+    """Runs the page's command that begins so, with the test's paths."""
+    page = pathlib.Path(ROOT, "docs/backup.md").read_text("utf-8")
+    command = re.search(r"^ *mesos (%s.*?)( +#.*)?$" % re.escape(beginning), page, re.M).group(1)
+    for old, new in replaced.items():
+        command = command.replace(old, new)
+    return command_line.Cli(cluster, master)(command)
+
+
+def test_only_a_whole_backup_of_its_own_is_taken(cluster):
+    master, _ = start_durable(cluster)
+    other = cluster.start_master(registry="replicated_log")
+    service = Marathon(cluster, master).start()
+    cli, path = command_line.Cli(cluster, master), cluster.path("given.db")
+    cli("weight set saved 2")
+    own, foreign, of_service = (one.body for one in (
+        master.get("/registry/backup"), other.get("/registry/backup"), service.ask("GET", "/members/backup")))
+    work_dir = master.flags["work_dir"]
+    restore = ["group", "restore", "--yes", "--work-dir=" + work_dir, path]
+    pathlib.Path(path).write_bytes(own)
+    assert b"still runs" in cli.run(restore).stderr
+    cli.fails(["group", "backup", "--service=" + service.address, path], command_line.USAGE, "holds the masters' registry")
+    command_line.Cli(cluster, other).fails(["group", "backup", path], command_line.USAGE, "is a backup of the cluster")
+    assert pathlib.Path(path).read_bytes() == own
+    wait_for(lambda: os.path.exists(work_dir + "/registry.cluster"))
+    service.kill()
+    master.stop()
+
+    bad = [(b"", "0 bytes"), (own[:-1000], "it is cut"), (of_service, "holds the state of mesos-marathon"),
+           (foreign, "a backup of the cluster"), (own.replace(b"weights/saved", b"weights/sbved"), "damaged"),
+           (change_file(path, own, "DELETE FROM entries WHERE key = 'weights/saved'"), "not those that were saved")]
+    for content, text in bad:
+        pathlib.Path(path).write_bytes(content)
+        done = cli.run(restore)
+        assert done.returncode != 0 and text in done.stderr.decode()
+        assert not [name for name in os.listdir(work_dir) if name.startswith("before-restore")]
+    for content, text in bad:
+        put_file(work_dir, "registry.db", content)
+        refuses(master, master.start, text)
+    for content, text in (b"", "0 bytes"), (own, "holds the masters' registry"):
+        put_file(service.flags["work_dir"], "marathon.db", content)
+        refuses(service, service.launch, text)
+
+    # An earlier release wrote neither the seal nor the checksums.
+    change_file(path, own, "DROP TABLE backup; ALTER TABLE entries DROP COLUMN sum")
+    assert "taken" not in cli.json(["group", "restore", "--check", path])
+    kept = cli.json(restore)["kept"]
+    assert pathlib.Path(kept, "registry.db").read_bytes() == bad[-1][0]
+    master.restart()
+    assert master.get("/weights").json() == [{"role": "saved", "weight": 2.0}]
+
+
+def test_backups_on_a_schedule(cluster):
+    master = cluster.start_master(registry="replicated_log")
+    cli, folder = command_line.Cli(cluster, master), pathlib.Path(cluster.path("back[ups]"))
+    cli.fails(["group", "backup", "--keep=2", str(folder)], command_line.USAGE, "need a folder")
+    folder.mkdir()
+    cli.fails(["group", "backup", "--keep=0", str(folder)], command_line.USAGE, "greater than 0")
+    others = {folder / "registry.db", folder / "registry-00000000-20200101T000000.000Z.db"}
+    for path in others:
+        path.touch()
+    for _ in range(3):
+        cli(["group", "backup", str(folder)])
+    first = sorted(set(folder.iterdir()) - others)
+    assert len(first) == 3
+    schedule = cli.popen(cluster, ["group", "backup", "--every=1secs", "--keep=2", str(folder)])
+    wait_for(lambda: not any(path.exists() for path in first), 30, "two more backups")
+    schedule.terminate()
+    schedule.communicate()
+    assert all(path.exists() for path in others) and len(list(folder.glob("registry-*.db"))) >= 3
+
+
+@pytest.mark.parametrize("is_backup", [True, False], ids=["backup", "copy"])
+def test_an_old_drain_kills_nothing(cluster, is_backup):
+    master, agent = start_durable(cluster)
+    cli, agent_id, work_dir = command_line.Cli(cluster, master), agent.state()["id"], master.flags["work_dir"]
+    call = {"type": "DRAIN_AGENT", "drain_agent": {"agent_id": {"value": agent_id}}}
+    assert master.request("POST", "/api/v1", call).status == 200
+    wait_for(lambda: master.state()["slaves"][0]["drain_info"]["state"] == "DRAINED")
+    paste(cluster, master, "group backup /root", {"/root": cluster.directory})
+    if not is_backup:
+        change_file(cluster.path("registry.db"), master.get("/registry/backup").body, "DROP TABLE backup")
+    cli(["agent", "reactivate", agent_id])
+    service = Marathon(cluster, master).start()
+    service.change("POST", "/v2/apps", {"id": "/web", **SLEEP}, 201)
+    before = running(master)
+    master.stop()
+    if is_backup:
+        paste(cluster, master, "group restore --yes --work-dir", {"/root": cluster.directory, "/var/lib/mesos": work_dir})
+    else:
+        put_file(work_dir, "registry.db", pathlib.Path(cluster.path("registry.db")).read_bytes())
+    master.restart()
+    cluster.wait_registered(agent, master)
+    wait_for(lambda: "only deactivated" in master.read_log() and "drain_info" not in master.state()["slaves"][0])
+    assert running(master) == before
+
+
+@pytest.mark.parametrize("is_backup", [True, False], ids=["backup", "copy"])
+def test_a_restored_service_repeats_and_kills_nothing(cluster, master, agent, is_backup):
+    service = Marathon(cluster, master).start()
+    work_dir, starts, gate = service.flags["work_dir"], pathlib.Path(cluster.path("starts")), pathlib.Path(cluster.path("gate"))
+    paths = {"/root": cluster.directory, "/var/lib/mesos-marathon": work_dir}
+
+    def states():
+        return [one["state"] for one in service.get("/v1/runs?embed=elements")["runs"][0]["elements"]]
+
+    def submit(**more):
+        return service.ask("POST", "/v1/runs", {"run": SLEEP, **more}).json()["number"]
+
+    service.change("POST", "/v2/apps", {"id": "/web", "instances": 2, **SLEEP, "upgradeStrategy": {"minReadySeconds": 0}}, 201)
+    command = "echo $MESOS_JOB_INDEX >>%s; until [ -e %s ]; do sleep 0.1; done" % (starts, gate)
+    submit(array="1-3", maxRunning=1, run={"cmd": command, **SMALL})
+    wait_for(starts.exists)
+    if is_backup:
+        paste(cluster, master, "group backup --marathon /root", paths)
+    else:
+        service.kill()
+        shutil.copytree(work_dir, cluster.path("copy"))
+        service.start()
+    gate.touch()
+    wait_for(lambda: states() == ["COMPLETED"] * 3, 30)
+    service.change("POST", "/v2/apps/web/restart", {})
+    number = submit()
+    wait_for(lambda: len(running(master)) == 3)
+    before, listed = running(master), {task["id"]: (task["host"], task["ports"]) for task in service.tasks("web")}
+    service.kill()
+
+    if is_backup:
+        assert "apps: 1, jobs: 0, runs: 1" in paste(cluster, master, "group restore --yes --marathon", paths)
+    else:
+        shutil.rmtree(work_dir)
+        shutil.copytree(cluster.path("copy"), work_dir)
+    service.start()
+    wait_for(lambda: {task["id"]: (task["host"], task["ports"]) for task in service.tasks("web")} == listed, 30, "the newer tasks")
+    wait_for(lambda: states() == ["COMPLETED"] * 3, 30)
+    assert submit(hold=True) > number
+    assert running(master) == before and starts.read_text("ascii").split() == ["1", "2", "3"]
+
+
+def test_a_group_is_restored_with_the_same_file_on_each_member(cluster):
+    group = Masters(cluster, election_timeout=CALM)
+    group.set_weight("saved", 2)
+    pathlib.Path(cluster.path("saved.db")).write_bytes(group.ask("GET", "/members/backup").body)
+    group.set_weight("later", 3)
+    for member in group.members:
+        member.kill()
+    for member in group.members:
+        done = command_line.Cli(cluster, group.list).json(["group", "restore", "--yes", "--work-dir=" + member.flags["work_dir"],
+                                                           cluster.path("saved.db")])
+        assert os.path.exists(done["kept"] + "/group.db")
+    for member in group.members:
+        member.restart()
+    assert group.weights() == {"saved": 2}
