@@ -230,7 +230,7 @@ def the_servers_outlast_their_node(world):
     pods = {node: name for name, node in kubernetes.await_pods().items()}
     address = kubernetes.items("pods")[pods[world.a]]["status"]["podIP"]
     wait_slowly(lambda: address + ":8080" in world.on(world.b, "iptables-save"), 60, "the pod to be in its service")
-    kubernetes.mesos(["agent", "drain", agent.state()["id"]])
+    kubernetes.mesos(["agent", "drain", "--now", agent.state()["id"]])
     wait_slowly(lambda: not find_processes(r"\S+/(etcd|kube\S+) ", agent), 240, "the agent to be drained")
     wait_slowly(lambda: address + ":8080" not in world.on(world.b, "iptables-save"), 30, "the pod to leave its service")
     answers = set()

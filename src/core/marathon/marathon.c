@@ -11,6 +11,7 @@
 #include "marathon/apps/apps.h"
 #include "marathon/instances/blame.h"
 #include "marathon/instances/age.h"
+#include "marathon/instances/closing.h"
 #include "marathon/instances/inherit.h"
 #include "marathon/instances/instances.h"
 #include "marathon/instances/offers.h"
@@ -36,6 +37,8 @@ void marathon_options_init(struct marathon_options *options)
         .decline_ns = 120 * NS_PER_S,
         .reconcile_ns = 600 * NS_PER_S,
         .trial_ns = 3 * NS_PER_S,
+        .heeds_maintenance = true,
+        .draining_ns = 300 * NS_PER_S,
         .deployments_max = 100,
         .versions_max = 50,
         .user = "root",
@@ -169,6 +172,7 @@ static void take_subscribed(struct marathon *m, const Mesos__V1__Scheduler__Even
     queue_note_unsuppressed(m);
     inherit_subscribed(m);
     age_note_subscribed(m);
+    closings_take_subscribed(m);
     roles_repeat(m);
     offers_drop(m);
     struct event e;
@@ -197,6 +201,14 @@ void marathon_take_event(struct marathon *m, const Mesos__V1__Scheduler__Event *
     case MESOS__V1__SCHEDULER__EVENT__TYPE__RESCIND:
         if (event->rescind != NULL)
             offers_rescind(m, event->rescind->offer_id->value);
+        break;
+    case MESOS__V1__SCHEDULER__EVENT__TYPE__INVERSE_OFFERS:
+        if (event->inverse_offers != NULL)
+            closings_take_inverse_offers(m, event->inverse_offers);
+        break;
+    case MESOS__V1__SCHEDULER__EVENT__TYPE__RESCIND_INVERSE_OFFER:
+        if (event->rescind_inverse_offer != NULL)
+            closings_take_rescind(m, event->rescind_inverse_offer->inverse_offer_id->value);
         break;
     case MESOS__V1__SCHEDULER__EVENT__TYPE__UPDATE:
         if (event->update != NULL)

@@ -60,6 +60,8 @@ struct marathon_effects {
     // agents. The shell must call marathon_take_tasks. If this is NULL, tasks that are newer than the
     // state stay unlisted.
     void (*list_tasks)(void *ctx, bool is_whole);
+    // Asks the master which agents take tasks. The shell must call marathon_take_agents. May be NULL.
+    void (*list_agents)(void *ctx);
     // Adds to the environment of a task that is being launched. May be NULL.
     void (*add_variables)(void *ctx, Mesos__V1__Environment *environment, struct arena *arena);
     // Returns whether anybody listens to events. If not, most events are not built.
@@ -85,6 +87,8 @@ struct marathon_options {
     uint64_t history_size;       // how many bytes of them
     uint64_t seed;
     int64_t trial_ns; // the default of upgradeStrategy.minReadySeconds
+    bool heeds_maintenance; // instances avoid and leave machines with a maintenance window
+    int64_t draining_ns; // from so long before that window
 };
 void marathon_options_init(struct marathon_options *options); // sets the flags' defaults
 
@@ -124,6 +128,8 @@ size_t marathon_take_room(struct marathon *m, struct room *room, struct instant 
 struct json_tree;
 void marathon_take_tasks(struct marathon *m, const struct json_tree *tasks,
                          const struct json_tree *agents, struct instant now);
+// Takes the result of `list_agents`, or NULL if that failed. Only the room's agents are read.
+void marathon_take_agents(struct marathon *m, const struct room *room, struct instant now);
 // After the master has refused a call: the next step sends REVIVE or SUPPRESS, whichever is right.
 void marathon_repeat_demand(struct marathon *m);
 void marathon_repeat_reconciliation(struct marathon *m, struct instant now);

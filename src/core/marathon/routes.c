@@ -23,6 +23,7 @@ static const struct route {
     {"/v2/queue", rest_queue, " delay "},
     {"/v2/rests", rest_rests, NULL},
     {"/v2/deployments", rest_deployments, " continue "},
+    {"/v2/drains", rest_drains, NULL},
     {"/v2/eventSubscriptions", rest_subscribers, " "},
     {"/v1/jobs", rest_jobs, NULL},
     {"/v1/runs", rest_runs, NULL},

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "marathon/apps/apps.h"
+#include "marathon/instances/closing.h"
 #include "marathon/instances/instances.h"
 #include "marathon/jobs/jobs.h"
 #include "marathon/runs/runs.h"
@@ -103,6 +104,7 @@ static const struct stored_kind *const kinds[] = {
     &stored_deployment,  // deployment/ID
     &stored_past,        // past/MILLISECONDS: what a change replaced
     &stored_newest,      // newest: no new version is this one, or an earlier one
+    &stored_closing,     // closing/AGENT: its drain, or its maintenance window
     &stored_subscribers, // subscribers: the URLs that events are sent to
     &stored_inheritance, // inheritance: the framework was taken over after a loss of the state
     &stored_earlier,     // earlier/ID: the app's failures before the last one

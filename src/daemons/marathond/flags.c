@@ -122,13 +122,19 @@ static const struct flag rows[] = {
         "Stands before HOST and PORT... in the environment of tasks."),
     ROW(enable_features, FLAG_TEXT, NULL, FLAG_NOT_EMPTY,
         "gpu_resources: apps may ask for GPUs. task_killing: tasks that are being ended are seen "
-        "as such. external_volumes, secrets and vips are always there, and may be named. Several "
+        "as such. external_volumes, secrets and vips are always there, and may be named. So may "
+        "maintenance_mode, which is on by default. Several "
         "are separated by commas."),
     ROW(task_launch_timeout, FLAG_INT, "300000", 0,
         "Milliseconds until a task that has not started is given up."),
     ROW(min_ready_time, FLAG_DURATION, "3secs", 0,
         "Not in Marathon. How long a new instance without checks must run before it replaces an "
         "old one, unless its app has upgradeStrategy.minReadySeconds. Marathon has 0secs."),
+    ROW(draining_seconds, FLAG_INT, "300", 0,
+        "Seconds before a machine's maintenance window from which it gets no new tasks, and apps "
+        "move their instances off it."),
+    ROW(maintenance_mode, FLAG_BOOL, "true", 0, "Whether maintenance windows are heeded."),
+    ROW(disable_maintenance_mode, FLAG_BOOL, "false", 0, "The same as --no-maintenance_mode."),
     ROW(reconciliation_interval, FLAG_INT, "600000", 0,
         "Milliseconds between two questions after the state of all tasks."),
     ROW(decline_offer_duration, FLAG_INT, "120000", 0,
@@ -267,6 +273,7 @@ static int check(struct marathon_flags *f, struct error *err)
         {"local_port_max", f->local_port_max, f->local_port_min, 65535},
         {"failover_timeout", f->failover_timeout, 0, ms_max},
         {"task_launch_timeout", f->task_launch_timeout, 1, ms_max},
+        {"draining_seconds", f->draining_seconds, 0, ms_max / 1000},
         {"reconciliation_interval", f->reconciliation_interval, 1000, ms_max},
         {"decline_offer_duration", f->decline_offer_duration, 0, ms_max},
         {"http_event_request_timeout", f->http_event_request_timeout, 1, ms_max},
@@ -339,6 +346,8 @@ static int read_features(struct marathon_flags *f, struct error *err)
             f->has_gpus = true;
         else if (strcmp(name, "task_killing") == 0)
             f->has_killing_state = true;
+        else if (strcmp(name, "maintenance_mode") == 0)
+            f->maintenance_mode = true;
         else if (strcmp(name, "vips") != 0 && strcmp(name, "secrets") != 0 &&
                  strcmp(name, "external_volumes") != 0 && name[0] != '\0')
             return error_set(err, -ENOTSUP, "--enable_features: '%s' is not supported yet", name);

@@ -55,6 +55,8 @@ struct marathon_flags {
     int64_t local_port_min, local_port_max;
     char *default_network_name;
     char *env_vars_prefix;
+    int64_t draining_seconds;
+    bool maintenance_mode, disable_maintenance_mode;
     int64_t min_ready_time;      // ns
     int64_t task_launch_timeout; // ms, like the durations below
     int64_t reconciliation_interval;

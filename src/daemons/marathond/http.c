@@ -625,6 +625,8 @@ const struct api_route marathon_routes[] = {
     {"/v2/rests", ACTION_ANY_PRINCIPAL, NULL, http_serve,
      "Not in Marathon. Agents that rest, because tasks keep failing there."},
     {"/v2/deployments", ACTION_ANY_PRINCIPAL, NULL, http_serve, "Changes that are under way."},
+    {"/v2/drains", ACTION_ANY_PRINCIPAL, NULL, http_serve,
+     "Not in Marathon. PUT /v2/drains/AGENT moves the instances off that agent."},
     {"/v2/events", ACTION_ANY_PRINCIPAL, NULL, events_subscribe, "Server-sent events."},
     {"/v2/info", ACTION_ANY_PRINCIPAL, "GET,HEAD", info, "This service and its settings."},
     {"/v2/leader", ACTION_ANY_PRINCIPAL, NULL, leader, "Who leads; DELETE ends that."},

@@ -66,6 +66,7 @@ struct marathon_server {
     struct look *look;              // the query about guarantees, while it is in flight
     struct task_list *task_list;    // the query about tasks, while it is in flight
     bool lacks_task_list;           // that query fails, which has been logged
+    struct look *listing;           // likewise, the query about agents
     struct former_marathon *former; // --from_marathon, until the state is loaded; or NULL
     struct search *search;          // for the framework of a lost state; NULL: it is over
     struct name_server *names;      // NULL: DNS is off
@@ -148,6 +149,7 @@ void probe_free(struct marathon_server *server);
 
 // ---- look.c ----
 void look_ask(void *ctx); // for struct marathon_effects
+void look_list_agents(void *ctx); // likewise
 void look_free(struct marathon_server *server);
 
 // ---- task_list.c ----

@@ -4,6 +4,8 @@
 // each is sent only if the previous response calls for it. A worker thread parses the responses.
 //
 //   GET /roles ──a guarantee is not met──> GET /metrics/snapshot ──a framework asks──> GET_AGENTS
+//
+// The core's `list_agents` is the last of these alone.
 
 #include <string.h>
 
@@ -45,10 +47,27 @@ static void drop(struct env_work *work)
     free_look(CONTAINER_OF(work, struct look, work));
 }
 
+static void finish_listing(struct look *look, const char *why)
+{
+    struct marathon_server *server = look->server;
+    server->listing = NULL;
+    env_timer_cancel(server->env, &look->timer);
+    http_client_free(look->client);
+    if (why != NULL && why[0] != '\0')
+        log_warning("The master does not list its agents, so all count as connected: %s", why);
+    marathon_take_agents(server->core, why == NULL ? look->room : NULL, env_now(server->env));
+    server_touch(server);
+    free_look(look);
+}
+
 // `why` is NULL on success, "" if there is no master to ask, and otherwise the error.
 static void finish(struct look *look, const char *why)
 {
     struct marathon_server *server = look->server;
+    if (look == server->listing) {
+        finish_listing(look, why);
+        return;
+    }
     server->look = NULL;
     env_timer_cancel(server->env, &look->timer);
     http_client_free(look->client);
@@ -167,21 +186,32 @@ static void ask(struct look *look)
     http_client_ask(look->client, &options, &look->answer, on_end, look);
 }
 
-void look_ask(void *ctx)
+static void begin(struct marathon_server *server, struct look **slot, enum look_step step)
 {
-    struct marathon_server *server = ctx;
-    CHECK(server->look == NULL);
-    struct look *look = server->look = mem_zalloc(sizeof(*look));
+    CHECK(*slot == NULL);
+    struct look *look = *slot = mem_zalloc(sizeof(*look));
     look->server = server;
+    look->step = step;
     look->room = room_new();
     look->own_id = mem_strdup(marathon_framework_id(server->core));
     look->timer.run = on_time_over;
     ask(look);
 }
 
-void look_free(struct marathon_server *server)
+void look_ask(void *ctx)
 {
-    struct look *look = TAKE_PTR(server->look);
+    struct marathon_server *server = ctx;
+    begin(server, &server->look, LOOK_ROLES);
+}
+
+void look_list_agents(void *ctx)
+{
+    struct marathon_server *server = ctx;
+    begin(server, &server->listing, LOOK_AGENTS);
+}
+
+static void cancel(struct marathon_server *server, struct look *look)
+{
     if (look == NULL)
         return;
     env_timer_cancel(server->env, &look->timer);
@@ -191,4 +221,10 @@ void look_free(struct marathon_server *server)
     }
     http_client_free(look->client);
     free_look(look);
+}
+
+void look_free(struct marathon_server *server)
+{
+    cancel(server, TAKE_PTR(server->look));
+    cancel(server, TAKE_PTR(server->listing));
 }

@@ -542,6 +542,7 @@ static struct marathon *make_core(struct marathon_server *server)
                                                     .is_heard = is_heard,
                                                     .probe = probe_send,
                                                     .list_tasks = task_list_ask,
+                                                    .list_agents = look_list_agents,
                                                     .look = look_ask};
     const struct marathon_flags *flags = server->flags;
     struct marathon_options options;
@@ -555,6 +556,8 @@ static struct marathon *make_core(struct marathon_server *server)
     options.port_max = (int32_t)flags->local_port_max;
     options.launch_timeout_ns = flags->task_launch_timeout * NS_PER_MS;
     options.trial_ns = flags->min_ready_time;
+    options.heeds_maintenance = flags->maintenance_mode && !flags->disable_maintenance_mode;
+    options.draining_ns = flags->draining_seconds * NS_PER_S;
     options.decline_ns = flags->decline_offer_duration * NS_PER_MS;
     options.reconcile_ns = flags->reconciliation_interval * NS_PER_MS;
     options.deployments_max = (size_t)flags->max_running_deployments;

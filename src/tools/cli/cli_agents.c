@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "base/timer.h"
 #include "cli/cli_commands.h"
+#include "cli/cli_drain.h"
 #include "cli/cli_parts.h"
 #include "model/attributes.h"
 #include "model/task_state.h"
@@ -221,8 +222,13 @@ static int run_agent_drain(struct cli *cli, struct error *err)
     }
     drain.agent_id = &id;
     drain.has_mark_gone = drain.mark_gone = cli_has_flag(cli, "mark-gone");
-    return send_call(cli, MASTER_CALL(DRAIN_AGENT, .drain_agent = &drain), id.value, "is draining",
-                     err);
+    struct cli_drain moves = {.agents = (const char *[]){id.value}, .count = 1};
+    r = cli_drain_move(cli, &moves, err);
+    if (r == 0)
+        r = send_call(cli, MASTER_CALL(DRAIN_AGENT, .drain_agent = &drain), id.value, "is draining",
+                      err);
+    cli_drain_end(cli, &moves);
+    return r;
 }
 
 static int run_agent_deactivate(struct cli *cli, struct error *err)
@@ -278,17 +284,20 @@ const struct cli_command cli_agent_commands[] = {
      .has_output = true,
      .run = run_agent_info},
     {.name = "agent drain",
-     .summary = "Kill an agent's tasks and keep new ones away.",
-     .help = "The master stops offering the agent's resources and kills its tasks. The agent stays "
+     .summary = "Move services off an agent, end its other tasks, and keep new ones away.",
+     .help = "First mesos-marathon starts replacements for the instances of its apps, and the command waits for them. It refuses if an app would fall below its minimumHealthCapacity, or lose its last instance. Then the master stops offering the agent's resources and kills the remaining tasks. The agent stays "
              "drained until you run `mesos agent reactivate`. `mesos agent info` shows when "
              "draining has finished.",
      .words = {ONE("AGENT", CLI_AGENT)},
      .flags = {{'g', "grace", "DURATION", "Limit each task's grace period to this duration.", NULL,
                 0},
                {0, "mark-gone", NULL,
-                "After draining, mark the agent as gone, as `agent gone` does.", NULL, 0}},
+                "After draining, mark the agent as gone, as `agent gone` does.", NULL, 0},
+               DRAIN_FLAGS,
+               AT_SERVICE},
      .examples = {{"agent drain S3", "each task gets the grace period that it asked for"},
                   {"agent drain S3 --grace=2mins", "limit the grace period to two minutes"},
+                  {"agent drain S3 --now", "only send Mesos' call DRAIN_AGENT"},
                   {"agent drain S3 --mark-gone", "the machine will not come back"}},
      .has_output = true,
      .has_ids = true,

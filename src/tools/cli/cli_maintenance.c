@@ -14,6 +14,7 @@
 #include "cli/cli_commands.h"
 #include "model/schedule_tag.h"
 #include "wire/content.h"
+#include "cli/cli_drain.h"
 
 typedef Mesos__V1__Maintenance__Schedule schedule_message;
 typedef Mesos__V1__Maintenance__Window window_message;
@@ -385,6 +386,29 @@ static int run_maintenance_schedule(struct cli *cli, struct error *err)
 
 // ---- start, stop ----
 
+static int find_agents(struct cli *cli, const struct machines *machines, struct cli_drain *drain,
+                       struct error *err)
+{
+    Mesos__V1__Master__Response__GetAgents__Agent **agents;
+    size_t count;
+    int r = cli_master_agents(cli, &agents, &count, err);
+    if (r != 0)
+        return r;
+    drain->agents = arena_calloc(cli->arena, count + 1, sizeof(*drain->agents));
+    for (size_t i = 0; i < count; i++) {
+        Mesos__V1__MachineID machine = MESOS__V1__MACHINE_ID__INIT;
+        struct address address;
+        struct error ignored;
+        if (agents[i]->agent_info->id == NULL || cli_agent_address(agents[i], &address, &ignored) != 0)
+            continue;
+        machine.hostname = agents[i]->agent_info->hostname;
+        machine.ip = address.host;
+        if (holds(machines, &machine))
+            drain->agents[drain->count++] = agents[i]->agent_info->id->value;
+    }
+    return 0;
+}
+
 static int run_maintenance_start(struct cli *cli, struct error *err)
 {
     schedule_message *schedule = NULL;
@@ -402,8 +426,15 @@ static int run_maintenance_start(struct cli *cli, struct error *err)
         MESOS__V1__MASTER__CALL__START_MAINTENANCE__INIT;
     body.machines = machines.items;
     body.n_machines = machines.count;
-    return send_call(cli, MASTER_CALL(START_MAINTENANCE, .start_maintenance = &body), &machines,
-                     "start", "is down", err);
+    struct cli_drain moves = {0};
+    r = find_agents(cli, &machines, &moves, err);
+    if (r == 0)
+        r = cli_drain_move(cli, &moves, err);
+    if (r == 0)
+        r = send_call(cli, MASTER_CALL(START_MAINTENANCE, .start_maintenance = &body), &machines,
+                      "start", "is down", err);
+    cli_drain_end(cli, &moves);
+    return r;
 }
 
 static int run_maintenance_stop(struct cli *cli, struct error *err)
@@ -456,10 +487,10 @@ const struct cli_command cli_maintenance_commands[] = {
     {.name = "maintenance start",
      .summary = "Take machines down.",
      .help =
-         "The machines must be in the schedule. The master shuts down their agents and all tasks "
+         "The machines must be in the schedule. First services move away, as with `agent drain`. Then the master shuts down their agents and all tasks "
          "on them. The agents cannot register again until you run `mesos maintenance stop`.",
      .words = {MANY("MACHINE", CLI_AGENT, false)},
-     .flags = {YES},
+     .flags = {YES, DRAIN_FLAGS, AT_SERVICE},
      .examples = {{"maintenance start S3", "ask for confirmation first"}},
      .has_output = true,
      .has_ids = true,

@@ -10,14 +10,12 @@ foreach name : ['autoscale', 'daemon', 'deployment', 'events', 'fields', 'forms'
       dependencies: [marathon_dep, cmocka_dep]),
     suite: 'unit', timeout: 120)
 endforeach
-foreach name : ['bad_agents', 'chronos', 'job_rules', 'run_api', 'run_place', 'run_rules', 'run_task']
+foreach name : ['bad_agents', 'doubt', 'drain', 'older_state',
+    'chronos', 'job_rules', 'run_api', 'run_place', 'run_rules', 'run_task']
   test('marathon-' + name.replace('_', '-'),
     executable('test_marathon_' + name, 'test_' + name + '.c', link_whole: marathon_world, dependencies: [marathon_dep, cmocka_dep]),
     suite: 'unit', timeout: 120)
 endforeach
-test('marathon-older-state', executable('test_marathon_older_state', 'test_older_state.c', link_whole: marathon_world,
-    dependencies: [marathon_dep, cmocka_dep]),
-  suite: 'unit', timeout: 120)
 test('marathon-users', executable('test_marathon_users', 'test_users.c', 'promises.c', 'tired.c', link_whole: marathon_world,
     dependencies: [marathon_dep, cmocka_dep]),
   suite: 'unit', timeout: 120)

@@ -86,9 +86,34 @@ static void test_a_trial_must_end_before_the_time_out(void **state)
     world_close(&w);
 }
 
+static size_t count_versions(struct world *w, const char *query)
+{
+    const char *path = arena_printf(w->arena, "/v2/apps/web/versions%s", query);
+    return json_tree_get(world_get(w, path), "versions")->count;
+}
+
+static void test_a_release_that_was_given_up_is_no_version_to_return_to(void **state)
+{
+    (void)state;
+    struct world w;
+    begin_update(&w, "");
+    world_pass(&w, 1);
+    assert_int_equal(world_ask(&w, "PUT", "/v2/apps/web?force=true", "{\"cmd\":\"next\"}"), 200);
+    world_pass(&w, 10);
+    assert_int_equal(world_ask(&w, "PUT", "/v2/apps/web", "{\"cmd\":\"last\"}"), 200);
+    world_pass(&w, 10);
+    world_crash(&w);
+    assert_int_equal(count_versions(&w, ""), 4);
+    const char *given_up = arena_strdup(w.arena, json_tree_get(w.json, "versions")->first->next->next->text);
+    assert_int_equal(count_versions(&w, "?skipUnfinished=true"), 3);
+    assert_null(strstr(w.answer.body.data, given_up));
+    world_close(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_release_that_was_given_up_is_no_version_to_return_to),
         cmocka_unit_test(test_a_release_that_crashes_is_not_deployed),
         cmocka_unit_test(test_the_app_sets_the_time),
         cmocka_unit_test(test_a_trial_must_end_before_the_time_out),

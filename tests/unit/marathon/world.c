@@ -77,7 +77,7 @@ static void on_probe(void *ctx, const struct marathon_probe *probe)
     const char *path = probe->protocol == MARATHON_TCP ? "" : probe->path;
     assert_non_null(task);
     w->probes_asked++;
-    kept->status = task->is_over                                                 ? 0
+    kept->status = task->is_over || w->is_cut_off                                                 ? 0
                    : task->bad_path != NULL && strcmp(task->bad_path, path) == 0 ? 500
                                                                                  : 200;
 }
@@ -87,6 +87,13 @@ static void on_look(void *ctx)
     struct world *w = ctx;
     assert_false(w->is_asked);
     w->is_asked = true;
+}
+
+static void on_list_agents(void *ctx)
+{
+    struct world *w = ctx;
+    assert_false(w->owes_agents);
+    w->owes_agents = true;
 }
 
 static void on_roles(void *ctx, char **roles, size_t count)
@@ -116,6 +123,48 @@ static void send(struct world *w, Mesos__V1__Scheduler__Event *event,
     marathon_take_event(w->core, event, w->now);
 }
 
+static Mesos__V1__Unavailability *make_window(const struct world_agent *agent, struct arena *arena)
+{
+    if (agent->window_length == 0)
+        return NULL;
+    Mesos__V1__Unavailability *window = WIRE_NEW(arena, Mesos__V1__Unavailability, mesos__v1__unavailability);
+    window->start = WIRE_NEW(arena, Mesos__V1__TimeInfo, mesos__v1__time_info);
+    window->start->nanoseconds = agent->window_start;
+    window->duration = WIRE_NEW(arena, Mesos__V1__DurationInfo, mesos__v1__duration_info);
+    window->duration->nanoseconds = agent->window_length;
+    return window;
+}
+
+// Sends the agent's inverse offer, or rescinds it.
+static void tell_window(struct world *w, struct world_agent *agent, bool is_rescinded)
+{
+    Mesos__V1__Scheduler__Event event = MESOS__V1__SCHEDULER__EVENT__INIT;
+    Mesos__V1__Scheduler__Event__InverseOffers all = MESOS__V1__SCHEDULER__EVENT__INVERSE_OFFERS__INIT;
+    Mesos__V1__Scheduler__Event__RescindInverseOffer rescind = MESOS__V1__SCHEDULER__EVENT__RESCIND_INVERSE_OFFER__INIT;
+    Mesos__V1__InverseOffer one = MESOS__V1__INVERSE_OFFER__INIT, *list = &one;
+    Mesos__V1__OfferID id = MESOS__V1__OFFER_ID__INIT;
+    Mesos__V1__AgentID agent_id = MESOS__V1__AGENT_ID__INIT;
+    if (agent->window_length == 0)
+        return;
+    id.value = agent_id.value = agent->name;
+    one.id = rescind.inverse_offer_id = &id;
+    one.agent_id = &agent_id;
+    one.unavailability = make_window(agent, w->arena);
+    all.inverse_offers = &list;
+    all.n_inverse_offers = 1;
+    event.inverse_offers = &all;
+    event.rescind_inverse_offer = &rescind;
+    send(w, &event, is_rescinded ? EVENT(RESCIND_INVERSE_OFFER) : EVENT(INVERSE_OFFERS));
+}
+
+void world_set_window(struct world *w, unsigned agent, int64_t in_s, int64_t length_s)
+{
+    tell_window(w, &w->agents[agent], true);
+    w->agents[agent].window_start = w->now.wall + in_s * NS_PER_S;
+    w->agents[agent].window_length = length_s * NS_PER_S;
+    tell_window(w, &w->agents[agent], false);
+}
+
 static void connect(struct world *w)
 {
     Mesos__V1__Scheduler__Event event = MESOS__V1__SCHEDULER__EVENT__INIT;
@@ -126,6 +175,8 @@ static void connect(struct world *w)
     subscribed.framework_id = &id;
     event.subscribed = &subscribed;
     send(w, &event, EVENT(SUBSCRIBED));
+    for (size_t i = 0; i < w->agent_count; i++)
+        tell_window(w, &w->agents[i], false);
     map_clear(&w->refused);
     w->is_connected = w->wants_offers = true;
     w->role_count = marathon_roles(w->core, w->arena, &w->roles);
@@ -383,7 +434,7 @@ static void offer(struct world *w)
     for (size_t i = 0; i < w->agent_count; i++) {
         struct world_agent *agent = &w->agents[i];
         AUTO_RESOURCES struct resources *offered = resources_allocatable_to(agent->left, role);
-        if (agent->is_offered || agent->is_away || resources_is_empty(offered) ||
+        if (agent->is_offered || agent->is_away || agent->is_inactive || resources_is_empty(offered) ||
             map_has(&w->refused, arena_printf(arena, "%s/%s", agent->name, role)))
             continue;
         agent->role = arena_strdup(w->arena, role);
@@ -396,6 +447,7 @@ static void offer(struct world *w)
         one->agent_id = WIRE_NEW(arena, Mesos__V1__AgentID, mesos__v1__agent_id);
         one->agent_id->value = agent->name;
         one->hostname = agent->name;
+        one->unavailability = make_window(agent, arena);
         if (strchr(agent->name, '@') != NULL)
             add_host(one, strchr(agent->name, '@') + 1, i, arena);
         if (w->has_racks)
@@ -480,6 +532,18 @@ static void tell_room(struct world *w)
     room_free(room);
 }
 
+static void tell_agents(struct world *w)
+{
+    struct room *room = room_new();
+    room->agents = arena_calloc(room->arena, w->agent_count + 1, sizeof(*room->agents));
+    for (size_t i = 0; i < w->agent_count; i++)
+        if (!w->agents[i].is_away && !w->agents[i].is_inactive)
+            room->agents[room->agent_count++].id = w->agents[i].name;
+    w->owes_agents = false;
+    marathon_take_agents(w->core, room, w->now);
+    room_free(room);
+}
+
 void world_use(struct world *w, unsigned agent, const char *resources, bool is_given_back)
 {
     AUTO_RESOURCES struct resources *used = NULL;
@@ -545,6 +609,8 @@ void world_turn(struct world *w, unsigned count)
         w->probe_count = 0;
         if (w->is_asked)
             tell_room(w);
+        if (w->owes_agents)
+            tell_agents(w);
         if (w->wants_offers && w->is_connected)
             offer(w);
         step(w);
@@ -559,9 +625,11 @@ void world_pass(struct world *w, double seconds)
 // With the one time zone that tests of jobs name.
 static struct marathon *make_core(struct world *w)
 {
-    struct marathon_effects own = effects;
-    own.list_tasks = w->on_list;
-    struct marathon *core = marathon_new(&w->options, &own, w);
+    struct marathon_effects chosen = effects;
+    chosen.list_tasks = w->on_list;
+    chosen.list_agents = w->lists_agents ? on_list_agents : NULL;
+    w->owes_agents = false;
+    struct marathon *core = marathon_new(&w->options, &chosen, w);
     char file[ZONE_FILE_SIZE_MAX];
     size_t size = zone_file("CET-1CEST,M3.5.0,M10.5.0/3", file);
     assert_int_equal(marathon_add_zone(core, "Europe/Berlin", file, size, NULL), 0);

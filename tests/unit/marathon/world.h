@@ -52,6 +52,8 @@ struct world_agent {
     const char *role;       // that it was offered to last
     bool is_offered;
     bool is_away;
+    bool is_inactive; // disconnected or deactivated: it has no offers, and its tasks seem to run
+    int64_t window_start, window_length; // of its maintenance, in ns; a length of 0: none
 };
 
 struct world {
@@ -90,6 +92,9 @@ struct world {
     size_t probes_asked; // health checks
     bool ends_slowly;    // tasks end only when a grace period comes with the kill
     bool is_asked;       // what is promised to roles
+    bool is_cut_off;     // no health check of the service gets an answer
+    bool lists_agents;   // the core can ask for the active agents, after its next start
+    bool owes_agents;    // it has asked
     size_t role_claims;  // what the master answers
     struct room_role claims[4];
     size_t events;
@@ -132,5 +137,7 @@ void world_return_agent(struct world *w, unsigned agent); // its tasks run on
 // It was made to forget its id: its tasks are over, and what is reserved on it stays.
 void world_rename_agent(struct world *w, unsigned agent);
 void world_set_health(struct world *w, struct world_task *task, bool is_healthy);
+// Gives the agent a maintenance window that begins in so many seconds. A length of 0 cancels it.
+void world_set_window(struct world *w, unsigned agent, int64_t in_s, int64_t length_s);
 // An agent that was not there before.
 void world_add_agent(struct world *w);

@@ -3,6 +3,7 @@
 #include "marathon/apps/apps.h"
 
 #include "marathon/apps/group.h"
+#include "marathon/apps/move.h"
 #include "marathon/apps/steps.h"
 #include "marathon/instances/queue.h"
 
@@ -14,6 +15,7 @@ void apps_begin(struct marathon *m)
     list_init(&m->apps->moved);
     m->rules.enforcing = &m->apps->enforcing;
     history_begin(m);
+    moves_begin(m);
 }
 
 void apps_resume(struct marathon *m)
@@ -35,6 +37,7 @@ void apps_free(struct marathon *m)
         deployment_free(entry->value);
     group_remove(m, "/");
     history_free(m);
+    moves_free(m);
     map_free(&m->apps->by_id);
     map_free(&m->apps->groups);
     map_free(&m->apps->enforcing);

@@ -41,6 +41,7 @@ void rest_groups(struct rest_call *c);
 void rest_tasks(struct rest_call *c);
 void rest_queue(struct rest_call *c);
 void rest_deployments(struct rest_call *c);
+void rest_drains(struct rest_call *c);
 void rest_subscribers(struct rest_call *c);
 
 // ---- what it stores ----

@@ -51,10 +51,10 @@ static void replace(struct marathon *m, struct app *app)
     size_t low = (size_t)ceil((double)there * app->current.spec.minimum_health);
     size_t old = count_some(app, is_old), fresh = there > old ? there - old : 0;
     size_t left = target > fresh ? target - fresh : 0; // to be replaced in this part
-    size_t abandoned = count_some(app, is_abandoned);
+    size_t abandoned = c.abandoned > 0 ? count_some(app, is_abandoned) : 0;
     left = left > abandoned ? left : abandoned;
-    size_t idle = count_some(app, is_old_and_idle);
-    app_end_some(m, app, left, is_old_and_idle, false); // they are not ready anyway
+    size_t idle = c.old > c.old_ready ? count_some(app, is_old_and_idle) : 0;
+    app_end_some(m, app, idle < left ? idle : left, is_old_and_idle, false); // they are not ready anyway
     left -= idle < left ? idle : left;
     // If the minimum health allows no gap, replace one at a time.
     size_t room = there > low ? there - low : 1, away = there > c.ready ? there - c.ready : 0;
@@ -93,7 +93,7 @@ void daemon_settle(struct marathon *m, struct app *app)
         replace(m, app);
     if (deployed(app)->plan != PLAN_RESTART || is_lost(m, app))
         app_end_some(m, app, app->scheduled_count - 1, is_waiting, true);
-    size_t count = count_some(app, instance_is_alive);
+    size_t count = app_count_alive(app);
     count -= count > 0; // one instance always waits for a new agent
     if (count != app->current.spec.instances)
         app_set_instances(app, count);
@@ -101,10 +101,10 @@ void daemon_settle(struct marathon *m, struct app *app)
 
 bool daemon_is_settled(const struct app *app, enum plan_type type)
 {
+    if (app->stopping_count > 0 || app->scheduled_count != 1)
+        return false;
     struct census c = app_census(app);
     size_t there = c.alive - (c.alive > 0), rest = there - steps_target(app, there);
-    if (c.ending > 0 || c.waiting != 1)
-        return false;
     if (type == PLAN_RESTART)
         return c.old <= rest && c.abandoned == 0 && c.fresh_ready + c.old == there;
     // The number of instances is unknown until some offers have been seen.

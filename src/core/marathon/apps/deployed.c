@@ -6,6 +6,7 @@
 
 #include "base/log.h"
 #include "marathon/apps/autoscale.h"
+#include "marathon/apps/move.h"
 #include "marathon/apps/settle.h"
 #include "marathon/apps/steps.h"
 #include "marathon/instances/instances.h"
@@ -43,6 +44,7 @@ static void free_deployed(struct app *app)
     marathon_keep(m, &stored_app, app->id);
     steps_set_former(app, NULL, 0);
     autoscale_end(app);
+    move_free(app);
     mem_free(own->unknown);
     mem_free(own->undone);
     mem_free(own);

@@ -16,6 +16,7 @@ struct apps {
     struct map enforcing;   // see struct definition_rules
     struct map deployments; // id -> struct deployment
     struct list moved;      // deployments to advance, once for all their apps
+    struct moves *moves;    // move_order.c
     struct map subscribers; // URL that gets events -> its maker's name, or ""
 };
 
@@ -26,6 +27,7 @@ struct deployed {
     enum plan_type plan;         // what `change` does to it; NONE before its step
     struct former *former;       // NULL: all instances may have the current definition
     struct autoscale *autoscale; // NULL: no autoscaling
+    struct move *move;           // NULL: no instance is moving off an agent
     int64_t owed_since;    // monotonic: since when a daemon's instances wait for their agents; or 0
     int64_t crowded_since; // monotonic: since when only its old instances are in the way; or 0
     char *unknown;         // the unknown fields of its last request, as a JSON list; NULL: none

@@ -2,6 +2,7 @@
 //
 // Which version an app's waiting instances get, and what follows when a task ends.
 
+#include "marathon/apps/move.h"
 #include "marathon/apps/neighbours.h"
 #include "marathon/apps/settle.h"
 #include "marathon/apps/steps.h"
@@ -38,9 +39,13 @@ static size_t place_beside_old(struct app *app, const struct version *version, s
 static size_t place(struct app *app, const struct version *version, size_t count, size_t *room)
 {
     struct placing p;
-    size_t allowed = count < *room ? count : *room, left = allowed;
     begin(&p, app, version);
+    size_t allowed = count < *room ? count : *room, most = move_prepare_placing(&p);
+    allowed = most < allowed ? most : allowed;
+    size_t left = allowed;
     bool has_old = neighbours_count_old(&p);
+    if (most == 0 && placing_choose(&p) != NULL)
+        move_note_room(app);
     placing_fill(&p, &left);
     placing_end(&p);
     if (has_old && left == allowed && placing_has_room(&p, left))
@@ -104,6 +109,8 @@ void deployed_take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
     bool is_agent_gone = status->state == TASK(GONE) || status->state == TASK(GONE_BY_OPERATOR);
     if (is_fault && (is_pod || status->state != TASK(FINISHED)))
         note_failure(i, status);
+    if (is_fault || i->is_killing)
+        move_note_failure(i);
     if (is_pod && status->state == TASK(UNKNOWN)) { // its other tasks may still run
         i->is_killing = true;
         instance_kill_again(m, i);

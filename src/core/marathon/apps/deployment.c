@@ -100,6 +100,8 @@ static void unlock(struct marathon *m, struct changed_app *changed)
     if (app == NULL)
         return;
     if (deployed(app)->change == changed) {
+        if (deployed(app)->plan == PLAN_RESTART && !changed->deployment->is_return)
+            app_mark_unfinished(app, changed->deployment->version);
         deployed(app)->change = NULL;
         deployed(app)->plan = PLAN_NONE;
     }
@@ -167,6 +169,8 @@ static void follow(struct marathon *m, struct plan_action *action)
     action->changed->action = action;
     if (app == NULL || deployed(app)->change != action->changed)
         return;
+    if (action->is_done && action->type == PLAN_RESTART)
+        app_mark_finished(app);
     deployed(app)->plan = !action->is_done || action->type == PLAN_STOP ? action->type
                           : action->type == PLAN_START                  ? PLAN_NONE
                                                                         : PLAN_SCALE;

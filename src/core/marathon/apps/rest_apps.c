@@ -80,7 +80,7 @@ static void look_at_versions(struct rest_call *c)
     } else if (c->item == NULL) {
         rest_open_object(c, &w);
         JSON_KEY(&w, "versions");
-        show_app_versions(app, &w);
+        show_app_versions(app, rest_is_set(c, "skipUnfinished", false), &w);
         json_object_close(&w);
     } else {
         rest_show_version(c, app);

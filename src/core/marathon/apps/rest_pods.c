@@ -73,7 +73,7 @@ static void look(struct rest_call *c)
     else if (strcmp(c->verb, "status") == 0)
         show_pod_status(pod, &w);
     else if (c->item == NULL)
-        show_app_versions(pod, &w);
+        show_app_versions(pod, rest_is_set(c, "skipUnfinished", false), &w);
     else
         rest_show_version(c, pod);
     if (text_is_equal(c->verb, "status"))

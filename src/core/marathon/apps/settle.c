@@ -9,10 +9,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "marathon/apps/move.h"
 #include "marathon/apps/neighbours.h"
 #include "marathon/apps/steps.h"
 #include "marathon/definition/rollout.h"
 #include "marathon/instances/inherit.h"
+#include "marathon/instances/presence.h"
 
 // ---- which instances to kill first ----
 
@@ -24,13 +26,18 @@ bool instance_is_abandoned(const struct instance *i)
 }
 
 // Lower ranks are killed first: unreachable, then without a task or already being killed, then
-// starting, then unhealthy, then running.
+// starting, then unhealthy, then not yet ready, then ready.
 static int rank(const struct instance *i)
 {
-    return i->state >= INSTANCE_UNREACHABLE                  ? 0
-           : i->state == INSTANCE_SCHEDULED || i->is_killing ? 1
-           : i->state == INSTANCE_RUNNING                    ? (i->health == HEALTH_BAD ? 3 : 4)
-                                                             : 2;
+    if (i->state >= INSTANCE_UNREACHABLE)
+        return 0;
+    if (i->state == INSTANCE_SCHEDULED || i->is_killing)
+        return 1;
+    if (i->state != INSTANCE_RUNNING)
+        return 2;
+    if (i->health == HEALTH_BAD)
+        return 3;
+    return instance_is_ready(i) || i->is_unheard ? 5 : 4;
 }
 
 static int compare(const void *left, const void *right)
@@ -84,8 +91,9 @@ size_t app_count_alive(const struct app *app)
 int64_t instance_trial_left_ms(const struct instance *i, const struct version *version)
 {
     const struct marathon *m = i->marathon;
-    if (deployed(i->app)->plan != PLAN_RESTART || i->started_at == 0 ||
-        instance_differs(i, version))
+    if (deployed(i->app)->plan != PLAN_RESTART && deployed(i->app)->move == NULL)
+        return 0;
+    if (i->started_at == 0 || instance_differs(i, version))
         return 0;
     int64_t age = marathon_now_ms(m) - i->started_at;
     if (age < 0)
@@ -106,6 +114,7 @@ struct census app_census(const struct app *app)
         c.alive += is_alive;
         c.waiting += i->state == INSTANCE_SCHEDULED && is_alive;
         c.ready += is_ready;
+        c.leaving += is_alive && instance_is_leaving(i);
         c.old += is_alive && is_old;
         c.abandoned += is_alive && is_old && instance_is_abandoned(i);
         c.old_ready += is_ready && is_old;
@@ -179,6 +188,28 @@ static bool is_old(const struct instance *i)
     return instance_is_alive(i) && instance_is_outdated(i);
 }
 
+// Selects outdated instances whose agents could start their successors.
+static bool is_old_and_present(const struct instance *i)
+{
+    return is_old(i) && presence_has(i->marathon, i->agent_id);
+}
+
+// An instance with volumes can start again only on its own agent, so it ends only if that agent
+// takes tasks.
+static void stop_old(struct marathon *m, struct app *app, size_t count)
+{
+    if (app->current.spec.volume_count == 0) {
+        stop_some(m, app, count, is_old);
+        return;
+    }
+    if (!presence_is_fresh(app))
+        return;
+    size_t before = app_count_alive(app);
+    stop_some(m, app, count, is_old_and_present);
+    if (before - app_count_alive(app) < count)
+        app_wake(app, m->now.mono + PRESENCE_FRESH_NS);
+}
+
 static bool is_abandoned_and_idle(const struct instance *i)
 {
     return is_old_and_idle(i) && instance_is_abandoned(i);
@@ -243,7 +274,7 @@ static void replace(struct marathon *m, struct app *app)
     size_t unwanted = mix.all.abandoned + above(mix.old, rest);
     if (mix.all.ready > low && mix.all.old_ready > 0 && unwanted > 0) {
         size_t spare = least(mix.all.ready - low, unwanted);
-        stop_some(m, app, least(spare, mix.all.old_ready), is_old);
+        stop_old(m, app, least(spare, mix.all.old_ready));
         mix = mix_of(app, target, rest);
     }
     // If the limits leave no room to add or to kill, allow one extra instance.
@@ -309,7 +340,9 @@ void app_settle(struct marathon *m, struct app *app)
     struct deployed *own = deployed(app);
     replace_inherited(app);
     neighbours_settle(app);
-    if (app->is_removed || own->plan == PLAN_STOP) {
+    bool is_stopped = app->is_removed || own->plan == PLAN_STOP;
+    move_follow(app, !is_stopped && own->plan != PLAN_RESTART && !waits_for_step(app));
+    if (is_stopped) {
         stop_some(m, app, SIZE_MAX, is_any);
         return;
     }
@@ -318,14 +351,16 @@ void app_settle(struct marathon *m, struct app *app)
         return;
     if (!app->current.spec.is_daemon)
         shrink_share(m, app);
-    if (own->plan == PLAN_RESTART) {
+    if (own->plan == PLAN_RESTART)
         stop_some(m, app, SIZE_MAX, is_old_and_away);
+    if (own->plan == PLAN_RESTART || own->move != NULL)
         watch_trials(m, app);
-    }
     if (app->current.spec.is_daemon)
         daemon_settle(m, app);
     else if (own->plan == PLAN_RESTART)
         replace(m, app);
+    else if (own->move != NULL)
+        move_settle(app);
     else
         scale(m, app);
 }
@@ -340,8 +375,8 @@ bool app_is_settled(const struct app *app, enum plan_type type)
         return true;
     if (app->current.spec.is_daemon)
         return daemon_is_settled(app, type);
-    if (type == PLAN_SCALE)
-        return c.alive == wanted && c.ready == wanted && c.ending == 0;
+    if (type == PLAN_SCALE) // it does not wait for a move
+        return c.ready >= wanted && c.alive <= wanted + c.leaving && c.ending == 0;
     // A step does not wait for instances that get the former definition, which may be broken.
     size_t launched = c.fresh - c.waiting;
     return launched >= steps_target(app, wanted) && c.fresh_ready == launched &&

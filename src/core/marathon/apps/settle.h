@@ -17,6 +17,7 @@ struct census {
     size_t old, old_ready;     // alive, with an outdated definition
     size_t fresh, fresh_ready; // alive, with the current definition or waiting for an offer
     size_t abandoned;          // of the old ones
+    size_t leaving;            // alive, on closed agents
     size_t ending;
 };
 struct census app_census(const struct app *app);

@@ -6,7 +6,9 @@
 #include <string.h>
 
 #include "marathon/apps/group.h"
+#include "marathon/apps/move.h"
 #include "marathon/apps/rest_change.h"
+#include "marathon/instances/health.h"
 
 // ---- unknown fields ----
 
@@ -75,6 +77,31 @@ static void warn_of_volume(struct rest_call *c, const struct app *app, const cha
             app->id, inner, host);
 }
 
+// ---- health ----
+
+static void warn_of_doubt(struct rest_call *c, const struct app *app)
+{
+    size_t count = 0;
+    if (!app->doubt.is_told)
+        return;
+    LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i)
+        count += health_is_spared(i);
+    if (count > 0)
+        rest_warn(c, "%s: all health checks fail at once, so the service spares %zu of its instances for now; check that it can reach their ports", app->id, count);
+}
+
+// This is no entry of `healthCheckResults`, because clients would take the task for unhealthy.
+static void warn_of_early_failures(struct rest_call *c, const struct app *app)
+{
+    const struct instance *first = NULL;
+    size_t count = 0;
+    LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i)
+        if (health_early_cause(i) != NULL && count++ == 0)
+            first = i;
+    if (first != NULL)
+        rest_warn(c, "%s: %zu of its instances fail a health check within the grace period; on %s: %.200s", app->id, count, first->host, health_early_cause(first));
+}
+
 // ---- dependencies ----
 
 static void warn_of_dependency(struct rest_call *c, const char *id, const char *other)
@@ -104,6 +131,9 @@ void warn_of_app(struct rest_call *c, const struct app *app)
                   "%s: tasks that are newer than the restored state run unlisted: %.500s. A change "
                   "or a restart of the app replaces them",
                   app->id, spared.data);
+    warn_of_leaving(c, app);
+    warn_of_doubt(c, app);
+    warn_of_early_failures(c, app);
     WIRE_FOREACH (docker, parameters, one)
         warn_of_parameter(c, app, one->key);
     WIRE_FOREACH (container, volumes, one)

@@ -45,6 +45,13 @@ struct kept_version {
     char *text;
 };
 
+// What the service's own health checks have shown, of one app or of all (doubt.h).
+struct doubt {
+    int64_t passed_at; // monotonic: when a check last passed; 0: never
+    int64_t killed_at; // monotonic: when an instance was killed since; 0: none was
+    bool is_told;      // the log says that instances are spared
+};
+
 struct app {
     char *id;
     struct marathon *marathon;
@@ -71,6 +78,8 @@ struct app {
     int64_t delayed_until;  // monotonic
     int64_t last_end;       // monotonic: when a task last ended unasked
     struct timer timer;     // fires when the delay is over
+    struct doubt doubt;
+    int64_t silent_at; // monotonic: when a task last left a health check unanswered; 0: never
     // The queue.
     struct list waiting;                  // in the queue, while instances wait for offers
     int64_t waiting_since;                // ms
@@ -108,6 +117,11 @@ void version_clear(struct version *version); // frees what it holds
 // Adds the current version to the kept ones. `text` is a JSON object with a member "definition".
 // `is_scaling`: only the number has changed.
 void app_keep_version(struct app *app, const char *text, bool is_scaling);
+// Marks the kept versions from `time` on that have its configuration, as a release that was given
+// up before its instances were replaced.
+void app_mark_unfinished(struct app *app, int64_t time);
+void app_mark_finished(struct app *app); // clears that mark for the current configuration
+bool version_is_unfinished(const struct kept_version *version);
 const struct kept_version *app_version_find(const struct app *app, int64_t time); // or NULL
 // Returns the newest version that is not later than `time`, or NULL.
 const struct kept_version *app_version_at(const struct app *app, int64_t time);

@@ -4,6 +4,7 @@
 // nothing.
 
 #include "marathon/instances/blame_parts.h"
+#include "marathon/instances/closing.h"
 #include "marathon/instances/offer_parts.h"
 #include "marathon/instances/placing.h"
 #include "marathon/instances/reservation_parts.h"
@@ -115,6 +116,8 @@ static enum why find_reason(const struct placing *p, const struct offer *o)
         return WHY_ROLE;
     if ((spec->is_daemon && o->here > 0) || !is_allowed(p, o))
         return WHY_CONSTRAINT;
+    if (!spec->is_daemon && closing_forbids(p->marathon, o->offer))
+        return WHY_MAINTENANCE;
     AUTO_RESOURCES struct resources *pool =
         spec->takes_unreserved && spec->takes_reserved ? NULL : offer_usable(spec, o);
     const struct resources *all = pool != NULL ? pool : o->left;
@@ -186,9 +189,15 @@ static void count_others(struct placing *p)
         map_put(&agents, agent, (void *)(uintptr_t)(count + 1));
         if (is_old)
             continue;
-        for (size_t at = 0; at < value_count && at < p->version->spec.constraint_count; at++)
+        // GROUP_BY spreads the instances that will be there when a closed agent is empty.
+        bool is_leaving = p->may_allow_again && p->version->spec.volume_count == 0 &&
+                          closing_since(p->marathon, agent) != 0;
+        for (size_t at = 0; at < value_count && at < p->version->spec.constraint_count; at++) {
+            if (is_leaving && p->version->spec.constraints[at].op == CONSTRAINT_GROUP_BY)
+                continue;
             if (values[at] != NULL && i->state != INSTANCE_UNREACHABLE)
                 tally_add(&p->tallies[at], values[at]);
+        }
     }
     LIST_FOREACH (offers_of_round(p->marathon), struct offer, link, offer)
         offer->here = (size_t)(uintptr_t)map_get(&agents, offer->offer->agent_id->value);

@@ -13,11 +13,14 @@
 #include <string.h>
 
 #include "marathon/definition/check.h"
+#include "marathon/instances/doubt.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/state/event.h"
 
 // A probe's id is "<instance>#<incarnation>/<index of the check>".
 #define QUESTION_MARK '#'
+
+enum { STARTUP_MS = 5000 }; // any program may fail its check for this long, so nothing is shown
 
 struct health_check {
     bool is_ours;
@@ -41,8 +44,12 @@ struct check_state {
     bool is_unheard;    // the task predates our start, and has no result yet
     enum health health;
     uint32_t failures; // in a row
+    int64_t failing_since; // monotonic: the first of them
+    bool is_proven; // it has passed, or may have before our start
+    bool is_spared; // by doubt.h
     int64_t first_success, last_success, last_failure;
     char *cause; // of the last failure; NULL: not known
+    bool fails_early; // it has failed within the grace period
 };
 
 struct health_plan {
@@ -156,7 +163,7 @@ void health_recover(struct instance *i)
     take_plan(i, find_plan(i));
     i->is_unheard = i->has_check;
     for (size_t at = 0; i->plan != NULL && at < i->plan->count; at++)
-        i->checks[at].is_unheard = true;
+        i->checks[at].is_unheard = i->checks[at].is_proven = true;
 }
 
 void health_clear(struct instance *i)
@@ -207,6 +214,10 @@ static void note_success(struct marathon *m, struct check_state *state)
     state->failures = 0;
     if (state->health != HEALTH_GOOD)
         instance_keep(state->instance);
+    if (state->last_failure == 0)
+        mem_free(TAKE_PTR(state->cause)); // a failure within the grace period does not count
+    state->is_proven = true;
+    state->is_spared = false;
     state->health = HEALTH_GOOD;
 }
 
@@ -215,6 +226,8 @@ static void note_failure(struct marathon *m, struct check_state *state, const ch
     mem_free(state->cause);
     state->cause = cause != NULL ? mem_strdup(cause) : NULL;
     state->last_failure = marathon_now_ms(m);
+    if (state->failures == 0)
+        state->failing_since = m->now.mono;
     state->failures++;
     if (state->health != HEALTH_BAD)
         instance_keep(state->instance);
@@ -241,6 +254,7 @@ void health_set_result(struct instance *i, size_t at, const struct check_result 
     struct check_state *state = &i->checks[at];
     state->health = result->health;
     state->failures = result->health == HEALTH_BAD;
+    state->failing_since = m->now.mono;
     state->first_success = result->first_success;
     state->last_success = result->last_success;
     state->last_failure = result->last_failure;
@@ -351,6 +365,20 @@ static void end_unhealthy(struct marathon *m, struct instance *i, const struct c
     instance_kill(m, i, false);
 }
 
+// The check has failed too often.
+static void judge(struct marathon *m, struct instance *i, struct check_state *state)
+{
+    bool was_spared = state->is_spared;
+    state->is_spared = state->is_proven && doubt_spares(i->app, state->failing_since);
+    if (state->is_spared)
+        return;
+    if (was_spared && doubt_has_ended(i->app, state->failing_since))
+        return; // this probe may have been sent while the service was still cut off
+    if (state->is_proven)
+        doubt_note_kill(i->app);
+    end_unhealthy(m, i, state);
+}
+
 static void tell_failure(struct marathon *m, const struct instance *i,
                          const struct health_check *check)
 {
@@ -373,14 +401,19 @@ static void take_failure(struct marathon *m, struct instance *i, size_t at, int 
     snprintf(cause, sizeof(cause), "The answer had the status %d", status);
     // Until the first success, failures within the grace period do not count.
     if (state->first_success == 0 && marathon_age_ms(m, &i->started_at) < check->grace_ms) {
+        mem_free(state->cause);
+        state->cause = mem_strdup(status != 0 ? cause : text);
+        state->fails_early = true;
         sum_up(m, i);
         return;
     }
     note_failure(m, state, status != 0 ? cause : text);
+    if (state->is_proven)
+        doubt_note_failure(i->app, status != 0);
     tell_failure(m, i, check);
     sum_up(m, i);
     if (check->failures_max > 0 && state->failures > check->failures_max)
-        end_unhealthy(m, i, state);
+        judge(m, i, state);
 }
 
 bool health_take_answer(struct marathon *m, const char *id, int status, const char *text)
@@ -403,6 +436,7 @@ bool health_take_answer(struct marathon *m, const char *id, int status, const ch
         check->interval_ns - (int64_t)prng_below(&m->prng, (uint64_t)check->interval_ns / 10);
     timer_set(&m->timers, &i->checks[at].timer, time_add(m->now.mono, interval));
     if (status >= 200 && status < 400) {
+        doubt_note_success(i->app);
         note_success(m, &i->checks[at]);
         sum_up(m, i);
     } else {
@@ -419,6 +453,27 @@ const char *health_cause(const struct instance *i)
         if (i->checks[at].health == HEALTH_BAD && i->checks[at].cause != NULL)
             return i->checks[at].cause;
     return "";
+}
+
+bool health_is_spared(const struct instance *i)
+{
+    for (size_t at = 0; i->plan != NULL && at < i->plan->count; at++)
+        if (i->checks[at].is_spared && i->state == INSTANCE_RUNNING && !i->is_killing)
+            return true;
+    return false;
+}
+
+const char *health_early_cause(const struct instance *i)
+{
+    if (i->state != INSTANCE_RUNNING || i->is_killing)
+        return NULL;
+    int64_t age = marathon_now_ms(i->marathon) - i->started_at;
+    for (size_t at = 0; i->plan != NULL && at < i->plan->count; at++) {
+        const struct check_state *state = &i->checks[at];
+        if (state->health == HEALTH_UNKNOWN && state->fails_early && age >= STARTUP_MS)
+            return state->cause != NULL ? state->cause : "";
+    }
+    return NULL;
 }
 
 void show_health(const struct instance *i, struct json_writer *w)

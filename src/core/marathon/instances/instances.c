@@ -3,8 +3,10 @@
 #include "marathon/instances/instances.h"
 
 #include "marathon/instances/blame_parts.h"
+#include "marathon/instances/closing.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/offer_parts.h"
+#include "marathon/instances/presence.h"
 #include "marathon/instances/queue.h"
 #include "marathon/instances/reservation_parts.h"
 
@@ -17,6 +19,8 @@ void instances_begin(struct marathon *m, const struct owner *const *owners)
     list_init(&m->fleet->touched);
     list_init(&m->fleet->later);
     queue_begin(m);
+    closings_begin(m);
+    presence_begin(m);
     offers_begin(m);
     refusals_begin(m);
     reconciler_begin(m);
@@ -32,6 +36,8 @@ void instances_free(struct marathon *m)
     LIST_FOREACH (&m->fleet->touched, struct app, touched, app)
         app_free(app); // its owner has let it go since the last step
     reservations_free(m);
+    closings_free(m);
+    presence_free(m);
     inherit_free(m);
     blame_free(m);
     map_free(&m->fleet->instances);

@@ -6,6 +6,7 @@
 #include "marathon/instances/instances.h"
 
 #define SCALING_MARK ",\"scaling\":true}" // ends the text of a version that only scaled
+#define UNFINISHED_MARK "{\"unfinished\":true," // begins the text of a release that was given up
 
 // ---- a parsed version ----
 
@@ -104,6 +105,48 @@ struct json_tree *app_read_version(const struct app *app, int64_t time, struct a
 {
     const struct kept_version *found = app_version_find(app, time);
     return found != NULL ? doc_parse(arena, found->text) : NULL;
+}
+
+// ---- releases that were given up ----
+
+bool version_is_unfinished(const struct kept_version *version)
+{
+    return text_starts_with(version->text, UNFINISHED_MARK);
+}
+
+static int64_t read_configured(const struct kept_version *version)
+{
+    AUTO_ARENA struct arena *arena = arena_new(0, 0);
+    const struct json_tree *stored = doc_parse(arena, version->text);
+    return stored != NULL ? json_tree_integer(stored, "configured") : 0;
+}
+
+// Takes `text` over.
+static void rewrite(struct app *app, struct kept_version *version, char *text)
+{
+    mem_free(version->text);
+    version->text = text;
+    keep(app, version->time);
+}
+
+void app_mark_unfinished(struct app *app, int64_t time)
+{
+    const struct kept_version *first = app_version_find(app, time);
+    int64_t configured = first != NULL ? read_configured(first) : 0;
+    for (size_t at = 0; configured != 0 && at < app->version_count; at++) {
+        struct kept_version *one = &app->versions[at];
+        if (one->time >= time && !version_is_unfinished(one) && read_configured(one) == configured)
+            rewrite(app, one, mem_printf(UNFINISHED_MARK "%s", one->text + 1));
+    }
+}
+
+void app_mark_finished(struct app *app)
+{
+    for (size_t at = 0; at < app->version_count; at++) {
+        struct kept_version *one = &app->versions[at];
+        if (version_is_unfinished(one) && read_configured(one) == app->current.configured_at)
+            rewrite(app, one, mem_printf("{%s", one->text + strlen(UNFINISHED_MARK)));
+    }
 }
 
 // ---- storage ----

@@ -46,6 +46,8 @@ struct marathon {
     struct unlisted *unlisted;         // instances/inherit.c
     struct age *age;                   // instances/age.c
     struct yielding *yielding;         // instances/yield.c
+    struct closings *closings;         // instances/closing.c
+    struct presence *presence;         // instances/presence.c
     struct names *names;               // names/names.c; NULL: DNS is off
     struct apps *apps;                 // apps/
     struct history *history;           // apps/history.c

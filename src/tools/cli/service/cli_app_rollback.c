@@ -62,12 +62,13 @@ static bool runs_the_same(struct cli *cli, const struct json_tree *a, const stru
 
 // Reads the current definition. Then finds the version that the user named, or else the newest one
 // that differs. A change of labels or the like that was undone already is passed over. Otherwise
-// rollbacks would only switch it on and off.
+// rollbacks would only switch it on and off. So is a release whose deployment was given up.
 static int find_version(struct cli *cli, struct subject *s, struct json_tree **ret_json,
                         struct error *err)
 {
     struct json_tree *json, *found = NULL, *undone = NULL;
-    int r = cli_app_ask(cli, "GET", s->versions, NULL, &json, err);
+    const char *list = arena_printf(cli->arena, "%s?skipUnfinished=true", s->versions);
+    int r = cli_app_ask(cli, "GET", list, NULL, &json, err);
     if (r != 0)
         return r;
     JSON_TREE_FOREACH (s->is_pod ? json : json_tree_get(json, "versions"), one) {

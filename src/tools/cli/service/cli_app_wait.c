@@ -113,6 +113,9 @@ static int put_state(struct cli *cli, const char *id, struct buf *out, struct er
     else
         put_ending(app, id, out);
     put_failure(app, out);
+    JSON_TREE_FOREACH (json_tree_get(json, "warnings"), one)
+        if (one->text != NULL && strstr(one->text, "health check") != NULL)
+            buf_printf(out, "%s%s", out->size > 0 ? "; " : "", one->text);
     return 0;
 }
 

@@ -50,6 +50,10 @@ static double wanted(const struct json_tree *status)
 
 const char *cli_pod_state(const struct json_tree *status)
 {
+    // An update that is stuck has all its old instances, and a new one beside them.
+    double count = (double)json_tree_get(status, "instances")->count;
+    if (count > wanted(status) && count_instances(status, "DEGRADED") == 0)
+        return "changing";
     return count_instances(status, "TERMINAL") > 0                      ? "changing"
            : count_instances(status, "DEGRADED") > 0                    ? "unhealthy"
            : wanted(status) == 0                                        ? "stopped"

@@ -1,0 +1,149 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// /v2/drains/AGENT closes an agent, and tells for each app with instances there whether the master
+// may end them now.
+
+#include <string.h>
+
+#include "marathon/apps/move.h"
+#include "marathon/apps/settle.h"
+#include "marathon/instances/closing.h"
+#include "marathon/instances/presence.h"
+#include "marathon/state/rest.h"
+
+enum { AGENT_ID_SIZE_MAX = 255 };
+
+// ---- one app ----
+
+struct verdict {
+    const char *state; // "moving", "spare", "blocked" or "bound"
+    const char *why;
+    size_t needed, left; // ready instances that it must keep, and that it has on other agents
+};
+
+// Counts the instances that would serve without the closed agents.
+static size_t count_left(const struct app *app)
+{
+    size_t count = 0;
+    LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i) {
+        if (!instance_is_ready(i) || instance_is_leaving(i))
+            continue;
+        if (instance_trial_left_ms(i, &app->current) == 0)
+            count += presence_has(app->marathon, i->agent_id);
+    }
+    return count;
+}
+
+static size_t count_on(const struct app *app, const char *agent_id)
+{
+    size_t count = 0;
+    LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i)
+        count += instance_is_leaving(i) && strcmp(i->agent_id, agent_id) == 0;
+    return count;
+}
+
+// `here` of its instances are on the agent.
+static struct verdict judge(struct app *app, size_t here)
+{
+    size_t wanted = app->current.spec.instances;
+    struct verdict v = {.state = "moving", .left = count_left(app)};
+    if (!app->current.spec.is_daemon && !app->is_removed && wanted > 0)
+        v.needed = app_least_ready(app) > 0 ? app_least_ready(app) : 1; // never the last one
+    if (move_state_of(app, &v.why) != MOVE_STUCK)
+        return v;
+    if (v.needed == 0) {
+        v.state = "spare";
+        return v;
+    }
+    bool is_fresh = presence_is_fresh(app);
+    if (!app_can_move(app) && here + v.needed > wanted)
+        v.state = "bound";
+    else if (v.left < v.needed)
+        v.state = "blocked";
+    else if (is_fresh)
+        v.state = "spare";
+    else
+        v.why = "the service asks the master about the other agents";
+    return v;
+}
+
+void warn_of_leaving(struct rest_call *c, const struct app *app)
+{
+    size_t leaving = 0, absent = 0;
+    bool awaits_home = deployed(app)->plan == PLAN_RESTART && app->current.spec.volume_count > 0;
+    if (app->current.spec.is_daemon || (!closings_exist(c->marathon) && !awaits_home))
+        return;
+    LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i) {
+        leaving += instance_is_leaving(i);
+        if (awaits_home && instance_is_ready(i) && instance_is_outdated(i))
+            absent += !presence_has(c->marathon, i->agent_id);
+    }
+    const char *why;
+    if (leaving > 0) {
+        move_state_of(app, &why);
+        rest_warn(c, "%s: %zu of its instances are on machines with a drain or a maintenance window; %s",
+                  app->id, leaving, why);
+    }
+    if (absent > 0)
+        rest_warn(c, "%s: %zu of its instances wait for their restart, since the agents with their "
+                  "volumes take no tasks; see `mesos agent list` and `mesos agent reactivate`",
+                  app->id, absent);
+}
+
+// ---- the agent ----
+
+static void show_drain(struct rest_call *c, const char *agent_id)
+{
+    struct json_writer w;
+    rest_open_object(c, &w);
+    JSON_KEY_STRING(&w, "agentId", agent_id);
+    JSON_KEY_STRING(&w, "frameworkId", c->marathon->framework_id);
+    DOC_OPEN_ARRAY(&w, "apps");
+    MAP_FOREACH (&c->marathon->apps->by_id, entry) {
+        size_t here = count_on(entry->value, agent_id);
+        if (here == 0)
+            continue;
+        struct verdict v = judge(entry->value, here);
+        json_object_open(&w);
+        JSON_KEY_STRING(&w, "id", entry->key);
+        JSON_KEY_I64(&w, "instances", (int64_t)here);
+        JSON_KEY_STRING(&w, "state", v.state);
+        JSON_KEY_STRING(&w, "reason", v.why);
+        JSON_KEY_I64(&w, "readyElsewhere", (int64_t)v.left);
+        JSON_KEY_I64(&w, "readyNeeded", (int64_t)v.needed);
+        json_object_close(&w);
+    }
+    json_array_close(&w);
+    json_object_close(&w);
+}
+
+static bool is_agent_id(const char *text)
+{
+    size_t size = strlen(text);
+    for (size_t at = 0; at < size; at++)
+        if (text[at] <= ' ' || text[at] > '~' || text[at] == '/')
+            return false;
+    return size > 0 && size <= AGENT_ID_SIZE_MAX;
+}
+
+void rest_drains(struct rest_call *c)
+{
+    struct marathon *m = c->marathon;
+    const char *rest = c->request->path + strlen("/v2/drains"), *id = rest + (rest[0] == '/');
+    if (rest[0] != '/' || !is_agent_id(id)) {
+        marathon_answer_error(c->answer, 404, "The path is /v2/drains/ and an agent's whole id");
+    } else if (rest_is(c, "DELETE")) {
+        closing_end_drain(m, id);
+        c->answer->status = 204;
+    } else if (!rest_is(c, "PUT") && !rest_is_get(c)) {
+        rest_refuse_method(c, "GET, PUT, DELETE");
+    } else if (rest_is_get(c) && !closing_is_drained(m, id)) {
+        marathon_answer_error(c->answer, 404, "Agent '%s' is not being drained", id);
+    } else if (rest_is(c, "PUT") && c->request->size > 0) {
+        marathon_answer_error(c->answer, 400, "This request takes no body. Nothing was changed");
+    } else if (rest_is(c, "PUT") && !closing_drain(m, id)) {
+        marathon_answer_error(c->answer, 429, "Too many agents are being drained");
+    } else {
+        show_drain(c, id);
+    }
+}

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "marathon/instances/presence.h"
+
+#include "marathon/instances/fleet.h"
+#include "marathon/instances/room.h"
+
+struct presence {
+    struct map agents;   // the ids of those that are present
+    bool has_agents;     // the master has told them
+    int64_t fresh_until; // monotonic
+    bool is_asked;
+    bool is_outdated;  // the answer that is on its way
+    struct map askers; // ids of apps
+};
+
+void presence_begin(struct marathon *m)
+{
+    m->presence = arena_zalloc(m->arena, sizeof(*m->presence));
+}
+
+void presence_free(struct marathon *m)
+{
+    map_free(&m->presence->agents);
+    map_free(&m->presence->askers);
+}
+
+void presence_forget(struct marathon *m)
+{
+    struct presence *p = m->presence;
+    p->has_agents = false;
+    p->fresh_until = 0;
+    p->is_outdated = p->is_asked;
+}
+
+bool presence_is_fresh(struct app *app)
+{
+    struct marathon *m = app->marathon;
+    struct presence *p = m->presence;
+    if (m->effects.list_agents == NULL)
+        return true;
+    if (!m->is_subscribed) {
+        app_wake(app, m->now.mono + PRESENCE_FRESH_NS);
+        return false;
+    }
+    if (m->now.mono < p->fresh_until)
+        return true;
+    map_put(&p->askers, app->id, p);
+    if (!p->is_asked) {
+        p->is_asked = true;
+        m->effects.list_agents(m->ctx);
+    }
+    return false;
+}
+
+bool presence_has(const struct marathon *m, const char *agent_id)
+{
+    return !m->presence->has_agents || map_has(&m->presence->agents, agent_id);
+}
+
+void marathon_take_agents(struct marathon *m, const struct room *room, struct instant now)
+{
+    struct presence *p = m->presence;
+    m->now = now;
+    if (!p->is_outdated) {
+        map_clear(&p->agents);
+        for (size_t at = 0; room != NULL && at < room->agent_count; at++)
+            map_put(&p->agents, room->agents[at].id, p);
+        p->has_agents = room != NULL;
+        p->fresh_until = now.mono + PRESENCE_FRESH_NS;
+    }
+    p->is_asked = p->is_outdated = false;
+    MAP_FOREACH (&p->askers, entry) {
+        struct app *app = fleet_find_app(m, entry->key);
+        if (app != NULL)
+            app_touch(app);
+    }
+    map_clear(&p->askers);
+}

@@ -1,0 +1,235 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "cli/cli_drain.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "base/timer.h"
+#include "cli/cli_parts.h"
+
+#define WAY_OUT "--now ends all tasks at once"
+
+// ---- which frameworks are services ----
+
+struct survey {
+    const struct cli_drain *drain;
+    struct map with_tasks, with_instances; // ids of frameworks
+};
+
+static void on_task(void *ctx, enum cli_task_list list, const Mesos__V1__Task *task)
+{
+    struct survey *s = ctx;
+    for (size_t at = 0; list == CLI_TASKS_ACTIVE && at < s->drain->count; at++) {
+        if (strcmp(task->agent_id->value, s->drain->agents[at]) != 0)
+            continue;
+        map_put(&s->with_tasks, task->framework_id->value, s);
+        if (strstr(task->task_id->value, ".instance-") != NULL)
+            map_put(&s->with_instances, task->framework_id->value, s);
+    }
+}
+
+// Finds a service other than `known` that has tasks on the agents. Its name tells that it is one,
+// or the ids of its tasks. *ret_info is NULL if there is none.
+static int find_other_service(struct cli *cli, const struct cli_drain *drain, const char *known,
+                              const Mesos__V1__FrameworkInfo **ret_info, struct error *err)
+{
+    struct survey s = {.drain = drain};
+    Mesos__V1__Master__Response__GetFrameworks *all = NULL;
+    int r = cli_master_walk_tasks(cli, on_task, &s, err);
+    if (r == 0 && s.with_tasks.count > 0)
+        r = cli_master_frameworks(cli, &all, err);
+    *ret_info = NULL;
+    for (size_t at = 0; r == 0 && all != NULL && at < all->n_frameworks; at++) {
+        const Mesos__V1__FrameworkInfo *info = all->frameworks[at]->framework_info;
+        if (info->id == NULL || text_is_equal(info->id->value, known))
+            continue;
+        if (map_has(strcmp(info->name, "marathon") == 0 ? &s.with_tasks : &s.with_instances,
+                    info->id->value))
+            *ret_info = info;
+    }
+    map_free(&s.with_tasks);
+    map_free(&s.with_instances);
+    return r;
+}
+
+// ---- waiting ----
+
+struct waiting {
+    const struct cli_drain *drain;
+    int64_t timeout_ns;
+    int64_t blocked_since; // monotonic; 0: no app is blocked
+    char *told;            // what was printed last, or NULL
+    char *framework_id;    // of the service
+};
+
+// What one look has found, as lines.
+struct findings {
+    struct buf moving, blocked, bound, ending;
+};
+
+static const char *path_of(struct cli *cli, const char *agent_id)
+{
+    return cli_app_path(cli, "/v2/drains", agent_id, "");
+}
+
+static void add_app(struct cli *cli, const struct json_tree *app, struct findings *f)
+{
+    const char *state = json_tree_text(app, "state");
+    bool is_bound = strcmp(state, "bound") == 0;
+    bool is_short = is_bound || strcmp(state, "blocked") == 0;
+    struct buf *out = &f->moving;
+    if (strcmp(state, "spare") == 0 || (is_short && cli_has_flag(cli, "allow-downtime")))
+        out = &f->ending;
+    else if (is_short)
+        out = is_bound ? &f->bound : &f->blocked;
+    const char *line = arena_printf(cli->arena, "%s: %s", json_tree_text(app, "id"),
+                                    json_tree_text(app, "reason"));
+    buf_printf(out, "%s%s", out->size > 0 ? "; " : "", cli_clean(cli->arena, line));
+    if (out != &f->moving && json_tree_number(app, "readyNeeded") > 0)
+        buf_printf(out, " (ready on other agents: %.0f; needed: %.0f)",
+                   json_tree_number(app, "readyElsewhere"), json_tree_number(app, "readyNeeded"));
+}
+
+// Each request also extends the drain at the service.
+static int ask(struct cli *cli, struct waiting *w, struct findings *f, struct error *err)
+{
+    for (size_t at = 0; at < w->drain->count; at++) {
+        struct json_tree *json;
+        int r = cli_app_ask(cli, "PUT", path_of(cli, w->drain->agents[at]), NULL, &json, err);
+        if (r != 0)
+            return r;
+        if (json_tree_get(json, "apps")->type != JSON_TREE_ARRAY)
+            return error_set(err, CLI_ERROR_FAILED, "The service's answer holds no apps");
+        mem_free(w->framework_id);
+        w->framework_id = mem_strdup(json_tree_text(json, "frameworkId"));
+        JSON_TREE_FOREACH (json_tree_get(json, "apps"), app)
+            add_app(cli, app, f);
+    }
+    return 0;
+}
+
+static void tell(const struct cli *cli, struct waiting *w, const char *text)
+{
+    if (!cli->ids_only && !text_is_equal(text, w->told))
+        fprintf(stderr, "%s\n", text);
+    mem_free(w->told);
+    w->told = mem_strdup(text);
+}
+
+static int64_t read_clock(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return now.tv_sec * NS_PER_S + now.tv_nsec;
+}
+
+static int refuse(const struct buf *apps, struct error *err)
+{
+    return error_set(err, CLI_ERROR_FAILED,
+                     "Not drained, since an app would have too few instances; --allow-downtime "
+                     "accepts that. %s",
+                     apps->data);
+}
+
+static int decide(struct cli *cli, struct waiting *w, const struct findings *f, bool *ret_is_over,
+                  struct error *err)
+{
+    if (f->blocked.size == 0)
+        w->blocked_since = 0;
+    else if (w->blocked_since == 0)
+        w->blocked_since = read_clock();
+    *ret_is_over = true;
+    if (f->bound.size > 0)
+        return refuse(&f->bound, err);
+    if (f->blocked.size > 0 && read_clock() - w->blocked_since >= w->timeout_ns)
+        return refuse(&f->blocked, err);
+    *ret_is_over = f->blocked.size == 0 && f->moving.size == 0;
+    if (f->blocked.size > 0)
+        tell(cli, w,
+             arena_printf(cli->arena, "Waiting for %s. To go on anyway, use --allow-downtime",
+                          f->blocked.data));
+    else if (f->moving.size > 0)
+        tell(cli, w, arena_printf(cli->arena, "Waiting for %s", f->moving.data));
+    else if (f->ending.size > 0)
+        tell(cli, w, arena_printf(cli->arena, "Ending without a replacement: %s", f->ending.data));
+    return 0;
+}
+
+static int look(struct cli *cli, void *ctx, bool *ret_is_over, struct error *err)
+{
+    struct findings f = {0};
+    int r = ask(cli, ctx, &f, err);
+    if (r == 0)
+        r = decide(cli, ctx, &f, ret_is_over, err);
+    buf_free(&f.moving);
+    buf_free(&f.blocked);
+    buf_free(&f.bound);
+    buf_free(&f.ending);
+    return r;
+}
+
+// ---- the whole ----
+
+// The service could not be asked, with the error `code`. That matters only if it has tasks there.
+static int do_without(struct cli *cli, const struct cli_drain *drain, int code, struct error *err)
+{
+    const Mesos__V1__FrameworkInfo *other;
+    struct error own = *err;
+    int r = find_other_service(cli, drain, NULL, &other, err);
+    if (r != 0 || (other == NULL && !cli_has_flag(cli, "service")))
+        return r;
+    *err = own;
+    if (code == CLI_ERROR_NOT_FOUND && cli->status == 404)
+        return error_set(err, CLI_ERROR_FAILED,
+                         "Not drained, since the service cannot move its instances first: it is "
+                         "Marathon, or an older release. " WAY_OUT);
+    return cli_wrap(err, code == CLI_ERROR_NOT_FOUND ? CLI_ERROR_UNREACHABLE : code,
+                    "Not drained, since no service moves the instances there (" WAY_OUT ")");
+}
+
+static int move(struct cli *cli, struct cli_drain *drain, struct waiting *w, struct error *err)
+{
+    const Mesos__V1__FrameworkInfo *other;
+    bool is_over = false;
+    int r = look(cli, w, &is_over, err);
+    drain->is_begun = w->framework_id != NULL;
+    if (r != 0 && !drain->is_begun)
+        return do_without(cli, drain, r, err);
+    if (!is_over)
+        r = cli_app_look_on(cli, look, w, err);
+    if (r == 0)
+        r = find_other_service(cli, drain, w->framework_id, &other, err);
+    if (r != 0 || other == NULL)
+        return r;
+    return error_set(err, CLI_ERROR_FAILED,
+                     "Not drained, since the framework '%s' has instances there, too. Give its "
+                     "address as --service to move them; " WAY_OUT,
+                     cli_clean(cli->arena, other->name));
+}
+
+int cli_drain_move(struct cli *cli, struct cli_drain *drain, struct error *err)
+{
+    struct waiting w = {.drain = drain, .timeout_ns = 300 * NS_PER_S};
+    const char *timeout = cli_flag_value(cli, "timeout");
+    int r = timeout != NULL ? cli_read_duration("timeout", timeout, &w.timeout_ns, err) : 0;
+    if (r != 0 || cli_has_flag(cli, "now") || drain->count == 0)
+        return r;
+    r = move(cli, drain, &w, err);
+    mem_free(w.told);
+    mem_free(w.framework_id);
+    return r;
+}
+
+// A failure does no harm, because the service forgets a drain after a minute.
+void cli_drain_end(struct cli *cli, const struct cli_drain *drain)
+{
+    struct error ignored;
+    int r = 0;
+    for (size_t at = 0; r == 0 && drain->is_begun && at < drain->count; at++)
+        r = cli_app_ask(cli, "DELETE", path_of(cli, drain->agents[at]), NULL, NULL, &ignored);
+}
