@@ -35,6 +35,7 @@ static void free_belief(struct belief *belief)
     if (belief == NULL)
         return;
     mem_free(belief->task_id);
+    mem_free(belief->agent_id);
     mem_free(belief);
 }
 
@@ -49,6 +50,7 @@ void service_books_free(struct service_host *host)
 {
     service_books_clear(host);
     map_free(&host->beliefs);
+    service_moves_clear(host);
 }
 
 void service_books_free_tasks(struct services *s)
@@ -58,13 +60,14 @@ void service_books_free_tasks(struct services *s)
     map_free(&s->tasks);
 }
 
-static struct belief *believe(struct service_host *host, const char *task_id)
+static struct belief *believe(struct service_host *host, const char *task_id, const char *agent_id)
 {
     const char *id = instance_of(host->all, task_id);
     struct belief *belief = mem_zalloc(sizeof(*belief));
     belief->app = service_app_of(id);
     REQUIRE(host->all->sim, belief->app < SERVICE_APPS, "a service has a task %s", task_id);
     belief->task_id = mem_strdup(task_id);
+    belief->agent_id = mem_strdup(agent_id);
     belief->is_there = true;
     struct belief *former = map_put(&host->beliefs, id, belief);
     belief->was_away = former != NULL && former->was_away;
@@ -120,8 +123,9 @@ void service_books_begin(struct service_host *host)
     JSON_TREE_FOREACH (json_tree_get(service_get(host, "/v2/tasks", NULL), "tasks"), one) {
         const char *task_id = json_tree_text(one, "id"), *state = json_tree_text(one, "state");
         const struct launched_task *task = map_get(&s->tasks, task_id);
-        struct belief *belief = believe(host, task_id);
+        struct belief *belief = believe(host, task_id, json_tree_text(one, "slaveId"));
         REQUIRE(s->sim, task != NULL, "a service has task %s, which was never launched", task_id);
+        belief->command = task->command;
         belief->was_away = strcmp(state, "TASK_UNREACHABLE") == 0;
         belief->is_there = !belief->was_away;
         belief->is_killed = strcmp(state, "TASK_KILLING") == 0;
@@ -130,7 +134,7 @@ void service_books_begin(struct service_host *host)
     }
     // What went before is not known: until an app is settled it may have been anything.
     for (size_t app = 0; app < SERVICE_APPS; app++)
-        host->bounds[app] = (struct app_bounds){.ceiling = SIZE_MAX, .is_scaled = true};
+        host->bounds[app] = (struct app_bounds){.ceiling = SIZE_MAX, .is_scaled = true, .changes = 2};
 }
 
 void service_books_change(struct service_host *host, const struct wishes *before)
@@ -141,6 +145,10 @@ void service_books_change(struct service_host *host, const struct wishes *before
         bounds->ceiling = larger(bounds->ceiling, most_of(new));
         bool is_same =
             old->command == new->command && old->least == new->least && old->over == new->over;
+        if (!is_same || old->instances != new->instances || old->changed_at != new->changed_at) {
+            bounds->changes++;
+            bounds->changed_at = host->all->sim->now.mono;
+        }
         bounds->is_scaled = bounds->is_scaled || old->is_there != new->is_there ||
                             (is_same && old->instances != new->instances);
     }
@@ -183,7 +191,11 @@ static void note_launch(struct service_host *host, const Mesos__V1__TaskInfo *in
         CHECK(sscanf(info->command->value, "run %u", &task->command) == 1);
         task->launched_at = s->sim->now.mono;
     }
-    size_t app = believe(host, task_id)->app;
+    struct belief *belief = believe(host, task_id, info->agent_id->value);
+    size_t app = belief->app;
+    belief->command = task->command;
+    belief->is_new = true;
+    service_moves_launch(host, belief);
     const struct app_wish *wish = &host->wishes.of[app];
     const struct app_bounds *bounds = &host->bounds[app];
     size_t there = count(host, app, false, true) - count_returned(host, app);
@@ -208,6 +220,7 @@ static void note_kill(struct service_host *host, const char *task_id)
     REQUIRE(sim, left >= least_of(wish),
             "app %s is left with %zu instances that serve by the end of %s, and %zu are the least",
             service_app_id(belief->app), left, task_id, least_of(wish));
+    service_moves_kill(host, belief);
 }
 
 typedef void launch_fn(struct service_host *host, const Mesos__V1__TaskInfo *info);
@@ -266,6 +279,10 @@ void service_books_update(struct service_host *host, const Mesos__V1__TaskStatus
     if (belief == NULL || strcmp(belief->task_id, task_id) != 0)
         return;
     bool is_running = status->state == TASK(RUNNING);
+    if (is_running && belief->is_new) {
+        belief->running_since = host->all->sim->now;
+        belief->is_new = false;
+    }
     belief->was_away =
         belief->was_away || status->state == TASK(UNREACHABLE) || status->state == TASK(UNKNOWN);
     if (task_state_is_terminal(status->state)) // older news of it may come yet, and change nothing

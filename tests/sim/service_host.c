@@ -379,6 +379,7 @@ static void make_core(struct service_host *host)
     marathon_options_init(&options);
     options.role = host->all->role;
     options.versions_max = 5;
+    options.heeds_maintenance = host->all->has_moves;
     options.seed = prng_u64(&host->all->prng);
     host->core = marathon_new(&options, &effects, host);
 }
@@ -567,6 +568,7 @@ void services_begin(struct sim *sim, bool has_work)
     s->role = service_chance(s, 0.5) ? "*" : "services";
     disk_init(&s->disk, sim, &disk_ops);
     users_init(s);
+    service_moves_begin(s);
     for (size_t i = 0; i < s->host_count; i++)
         init_host(s, i);
     s->act.run = users_act;
@@ -596,6 +598,7 @@ void services_free(struct sim *sim)
     timer_cancel(&sim->timers, &s->act);
     timer_cancel(&sim->timers, &s->work);
     timer_cancel(&sim->timers, &s->trouble);
+    timer_cancel(&sim->timers, &s->drainer);
     users_free(s);
     disk_free(&s->disk);
     mem_free(s);

@@ -181,6 +181,8 @@ static void on_frame(void *ctx, const void *data, size_t size)
         take_subscribed(host, event->subscribed->framework_id->value);
     else if (event->update != NULL)
         take_update(host, event->update->status);
+    else if (event->offers != NULL)
+        service_moves_offers(host, event->offers);
     marathon_take_event(host->core, event, sim->now);
     service_host_touch(host);
 }

@@ -33,7 +33,7 @@ static const struct {
 
 static const char *const groups[] = {"/shop", "/shop/stock", "/jobs"};
 
-enum { INSTANCES_MAX = 4 };
+enum { INSTANCES_MAX = SERVICE_PER_HOST_MAX };
 
 // A deployment that was asked for, to know what taking it back comes to.
 struct course {
@@ -242,14 +242,15 @@ struct order {
     bool may_conflict;
 };
 
-static void put_definition(struct buf *out, size_t app, const struct app_wish *wish)
+static void put_definition(const struct services *s, struct buf *out, size_t app, const struct app_wish *wish)
 {
     buf_printf(out,
                "{\"id\":\"%s\",\"cmd\":\"run %u\",\"instances\":%u,\"cpus\":0.01,\"mem\":1,"
                "\"portDefinitions\":[],\"upgradeStrategy\":{\"minimumHealthCapacity\":%.1f,"
-               "\"maximumOverCapacity\":%.1f}%s}",
+               "\"maximumOverCapacity\":%.1f}%s%s}",
                apps[app].id, wish->command, wish->instances, service_fractions[wish->least],
-               service_fractions[wish->over], apps[app].rest);
+               service_fractions[wish->over], apps[app].rest,
+               s->has_moves ? ",\"constraints\":[[\"hostname\",\"MAX_PER\",\"4\"]]" : "");
 }
 
 // Most upgrades keep the number of instances.
@@ -280,7 +281,7 @@ static void create(struct services *s, struct order *o, size_t app)
 {
     struct app_wish wish = draw_wish(s, &o->after.of[app]);
     o->may_conflict = o->after.of[app].is_there;
-    put_definition(&o->body, app, &wish);
+    put_definition(s, &o->body, app, &wish);
     o->method = "POST";
     o->path = "/v2/apps";
     o->versioned = app;
@@ -297,7 +298,7 @@ static void change(struct services *s, struct order *o, size_t app)
         buf_printf(&o->body, "{\"instances\":%u}", wish.instances);
     } else {
         wish = draw_wish(s, &wish);
-        put_definition(&o->body, app, &wish);
+        put_definition(s, &o->body, app, &wish);
     }
     set_wish(o, app, wish);
 }
@@ -359,7 +360,7 @@ static void change_group(struct services *s, struct order *o)
                        : draw_wish(s, &o->after.of[app]);
             if (!is_in(app, "/shop/stock")) {
                 buf_puts(&o->body, is_first ? "" : ",");
-                put_definition(&o->body, app, &wish);
+                put_definition(s, &o->body, app, &wish);
                 is_first = false;
             }
         }
@@ -368,7 +369,7 @@ static void change_group(struct services *s, struct order *o)
     buf_puts(&o->body, "],\"groups\":[");
     if (has_stock) {
         buf_puts(&o->body, "{\"id\":\"stock\",\"apps\":[");
-        put_definition(&o->body, 3, &o->after.of[3]);
+        put_definition(s, &o->body, 3, &o->after.of[3]);
         buf_puts(&o->body, "]}");
     }
     buf_puts(&o->body, "]}");

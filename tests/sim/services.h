@@ -18,6 +18,8 @@
 
 enum { SERVICE_HOSTS_MAX = 3, SERVICE_APPS = 6, FRACTIONS = 3 };
 
+enum { SERVICE_PER_HOST_MAX = 4 }; // with `has_moves`; no app has more instances
+
 // What an app is to be, as far as users change it.
 struct app_wish {
     bool is_there;
@@ -39,10 +41,13 @@ struct wishes {
 // An instance, as a process of the service must believe it to be.
 struct belief {
     size_t app;
-    char *task_id;
+    char *task_id, *agent_id;
+    unsigned command;
+    struct instant running_since; // when it was first told so; zero: not yet, or to another process
     bool is_there; // its task was launched, and has not ended or gone away
     bool is_ready; // ... runs and serves, as far as was told
     bool is_killed;
+    bool is_new; // this process has launched it, and has not heard it run
     bool was_away; // and came back: the service may have given it up, or not
 };
 
@@ -50,6 +55,8 @@ struct belief {
 struct app_bounds {
     size_t ceiling;
     bool is_scaled; // since it was settled: then instances may end for no upgrade
+    unsigned changes; // since then; more than 1 if that is not known
+    int64_t changed_at; // monotonic: the last of them
 };
 
 struct service_host {
@@ -69,6 +76,7 @@ struct service_host {
     struct list probes;   // struct service_probe
     struct wishes wishes; // what its core was told last
     struct map beliefs;   // id of an instance -> struct belief
+    struct map notices; // id of an agent -> struct notice
     struct app_bounds bounds[SERVICE_APPS];
     // ---- its connection with the master: service_link.c ----
     struct detector detector;
@@ -103,6 +111,11 @@ struct services {
     struct map deployments; // id -> struct course
     struct map versions;    // "app time" -> struct app_wish; those that users were told
     struct map tasks;       // id -> struct launched_task, of the whole run
+    // ---- drains, windows and releases that crash: service_moves.c ----
+    bool has_moves;
+    struct prng moves_prng;
+    struct timer drainer;
+    size_t drained; // the agent's index
     // ---- runs, a job and a pod: work_users.c, work_books.c ----
     bool has_work;
     struct timer work;
@@ -170,6 +183,14 @@ void service_books_free_tasks(struct services *s);
 // What runs on the agents is as users want it, or what lacks. NULL: all is well.
 const char *services_lack(struct sim *sim);
 const char *services_lack_drain(struct sim *sim);
+
+// ---- service_moves.c ----
+void service_moves_begin(struct services *s);
+void service_moves_clear(struct service_host *host);
+bool service_release_crashes(const struct sim *sim, const char *command); // soon after its start
+void service_moves_offers(struct service_host *host, const Mesos__V1__Scheduler__Event__Offers *all);
+void service_moves_launch(struct service_host *host, const struct belief *belief);
+void service_moves_kill(struct service_host *host, const struct belief *killed);
 
 // ---- work_users.c ----
 void work_act(struct timer *timer, struct instant now);

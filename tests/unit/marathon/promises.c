@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/log.h"
+
 const char *const model_ids[MODEL_APPS] = {"/solo", "/g/a", "/g/b", "/g/c"};
 static const char *const task_names[MODEL_APPS] = {"solo", "a.g", "b.g", "c.g"};
 
@@ -221,6 +223,9 @@ static void time_out(struct model *m, struct model_deployment *d)
     buf_printf(&m->story, "  %.8s times out\n", d->id);
     PROMISE(m, d->is_running && has_timeout && !d->is_return, "%s has no timeout", d->id);
     m->timeouts++;
+    for (size_t app = 0; app < MODEL_APPS; app++)
+        if (holds(d, app))
+            m->undone[app] = d->id;
     model_take_back(m, d);
 }
 
@@ -295,10 +300,27 @@ static void note_pauses(struct model *m, const struct json_tree *deployment)
     }
 }
 
+// What the service has undone by itself is logged, and shown with each app that is still there.
+static void check_undone(struct model *m, size_t app)
+{
+    const char *id = TAKE_PTR(m->undone[app]);
+    if (id == NULL)
+        return;
+    const char *text = arena_printf(m->w.arena, "deployment %s was rolled back", id);
+    const char *line = arena_printf(m->w.arena, "%s: %s", model_ids[app], text);
+    if (m->apps[app].definition == 0)
+        return;
+    PROMISE(m, m->log.size > 0 && strstr(m->log.data, line) != NULL, "the log lacks '%s'", line);
+    world_get(&m->w, arena_printf(m->w.arena, "/v2/apps%s", model_ids[app]));
+    PROMISE(m, strstr(m->w.answer.body.data, text) != NULL, "no warning says '%s'", line);
+}
+
 void model_check_api(struct model *m)
 {
     size_t count = 0;
     check_apps(m);
+    for (size_t app = 0; app < MODEL_APPS; app++)
+        check_undone(m, app);
     const struct json_tree *list = world_get(&m->w, "/v2/deployments");
     JSON_TREE_FOREACH (list, one) {
         const struct model_deployment *d = find_deployment(m, json_tree_text(one, "id"));
@@ -318,9 +340,20 @@ void model_check_api(struct model *m)
 
 // ---- life cycle ----
 
+static void on_log(void *ctx, enum log_level level, const char *file, int line, const char *text,
+                   size_t size)
+{
+    struct model *m = ctx;
+    (void)file;
+    (void)line;
+    if (level >= LOG_LEVEL_WARNING)
+        buf_printf(&m->log, "%.*s\n", (int)size, text);
+}
+
 struct model *model_new(uint64_t seed)
 {
     struct model *m = mem_zalloc(sizeof(*m));
+    log_set_sink(on_log, m);
     world_open(&m->w, 3);
     m->w.on_event = on_event;
     m->seed = seed;
@@ -331,6 +364,8 @@ struct model *model_new(uint64_t seed)
 void model_free(struct model *m)
 {
     world_close(&m->w);
+    log_set_sink(NULL, NULL);
     buf_free(&m->story);
+    buf_free(&m->log);
     mem_free(m);
 }

@@ -110,9 +110,23 @@ static void test_a_release_that_was_given_up_is_no_version_to_return_to(void **s
     world_close(&w);
 }
 
+static void test_the_next_release_ends_instances_on_trial_before_good_ones(void **state)
+{
+    (void)state;
+    struct world w;
+    begin_update(&w, ",\"instances\":2,\"killSelection\":\"OLDEST_FIRST\"");
+    world_pass(&w, 1);
+    assert_int_equal(world_ask(&w, "PUT", "/v2/apps/web?force=true", "{\"cmd\":\"next\"}"), 200);
+    world_pass(&w, 1);
+    assert_false(w.tasks[0].is_killed || w.tasks[1].is_killed);
+    assert_true(w.tasks[2].is_killed && w.tasks[3].is_killed);
+    world_close(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_the_next_release_ends_instances_on_trial_before_good_ones),
         cmocka_unit_test(test_a_release_that_was_given_up_is_no_version_to_return_to),
         cmocka_unit_test(test_a_release_that_crashes_is_not_deployed),
         cmocka_unit_test(test_the_app_sets_the_time),

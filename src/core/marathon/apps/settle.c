@@ -40,6 +40,14 @@ static int rank(const struct instance *i)
     return instance_is_ready(i) || i->is_unheard ? 5 : 4;
 }
 
+// An instance of a release that was given up may be about to crash, although it runs.
+static bool is_suspect(const struct instance *i)
+{
+    const struct kept_version *version =
+        instance_is_outdated(i) ? app_version_at(i->app, i->version) : NULL;
+    return version != NULL && version_is_unfinished(version);
+}
+
 static int compare(const void *left, const void *right)
 {
     const struct instance *x = *(struct instance *const *)left,
@@ -48,6 +56,8 @@ static int compare(const void *left, const void *right)
         return instance_is_abandoned(x) ? -1 : 1;
     if (rank(x) != rank(y))
         return rank(x) - rank(y);
+    if (x->configured_at != y->configured_at && is_suspect(x) != is_suspect(y))
+        return is_suspect(x) ? -1 : 1;
     if (x->started_at != y->started_at)
         return (x->started_at > y->started_at) == x->app->current.spec.kills_oldest ? 1 : -1;
     return strcmp(x->id, y->id);
