@@ -366,7 +366,8 @@ static void take_launch(struct container *c, const Mesos__V1__TaskInfo *info)
     task->next = chance(sim, 0.7) ? STATE(STARTING) : STATE(RUNNING);
     if (work_has_task(task->id))
         read_work(task, info);
-    else if (info->command != NULL && !task->has_check && service_release_crashes(sim, info->command->value))
+    else if (info->command != NULL && !task->has_check &&
+             service_release_crashes(sim, info->command->value))
         task->run_ns = NS_PER_S;
     timer_cancel(&sim->timers, &c->idle);
     after(sim, &task->timer, draw_spread(sim, NS_PER_MS, 100 * NS_PER_MS));

@@ -134,7 +134,8 @@ void service_books_begin(struct service_host *host)
     }
     // What went before is not known: until an app is settled it may have been anything.
     for (size_t app = 0; app < SERVICE_APPS; app++)
-        host->bounds[app] = (struct app_bounds){.ceiling = SIZE_MAX, .is_scaled = true, .changes = 2};
+        host->bounds[app] =
+            (struct app_bounds){.ceiling = SIZE_MAX, .is_scaled = true, .changes = 2};
 }
 
 void service_books_change(struct service_host *host, const struct wishes *before)

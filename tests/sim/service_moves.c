@@ -11,8 +11,8 @@
 #include "sim/process.h"
 #include "sim/services.h"
 
-#define DRAIN_NS (60 * NS_PER_S) // a drain lasts so long after a request
-#define TRIAL_MS 3000            // a new instance without checks counts after that
+#define DRAIN_NS (60 * NS_PER_S)  // a drain lasts so long after a request
+#define TRIAL_MS 3000             // a new instance without checks counts after that
 #define CROWDED_NS (5 * NS_PER_S) // an update waits so long before it breaks a constraint
 #define DRAINING_MS 300000
 
@@ -81,7 +81,8 @@ static void ask(struct service_host *host, const char *agent_id, bool is_end)
 {
     struct sim *sim = host->all->sim;
     struct marathon_request request = {.method = is_end ? "DELETE" : "PUT",
-                                       .path = arena_printf(sim->scratch, "/v2/drains/%s", agent_id)};
+                                       .path =
+                                           arena_printf(sim->scratch, "/v2/drains/%s", agent_id)};
     struct marathon_answer answer;
     marathon_request(host->core, &request, &answer, sim->now);
     TRACE(sim, "an operator asks service %zu for %s %s: %s", host->index, request.method,

@@ -242,7 +242,8 @@ struct order {
     bool may_conflict;
 };
 
-static void put_definition(const struct services *s, struct buf *out, size_t app, const struct app_wish *wish)
+static void put_definition(const struct services *s, struct buf *out, size_t app,
+                           const struct app_wish *wish)
 {
     buf_printf(out,
                "{\"id\":\"%s\",\"cmd\":\"run %u\",\"instances\":%u,\"cpus\":0.01,\"mem\":1,"

@@ -44,18 +44,18 @@ struct belief {
     char *task_id, *agent_id;
     unsigned command;
     struct instant running_since; // when it was first told so; zero: not yet, or to another process
-    bool is_there; // its task was launched, and has not ended or gone away
-    bool is_ready; // ... runs and serves, as far as was told
+    bool is_there;                // its task was launched, and has not ended or gone away
+    bool is_ready;                // ... runs and serves, as far as was told
     bool is_killed;
-    bool is_new; // this process has launched it, and has not heard it run
+    bool is_new;   // this process has launched it, and has not heard it run
     bool was_away; // and came back: the service may have given it up, or not
 };
 
 // How many instances there may be while an app is being changed.
 struct app_bounds {
     size_t ceiling;
-    bool is_scaled; // since it was settled: then instances may end for no upgrade
-    unsigned changes; // since then; more than 1 if that is not known
+    bool is_scaled;     // since it was settled: then instances may end for no upgrade
+    unsigned changes;   // since then; more than 1 if that is not known
     int64_t changed_at; // monotonic: the last of them
 };
 
@@ -76,7 +76,7 @@ struct service_host {
     struct list probes;   // struct service_probe
     struct wishes wishes; // what its core was told last
     struct map beliefs;   // id of an instance -> struct belief
-    struct map notices; // id of an agent -> struct notice
+    struct map notices;   // id of an agent -> struct notice
     struct app_bounds bounds[SERVICE_APPS];
     // ---- its connection with the master: service_link.c ----
     struct detector detector;
@@ -188,7 +188,8 @@ const char *services_lack_drain(struct sim *sim);
 void service_moves_begin(struct services *s);
 void service_moves_clear(struct service_host *host);
 bool service_release_crashes(const struct sim *sim, const char *command); // soon after its start
-void service_moves_offers(struct service_host *host, const Mesos__V1__Scheduler__Event__Offers *all);
+void service_moves_offers(struct service_host *host,
+                          const Mesos__V1__Scheduler__Event__Offers *all);
 void service_moves_launch(struct service_host *host, const struct belief *belief);
 void service_moves_kill(struct service_host *host, const struct belief *killed);
 

@@ -17,7 +17,7 @@
 
 #define TASK(NAME) MESOS__V1__TASK_STATE__TASK_##NAME
 #define RETRY_SOON_NS (20 * NS_PER_S) // well within a retry's patience
-#define AWAY_NS (299 * NS_PER_S) // the service waits five minutes, and rounds
+#define AWAY_NS (299 * NS_PER_S)      // the service waits five minutes, and rounds
 
 struct work_task {
     char *id, *command;

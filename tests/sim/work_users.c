@@ -187,7 +187,8 @@ static void submit_calm_array(struct services *s, struct service_host *host)
 {
     s->has_calm_array = true;
     ask(host, "POST", "/v1/runs",
-        "{'name':'" WORK_CALM_RUN "','array':'1-8','run':{'cmd':'" WORK_COMMAND "1','user':'joe'," SMALL
+        "{'name':'" WORK_CALM_RUN "','array':'1-8','run':{'cmd':'" WORK_COMMAND
+        "1','user':'joe'," SMALL
         ",'restart':{'policy':'ON_FAILURE','retries':2,'delaySeconds':0}}}",
         0);
 }

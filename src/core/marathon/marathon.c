@@ -9,8 +9,8 @@
 
 #include "base/check.h"
 #include "marathon/apps/apps.h"
-#include "marathon/instances/blame.h"
 #include "marathon/instances/age.h"
+#include "marathon/instances/blame.h"
 #include "marathon/instances/closing.h"
 #include "marathon/instances/inherit.h"
 #include "marathon/instances/instances.h"

@@ -57,10 +57,11 @@ struct marathon_effects {
     // If this is NULL, no app makes room for other roles.
     void (*look)(void *ctx);
     // Asks the master for the framework's newest tasks, or with `is_whole` for all and for the
-    // agents. The shell must call marathon_take_tasks. If this is NULL, tasks that are newer than the
-    // state stay unlisted.
+    // agents. The shell must call marathon_take_tasks. If this is NULL, tasks that are newer than
+    // the state stay unlisted.
     void (*list_tasks)(void *ctx, bool is_whole);
-    // Asks the master which agents take tasks. The shell must call marathon_take_agents. May be NULL.
+    // Asks the master which agents take tasks. The shell must call marathon_take_agents. May be
+    // NULL.
     void (*list_agents)(void *ctx);
     // Adds to the environment of a task that is being launched. May be NULL.
     void (*add_variables)(void *ctx, Mesos__V1__Environment *environment, struct arena *arena);
@@ -86,9 +87,9 @@ struct marathon_options {
     int64_t history_age_ns;      // how long ended runs are kept
     uint64_t history_size;       // how many bytes of them
     uint64_t seed;
-    int64_t trial_ns; // the default of upgradeStrategy.minReadySeconds
+    int64_t trial_ns;       // the default of upgradeStrategy.minReadySeconds
     bool heeds_maintenance; // instances avoid and leave machines with a maintenance window
-    int64_t draining_ns; // from so long before that window
+    int64_t draining_ns;    // from so long before that window
 };
 void marathon_options_init(struct marathon_options *options); // sets the flags' defaults
 
@@ -123,8 +124,8 @@ void marathon_ask_too(const struct marathon *m, struct room *room);
 // Takes the result of `look`, or NULL if that failed. Modifies `room`, but the caller still owns
 // it. Returns how many instances were told to make room.
 size_t marathon_take_room(struct marathon *m, struct room *room, struct instant now);
-// Takes the lists of the master's /tasks and /slaves. `tasks` is NULL if the question has failed, and
-// `agents` unless it was for the whole list.
+// Takes the lists of the master's /tasks and /slaves. `tasks` is NULL if the question has failed,
+// and `agents` unless it was for the whole list.
 struct json_tree;
 void marathon_take_tasks(struct marathon *m, const struct json_tree *tasks,
                          const struct json_tree *agents, struct instant now);

@@ -183,7 +183,8 @@ static void take_list(struct listing *l, const struct json_tree *tasks)
     JSON_TREE_FOREACH (tasks, task)
         take_newer(l, task);
     if (l->reclaimed > 0)
-        log_info("%zu tasks that are newer than the stored state have become instances", l->reclaimed);
+        log_info("%zu tasks that are newer than the stored state have become instances",
+                 l->reclaimed);
 }
 
 void marathon_take_tasks(struct marathon *m, const struct json_tree *tasks,

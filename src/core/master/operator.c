@@ -173,11 +173,13 @@ void master_agent_resume_drain(struct agent *a)
         return;
     // A drained agent gets no offers. So it was reactivated, and this registry is an older copy.
     if (d->now.state == MESOS__V1__DRAIN_STATE__DRAINED && has_live_tasks(a)) {
-        log_warning("Agent %s (%s) is drained in the registry, but has tasks. The registry may be an "
-                    "older copy, so they go on, and the agent is only deactivated",
-                    a->id, a->info->hostname);
+        log_warning(
+            "Agent %s (%s) is drained in the registry, but has tasks. The registry may be an "
+            "older copy, so they go on, and the agent is only deactivated",
+            a->id, a->info->hostname);
         if (d->writes == 0)
-            write_state(a->master, a->id, &(struct deactivation_state){.is_deactivated = true}, NULL, NULL);
+            write_state(a->master, a->id, &(struct deactivation_state){.is_deactivated = true},
+                        NULL, NULL);
         return;
     }
     if (d->drain_started == 0)

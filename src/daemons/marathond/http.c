@@ -180,7 +180,8 @@ void http_serve(void *ctx, struct http_request *r)
     if (!http_is_ready(server, r))
         return;
     // Clients that do not read their responses must not use up all memory.
-    if (is_looking && transport_queued_by_all() + server->held_size > server->flags->max_answers_size) {
+    if (is_looking &&
+        transport_queued_by_all() + server->held_size > server->flags->max_answers_size) {
         http_refuse_more(server, r);
         return;
     }

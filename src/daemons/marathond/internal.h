@@ -148,7 +148,7 @@ void probe_send(void *ctx, const struct marathon_probe *order); // for struct ma
 void probe_free(struct marathon_server *server);
 
 // ---- look.c ----
-void look_ask(void *ctx); // for struct marathon_effects
+void look_ask(void *ctx);         // for struct marathon_effects
 void look_list_agents(void *ctx); // likewise
 void look_free(struct marathon_server *server);
 

@@ -124,9 +124,10 @@ void server_answer_later(struct marathon_server *server, struct held_answer *hel
 
 static void refuse_read(struct marathon_server *server, struct held_answer *held)
 {
-    http_respond_error(server, held->request, 503,
-                       "The service cannot write its state, and its log says why. It shows no change "
-                       "that a restart could undo, so until then it lists only tasks");
+    http_respond_error(
+        server, held->request, 503,
+        "The service cannot write its state, and its log says why. It shows no change "
+        "that a restart could undo, so until then it lists only tasks");
     marathon_answer_free(&held->answer);
     mem_free(held);
 }

@@ -48,10 +48,12 @@ static void finish(struct task_list *list, const char *why)
     env_timer_cancel(server->env, &list->timer);
     http_client_free(list->client);
     if (why != NULL && !server->lacks_task_list)
-        log_warning("Cannot ask the master whether it has tasks that are newer than the state: %s", why);
+        log_warning("Cannot ask the master whether it has tasks that are newer than the state: %s",
+                    why);
     server->lacks_task_list = why != NULL;
     marathon_take_tasks(server->core, why == NULL ? json_tree_get(list->tasks, "tasks") : NULL,
-                        why == NULL && list->is_whole ? json_tree_get(list->agents, "slaves") : NULL,
+                        why == NULL && list->is_whole ? json_tree_get(list->agents, "slaves")
+                                                      : NULL,
                         env_now(server->env));
     server_touch(server);
     free_list(list);
@@ -62,7 +64,8 @@ static void read_answer(struct env_work *work)
     struct task_list *list = CONTAINER_OF(work, struct task_list, work);
     const struct buf *body = &list->answer.body;
     const char *text = body->size > 0 ? arena_strndup(list->arena, body->data, body->size) : "";
-    json_tree_read(list->arena, text, strlen(text), list->tasks == NULL ? &list->tasks : &list->agents, &list->err);
+    json_tree_read(list->arena, text, strlen(text),
+                   list->tasks == NULL ? &list->tasks : &list->agents, &list->err);
 }
 
 static void ask(struct task_list *list);
@@ -87,7 +90,8 @@ static void on_end(void *ctx, const struct error *err)
     } else if (list->answer.body.overflow) {
         finish(list, "its answer is too long");
     } else if (list->answer.status != 200) {
-        finish(list, arena_printf(list->arena, "it answers with the status %d", list->answer.status));
+        finish(list,
+               arena_printf(list->arena, "it answers with the status %d", list->answer.status));
     } else {
         env_timer_cancel(list->server->env, &list->timer);
         list->client = http_client_free(list->client);

@@ -71,7 +71,7 @@ struct master_server {
     struct instant elected; // with leads
     struct master_cluster_options identity;
     struct cluster_claim claim; // once `recovered`
-    bool has_noted_cluster; // in the work_dir
+    bool has_noted_cluster;     // in the work_dir
     char *cluster;
     char *log_dir;
     char *external_log_file;

@@ -196,7 +196,8 @@ static void on_write_durable(void *ctx, int result, const struct error *err)
 static void note_cluster(struct master_server *server, const char *key)
 {
     char claim[CLUSTER_CLAIM_SIZE];
-    if (server->has_noted_cluster || server->claim.id[0] == '\0' || !text_starts_with(key, "agents/"))
+    if (server->has_noted_cluster || server->claim.id[0] == '\0' ||
+        !text_starts_with(key, "agents/"))
         return;
     server->has_noted_cluster = true;
     replica_note_cluster(server->replica, cluster_claim_text(&server->claim, claim));

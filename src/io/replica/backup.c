@@ -17,11 +17,11 @@ static const struct {
     const char *key; // or its beginning, with a slash
     enum backup_kind kind;
 } marks[] = {
-    {"meta", BACKUP_OF_MEMBER},           {"format", BACKUP_OF_SERVICE},
-    {"package_key", BACKUP_OF_SERVICE},   {"capabilities/", BACKUP_OF_REGISTRY},
-    {"agents/", BACKUP_OF_REGISTRY},      {"unreachable/", BACKUP_OF_REGISTRY},
-    {"gone/", BACKUP_OF_REGISTRY},        {"weights/", BACKUP_OF_REGISTRY},
-    {"quotas/", BACKUP_OF_REGISTRY},      {"maintenance/", BACKUP_OF_REGISTRY},
+    {"meta", BACKUP_OF_MEMBER},         {"format", BACKUP_OF_SERVICE},
+    {"package_key", BACKUP_OF_SERVICE}, {"capabilities/", BACKUP_OF_REGISTRY},
+    {"agents/", BACKUP_OF_REGISTRY},    {"unreachable/", BACKUP_OF_REGISTRY},
+    {"gone/", BACKUP_OF_REGISTRY},      {"weights/", BACKUP_OF_REGISTRY},
+    {"quotas/", BACKUP_OF_REGISTRY},    {"maintenance/", BACKUP_OF_REGISTRY},
     {"mesos/", BACKUP_OF_REGISTRY},
 };
 
@@ -30,7 +30,8 @@ enum backup_kind backup_kind_of_items(const struct store_item *items, size_t cou
     for (size_t i = 0; i < count; i++) {
         for (size_t k = 0; k < ARRAY_COUNT(marks); k++) {
             const char *key = marks[k].key;
-            if (text_ends_with(key, "/") ? text_starts_with(items[i].key, key) : strcmp(items[i].key, key) == 0)
+            if (text_ends_with(key, "/") ? text_starts_with(items[i].key, key)
+                                         : strcmp(items[i].key, key) == 0)
                 return marks[k].kind;
         }
     }
@@ -57,7 +58,8 @@ int backup_check_kind(enum backup_kind found, enum backup_kind wanted, struct er
 {
     if (found == wanted)
         return 0;
-    return error_set(err, -EBADMSG, "it holds %s, not %s", backup_kind_text(found), backup_kind_text(wanted));
+    return error_set(err, -EBADMSG, "it holds %s, not %s", backup_kind_text(found),
+                     backup_kind_text(wanted));
 }
 
 // ---- reading ----
@@ -83,8 +85,9 @@ int backup_read(const void *data, size_t size, struct arena *arena, struct backu
     if (r != 0)
         return r;
     // The registry of an earlier release is empty until the first agent comes.
-    backup.kind = backup.content.count == 0 ? BACKUP_OF_REGISTRY
-                                            : backup_kind_of_items(backup.content.items, backup.content.count);
+    backup.kind = backup.content.count == 0
+                      ? BACKUP_OF_REGISTRY
+                      : backup_kind_of_items(backup.content.items, backup.content.count);
     backup.cluster = find_cluster(&backup, arena);
     *ret_backup = backup;
     return 0;
@@ -103,7 +106,8 @@ bool backup_is_foreign(const struct backup *backup, const struct cluster_claim *
 {
     if (backup->cluster.id[0] == '\0' || own->id[0] == '\0')
         return false;
-    return cluster_is_foreign(backup->cluster.id, own) && cluster_is_foreign(own->id, &backup->cluster);
+    return cluster_is_foreign(backup->cluster.id, own) &&
+           cluster_is_foreign(own->id, &backup->cluster);
 }
 
 // ---- the note ----

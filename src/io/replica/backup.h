@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a backup holds, and whose it is. The daemons and `mesos group` share these rules. Nothing here
-// needs libraft.
+// What a backup holds, and whose it is. The daemons and `mesos group` share these rules. Nothing
+// here needs libraft.
 
 #pragma once
 

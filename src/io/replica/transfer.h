@@ -38,8 +38,8 @@ void transfer_items_free(struct transfer_items *items);
 
 // ---- backups (transfer_backup.c) ----
 
-// Checks the file at `path`, which need not exist. If it is a backup, `ret_items` gets the state that
-// the daemon begins with. It blocks.
+// Checks the file at `path`, which need not exist. If it is a backup, `ret_items` gets the state
+// that the daemon begins with. It blocks.
 int transfer_read_backup(const struct replica_options *options, const char *path,
                          struct transfer_items *ret_items, struct error *err);
 // -EBADMSG: the items are of another kind. transfer_refuse_file completes that error.

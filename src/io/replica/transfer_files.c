@@ -192,7 +192,8 @@ static int prepare_group(const struct replica_options *o, const struct paths *pa
 }
 
 // A backup becomes an ordinary file in one step, so that it counts as a restore exactly once.
-static int prepare_alone(const struct replica_options *o, const struct paths *paths, struct error *err)
+static int prepare_alone(const struct replica_options *o, const struct paths *paths,
+                         struct error *err)
 {
     struct transfer_items state = {0};
     AUTO_FREE void *data = NULL;
@@ -200,7 +201,8 @@ static int prepare_alone(const struct replica_options *o, const struct paths *pa
     int r = transfer_read_backup(o, paths->file, &state, err);
     if (r != 0 || state.arena == NULL)
         return r;
-    r = sqlite_pack(&(struct store_batch){.items = state.items, .count = state.count}, &data, &size, err);
+    r = sqlite_pack(&(struct store_batch){.items = state.items, .count = state.count}, &data, &size,
+                    err);
     transfer_items_free(&state);
     return r != 0 ? r : file_replace(paths->file, data, size, 0600, err);
 }

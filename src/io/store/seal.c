@@ -14,7 +14,13 @@
 #define MAGIC "SQLite format 3"
 
 // Offsets in the header (https://www.sqlite.org/fileformat2.html#the_database_header).
-enum { PAGE_SIZE_AT = 16, WRITE_MODE_AT = 18, READ_MODE_AT = 19, PAGE_COUNT_AT = 28, FORMAT_AT = 60 };
+enum {
+    PAGE_SIZE_AT = 16,
+    WRITE_MODE_AT = 18,
+    READ_MODE_AT = 19,
+    PAGE_COUNT_AT = 28,
+    FORMAT_AT = 60
+};
 enum { MODE_WITHOUT_LOG = 1 };
 
 // ---- the header ----
@@ -51,7 +57,8 @@ int seal_check_size(const void *header, size_t file_size, struct error *err)
 
 bool seal_is_possible(const void *header, size_t file_size)
 {
-    return has_header(header, file_size) && ((const uint8_t *)header)[WRITE_MODE_AT] == MODE_WITHOUT_LOG;
+    return has_header(header, file_size) &&
+           ((const uint8_t *)header)[WRITE_MODE_AT] == MODE_WITHOUT_LOG;
 }
 
 // ---- a database in memory ----
@@ -85,14 +92,16 @@ static int open_bytes(const void *data, size_t size, sqlite3 **db, struct error 
         return error_set(err, -ENOMEM, "it is too large");
     memcpy(copy, data, size);
     copy[WRITE_MODE_AT] = copy[READ_MODE_AT] = MODE_WITHOUT_LOG;
-    int result = sqlite3_deserialize(*db, "main", copy, (sqlite3_int64)size, (sqlite3_int64)size,
-                                     SQLITE_DESERIALIZE_FREEONCLOSE | SQLITE_DESERIALIZE_RESIZEABLE);
+    int result =
+        sqlite3_deserialize(*db, "main", copy, (sqlite3_int64)size, (sqlite3_int64)size,
+                            SQLITE_DESERIALIZE_FREEONCLOSE | SQLITE_DESERIALIZE_RESIZEABLE);
     sqlite3_db_config(*db, SQLITE_DBCONFIG_ENABLE_VIEW, 0, NULL); // a view could run for ever
     return result == SQLITE_OK ? 0 : fail(*db, err);
 }
 
 // Checks each record, and sums them all up. `items` gets their copies in the arena, or is NULL.
-static int walk(sqlite3 *db, struct arena *arena, struct buf *items, int64_t *ret_sum, struct error *err)
+static int walk(sqlite3 *db, struct arena *arena, struct buf *items, int64_t *ret_sum,
+                struct error *err)
 {
     AUTO_STATEMENT sqlite3_stmt *row = NULL;
     uLong all = 0;
@@ -107,7 +116,8 @@ static int walk(sqlite3 *db, struct arena *arena, struct buf *items, int64_t *re
         int64_t sum = sqlite_sum_of(&item);
         if (sqlite3_column_type(row, 2) != SQLITE_NULL && sqlite3_column_int64(row, 2) != sum)
             return error_set(err, -EBADMSG, "it is damaged: a record does not match its checksum");
-        const uint8_t bytes[] = {(uint8_t)(sum >> 24), (uint8_t)(sum >> 16), (uint8_t)(sum >> 8), (uint8_t)sum};
+        const uint8_t bytes[] = {(uint8_t)(sum >> 24), (uint8_t)(sum >> 16), (uint8_t)(sum >> 8),
+                                 (uint8_t)sum};
         all = crc32_z(all, bytes, sizeof(bytes));
         if (items == NULL)
             continue;
@@ -136,9 +146,10 @@ int seal_add(void **data, size_t *size, int64_t taken_at, struct error *err)
         r = walk(db, NULL, NULL, &sum, err);
     if (r != 0)
         return error_wrap(err, r, "Failed to make a backup of the store");
-    AUTO_FREE char *sql = mem_printf("DROP TABLE IF EXISTS backup; CREATE TABLE backup (taken_at INT, sum INT); "
-                                     "INSERT INTO backup VALUES (%lld, %lld)",
-                                     (long long)taken_at, (long long)sum_with_time(sum, taken_at));
+    AUTO_FREE char *sql =
+        mem_printf("DROP TABLE IF EXISTS backup; CREATE TABLE backup (taken_at INT, sum INT); "
+                   "INSERT INTO backup VALUES (%lld, %lld)",
+                   (long long)taken_at, (long long)sum_with_time(sum, taken_at));
     sqlite3_int64 new_size = 0;
     const void *bytes = sqlite3_exec(db, sql, NULL, NULL, NULL) == SQLITE_OK
                             ? sqlite3_serialize(db, "main", &new_size, SQLITE_SERIALIZE_NOCOPY)

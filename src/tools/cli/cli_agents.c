@@ -285,7 +285,10 @@ const struct cli_command cli_agent_commands[] = {
      .run = run_agent_info},
     {.name = "agent drain",
      .summary = "Move services off an agent, end its other tasks, and keep new ones away.",
-     .help = "First mesos-marathon starts replacements for the instances of its apps, and the command waits for them. It refuses if an app would fall below its minimumHealthCapacity, or lose its last instance. Then the master stops offering the agent's resources and kills the remaining tasks. The agent stays "
+     .help = "First mesos-marathon starts replacements for the instances of its apps, and the "
+             "command waits for them. It refuses if an app would fall below its "
+             "minimumHealthCapacity, or lose its last instance. Then the master stops offering the "
+             "agent's resources and kills the remaining tasks. The agent stays "
              "drained until you run `mesos agent reactivate`. `mesos agent info` shows when "
              "draining has finished.",
      .words = {ONE("AGENT", CLI_AGENT)},

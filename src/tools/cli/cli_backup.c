@@ -30,19 +30,22 @@ struct plan {
 
 // ---- a file ----
 
-static int check_replaced(struct cli *cli, const char *path, const struct backup *backup, struct error *err)
+static int check_replaced(struct cli *cli, const char *path, const struct backup *backup,
+                          struct error *err)
 {
     struct backup former;
     struct stat file;
-    if (stat(path, &file) != 0 || !S_ISREG(file.st_mode) || backup_read_file(path, cli->arena, &former, NULL) != 0)
+    if (stat(path, &file) != 0 || !S_ISREG(file.st_mode) ||
+        backup_read_file(path, cli->arena, &former, NULL) != 0)
         return 0;
     if (former.kind != backup->kind)
-        return error_set(err, CLI_ERROR_USAGE, "%s holds %s. Save the backup under another name", path,
-                         backup_kind_text(former.kind));
+        return error_set(err, CLI_ERROR_USAGE, "%s holds %s. Save the backup under another name",
+                         path, backup_kind_text(former.kind));
     if (backup_is_foreign(&former, &backup->cluster))
-        return error_set(err, CLI_ERROR_USAGE,
-                         "%s is a backup of the cluster %s, and this is %s. Save the backup under another name",
-                         path, former.cluster.id, backup->cluster.id);
+        return error_set(
+            err, CLI_ERROR_USAGE,
+            "%s is a backup of the cluster %s, and this is %s. Save the backup under another name",
+            path, former.cluster.id, backup->cluster.id);
     return 0;
 }
 
@@ -51,7 +54,8 @@ static int check_replaced(struct cli *cli, const char *path, const struct backup
 // "registry-0a1b2c3d-". Each kind and cluster has its own, so that none removes another's backups.
 static const char *name_prefix(struct cli *cli, const struct backup *backup)
 {
-    return arena_printf(cli->arena, "%s-%.8s%s", backup->kind == BACKUP_OF_SERVICE ? "marathon" : "registry",
+    return arena_printf(cli->arena, "%s-%.8s%s",
+                        backup->kind == BACKUP_OF_SERVICE ? "marathon" : "registry",
                         backup->cluster.id, backup->cluster.id[0] != '\0' ? "-" : "");
 }
 
@@ -62,12 +66,13 @@ static const char *name_file(struct cli *cli, const char *folder, const struct b
     struct tm tm = {0};
     char text[32];
     strftime(text, sizeof(text), "%Y%m%dT%H%M%S", gmtime_r(&seconds, &tm));
-    return arena_printf(cli->arena, "%s/%s%s.%03dZ.db", folder, name_prefix(cli, backup), text, (int)(ms % 1000));
+    return arena_printf(cli->arena, "%s/%s%s.%03dZ.db", folder, name_prefix(cli, backup), text,
+                        (int)(ms % 1000));
 }
 
 // The file that was just saved stays, even if the clock was set back.
-static int remove_old(struct cli *cli, const struct plan *plan, const struct backup *backup, const char *saved,
-                      struct error *err)
+static int remove_old(struct cli *cli, const struct plan *plan, const struct backup *backup,
+                      const char *saved, struct error *err)
 {
     AUTO_BUF struct buf pattern = BUF_INIT;
     glob_t found = {0};
@@ -101,7 +106,9 @@ static int save(struct cli *cli, const struct plan *plan, struct error *err)
     if (r != 0)
         return r;
     if (backup_read(bytes.data, bytes.size, cli->arena, &backup, err) != 0 ||
-        backup_check_kind(backup.kind, cli_group_is_service(cli) ? BACKUP_OF_SERVICE : BACKUP_OF_REGISTRY, err) != 0)
+        backup_check_kind(backup.kind,
+                          cli_group_is_service(cli) ? BACKUP_OF_SERVICE : BACKUP_OF_REGISTRY,
+                          err) != 0)
         return cli_wrap(err, CLI_ERROR_FAILED, "The answer is not saved");
     const char *path = plan->is_folder ? name_file(cli, plan->path, &backup) : plan->path;
     r = check_replaced(cli, path, &backup, err);
@@ -109,7 +116,8 @@ static int save(struct cli *cli, const struct plan *plan, struct error *err)
         return r;
     if (file_replace(path, bytes.data, bytes.size, 0600, err) < 0)
         return cli_wrap(err, CLI_ERROR_FAILED, "Cannot save the backup");
-    cli_done(cli, "file", path, "saved", "Saved %s to %s", cli_text_bytes(cli->arena, bytes.size), path);
+    cli_done(cli, "file", path, "saved", "Saved %s to %s", cli_text_bytes(cli->arena, bytes.size),
+             path);
     return plan->keep > 0 ? remove_old(cli, plan, &backup, path, err) : 0;
 }
 
@@ -127,15 +135,17 @@ static int read_plan(struct cli *cli, struct plan *plan, struct error *err)
     if (every != NULL && plan->every_ns < NS_PER_S)
         return error_set(err, CLI_ERROR_USAGE, "--every must be at least 1secs");
     if ((keep != NULL || every != NULL) && !plan->is_folder)
-        return error_set(err, CLI_ERROR_USAGE, "--every and --keep need a folder, and %s is none", plan->path);
+        return error_set(err, CLI_ERROR_USAGE, "--every and --keep need a folder, and %s is none",
+                         plan->path);
     // SQLite has that file beside a database that is open, or was not closed.
     if (access(arena_printf(cli->arena, "%s-wal", plan->path), F_OK) == 0)
-        return error_set(err, CLI_ERROR_USAGE, "%s is a database in use. Save the backup under another name", plan->path);
+        return error_set(err, CLI_ERROR_USAGE,
+                         "%s is a database in use. Save the backup under another name", plan->path);
     return 0;
 }
 
-// Each round is a process of its own. So it looks for the leader again, and leaves no memory behind.
-// Returns its exit status.
+// Each round is a process of its own. So it looks for the leader again, and leaves no memory
+// behind. Returns its exit status.
 static int save_in_child(struct cli *cli, const struct plan *plan, struct error *err)
 {
     int status = 0;
@@ -163,7 +173,8 @@ int cli_group_backup(struct cli *cli, struct error *err)
     // A mistake shows in the first round. A later failure may pass, and the schedule goes on.
     r = save_in_child(cli, &plan, err);
     for (bool goes_on = r == 0; goes_on; goes_on = r >= 0) {
-        struct timespec pause = {.tv_sec = plan.every_ns / NS_PER_S, .tv_nsec = plan.every_ns % NS_PER_S};
+        struct timespec pause = {.tv_sec = plan.every_ns / NS_PER_S,
+                                 .tv_nsec = plan.every_ns % NS_PER_S};
         nanosleep(&pause, NULL);
         r = save_in_child(cli, &plan, err);
     }

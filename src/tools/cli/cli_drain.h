@@ -9,10 +9,12 @@
 // The flags that cli_drain_move reads, beside --service.
 #define DRAIN_FLAGS                                                                                \
     {0, "now", NULL, "End all tasks at once, without starting replacements first.", NULL, 0},      \
-    {0, "allow-downtime", NULL,                                                                    \
-     "Also end the instances that cannot move, although their app then has too few.", NULL, 0},    \
-    {0, "timeout", "DURATION", "Give up when an app cannot move for this long. Default: 5mins.",   \
-     NULL, 0}
+        {0,    "allow-downtime",                                                                   \
+         NULL, "Also end the instances that cannot move, although their app then has too few.",    \
+         NULL, 0},                                                                                 \
+        {0,          "timeout",                                                                    \
+         "DURATION", "Give up when an app cannot move for this long. Default: 5mins.",             \
+         NULL,       0}
 
 struct cli_drain {
     const char **agents; // their ids

@@ -12,9 +12,9 @@
 #include "base/text.h"
 #include "base/timer.h"
 #include "cli/cli_commands.h"
+#include "cli/cli_drain.h"
 #include "model/schedule_tag.h"
 #include "wire/content.h"
-#include "cli/cli_drain.h"
 
 typedef Mesos__V1__Maintenance__Schedule schedule_message;
 typedef Mesos__V1__Maintenance__Window window_message;
@@ -399,7 +399,8 @@ static int find_agents(struct cli *cli, const struct machines *machines, struct 
         Mesos__V1__MachineID machine = MESOS__V1__MACHINE_ID__INIT;
         struct address address;
         struct error ignored;
-        if (agents[i]->agent_info->id == NULL || cli_agent_address(agents[i], &address, &ignored) != 0)
+        if (agents[i]->agent_info->id == NULL ||
+            cli_agent_address(agents[i], &address, &ignored) != 0)
             continue;
         machine.hostname = agents[i]->agent_info->hostname;
         machine.ip = address.host;
@@ -486,9 +487,9 @@ const struct cli_command cli_maintenance_commands[] = {
      .run = run_maintenance_schedule},
     {.name = "maintenance start",
      .summary = "Take machines down.",
-     .help =
-         "The machines must be in the schedule. First services move away, as with `agent drain`. Then the master shuts down their agents and all tasks "
-         "on them. The agents cannot register again until you run `mesos maintenance stop`.",
+     .help = "The machines must be in the schedule. First services move away, as with `agent "
+             "drain`. Then the master shuts down their agents and all tasks "
+             "on them. The agents cannot register again until you run `mesos maintenance stop`.",
      .words = {MANY("MACHINE", CLI_AGENT, false)},
      .flags = {YES, DRAIN_FLAGS, AT_SERVICE},
      .examples = {{"maintenance start S3", "ask for confirmation first"}},

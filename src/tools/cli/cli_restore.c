@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `mesos group restore`: checks a backup, and puts it into the work_dir of a stopped daemon. The files
-// that it replaces go into a folder there.
+// `mesos group restore`: checks a backup, and puts it into the work_dir of a stopped daemon. The
+// files that it replaces go into a folder there.
 
 #include <errno.h>
 #include <fcntl.h>
@@ -25,7 +25,8 @@ struct target {
     const char *work_dir, *file_name, *log_name;
 };
 
-static const char *path_in(struct cli *cli, const struct target *t, const char *name, const char *end)
+static const char *path_in(struct cli *cli, const struct target *t, const char *name,
+                           const char *end)
 {
     return arena_printf(cli->arena, "%s/%s%s", t->work_dir, name, end);
 }
@@ -36,9 +37,12 @@ static const struct {
     enum backup_kind kind;
     const char *prefix, *name;
 } parts[] = {
-    {BACKUP_OF_REGISTRY, "agents/", "agents"},   {BACKUP_OF_REGISTRY, "quotas/", "quotas"},
-    {BACKUP_OF_REGISTRY, "weights/", "weights"}, {BACKUP_OF_SERVICE, "app/", "apps"},
-    {BACKUP_OF_SERVICE, "job/", "jobs"},         {BACKUP_OF_SERVICE, "batch/", "runs"},
+    {BACKUP_OF_REGISTRY, "agents/", "agents"},
+    {BACKUP_OF_REGISTRY, "quotas/", "quotas"},
+    {BACKUP_OF_REGISTRY, "weights/", "weights"},
+    {BACKUP_OF_SERVICE, "app/", "apps"},
+    {BACKUP_OF_SERVICE, "job/", "jobs"},
+    {BACKUP_OF_SERVICE, "batch/", "runs"},
     {BACKUP_OF_SERVICE, "reservation/", "reservations"},
 };
 
@@ -60,13 +64,17 @@ static void describe(struct cli *cli, const struct backup *backup)
     AUTO_BUF struct buf holds = BUF_INIT;
     for (size_t i = 0; i < ARRAY_COUNT(parts); i++)
         if (parts[i].kind == backup->kind)
-            buf_printf(&holds, "%s%s: %zu", holds.size > 0 ? ", " : "", parts[i].name, count_keys(backup, parts[i].prefix));
+            buf_printf(&holds, "%s%s: %zu", holds.size > 0 ? ", " : "", parts[i].name,
+                       count_keys(backup, parts[i].prefix));
     cli_field(cli, "Kind", backup_kind_text(backup->kind));
     cli_field(cli, "Cluster", backup->cluster.id[0] != '\0' ? backup->cluster.id : "not known");
-    cli_field(cli, "Taken", has_time(backup) ? cli_text_time(cli->arena, (double)backup->content.taken_at / 1000) : "not known");
+    cli_field(cli, "Taken",
+              has_time(backup) ? cli_text_time(cli->arena, (double)backup->content.taken_at / 1000)
+                               : "not known");
     cli_field(cli, "Holds", holds.data);
-    cli_field(cli, "Checked", has_time(backup) ? "every record is as it was saved"
-                                               : "SQLite's pages are sound; the file has no checksum of the whole");
+    cli_field(cli, "Checked",
+              has_time(backup) ? "every record is as it was saved"
+                               : "SQLite's pages are sound; the file has no checksum of the whole");
     cli_flush();
 }
 
@@ -94,23 +102,27 @@ static void put_json(const struct backup *backup, bool is_restored, const char *
 
 // ---- checks ----
 
-static int read_backup(struct cli *cli, const struct target *t, struct backup *ret_backup, struct error *err)
+static int read_backup(struct cli *cli, const struct target *t, struct backup *ret_backup,
+                       struct error *err)
 {
     const char *path = cli->words[0];
     struct stat log;
     if (stat(arena_printf(cli->arena, "%s-wal", path), &log) == 0 && log.st_size > 0)
         return error_set(err, CLI_ERROR_USAGE,
-                         "%s lacks the changes in %s-wal. Fold them in first: sqlite3 %s 'PRAGMA wal_checkpoint'",
+                         "%s lacks the changes in %s-wal. Fold them in first: sqlite3 %s 'PRAGMA "
+                         "wal_checkpoint'",
                          path, path, path);
     int r = backup_read_file(path, cli->arena, ret_backup, err);
     if (r != 0)
         return r == -EBADMSG ? cli_wrap(err, CLI_ERROR_FAILED, "%s is refused", path) : r;
     if (backup_check_kind(ret_backup->kind, t->kind, err) == 0)
         return 0;
-    const char *hint = ret_backup->kind == BACKUP_OF_SERVICE    ? "Add --marathon"
-                       : ret_backup->kind == BACKUP_OF_REGISTRY ? "Leave --marathon out"
-                                                                : "Give a file of `mesos group backup`";
-    return error_set(err, CLI_ERROR_USAGE, "%s is refused: %s. %s", path, arena_strdup(cli->arena, err->text), hint);
+    const char *hint = ret_backup->kind == BACKUP_OF_SERVICE ? "Add --marathon"
+                       : ret_backup->kind == BACKUP_OF_REGISTRY
+                           ? "Leave --marathon out"
+                           : "Give a file of `mesos group backup`";
+    return error_set(err, CLI_ERROR_USAGE, "%s is refused: %s. %s", path,
+                     arena_strdup(cli->arena, err->text), hint);
 }
 
 static bool is_locked(const char *path)
@@ -125,38 +137,47 @@ static struct cluster_claim find_own_cluster(struct cli *cli, const struct targe
 {
     struct cluster_claim claim = backup_read_note(t->work_dir, t->file_name);
     struct backup former;
-    if (claim.id[0] != '\0' || backup_read_file(path_in(cli, t, t->file_name, ""), cli->arena, &former, NULL) != 0)
+    if (claim.id[0] != '\0' ||
+        backup_read_file(path_in(cli, t, t->file_name, ""), cli->arena, &former, NULL) != 0)
         return claim;
-    bool counts = former.kind == t->kind && (t->kind == BACKUP_OF_SERVICE || count_keys(&former, "agents/") > 0);
+    bool counts = former.kind == t->kind &&
+                  (t->kind == BACKUP_OF_SERVICE || count_keys(&former, "agents/") > 0);
     return counts ? former.cluster : claim;
 }
 
-static int check_target(struct cli *cli, const struct target *t, const struct backup *backup, struct error *err)
+static int check_target(struct cli *cli, const struct target *t, const struct backup *backup,
+                        struct error *err)
 {
     bool is_service = t->kind == BACKUP_OF_SERVICE;
     const char *note = path_in(cli, t, t->file_name, ".in-zookeeper");
     struct stat folder;
     if (stat(t->work_dir, &folder) != 0 || !S_ISDIR(folder.st_mode))
-        return error_set(err, CLI_ERROR_NOT_FOUND, "There is no folder %s. Give the daemon's --work_dir, or make it first", t->work_dir);
+        return error_set(err, CLI_ERROR_NOT_FOUND,
+                         "There is no folder %s. Give the daemon's --work_dir, or make it first",
+                         t->work_dir);
     if (is_locked(path_in(cli, t, t->file_name, "")) || is_locked(path_in(cli, t, t->log_name, "")))
-        return error_set(err, CLI_ERROR_FAILED, "%s still runs in %s. Stop it, and all other members of its group",
+        return error_set(err, CLI_ERROR_FAILED,
+                         "%s still runs in %s. Stop it, and all other members of its group",
                          is_service ? "mesos-marathon" : "mesos-master", t->work_dir);
     if (access(note, F_OK) == 0)
-        return error_set(err, CLI_ERROR_FAILED,
-                         "The data was last kept in ZooKeeper, and with --zk the daemon would not use "
-                         "this file. To go on without ZooKeeper, delete %s",
-                         note);
+        return error_set(
+            err, CLI_ERROR_FAILED,
+            "The data was last kept in ZooKeeper, and with --zk the daemon would not use "
+            "this file. To go on without ZooKeeper, delete %s",
+            note);
     const struct cluster_claim own = find_own_cluster(cli, t);
     if (backup_is_foreign(backup, &own) && !cli_has_flag(cli, "other-cluster"))
         return error_set(err, CLI_ERROR_FAILED,
-                         "%s is a backup of the cluster %s, and %s belongs to %s. To take it all the same, add --other-cluster",
+                         "%s is a backup of the cluster %s, and %s belongs to %s. To take it all "
+                         "the same, add --other-cluster",
                          cli->words[0], backup->cluster.id, t->work_dir, own.id);
     return 0;
 }
 
 // ---- replacing ----
 
-static int make_folder(struct cli *cli, const struct target *t, const char **ret_folder, struct error *err)
+static int make_folder(struct cli *cli, const struct target *t, const char **ret_folder,
+                       struct error *err)
 {
     time_t now = time(NULL);
     struct tm tm = {0};
@@ -170,40 +191,47 @@ static int make_folder(struct cli *cli, const struct target *t, const char **ret
 }
 
 // `*folder` stays NULL if there is nothing to keep.
-static int keep_former(struct cli *cli, const struct target *t, const char **folder, struct error *err)
+static int keep_former(struct cli *cli, const struct target *t, const char **folder,
+                       struct error *err)
 {
     AUTO_FREE char *note = backup_note_path(t->work_dir, t->file_name);
-    const char *paths[] = {path_in(cli, t, t->log_name, ""),  path_in(cli, t, t->log_name, "-wal"),
-                           path_in(cli, t, t->file_name, "-wal"), path_in(cli, t, t->file_name, "-journal"),
-                           path_in(cli, t, t->file_name, ""), note};
+    const char *paths[] = {
+        path_in(cli, t, t->log_name, ""),      path_in(cli, t, t->log_name, "-wal"),
+        path_in(cli, t, t->file_name, "-wal"), path_in(cli, t, t->file_name, "-journal"),
+        path_in(cli, t, t->file_name, ""),     note};
     for (size_t i = 0; i < ARRAY_COUNT(paths); i++) {
         if (access(paths[i], F_OK) != 0)
             continue;
         int r = *folder == NULL ? make_folder(cli, t, folder, err) : 0;
         if (r != 0)
             return r;
-        if (rename(paths[i], arena_printf(cli->arena, "%s%s", *folder, strrchr(paths[i], '/'))) != 0)
+        if (rename(paths[i], arena_printf(cli->arena, "%s%s", *folder, strrchr(paths[i], '/'))) !=
+            0)
             return error_errno(err, -errno, "Cannot move %s to %s", paths[i], *folder);
     }
     return 0;
 }
 
 // The new file is on the disk before anything is moved, so a full disk changes nothing.
-static int replace(struct cli *cli, const struct target *t, const struct backup *backup, const char **folder,
-                   struct error *err)
+static int replace(struct cli *cli, const struct target *t, const struct backup *backup,
+                   const char **folder, struct error *err)
 {
-    const char *path = path_in(cli, t, t->file_name, ""), *next = path_in(cli, t, t->file_name, ".next");
-    const struct store_batch batch = {.items = backup->content.items, .count = backup->content.count};
+    const char *path = path_in(cli, t, t->file_name, ""),
+               *next = path_in(cli, t, t->file_name, ".next");
+    const struct store_batch batch = {.items = backup->content.items,
+                                      .count = backup->content.count};
     AUTO_CLOSE int directory = open(t->work_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     AUTO_FREE void *data = NULL;
     struct stat owner;
     size_t size = 0;
     int r = sqlite_pack(&batch, &data, &size, err);
     if (r == 0)
-        r = seal_add(&data, &size, has_time(backup) ? backup->content.taken_at : BACKUP_TIME_UNKNOWN, err);
+        r = seal_add(&data, &size,
+                     has_time(backup) ? backup->content.taken_at : BACKUP_TIME_UNKNOWN, err);
     if (r == 0)
         r = file_replace(next, data, size, 0600, err);
-    if (r == 0 && geteuid() == 0 && fstat(directory, &owner) == 0 && lchown(next, owner.st_uid, owner.st_gid) != 0)
+    if (r == 0 && geteuid() == 0 && fstat(directory, &owner) == 0 &&
+        lchown(next, owner.st_uid, owner.st_gid) != 0)
         r = error_errno(err, -errno, "Cannot give %s to the owner of its folder", next);
     if (r == 0)
         r = keep_former(cli, t, folder, err);
@@ -224,14 +252,17 @@ int cli_group_restore(struct cli *cli, struct error *err)
     const char *kept = NULL;
     struct backup backup;
     if (t.work_dir == NULL && !is_check)
-        return error_set(err, CLI_ERROR_USAGE, "Give the daemon's --work_dir as --work-dir, or --check to look at the file");
+        return error_set(
+            err, CLI_ERROR_USAGE,
+            "Give the daemon's --work_dir as --work-dir, or --check to look at the file");
     int r = read_backup(cli, &t, &backup, err);
     if (r == 0 && cli->output != CLI_JSON)
         describe(cli, &backup);
     if (r == 0 && t.work_dir != NULL)
         r = check_target(cli, &t, &backup, err);
     if (r == 0 && !is_check)
-        r = cli_confirm(cli, err, "Go back to this backup in %s? All later changes are forgotten.", t.work_dir);
+        r = cli_confirm(cli, err, "Go back to this backup in %s? All later changes are forgotten.",
+                        t.work_dir);
     if (r == 0 && !is_check)
         r = replace(cli, &t, &backup, &kept, err);
     if (r != 0)
@@ -240,8 +271,10 @@ int cli_group_restore(struct cli *cli, struct error *err)
         put_json(&backup, !is_check, kept);
     } else if (!is_check) {
         cli_field(cli, "Former files", kept);
-        cli_print("\nThe backup is in %s. In a group, the other members need the same backup, or empty "
-                  "disks. Then start them all.\n", t.work_dir);
+        cli_print(
+            "\nThe backup is in %s. In a group, the other members need the same backup, or empty "
+            "disks. Then start them all.\n",
+            t.work_dir);
     }
     return 0;
 }

@@ -56,9 +56,9 @@ struct model {
     struct model_definition definitions[MODEL_DEFINITIONS_MAX];
     struct model_deployment deployments[MODEL_DEPLOYMENTS_MAX];
     size_t definition_count, deployment_count;
-    struct buf log; // the core's warnings
+    struct buf log;                 // the core's warnings
     const char *undone[MODEL_APPS]; // a deployment that has just timed out; NULL: none
-    size_t timeouts, pauses; // how many were seen
+    size_t timeouts, pauses;        // how many were seen
 };
 
 #define PROMISE(model, condition, ...) ((condition) ? (void)0 : model_fail((model), __VA_ARGS__))

@@ -6,11 +6,12 @@
 
 static void create(struct world *w, const char *id, int instances)
 {
-    const char *app = FORMAT(w,
-                             "{'id':'%s','cmd':'x','cpus':0.1,'instances':%d,'healthChecks':[{"
-                             "'protocol':'HTTP','path':'/up','intervalSeconds':2,'timeoutSeconds':1,"
-                             "'delaySeconds':0,'gracePeriodSeconds':30}]}",
-                             id, instances);
+    const char *app =
+        FORMAT(w,
+               "{'id':'%s','cmd':'x','cpus':0.1,'instances':%d,'healthChecks':[{"
+               "'protocol':'HTTP','path':'/up','intervalSeconds':2,'timeoutSeconds':1,"
+               "'delaySeconds':0,'gracePeriodSeconds':30}]}",
+               id, instances);
     assert_int_equal(post(w, "/v2/apps", app), 201);
     world_pass(w, 5);
 }

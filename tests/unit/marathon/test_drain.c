@@ -24,7 +24,8 @@ static void begin(struct world *w, size_t agents, void **state)
 
 static void create(struct world *w, const char *id, int instances, const char *more)
 {
-    const char *app = FORMAT(w, "{'id':'%s','cmd':'x','cpus':0.1,'instances':%d%s}", id, instances, more);
+    const char *app =
+        FORMAT(w, "{'id':'%s','cmd':'x','cpus':0.1,'instances':%d%s}", id, instances, more);
     assert_int_equal(post(w, "/v2/apps", app), 201);
     world_pass(w, 3);
     assert_int_equal(world_count(w, id), instances);
@@ -131,7 +132,9 @@ static void test_a_replacement_that_never_gets_ready_is_tried_elsewhere(void **s
     begin(&w, 1, state);
     w.options.launch_timeout_ns = 10 * NS_PER_S;
     world_crash(&w);
-    create(&w, "/web", 1, ",'healthChecks':[{'protocol':'COMMAND','command':{'value':'true'},'gracePeriodSeconds':5}]");
+    create(&w, "/web", 1,
+           ",'healthChecks':[{'protocol':'COMMAND','command':{'value':'true'},'gracePeriodSeconds':"
+           "5}]");
     world_add_agent(&w);
     world_add_agent(&w);
     w.holds_tasks = true;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// An older copy of the state repeats no work, gives no number twice, and ends nothing that is newer.
-// Most stories run twice: with a backup, which says what it is, and with a plain copy.
+// An older copy of the state repeats no work, gives no number twice, and ends nothing that is
+// newer. Most stories run twice: with a backup, which says what it is, and with a plain copy.
 
 #include <string.h>
 
@@ -43,13 +43,17 @@ static void on_list(void *ctx, bool is_whole)
 static void put_task(const struct story *s, size_t at, struct buf *out)
 {
     const struct world_task *task = &s->w.tasks[at];
-    const Mesos__V1__Ports *ports = task->info->discovery != NULL ? task->info->discovery->ports : NULL;
-    buf_printf(out, "%s{\"id\":\"%s\",\"state\":\"%s\",\"slave_id\":\"%s\",\"statuses\":[{\"state\":"
+    const Mesos__V1__Ports *ports =
+        task->info->discovery != NULL ? task->info->discovery->ports : NULL;
+    buf_printf(out,
+               "%s{\"id\":\"%s\",\"state\":\"%s\",\"slave_id\":\"%s\",\"statuses\":[{\"state\":"
                "\"TASK_RUNNING\",\"timestamp\":%.3f}],\"discovery\":{\"ports\":{\"ports\":[",
-               out->size > 1 ? "," : "", task->id, task_state_name(task->state), s->w.agents[task->agent].name,
-               (double)s->started_at[at] / 1e9);
+               out->size > 1 ? "," : "", task->id, task_state_name(task->state),
+               s->w.agents[task->agent].name, (double)s->started_at[at] / 1e9);
     for (size_t i = 0; ports != NULL && i < ports->n_ports; i++)
-        buf_printf(out, "%s{\"number\":%u,\"labels\":{\"labels\":[{\"key\":\"network-scope\",\"value\":\"host\"}]}}",
+        buf_printf(out,
+                   "%s{\"number\":%u,\"labels\":{\"labels\":[{\"key\":\"network-scope\",\"value\":"
+                   "\"host\"}]}}",
                    i > 0 ? "," : "", ports->ports[i]->number);
     buf_puts(out, "]}}}");
 }
@@ -58,14 +62,16 @@ static void answer(struct story *s)
 {
     struct world *w = &s->w;
     AUTO_BUF struct buf text = BUF_INIT;
-    static const char all[] = "[{\"id\":\"a0\",\"hostname\":\"a0\"},{\"id\":\"a1\",\"hostname\":\"a1\"}]";
+    static const char all[] =
+        "[{\"id\":\"a0\",\"hostname\":\"a0\"},{\"id\":\"a1\",\"hostname\":\"a1\"}]";
     struct json_tree *tasks, *agents;
     buf_putc(&text, '[');
     for (size_t at = w->task_count; at-- > 0;)
         if (!w->agents[w->tasks[at].agent].is_away && (at >= s->forgotten || !w->tasks[at].is_over))
             put_task(s, at, &text);
     buf_putc(&text, ']');
-    assert_int_equal(json_tree_read(w->arena, arena_strdup(w->arena, text.data), text.size, &tasks, NULL), 0);
+    assert_int_equal(
+        json_tree_read(w->arena, arena_strdup(w->arena, text.data), text.size, &tasks, NULL), 0);
     assert_int_equal(json_tree_read(w->arena, all, strlen(all), &agents, NULL), 0);
     s->is_asked = false;
     marathon_take_tasks(w->core, tasks, s->is_whole ? agents : NULL, w->now);
@@ -118,7 +124,8 @@ static void ask(struct story *s, const char *method, const char *path, const cha
         fail_msg("%s %s: %d %s", method, path, s->w.answer.status, s->w.answer.body.data);
 }
 
-static void change(struct story *s, const char *method, const char *path, const char *body, int status)
+static void change(struct story *s, const char *method, const char *path, const char *body,
+                   int status)
 {
     ask(s, method, path, body, status);
     pass(s, 3);
@@ -129,7 +136,8 @@ static void save(struct story *s)
     MAP_FOREACH (&s->w.stored, entry)
         map_put(&s->copy, entry->key, entry->value);
     if (s->is_backup)
-        map_put(&s->copy, "backup", arena_printf(s->w.arena, "{\"at\":%lld}", (long long)(s->w.now.wall / NS_PER_MS)));
+        map_put(&s->copy, "backup",
+                arena_printf(s->w.arena, "{\"at\":%lld}", (long long)(s->w.now.wall / NS_PER_MS)));
 }
 
 static void restore(struct story *s)
@@ -170,9 +178,12 @@ static bool is_listed(struct story *s, const struct world_task *task)
 static const char *show_elements(struct story *s)
 {
     AUTO_BUF struct buf letters = BUF_INIT;
-    const struct json_tree *run = json_tree_get(world_get(&s->w, "/v1/runs?embed=elements"), "runs")->first;
+    const struct json_tree *run =
+        json_tree_get(world_get(&s->w, "/v1/runs?embed=elements"), "runs")->first;
     JSON_TREE_FOREACH (json_tree_get(run, "elements"), one)
-        buf_putc(&letters, strcmp(json_tree_text(one, "reason"), "Held") == 0 ? 'H' : json_tree_text(one, "state")[0]);
+        buf_putc(&letters, strcmp(json_tree_text(one, "reason"), "Held") == 0
+                               ? 'H'
+                               : json_tree_text(one, "state")[0]);
     return arena_strdup(s->w.arena, letters.data);
 }
 
@@ -212,7 +223,10 @@ static void test_what_the_master_has_forgotten_is_held(void **state)
 {
     struct story s;
     struct world *w = begin(&s, state, 1);
-    change(&s, "POST", "/v1/runs", "{'array':'0-1','maxRunning':1,'run':{'cmd':'x','cpus':0.1,'restart':{'policy':'ON_FAILURE'}}}", 201);
+    change(&s, "POST", "/v1/runs",
+           "{'array':'0-1','maxRunning':1,'run':{'cmd':'x','cpus':0.1,'restart':{'policy':'ON_"
+           "FAILURE'}}}",
+           201);
     save(&s);
     finish_newest(&s);
     finish_newest(&s);
@@ -264,8 +278,13 @@ static void test_a_job_does_not_run_again(void **state)
     struct story s;
     struct world *w = begin(&s, state, 1);
     ask(&s, "POST", "/v1/scheduled-jobs",
-        "{'id':'once','run':{'cmd':'x','cpus':0.1,'mem':32,'disk':0},'schedules':[{'id':'s','cron':'R1/2023-11-14T22:13:30Z/PT1H'}]}", 201);
-    change(&s, "POST", "/v1/jobs", "{'id':'next','run':{'cmd':'x','cpus':0.1,'mem':32,'disk':0},'dependencies':[{'id':'once'}]}", 201);
+        "{'id':'once','run':{'cmd':'x','cpus':0.1,'mem':32,'disk':0},'schedules':[{'id':'s','cron':"
+        "'R1/2023-11-14T22:13:30Z/PT1H'}]}",
+        201);
+    change(&s, "POST", "/v1/jobs",
+           "{'id':'next','run':{'cmd':'x','cpus':0.1,'mem':32,'disk':0},'dependencies':[{'id':'"
+           "once'}]}",
+           201);
     assert_int_equal(w->task_count, 0);
     save(&s);
     pass(&s, 10);
@@ -282,8 +301,14 @@ static void test_a_running_job_starts_no_follower_again(void **state)
 {
     struct story s;
     struct world *w = begin(&s, state, 1);
-    ask(&s, "POST", "/v1/jobs", "{'id':'first','run':{'cmd':'x','cpus':0.1,'mem':32,'disk':0,'restart':{'policy':'ON_FAILURE'}}}", 201);
-    ask(&s, "POST", "/v1/jobs", "{'id':'next','run':{'cmd':'x','cpus':0.1,'mem':32,'disk':0},'dependencies':[{'id':'first'}]}", 201);
+    ask(&s, "POST", "/v1/jobs",
+        "{'id':'first','run':{'cmd':'x','cpus':0.1,'mem':32,'disk':0,'restart':{'policy':'ON_"
+        "FAILURE'}}}",
+        201);
+    ask(&s, "POST", "/v1/jobs",
+        "{'id':'next','run':{'cmd':'x','cpus':0.1,'mem':32,'disk':0},'dependencies':[{'id':'first'}"
+        "]}",
+        201);
     change(&s, "POST", "/v1/jobs/first/runs", NULL, 201);
     save(&s);
     finish_newest(&s);
@@ -315,7 +340,8 @@ static void test_newer_tasks_become_instances(void **state)
     for (size_t at = 0; at < 2; at++) {
         const struct world_task *task = world_task(w, "/web", at);
         assert_true(is_listed(&s, task));
-        assert_non_null(strstr(w->answer.body.data, arena_printf(w->arena, "[%s]", world_variable(task, "PORT0"))));
+        assert_non_null(strstr(w->answer.body.data,
+                               arena_printf(w->arena, "[%s]", world_variable(task, "PORT0"))));
     }
     end(&s);
 }
@@ -394,7 +420,8 @@ static void test_a_volume_that_was_only_reserved_stays(void **state)
     save(&s);
     pass(&s, 60);
     const struct json_tree *task = json_tree_get(world_get(w, "/v2/tasks"), "tasks")->first;
-    const char *volume = json_tree_text(json_tree_get(task, "localVolumes")->first, "persistenceId");
+    const char *volume =
+        json_tree_text(json_tree_get(task, "localVolumes")->first, "persistenceId");
     restore(&s);
     pass(&s, 60);
     assert_int_equal(count_killed(w), 0);
@@ -413,7 +440,8 @@ static void test_a_newer_task_keeps_its_volume(void **state)
     save(&s);
     change(&s, "POST", "/v2/apps/db/restart", NULL, 200);
     const struct json_tree *task = json_tree_get(world_get(w, "/v2/tasks"), "tasks")->first;
-    const char *volume = json_tree_text(json_tree_get(task, "localVolumes")->first, "persistenceId");
+    const char *volume =
+        json_tree_text(json_tree_get(task, "localVolumes")->first, "persistenceId");
     struct world_task *newer = world_task(w, "/db", 0);
     restore(&s);
     assert_true(!newer->is_killed && is_listed(&s, newer));
@@ -455,7 +483,9 @@ static void test_an_app_that_is_older_than_its_groups_rule(void **state)
     change(&s, "PUT", "/v2/groups", saved, 200);
     change(&s, "PUT", "/v2/groups", saved, 200);
     assert_true(json_tree_is_true(world_get(w, "/v2/groups/dev"), "enforceRole"));
-    ask(&s, "PUT", "/v2/groups/dev", "{'apps':[{'id':'/dev/new','cmd':'x','role':'eng','version':'2026-01-01T00:00:00.000Z'}]}", 422);
+    ask(&s, "PUT", "/v2/groups/dev",
+        "{'apps':[{'id':'/dev/new','cmd':'x','role':'eng','version':'2026-01-01T00:00:00.000Z'}]}",
+        422);
     end(&s);
 }
 

@@ -104,7 +104,8 @@ static void test_a_release_that_was_given_up_is_no_version_to_return_to(void **s
     world_pass(&w, 10);
     world_crash(&w);
     assert_int_equal(count_versions(&w, ""), 4);
-    const char *given_up = arena_strdup(w.arena, json_tree_get(w.json, "versions")->first->next->next->text);
+    const char *given_up =
+        arena_strdup(w.arena, json_tree_get(w.json, "versions")->first->next->next->text);
     assert_int_equal(count_versions(&w, "?skipUnfinished=true"), 3);
     assert_null(strstr(w.answer.body.data, given_up));
     world_close(&w);

@@ -77,7 +77,7 @@ static void on_probe(void *ctx, const struct marathon_probe *probe)
     const char *path = probe->protocol == MARATHON_TCP ? "" : probe->path;
     assert_non_null(task);
     w->probes_asked++;
-    kept->status = task->is_over || w->is_cut_off                                                 ? 0
+    kept->status = task->is_over || w->is_cut_off                                ? 0
                    : task->bad_path != NULL && strcmp(task->bad_path, path) == 0 ? 500
                                                                                  : 200;
 }
@@ -127,7 +127,8 @@ static Mesos__V1__Unavailability *make_window(const struct world_agent *agent, s
 {
     if (agent->window_length == 0)
         return NULL;
-    Mesos__V1__Unavailability *window = WIRE_NEW(arena, Mesos__V1__Unavailability, mesos__v1__unavailability);
+    Mesos__V1__Unavailability *window =
+        WIRE_NEW(arena, Mesos__V1__Unavailability, mesos__v1__unavailability);
     window->start = WIRE_NEW(arena, Mesos__V1__TimeInfo, mesos__v1__time_info);
     window->start->nanoseconds = agent->window_start;
     window->duration = WIRE_NEW(arena, Mesos__V1__DurationInfo, mesos__v1__duration_info);
@@ -139,8 +140,10 @@ static Mesos__V1__Unavailability *make_window(const struct world_agent *agent, s
 static void tell_window(struct world *w, struct world_agent *agent, bool is_rescinded)
 {
     Mesos__V1__Scheduler__Event event = MESOS__V1__SCHEDULER__EVENT__INIT;
-    Mesos__V1__Scheduler__Event__InverseOffers all = MESOS__V1__SCHEDULER__EVENT__INVERSE_OFFERS__INIT;
-    Mesos__V1__Scheduler__Event__RescindInverseOffer rescind = MESOS__V1__SCHEDULER__EVENT__RESCIND_INVERSE_OFFER__INIT;
+    Mesos__V1__Scheduler__Event__InverseOffers all =
+        MESOS__V1__SCHEDULER__EVENT__INVERSE_OFFERS__INIT;
+    Mesos__V1__Scheduler__Event__RescindInverseOffer rescind =
+        MESOS__V1__SCHEDULER__EVENT__RESCIND_INVERSE_OFFER__INIT;
     Mesos__V1__InverseOffer one = MESOS__V1__INVERSE_OFFER__INIT, *list = &one;
     Mesos__V1__OfferID id = MESOS__V1__OFFER_ID__INIT;
     Mesos__V1__AgentID agent_id = MESOS__V1__AGENT_ID__INIT;
@@ -434,7 +437,8 @@ static void offer(struct world *w)
     for (size_t i = 0; i < w->agent_count; i++) {
         struct world_agent *agent = &w->agents[i];
         AUTO_RESOURCES struct resources *offered = resources_allocatable_to(agent->left, role);
-        if (agent->is_offered || agent->is_away || agent->is_inactive || resources_is_empty(offered) ||
+        if (agent->is_offered || agent->is_away || agent->is_inactive ||
+            resources_is_empty(offered) ||
             map_has(&w->refused, arena_printf(arena, "%s/%s", agent->name, role)))
             continue;
         agent->role = arena_strdup(w->arena, role);

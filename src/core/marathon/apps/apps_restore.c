@@ -18,7 +18,8 @@ void apps_restore(struct marathon *m)
         for (size_t i = 0; i < d->changed_count; i++) {
             struct app *app = app_find(m, d->changed[i].id);
             if (app != NULL && changed_is_held(&d->changed[i]))
-                app_note_undone(app, "deployment %s was stopped, because the state is from a backup", d->id);
+                app_note_undone(
+                    app, "deployment %s was stopped, because the state is from a backup", d->id);
         }
         deployment_cancel(m, d);
     }
@@ -63,19 +64,23 @@ enum inherited_kind apps_reclaim(struct app *app, const struct newer_task *task)
 {
     struct marathon *m = app->marathon;
     const struct changed_app *change = deployed(app)->change;
-    int64_t changed_at = app->is_removed && change != NULL ? change->deployment->version : app->current.time;
+    int64_t changed_at =
+        app->is_removed && change != NULL ? change->deployment->version : app->current.time;
     if (changed_at > task->started_at)
         return INHERITED_OUTDATED;
     if (app->is_removed || task->record == NULL)
         return INHERITED_UNFIT;
     // An earlier task of the same instance has ended, or this one would not have been launched.
     struct instance *own = map_get(instances_all(m), task->instance_id);
-    struct reservation *r = reservation_find_vacant(app, json_tree_text(task->record, "agent"), own);
+    struct reservation *r =
+        reservation_find_vacant(app, json_tree_text(task->record, "agent"), own);
     if (app->current.spec.volume_count > 0 && r == NULL)
         return INHERITED_UNFIT;
     bool is_full = !app->current.spec.is_daemon &&
-                   app_count_alive(app) - (own != NULL && instance_is_alive(own)) >= app->current.spec.instances;
-    struct instance *stand_in = is_full && own == NULL ? find_stand_in(app, task->started_at) : NULL;
+                   app_count_alive(app) - (own != NULL && instance_is_alive(own)) >=
+                       app->current.spec.instances;
+    struct instance *stand_in =
+        is_full && own == NULL ? find_stand_in(app, task->started_at) : NULL;
     if (is_full && own == NULL && stand_in == NULL)
         return INHERITED_SURPLUS;
     if (own != NULL)

@@ -54,7 +54,8 @@ static void replace(struct marathon *m, struct app *app)
     size_t abandoned = c.abandoned > 0 ? count_some(app, is_abandoned) : 0;
     left = left > abandoned ? left : abandoned;
     size_t idle = c.old > c.old_ready ? count_some(app, is_old_and_idle) : 0;
-    app_end_some(m, app, idle < left ? idle : left, is_old_and_idle, false); // they are not ready anyway
+    app_end_some(m, app, idle < left ? idle : left, is_old_and_idle,
+                 false); // they are not ready anyway
     left -= idle < left ? idle : left;
     // If the minimum health allows no gap, replace one at a time.
     size_t room = there > low ? there - low : 1, away = there > c.ready ? there - c.ready : 0;

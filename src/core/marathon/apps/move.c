@@ -256,8 +256,9 @@ static void try_elsewhere(struct app *app)
             app_wake(app, time_add(m->now.mono, time_from_ns((double)left_ms * NS_PER_MS)));
             continue;
         }
-        app_note_undone(app, "a replacement on %s was not ready after %lld seconds, so it is tried again",
-                        i->host, (long long)(patience / 1000));
+        app_note_undone(
+            app, "a replacement on %s was not ready after %lld seconds, so it is tried again",
+            i->host, (long long)(patience / 1000));
         instance_kill(m, i, false);
     }
 }

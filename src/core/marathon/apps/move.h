@@ -29,8 +29,8 @@ void move_settle(struct app *app); // starts and stops the instances of an app t
 void move_free(struct app *app);
 // Returns how many instances may be launched now, and ranks the agents of the round.
 size_t move_prepare_placing(struct placing *p);
-void move_note_room(struct app *app);              // an offer fits, but an instance must end first
-void move_note_failure(const struct instance *i);  // its task has ended without being stopped
+void move_note_room(struct app *app);             // an offer fits, but an instance must end first
+void move_note_failure(const struct instance *i); // its task has ended without being stopped
 
 enum move_state {
     MOVE_STARTS, // replacements are on their way, or wait for a dependency

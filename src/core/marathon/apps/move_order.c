@@ -56,7 +56,8 @@ static void add_dependencies(struct search *s, const struct app *app)
     for (const char *id = id_parent(s->arena, app->id); strcmp(id, "/") != 0;
          id = id_parent(s->arena, id)) {
         const struct app_group *group = map_get(&s->marathon->apps->groups, id);
-        const struct json_tree *list = group != NULL ? doc_parse(s->arena, group->dependencies) : NULL;
+        const struct json_tree *list =
+            group != NULL ? doc_parse(s->arena, group->dependencies) : NULL;
         for (const struct json_tree *one = WIRE_GET(list, first); one != NULL; one = one->next)
             add_dependency(s, one->text, id);
     }

@@ -81,11 +81,13 @@ void warn_of_leaving(struct rest_call *c, const struct app *app)
     const char *why;
     if (leaving > 0) {
         move_state_of(app, &why);
-        rest_warn(c, "%s: %zu of its instances are on machines with a drain or a maintenance window; %s",
-                  app->id, leaving, why);
+        rest_warn(
+            c, "%s: %zu of its instances are on machines with a drain or a maintenance window; %s",
+            app->id, leaving, why);
     }
     if (absent > 0)
-        rest_warn(c, "%s: %zu of its instances wait for their restart, since the agents with their "
+        rest_warn(c,
+                  "%s: %zu of its instances wait for their restart, since the agents with their "
                   "volumes take no tasks; see `mesos agent list` and `mesos agent reactivate`",
                   app->id, absent);
 }

@@ -296,7 +296,8 @@ static bool read_group(struct wish *wish, const char *id, struct json_tree *give
 
 // Whether a copy of an app may keep a role that its top group has forbidden since: the app has that
 // role now, or the same request brings the rule, as a backup does.
-static bool is_older_than_rule(const struct wish *wish, const char *top, const struct json_tree *given)
+static bool is_older_than_rule(const struct wish *wish, const char *top,
+                               const struct json_tree *given)
 {
     const struct marathon *m = wish->call->marathon;
     const char *role = json_tree_text(given, "role");
@@ -306,14 +307,16 @@ static bool is_older_than_rule(const struct wish *wish, const char *top, const s
     return app != NULL ? strcmp(app->current.spec.role, role) == 0 : map_has(&wish->enforcing, top);
 }
 
-static bool read_app(struct wish *wish, struct rest_update *update, bool is_pod, struct change *ret_change)
+static bool read_app(struct wish *wish, struct rest_update *update, bool is_pod,
+                     struct change *ret_change)
 {
     struct rest_call *c = wish->call;
     const char *top = arena_strndup(c->arena, update->base, 1 + strcspn(update->base + 1, "/"));
     bool is_exempt = is_older_than_rule(wish, top, update->given);
     if (is_exempt)
         map_remove(&c->marathon->apps->enforcing, top);
-    bool is_read = is_pod ? rest_read_pod(c, update, ret_change) : rest_read_app(c, update, ret_change);
+    bool is_read =
+        is_pod ? rest_read_pod(c, update, ret_change) : rest_read_app(c, update, ret_change);
     if (is_exempt)
         map_put(&c->marathon->apps->enforcing, top, c->marathon);
     return is_read;

@@ -21,7 +21,8 @@ void show_app_versions(const struct app *app, bool skips_unfinished, struct json
 {
     json_array_open(w);
     for (size_t i = app->version_count; i > 0; i--)
-        if (i == app->version_count || !skips_unfinished || !version_is_unfinished(&app->versions[i - 1]))
+        if (i == app->version_count || !skips_unfinished ||
+            !version_is_unfinished(&app->versions[i - 1]))
             doc_put_time(w, app->versions[i - 1].time);
     json_array_close(w);
 }

@@ -13,7 +13,8 @@ void show_definition(const struct app *app, struct json_writer *w); // of an app
 void show_stored(const struct json_tree *stored, struct arena *arena, struct json_writer *w);
 void show_app(const struct app *app, unsigned what, struct json_writer *w);
 // `skips_unfinished` leaves out the earlier releases that were given up.
-void show_app_versions(const struct app *app, bool skips_unfinished, struct json_writer *w); // a list, the newest first
+void show_app_versions(const struct app *app, bool skips_unfinished,
+                       struct json_writer *w); // a list, the newest first
 void show_task(const struct instance *i, bool with_service_ports, struct json_writer *w);
 void show_deployment(const struct marathon *m, const struct deployment *d, struct json_writer *w);
 void deployment_answer(const struct deployment *d, struct marathon_answer *answer); // id, version

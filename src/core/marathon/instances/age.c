@@ -26,7 +26,8 @@ static void ask_soon(struct marathon *m)
 {
     struct age *age = m->age;
     if (age->wants_list && !timer_is_set(&age->timer))
-        timer_set(&m->timers, &age->timer, age->asked_at != 0 ? age->asked_at + PAUSE_NS : m->now.mono);
+        timer_set(&m->timers, &age->timer,
+                  age->asked_at != 0 ? age->asked_at + PAUSE_NS : m->now.mono);
 }
 
 void age_want_list(struct marathon *m, bool is_whole)

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // How old the stored state may be. A restored state knows nothing of the time since its backup. The
-// master's list of tasks tells some of that, and shows whether a state is an older copy. So a service
-// asks for the list before it launches anything, and again when it hears of a task that it does not
-// know. restore.c takes the answer.
+// master's list of tasks tells some of that, and shows whether a state is an older copy. So a
+// service asks for the list before it launches anything, and again when it hears of a task that it
+// does not know. restore.c takes the answer.
 
 #pragma once
 
@@ -13,8 +13,9 @@ struct age {
     struct marathon *marathon;
     int64_t loaded_at;   // ms; the same for the next two
     int64_t restored_at; // when the state was last found to be an older copy; 0: never
-    int64_t backup_at;   // while the state is loaded: the time of its backup; 1: unknown; 0: it is none
-    bool awaits_list;    // the first one
+    int64_t
+        backup_at; // while the state is loaded: the time of its backup; 1: unknown; 0: it is none
+    bool awaits_list; // the first one
     bool is_asking, wants_list, wants_whole;
     int64_t asked_at; // monotonic
     struct timer timer;

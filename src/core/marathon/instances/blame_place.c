@@ -13,7 +13,7 @@
 #define ASK_AGAIN_NS (5 * NS_PER_S)   // for the offers that were refused
 
 // The least doubt wins.
-enum doubt {
+enum suspicion {
     DOUBT_NONE,
     DOUBT_FAILED, // it has just failed this retry, or has not started this work
     DOUBT_BAD,    // it keeps failing this work, or all work
@@ -38,7 +38,7 @@ static struct streak *find_full_rest(const struct placing *p, const char *agent_
     return agent != NULL && agent->streak.rests_since_ms != 0 ? &agent->streak : NULL;
 }
 
-static enum doubt find_doubt(const struct placing *p, const char *agent_id)
+static enum suspicion find_doubt(const struct placing *p, const char *agent_id)
 {
     const struct score *score = score_of(p, agent_id);
     if (score_is_bad(score) || find_full_rest(p, agent_id) != NULL)
@@ -162,8 +162,8 @@ static int64_t last_failure(const struct placing *p, const struct offer *o)
 
 static bool is_better(const struct placing *p, const struct offer *a, const struct offer *b)
 {
-    enum doubt x = find_doubt(p, a->offer->agent_id->value);
-    enum doubt y = find_doubt(p, b->offer->agent_id->value);
+    enum suspicion x = find_doubt(p, a->offer->agent_id->value);
+    enum suspicion y = find_doubt(p, b->offer->agent_id->value);
     if (x != y)
         return x < y;
     if (a->here != b->here)

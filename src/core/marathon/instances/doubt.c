@@ -6,7 +6,7 @@
 #include "marathon/instances/fleet.h"
 
 #define PAUSE_NS (300 * NS_PER_S) // between two kills while all checks fail
-#define SOLE_NS (60 * NS_PER_S)        // before an app's only instance is the one to be killed
+#define SOLE_NS (60 * NS_PER_S)   // before an app's only instance is the one to be killed
 
 static void note_reached(struct fleet *fleet, int64_t now)
 {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Private to this room. When all health checks fail at once, the fault may be the service's own:
-// it may be cut off from the tasks. So it kills one instance, and sees whether the successor passes.
-// It spares the others until some check passes, and tries another one every five minutes.
+// it may be cut off from the tasks. So it kills one instance, and sees whether the successor
+// passes. It spares the others until some check passes, and tries another one every five minutes.
 //
 // This is only about the checks that the service runs, and about tasks that have passed before.
 

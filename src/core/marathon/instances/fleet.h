@@ -16,8 +16,8 @@ struct fleet {
     struct list later;                 // apps that count as touched in the next step
     size_t add_room;                   // how many more instances this step may create
     bool holds_launches;
-    struct doubt doubt; // here any response counts as passing
-    size_t silent_apps; // apps with an unanswered check since then
+    struct doubt doubt;       // here any response counts as passing
+    size_t silent_apps;       // apps with an unanswered check since then
     uint64_t launched, ended; // tasks, since the start
 };
 

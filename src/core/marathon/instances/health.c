@@ -43,12 +43,12 @@ struct check_state {
     bool is_asked;      // a probe is in flight
     bool is_unheard;    // the task predates our start, and has no result yet
     enum health health;
-    uint32_t failures; // in a row
+    uint32_t failures;     // in a row
     int64_t failing_since; // monotonic: the first of them
-    bool is_proven; // it has passed, or may have before our start
-    bool is_spared; // by doubt.h
+    bool is_proven;        // it has passed, or may have before our start
+    bool is_spared;        // by doubt.h
     int64_t first_success, last_success, last_failure;
-    char *cause; // of the last failure; NULL: not known
+    char *cause;      // of the last failure; NULL: not known
     bool fails_early; // it has failed within the grace period
 };
 

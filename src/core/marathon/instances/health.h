@@ -7,7 +7,7 @@
 #include "marathon/instances/instance.h"
 
 const char *health_cause(const struct instance *i); // of the last failure; "": unknown
-bool health_is_spared(const struct instance *i); // it would be killed, but all checks fail
+bool health_is_spared(const struct instance *i);    // it would be killed, but all checks fail
 // Returns why a check fails within its grace period, or NULL if none does.
 const char *health_early_cause(const struct instance *i);
 void show_health(const struct instance *i, struct json_writer *w); // a list

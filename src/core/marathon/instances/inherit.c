@@ -81,7 +81,8 @@ static bool is_early(const struct marathon *m)
 {
     if (is_taking_over(m))
         return m->now.mono - m->unlisted->subscribed_at < RETURN_NS;
-    return age_is_doubted(m, marathon_now_ms(m) - RETURN_NS / NS_PER_MS) && m->age->restored_at <= marathon_now_ms(m);
+    return age_is_doubted(m, marathon_now_ms(m) - RETURN_NS / NS_PER_MS) &&
+           m->age->restored_at <= marathon_now_ms(m);
 }
 
 static char *write_inheritance(const struct marathon *m, const char *id)
@@ -291,7 +292,8 @@ bool inherit_take_status(struct marathon *m, const Mesos__V1__TaskStatus *status
     const struct owner *owner = find_by_prefix(m, task_id);
     if (owner != NULL && is_taking_over(m))
         owner->note_inherited_task(m, task_id);
-    if (status->state == TASK(FINISHED) && owner != NULL && find_task(m, task_id) != NULL && !is_taking_over(m))
+    if (status->state == TASK(FINISHED) && owner != NULL && find_task(m, task_id) != NULL &&
+        !is_taking_over(m))
         age_want_list(m, true); // it may complete a held element
     if (status->agent_id == NULL || (status->state != MESOS__V1__TASK_STATE__TASK_STAGING &&
                                      status->state != MESOS__V1__TASK_STATE__TASK_STARTING &&
@@ -419,7 +421,8 @@ static bool has_strays(const struct app *app)
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     const struct reservations *all = app->marathon->reservations;
     MAP_FOREACH (&all->strays, entry)
-        if (!map_has(&all->by_id, entry->key) && text_is_equal(id_of_label(arena, entry->key), app->id))
+        if (!map_has(&all->by_id, entry->key) &&
+            text_is_equal(id_of_label(arena, entry->key), app->id))
             return true;
     return false;
 }

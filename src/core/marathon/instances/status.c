@@ -6,8 +6,8 @@
 #include "marathon/instances/status.h"
 
 #include "base/log.h"
-#include "marathon/instances/blame_parts.h"
 #include "marathon/instances/age.h"
+#include "marathon/instances/blame_parts.h"
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/freed.h"
 #include "marathon/instances/pod_tasks.h"
@@ -85,7 +85,8 @@ static bool is_end_for_good(const Mesos__V1__TaskStatus *status)
            status_has_reason(status, REASON(INVALID_OFFERS));
 }
 
-// Kills a task that belongs to no instance, unless it is inherited. Such a task was given up while its agent was away.
+// Kills a task that belongs to no instance, unless it is inherited. Such a task was given up while
+// its agent was away.
 static void end_unknown(struct marathon *m, const Mesos__V1__TaskStatus *status)
 {
     if (inherit_take_status(m, status))

@@ -5,7 +5,7 @@
 #include "marathon/instances/fleet.h"
 #include "marathon/instances/instances.h"
 
-#define SCALING_MARK ",\"scaling\":true}" // ends the text of a version that only scaled
+#define SCALING_MARK ",\"scaling\":true}"       // ends the text of a version that only scaled
 #define UNFINISHED_MARK "{\"unfinished\":true," // begins the text of a release that was given up
 
 // ---- a parsed version ----

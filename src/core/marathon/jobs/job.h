@@ -34,9 +34,10 @@ struct job {
     struct schedule schedule;
     int64_t due;       // ms since 1970; INT64_MAX: never
     int64_t due_since; // ms: when `due` was computed
-    int64_t known_until; // ms: `due_since` as it was loaded; 0: the job is younger than this process
-    int64_t left;      // remaining runs of a repetition; -1: no limit
-    bool is_removed;   // freed with its last run
+    int64_t
+        known_until; // ms: `due_since` as it was loaded; 0: the job is younger than this process
+    int64_t left;    // remaining runs of a repetition; -1: no limit
+    bool is_removed; // freed with its last run
     size_t parent_count;
     struct map done; // the parents that have succeeded since its last start
     struct list active;

@@ -15,7 +15,8 @@ static void skip_missed(struct job *job)
     int64_t now = marathon_now_ms(job->marathon);
     if (job->due > now || !job->schedule.is_enabled)
         return;
-    log_warning("Job '%s' was due after the backup and may have run. It waits for its next time", job->id);
+    log_warning("Job '%s' was due after the backup and may have run. It waits for its next time",
+                job->id);
     for (int64_t due = job->due; due <= now && job->left > 0; due = job_next(job, due))
         job->left--;
     job->due = job_next(job, now);
@@ -36,7 +37,8 @@ void jobs_restore(struct marathon *m)
             const struct instance *i = job_run_instance(run);
             if (i != NULL && i->state != INSTANCE_SCHEDULED)
                 continue;
-            log_warning("Run %s of job '%s' is not started: it may have run after the backup", run->id, job->id);
+            log_warning("Run %s of job '%s' is not started: it may have run after the backup",
+                        run->id, job->id);
             job_run_stop(run, "the state was restored, and it may have run after the backup");
         }
     }
@@ -48,7 +50,8 @@ bool jobs_lack_task(const struct marathon *m, const char *task_id)
     const char *instance_id, *app_id = id_of_task(arena, task_id, &instance_id);
     const char *run_id = app_id != NULL ? strrchr(app_id, '/') + 1 : NULL;
     // Only a run's id has a capital letter, after the time of its creation.
-    if (run_id == NULL || run_id == app_id + 1 || strspn(run_id, "0123456789") != 14 || run_id[14] < 'A' || run_id[14] > 'Z')
+    if (run_id == NULL || run_id == app_id + 1 || strspn(run_id, "0123456789") != 14 ||
+        run_id[14] < 'A' || run_id[14] > 'Z')
         return false;
     char *id = arena_strndup(arena, app_id + 1, (size_t)(run_id - app_id) - 2);
     for (char *at = id; (at = strchr(at, '/')) != NULL;)
@@ -63,7 +66,7 @@ bool jobs_lack_task(const struct marathon *m, const char *task_id)
     time_t seconds = (time_t)(until / 1000);
     struct tm tm = {0};
     gmtime_r(&seconds, &tm);
-    const char *known = arena_printf(arena, "%04d%02d%02d%02d%02d%02d", tm.tm_year + 1900, tm.tm_mon + 1,
-                                     tm.tm_mday, tm.tm_hour, tm.tm_min, tm.tm_sec);
+    const char *known = arena_printf(arena, "%04d%02d%02d%02d%02d%02d", tm.tm_year + 1900,
+                                     tm.tm_mon + 1, tm.tm_mday, tm.tm_hour, tm.tm_min, tm.tm_sec);
     return strncmp(run_id, known, strlen(known)) > 0;
 }

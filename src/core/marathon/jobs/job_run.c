@@ -7,8 +7,8 @@
 #include <time.h>
 
 #include "base/check.h"
-#include "marathon/instances/blame.h"
 #include "marathon/instances/age.h"
+#include "marathon/instances/blame.h"
 #include "marathon/instances/instances.h"
 #include "marathon/instances/launch.h"
 #include "marathon/instances/placing.h"
@@ -284,8 +284,8 @@ static bool is_free(struct job_run *run, const struct instance *i, const struct 
 
 // For a run from before a restore. It may have been tried again since, and its followers may have
 // run. So nothing starts.
-static void take_doubted_end(struct job_run *run, struct instance *i, const Mesos__V1__TaskStatus *status,
-                             const struct outcome *outcome)
+static void take_doubted_end(struct job_run *run, struct instance *i,
+                             const Mesos__V1__TaskStatus *status, const struct outcome *outcome)
 {
     note_task(run, i, status->task_id->value, status->state);
     instance_remove(run->job->marathon, i);
@@ -301,8 +301,10 @@ static void take_end(struct instance *i, const Mesos__V1__TaskStatus *status)
     struct job_run *run = job_run_of(i->app);
     struct outcome outcome = outcome_of(i, status);
     status_note_end(i, status);
-    // An agent repeats an end until some state has stored it, so only the master's word is in doubt.
-    if (age_is_doubted(i->marathon, run->created_at) && status_has_reason(status, REASON(RECONCILIATION))) {
+    // An agent repeats an end until some state has stored it, so only the master's word is in
+    // doubt.
+    if (age_is_doubted(i->marathon, run->created_at) &&
+        status_has_reason(status, REASON(RECONCILIATION))) {
         take_doubted_end(run, i, status, &outcome);
         return;
     }

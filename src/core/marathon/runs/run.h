@@ -47,7 +47,7 @@ enum {
     ELEMENT_HAS_EXIT = 8,       // `exit_code` and `signal` are known
     ELEMENT_IS_IMPOSSIBLE = 16, // it was cancelled for its conditions
     ELEMENT_WAS_KILLED = 32,    // it was cancelled past the service, as by an operator
-    ELEMENT_IS_DOUBTED = 64,    // it may have run since a backup, so it is held whenever it is pending
+    ELEMENT_IS_DOUBTED = 64, // it may have run since a backup, so it is held whenever it is pending
 };
 
 // A text that many elements share.

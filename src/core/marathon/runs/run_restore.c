@@ -35,10 +35,14 @@ static bool parse_id(const struct marathon *m, const char *id, struct named_task
             return false;
         at = end + 1;
     }
-    struct named_task task = {.number = parts[0], .index = parts[1], .rank = parts[2], .time = parts[3],
+    struct named_task task = {.number = parts[0],
+                              .index = parts[1],
+                              .rank = parts[2],
+                              .time = parts[3],
                               .launch = (uint32_t)strtoull(strrchr(id, '.') + 1, NULL, 10)};
     struct run *run = run_find(m, task.number);
-    if (run != NULL && run->number == task.number && (uint64_t)(run->submitted_at & 0xffffff) == task.time &&
+    if (run != NULL && run->number == task.number &&
+        (uint64_t)(run->submitted_at & 0xffffff) == task.time &&
         indices_find(&run->indices, task.index, &task.position))
         task.run = run;
     *ret_task = task;
@@ -138,7 +142,8 @@ void runs_note_running(struct instance *i)
 
 // ---- newer tasks ----
 
-static bool is_of_doubted(const struct marathon *m, const char *task_id, struct named_task *ret_task)
+static bool is_of_doubted(const struct marathon *m, const char *task_id,
+                          struct named_task *ret_task)
 {
     if (!parse_id(m, task_id, ret_task) || !is_later_launch(ret_task))
         return false;
@@ -158,7 +163,8 @@ void runs_reclaim(struct marathon *m, const struct newer_task *newer)
     AUTO_ARENA struct arena *arena = arena_new(0, 0);
     struct named_task task;
     CHECK(is_of_doubted(m, newer->id, &task));
-    struct instance *i = instance_read(run_app(task.run), run_instance_id(task.run, task.position, 0, arena), newer->record);
+    struct instance *i = instance_read(
+        run_app(task.run), run_instance_id(task.run, task.position, 0, arena), newer->record);
     i->position = task.position;
     i->is_unanswered = true;
     instance_keep(i);

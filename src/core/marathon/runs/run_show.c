@@ -118,7 +118,8 @@ void show_element(const struct run *run, uint32_t position, struct json_writer *
     if (e->state == ELEMENT_PENDING)
         JSON_KEY_STRING(w, "reason", run_reason(run, position));
     if (e->state == ELEMENT_PENDING && (e->flags & ELEMENT_IS_DOUBTED))
-        JSON_KEY_STRING(w, "message", "The state was restored, and it may have run after the backup");
+        JSON_KEY_STRING(w, "message",
+                        "The state was restored, and it may have run after the backup");
     else if (e->state == ELEMENT_PENDING && e->message != NULL)
         JSON_KEY_STRING(w, "message", e->message->text);
     if (e->place != NULL)

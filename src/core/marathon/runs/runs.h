@@ -18,14 +18,14 @@ void runs_resume(struct marathon *m); // call when the stored state is loaded
 void runs_free(struct marathon *m);
 
 // ---- a lost state, or an older copy. These ignore the tasks of other owners. ----
-void runs_restore(struct marathon *m, int64_t backup_at); // 0: that time is not known
+void runs_restore(struct marathon *m, int64_t backup_at);           // 0: that time is not known
 bool runs_lack_task(const struct marathon *m, const char *task_id); // it is newer than the state
 void runs_skip_numbers(struct marathon *m, const char *task_id);    // no new run gets its number
 // Returns the app whose instance the task may become, or NULL.
 struct app *runs_find_newer(struct marathon *m, const char *task_id);
 void runs_reclaim(struct marathon *m, const struct newer_task *task); // after runs_find_newer
 void runs_note_ended(struct marathon *m, const char *task_id); // a newer task, without success
-void runs_note_running(struct instance *i); // the master has that very task
+void runs_note_running(struct instance *i);                    // the master has that very task
 
 // ---- a step ----
 bool runs_have_work(const struct marathon *m);
