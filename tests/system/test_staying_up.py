@@ -3,8 +3,6 @@
 
 import http.client
 import json
-import os
-import shutil
 import sys
 import threading
 
@@ -111,8 +109,7 @@ def drain(cli, leader, agent_id):
     cli(["agent", "reactivate", agent_id])
 
 
-def wait_reconciled(master, service):
-    """Until the master knows the service as the framework, and has had its questions."""
+def wait_subscribed(master, service):
     def is_back():
         return [one for one in master.get("/state").json()["frameworks"] if one["active"] and service.address in one["webui_url"]]
     wait_for(is_back, 60, "the service to subscribe")
@@ -133,6 +130,7 @@ def test_a_service_answers_all_requests(cluster, master, tmp_path):
         balancer.check()
         release_badly(cli, leader, web)
         first = balancer.check()
+        cli(["group", "backup", "--marathon", cluster.path("backup")])
         for agent_id in agents:
             drain(cli, leader, agent_id)
         moved = balancer.check()
@@ -140,15 +138,18 @@ def test_a_service_answers_all_requests(cluster, master, tmp_path):
 
         leader.kill()
         leader = services.wait_leader()
-        wait_reconciled(master, leader)
+        wait_subscribed(master, leader)
         assert balancer.check() == moved
-        cli(["app", "deploy", "-", "--wait"], input=json.dumps({**web, "env": {"A": "1"}}).encode())
-        updated = balancer.check()
-        assert not updated & moved
+        drain(cli, leader, agents[0])
+        newest = balancer.check()
+        assert not newest & moved
 
-        leader = restore(cluster, cli, services)
-        wait_reconciled(master, leader)
-        assert balancer.check() == updated == {task["id"] for task in leader.tasks("web")}
+        leader = restore(cli, services, cluster.path("backup"))  # it knows none of the tasks that serve
+        wait_for(lambda: {task["id"] for task in leader.tasks("web")} == newest, 60, "the service to take its tasks back")
+        assert balancer.check() == newest
+        done = cli.run(["app", "deploy", "-", "--wait"], input=json.dumps({**web, "env": {"A": "1"}}).encode(), timeout=90)
+        assert done.returncode == 0, done.stderr
+        assert not balancer.check() & newest
     finally:
         balancer.is_over.set()
         balancer.join()
@@ -156,14 +157,12 @@ def test_a_service_answers_all_requests(cluster, master, tmp_path):
             get(address, "/bye")
 
 
-def restore(cluster, cli, services):
+def restore(cli, services, backup):
     """By the steps of docs/backup.md. Returns the leader."""
-    cli(["group", "backup", "--marathon", cluster.path("backup")])
     for member in services.members:
         member.kill()
-        os.rename(member.flags["work_dir"], member.flags["work_dir"] + ".before")
-        os.mkdir(member.flags["work_dir"])
-    shutil.copy(cluster.path("backup"), os.path.join(services.members[0].flags["work_dir"], "marathon.db"))
+    for member in services.members:
+        cli(["group", "restore", "--marathon", "--yes", "--work-dir=" + member.flags["work_dir"], backup])
     for member in services.members:
         member.launch()
     return services.wait_leader()
@@ -180,7 +179,7 @@ def test_a_drain_refuses_to_take_an_app_down(cluster, master):
     marathon.kill()
     assert "--now" in cli.fails(["agent", "drain", agent_id], UNREACHABLE, "Not drained")
     assert cli.rows("agent list")[0]["STATE"] == "active" and cli("task list -q").split() == [task]
-    wait_reconciled(master, marathon.start())
+    wait_subscribed(master, marathon.start())
     assert b"Ending without a replacement: /sleep" in cli.run(["agent", "drain", agent_id, "--allow-downtime"]).stderr
     wait_for(lambda: not marathon.tasks("sleep"), 30, "the task to end")
 
