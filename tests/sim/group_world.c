@@ -175,6 +175,8 @@ void machine_empty_disk(struct machine *machine)
 {
     SITE_TRACE(machine->site, "%s loses its disk", machine->address);
     machine_set_disk(machine, group_state_new(0));
+    if (machine - machine->site->machines == machine->site->founder)
+        machine->site->founder = -1; // its first state was on that disk
     machine->is_damaged = machine->may_stand_aside = false;
 }
 

@@ -417,6 +417,7 @@ bool group_trust_prepare_election(struct group *g); // false: this member must n
 bool group_trust_may_serve(const struct group *g);
 const struct peer *group_trust_find_newer(const struct group *g);
 const struct seat *group_trust_find_awaited(const struct group *g);
+const struct seat *group_trust_find_rival(const struct group *g);
 bool group_peer_is_other_kind(const struct group *g, const struct peer *peer);
 bool group_peer_differs(const struct peer *peer);
 bool group_peer_is_ancestor(const struct group *g, const struct peer *peer);

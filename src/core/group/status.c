@@ -267,6 +267,15 @@ void group_put_obstacle(const struct group *g, struct buf *out)
                       "To join that group, start this member with an empty disk");
         return;
     }
+    const struct seat *rival = group_trust_find_rival(g);
+    if (rival != NULL) {
+        buf_printf(out,
+                   "two states compete: %s brings a file of its own, and this member has the "
+                   "group's. To go on from that file, start all other members with empty disks. "
+                   "To drop it, start %s with an empty disk",
+                   rival->address, rival->address);
+        return;
+    }
     if (near > voters / 2) {
         put_election_obstacle(g, out);
         return;

@@ -126,6 +126,25 @@ const struct seat *group_trust_find_awaited(const struct group *g)
     return g->clock < COLD_BEATS * g->beat_ns && are_all_cold(g) ? find_silent_voter(g) : NULL;
 }
 
+// A voter's address at which a new member brings a state of its own: a backup, or what has left
+// this group and gone on alone. Members that have just started cannot tell which state is newer.
+const struct seat *group_trust_find_rival(const struct group *g)
+{
+    if (!are_all_cold(g))
+        return NULL;
+    for (size_t i = 0; i < g->roster.count; i++) {
+        const struct seat *seat = &g->roster.seats[i];
+        const struct peer *peer = group_seat_peer(g, seat);
+        if (peer == NULL || seat->role != GROUP_VOTER)
+            continue;
+        if (peer->id == seat->id) // it has agreed to this group's founding
+            continue;
+        if (peer->group_id == 0 && (peer->said.flags & HELLO_HAS_FOUNDING))
+            return seat;
+    }
+    return NULL;
+}
+
 // A member does not know of all its entries that they are committed. So the longest log goes first.
 static bool has_longer_log_near(const struct group *g)
 {
@@ -147,6 +166,8 @@ bool group_trust_prepare_election(struct group *g)
         return false;
     if (!are_all_cold(g))
         return true;
+    if (group_trust_find_rival(g) != NULL)
+        return false;
     if (g->clock < COLD_BEATS * g->beat_ns)
         return find_silent_voter(g) == NULL && !has_longer_log_near(g);
     if (g->has_leapt || find_silent_voter(g) == NULL)

@@ -111,6 +111,28 @@ static void the_same_first_state_may_come_twice(void **state)
     assert_int_equal(status_of(&m[0]).key_count, 1);
 }
 
+// One member has left the group and gone on alone, or has got a backup.
+static void old_disks_do_not_outvote_a_file(void **state)
+{
+    (void)state;
+    found(31, 3);
+    calm_down();
+    for (size_t i = 0; i < 3; i++)
+        machine_kill(&m[i], true, 0);
+    machine_empty_disk(&m[0]);
+    m[0].has_other_state = true;
+    for (size_t i = 0; i < 3; i++)
+        machine_start(&m[i]);
+    run_s(15);
+    machine_kill(&m[0], true, 0); // the operator may stop it first, whichever state shall count
+    run_s(15);
+    assert_null(site_leader(site));
+    assert_obstacle(&m[1], "two states compete: m0 brings a file");
+    m[0].has_other_state = false;
+    machine_start(&m[0]);
+    site_settle(site);
+}
+
 static void a_wiped_first_member_gives_its_second_group_up(void **state)
 {
     (void)state;
@@ -380,6 +402,7 @@ int main(void)
         STORY(a_disk_keeps_its_kind),
         STORY(two_first_states_found_nothing),
         STORY(the_same_first_state_may_come_twice),
+        STORY(old_disks_do_not_outvote_a_file),
         STORY(a_wiped_first_member_gives_its_second_group_up),
         STORY(a_group_of_one_is_not_stopped_by_being_added),
         STORY(old_members_remember_a_recovery),
