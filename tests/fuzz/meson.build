@@ -4,6 +4,7 @@
 # input by input. `make fuzz` builds them for libFuzzer and looks for more.
 fuzz_targets = {
   'auth_files': [auth_dep],
+  'backup': [backup_dep],
   'cli_toml': [toml_dep],
   'cni': [network_dep],
   'cron': [marathon_dep],

@@ -105,18 +105,35 @@ def test_backups_on_a_schedule(cluster):
     cli.fails(["group", "backup", "--keep=2", str(folder)], command_line.USAGE, "need a folder")
     folder.mkdir()
     cli.fails(["group", "backup", "--keep=0", str(folder)], command_line.USAGE, "greater than 0")
-    others = {folder / "registry.db", folder / "registry-00000000-20200101T000000.000Z.db"}
-    for path in others:
-        path.touch()
-    for _ in range(3):
-        cli(["group", "backup", str(folder)])
-    first = sorted(set(folder.iterdir()) - others)
-    assert len(first) == 3
+    services = [Marathon(cluster, master, name, framework_name=name).start() for name in ("one", "two")]
+    for service in services:
+        wait_for(lambda service=service: service.get("/v2/info").get("frameworkId"))
+
+    def save(*flags):
+        cli(["group", "backup", *flags, str(folder)])
+        return set(folder.iterdir())
+
+    for flags in [], [], ["--keep=2"], ["--keep=1"], *(["--keep=1", "--service=" + one.address] for one in services):
+        others = save(*flags)
+    assert len(others) == 6
+    assert len(save("--keep=1") - others) == 1 and len(save("--keep=1")) == 6
+    others = set(folder.iterdir())
+
     schedule = cli.popen(cluster, ["group", "backup", "--every=1secs", "--keep=2", str(folder)])
-    wait_for(lambda: not any(path.exists() for path in first), 30, "two more backups")
+    first = min(wait_for(lambda: set(folder.glob("*.db")) - others))
+    wait_for(lambda: not first.exists(), 30, "two more backups")
     schedule.terminate()
     schedule.communicate()
-    assert all(path.exists() for path in others) and len(list(folder.glob("registry-*.db"))) >= 3
+    assert all(path.exists() for path in others) and len(set(folder.glob("*.db")) - others) >= 2
+
+
+def test_an_interrupted_first_start_is_no_failed_copy(cluster):
+    master = cluster.start_master(registry="replicated_log")
+    master.stop()
+    put_file(master.flags["work_dir"], "registry.db", b"")
+    pathlib.Path(master.flags["work_dir"], "registry.db-journal").touch()
+    master.restart()
+    assert master.get("/weights").json() == []
 
 
 @pytest.mark.parametrize("is_backup", [True, False], ids=["backup", "copy"])
@@ -139,9 +156,11 @@ def test_an_old_drain_kills_nothing(cluster, is_backup):
     else:
         put_file(work_dir, "registry.db", pathlib.Path(cluster.path("registry.db")).read_bytes())
     master.restart()
-    cluster.wait_registered(agent, master)
-    wait_for(lambda: "only deactivated" in master.read_log() and "drain_info" not in master.state()["slaves"][0])
-    assert running(master) == before
+    wait_for(lambda: "only deactivated" in master.read_log() and [
+        (one["deactivated"], "drain_info" in one) for one in master.state()["slaves"]] == [(True, False)], 30, "the agent")
+    cli(["agent", "reactivate", agent_id])
+    wait_for(lambda: running(master) == before)
+    assert agent.read_log().count("Asked to drain") == 1
 
 
 @pytest.mark.parametrize("is_backup", [True, False], ids=["backup", "copy"])
@@ -200,3 +219,27 @@ def test_a_group_is_restored_with_the_same_file_on_each_member(cluster):
     for member in group.members:
         member.restart()
     assert group.weights() == {"saved": 2}
+
+
+def test_old_members_do_not_roll_back_one_that_went_on_alone(cluster):
+    group = Masters(cluster, election_timeout=CALM)
+    group.set_weight("within", 2)
+    last = group.wait_whole()
+    others, flags = group.others(last), dict(last.flags)
+    for member in others + [last]:
+        member.kill()
+    last.flags = {**{name: value for name, value in flags.items() if name != "masters"}, "leave_group": True}
+    last.restart()
+    wait_for(lambda: group.is_ready(last))
+    command_line.Cli(cluster, last)("weight set alone 3")
+    last.stop()
+    last.flags = flags
+    for member in [last] + others:
+        member.restart()
+    wait_for(lambda: "two states compete: " + last.address in group.status(others[0]).get("obstacle", ""), 30, "the refusal")
+    for member in others:
+        member.kill()
+        shutil.rmtree(member.flags["work_dir"])
+    for member in others:
+        member.restart()
+    assert group.weights() == {"within": 2, "alone": 3}

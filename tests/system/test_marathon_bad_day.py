@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """mesos-marathon while something around it fails."""
 
+import concurrent.futures
 import json
 import os
 import random
@@ -78,7 +79,11 @@ def test_a_full_disk(cluster, master, agent):
         marathon = Marathon(cluster, master, work_dir=place).start()
         marathon.change("POST", "/v2/apps", {"id": "/web", **SLEEP}, 201)
         fill(place + "/filler")
-        put_off = marathon.ask("POST", "/v2/apps", {"id": "/late", "labels": {"long": "x" * 100000}, **SLEEP})
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            change = pool.submit(marathon.ask, "POST", "/v2/apps", {"id": "/late", "labels": {"long": "x" * 100000}, **SLEEP})
+            while not change.done():  # a read waits behind the change
+                assert "/late" not in marathon.ask("GET", "/v2/apps").text
+        put_off = change.result()
         assert put_off.status == 503 and "This change is made when it can" in put_off.text
         refused = marathon.ask("POST", "/v2/apps", {"id": "/more", **SLEEP})
         assert refused.status == 503 and "Nothing was changed" in refused.text

@@ -64,16 +64,23 @@ int backup_check_kind(enum backup_kind found, enum backup_kind wanted, struct er
 
 // ---- reading ----
 
+const struct store_item *backup_find(const struct backup *backup, const char *key)
+{
+    for (size_t i = 0; i < backup->content.count; i++)
+        if (strcmp(backup->content.items[i].key, key) == 0)
+            return &backup->content.items[i];
+    return NULL;
+}
+
 static struct cluster_claim find_cluster(const struct backup *backup, struct arena *arena)
 {
+    bool is_service = backup->kind == BACKUP_OF_SERVICE;
+    const struct store_item *item = backup_find(backup, is_service ? "cluster" : CLUSTER_KEY);
     struct cluster_claim claim = {0};
-    for (size_t i = 0; i < backup->content.count; i++) {
-        const struct store_item *item = &backup->content.items[i];
-        if (backup->kind == BACKUP_OF_REGISTRY && strcmp(item->key, CLUSTER_KEY) == 0)
-            cluster_entry_decode(item->value, item->size, &claim, NULL);
-        if (backup->kind == BACKUP_OF_SERVICE && strcmp(item->key, "cluster") == 0)
-            claim = cluster_claim_parse(arena_strndup(arena, item->value, item->size));
-    }
+    if (item != NULL && is_service)
+        claim = cluster_claim_parse(arena_strndup(arena, item->value, item->size));
+    else if (item != NULL)
+        cluster_entry_decode(item->value, item->size, &claim, NULL);
     return claim;
 }
 

@@ -34,6 +34,7 @@ int backup_read(const void *data, size_t size, struct arena *arena, struct backu
 int backup_read_file(const char *path, struct arena *arena, struct backup *ret_backup,
                      struct error *err);
 int backup_check_kind(enum backup_kind found, enum backup_kind wanted, struct error *err);
+const struct store_item *backup_find(const struct backup *backup, const char *key); // or NULL
 // False if either has no id.
 bool backup_is_foreign(const struct backup *backup, const struct cluster_claim *own);
 

@@ -98,12 +98,12 @@ static int read_backup(const struct replica_options *o, const char *path,
     if (fd < 0 || fstat(fd, &file) != 0 || !S_ISREG(file.st_mode) ||
         read(fd, header, sizeof(header)) < 0)
         return 0; // the store says why, or makes the file
+    if (access(arena_printf(arena, "%s-journal", path), F_OK) == 0)
+        return 0; // a first start was interrupted, which SQLite undoes
     size_t size = (size_t)file.st_size;
     bool has_log = stat(arena_printf(arena, "%s-wal", path), &log) == 0 && log.st_size > 0;
     if (!seal_is_possible(header, size)) // a crash may leave the last pages only in the log
         return has_log && size >= SEAL_HEADER_SIZE ? 0 : seal_check_size(header, size, err);
-    if (access(arena_printf(arena, "%s-journal", path), F_OK) == 0)
-        return 0; // a first start was interrupted, which SQLite undoes
     int r = backup_read_file(path, arena, &backup, err);
     if (r != 0 || backup.content.taken_at == 0)
         return r;

@@ -9,6 +9,7 @@
 #include <zlib.h>
 
 #include "base/mem.h"
+#include "base/text.h"
 #include "store/backend.h"
 
 #define MAGIC "SQLite format 3"
@@ -104,8 +105,11 @@ static int walk(sqlite3 *db, struct arena *arena, struct buf *items, int64_t *re
                 struct error *err)
 {
     AUTO_STATEMENT sqlite3_stmt *row = NULL;
+    AUTO_BUF struct buf former = BUF_INIT; // key
     uLong all = 0;
     int result = sqlite3_prepare_v2(db, "SELECT * FROM entries ORDER BY key", -1, &row, NULL);
+    if (row != NULL && sqlite3_column_count(row) < 2)
+        return error_set(err, -EBADMSG, "it is damaged, or no store: its records have no values");
     while (row != NULL && (result = sqlite3_step(row)) == SQLITE_ROW) {
         const void *value = sqlite3_column_blob(row, 1);
         struct store_item item = {.key = (const char *)sqlite3_column_text(row, 0),
@@ -113,8 +117,13 @@ static int walk(sqlite3 *db, struct arena *arena, struct buf *items, int64_t *re
                                   .size = (size_t)sqlite3_column_bytes(row, 1)};
         if (item.key == NULL || item.key[0] == '\0')
             return error_set(err, -EBADMSG, "it is damaged: a record has no key");
+        if (former.size > 0 && strcmp(former.data, item.key) >= 0)
+            return error_set(err, -EBADMSG, "it is damaged: its keys are out of order");
+        buf_clear(&former);
+        buf_puts(&former, item.key);
         int64_t sum = sqlite_sum_of(&item);
-        if (sqlite3_column_type(row, 2) != SQLITE_NULL && sqlite3_column_int64(row, 2) != sum)
+        bool has_sum = sqlite3_column_count(row) > 2 && sqlite3_column_type(row, 2) != SQLITE_NULL;
+        if (has_sum && sqlite3_column_int64(row, 2) != sum)
             return error_set(err, -EBADMSG, "it is damaged: a record does not match its checksum");
         const uint8_t bytes[] = {(uint8_t)(sum >> 24), (uint8_t)(sum >> 16), (uint8_t)(sum >> 8),
                                  (uint8_t)sum};
@@ -178,7 +187,7 @@ static int check_pages(sqlite3 *db, struct error *err)
     if (sqlite3_prepare_v2(db, "PRAGMA integrity_check(1)", -1, &check, NULL) != SQLITE_OK ||
         sqlite3_step(check) != SQLITE_ROW)
         return fail(db, err);
-    if (strcmp((const char *)sqlite3_column_text(check, 0), "ok") != 0)
+    if (!text_is_equal((const char *)sqlite3_column_text(check, 0), "ok"))
         return error_set(err, -EBADMSG, "it is damaged: a page is malformed");
     return 0;
 }

@@ -18,8 +18,9 @@
 #include "base/text.h"
 #include "base/timer.h"
 #include "replica/backup.h"
+#include "store/backend.h"
 
-#define TIME_PATTERN "????????T??????.???Z"
+#define TIME_PATTERN "[0-9]???????T[0-9]?????.[0-9]??Z"
 
 struct plan {
     const char *path;
@@ -51,23 +52,39 @@ static int check_replaced(struct cli *cli, const char *path, const struct backup
 
 // ---- a folder ----
 
-// "registry-0a1b2c3d-". Each kind and cluster has its own, so that none removes another's backups.
-static const char *name_prefix(struct cli *cli, const struct backup *backup)
+// Several services may share a cluster, and each has its own framework.
+static uint32_t tell_service(const struct backup *backup)
 {
-    return arena_printf(cli->arena, "%s-%.8s%s",
-                        backup->kind == BACKUP_OF_SERVICE ? "marathon" : "registry",
-                        backup->cluster.id, backup->cluster.id[0] != '\0' ? "-" : "");
+    const struct store_item *framework = backup_find(backup, "framework");
+    return framework != NULL ? (uint32_t)sqlite_sum_of(framework) : 0;
 }
 
-static const char *name_file(struct cli *cli, const char *folder, const struct backup *backup)
+// "registry-0a1b2c3d-every3600s-keep48-". A schedule removes only files with its own prefix.
+static const char *name_prefix(struct cli *cli, const struct plan *plan,
+                               const struct backup *backup)
+{
+    AUTO_BUF struct buf name = BUF_INIT;
+    buf_puts(&name, backup->kind == BACKUP_OF_SERVICE ? "marathon-" : "registry-");
+    if (cluster_id_is_valid(backup->cluster.id))
+        buf_printf(&name, "%.8s-", backup->cluster.id);
+    if (backup->kind == BACKUP_OF_SERVICE)
+        buf_printf(&name, "%08x-", tell_service(backup));
+    if (plan->every_ns > 0)
+        buf_printf(&name, "every%llds-", (long long)(plan->every_ns / NS_PER_S));
+    if (plan->keep > 0)
+        buf_printf(&name, "keep%llu-", (unsigned long long)plan->keep);
+    return arena_strdup(cli->arena, name.data);
+}
+
+static const char *name_file(struct cli *cli, const struct plan *plan, const struct backup *backup)
 {
     int64_t ms = (int64_t)(cli_now() * 1000);
     time_t seconds = (time_t)(ms / 1000);
     struct tm tm = {0};
     char text[32];
     strftime(text, sizeof(text), "%Y%m%dT%H%M%S", gmtime_r(&seconds, &tm));
-    return arena_printf(cli->arena, "%s/%s%s.%03dZ.db", folder, name_prefix(cli, backup), text,
-                        (int)(ms % 1000));
+    return arena_printf(cli->arena, "%s/%s%s.%03dZ.db", plan->path, name_prefix(cli, plan, backup),
+                        text, (int)(ms % 1000));
 }
 
 // The file that was just saved stays, even if the clock was set back.
@@ -77,9 +94,15 @@ static int remove_old(struct cli *cli, const struct plan *plan, const struct bac
     AUTO_BUF struct buf pattern = BUF_INIT;
     glob_t found = {0};
     int r = 0;
+    // A master of an earlier release names no cluster, so two of them would share a prefix.
+    if (backup->kind == BACKUP_OF_REGISTRY && backup->cluster.id[0] == '\0') {
+        fprintf(stderr, "mesos: No backup is removed until the leading master is upgraded, because "
+                        "it does not name its cluster\n");
+        return 0;
+    }
     for (const char *at = plan->path; *at != '\0'; at++)
         buf_printf(&pattern, "%s%c", strchr("*?[\\", *at) != NULL ? "\\" : "", *at);
-    buf_printf(&pattern, "/%s" TIME_PATTERN ".db", name_prefix(cli, backup));
+    buf_printf(&pattern, "/%s" TIME_PATTERN ".db", name_prefix(cli, plan, backup));
     glob(pattern.data, 0, NULL, &found);
     size_t left = found.gl_pathc;
     for (size_t i = 0; r == 0 && i < found.gl_pathc && left > plan->keep; i++) {
@@ -110,7 +133,7 @@ static int save(struct cli *cli, const struct plan *plan, struct error *err)
                           cli_group_is_service(cli) ? BACKUP_OF_SERVICE : BACKUP_OF_REGISTRY,
                           err) != 0)
         return cli_wrap(err, CLI_ERROR_FAILED, "The answer is not saved");
-    const char *path = plan->is_folder ? name_file(cli, plan->path, &backup) : plan->path;
+    const char *path = plan->is_folder ? name_file(cli, plan, &backup) : plan->path;
     r = check_replaced(cli, path, &backup, err);
     if (r != 0)
         return r;

@@ -335,7 +335,7 @@ const struct cli_command cli_group_commands[] = {
                {0, "every", "DURATION", "Keep running, and save to the folder at this interval.",
                 NULL, CLI_TEXT},
                {0, "keep", "N",
-                "Remove all but the newest N of this kind and cluster from the folder. Default: "
+                "Keep only the newest N that these flags have saved there. Default: "
                 "keep all.",
                 NULL, CLI_TEXT}},
      .examples = {{"group backup registry.db", "the masters' registry"},
