@@ -6,10 +6,10 @@ import json
 import sys
 import threading
 
-from cli import FAILED, UNREACHABLE, Cli
+from cli import FAILED, UNREACHABLE, USAGE, Cli
 from group import Services
 from harness import find_task_ports, get, wait_for
-from marathon_service import Marathon
+from marathon_service import FakeService, Marathon
 
 # After SIGTERM it tells its balancer that it is closing, and ends once that has let it go. So a request is lost only if
 # the server is killed outright, or before another one is ready. It takes one request at a time, and looks at the signal in between.
@@ -173,6 +173,7 @@ def test_a_drain_refuses_to_take_an_app_down(cluster, master):
     marathon, cli = Marathon(cluster, master).start(), Cli(cluster, master)
     marathon.change("POST", "/v2/apps", SLEEP, 201)
     task = marathon.tasks("sleep")[0]["id"]
+    wait_for(lambda: marathon.ask("PUT", "/v2/drains/" + agent_id).json()["apps"][0]["state"] == "blocked", 30, "the service to give up")
     said = cli.fails(["agent", "drain", agent_id, "--timeout=1secs"], FAILED, "Not drained")
     assert "/sleep: no other agent has room" in said and "--allow-downtime" in said
     assert marathon.ask("GET", "/v2/drains/" + agent_id).status == 404
@@ -184,13 +185,40 @@ def test_a_drain_refuses_to_take_an_app_down(cluster, master):
     wait_for(lambda: not marathon.tasks("sleep"), 30, "the task to end")
 
 
+def test_the_limits_of_a_drain(cluster, master, tmp_path):
+    agent_id = start_agent(cluster, master).state()["id"]
+    marathon, cli = Marathon(cluster, master).start(), Cli(cluster, master)
+    # Only the first instance ignores SIGTERM.
+    command = "test -e {0} || trap '' TERM; touch {0}; exec sleep 1000".format(tmp_path / "first")
+    marathon.change("POST", "/v2/apps", {**SLEEP, "cmd": command, "taskKillGracePeriodSeconds": 600}, 201)
+    wait_for((tmp_path / "first").exists, 30, "the program to start")
+    other = start_agent(cluster, master).state()["id"]
+    cli.fails(["agent", "drain", agent_id, "--now", "--timeout=1secs"], USAGE, "--now does not wait")
+    assert "/sleep: " in cli.fails(["agent", "drain", agent_id, "--timeout=0secs"], FAILED, "--timeout has passed")
+    cli(["agent", "drain", agent_id, "--grace=1secs"])
+    wait_for(lambda: [task["slaveId"] for task in marathon.tasks("sleep")] == [other], 30, "the old instance to end")
+
+
+def test_a_drain_goes_on_under_a_service_that_cannot_move(cluster, master):
+    """Marathon and older releases know no /v2/drains. This service names a server without any route as its address."""
+    agent_id = start_agent(cluster, master).state()["id"]
+    with FakeService({}) as older:
+        marathon = Marathon(cluster, master, webui_url="http://" + older.flag.partition("=")[2]).start()
+        cli = Cli(cluster, master)
+        marathon.change("POST", "/v2/apps", SLEEP, 201)
+        cli.fails(["agent", "drain", agent_id, older.flag], FAILED, "--now")
+        done = cli.run(["agent", "drain", agent_id])
+    assert done.returncode == 0 and b"cannot start replacements first" in done.stderr
+    wait_for(lambda: not marathon.tasks("sleep"), 30, "the task to end")
+
+
 def test_instances_leave_a_machine_before_its_window(cluster, master):
     agent_id = start_agent(cluster, master, hostname="one").state()["id"]
     marathon = Marathon(cluster, master, draining_seconds=7200, enable_features="maintenance_mode").start()
     cli = Cli(cluster, master)
     marathon.change("POST", "/v2/apps", SLEEP, 201)
     cli(["maintenance", "schedule", agent_id, "--start=1hrs"])
-    wait_for(lambda: "warnings" in marathon.get("/v2/apps/sleep"), 30, "the service to hear of the window")
+    wait_for(lambda: "no other agent has room" in marathon.ask("GET", "/v2/apps/sleep").text, 30, "the service to look for room")
     cli.fails(["maintenance", "start", agent_id, "--yes", "--timeout=0secs"], FAILED, "/sleep: no other agent has room")
     start_agent(cluster, master, hostname="two")
     wait_for(lambda: [task["host"] for task in marathon.tasks("sleep")] == ["two"], 30, "the instance to move")

@@ -222,7 +222,8 @@ static int run_agent_drain(struct cli *cli, struct error *err)
     }
     drain.agent_id = &id;
     drain.has_mark_gone = drain.mark_gone = cli_has_flag(cli, "mark-gone");
-    struct cli_drain moves = {.agents = (const char *[]){id.value}, .count = 1};
+    struct cli_drain moves = {
+        .agents = (const char *[]){id.value}, .count = 1, .grace_ns = text != NULL ? &ns : NULL};
     r = cli_drain_move(cli, &moves, err);
     if (r == 0)
         r = send_call(cli, MASTER_CALL(DRAIN_AGENT, .drain_agent = &drain), id.value, "is draining",

@@ -13,6 +13,7 @@
 #include "cli/cli_parts.h"
 
 #define WAY_OUT "--now ends all tasks at once"
+#define BLOCKED_NS (300 * NS_PER_S) // without --timeout, an app may be blocked for this long
 
 // ---- which frameworks are services ----
 
@@ -61,15 +62,17 @@ static int find_other_service(struct cli *cli, const struct cli_drain *drain, co
 
 struct waiting {
     const struct cli_drain *drain;
-    int64_t timeout_ns;
-    int64_t blocked_since; // monotonic; 0: no app is blocked
+    int64_t deadline;      // monotonic, as the next two; 0: there is no --timeout
+    int64_t blocked_since; // 0: no app is blocked
+    int64_t ending_since;  // when all that was left to wait for was first ending; 0: not yet
     char *told;            // what was printed last, or NULL
     char *framework_id;    // of the service
 };
 
 // What one look has found, as lines.
 struct findings {
-    struct buf moving, blocked, bound, ending;
+    struct buf waits, blocked, bound, unreplaced;
+    bool is_moving; // of the apps in `waits`, some lack their replacements
 };
 
 static const char *path_of(struct cli *cli, const char *agent_id)
@@ -82,15 +85,17 @@ static void add_app(struct cli *cli, const struct json_tree *app, struct finding
     const char *state = json_tree_text(app, "state");
     bool is_bound = strcmp(state, "bound") == 0;
     bool is_short = is_bound || strcmp(state, "blocked") == 0;
-    struct buf *out = &f->moving;
+    struct buf *out = &f->waits;
     if (strcmp(state, "spare") == 0 || (is_short && cli_has_flag(cli, "allow-downtime")))
-        out = &f->ending;
+        out = &f->unreplaced;
     else if (is_short)
         out = is_bound ? &f->bound : &f->blocked;
+    else if (strcmp(state, "ending") != 0)
+        f->is_moving = true;
     const char *line = arena_printf(cli->arena, "%s: %s", json_tree_text(app, "id"),
                                     json_tree_text(app, "reason"));
     buf_printf(out, "%s%s", out->size > 0 ? "; " : "", cli_clean(cli->arena, line));
-    if (out != &f->moving && json_tree_number(app, "readyNeeded") > 0)
+    if (out != &f->waits && json_tree_number(app, "readyNeeded") > 0)
         buf_printf(out, " (ready on other agents: %.0f; needed: %.0f)",
                    json_tree_number(app, "readyElsewhere"), json_tree_number(app, "readyNeeded"));
 }
@@ -136,27 +141,53 @@ static int refuse(const struct buf *apps, struct error *err)
                      apps->data);
 }
 
+// With --grace, old instances are waited for only that long. The master's call then ends them.
+static bool has_all_moved(struct waiting *w, const struct findings *f, int64_t now)
+{
+    if (f->blocked.size > 0 || f->is_moving)
+        return false;
+    if (f->waits.size == 0)
+        return true;
+    if (w->ending_since == 0)
+        w->ending_since = now;
+    return w->drain->grace_ns != NULL && now - w->ending_since >= *w->drain->grace_ns;
+}
+
+static bool is_out_of_time(struct waiting *w, const struct findings *f, int64_t now)
+{
+    if (w->deadline != 0)
+        return now >= w->deadline;
+    if (f->blocked.size == 0 || w->blocked_since == 0)
+        w->blocked_since = f->blocked.size > 0 ? now : 0;
+    return f->blocked.size > 0 && now - w->blocked_since >= BLOCKED_NS;
+}
+
 static int decide(struct cli *cli, struct waiting *w, const struct findings *f, bool *ret_is_over,
                   struct error *err)
 {
-    if (f->blocked.size == 0)
-        w->blocked_since = 0;
-    else if (w->blocked_since == 0)
-        w->blocked_since = read_clock();
+    int64_t now = read_clock();
     *ret_is_over = true;
     if (f->bound.size > 0)
         return refuse(&f->bound, err);
-    if (f->blocked.size > 0 && read_clock() - w->blocked_since >= w->timeout_ns)
+    if (has_all_moved(w, f, now)) {
+        if (f->unreplaced.size > 0)
+            tell(cli, w,
+                 arena_printf(cli->arena, "Ending without a replacement: %s", f->unreplaced.data));
+        return 0;
+    }
+    *ret_is_over = is_out_of_time(w, f, now);
+    if (*ret_is_over && f->blocked.size > 0)
         return refuse(&f->blocked, err);
-    *ret_is_over = f->blocked.size == 0 && f->moving.size == 0;
+    if (*ret_is_over)
+        return error_set(err, CLI_ERROR_FAILED,
+                         "Not drained, since --timeout has passed; give a longer one. %s",
+                         f->waits.data);
     if (f->blocked.size > 0)
         tell(cli, w,
              arena_printf(cli->arena, "Waiting for %s. To go on anyway, use --allow-downtime",
                           f->blocked.data));
-    else if (f->moving.size > 0)
-        tell(cli, w, arena_printf(cli->arena, "Waiting for %s", f->moving.data));
-    else if (f->ending.size > 0)
-        tell(cli, w, arena_printf(cli->arena, "Ending without a replacement: %s", f->ending.data));
+    else
+        tell(cli, w, arena_printf(cli->arena, "Waiting for %s", f->waits.data));
     return 0;
 }
 
@@ -166,10 +197,10 @@ static int look(struct cli *cli, void *ctx, bool *ret_is_over, struct error *err
     int r = ask(cli, ctx, &f, err);
     if (r == 0)
         r = decide(cli, ctx, &f, ret_is_over, err);
-    buf_free(&f.moving);
+    buf_free(&f.waits);
     buf_free(&f.blocked);
     buf_free(&f.bound);
-    buf_free(&f.ending);
+    buf_free(&f.unreplaced);
     return r;
 }
 
@@ -180,14 +211,20 @@ static int do_without(struct cli *cli, const struct cli_drain *drain, int code, 
 {
     const Mesos__V1__FrameworkInfo *other;
     struct error own = *err;
+    bool lacks_route = code == CLI_ERROR_NOT_FOUND && cli->status == 404;
     int r = find_other_service(cli, drain, NULL, &other, err);
     if (r != 0 || (other == NULL && !cli_has_flag(cli, "service")))
         return r;
     *err = own;
-    if (code == CLI_ERROR_NOT_FOUND && cli->status == 404)
+    if (lacks_route && cli_has_flag(cli, "service"))
         return error_set(err, CLI_ERROR_FAILED,
-                         "Not drained, since the service cannot move its instances first: it is "
-                         "Marathon, or an older release. " WAY_OUT);
+                         "Not drained, since --service cannot move instances: it is Marathon, an "
+                         "older release, or no service. " WAY_OUT);
+    if (lacks_route) { // no drain could be better, and scripts rely on the command
+        fprintf(stderr, "Warning: the service is Marathon or an older release, and cannot start "
+                        "replacements first. Its instances there end now\n");
+        return 0;
+    }
     return cli_wrap(err, code == CLI_ERROR_NOT_FOUND ? CLI_ERROR_UNREACHABLE : code,
                     "Not drained, since no service moves the instances there (" WAY_OUT ")");
 }
@@ -214,11 +251,16 @@ static int move(struct cli *cli, struct cli_drain *drain, struct waiting *w, str
 
 int cli_drain_move(struct cli *cli, struct cli_drain *drain, struct error *err)
 {
-    struct waiting w = {.drain = drain, .timeout_ns = 300 * NS_PER_S};
+    struct waiting w = {.drain = drain};
+    int64_t timeout_ns = 0;
     const char *timeout = cli_flag_value(cli, "timeout");
-    int r = timeout != NULL ? cli_read_duration("timeout", timeout, &w.timeout_ns, err) : 0;
+    if (timeout != NULL && cli_has_flag(cli, "now"))
+        return error_set(err, CLI_ERROR_USAGE, "--now does not wait, so it takes no --timeout");
+    int r = timeout != NULL ? cli_read_duration("timeout", timeout, &timeout_ns, err) : 0;
     if (r != 0 || cli_has_flag(cli, "now") || drain->count == 0)
         return r;
+    if (timeout != NULL)
+        w.deadline = time_add(read_clock(), timeout_ns);
     r = move(cli, drain, &w, err);
     mem_free(w.told);
     mem_free(w.framework_id);

@@ -13,13 +13,14 @@
          NULL, "Also end the instances that cannot move, although their app then has too few.",    \
          NULL, 0},                                                                                 \
         {0,          "timeout",                                                                    \
-         "DURATION", "Give up when an app cannot move for this long. Default: 5mins.",             \
+         "DURATION", "Give up after this long. Default: when an app cannot move for 5mins.",       \
          NULL,       0}
 
 struct cli_drain {
     const char **agents; // their ids
     size_t count;
-    bool is_begun; // the service keeps them free of new instances
+    const int64_t *grace_ns; // the master will limit the grace periods to this; NULL: it will not
+    bool is_begun;           // the service keeps them free of new instances
 };
 
 // Returns 0 once the master may end what is left on the agents. Call cli_drain_end in any case.

@@ -280,6 +280,47 @@ static void test_a_restart_waits_for_the_agent_with_the_volume(void **state)
     world_close(&w);
 }
 
+static void test_old_instances_that_end_slowly(void **state)
+{
+    struct world w;
+    begin(&w, 1, state);
+    create(&w, "/db", 1, "");
+    create(&w, "/web", 1, ",'dependencies':['/db']");
+    world_add_agent(&w);
+    w.ends_slowly = true;
+    watch(&w, 1, true);
+    assert_null(strstr(w.answer.body.data, "ending"));
+    watch(&w, 10, true);
+    assert_true(w.tasks[1].is_killed && !w.tasks[0].is_killed);
+    world_get(&w, "/v2/drains/a0");
+    world_turn(&w, 1);
+    expect_at(&w, "/v2/drains/a0", "{'apps':[{'state':'ending'},{'state':'ending'}]}");
+    world_close(&w);
+}
+
+static void test_tasks_that_a_lost_state_has_left(void **state)
+{
+    struct world w;
+    begin(&w, 1, state);
+    create(&w, "/web", 2, "");
+    map_clear(&w.stored);
+    world_crash(&w);
+    marathon_take_over(w.core, "F", w.now);
+    world_store(&w);
+    world_crash(&w);
+    world_add_agent(&w);
+    world_pass(&w, 3);
+    watch(&w, 1, true);
+    expect_state(&w, "blocked", "not defined");
+    assert_int_equal(post(&w, "/v2/apps", "{'id':'web','cmd':'x','instances':2" PINNED "}"), 201);
+    assert_int_equal(watch(&w, 5, true).least, 1);
+    expect_state(&w, "blocked", "does not list");
+    assert_int_equal(world_ask(&w, "PUT", "/v2/apps/web?force=true", "{\"constraints\":[]}"), 200);
+    assert_int_equal(watch(&w, 20, true).least, 1);
+    expect_at(&w, "/v2/drains/a0", "{'apps':[]}");
+    world_close(&w);
+}
+
 static void test_an_app_on_every_agent_holds_up_no_drain(void **state)
 {
     struct world w;
@@ -398,6 +439,8 @@ int main(void)
         cmocka_unit_test(test_an_app_without_extra_room_does_not_count_on_a_disconnected_agent),
         cmocka_unit_test(test_volumes),
         cmocka_unit_test(test_a_restart_waits_for_the_agent_with_the_volume),
+        cmocka_unit_test(test_old_instances_that_end_slowly),
+        cmocka_unit_test(test_tasks_that_a_lost_state_has_left),
         cmocka_unit_test(test_an_app_on_every_agent_holds_up_no_drain),
         cmocka_unit_test(test_a_drain_ends_when_it_is_deleted_or_forgotten),
         TWICE(test_a_window),

@@ -51,6 +51,27 @@ static void test_a_release_that_crashes_is_not_deployed(void **state)
     assert_int_equal(survive(",\"scheduler\":\"daemon\""), 2);
 }
 
+// The master cannot tell of the crash before the trial is over.
+static void test_a_trial_does_not_end_unobserved(void **state)
+{
+    (void)state;
+    struct world w;
+    begin_update(&w, "");
+    world_pass(&w, 1);
+    assert_int_equal(w.task_count, 2);
+    w.tasks[1].state = MESOS__V1__TASK_STATE__TASK_FAILED;
+    w.tasks[1].is_over = true;
+    w.now.mono += 10 * NS_PER_S;
+    w.now.wall += 10 * NS_PER_S;
+    world_crash(&w);
+    world_pass(&w, 1);
+    assert_false(w.tasks[0].is_killed);
+    world_pass(&w, 20);
+    assert_int_equal(w.task_count, 3);
+    assert_int_equal(world_get(&w, "/v2/deployments")->count, 0);
+    world_close(&w);
+}
+
 static unsigned count_seconds(const char *more)
 {
     struct world w;
@@ -130,6 +151,7 @@ int main(void)
         cmocka_unit_test(test_the_next_release_ends_instances_on_trial_before_good_ones),
         cmocka_unit_test(test_a_release_that_was_given_up_is_no_version_to_return_to),
         cmocka_unit_test(test_a_release_that_crashes_is_not_deployed),
+        cmocka_unit_test(test_a_trial_does_not_end_unobserved),
         cmocka_unit_test(test_the_app_sets_the_time),
         cmocka_unit_test(test_a_trial_must_end_before_the_time_out),
     };

@@ -112,7 +112,7 @@ static bool may_get_ready(const struct instance *i)
 {
     if (i->state == INSTANCE_SCHEDULED || i->state >= INSTANCE_UNREACHABLE || is_proven(i))
         return false;
-    if (is_replacement(i) || i->is_unheard)
+    if (is_replacement(i) || i->is_unheard || instance_is_ready(i))
         return true;
     return marathon_now_ms(i->marathon) - i->staged_at < patience_ms(i->app);
 }

@@ -8,6 +8,7 @@
 #include "marathon/apps/move.h"
 #include "marathon/apps/settle.h"
 #include "marathon/instances/closing.h"
+#include "marathon/instances/inherit.h"
 #include "marathon/instances/presence.h"
 #include "marathon/state/rest.h"
 
@@ -16,7 +17,7 @@ enum { AGENT_ID_SIZE_MAX = 255 };
 // ---- one app ----
 
 struct verdict {
-    const char *state; // "moving", "spare", "blocked" or "bound"
+    const char *state; // "moving", "ending", "spare", "blocked" or "bound"
     const char *why;
     size_t needed, left; // ready instances that it must keep, and that it has on other agents
 };
@@ -34,29 +35,51 @@ static size_t count_left(const struct app *app)
     return count;
 }
 
-static size_t count_on(const struct app *app, const char *agent_id)
+// What an app has on the agent.
+struct share {
+    size_t listed, alive; // instances; those of them that are not ending yet
+    size_t unlisted;      // inherited tasks
+};
+
+static void count_on(const struct app *app, const char *agent_id, struct share *here)
 {
-    size_t count = 0;
-    LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i)
-        count += instance_is_leaving(i) && strcmp(i->agent_id, agent_id) == 0;
-    return count;
+    LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i) {
+        if (!instance_is_leaving(i) || strcmp(i->agent_id, agent_id) != 0)
+            continue;
+        here->listed++;
+        here->alive += instance_is_alive(i);
+    }
 }
 
-// `here` of its instances are on the agent.
-static struct verdict judge(struct app *app, size_t here)
+// Returns whether the master would take nothing away by ending the app's tasks on the agent.
+static bool may_end(struct app *app, const struct share *here, const struct verdict *v)
+{
+    if (here->alive + here->unlisted == 0)
+        return true;
+    return v->left >= v->needed && presence_is_fresh(app);
+}
+
+static struct verdict judge(struct app *app, const struct share *here)
 {
     size_t wanted = app->current.spec.instances;
     struct verdict v = {.state = "moving", .left = count_left(app)};
     if (!app->current.spec.is_daemon && !app->is_removed && wanted > 0)
         v.needed = app_least_ready(app) > 0 ? app_least_ready(app) : 1; // never the last one
-    if (move_state_of(app, &v.why) != MOVE_STUCK)
+    enum move_state state = MOVE_STUCK;
+    if (here->listed > 0)
+        state = move_state_of(app, &v.why);
+    else
+        v.why = "it has tasks that a lost or restored state does not list; a restart replaces them";
+    if (state == MOVE_ENDS && may_end(app, here, &v))
+        v.state = "ending";
+    if (state != MOVE_STUCK)
         return v;
     if (v.needed == 0) {
         v.state = "spare";
         return v;
     }
     bool is_fresh = presence_is_fresh(app);
-    if (!app_can_move(app) && here + v.needed > wanted)
+    if (!app_can_move(app) && here->listed > 0 && here->listed + v.needed > wanted)
         v.state = "bound";
     else if (v.left < v.needed)
         v.state = "blocked";
@@ -94,29 +117,44 @@ void warn_of_leaving(struct rest_call *c, const struct app *app)
 
 // ---- the agent ----
 
+static void show_app(struct json_writer *w, const char *id, size_t count, const struct verdict *v)
+{
+    json_object_open(w);
+    JSON_KEY_STRING(w, "id", id);
+    JSON_KEY_I64(w, "instances", (int64_t)count);
+    JSON_KEY_STRING(w, "state", v->state);
+    JSON_KEY_STRING(w, "reason", v->why);
+    JSON_KEY_I64(w, "readyElsewhere", (int64_t)v->left);
+    JSON_KEY_I64(w, "readyNeeded", (int64_t)v->needed);
+    json_object_close(w);
+}
+
 static void show_drain(struct rest_call *c, const char *agent_id)
 {
+    static const struct verdict undefined = {
+        .state = "blocked",
+        .why = "it has tasks from a lost state, but is not defined; nothing would start them again",
+    };
+    struct map unlisted = MAP_INIT;
     struct json_writer w;
+    inherit_count_on(c->marathon, agent_id, &unlisted);
     rest_open_object(c, &w);
     JSON_KEY_STRING(&w, "agentId", agent_id);
     JSON_KEY_STRING(&w, "frameworkId", c->marathon->framework_id);
     DOC_OPEN_ARRAY(&w, "apps");
     MAP_FOREACH (&c->marathon->apps->by_id, entry) {
-        size_t here = count_on(entry->value, agent_id);
-        if (here == 0)
+        struct share here = {.unlisted = (uintptr_t)map_remove(&unlisted, entry->key)};
+        count_on(entry->value, agent_id, &here);
+        if (here.listed + here.unlisted == 0)
             continue;
-        struct verdict v = judge(entry->value, here);
-        json_object_open(&w);
-        JSON_KEY_STRING(&w, "id", entry->key);
-        JSON_KEY_I64(&w, "instances", (int64_t)here);
-        JSON_KEY_STRING(&w, "state", v.state);
-        JSON_KEY_STRING(&w, "reason", v.why);
-        JSON_KEY_I64(&w, "readyElsewhere", (int64_t)v.left);
-        JSON_KEY_I64(&w, "readyNeeded", (int64_t)v.needed);
-        json_object_close(&w);
+        struct verdict v = judge(entry->value, &here);
+        show_app(&w, entry->key, here.listed + here.unlisted, &v);
     }
+    MAP_FOREACH (&unlisted, entry)
+        show_app(&w, entry->key, (uintptr_t)entry->value, &undefined);
     json_array_close(&w);
     json_object_close(&w);
+    map_free(&unlisted);
 }
 
 static bool is_agent_id(const char *text)

@@ -16,6 +16,8 @@
 #include "marathon/instances/inherit.h"
 #include "marathon/instances/presence.h"
 
+enum { LOOK_AGAIN_MS = 250 }; // at a trial that waits for the master's word
+
 // ---- which instances to kill first ----
 
 bool instance_is_abandoned(const struct instance *i)
@@ -109,7 +111,10 @@ int64_t instance_trial_left_ms(const struct instance *i, const struct version *v
     if (age < 0)
         return 0; // the clock was set back
     int64_t trial = rollout_trial_ms(version->definition, m->options.trial_ns / NS_PER_MS);
-    return age < trial ? trial - age : 0;
+    if (age < trial)
+        return trial - age;
+    // It may have crashed while the master could not tell.
+    return trial > 0 && (!m->is_subscribed || i->is_unanswered) ? LOOK_AGAIN_MS : 0;
 }
 
 struct census app_census(const struct app *app)

@@ -367,6 +367,19 @@ void inherit_put_spared(const struct app *app, struct buf *out)
             buf_printf(out, "%s%s", out->size > 0 ? ", " : "", entry->key);
 }
 
+void inherit_count_on(const struct marathon *m, const char *agent_id, struct map *counts)
+{
+    MAP_FOREACH (&m->unlisted->apps, app) {
+        uintptr_t count = 0;
+        MAP_FOREACH ((struct map *)app->value, entry) {
+            const struct inherited_task *task = entry->value;
+            count += !task->is_killed && text_is_equal(task->agent_id, agent_id);
+        }
+        if (count > 0 && find_by_prefix(m, app->key) == NULL)
+            map_put(counts, app->key, (void *)count);
+    }
+}
+
 void inherit_review(struct app *app, bool is_changing)
 {
     struct map *tasks = tasks_of(app->marathon, app->id);

@@ -39,6 +39,8 @@ void inherit_set_kind(struct marathon *m, const char *task_id, enum inherited_ki
 void inherit_kill(struct marathon *m, const char *task_id); // does nothing for other tasks
 // Appends the ids of the app's tasks that stay until a user acts, with commas between them.
 void inherit_put_spared(const struct app *app, struct buf *out);
+// Counts the tasks on that agent that are not being killed: an app's id -> their number.
+void inherit_count_on(const struct marathon *m, const char *agent_id, struct map *counts);
 // Marks the app's spared tasks as outdated if a deployment has changed it since. Has them looked up
 // again if it has room for them.
 void inherit_review(struct app *app, bool is_changing);
