@@ -244,7 +244,7 @@ def test_environment(cluster, master):
 
 @pytest.mark.parametrize("flag,text", [
     ("--master=zk://127.0.0.1:2181/", "is not supported"),
-    ("--master=nonsense", "nonsense"),
+    ("--master=m1:nonsense", "nonsense"),
     ("--resources=cpus:x", "cpus"),
     ("--attributes=broken", "broken"),
     ("--executor_environment_variables=[]", "executor_environment_variables"),

@@ -183,6 +183,10 @@ static void test_an_older_copy_of_the_state_keeps_newer_volumes(void **state)
     world_crash(&w);
     ask(&w, "POST", "/v2/apps", WEB(64), 201); // it asks for offers
     world_pass(&w, 30);
+    assert_int_equal(world_count(&w, "/db"), 1); // it runs on, unlisted
+    ask(&w, "POST", "/v2/tasks/delete",
+        arena_printf(w.arena, "{'ids':['%s']}", world_task(&w, "/db", 0)->id), 200);
+    world_pass(&w, 3);
     assert_int_equal(world_count(&w, "/db"), 0);
     ask(&w, "POST", "/v2/apps", DB, 201);
     world_pass(&w, 3);

@@ -168,8 +168,8 @@ static void test_kill_on_a_lost_agent(void **state)
         world_lose_agent(&w, lost->agent);
         world_turn(&w, 5);
         const char *ids = arena_printf(w.arena, "{\"ids\":[\"%s\"]}", lost->id);
-        const char *path =
-            arena_printf(w.arena, "/v2/apps/a/tasks/%s", way == 0 ? lost->id : "?wipe=true");
+        const char *path = way == 0 ? arena_printf(w.arena, "/v2/apps/a/tasks/%s", lost->id)
+                                    : "/v2/apps/a/tasks?wipe=true";
         assert_int_equal(way < 2 ? world_ask(&w, "DELETE", path, NULL)
                                  : world_ask(&w, "POST", "/v2/tasks/delete", ids),
                          200);
