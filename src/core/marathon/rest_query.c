@@ -101,6 +101,19 @@ static bool is_clearing(const struct rest_call *c)
     return true;
 }
 
+// Nothing is below an app, a pod or a job. So a slash behind its id hides no narrower request.
+static bool ends_behind_object(const struct rest_call *c)
+{
+    const char *path = c->request->path;
+    if (!text_ends_with(path, "/") || text_starts_with(path, "/v2/groups/"))
+        return false;
+    const char *id = strchr(path + strlen("/v2/"), '/') + 1;
+    id += id[0] == '/'; // as in "/v2/apps//shop"
+    if (strstr(id, "//") != NULL || strchr(id, ':') != NULL || c->verb != NULL)
+        return false;
+    return text_starts_with(path, "/v2/") || strchr(id, '/') == strrchr(id, '/');
+}
+
 // Returns why the path cannot be taken, or NULL.
 static const char *check_path(const struct rest_call *c)
 {
@@ -116,9 +129,10 @@ static const char *check_path(const struct rest_call *c)
         return "has a '*', which is only for reading apps";
     if (!rest_is(c, "DELETE") || !has_narrower_paths(path) || !rest_has_empty_part(c))
         return NULL;
-    return is_clearing(c) ? NULL
-                          : "has an empty part, as from an unset variable. If you mean all that "
-                            "it names, leave the extra slash out";
+    if (ends_behind_object(c) || is_clearing(c))
+        return NULL;
+    return "has an empty part, as from an unset variable. If you mean all that it names, leave "
+           "the extra slash out";
 }
 
 // ---- parameters ----

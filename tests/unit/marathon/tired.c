@@ -24,7 +24,6 @@ static const struct slip {
     {"DELETE", "/v2/apps/g/a/tasks/<other>?wipe=true", ""},
     {"DELETE", "/v2/apps/g/a/<tasks/other>", ""},
     {"DELETE", "/v2/pods/p?<dryRun=true>", ""},
-    {"DELETE", "/v2/pods/p/<other>", ""},
     {"DELETE", "/v2/pods/p<::instances/other>", ""},
     {"DELETE", "/v2/groups/<other>", ""},
     {"DELETE", "/v2/groups/g/<other>?force=true", ""},
