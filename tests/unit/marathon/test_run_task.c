@@ -59,7 +59,7 @@ static int execute(const struct world_task *task)
     assert_true(pid >= 0);
     if (pid == 0) {
         WIRE_FOREACH (command->environment, variables, one)
-            setenv(one->name, one->value, 1);
+            setenv(one->name, one->value != NULL ? one->value : one->secret->reference->name, 1);
         setenv("MESOS_SANDBOX", sandbox, 1);
         if (chdir(sandbox) < 0 || dup2(creat("stdout", 0600), 1) < 0 ||
             dup2(creat("stderr", 0600), 2) < 0)
@@ -169,6 +169,27 @@ static void test_odd_variables_pass_the_shell(void **state)
     }
     execute(launch(FORMAT(w, "%s,'args':['printenv','MESOS_JOB_PIECE0']", env), ",'stdout':'out'"));
     expect_file("out", "");
+}
+
+static void test_odd_secrets_pass_the_shell_in_no_command_line(void **state)
+{
+    (void)state;
+    const struct world_task *task = launch(
+        "'secrets':{'s':{'source':'top secret'}},'args':['printenv','db.key','a\\u0027\\\\ #$b'],"
+        "'env':{'db.key':{'secret':'s'},'a\\u0027\\\\ #$b':'plain value'}",
+        ",'stdout':'out'");
+    assert_int_equal(execute(task), 0);
+    expect_file("out", "top secret\nplain value\n");
+    // With -x, the shell prints each command line as it runs it.
+    task->info->command->arguments[1] = arena_strdup(w->arena, "-xc");
+    assert_int_equal(execute(task), 0);
+    AUTO_FREE char *trace = NULL;
+    size_t size;
+    assert_int_equal(file_read(FORMAT(w, "%s/out", sandbox), 1 << 20, &trace, &size, NULL), 0);
+    const char *output = strstr(trace, "top secret"), *line = strstr(trace, "+ exec /");
+    assert_true(line != NULL && output > line && output[-1] == '\n');
+    assert_string_equal(output, "top secret\nplain value\n");
+    assert_true(strstr(trace, "plain value") > output);
 }
 
 static void test_what_the_agent_is_told(void **state)
@@ -314,6 +335,7 @@ int main(void)
         STORY(test_variables),
         STORY(test_variables_of_another_task_are_dropped),
         STORY(test_odd_variables_pass_the_shell),
+        STORY(test_odd_secrets_pass_the_shell_in_no_command_line),
         STORY(test_what_the_agent_is_told),
         STORY(test_an_apps_port_names_and_signed_links),
         STORY(test_names_of_output_files),

@@ -206,33 +206,49 @@ static bool is_shell_name(const char *name)
     return name[strspn(name, letters)] == '\0' && (name[0] < '0' || name[0] > '9');
 }
 
-// A shell may drop a variable with a name such as spring.profile. So its value passes the shell
-// under another name, and `env` sets it again. Secrets stay out of that command line.
+// Writes a word in the single quotes of `env -S`.
+static void put_env_word(struct buf *out, const char *text)
+{
+    buf_putc(out, '\'');
+    for (; *text != '\0'; text++) {
+        if (*text == '\'' || *text == '\\')
+            buf_putc(out, '\\');
+        buf_putc(out, *text);
+    }
+    buf_putc(out, '\'');
+}
+
+// Dash drops a variable with a name such as spring.profile. So its value passes the shell under
+// another name, and `env -S` sets it again. That reads the value from its environment, so no
+// command line shows it. BusyBox has no -S, but its shell drops nothing.
 static void restore_odd_variables(struct making *t)
 {
-    AUTO_BUF struct buf words = BUF_INIT, names = BUF_INIT;
+    AUTO_BUF struct buf options = BUF_INIT, settings = BUF_INIT, names = BUF_INIT;
     Mesos__V1__Environment *all = t->command->environment;
     size_t count = all->n_variables;
     WIRE_RESERVE(t->arena, all, variables, count);
     for (size_t i = 0; i < count; i++) {
         const Mesos__V1__Environment__Variable *one = all->variables[i];
-        if (one->value == NULL || is_shell_name(one->name))
+        if (is_shell_name(one->name))
             continue;
-        char *name = arena_printf(t->arena, "MESOS_JOB_PIECE%u", t->piece_count++);
-        set(t, name, one->value);
-        buf_putc(&words, ' ');
-        text_put_word(&words, one->name);
-        buf_printf(&words, "=\"$%s\"", name);
-        buf_printf(&names, " %s", name);
+        Mesos__V1__Environment__Variable *copy = arena_zalloc(t->arena, sizeof(*copy));
+        *copy = *one; // it may be a secret
+        copy->name = arena_printf(t->arena, "MESOS_JOB_PIECE%u", t->piece_count++);
+        WIRE_PUSH(all, variables, copy);
+        buf_printf(&options, "-u %s ", copy->name);
+        buf_putc(&settings, ' ');
+        put_env_word(&settings, one->name);
+        buf_printf(&settings, "=${%s}", copy->name);
+        buf_printf(&names, " %s", copy->name);
     }
-    if (words.size == 0)
+    if (names.size == 0)
         return;
     // `env` would take a program with "=" in its path for a variable. `nice` only passes it on.
-    buf_printf(&t->shell,
-               "if command -pv env >/dev/null; then\n"
-               "case $1 in *=*) set -- \"$(command -pv nice)\" -n 0 \"$@\";; esac\n"
-               "set -- \"$(command -pv env)\" --%s \"$@\"\nfi\nunset%s\n",
-               words.data, names.data);
+    buf_puts(&t->shell, "if command -p env -S -- >/dev/null 2>&1; then\n"
+                        "case $1 in *=*) set -- \"$(command -pv nice)\" -n 0 \"$@\";; esac\n"
+                        "set -- \"$(command -pv env)\" -S ");
+    text_put_word(&t->shell, arena_printf(t->arena, "%s--%s", options.data, settings.data));
+    buf_printf(&t->shell, " \"$@\"\nelse\nunset%s\nfi\n", names.data);
 }
 
 static void start_through_shell(struct making *t)
