@@ -114,6 +114,13 @@ def test_who_may_submit(cluster):
     assert ["definition" in run for run in ask("bob:c", "/v1/runs?embed=definition").json()["runs"]] == [False, True]
     assert [ask("bob:c", "/v1/runs/%d/actions/cancel" % number, {}).status for number in (1, 2)] == [403, 200]
     assert elements(service, 2)[0]["cancelledBy"] == "bob"
+    for login in ("ann:b", "eve:d"):  # a submitter and a reader see rests and drains, and change neither
+        assert ask(login, "/v2/rests").json() == {"rests": []}
+        assert "not being drained" in ask(login, "/v2/drains/S0").text
+        for method, path in (("DELETE", "/v2/rests/S0"), ("PUT", "/v2/drains/S0"), ("DELETE", "/v2/drains/S0")):
+            assert request(method, service.address, path, login=login).status == 403
+    assert request("DELETE", service.address, "/v2/rests/S0", login="admin:a").status == 404
+    assert [ask(None, path).status for path in ("/v2/rests", "/v2/drains/S0")] == [401, 401]
 
 
 def test_commands(cluster, monkeypatch):

@@ -13,7 +13,7 @@ marathon_sources += files('instances/app.c', 'instances/environment.c', 'instanc
   'instances/reservation_make.c', 'instances/reservation_offered.c', 'instances/room.c', 'instances/status.c', 'instances/task.c',
   'instances/task_checks.c', 'instances/unused.c', 'instances/versions.c', 'instances/yield.c')
 marathon_sources += files('instances/delay_store.c', 'instances/health_store.c')
-marathon_sources += files('instances/blame.c', 'instances/blame_place.c', 'instances/blame_show.c')
+marathon_sources += files('instances/blame.c', 'instances/blame_place.c', 'instances/blame_show.c', 'instances/blame_store.c')
 marathon_sources += files('instances/closing.c', 'instances/doubt.c', 'instances/presence.c')
 marathon_sources += files('names/dns.c', 'names/names.c', 'names/names_text.c')
 marathon_sources += files('apps/apps.c', 'apps/autoscale.c', 'apps/change.c', 'apps/daemon.c', 'apps/deployed.c', 'apps/deployed_store.c',

@@ -113,6 +113,7 @@ static const struct stored_kind *const kinds[] = {
     &stored_run,         // batch/NUMBER
     &stored_page,        // batch-page/NUMBER/PAGE: 64 of its elements
     &stored_run_task,    // batch-task/ID: an instance of it
+    &stored_rests,       // rests: the agents that work is kept away from
     &stored_freed,       // freed/ID: that reservation was given up, and may be destroyed
     &stored_given_up,    // given-up/ID: that task was given up, and may be killed
     &stored_restored,    // restored: when the state was last found to be an older copy

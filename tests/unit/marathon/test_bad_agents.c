@@ -231,18 +231,65 @@ static void an_app_never_waits_for_a_better_agent(void **state)
     world_close(&w);
 }
 
+// The first agent fails the 40 programs of so many users.
+static void fail_programs(struct world *w, unsigned users)
+{
+    for (unsigned i = 0; i < 40; i++) {
+        submit(w, FORMAT(w, ",'cpus':4,'user':'u%u'", i / 2 % users),
+               FORMAT(w, ",'name':'n%u'", i));
+        if (i % 2 == 1)
+            play(w, 2, FAULTS(EXITS), 10);
+    }
+}
+
 static void an_agent_that_fails_many_programs_rests_from_all_work(void **state)
 {
     struct world w;
     open_world(&w, 2, state);
-    for (unsigned i = 0; i < 20; i++) {
-        submit(&w, ",'cpus':4", FORMAT(&w, ",'name':'n%u'", 2 * i));
-        submit(&w, ",'cpus':4", FORMAT(&w, ",'name':'n%u'", 2 * i + 1));
-        play(&w, 2, FAULTS(EXITS), 10);
-    }
+    fail_programs(&w, 10);
     assert_in_range(launches_on(&w, 0), 5, 7);
-    expect_at(&w, "/v2/rests", "{'rests':[{'agentId':'a0','work':null}]}");
+    expect_at(&w, "/v2/rests", "{'rests':[{'agentId':'a0','work':null,'users':null}]}");
     world_close(&w);
+}
+
+static void one_user_s_failures_keep_no_other_user_away(void **state)
+{
+    struct world w;
+    open_world(&w, 2, state);
+    fail_programs(&w, 1);
+    play(&w, 5, FAULTS(HEALTHY), 10);
+    unsigned own = submit(&w, ",'cpus':4,'user':'u0'", ",'array':'1-2'");
+    play(&w, 6, FAULTS(HEALTHY), 0);
+    EXPECT(&w, own, "Rr");
+    expect_at(&w, "/v2/rests", "{'rests':[{'agentId':'a0','users':['u0']}]}");
+    unsigned other = submit(&w, ",'cpus':4,'user':'bob'", "");
+    play(&w, 6, FAULTS(HEALTHY), 0);
+    EXPECT(&w, other, "R");
+    world_close(&w);
+}
+
+static void a_new_leader_keeps_the_rests(void **state)
+{
+    for (unsigned life = 0; life <= 20; life += 10) { // the last one is a rest from all work
+        struct world w;
+        open_world(&w, 2, state);
+        if (life == 20)
+            fail_programs(&w, 1);
+        submit(&w, ",'cpus':4,'user':'u0'", ",'array':'1-100'");
+        play(&w, life == 20 ? 1 : 10, FAULTS(EXITS), life);
+        assert_int_equal(count_rests(&w), 1);
+        const char *before = arena_strdup(w.arena, w.answer.body.data);
+        size_t launches = launches_on(&w, 0);
+        world_crash(&w);
+        play(&w, 17, FAULTS(EXITS), life);
+        assert_int_equal(count_rests(&w), 1);
+        assert_string_equal(w.answer.body.data, before);
+        assert_int_equal(launches_on(&w, 0), launches);
+        play(&w, 60, FAULTS(HEALTHY), life); // the next try goes well
+        assert_int_equal(count_rests(&w), 0);
+        assert_false(map_has(&w.stored, "rests"));
+        world_close(&w);
+    }
 }
 
 static void several_nodes_leave_the_failing_agent_out(void **state)
@@ -298,6 +345,27 @@ static void what_can_never_start_ends_with_its_reason(void **state)
     }
 }
 
+static void retries_without_a_limit_end_if_nothing_starts(void **state)
+{
+    for (enum fault fault = EXITS; fault <= NO_ACCOUNT; fault++) {
+        struct world w;
+        open_world(&w, 1, state);
+        submit(&w, ",'restart':{'policy':'ON_FAILURE'}", "");
+        post(&w, "/v1/jobs",
+             "{'id':'j','run':{'cmd':'x','restart':{'policy':'ON_FAILURE','delaySeconds':1}}}");
+        post(&w, "/v1/jobs/j/runs", "");
+        play(&w, 120, FAULTS(fault), 0);
+        // A program that runs and fails is tried for ever.
+        assert_int_equal(world_get(&w, "/v1/jobs/j/runs")->count, fault == EXITS);
+        assert_int_equal(letters(&w, 1)[0] == 'F', fault != EXITS);
+        if (fault == NO_ACCOUNT) {
+            assert_string_equal(json_tree_text(elements_of(&w, 1)->first, "message"), NO_USER);
+            expect_answer(&w, "GET", "/v1/jobs/j?embed=history", "", 200, NO_USER);
+        }
+        world_close(&w);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -313,6 +381,9 @@ int main(void)
         cmocka_unit_test(retries_of_jobs_and_apps_go_elsewhere),
         cmocka_unit_test(an_app_never_waits_for_a_better_agent),
         cmocka_unit_test(an_agent_that_fails_many_programs_rests_from_all_work),
+        cmocka_unit_test(one_user_s_failures_keep_no_other_user_away),
+        cmocka_unit_test(a_new_leader_keeps_the_rests),
+        cmocka_unit_test(retries_without_a_limit_end_if_nothing_starts),
         cmocka_unit_test(several_nodes_leave_the_failing_agent_out),
         cmocka_unit_test(what_never_started_is_no_failed_attempt),
         cmocka_unit_test(what_can_never_start_ends_with_its_reason),

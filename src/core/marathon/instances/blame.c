@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Keeps the score of agents, and decides which of them rest. An agent rests from one work that it
-// keeps failing, or from all work when it fails many different programs.
+// keeps failing, or from all work when it fails many different programs. One user's programs may
+// all be broken, so they keep only that user's work away.
 
 #include "base/log.h"
 #include "base/utf8.h"
 #include "marathon/instances/blame_parts.h"
 #include "marathon/instances/fleet.h"
+#include "marathon/instances/instances.h"
 #include "marathon/instances/queue.h"
 #include "marathon/instances/status.h"
 #include "model/task_state.h"
@@ -26,6 +28,7 @@ enum {
     STREAK_MIN = 3,        // failures of one work in a row, for a rest
     MIXED_STREAK_MIN = 10, // the same, if that work has also succeeded on the agent
     PROGRAMS_MIN = 5,      // different programs in a row, for a rest from all work
+    USERS_MIN = 3,         // whose tasks have failed, before that rest holds for everybody
     STARTS_MIN = 3,        // failed starts, before work without another agent is given up
     STARTS_MAX = 20,       // the same while other agents are untried
     WORKS_MAX = 10000,
@@ -68,10 +71,16 @@ static const char *host_of(const struct blame *all, const char *agent_id)
     return agent != NULL ? agent->host : agent_id;
 }
 
+void blame_keep(struct blame *all)
+{
+    marathon_keep(all->marathon, &stored_rests, "");
+}
+
 // `what` is an app's id, or "all work".
 static void begin_rest(struct blame *all, struct streak *s, const char *agent_id, const char *what)
 {
     s->rests_since_ms = marathon_now_ms(all->marathon);
+    blame_keep(all);
     log_warning("The agent %s (%s) rests from %s: %u tasks in a row have failed there, while "
                 "others go well elsewhere. The last was %s: %s",
                 host_of(all, agent_id), agent_id, what, s->count, s->task_id, s->message);
@@ -83,6 +92,7 @@ static void end_rest(struct blame *all, struct streak *s, const char *agent_id, 
     if (s->rests_since_ms == 0)
         return;
     s->rests_since_ms = 0;
+    blame_keep(all);
     log_info("The agent %s (%s) no longer rests from %s: %s", host_of(all, agent_id), agent_id,
              what, why);
     queue_want_offers(all->marathon);
@@ -95,8 +105,8 @@ static void clear_agent(struct blame *all, struct known_agent *agent, const char
     all->resting_count -= agent->streak.rests_since_ms != 0;
     end_rest(all, &agent->streak, agent->id, "all work", why);
     streak_clear(&agent->streak);
-    map_free(&agent->programs);
-    agent->programs = MAP_INIT;
+    map_clear(&agent->programs);
+    map_clear(&agent->users);
 }
 
 static void free_agent(struct blame *all, struct known_agent *agent)
@@ -105,12 +115,13 @@ static void free_agent(struct blame *all, struct known_agent *agent)
     map_remove(&all->agents, agent->id);
     streak_clear(&agent->streak);
     map_free(&agent->programs);
+    map_free(&agent->users);
     mem_free(agent->id);
     mem_free(agent->host);
     mem_free(agent);
 }
 
-static struct known_agent *see_agent(struct blame *all, const char *id, const char *host)
+struct known_agent *blame_see_agent(struct blame *all, const char *id, const char *host)
 {
     struct known_agent *agent = map_get(&all->agents, id);
     if (agent == NULL) {
@@ -123,6 +134,25 @@ static struct known_agent *see_agent(struct blame *all, const char *id, const ch
     return agent;
 }
 
+// Returns the account that the app's tasks have.
+static const char *user_of(const struct app *app)
+{
+    const char *user = doc_filled(app->current.definition->user);
+    if (user == NULL)
+        user = app->marathon->options.user;
+    return user != NULL ? user : "";
+}
+
+bool blame_holds_for_all(const struct known_agent *agent)
+{
+    return agent->users.count >= USERS_MIN;
+}
+
+bool blame_holds_for(const struct known_agent *agent, const struct app *app)
+{
+    return blame_holds_for_all(agent) || map_has(&agent->users, user_of(app));
+}
+
 static void raise_to(int64_t *most, int64_t value)
 {
     *most = value > *most ? value : *most;
@@ -130,7 +160,8 @@ static void raise_to(int64_t *most, int64_t value)
 
 void blame_note_offer(struct marathon *m, const struct offer *o)
 {
-    struct known_agent *agent = see_agent(m->blame, o->offer->agent_id->value, o->offer->hostname);
+    struct known_agent *agent =
+        blame_see_agent(m->blame, o->offer->agent_id->value, o->offer->hostname);
     raise_to(&agent->cpus, resources_scalar_of(o->left, "cpus", false));
     raise_to(&agent->mem, resources_scalar_of(o->left, "mem", false));
     raise_to(&agent->gpus, resources_scalar_of(o->left, "gpus", false));
@@ -139,7 +170,7 @@ void blame_note_offer(struct marathon *m, const struct offer *o)
 // A full agent makes no offer, so a new leader knows it only by its tasks.
 static struct known_agent *see_task(struct blame *all, const struct instance *i)
 {
-    struct known_agent *agent = see_agent(all, i->agent_id, i->host);
+    struct known_agent *agent = blame_see_agent(all, i->agent_id, i->host);
     const struct spec *spec = &i->app->current.spec;
     if (instance_is_outdated(i))
         return agent;
@@ -182,6 +213,17 @@ struct work *blame_find_work(const struct app *app, int64_t configured_at)
     return work != NULL && work->configured_at == configured_at ? work : NULL;
 }
 
+struct work *blame_add_work(struct blame *all, const char *id, int64_t configured_at,
+                            bool has_attempts)
+{
+    struct work *work = mem_zalloc(sizeof(*work));
+    work->id = mem_strdup(id);
+    work->configured_at = configured_at;
+    work->has_attempts = has_attempts;
+    map_put(&all->works, id, work);
+    return work;
+}
+
 // Returns NULL for a configuration that is older than the one on record.
 static struct work *open_work(struct blame *all, const struct app *app, int64_t configured_at)
 {
@@ -193,18 +235,14 @@ static struct work *open_work(struct blame *all, const struct app *app, int64_t 
     }
     if (work == NULL && all->works.count == WORKS_MAX)
         drop_work(all, map_next(&all->works, &(size_t){0})->value, "it has not failed lately");
-    if (work == NULL) {
-        work = mem_zalloc(sizeof(*work));
-        work->id = mem_strdup(app->id);
-        work->configured_at = configured_at;
-        work->has_attempts = app->owner->name_program != NULL;
-    }
+    if (work == NULL)
+        return blame_add_work(all, app->id, configured_at, app->owner->name_program != NULL);
     map_remove(&all->works, work->id);
     map_put(&all->works, work->id, work);
     return work;
 }
 
-static struct score *open_score(struct work *work, const char *agent_id)
+struct score *work_open_score(struct work *work, const char *agent_id)
 {
     struct score *score = map_get(&work->scores, agent_id);
     if (score == NULL) {
@@ -228,14 +266,14 @@ static bool is_trusted(const struct score *score)
     return score->streak.count < STREAK_MIN && score->successes >= score->failures;
 }
 
-static bool has_finished_lately(const struct work *work, int64_t now)
+const char *work_find_finisher(const struct work *work, int64_t now)
 {
     MAP_FOREACH (&work->scores, entry) {
         const struct score *score = entry->value;
         if (score->finished_at != 0 && now - score->finished_at < WITNESS_NS && is_trusted(score))
-            return true;
+            return entry->key;
     }
-    return false;
+    return NULL;
 }
 
 static bool may_witness(const struct work *work, const struct instance *i)
@@ -253,7 +291,7 @@ bool work_has_witness(const struct work *work, const struct app *app)
     LIST_FOREACH ((struct list *)&app->instances, struct instance, in_app, i)
         if (may_witness(work, i))
             return true;
-    return has_finished_lately(work, app->marathon->now.mono);
+    return work_find_finisher(work, app->marathon->now.mono) != NULL;
 }
 
 // ---- successes ----
@@ -273,7 +311,7 @@ static int64_t life_of(const struct instance *i)
 
 static void add_success(struct blame *all, struct work *work, const char *agent_id)
 {
-    struct score *score = open_score(work, agent_id);
+    struct score *score = work_open_score(work, agent_id);
     end_rest(all, &score->streak, agent_id, work->id, "a task has gone well there");
     streak_clear(&score->streak);
     score->has_failed_start = false;
@@ -290,10 +328,15 @@ static void note_finish(struct blame *all, const struct instance *i)
     if (work == NULL)
         return;
     add_success(all, work, i->agent_id);
-    open_score(work, i->agent_id)->finished_at = all->marathon->now.mono;
+    work_open_score(work, i->agent_id)->finished_at = all->marathon->now.mono;
 }
 
 // ---- reviews ----
+
+static bool is_launched(const struct instance *i)
+{
+    return i->state != INSTANCE_SCHEDULED && i->state <= INSTANCE_RUNNING;
+}
 
 static bool outlives(const struct instance *i, int64_t failed_life_ns)
 {
@@ -340,7 +383,7 @@ static void review_work(struct blame *all, struct work *work)
         drop_work(all, work, "it has not failed lately");
         return;
     }
-    bool has_finished = has_finished_lately(work, now);
+    bool has_finished = work_find_finisher(work, now) != NULL;
     MAP_FOREACH (&work->scores, entry) {
         struct score *score = entry->value;
         struct streak *s = &score->streak;
@@ -376,11 +419,9 @@ static void on_review(struct timer *timer, struct instant now)
     m->now = now;
     MAP_FOREACH (&all->works, entry)
         ((struct work *)entry->value)->proven_at = INT64_MIN;
-    MAP_FOREACH (&m->fleet->instances, entry) {
-        const struct instance *i = entry->value;
-        if (i->state != INSTANCE_SCHEDULED && i->state <= INSTANCE_RUNNING)
-            review_task(all, i);
-    }
+    MAP_FOREACH (&m->fleet->instances, entry)
+        if (is_launched(entry->value))
+            review_task(all, entry->value);
     MAP_FOREACH (&all->works, entry)
         review_work(all, entry->value);
     MAP_FOREACH (&all->agents, entry)
@@ -399,6 +440,17 @@ static void review_soon(struct blame *all)
     if (was_quiet || !timer_is_set(&all->review_timer))
         timer_set(&m->timers, &all->review_timer, m->now.mono);
     all->failed_at = m->now.mono;
+}
+
+void blame_resume(struct blame *all)
+{
+    struct marathon *m = all->marathon;
+    MAP_FOREACH (&m->fleet->instances, entry)
+        if (is_launched(entry->value))
+            see_task(all, entry->value);
+    all->failed_at = m->now.mono;
+    // By then the master has told which witnesses run.
+    timer_set(&m->timers, &all->review_timer, m->now.mono + SLOW_REVIEW_NS);
 }
 
 // ---- failures ----
@@ -439,7 +491,7 @@ static void add_failure(struct blame *all, struct known_agent *agent, const stru
     struct work *work = open_work(all, f->app, f->configured_at);
     if (work == NULL)
         return;
-    struct score *score = open_score(work, agent->id);
+    struct score *score = work_open_score(work, agent->id);
     work->failed_at = now;
     work->has_news = true;
     raise_to(&work->longest_ns, f->life_ns);
@@ -450,6 +502,10 @@ static void add_failure(struct blame *all, struct known_agent *agent, const stru
     streak_add(&agent->streak, now, f->life_ns, f->task_id, f->message);
     if (score_is_bad(score))
         streak_pause(&score->streak, now);
+    if (!blame_holds_for_all(agent))
+        map_put(&agent->users, user_of(f->app), agent);
+    if (score->streak.rests_since_ms != 0 || agent->streak.rests_since_ms != 0)
+        blame_keep(all);
 }
 
 bool blame_suspects(const struct instance *i, const Mesos__V1__TaskStatus *status)
@@ -503,7 +559,7 @@ void blame_note_refusal(struct app *app, const char *agent_id, const char *id, c
         .is_start = true,
     };
     review_soon(all);
-    add_failure(all, see_agent(all, agent_id, NULL), &f);
+    add_failure(all, blame_see_agent(all, agent_id, NULL), &f);
 }
 
 bool blame_is_hopeless(const struct instance *i, unsigned count)
@@ -526,6 +582,17 @@ void blame_start_elsewhere(struct instance *i)
 
 // ---- forgetting ----
 
+static void drop_scores(struct blame *all, const char *agent_id, const char *why)
+{
+    MAP_FOREACH (&all->works, entry) {
+        struct work *work = entry->value;
+        struct score *score = map_remove(&work->scores, agent_id);
+        if (score != NULL)
+            end_rest(all, &score->streak, agent_id, work->id, why);
+        free_score(score);
+    }
+}
+
 bool blame_pardon(struct marathon *m, const char *agent_id)
 {
     static const char why[] = "a user has ended that rest";
@@ -540,24 +607,19 @@ bool blame_pardon(struct marathon *m, const char *agent_id)
         return false;
     if (agent != NULL)
         clear_agent(all, agent, why);
-    MAP_FOREACH (&all->works, entry) {
-        struct work *work = entry->value;
-        struct score *score = map_remove(&work->scores, agent_id);
-        if (score != NULL)
-            end_rest(all, &score->streak, agent_id, work->id, why);
-        free_score(score);
-    }
+    drop_scores(all, agent_id, why);
     return true;
 }
 
 void blame_forget_agent(struct marathon *m, const char *agent_id)
 {
+    static const char why[] = "the master has lost it";
     struct known_agent *agent = map_get(&m->blame->agents, agent_id);
     if (agent == NULL)
         return;
+    clear_agent(m->blame, agent, why);
+    drop_scores(m->blame, agent_id, why);
     free_agent(m->blame, agent);
-    MAP_FOREACH (&m->blame->works, entry)
-        free_score(map_remove(&((struct work *)entry->value)->scores, agent_id));
 }
 
 // ---- life cycle ----

@@ -7,7 +7,7 @@
 // another agent on which the work goes well. A program that fails everywhere has no witness, and
 // neither has a cluster of one agent.
 //
-// None of this is stored. A new leader learns it again from the next failures.
+// The rests are stored. A new leader learns all else again from the next failures.
 
 #pragma once
 
@@ -16,6 +16,8 @@
 
 // A retry waits this long for another agent than the one that has failed it.
 #define BLAME_PATIENCE_MS 60000
+// Retries without a limit end after so many launches in a row that could not be started.
+#define BLAME_ENDLESS_STARTS_MAX 30
 
 // Returns whether to give up on a task whose outcome has `is_unstartable`. `count` is the number of
 // such outcomes in a row, with this one. Call it after status_note_end.

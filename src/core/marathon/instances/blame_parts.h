@@ -24,6 +24,7 @@ struct known_agent {
     int64_t cpus, mem, gpus; // the most that it has had for us, in thousandths
     struct streak streak;    // of all work
     struct map programs;     // name -> any value: those in the streak that failed only here
+    struct map users;        // likewise, the first users whose tasks are in the streak
     uint64_t look;           // the last search for other agents that has seen its offer
     bool may_fit;            // by that offer, the work would fit once there is room
 };
@@ -63,11 +64,22 @@ struct blame {
 // ---- blame.c ----
 void blame_begin(struct marathon *m);
 void blame_free(struct marathon *m);
+void blame_keep(struct blame *all);   // has the rests stored
+void blame_resume(struct blame *all); // call when the instances and the rests are loaded
+struct known_agent *blame_see_agent(struct blame *all, const char *id, const char *host);
+// Return whether the agent's rest from all work holds for every user, or for that app's.
+bool blame_holds_for_all(const struct known_agent *agent);
+bool blame_holds_for(const struct known_agent *agent, const struct app *app);
 void blame_note_offer(struct marathon *m, const struct offer *o);
 void blame_note_end(const struct instance *i, const Mesos__V1__TaskStatus *status);
 // Counts a failure that is no task's, such as that of a volume's creation.
 void blame_note_refusal(struct app *app, const char *agent_id, const char *id, const char *message);
 struct work *blame_find_work(const struct app *app, int64_t configured_at); // or NULL
+struct work *blame_add_work(struct blame *all, const char *id, int64_t configured_at,
+                            bool has_attempts);
+struct score *work_open_score(struct work *work, const char *agent_id);
+// Returns the id of a trusted agent on which the work has lately finished, or NULL.
+const char *work_find_finisher(const struct work *work, int64_t now);
 bool score_is_bad(const struct score *score); // bad enough for a rest; NULL is not
 // Returns whether the work runs, or has lately finished, on an agent that does not fail it.
 bool work_has_witness(const struct work *work, const struct app *app);

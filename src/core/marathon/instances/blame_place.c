@@ -30,12 +30,14 @@ static struct score *score_of(const struct placing *p, const char *agent_id)
     return work != NULL ? map_get(&work->scores, agent_id) : NULL;
 }
 
-// Returns the agent's streak if it rests from all work, and NULL otherwise.
+// Returns the agent's streak if it rests from all work of that user, and NULL otherwise.
 static struct streak *find_full_rest(const struct placing *p, const char *agent_id)
 {
     const struct blame *all = p->marathon->blame;
     struct known_agent *agent = all->resting_count > 0 ? map_get(&all->agents, agent_id) : NULL;
-    return agent != NULL && agent->streak.rests_since_ms != 0 ? &agent->streak : NULL;
+    if (agent == NULL || agent->streak.rests_since_ms == 0)
+        return NULL;
+    return blame_holds_for(agent, p->app) ? &agent->streak : NULL;
 }
 
 static enum suspicion find_doubt(const struct placing *p, const char *agent_id)
@@ -182,12 +184,15 @@ struct offer *blame_choose(struct placing *p)
 }
 
 // The launch is this pause's one try.
-static void use_try(struct streak *s, int64_t now)
+static void use_try(struct blame *all, struct streak *s)
 {
+    int64_t now = all->marathon->now.mono;
     if (s == NULL || s->try_at == 0 || now < s->try_at)
         return;
     s->pause_ns = 2 * s->pause_ns < PAUSE_MAX_NS ? 2 * s->pause_ns : PAUSE_MAX_NS;
     s->try_at = now + s->pause_ns;
+    if (s->rests_since_ms != 0)
+        blame_keep(all);
 }
 
 void blame_note_launch(struct placing *p, const struct offer *o)
@@ -195,8 +200,8 @@ void blame_note_launch(struct placing *p, const struct offer *o)
     const char *agent_id = o->offer->agent_id->value;
     struct work *work = work_of(p);
     struct score *score = score_of(p, agent_id);
-    use_try(find_full_rest(p, agent_id), p->marathon->now.mono);
-    use_try(score != NULL ? &score->streak : NULL, p->marathon->now.mono);
+    use_try(p->marathon->blame, find_full_rest(p, agent_id));
+    use_try(p->marathon->blame, score != NULL ? &score->streak : NULL);
     if (work == NULL || !work->has_attempts)
         return;
     if (blame_doubts(p, o))

@@ -18,6 +18,12 @@ static void show_rest(const struct blame *all, const char *agent_id, const char 
     JSON_KEY_STRING(w, "agentId", agent_id);
     JSON_KEY_STRING(w, "host", agent != NULL ? agent->host : agent_id);
     DOC_KEY_OPTIONAL(w, "work", work_id);
+    if (work_id == NULL && agent != NULL && !blame_holds_for_all(agent)) {
+        DOC_OPEN_ARRAY(w, "users");
+        MAP_FOREACH (&agent->users, entry)
+            json_string(w, entry->key);
+        json_array_close(w);
+    }
     DOC_KEY_TIME(w, "since", s->rests_since_ms);
     JSON_KEY_U64(w, "failures", s->count);
     JSON_KEY_STRING(w, "taskId", s->task_id);

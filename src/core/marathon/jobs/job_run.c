@@ -239,7 +239,9 @@ static bool may_try_again(const struct job_run *run)
         return false;
     if (seconds > 0 && marathon_now_ms(run->job->marathon) >= run->created_at + seconds * 1000)
         return false;
-    return !restart->has_retries || run->failures <= restart->retries;
+    if (restart->has_retries)
+        return run->failures <= restart->retries;
+    return seconds > 0 || run->failed_starts < BLAME_ENDLESS_STARTS_MAX;
 }
 
 static void note_task(struct job_run *run, const struct instance *i, const char *task_id,

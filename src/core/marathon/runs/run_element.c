@@ -128,11 +128,14 @@ static bool is_failure(enum element_state fate)
     return fate > ELEMENT_COMPLETED && fate != ELEMENT_CANCELLED;
 }
 
-static bool may_retry(const struct run *run, int64_t failures)
+static bool may_retry(const struct run *run, const struct element *e, int64_t failures)
 {
     const Marathon__Restart *restart = run->given->run->restart;
-    return strcmp(restart->policy, "ON_FAILURE") == 0 &&
-           (!restart->has_retries || failures <= restart->retries);
+    if (strcmp(restart->policy, "ON_FAILURE") != 0)
+        return false;
+    if (restart->has_retries)
+        return failures <= restart->retries;
+    return e->failed_starts < BLAME_ENDLESS_STARTS_MAX;
 }
 
 // Returns whether an element that has a fate starts again once its tasks have ended.
@@ -140,7 +143,7 @@ static bool starts_again(const struct run *run, const struct element *e)
 {
     if (e->fate == ELEMENT_PENDING)
         return true;
-    return is_failure(e->fate) && may_retry(run, (int64_t)e->failures + 1);
+    return is_failure(e->fate) && may_retry(run, e, (int64_t)e->failures + 1);
 }
 
 static void conclude(struct run *run, uint32_t position)
@@ -155,7 +158,7 @@ static void conclude(struct run *run, uint32_t position)
         e->exit_code = e->signal = 0;
     }
     run_app(run);
-    if (!has_failed || !may_retry(run, e->failures)) {
+    if (!has_failed || !may_retry(run, e, e->failures)) {
         run_set_state(run, position, fate);
         return;
     }

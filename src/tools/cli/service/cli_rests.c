@@ -25,6 +25,20 @@ static const char *text_of(struct cli *cli, const struct json_tree *rest, const 
     return cli_clean(cli->arena, json_tree_text(rest, key));
 }
 
+static const char *name_work(struct cli *cli, const struct json_tree *rest)
+{
+    if (json_tree_has(rest, "work"))
+        return text_of(cli, rest, "work");
+    const char *text = "all work", *joint = " of ";
+    JSON_TREE_FOREACH (json_tree_get(rest, "users"), user) {
+        if (user->type != JSON_TREE_TEXT)
+            continue;
+        text = arena_printf(cli->arena, "%s%s%s", text, joint, user->text);
+        joint = " and ";
+    }
+    return cli_clean(cli->arena, text);
+}
+
 int cli_agent_rests(struct cli *cli, struct error *err)
 {
     static const struct cli_column columns[] = {{"AGENT", CLI_COLUMN_TEXT},
@@ -44,7 +58,7 @@ int cli_agent_rests(struct cli *cli, struct error *err)
     JSON_TREE_FOREACH (rests, rest) {
         cli_table_add(table, text_of(cli, rest, "agentId"));
         cli_table_add(table, text_of(cli, rest, "host"));
-        cli_table_add(table, json_tree_has(rest, "work") ? text_of(cli, rest, "work") : "all work");
+        cli_table_add(table, name_work(cli, rest));
         cli_table_addf(table, "%.0f", json_tree_number(rest, "failures"));
         cli_table_add(table, text_of(cli, rest, "message"));
     }
