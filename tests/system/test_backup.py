@@ -28,6 +28,12 @@ def start_durable(cluster):
     return master, cluster.start_agent(master)
 
 
+def wait_stored(service):
+    """Waits until its framework and cluster are on the disk."""
+    wait_for(lambda: service.get("/v2/info").get("frameworkId"))
+    assert service.ask("POST", "/v2/apps", {"id": "/idle", "instances": 0, **SLEEP}).status == 201
+
+
 def refuses(daemon, start, text):
     before = len(daemon.read_log())
     start()
@@ -86,6 +92,11 @@ def test_only_a_whole_backup_of_its_own_is_taken(cluster):
     for content, text in bad:
         put_file(work_dir, "registry.db", content)
         refuses(master, master.start, text)
+    master.flags["masters"] = master.address
+    for content, text in bad:
+        put_file(work_dir, "registry.db", content)
+        refuses(master, master.start, text)
+    del master.flags["masters"]
     for content, text in (b"", "0 bytes"), (own, "holds the masters' registry"):
         put_file(service.flags["work_dir"], "marathon.db", content)
         refuses(service, service.launch, text)
@@ -99,6 +110,35 @@ def test_only_a_whole_backup_of_its_own_is_taken(cluster):
     assert master.get("/weights").json() == [{"role": "saved", "weight": 2.0}]
 
 
+def test_a_service_takes_no_backup_of_another_cluster(cluster):
+    masters = [cluster.start_master(registry="replicated_log") for _ in range(2)]
+    own, other = (Marathon(cluster, master, name).start() for master, name in zip(masters, ("own", "other")))
+    cli, path = command_line.Cli(cluster, masters[0]), cluster.path("other.db")
+    for service in own, other:
+        wait_stored(service)
+    cli(["group", "backup", "--service=" + other.address, path])
+    own.process.terminate()
+    own.process.wait()
+    restore = ["group", "restore", "--yes", "--marathon", "--work-dir=" + own.flags["work_dir"], path]
+    refused = cli.run(restore)
+    assert refused.returncode == command_line.FAILED and b"add --other-cluster" in refused.stderr
+    assert cli.json([*restore, "--other-cluster"])["restored"]
+
+
+def test_a_new_member_forgets_the_cluster_that_it_led_alone(cluster):
+    alone, agent = start_durable(cluster)
+    note = pathlib.Path(alone.flags["work_dir"], "registry.cluster")
+    wait_for(note.exists)
+    agent.kill()
+    alone.stop()
+    for path in note.parent.glob("registry.db*"):
+        path.unlink()
+    group = Masters(cluster, [{"work_dir": alone.flags["work_dir"]}], election_timeout=CALM)
+    pathlib.Path(cluster.path("saved.db")).write_bytes(group.ask("GET", "/members/backup").body)
+    group.members[0].kill()
+    command_line.Cli(cluster, group.list)(["group", "restore", "--yes", "--work-dir=%s" % note.parent, cluster.path("saved.db")])
+
+
 def test_backups_on_a_schedule(cluster):
     master = cluster.start_master(registry="replicated_log")
     cli, folder = command_line.Cli(cluster, master), pathlib.Path(cluster.path("back[ups]"))
@@ -107,7 +147,7 @@ def test_backups_on_a_schedule(cluster):
     cli.fails(["group", "backup", "--keep=0", str(folder)], command_line.USAGE, "greater than 0")
     services = [Marathon(cluster, master, name, framework_name=name).start() for name in ("one", "two")]
     for service in services:
-        wait_for(lambda service=service: service.get("/v2/info").get("frameworkId"))
+        wait_stored(service)
 
     def save(*flags):
         cli(["group", "backup", *flags, str(folder)])

@@ -12,6 +12,7 @@
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "replica/backup.h"
 #include "replica/member/member_internal.h"
 #include "replica/places/place.h"
 #include "replica/transfer.h"
@@ -182,6 +183,10 @@ static int prepare_group(const struct replica_options *o, const struct paths *pa
         unlink(paths->note);
     }
     int r = transfer_read_backup(o, paths->file, ret_items, err);
+    // A new member may join another cluster than the one that last ran in this folder.
+    AUTO_FREE char *cluster_note = backup_note_path(o->work_dir, o->file_name);
+    if (r == 0 && !exists(paths->log))
+        unlink(cluster_note);
     if (r != 0 || ret_items->arena != NULL || !exists(paths->file))
         return r;
     r = read_store(paths->file, ret_items, err);

@@ -22,7 +22,7 @@ enum {
     PAGE_COUNT_AT = 28,
     FORMAT_AT = 60
 };
-enum { MODE_WITHOUT_LOG = 1 };
+enum { MODE_WITHOUT_LOG = 1, SEAL_ROOM = 1 << 20 };
 
 // ---- the header ----
 
@@ -96,6 +96,9 @@ static int open_bytes(const void *data, size_t size, sqlite3 **db, struct error 
     int result =
         sqlite3_deserialize(*db, "main", copy, (sqlite3_int64)size, (sqlite3_int64)size,
                             SQLITE_DESERIALIZE_FREEONCLOSE | SQLITE_DESERIALIZE_RESIZEABLE);
+    // By default a database in memory does not grow beyond 1 GiB.
+    sqlite3_int64 limit = (sqlite3_int64)size + SEAL_ROOM;
+    sqlite3_file_control(*db, "main", SQLITE_FCNTL_SIZE_LIMIT, &limit);
     sqlite3_db_config(*db, SQLITE_DBCONFIG_ENABLE_VIEW, 0, NULL); // a view could run for ever
     return result == SQLITE_OK ? 0 : fail(*db, err);
 }
