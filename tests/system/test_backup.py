@@ -112,7 +112,7 @@ def test_only_a_whole_backup_of_its_own_is_taken(cluster):
 
 def test_a_service_takes_no_backup_of_another_cluster(cluster):
     masters = [cluster.start_master(registry="replicated_log") for _ in range(2)]
-    own, other = (Marathon(cluster, master, name).start() for master, name in zip(masters, ("own", "other")))
+    own, other = (Marathon(cluster, master, "service-%d" % number).start() for number, master in enumerate(masters))
     cli, path = command_line.Cli(cluster, masters[0]), cluster.path("other.db")
     for service in own, other:
         wait_stored(service)
